@@ -1,11 +1,11 @@
 /** The main file of the threads that build index segments and compress cold chunks. */
-import { bunCodecs } from "../adapters/bun/codecs.ts";
-import { collectGarbage } from "../adapters/bun/garbage.ts";
-import { serveTasks } from "../adapters/bun/threads.ts";
+import { bunCodecs } from "../adapters/runtime/bun/codecs.ts";
+import { collectGarbage } from "../adapters/runtime/bun/garbage.ts";
+import { serveTasks } from "../adapters/runtime/bun/threads.ts";
 import { Unavailable } from "../core/model/errors.ts";
 import type { Encoding } from "../core/ports/codecs.ts";
-import type { SegmentInput } from "../core/segment/builder.ts";
-import { type SegmentBuild, startInlineBuild } from "../core/store/segments/build.ts";
+import type { SegmentInput } from "../core/storage/segment/builder.ts";
+import { type SegmentBuild, startInlineBuild } from "../core/storage/store/segments/build.ts";
 
 export type BackgroundTask =
   | {

@@ -60,7 +60,7 @@ test("a bundle is stale once a source has gone", () => {
 
 test("the service and the image start the engine as the launcher does, and Bun knows all of it", () => {
   for (const file of ["debian/lokits.service", "container/Dockerfile"]) {
-    const text = readFileSync(join(here, "../scripts/package", file), "utf8");
+    const text = readFileSync(join(here, "../scripts/build/package", file), "utf8");
     const lines = text.matchAll(/^(?:Environment=|ENV )(\w+)=(.*)$/gm);
     assert.deepEqual(
       Array.from(lines, (line) => line.slice(1)),
@@ -99,7 +99,7 @@ test("npx and npm link build only a stale bundle, npm pack always builds", () =>
   using tree = given([BUNDLE]);
   installBun(tree.root, "1.0.0", "echo building >&2; exit 1");
   const builds = (command: string) =>
-    spawnSync("node", [join(tree.root, "scripts/bundle.mjs")], {
+    spawnSync("node", [join(tree.root, "scripts/build/bundle.mjs")], {
       env: { ...process.env, npm_command: command },
     }).stderr.includes("building");
   assert.deepEqual(["exec", "link", "pack"].map(builds), [false, false, true]);
@@ -141,7 +141,7 @@ function given(later: readonly string[]) {
   write("package-lock.json");
   mkdirSync(join(root, dirname(BUNDLE)), { recursive: true });
   mkdirSync(join(root, "scripts"));
-  for (const name of ["cmd/program.mjs", "cmd/launch.mjs", "scripts/bundle.mjs"])
+  for (const name of ["cmd/program.mjs", "cmd/launch.mjs", "scripts/build/bundle.mjs"])
     copyFileSync(join(here, "..", name), join(root, name));
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
   for (const name of later) write(name);

@@ -1,20 +1,20 @@
 /** The binary: names the subcommands and loads the one that is asked for. */
 import { isMainThread, workerData } from "node:worker_threads";
 import type { ArgsDef, CommandDef, ParsedArgs } from "citty";
-import { ACTIONS, COMMANDS, describeCommands } from "./commands.ts";
-import { ExitError } from "./common/exit-error.ts";
-import { UsageError } from "./common/flags.ts";
-import { programState } from "./common/program-state.ts";
-import { escapeConsoleErrors } from "./common/terminal-escape.ts";
-import { threadStartBytes } from "./common/thread-start.ts";
-import { VERSION } from "./common/version.ts";
+import { ACTIONS, COMMANDS, describeCommands } from "./cli/commands.ts";
+import { ExitError } from "./platform/exit-error.ts";
+import { programState } from "./platform/program-state.ts";
+import { escapeConsoleErrors } from "./platform/terminal-escape.ts";
+import { threadStartBytes } from "./platform/thread-start.ts";
+import { VERSION } from "./platform/version.ts";
+import { UsageError } from "./terminal/flags.ts";
 
 /** Commands parse their line themselves. */
 const NO_ARGS = { _: [] } as unknown as ParsedArgs<ArgsDef>;
 
 programState.isProgram = true;
 escapeConsoleErrors();
-// Not awaited here: as one file with bytecode (scripts/bundle.mjs) this is a CommonJS module.
+// Not awaited here: as one file with bytecode (scripts/build/bundle.mjs) this is a CommonJS module.
 if (isMainThread) {
   run(process.argv.slice(2)).then((code) => {
     process.exitCode = code;
@@ -39,7 +39,7 @@ async function run(args: string[]): Promise<number> {
     return 2;
   }
   if (name === "help" && rest.length > 0)
-    return await (await import("./help/help.ts")).help(rest, run);
+    return await (await import("./cli/help/help.ts")).help(rest, run);
   if (name === "--help" || name === "-h" || name === "help") {
     console.log(await overview());
     return 0;
@@ -76,7 +76,7 @@ async function run(args: string[]): Promise<number> {
 }
 
 async function unknownCommand(name: string, rest: readonly string[]): Promise<string> {
-  const { nearest } = await import("../core/config/nearest.ts");
+  const { nearest } = await import("../core/lib/text/nearest.ts");
   const { existsSync } = await import("node:fs");
   const names = Object.keys(COMMANDS);
   const meant = nearest(name, names);
@@ -89,7 +89,7 @@ async function unknownCommand(name: string, rest: readonly string[]): Promise<st
 
 async function inOrder(args: readonly string[]): Promise<readonly string[]> {
   if (args[0]?.startsWith("-") !== true) return args;
-  return (await import("./command-first.ts")).commandFirst(args);
+  return (await import("./cli/command-first.ts")).commandFirst(args);
 }
 
 async function overview(): Promise<string> {
@@ -107,8 +107,8 @@ Server options (--addr, --org-id, …) may come before the command.`;
 }
 
 async function usageOf(called: string, command: CommandDef): Promise<string> {
-  const { describeCommand } = await import("./help/command-descriptions.ts");
-  const { printUsage } = await import("./help/usage.ts");
+  const { describeCommand } = await import("./cli/help/command-descriptions.ts");
+  const { printUsage } = await import("./cli/help/usage.ts");
   const { columns = Number(process.env["COLUMNS"]) || 80, isTTY = false } = process.stdout;
   const bold = isTTY && process.env["NO_COLOR"] === undefined;
   const description = await describeCommand(called, command, ACTIONS[called] ?? []);

@@ -9,10 +9,10 @@ const { existsSync, lstatSync, readdirSync, readFileSync } = require("node:fs");
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 
-/** Where scripts/bundle.mjs leaves the program as one file with its bytecode. It loads in half the time of 600 sources. */
+/** Where scripts/build/bundle.mjs leaves the program as one file with its bytecode. It loads in half the time of 600 sources. */
 export const BUNDLES = join(root, "dist/bundle");
 const BUNDLE = join(BUNDLES, "lokits.js");
-/** A quarter of the size, for `query` without a bucket (scripts/bundles.ts). */
+/** A quarter of the size, for `query` without a bucket (scripts/build/bundles.ts). */
 const QUERY_BUNDLE = join(BUNDLES, "query/lokits.js");
 const NEEDS_ALL = /^(--store|--config\.file|--help|-h$)/;
 
@@ -21,7 +21,7 @@ export const BUN_FLAGS = ["--no-env-file", `--config=${join(root, "bunfig.toml")
 
 /**
  * How a server's engine compiles and collects garbage; it takes this from the environment alone, before the program runs. By itself it lets a
- * heap grow to four times what is in use, and a collection that the program asks for stops it (adapters/bun/garbage.ts).
+ * heap grow to four times what is in use, and a collection that the program asks for stops it (adapters/runtime/bun/garbage.ts).
  */
 export const SERVER_ENGINE = {
   // A collection at 1.4 times what is in use: on machines of 16 GB and more, and on smaller ones.

@@ -1,9 +1,9 @@
 /** The main file of worker threads: they run parts of queries, one after the other. */
-import { collectGarbage } from "../adapters/bun/garbage.ts";
-import { serveTasks } from "../adapters/bun/threads.ts";
-import { runTask } from "../core/query/exchange/run-task.ts";
-import type { QueryTask, TaskResult } from "../core/query/exchange/tasks.ts";
-import { runtime } from "./wire/runtime.ts";
+import { collectGarbage } from "../adapters/runtime/bun/garbage.ts";
+import { serveTasks } from "../adapters/runtime/bun/threads.ts";
+import { runTask } from "../core/query/engine/exchange/run-task.ts";
+import type { QueryTask, TaskResult } from "../core/query/engine/exchange/tasks.ts";
+import { runtime } from "./platform/runtime.ts";
 
 /** Commands that search files run without the engine variables, and would keep much of their text. */
 const COLLECT_TEXT_BYTES = 48 << 20;

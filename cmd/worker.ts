@@ -2,7 +2,7 @@
  * lokits as a worker of Cloudflare, or of anything that calls `fetch` and `scheduled`: docs/edge.md tells how to
  * deploy it.
  */
-import { workerClock } from "../adapters/web/clock.ts";
+import { workerClock } from "../adapters/runtime/web/clock.ts";
 import { bindingsOf, textOf } from "./edge/bindings.ts";
 import { asRequest, type Context, InFlight } from "./edge/in-flight.ts";
 import { type Edge, openEdge } from "./edge/service.ts";

@@ -4,8 +4,8 @@
  */
 import { link, mkdir, open, readdir, rename, rm, rmdir, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { compareText } from "../../core/bytes/text.ts";
-import { pooled } from "../../core/concurrency/pooled.ts";
+import { compareText } from "../../core/lib/bytes/text.ts";
+import { pooled } from "../../core/lib/concurrency/pooled.ts";
 import { assert } from "../../core/model/errors.ts";
 import type {
   CallOptions,

@@ -3,7 +3,7 @@
  * offset, so that a file that was renamed, emptied or replaced is noticed whatever its size is now.
  */
 import { closeSync, fstatSync, openSync, readSync, type Stats } from "node:fs";
-import { crc32c } from "../../core/bytes/crc32c.ts";
+import { crc32c } from "../../core/lib/bytes/crc32c.ts";
 import { type FileMark, identityOf, statOf } from "./file-mark.ts";
 
 /** Bytes before the offset that are looked at again with what comes, and those at the start that tell a copy. */

@@ -4,12 +4,12 @@ import { mkdtemp, truncate } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ByteWriter } from "../../core/bytes/writer.ts";
+import { ByteWriter } from "../../core/lib/bytes/writer.ts";
 import { SimClock } from "../../core/sim/clock.ts";
-import { writeCheckpoint } from "../../core/wal/checkpoint.ts";
-import { encodeSeries } from "../../core/wal/record.ts";
-import { replay } from "../../core/wal/replay.ts";
-import { WalWriter } from "../../core/wal/writer.ts";
+import { writeCheckpoint } from "../../core/storage/wal/checkpoint.ts";
+import { encodeSeries } from "../../core/storage/wal/record.ts";
+import { replay } from "../../core/storage/wal/replay.ts";
+import { WalWriter } from "../../core/storage/wal/writer.ts";
 import { DiskLogDisk } from "./log-disk.ts";
 
 function record(tenant: string): Uint8Array {

@@ -3,7 +3,7 @@
  * client in the registry is kept up, and the protocol is two commands.
  */
 import { createHash } from "node:crypto";
-import { fnv1 } from "../../core/bytes/fnv1.ts";
+import { fnv1 } from "../../core/lib/bytes/fnv1.ts";
 import type { Cache } from "../../core/ports/cache.ts";
 import { ServerConnection, type ServerOptions } from "./server-connection.ts";
 

@@ -6,7 +6,7 @@ import { spawn } from "node:child_process";
 import { createServer, type Server, type Socket } from "node:net";
 import { resolve } from "node:path";
 import { test } from "node:test";
-import { freePort } from "../../scripts/services/free-port.ts";
+import { freePort } from "../../scripts/integration/free-port.ts";
 import { streamsJson, withFakeLoki } from "../testing/fake-loki.ts";
 import { lokits } from "../testing/process.ts";
 

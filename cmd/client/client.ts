@@ -1,9 +1,9 @@
 /** The HTTP client of all commands that talk to a Loki server: retries, backoff, errors in logcli's words. */
 
-import type { Transport } from "../../core/remote/transport.ts";
-import { type Flags, UsageError } from "../common/flags.ts";
-import { fetchWithTransport } from "../common/network.ts";
-import { logToStderr } from "../common/stderr-log.ts";
+import type { Transport } from "../../core/lib/net/transport.ts";
+import { fetchWithTransport } from "../platform/network.ts";
+import { type Flags, UsageError } from "../terminal/flags.ts";
+import { logToStderr } from "../terminal/stderr-log.ts";
 import { buildHeaders } from "./headers.ts";
 import { describeConnectionError, readResponseJson } from "./response.ts";
 import { createTransport } from "./transport.ts";

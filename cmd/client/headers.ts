@@ -1,7 +1,7 @@
 /** Builds request headers: tenant, query tags, authorization, user agent and `--header` values. */
 
-import { type Flags, UsageError } from "../common/flags.ts";
-import { VERSION } from "../common/version.ts";
+import { VERSION } from "../platform/version.ts";
+import { type Flags, UsageError } from "../terminal/flags.ts";
 import { readOptionFile } from "./option-file.ts";
 
 /** Throws UsageError for an invalid header. The message omits the value, which may be a secret. */

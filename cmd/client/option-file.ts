@@ -1,6 +1,6 @@
 /** Reads the file that an option such as `--ca-cert` names. */
 import { readFileSync } from "node:fs";
-import { UsageError } from "../common/flags.ts";
+import { UsageError } from "../terminal/flags.ts";
 
 /** Throws UsageError when it cannot be read. */
 export function readOptionFile(name: string, path: string): string {

@@ -1,5 +1,5 @@
 /** Parses the JSON of Loki's query routes into a query result. */
-import { byName } from "../../core/labels/labels.ts";
+import { byName } from "../../core/lib/labels/labels.ts";
 import type { Labels } from "../../core/model/labels.ts";
 import type { QueryResult } from "../../core/model/result.ts";
 import { unexpectedResponse } from "./response.ts";

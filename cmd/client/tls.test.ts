@@ -4,7 +4,10 @@ import { writeFile } from "node:fs/promises";
 import { createServer, type ServerOptions } from "node:https";
 import { join } from "node:path";
 import { test } from "node:test";
-import { TestCertificates, WITHOUT_OPENSSL } from "../../adapters/bun/testing/certificates.ts";
+import {
+  TestCertificates,
+  WITHOUT_OPENSSL,
+} from "../../adapters/runtime/bun/testing/certificates.ts";
 import { inFolder, lokits } from "../testing/process.ts";
 
 async function withTlsServer<T>(

@@ -1,9 +1,9 @@
 /** TLS certificates and the proxy of the client's connections. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
-import type { Transport } from "../../core/remote/transport.ts";
-import { type Flags, UsageError } from "../common/flags.ts";
-import { resolveProxy } from "../common/proxy.ts";
+import type { Transport } from "../../core/lib/net/transport.ts";
+import { resolveProxy } from "../platform/proxy.ts";
+import { type Flags, UsageError } from "../terminal/flags.ts";
 import { readOptionFile } from "./option-file.ts";
 
 /** Throws UsageError for an unreadable or invalid certificate file, or an invalid proxy URL. */

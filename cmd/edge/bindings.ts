@@ -2,7 +2,7 @@
  * What a platform binds to a worker: texts and secrets by their names, and perhaps a bucket. Cloudflare gives them with
  * each request; Bun and Deno have an environment instead.
  */
-import type { R2Bucket } from "../../adapters/r2/binding.ts";
+import type { R2Bucket } from "../../adapters/objstore/r2/binding.ts";
 import { BadRequest } from "../../core/model/errors.ts";
 
 export type Bindings = Readonly<Record<string, unknown>>;

@@ -1,7 +1,7 @@
 /** Codecs of a worker: the platform's own zlib where that has zstd, else what core brings along. */
 import * as zlib from "node:zlib";
-import { bunCodecs } from "../../adapters/bun/codecs.ts";
-import { portableCodecs } from "../../core/compress/codecs.ts";
+import { bunCodecs } from "../../adapters/runtime/bun/codecs.ts";
+import { portableCodecs } from "../../core/lib/compress/codecs.ts";
 import type { Codecs, EncodingName } from "../../core/ports/codecs.ts";
 
 const hasZstd = typeof zlib.zstdDecompressSync === "function";

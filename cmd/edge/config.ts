@@ -1,8 +1,8 @@
 /** A worker's configuration: the daemon's, as the text that is bound as LOKITS_CONFIG. */
-import { workerClock as clock } from "../../adapters/web/clock.ts";
+import { workerClock as clock } from "../../adapters/runtime/web/clock.ts";
 import { type LoadedConfig, loadConfig } from "../../core/config/load.ts";
 import type { Schema } from "../../core/model/schema.ts";
-import { schemaOf } from "../../core/settings/schema-config.ts";
+import { schemaOf } from "../../core/server/settings/schema-config.ts";
 import { type Bindings, readerOf, textOf } from "./bindings.ts";
 
 const NAME = "LOKITS_CONFIG";

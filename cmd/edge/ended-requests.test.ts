@@ -1,8 +1,8 @@
 /** Cloudflare drops what a request has begun when that ends. Whoever waits for the same work is answered all the same. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withoutWorkerd as skip } from "../../scripts/services/miniflare.ts";
-import { MockS3 } from "../../scripts/services/mock-s3.ts";
+import { withoutWorkerd as skip } from "../../scripts/integration/miniflare.ts";
+import { MockS3 } from "../../scripts/integration/mock-s3.ts";
 import { bindingsFor, type Deployed, withWorker } from "./testing/deployed.ts";
 
 /** A store that takes so long answers after the worker, which needs a few milliseconds. */

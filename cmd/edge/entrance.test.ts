@@ -1,11 +1,11 @@
 /** Who may operate a worker that LOKITS_OPEN has opened. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { workerClock as clock } from "../../adapters/web/clock.ts";
-import { httpSettings } from "../../core/settings/http-settings.ts";
-import { makeJournal } from "../../core/telemetry/journal.ts";
-import { FAMILIES } from "../../core/telemetry/metric-families.ts";
-import { Metrics } from "../../core/telemetry/metrics.ts";
+import { workerClock as clock } from "../../adapters/runtime/web/clock.ts";
+import { httpSettings } from "../../core/server/settings/http-settings.ts";
+import { makeJournal } from "../../core/server/telemetry/journal.ts";
+import { FAMILIES } from "../../core/server/telemetry/metric-families.ts";
+import { Metrics } from "../../core/server/telemetry/metrics.ts";
 import type { Bindings } from "./bindings.ts";
 import { loadEdgeConfig } from "./config.ts";
 import { openGate } from "./entrance.ts";

@@ -1,21 +1,21 @@
 /** Who may ask a worker: the daemon's sign-in, and LOKITS_TOKEN for a start without a configuration. */
 
-import { systemRandom } from "../../adapters/bun/random.ts";
-import { workerClock as clock } from "../../adapters/web/clock.ts";
-import { webPasswords } from "../../adapters/web/passwords.ts";
-import { Authenticator } from "../../core/auth/authenticate.ts";
-import { sha256 } from "../../core/auth/digest.ts";
-import { createGrants } from "../../core/auth/grants.ts";
-import { toHex } from "../../core/bytes/text.ts";
+import { systemRandom } from "../../adapters/runtime/bun/random.ts";
+import { workerClock as clock } from "../../adapters/runtime/web/clock.ts";
+import { webPasswords } from "../../adapters/runtime/web/passwords.ts";
 import type { Config } from "../../core/config/config.ts";
 import { signsIn } from "../../core/config/validate-auth.ts";
-import { type AdminRoutes, type Gate, makeGate } from "../../core/http/gate.ts";
-import type { TenantSettings } from "../../core/http/tenant.ts";
+import { sha256 } from "../../core/lib/bytes/digest.ts";
+import { toHex } from "../../core/lib/bytes/text.ts";
 import { BadRequest } from "../../core/model/errors.ts";
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
 import type { Journal } from "../../core/ports/journal.ts";
 import type { Meter } from "../../core/ports/meter.ts";
-import { SignInFiles } from "../wire/auth/sign-in.ts";
+import { Authenticator } from "../../core/server/auth/authenticate.ts";
+import { createGrants } from "../../core/server/auth/grants.ts";
+import { type AdminRoutes, type Gate, makeGate } from "../../core/server/http/gate.ts";
+import type { TenantSettings } from "../../core/server/http/tenant.ts";
+import { SignInFiles } from "../server/auth/sign-in.ts";
 import { type Bindings, readerOf, textOf } from "./bindings.ts";
 
 const OPEN =

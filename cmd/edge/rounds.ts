@@ -1,21 +1,21 @@
 /** What a worker does at intervals: chunks of what was pushed, and the compactor's work, under the compactor's lease. */
 
-import { bunSearch } from "../../adapters/bun/byte-search.ts";
-import { systemRandom as random } from "../../adapters/bun/random.ts";
-import { workerClock as clock } from "../../adapters/web/clock.ts";
-import type { PassOptions } from "../../core/compactor/pass.ts";
-import { runPass } from "../../core/compactor/pass.ts";
-import type { Site } from "../../core/compactor/run.ts";
-import { leaveLeases, underLease } from "../../core/compactor/service.ts";
+import { bunSearch } from "../../adapters/runtime/bun/byte-search.ts";
+import { systemRandom as random } from "../../adapters/runtime/bun/random.ts";
+import { workerClock as clock } from "../../adapters/runtime/web/clock.ts";
 import type { Config } from "../../core/config/config.ts";
-import { inboxBarrier } from "../../core/inbox/inbox.ts";
-import { storePushes } from "../../core/inbox/store-pushes.ts";
+import { inboxBarrier } from "../../core/ingest/inbox/inbox.ts";
+import { storePushes } from "../../core/ingest/inbox/store-pushes.ts";
 import type { LimitsOf } from "../../core/model/limits.ts";
 import type { DeleteRequests } from "../../core/ports/delete-requests.ts";
 import type { Journal } from "../../core/ports/journal.ts";
 import type { Meter } from "../../core/ports/meter.ts";
-import { compactorSettings } from "../../core/settings/compactor-settings.ts";
-import type { Bucket } from "../../core/store/bucket.ts";
+import { compactorSettings } from "../../core/server/settings/compactor-settings.ts";
+import type { PassOptions } from "../../core/storage/compactor/pass.ts";
+import { runPass } from "../../core/storage/compactor/pass.ts";
+import type { Site } from "../../core/storage/compactor/run.ts";
+import { leaveLeases, underLease } from "../../core/storage/compactor/service.ts";
+import type { Bucket } from "../../core/storage/store/bucket.ts";
 import { codecs, ENCODING } from "./codecs.ts";
 import { ROUND } from "./limits.ts";
 

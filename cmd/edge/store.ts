@@ -2,21 +2,22 @@
  * The bucket of a worker: one that is bound to it, or the address in LOKITS_STORE, with its keys from other bindings. All
  * by fetch; Amazon's client would be larger than the rest.
  */
-import { systemRandom as random } from "../../adapters/bun/random.ts";
-import { NO_TOKEN } from "../../adapters/fetch/token.ts";
-import { R2ObjectStore } from "../../adapters/r2/object-store.ts";
-import { workerClock as clock } from "../../adapters/web/clock.ts";
+
+import { R2ObjectStore } from "../../adapters/objstore/r2/object-store.ts";
+import { NO_TOKEN } from "../../adapters/objstore/token.ts";
+import { systemRandom as random } from "../../adapters/runtime/bun/random.ts";
+import { workerClock as clock } from "../../adapters/runtime/web/clock.ts";
 import { BadRequest } from "../../core/model/errors.ts";
 import type { Journal } from "../../core/ports/journal.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
-import { readAzureSettings } from "../../core/remote/azure-settings.ts";
-import { portableDigests as digests } from "../../core/remote/digests.ts";
-import { credentialsOf, readGcsSettings } from "../../core/remote/gcs-settings.ts";
-import { staticCredentials } from "../../core/remote/s3-credentials.ts";
-import { readS3Settings } from "../../core/remote/s3-settings.ts";
-import { bucketView } from "../../core/store/objects/delimited.ts";
-import { bucketAddress } from "../wire/storage/bucket-address.ts";
-import { readS3Address } from "../wire/storage/s3-address.ts";
+import { readAzureSettings } from "../../core/storage/objstore/azure-settings.ts";
+import { portableDigests as digests } from "../../core/storage/objstore/digests.ts";
+import { credentialsOf, readGcsSettings } from "../../core/storage/objstore/gcs-settings.ts";
+import { staticCredentials } from "../../core/storage/objstore/s3-credentials.ts";
+import { readS3Settings } from "../../core/storage/objstore/s3-settings.ts";
+import { bucketView } from "../../core/storage/store/objects/delimited.ts";
+import { bucketAddress } from "../stores/bucket-address.ts";
+import { readS3Address } from "../stores/s3-address.ts";
 import { type Bindings, bucketOf, textOf } from "./bindings.ts";
 
 const WANTED =
@@ -55,7 +56,7 @@ async function openS3(address: string, bindings: Bindings, world: World): Promis
       : undefined);
   if (keys === undefined)
     throw new BadRequest("S3 needs keys: bind AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
-  const { makeFetchS3Store } = await import("../../adapters/fetch/s3/object-store.ts");
+  const { makeFetchS3Store } = await import("../../adapters/objstore/s3/object-store.ts");
   const credentials = staticCredentials(keys);
   return bucketView(
     makeFetchS3Store({ ...settings, keys }, { ...world, credentials, digests }),
@@ -68,8 +69,8 @@ async function openGcs(address: string, bindings: Bindings, world: World): Promi
   const { bucket, prefix, parameters } = bucketAddress(address, ["endpoint"]);
   const endpoint = parameters.get("endpoint") ?? "";
   const settings = readGcsSettings({ bucket_name: bucket, endpoint });
-  const { makeGcsStore } = await import("../../adapters/fetch/gcs/object-store.ts");
-  const { tokensOf } = await import("../../adapters/fetch/gcs/credentials.ts");
+  const { makeGcsStore } = await import("../../adapters/objstore/gcs/object-store.ts");
+  const { tokensOf } = await import("../../adapters/objstore/gcs/credentials.ts");
   const account = textOf(bindings, "GOOGLE_CREDENTIALS");
   if (account === undefined && endpoint === "")
     throw new BadRequest("GCS needs the key file of a service account: bind GOOGLE_CREDENTIALS");
@@ -89,7 +90,7 @@ async function openAzure(address: string, bindings: Bindings, world: World): Pro
     account_key: textOf(bindings, "AZURE_STORAGE_KEY") ?? "",
     connection_string: textOf(bindings, "AZURE_STORAGE_CONNECTION_STRING") ?? "",
   });
-  const { makeAzureStore } = await import("../../adapters/fetch/azure/object-store.ts");
+  const { makeAzureStore } = await import("../../adapters/objstore/azure/object-store.ts");
   return bucketView(
     makeAzureStore(settings, { ...world, tokens: NO_TOKEN }),
     prefix,

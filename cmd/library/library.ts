@@ -3,14 +3,14 @@
  * CLI.
  */
 
-import { openBucketForQueries } from "../query/bucket.ts";
-import { queryPlainFiles } from "../query/file-query.ts";
-import { openFiles as openPlainFiles, parseLabelFlag } from "../query/input-files.ts";
-import { buildUserQuery } from "../query/query-args.ts";
-import { searchToLogql } from "../query/search-text.ts";
-import { queryServer } from "../query/server.ts";
-import type { QueryResponse, UserQuery } from "../query/user-query.ts";
-import { isMetric } from "../query/user-query.ts";
+import { openBucketForQueries } from "../cli/query/bucket.ts";
+import { queryPlainFiles } from "../cli/query/file-query.ts";
+import { openFiles as openPlainFiles, parseLabelFlag } from "../cli/query/input-files.ts";
+import { buildUserQuery } from "../cli/query/query-args.ts";
+import { searchToLogql } from "../cli/query/search-text.ts";
+import { queryServer } from "../cli/query/server.ts";
+import type { QueryResponse, UserQuery } from "../cli/query/user-query.ts";
+import { isMetric } from "../cli/query/user-query.ts";
 import { formatTimeOption, type Options, toFlags, windowOptions } from "./options.ts";
 import { extractLines, extractSeries } from "./results.ts";
 import type * as Api from "./types.d.ts";

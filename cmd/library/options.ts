@@ -1,6 +1,7 @@
 /** Converts library options to command-line flags. */
-import type { Flags } from "../common/flags.ts";
-import { parseQueryFlags } from "../query/query-args.ts";
+
+import { parseQueryFlags } from "../cli/query/query-args.ts";
+import type { Flags } from "../terminal/flags.ts";
 import type { Time, WindowOptions } from "./types.d.ts";
 
 /** Option values by flag name; undefined if unset. */

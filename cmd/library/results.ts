@@ -1,7 +1,7 @@
 /** Converts query responses to the library's public types. */
 import type { Labels } from "../../core/model/labels.ts";
 import type { QueryResult } from "../../core/model/result.ts";
-import type { QueryResponse } from "../query/user-query.ts";
+import type { QueryResponse } from "../cli/query/user-query.ts";
 import type { Line, Series } from "./types.d.ts";
 
 type OnWarning = (text: string) => void;

@@ -1,5 +1,5 @@
 /** The configuration of a server that keeps its lines in the bucket `logs` of an S3 server for tests. */
-import { TEST_KEYS } from "../../scripts/services/s3-service.ts";
+import { TEST_KEYS } from "../../scripts/integration/s3-service.ts";
 
 /** `shipper` has further keys of `tsdb_shipper`, each ending in a comma. */
 export function bucketConfig(folder: string, endpoint: string, shipper = ""): string {

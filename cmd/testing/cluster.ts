@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { mkdir, open, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
-import { freePorts } from "../../scripts/services/free-port.ts";
+import { freePorts } from "../../scripts/integration/free-port.ts";
 import { SERVER_ENGINE } from "../program.mjs";
 import {
   type MemberAddress,

@@ -1,6 +1,6 @@
 /** Helpers for running third-party programs in tests. */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { PYTHON } from "../../scripts/services/python.ts";
+import { PYTHON } from "../../scripts/integration/python.ts";
 
 /** Returns a skip reason if any program is missing, else false. */
 export function skipIfMissing(...programs: string[]): string | false {

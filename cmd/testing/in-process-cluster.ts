@@ -2,11 +2,11 @@
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { GrpcDialer } from "../../adapters/grpc/dialer.ts";
+import { GrpcDialer } from "../../adapters/cluster/grpc/dialer.ts";
 import type { RpcPeer } from "../../core/ports/rpc.ts";
-import { freePorts } from "../../scripts/services/free-port.ts";
-import { type App, startApp } from "../wire/app.ts";
-import { type AppSettings, loadSettings } from "../wire/config.ts";
+import { freePorts } from "../../scripts/integration/free-port.ts";
+import { type App, startApp } from "../server/app.ts";
+import { type AppSettings, loadSettings } from "../server/config.ts";
 import { memberSettings, mergeSettings, type Settings } from "./member-settings.ts";
 
 const QUIET = {

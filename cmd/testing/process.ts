@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { until } from "../../adapters/bun/testing/until.ts";
+import { until } from "../../adapters/runtime/bun/testing/until.ts";
 
 const root = resolve(import.meta.dirname, "../..");
 

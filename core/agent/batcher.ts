@@ -3,10 +3,10 @@
  * so a batch is held only once, as the bytes to be sent.
  */
 
-import { rawBytes } from "../bytes/raw-text.ts";
-import { utf8 } from "../bytes/text.ts";
-import { ByteWriter } from "../bytes/writer.ts";
-import { snappyEncodeBlock } from "../compress/snappy.ts";
+import { rawBytes } from "../lib/bytes/raw-text.ts";
+import { utf8 } from "../lib/bytes/text.ts";
+import { ByteWriter } from "../lib/bytes/writer.ts";
+import { snappyEncodeBlock } from "../lib/compress/snappy.ts";
 import type { Entry } from "./entry.ts";
 import { EntryWriter, type Lines } from "./entry-writer.ts";
 import type { LabelSet } from "./label-set.ts";

@@ -2,10 +2,10 @@
  * Stores batches that one server rejected with 429 outside the queue, so that other streams can
  * proceed. Each batch is a numbered file: a queue record followed by its CRC-32C in 8 hex digits.
  */
-import { crc32c } from "../bytes/crc32c.ts";
-import { fromUtf8 } from "../bytes/text.ts";
-import { ByteWriter } from "../bytes/writer.ts";
-import { Changes } from "../concurrency/changes.ts";
+import { crc32c } from "../lib/bytes/crc32c.ts";
+import { fromUtf8 } from "../lib/bytes/text.ts";
+import { ByteWriter } from "../lib/bytes/writer.ts";
+import { Changes } from "../lib/concurrency/changes.ts";
 import type { Journal } from "../ports/journal.ts";
 import type { LogDisk } from "../ports/log-disk.ts";
 import type { Batch } from "./batcher.ts";

@@ -3,10 +3,10 @@
  *
  * 2: entry { 1: time { 1: seconds, 2: nanos }, 2: line, 3: metadata { 1: name, 2: value }… }
  */
-import { copyBytes, viewOf } from "../bytes/copy.ts";
-import { ProtoWriter } from "../bytes/proto.ts";
-import { uvarintSize, writeUvarint } from "../bytes/varint.ts";
-import { ByteWriter } from "../bytes/writer.ts";
+import { copyBytes, viewOf } from "../lib/bytes/copy.ts";
+import { ProtoWriter } from "../lib/bytes/proto.ts";
+import { uvarintSize, writeUvarint } from "../lib/bytes/varint.ts";
+import { ByteWriter } from "../lib/bytes/writer.ts";
 import type { Labels } from "../model/labels.ts";
 
 export interface Lines {

@@ -2,10 +2,10 @@
  * Adds a client's external labels to every stream of a push request. The stream's own labels take
  * precedence.
  */
-import { ProtoReader, ProtoWriter } from "../bytes/proto.ts";
-import { snappyDecodeBlock, snappyEncodeBlock } from "../compress/snappy.ts";
-import { parseLabels } from "../distributor/parse-labels.ts";
-import { byName, printLabels } from "../labels/labels.ts";
+import { ProtoReader, ProtoWriter } from "../lib/bytes/proto.ts";
+import { snappyDecodeBlock, snappyEncodeBlock } from "../lib/compress/snappy.ts";
+import { byName, printLabels } from "../lib/labels/labels.ts";
+import { parseLabels } from "../lib/labels/parse-labels.ts";
 import type { Labels } from "../model/labels.ts";
 
 /**

@@ -2,8 +2,8 @@
  * Formats the output of `-dry-run` and `-inspect`: entries as they would be sent, and each stage's
  * changes.
  */
-import { formatTime } from "../golang/time-layout.ts";
-import { printLabels } from "../labels/labels.ts";
+import { formatTime } from "../lib/go/time-layout.ts";
+import { printLabels } from "../lib/labels/labels.ts";
 import type { Entry } from "./entry.ts";
 import type { Inspector } from "./pipeline.ts";
 

@@ -2,7 +2,7 @@
  * An immutable label set. Adding or removing a label returns a cached set, so all lines of a stream
  * share one object and labels are never compared or formatted per line.
  */
-import { byName, printLabels } from "../labels/labels.ts";
+import { byName, printLabels } from "../lib/labels/labels.ts";
 import type { Label, Labels } from "../model/labels.ts";
 
 /** Limits the cached sets per label name, since values may have any cardinality. */

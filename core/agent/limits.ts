@@ -1,5 +1,5 @@
 /** Enforces `limits_config` on entries that leave a pipeline. */
-import { byteSize, sliceBytes } from "../golang/template/byte-text.ts";
+import { byteSize, sliceBytes } from "../lib/template/byte-text.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { Batcher } from "./batcher.ts";

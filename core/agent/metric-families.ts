@@ -2,7 +2,7 @@
  * The agent's metrics. Promtail's keep their names and labels, so that existing dashboards and
  * alerts work.
  */
-import type { FamilyInfo, Kind } from "../telemetry/metric-family.ts";
+import type { FamilyInfo, Kind } from "../server/telemetry/metric-family.ts";
 
 const HELP: Readonly<Record<Kind, Readonly<Record<string, string>>>> = {
   counter: {

@@ -3,7 +3,7 @@
  */
 
 import type { Clock } from "../ports/clock.ts";
-import { printFamilies } from "../telemetry/exposition.ts";
+import { printFamilies } from "../server/telemetry/exposition.ts";
 import type { LabelSet } from "./label-set.ts";
 
 export interface PipelineMetric {

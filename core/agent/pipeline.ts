@@ -1,5 +1,5 @@
 /** Compiles and runs the `pipeline_stages` of a scrape config. */
-import { GoError } from "../golang/go-error.ts";
+import { GoError } from "../lib/go/go-error.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { Entry } from "./entry.ts";
 import {

@@ -1,9 +1,9 @@
 /** Parses and formats promtail's positions file, which maps each source to an offset. */
 
-import { compareText } from "../bytes/text.ts";
 import { writeYaml } from "../config/write-yaml.ts";
 import { readYaml } from "../config/yaml.ts";
-import { GoError } from "../golang/go-error.ts";
+import { compareText } from "../lib/bytes/text.ts";
+import { GoError } from "../lib/go/go-error.ts";
 
 export interface Position {
   /** The offset as a string, as promtail saves it. "" means that the source is finished. */

@@ -1,12 +1,12 @@
 /** Tests batch sizes, timestamps and limits in the entry processor. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { rawBytes, rawText } from "../bytes/raw-text.ts";
-import { snappyDecodeBlock } from "../compress/snappy.ts";
-import { decodeProto } from "../distributor/decode-proto.ts";
-import { LineBounds } from "../logfile/line-pieces.ts";
+import { LineBounds } from "../analysis/logfile/line-pieces.ts";
+import { decodeProto } from "../ingest/codec/decode-proto.ts";
+import { rawBytes, rawText } from "../lib/bytes/raw-text.ts";
+import { snappyDecodeBlock } from "../lib/compress/snappy.ts";
+import { Metrics } from "../server/telemetry/metrics.ts";
 import { Random } from "../sim/random.ts";
-import { Metrics } from "../telemetry/metrics.ts";
 import { readAgentConfig } from "./config/config.ts";
 import { LabelSet } from "./label-set.ts";
 import { Pipeline } from "./pipeline.ts";

@@ -3,8 +3,8 @@
  * Batches go to the sink together with the positions of their sources.
  */
 
-import { rawText } from "../bytes/raw-text.ts";
-import { toHex } from "../bytes/text.ts";
+import { rawText } from "../lib/bytes/raw-text.ts";
+import { toHex } from "../lib/bytes/text.ts";
 import type { Clock, Random } from "../ports/clock.ts";
 import type { Meter } from "../ports/meter.ts";
 import { type Batch, Batcher } from "./batcher.ts";

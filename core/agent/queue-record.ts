@@ -7,8 +7,8 @@
  *
  * The version in the directory's `state.json` also covers this format.
  */
-import { ProtoReader, ProtoWriter } from "../bytes/proto.ts";
-import { ByteWriter } from "../bytes/writer.ts";
+import { ProtoReader, ProtoWriter } from "../lib/bytes/proto.ts";
+import { ByteWriter } from "../lib/bytes/writer.ts";
 import type { Batch } from "./batcher.ts";
 import type { Position } from "./positions.ts";
 

@@ -4,8 +4,8 @@
  */
 import type { Journal } from "../ports/journal.ts";
 import type { LogDisk } from "../ports/log-disk.ts";
-import { segmentName } from "../wal/layout.ts";
-import { readSegment } from "../wal/segment-reader.ts";
+import { segmentName } from "../storage/wal/layout.ts";
+import { readSegment } from "../storage/wal/segment-reader.ts";
 import { decodeRecord, type QueueRecord } from "./queue-record.ts";
 
 interface Segment {

@@ -6,14 +6,14 @@
  * Records are stored in WAL segments. A segment is deleted once every client has sent it and its
  * positions are saved.
  */
-import { ByteWriter } from "../bytes/writer.ts";
-import { Changes } from "../concurrency/changes.ts";
-import { Semaphore } from "../concurrency/semaphore.ts";
+import { ByteWriter } from "../lib/bytes/writer.ts";
+import { Changes } from "../lib/concurrency/changes.ts";
+import { Semaphore } from "../lib/concurrency/semaphore.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Journal } from "../ports/journal.ts";
 import type { LogDisk } from "../ports/log-disk.ts";
-import { parseSegmentNames, segmentName } from "../wal/layout.ts";
-import { WalWriter } from "../wal/writer.ts";
+import { parseSegmentNames, segmentName } from "../storage/wal/layout.ts";
+import { WalWriter } from "../storage/wal/writer.ts";
 import type { Batch } from "./batcher.ts";
 import type { Position } from "./positions.ts";
 import { encodeRecord, type QueueRecord } from "./queue-record.ts";

@@ -1,8 +1,8 @@
 /** Compiles the selector of a `match` stage: a LogQL log query that is evaluated per line. */
 
-import { rawBytes } from "../bytes/raw-text.ts";
-import { labelsOf } from "../labels/labels.ts";
-import { type CompiledMatcher, compileMatcher } from "../labels/matcher.ts";
+import { rawBytes } from "../lib/bytes/raw-text.ts";
+import { labelsOf } from "../lib/labels/labels.ts";
+import { type CompiledMatcher, compileMatcher } from "../lib/labels/matcher.ts";
 import { compileLineFilter, type LineFilter } from "../logql/stages/line-filter.ts";
 import { compilePipeline } from "../logql/stages/pipeline.ts";
 import type { LogExpr } from "../logql/syntax/ast.ts";

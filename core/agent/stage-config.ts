@@ -3,11 +3,11 @@
  * all type errors at once, with the same messages.
  */
 
-import { compareText } from "../bytes/text.ts";
-import { nearest } from "../config/nearest.ts";
 import { freeScalar } from "../config/scalars.ts";
 import type { YamlNode } from "../config/yaml.ts";
-import { GoError } from "../golang/go-error.ts";
+import { compareText } from "../lib/bytes/text.ts";
+import { GoError } from "../lib/go/go-error.ts";
+import { nearest } from "../lib/text/nearest.ts";
 
 export type YamlValue = string | number | boolean | null | readonly YamlValue[] | YamlValueMap;
 export interface YamlValueMap {

@@ -1,5 +1,5 @@
 /** The types and dependencies of pipeline stages. */
-import type { Functions } from "../golang/template/sprig/sprig.ts";
+import type { Functions } from "../lib/template/sprig/sprig.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Clock, Random } from "../ports/clock.ts";
 import type { Journal } from "../ports/journal.ts";

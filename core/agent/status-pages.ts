@@ -1,7 +1,8 @@
 /** Renders the agent's `/targets` and `/service-discovery` pages. */
-import { escapeHtml } from "../http/html.ts";
-import { byName } from "../labels/labels.ts";
+
+import { byName } from "../lib/labels/labels.ts";
 import type { Label } from "../model/labels.ts";
+import { escapeHtml } from "../server/http/html.ts";
 
 export interface TargetStatus {
   readonly job: string;

@@ -1,8 +1,9 @@
 /** Holds the current active and dropped targets of all scrape configs. */
+
+import type { TargetLabels } from "../lib/labels/relabel.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { ScrapeConfig } from "./config/config.ts";
 import type { Job } from "./processor.ts";
-import type { TargetLabels } from "./relabel.ts";
 import { resolveTarget, type Target } from "./target.ts";
 
 /** A service discovery mechanism. */

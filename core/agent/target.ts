@@ -1,7 +1,8 @@
 /** Relabels a discovered target to get its file pattern and stream labels. */
+
+import { type RelabelRule, relabel, type TargetLabels } from "../lib/labels/relabel.ts";
 import type { Label } from "../model/labels.ts";
 import { LabelSet } from "./label-set.ts";
-import { type RelabelRule, relabel, type TargetLabels } from "./relabel.ts";
 
 export type Target =
   | {

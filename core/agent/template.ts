@@ -1,11 +1,11 @@
 /**
  * Compiles the Go templates of stages, with promtail's functions and the extracted values as data.
  */
-import { TemplateEffort } from "../golang/template/limits.ts";
-import { parseTemplate } from "../golang/template/parse.ts";
-import { runTemplate } from "../golang/template/run.ts";
-import { regexCache } from "../golang/template/template.ts";
-import type { Value } from "../golang/template/values.ts";
+import { TemplateEffort } from "../lib/template/limits.ts";
+import { parseTemplate } from "../lib/template/parse.ts";
+import { runTemplate } from "../lib/template/run.ts";
+import { regexCache } from "../lib/template/template.ts";
+import type { Value } from "../lib/template/values.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { StageDeps } from "./stage.ts";
 

@@ -4,7 +4,7 @@
  * server that was begun without a file: nobody's labels change there. Without `compatibility`, a file's schema and keys
  * decide a few of the defaults.
  */
-import { quote } from "../golang/quote.ts";
+import { quote } from "../lib/go/quote.ts";
 import { Config } from "./config.ts";
 import { KEYS } from "./keys.ts";
 import { activePeriod } from "./validate-schema.ts";

@@ -1,6 +1,6 @@
 /** Days such as 2023-10-31, refused in the words of Go's time package. */
-import { GoError } from "../golang/go-error.ts";
-import { quote } from "../golang/quote.ts";
+import { GoError } from "../lib/go/go-error.ts";
+import { quote } from "../lib/go/quote.ts";
 
 const LAYOUT = '"2006-01-02"';
 

@@ -3,12 +3,12 @@
  * without a flag go by their path. A flag goes before its variable, the variable before the file. Values show
  * in no message: they may be secrets.
  */
-import { quote } from "../golang/quote.ts";
+import { quote } from "../lib/go/quote.ts";
+import { nearest } from "../lib/text/nearest.ts";
 import { ConfigError } from "./config-error.ts";
 import type { Environment } from "./expand.ts";
 import { PROCESS_FLAGS, type ProcessFlag, TEXT_FLAGS } from "./flags.ts";
 import { FLAGS, isScalar, KEYS, type Key } from "./keys.ts";
-import { nearest } from "./nearest.ts";
 import { SCALARS } from "./scalars.ts";
 import type { Layer, Value } from "./value.ts";
 

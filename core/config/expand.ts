@@ -6,7 +6,7 @@
  * where the variable is not set.
  */
 
-import { toLower, toUpper } from "../golang/letter-case.ts";
+import { toLower, toUpper } from "../lib/go/letter-case.ts";
 import { BadRequest } from "../model/errors.ts";
 import { edited } from "./expand-edit.ts";
 

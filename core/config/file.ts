@@ -2,10 +2,10 @@
  * A file's text as a layer of values. Every key is checked against the tree of known keys, and reading
  * goes on after a mistake: all of them are reported at once, each with its line.
  */
-import { quote } from "../golang/quote.ts";
+import { quote } from "../lib/go/quote.ts";
+import { nearest } from "../lib/text/nearest.ts";
 import type { Place } from "../model/place.ts";
 import { type BlockKeys, isScalar, KEYS, type Key, keysIn, TREE, treeOf } from "./keys.ts";
-import { nearest } from "./nearest.ts";
 import { freeScalar, mismatch, SCALARS } from "./scalars.ts";
 import type { Item, Layer, Value } from "./value.ts";
 import {

@@ -2,9 +2,10 @@
  * Flags in Go's way: `-x=v`, `-x v`, `--x=v`, and a boolean by its name alone. Every key with a flag can be
  * set so; a few more say what the process is to do with its configuration.
  */
+
+import { nearest } from "../lib/text/nearest.ts";
 import { ConfigError } from "./config-error.ts";
 import { FLAGS, isScalar, type Key } from "./keys.ts";
-import { nearest } from "./nearest.ts";
 import { flagError, SCALARS } from "./scalars.ts";
 import type { Layer, Value } from "./value.ts";
 

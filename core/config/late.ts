@@ -1,5 +1,5 @@
 /** Sets newer keys from older ones that mean the same. These values stand above the file and the flags. */
-import { printGoDuration } from "../golang/duration.ts";
+import { printGoDuration } from "../lib/go/duration.ts";
 import { releaseOf } from "./compatibility.ts";
 import type { Config } from "./config.ts";
 import { KEYS, type Key } from "./keys.ts";

@@ -2,7 +2,7 @@
  * The file of `runtime_config.file`: limits of single tenants, and what to log of their pushes. It is read
  * again while we run, so reading is a function from text to values and nothing is kept here.
  */
-import { quote } from "../golang/quote.ts";
+import { quote } from "../lib/go/quote.ts";
 import { assert } from "../model/errors.ts";
 import type { Place } from "../model/place.ts";
 import { Config } from "./config.ts";

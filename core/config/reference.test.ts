@@ -17,7 +17,7 @@ const written = (name: string) =>
 const settings = allSettings();
 const effective = settings.filter((key) => ignoredReason(key) === undefined);
 
-test("the settings reference is up to date: run scripts/config-reference.ts", () => {
+test("the settings reference is up to date: run scripts/generate/config-reference.ts", () => {
   assert.equal(written("settings"), referencePage());
   assert.equal(written("ignored-settings"), ignoredPage());
 });

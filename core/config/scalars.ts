@@ -4,10 +4,10 @@ import {
   parsePromDuration,
   printGoDuration,
   printPromDuration,
-} from "../golang/duration.ts";
-import { parseGoFloat } from "../golang/float.ts";
-import { GoError } from "../golang/go-error.ts";
-import { quote } from "../golang/quote.ts";
+} from "../lib/go/duration.ts";
+import { parseGoFloat } from "../lib/go/float.ts";
+import { GoError } from "../lib/go/go-error.ts";
+import { quote } from "../lib/go/quote.ts";
 import { parseDay } from "./day.ts";
 import { maskSecret, maskUrls } from "./mask.ts";
 import type { ScalarType } from "./row.ts";

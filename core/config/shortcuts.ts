@@ -1,5 +1,5 @@
 /** The four settings that most servers need, as one flag each. Each stands for keys of the configuration. */
-import { quote } from "../golang/quote.ts";
+import { quote } from "../lib/go/quote.ts";
 import { ConfigError } from "./config-error.ts";
 import { isScalar, KEYS } from "./keys.ts";
 import { SCALARS } from "./scalars.ts";

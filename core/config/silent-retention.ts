@@ -1,5 +1,5 @@
 /** Retention that is asked for and deletes nothing, since the compactor has it off: people find out when a disk is full. */
-import { printPromDuration } from "../golang/duration.ts";
+import { printPromDuration } from "../lib/go/duration.ts";
 import type { Config } from "./config.ts";
 import type { Layer, Value } from "./value.ts";
 

@@ -1,6 +1,6 @@
 /** Sizes of Loki's configuration. Unlike the sizes of LogQL every unit counts by 1024. */
-import { GoError } from "../golang/go-error.ts";
-import { quote } from "../golang/quote.ts";
+import { GoError } from "../lib/go/go-error.ts";
+import { quote } from "../lib/go/quote.ts";
 
 const LETTERS = ["", "k", "m", "g", "t", "p", "e"];
 const NAMES = ["byte", "kilobyte", "megabyte", "gigabyte", "terabyte", "petabyte", "exabyte"];

@@ -1,7 +1,7 @@
 /** What must hold in `auth`, and in the keys of `server` that say who comes in. A mistake here must not open a door. */
 
-import { parseNetwork } from "../auth/addresses.ts";
-import { quote } from "../golang/quote.ts";
+import { quote } from "../lib/go/quote.ts";
+import { parseNetwork } from "../lib/net/addresses.ts";
 import { storedTenant } from "../model/tenant.ts";
 import { CERTIFICATE_FIELDS, normalizeDigest } from "../ports/sign-in.ts";
 import type { Config } from "./config.ts";
@@ -21,7 +21,7 @@ const SHA256 = /^[\da-fA-F]{64}$/;
 const ALGORITHM = /^((RS|PS|ES)(256|384|512)|EdDSA|Ed25519)$/;
 const KEY_SOURCES = ["jwks_url", "jwks_file", "public_key_file"] as const;
 const GRANTS = ["read", "write", "admin"] as const;
-/** As certificates are read (adapters/bun/tls-front.ts): a name that could be taken for two is none. */
+/** As certificates are read (adapters/runtime/bun/tls-front.ts): a name that could be taken for two is none. */
 const ALT_NAME = /^(DNS|URI|email|IP):[^",\s]+$/;
 const CLIENT_AUTH = "server.http_tls_config.client_auth_type";
 

@@ -1,7 +1,7 @@
 /** What must hold for `limits_config`, of all tenants or of one. */
 
-import { printPromDuration } from "../golang/duration.ts";
-import { quote } from "../golang/quote.ts";
+import { printPromDuration } from "../lib/go/duration.ts";
+import { quote } from "../lib/go/quote.ts";
 import type { Config } from "./config.ts";
 
 const DAY_NS = 86_400_000_000_000n;

@@ -1,6 +1,6 @@
 /** What must hold for `schema_config`. */
 
-import { quote } from "../golang/quote.ts";
+import { quote } from "../lib/go/quote.ts";
 import { DAY_MS } from "../model/schema.ts";
 import type { Config } from "./config.ts";
 import { dayMs } from "./day.ts";

@@ -60,7 +60,7 @@ for (const prefix of ["../i_", "a//i_", "/i_"]) {
     `${BLOCK}index prefix is "${prefix}", want the beginning of a name such as "index_"`,
   ]);
 }
-for (const path of ["index", "../index/", "/index/"]) {
+for (const path of ["index", "../storage/tsdb/", "/index/"]) {
   refused(`tables in ${path}`, period("chunks: {}").replace("i_", `i_, path_prefix: "${path}"`), [
     `${BLOCK}index path_prefix is "${path}", want a folder such as "index/"`,
   ]);

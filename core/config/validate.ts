@@ -1,6 +1,6 @@
 /** What must hold between values. Texts are Loki's where it has them. */
 
-import { quote } from "../golang/quote.ts";
+import { quote } from "../lib/go/quote.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
 import type { Config } from "./config.ts";
 import { KEYS } from "./keys.ts";

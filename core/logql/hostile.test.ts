@@ -5,17 +5,17 @@
 import assert from "node:assert/strict";
 import { cpuUsage } from "node:process";
 import { test } from "node:test";
-import { portableSearch } from "../bytes/search.ts";
-import { labelsOf } from "../labels/labels.ts";
+import { portableSearch } from "../lib/bytes/search.ts";
+import { labelsOf } from "../lib/labels/labels.ts";
+import { compileRegex } from "../lib/regex/regex.ts";
 import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { BadRequest, LimitExceeded } from "../model/errors.ts";
 import type { Limits } from "../model/limits.ts";
 import type { QueryResult } from "../model/result.ts";
 import { newScanStats } from "../model/stats.ts";
-import type { QueryParams } from "../query/plan/params.ts";
-import { evaluate } from "../query/testing/evaluate.ts";
-import { MemoryScanner, type TestEntry } from "../query/testing/memory-scanner.ts";
-import { compileRegex } from "../regex/regex.ts";
+import type { QueryParams } from "../query/engine/plan/params.ts";
+import { MemoryScanner, type TestEntry } from "../query/engine/scan/memory-scanner.ts";
+import { evaluate } from "../query/engine/testing/evaluate.ts";
 import { parseQuery } from "./syntax/parse.ts";
 
 const GUARD_MS = 10_000;

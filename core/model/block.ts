@@ -49,7 +49,7 @@ export interface StreamId {
   readonly labels: Labels;
   /** XXH64 of the labels (without `__name__`), or the number that a collision was mapped to. */
   readonly fingerprint: bigint;
-  /** Kept by core/labels/known-streams.ts: the number of all that were found equal to this one, 0 for none yet. */
+  /** Kept by core/lib/labels/known-streams.ts: the number of all that were found equal to this one, 0 for none yet. */
   known?: number;
 }
 

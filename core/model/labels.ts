@@ -1,4 +1,4 @@
-/** Label sets as plain values. Parsing, printing and hashing are in core/labels. */
+/** Label sets as plain values. Parsing, printing and hashing are in core/lib/labels. */
 
 /** One label pair: name, value. */
 export type Label = readonly [name: string, value: string];

@@ -1,4 +1,4 @@
-/** What a stream selector asks of one label. Compiling it to a test is in core/labels/matcher.ts. */
+/** What a stream selector asks of one label. Compiling it to a test is in core/lib/labels/matcher.ts. */
 
 export type MatchOp = "=" | "!=" | "=~" | "!~";
 

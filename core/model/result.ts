@@ -1,4 +1,4 @@
-/** What a query evaluates to. Turning it into Loki's JSON is in core/http. */
+/** What a query evaluates to. Turning it into Loki's JSON is in core/server/http. */
 import type { Labels } from "./labels.ts";
 
 export type QueryResult = StreamsResult | MatrixResult | VectorResult | ScalarResult;

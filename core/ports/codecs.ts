@@ -1,6 +1,6 @@
 /**
  * Compression as a port: each runtime has its own fast parts, core has a portable floor
- * (core/compress). An answer may come at once or as a promise; callers await only promises.
+ * (core/lib/compress). An answer may come at once or as a promise; callers await only promises.
  */
 
 /** Encoding byte of a chunk. */

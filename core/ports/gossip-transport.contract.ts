@@ -1,7 +1,7 @@
 /** What every GossipTransport does. An adapter's test calls this with a way to open one. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { utf8 } from "../bytes/text.ts";
+import { utf8 } from "../lib/bytes/text.ts";
 import type { GossipStream, GossipTransport } from "./gossip-transport.ts";
 
 export type OpenTransport = () => Promise<GossipTransport & { readonly address: string }>;

@@ -46,7 +46,7 @@ export interface Connections {
   upgrade(request: Request, run: RunSocket): Response | undefined;
 }
 
-/** The upgrade of core/http, which hands `env` on without knowing it. */
+/** The upgrade of core/server/http, which hands `env` on without knowing it. */
 export function upgrade(request: Request, env: unknown, run: RunSocket): Response | undefined {
   return (env as Connections).upgrade(request, run);
 }

@@ -1,7 +1,7 @@
 /**
  * The read interface of every source of log lines: ingesters, the store, remote members and files. A
  * source returns spans, whose bounds are known before their bytes are fetched, so a reader can sort
- * them, prefetch and stop early. core/query/scan/ordered-scan.ts orders and deduplicates their
+ * them, prefetch and stop early. core/query/engine/scan/ordered-scan.ts orders and deduplicates their
  * blocks.
  */
 import type { Block, StreamId } from "../model/block.ts";
@@ -95,7 +95,7 @@ export interface Span {
   /** Fetches the span and lists its blocks. Damage adds a query warning and gives no blocks. */
   open(selection?: RowSelection): Promise<readonly BlockHandle[]>;
   /**
-   * Fetches the span as plain data for another thread, where core/store/open-span.ts opens it.
+   * Fetches the span as plain data for another thread, where core/storage/store/open-span.ts opens it.
    * Resolves to undefined if only a warning remains. Absent for sources whose lines are free to read.
    */
   readonly data?: ((selection?: RowSelection) => Promise<SpanData | undefined>) | undefined;
@@ -128,7 +128,7 @@ export function deriveSpan(span: Span, changes: Partial<Span>): Span {
 
 /** A snapshot of another process's lines, taken when it listed their spans. Failures are ReaderLost. */
 export interface RemoteReader {
-  /** Partially aggregates these windows. query/exchange/pushdown.ts encodes the plan and decodes the result. */
+  /** Partially aggregates these windows. core/query/engine/exchange/pushdown.ts encodes the plan and decodes the result. */
   collect(work: Uint8Array, windows: readonly StreamWindow[]): Promise<Uint8Array>;
   /** A span of all lines in the window; `bytes` is their estimated size. */
   windowSpan(window: StreamWindow, bytes: number): Span;

@@ -1,4 +1,4 @@
-/** Our own metrics: counters, gauges and histograms with labels. core/http prints them for Prometheus. */
+/** Our own metrics: counters, gauges and histograms with labels. core/server/http prints them for Prometheus. */
 export interface Meter {
   /** Adds to a counter. `meter.count("loki_distributor_lines_received_total", 3, { tenant: "fake" })` */
   count(name: string, add: number, labels?: Readonly<Record<string, string>>): void;

@@ -1,5 +1,5 @@
 /**
- * Calls between the roles of a cluster, as gRPC has them. Messages are bytes here; core/rpc knows what they mean.
+ * Calls between the roles of a cluster, as gRPC has them. Messages are bytes here; core/cluster/rpc knows what they mean.
  *
  *   await peer.unary("/logproto.Pusher/Push", request, { metadata: { "x-scope-orgid": "fake" }, timeoutMs: 5000 });
  */

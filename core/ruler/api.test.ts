@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RulerHarness } from "../../fixtures/ruler/harness.ts";
-import { utf8 } from "../bytes/text.ts";
+import { utf8 } from "../lib/bytes/text.ts";
 
 const RULES = "/api/prom/rules";
 const WRITABLE = { ruler: { storage: { local: { writable: true } } } };

@@ -1,7 +1,7 @@
 /** Implements the rules API: reads and writes groups in the store, within the tenant's limits. */
 
-import { Semaphore } from "../concurrency/semaphore.ts";
 import { decodeTextFile } from "../config/decode-text-file.ts";
+import { Semaphore } from "../lib/concurrency/semaphore.ts";
 import { BadRequest, LimitExceeded } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { RuleApi } from "../ports/rules.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lineAt, RulerHarness } from "../../fixtures/ruler/harness.ts";
-import { fromUtf8 } from "../bytes/text.ts";
+import { fromUtf8 } from "../lib/bytes/text.ts";
 
 test("after a delete request, sample lines are neither saved nor sent again", async () => {
   const harness = new RulerHarness().setRules({

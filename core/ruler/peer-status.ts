@@ -2,14 +2,15 @@
  * Implements `base.Ruler/Rules`. Each ruler knows only its own groups, so the one serving a request
  * collects the status of the others.
  */
+
+import { callUnary } from "../cluster/rpc/call.ts";
+import { asTenant } from "../cluster/rpc/caller.ts";
+import type { MessageInit, MessageOf } from "../cluster/rpc/message.ts";
+import { RULER } from "../cluster/rpc/methods.ts";
+import type { PeerPool } from "../cluster/rpc/peer-pool.ts";
+import type { RULES_REQUEST, RULES_RESPONSE } from "../cluster/rpc/ruler.ts";
 import type { Tenant } from "../model/tenant.ts";
 import { msOf, nsOf } from "../model/time.ts";
-import { asTenant } from "../roles/caller.ts";
-import { callUnary } from "../rpc/call.ts";
-import type { MessageInit, MessageOf } from "../rpc/message.ts";
-import { RULER } from "../rpc/methods.ts";
-import type { PeerPool } from "../rpc/peer-pool.ts";
-import type { RULES_REQUEST, RULES_RESPONSE } from "../rpc/ruler.ts";
 import { publicErrorMessage } from "./error-message.ts";
 import { getAlertState } from "./evaluation/alert-state.ts";
 import type { EvaluationTiming } from "./evaluation/group-state.ts";

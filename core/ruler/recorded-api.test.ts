@@ -12,7 +12,7 @@ import {
   withEscapedLinks,
   withPlaceholders,
 } from "../../fixtures/ruler/recorded.ts";
-import { fromUtf8, toHex } from "../bytes/text.ts";
+import { fromUtf8, toHex } from "../lib/bytes/text.ts";
 
 interface Step extends RecordedResponse {
   readonly method: string;

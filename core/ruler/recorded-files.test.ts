@@ -14,8 +14,8 @@ import {
   withPlaceholders,
 } from "../../fixtures/ruler/recorded.ts";
 import { corpus } from "../../scripts/bench/corpus.ts";
-import { fromUtf8 } from "../bytes/text.ts";
-import { labelsOf } from "../labels/labels.ts";
+import { fromUtf8 } from "../lib/bytes/text.ts";
+import { labelsOf } from "../lib/labels/labels.ts";
 
 interface Recorded {
   readonly name: string;

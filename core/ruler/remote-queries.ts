@@ -2,17 +2,18 @@
  * Implements `evaluation.mode: remote`: sends rule queries to a frontend through
  * `httpgrpc.HTTP/Handle`.
  */
-import { utf8 } from "../bytes/text.ts";
-import { headerMessages } from "../frontend/http-messages.ts";
-import { QuerierApi } from "../frontend/querier-api.ts";
-import type { Queriers } from "../frontend/queriers.ts";
+
+import { callUnary } from "../cluster/rpc/call.ts";
+import { asTenant } from "../cluster/rpc/caller.ts";
+import { HTTP } from "../cluster/rpc/methods.ts";
+import type { PeerPool } from "../cluster/rpc/peer-pool.ts";
+import { utf8 } from "../lib/bytes/text.ts";
 import { BadRequest, LimitExceeded, Unavailable } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { QueryAnswer, QueryRequest } from "../ports/query-service.ts";
-import { asTenant } from "../roles/caller.ts";
-import { callUnary } from "../rpc/call.ts";
-import { HTTP } from "../rpc/methods.ts";
-import type { PeerPool } from "../rpc/peer-pool.ts";
+import { headerMessages } from "../query/frontend/http-messages.ts";
+import { QuerierApi } from "../query/frontend/querier-api.ts";
+import type { Queriers } from "../query/frontend/queriers.ts";
 import type { TenantRulerSettings } from "./settings.ts";
 
 export interface RemoteQueryDeps {

@@ -1,6 +1,6 @@
 /** The ruler polls the rule store and schedules the groups that the ring assigns to it. */
 
-import { Semaphore } from "../concurrency/semaphore.ts";
+import { Semaphore } from "../lib/concurrency/semaphore.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import type { RunQuery } from "./evaluation/queries.ts";

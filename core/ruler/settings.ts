@@ -6,7 +6,7 @@
 import type { Config } from "../config/config.ts";
 import type { LoadedConfig } from "../config/load.ts";
 import type { Layer } from "../config/value.ts";
-import { labelsOf } from "../labels/labels.ts";
+import { labelsOf } from "../lib/labels/labels.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { Journal } from "../ports/journal.ts";

@@ -1,9 +1,10 @@
 /** Assigns rule groups to rulers, and picks each group's offset within its interval. */
-import { fnv1, fnv1a } from "../bytes/fnv1.ts";
-import { utf8 } from "../bytes/text.ts";
+
+import { TokenTable } from "../cluster/ring/token-table.ts";
+import { fnv1, fnv1a } from "../lib/bytes/fnv1.ts";
+import { utf8 } from "../lib/bytes/text.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { Ring } from "../ports/ring.ts";
-import { TokenTable } from "../ring/token-table.ts";
 import type { GroupState } from "./evaluation/group-state.ts";
 import { getRuleIdentity, type StoredGroup } from "./rules/group.ts";
 

@@ -2,9 +2,9 @@
  * Formats the status of groups as the JSON of Prometheus' `rules` and `alerts` APIs, in Loki's
  * field order.
  */
-import { compareText } from "../bytes/text.ts";
-import { formatV } from "../golang/float.ts";
-import { escapeHtmlInJson } from "../golang/json-text.ts";
+import { compareText } from "../lib/bytes/text.ts";
+import { formatV } from "../lib/go/float.ts";
+import { escapeHtmlInJson } from "../lib/go/json-text.ts";
 import { nsOf, printNanos } from "../model/time.ts";
 import type { RuleFilter } from "../ports/rules.ts";
 import { type Alert, getAlertState, isActive } from "./evaluation/alert-state.ts";

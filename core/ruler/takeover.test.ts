@@ -7,10 +7,10 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { lineAt, RulerHarness, type RunningRuler } from "../../fixtures/ruler/harness.ts";
 import { ZERO_MS } from "../../fixtures/ruler/receivers.ts";
-import { fromUtf8, utf8 } from "../bytes/text.ts";
+import { MemoryRingStore } from "../cluster/ring/memory-store.ts";
+import { DEFAULT_RING, StoredRing } from "../cluster/ring/ring.ts";
+import { fromUtf8, utf8 } from "../lib/bytes/text.ts";
 import { checkTenant } from "../model/tenant.ts";
-import { MemoryRingStore } from "../ring/memory-store.ts";
-import { DEFAULT_RING, StoredRing } from "../ring/ring.ts";
 import { Random } from "../sim/random.ts";
 
 const ruler = { webhook_url: "http://hook.test/secret" };

@@ -3,7 +3,7 @@
  * cut, slow and heal links while calls are under way.
  */
 
-import { unlessAborted } from "../concurrency/unless-aborted.ts";
+import { unlessAborted } from "../lib/concurrency/unless-aborted.ts";
 import {
   type CallOptions,
   PEER_CLOSED,

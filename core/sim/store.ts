@@ -1,5 +1,5 @@
 /** An object store in memory: for tests, with faults, and for a server that keeps nothing. */
-import { compareText } from "../bytes/text.ts";
+import { compareText } from "../lib/bytes/text.ts";
 import { Unavailable } from "../model/errors.ts";
 import type {
   CallOptions,

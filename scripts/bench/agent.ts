@@ -17,8 +17,8 @@ import {
 } from "node:fs";
 import { parseArgs } from "node:util";
 import { inFolder, spawnLokits } from "../../cmd/testing/process.ts";
-import { snappyDecodeBlock } from "../../core/compress/snappy.ts";
-import { decodeProto } from "../../core/distributor/decode-proto.ts";
+import { decodeProto } from "../../core/ingest/codec/decode-proto.ts";
+import { snappyDecodeBlock } from "../../core/lib/compress/snappy.ts";
 import { lineBytes } from "../../core/model/block.ts";
 import { Random } from "../../core/sim/random.ts";
 

@@ -6,8 +6,8 @@
  */
 import { parseArgs } from "node:util";
 import { bindingsFor, type JsonStream, withWorker } from "../../cmd/edge/testing/deployed.ts";
-import { freePort } from "../services/free-port.ts";
-import { MockS3 } from "../services/mock-s3.ts";
+import { freePort } from "../integration/free-port.ts";
+import { MockS3 } from "../integration/mock-s3.ts";
 
 const { values } = parseArgs({
   options: { mb: { type: "string", default: "200" }, "push-mb": { type: "string", default: "1" } },

@@ -1,7 +1,7 @@
 /** Pushes the fixed corpus, for the scripts that need a few large streams. */
-import { ProtoWriter } from "../../core/bytes/proto.ts";
-import { snappyEncodeBlock } from "../../core/compress/snappy.ts";
-import { labelsOf, printLabels } from "../../core/labels/labels.ts";
+import { ProtoWriter } from "../../core/lib/bytes/proto.ts";
+import { snappyEncodeBlock } from "../../core/lib/compress/snappy.ts";
+import { labelsOf, printLabels } from "../../core/lib/labels/labels.ts";
 import { type CorpusEntry, type CorpusOptions, corpus } from "./corpus.ts";
 
 /** 271 MB of lines in 259 pushes. */

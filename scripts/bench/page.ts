@@ -6,10 +6,10 @@
  */
 import { cpus, loadavg } from "node:os";
 import { parseArgs } from "node:util";
-import { openBrowser, openPage } from "../../cmd/page/testing/browser.ts";
-import { measureBundleSizes } from "../../cmd/page/testing/bundle-size.ts";
-import { createStream, push, startPageServer } from "../../cmd/page/testing/server.ts";
-import { User } from "../../cmd/page/testing/user.ts";
+import { openBrowser, openPage } from "../../cmd/ui/testing/browser.ts";
+import { measureBundleSizes } from "../../cmd/ui/testing/bundle-size.ts";
+import { createStream, push, startPageServer } from "../../cmd/ui/testing/server.ts";
+import { User } from "../../cmd/ui/testing/user.ts";
 import {
   firstPaintMs,
   inputMs,

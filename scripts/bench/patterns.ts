@@ -2,11 +2,12 @@
  * What looking for patterns costs a push: lines of three kinds through the pattern store alone, in time of
  * the processor: `bun scripts/bench/patterns.ts [lines]`.
  */
-import { utf8 } from "../../core/bytes/text.ts";
-import { labelsOf } from "../../core/labels/labels.ts";
+
+import { DEFAULT_PATTERNS, PatternStore } from "../../core/analysis/patterns/pattern-store.ts";
+import { utf8 } from "../../core/lib/bytes/text.ts";
+import { labelsOf } from "../../core/lib/labels/labels.ts";
 import type { Block } from "../../core/model/block.ts";
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
-import { DEFAULT_PATTERNS, PatternStore } from "../../core/patterns/pattern-store.ts";
 import { SimClock } from "../../core/sim/clock.ts";
 
 const START = 1_700_000_000_000_000_000n;

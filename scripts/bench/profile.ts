@@ -7,19 +7,19 @@
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { gzipSync } from "node:zlib";
-import { bunProfiler } from "../../adapters/bun/profiler.ts";
-import { COMMAND_LIMITS } from "../../cmd/wire/query/command-limits.ts";
-import { runtime } from "../../cmd/wire/runtime.ts";
-import { openBuckets } from "../../cmd/wire/storage/bucket.ts";
+import { bunProfiler } from "../../adapters/runtime/bun/profiler.ts";
+import { runtime } from "../../cmd/platform/runtime.ts";
+import { openBuckets } from "../../cmd/stores/bucket.ts";
+import { COMMAND_LIMITS } from "../../cmd/stores/command-limits.ts";
 import { literalTenant } from "../../core/model/tenant.ts";
 import { nsOf } from "../../core/model/time.ts";
 import { SILENT } from "../../core/ports/journal.ts";
 import type { SampledStack } from "../../core/ports/profiler.ts";
 import { inlineWorkers } from "../../core/ports/workers.ts";
-import { runTask } from "../../core/query/exchange/run-task.ts";
-import type { TaskWorkers } from "../../core/query/exchange/tasks.ts";
-import { Querier } from "../../core/query/service.ts";
-import { encodePprof } from "../../core/telemetry/pprof.ts";
+import { runTask } from "../../core/query/engine/exchange/run-task.ts";
+import type { TaskWorkers } from "../../core/query/engine/exchange/tasks.ts";
+import { Querier } from "../../core/query/engine/service.ts";
+import { encodePprof } from "../../core/server/telemetry/pprof.ts";
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,

@@ -10,7 +10,7 @@ import { readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { buildServerConfig, withWebhook, writeJson } from "../../cmd/rules/testing/services.ts";
+import { buildServerConfig, withWebhook, writeJson } from "../../cmd/cli/rules/testing/services.ts";
 import { inFolder, type RunningServer, startServer } from "../../cmd/testing/process.ts";
 import { corpus, START_MS } from "./corpus.ts";
 import { Lokits, stopServer } from "./fleet/subjects.ts";

@@ -1,10 +1,10 @@
 /** CPU time of one S3 request, for each client in fresh processes: `bun scripts/bench/s3-requests.ts`. */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { openS3Options } from "../../cmd/wire/storage/s3.ts";
-import { pooled } from "../../core/concurrency/pooled.ts";
-import { REQUESTS_MAX } from "../../core/remote/open.ts";
-import type { S3Options } from "../../core/remote/s3-settings.ts";
+import { openS3Options } from "../../cmd/stores/s3.ts";
+import { pooled } from "../../core/lib/concurrency/pooled.ts";
+import { REQUESTS_MAX } from "../../core/storage/objstore/open.ts";
+import type { S3Options } from "../../core/storage/objstore/s3-settings.ts";
 
 type Figures = Record<string, number>;
 
@@ -16,7 +16,7 @@ if (process.argv[2] === undefined) await compare();
 else console.log(JSON.stringify(await measure(JSON.parse(process.argv[2]))));
 
 async function compare(): Promise<void> {
-  const { startMinio, WITHOUT_MINIO } = await import("../services/minio.ts");
+  const { startMinio, WITHOUT_MINIO } = await import("../integration/minio.ts");
   const minio = await startMinio();
   if (minio === undefined) throw new Error(WITHOUT_MINIO);
   try {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fromUtf8 } from "../../core/bytes/text.ts";
-import { snappyDecodeBlock, snappyEncodeBlock } from "../../core/compress/snappy.ts";
-import { decodeProto } from "../../core/distributor/decode-proto.ts";
+import { decodeProto } from "../../core/ingest/codec/decode-proto.ts";
+import { fromUtf8 } from "../../core/lib/bytes/text.ts";
+import { snappyDecodeBlock, snappyEncodeBlock } from "../../core/lib/compress/snappy.ts";
 import { corpus } from "./corpus.ts";
 import { LOAD } from "./load.ts";
 import { bodyAt, makeBodies } from "./soak-bodies.ts";

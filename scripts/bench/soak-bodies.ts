@@ -2,11 +2,11 @@
  * The pushes of soak-load.ts. They are compressed once, and only their times are written anew: the sender shares its cores with
  * the server that it measures.
  */
-import { ByteCursor } from "../../core/bytes/cursor.ts";
-import { ProtoWriter } from "../../core/bytes/proto.ts";
-import { ByteWriter } from "../../core/bytes/writer.ts";
-import { snappyEncodeBlock } from "../../core/compress/snappy.ts";
-import { labelsOf, printLabels } from "../../core/labels/labels.ts";
+import { ByteCursor } from "../../core/lib/bytes/cursor.ts";
+import { ProtoWriter } from "../../core/lib/bytes/proto.ts";
+import { ByteWriter } from "../../core/lib/bytes/writer.ts";
+import { snappyEncodeBlock } from "../../core/lib/compress/snappy.ts";
+import { labelsOf, printLabels } from "../../core/lib/labels/labels.ts";
 import { corpus } from "./corpus.ts";
 import { LOAD } from "./load.ts";
 

@@ -8,7 +8,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { freePort } from "../services/free-port.ts";
+import { freePort } from "../integration/free-port.ts";
 
 const { values } = parseArgs({ options: { rounds: { type: "string", default: "10" } } });
 const root = join(import.meta.dirname, "../..");

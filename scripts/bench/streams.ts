@@ -4,28 +4,29 @@
  * and from several of them that know the same streams. `bun scripts/bench/streams.ts [streams]`. The
  * requests go through the HTTP API without a socket.
  */
-import { portableSearch } from "../../core/bytes/search.ts";
-import { utf8 } from "../../core/bytes/text.ts";
-import { portableCodecs } from "../../core/compress/codecs.ts";
-import { makeApp } from "../../core/http/app.ts";
-import { DEFAULT_HTTP_SETTINGS } from "../../core/http/services.ts";
-import { withoutTenant } from "../../core/index/table.ts";
-import { IndexWriter } from "../../core/index/writer.ts";
-import { Ingester } from "../../core/ingester/ingester.ts";
-import { IngesterLife } from "../../core/ingester/lifecycle.ts";
-import { DEFAULT_INGESTER } from "../../core/ingester/settings.ts";
-import { IngesterSource } from "../../core/ingester/source.ts";
-import { labelsOf, printLabels } from "../../core/labels/labels.ts";
+
+import { Ingester } from "../../core/ingest/ingester/ingester.ts";
+import { IngesterLife } from "../../core/ingest/ingester/lifecycle.ts";
+import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
+import { IngesterSource } from "../../core/ingest/ingester/source.ts";
+import { portableSearch } from "../../core/lib/bytes/search.ts";
+import { utf8 } from "../../core/lib/bytes/text.ts";
+import { portableCodecs } from "../../core/lib/compress/codecs.ts";
+import { labelsOf, printLabels } from "../../core/lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
 import { DAY_MS, type Schema } from "../../core/model/schema.ts";
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
 import { SILENT } from "../../core/ports/journal.ts";
 import type { LogSource } from "../../core/ports/log-source.ts";
 import { UNMETERED } from "../../core/ports/meter.ts";
-import { Querier } from "../../core/query/service.ts";
+import { Querier } from "../../core/query/engine/service.ts";
+import { DEFAULT_HTTP_SETTINGS } from "../../core/server/http/services.ts";
+import { makeApp } from "../../core/server/routes/app.ts";
 import { SimClock } from "../../core/sim/clock.ts";
 import { MemoryObjectStore } from "../../core/sim/store.ts";
-import { Bucket } from "../../core/store/bucket.ts";
+import { Bucket } from "../../core/storage/store/bucket.ts";
+import { withoutTenant } from "../../core/storage/tsdb/table.ts";
+import { IndexWriter } from "../../core/storage/tsdb/writer.ts";
 import { testServices } from "../../fixtures/http/fakes.ts";
 
 /** `bun scripts/bench/streams.ts 100000 memory` measures the first alone. */

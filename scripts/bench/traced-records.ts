@@ -1,6 +1,6 @@
 /** Log records as a collector of OpenTelemetry sends them: short lines, each with about twenty pairs of metadata, three of them its own. */
-import { ProtoWriter } from "../../core/bytes/proto.ts";
-import { fromHex } from "../../core/bytes/text.ts";
+import { ProtoWriter } from "../../core/lib/bytes/proto.ts";
+import { fromHex } from "../../core/lib/bytes/text.ts";
 
 const SERVICES = 8;
 const OF_RESOURCE = [

@@ -1,8 +1,8 @@
 /** The worker as it is deployed, in workerd, the runtime of Cloudflare's. */
 import assert from "node:assert/strict";
-import { bundleWorker } from "../../../scripts/bundles.ts";
-import { startWorkerd, type WorkerdOptions } from "../../../scripts/services/miniflare.ts";
-import { type S3Service, TEST_KEYS } from "../../../scripts/services/s3-service.ts";
+import { bundleWorker } from "../../../scripts/build/bundles.ts";
+import { startWorkerd, type WorkerdOptions } from "../../../scripts/integration/miniflare.ts";
+import { type S3Service, TEST_KEYS } from "../../../scripts/integration/s3-service.ts";
 
 export const TOKEN = "a-token-of-more-than-twenty-characters";
 

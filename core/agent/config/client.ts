@@ -1,10 +1,11 @@
 /** Parses and validates the `clients` blocks, each of which describes a server to push to. */
-import { utf8 } from "../../bytes/text.ts";
-import { xxhash64 } from "../../bytes/xxhash64.ts";
+
 import { maskUrls } from "../../config/mask.ts";
 import type { Item } from "../../config/value.ts";
 import type { YamlNode } from "../../config/yaml.ts";
-import { GoError } from "../../golang/go-error.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
+import { xxhash64 } from "../../lib/bytes/xxhash64.ts";
+import { GoError } from "../../lib/go/go-error.ts";
 import type { Label } from "../../model/labels.ts";
 import { asMillis, asString, nodeAt, readLabels } from "./values.ts";
 

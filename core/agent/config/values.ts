@@ -4,8 +4,8 @@
  */
 import type { Item, Value } from "../../config/value.ts";
 import type { YamlNode } from "../../config/yaml.ts";
-import { GoError } from "../../golang/go-error.ts";
-import { quote } from "../../golang/quote.ts";
+import { GoError } from "../../lib/go/go-error.ts";
+import { quote } from "../../lib/go/quote.ts";
 import type { Label } from "../../model/labels.ts";
 
 export function asItems(value: Value | undefined): readonly Item[] {

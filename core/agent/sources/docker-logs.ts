@@ -8,9 +8,9 @@
  * newline.
  */
 
-import { rawText } from "../../bytes/raw-text.ts";
-import { ByteWriter } from "../../bytes/writer.ts";
-import { parseRfc3339 } from "../../golang/rfc3339.ts";
+import { rawText } from "../../lib/bytes/raw-text.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { parseRfc3339 } from "../../lib/go/rfc3339.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { ReadBuffer } from "./read-buffer.ts";
 

@@ -1,7 +1,7 @@
 /** Tests the syslog, journal export and Docker decoders with input split at arbitrary points. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { utf8 } from "../../bytes/text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import { DockerLogs } from "./docker-logs.ts";
 import { JournalExport } from "./journal-export.ts";
 import { SyslogFrames } from "./syslog-frames.ts";

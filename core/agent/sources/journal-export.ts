@@ -4,7 +4,7 @@
  *   NAME=text \n
  *   NAME \n size (u64, little-endian) bytes \n
  */
-import { rawText } from "../../bytes/raw-text.ts";
+import { rawText } from "../../lib/bytes/raw-text.ts";
 import type { Label } from "../../model/labels.ts";
 import { ReadBuffer } from "./read-buffer.ts";
 

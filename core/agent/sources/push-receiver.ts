@@ -3,20 +3,16 @@
  * are queued.
  */
 
-import { rawText } from "../../bytes/raw-text.ts";
-import { getRowPairs, pairsToStrings } from "../../chunk/entry-equality.ts";
-import { Pacer } from "../../concurrency/pacer.ts";
-import { paced } from "../../concurrency/steps.ts";
-import { decompressBody, openBody, type PushBody } from "../../distributor/body.ts";
-import { BATCH_HEADER, KnownBatches } from "../../distributor/known-batches.ts";
-import { openOtlpBody } from "../../distributor/otlp-body.ts";
-import { otlpRulesOf } from "../../distributor/otlp-rules.ts";
-import { OtlpStreams } from "../../distributor/otlp-streams.ts";
-import { parseLabels } from "../../distributor/parse-labels.ts";
-import { answerOf, textResponse } from "../../http/errors.ts";
-import { PushGate } from "../../http/push-gate.ts";
-import { withPush } from "../../http/read-push.ts";
-import { LineBounds } from "../../logfile/line-pieces.ts";
+import { LineBounds } from "../../analysis/logfile/line-pieces.ts";
+import { decompressBody, openBody, type PushBody } from "../../ingest/codec/body.ts";
+import { openOtlpBody } from "../../ingest/codec/otlp-body.ts";
+import { otlpRulesOf } from "../../ingest/codec/otlp-rules.ts";
+import { OtlpStreams } from "../../ingest/codec/otlp-streams.ts";
+import { BATCH_HEADER, KnownBatches } from "../../ingest/distributor/known-batches.ts";
+import { rawText } from "../../lib/bytes/raw-text.ts";
+import { Pacer } from "../../lib/concurrency/pacer.ts";
+import { paced } from "../../lib/concurrency/steps.ts";
+import { parseLabels } from "../../lib/labels/parse-labels.ts";
 import type { Block } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
@@ -25,6 +21,10 @@ import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { Meter } from "../../ports/meter.ts";
+import { answerOf, textResponse } from "../../server/http/errors.ts";
+import { PushGate } from "../../server/http/push-gate.ts";
+import { withPush } from "../../server/http/read-push.ts";
+import { getRowPairs, pairsToStrings } from "../../storage/chunk/entry-equality.ts";
 import type { ScrapeConfig } from "../config/config.ts";
 import { asMillis } from "../config/values.ts";
 import { Entry } from "../entry.ts";

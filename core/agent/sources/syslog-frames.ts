@@ -2,7 +2,7 @@
  * Splits a byte stream into syslog messages (RFC 6587). Each has a length prefix, as in `11 <13>1 -
  * - …`, or ends with a newline.
  */
-import { rawText } from "../../bytes/raw-text.ts";
+import { rawText } from "../../lib/bytes/raw-text.ts";
 import { ReadBuffer } from "./read-buffer.ts";
 
 const NEWLINE = 10;

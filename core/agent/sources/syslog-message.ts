@@ -4,7 +4,7 @@
  *   RFC 5424   <165>1 2003-10-11T22:14:15.003Z host app 4711 ID47 [origin ip="10.0.0.1"] text
  *   RFC 3164   <34>Oct 11 22:14:15 host app[4711]: text
  */
-import { parseRfc3339 } from "../../golang/rfc3339.ts";
+import { parseRfc3339 } from "../../lib/go/rfc3339.ts";
 import type { Label } from "../../model/labels.ts";
 import { sanitizeLabelName } from "../target.ts";
 

@@ -1,5 +1,5 @@
 /** The `cri` stage: unwraps the log format of container runtimes. */
-import { rawBytes, rawText } from "../../bytes/raw-text.ts";
+import { rawBytes, rawText } from "../../lib/bytes/raw-text.ts";
 import type { Entry } from "../entry.ts";
 import type { BufferingStage, Next, SimpleStage, StageDeps } from "../stage.ts";
 import { decodeStage, type YamlValue } from "../stage-config.ts";

@@ -1,11 +1,11 @@
 /** The `drop` stage: drops a line if all configured conditions hold. */
-import { utf8Size } from "../../bytes/text.ts";
-import { parseByteSize } from "../../golang/bytes-size.ts";
-import { parseGoDuration } from "../../golang/duration.ts";
-import { GoError } from "../../golang/go-error.ts";
-import { toUpper } from "../../golang/letter-case.ts";
-import { quote } from "../../golang/quote.ts";
-import { byteSize } from "../../golang/template/byte-text.ts";
+import { utf8Size } from "../../lib/bytes/text.ts";
+import { parseByteSize } from "../../lib/go/bytes-size.ts";
+import { parseGoDuration } from "../../lib/go/duration.ts";
+import { GoError } from "../../lib/go/go-error.ts";
+import { toUpper } from "../../lib/go/letter-case.ts";
+import { quote } from "../../lib/go/quote.ts";
+import { byteSize } from "../../lib/template/byte-text.ts";
 import { type Entry, formatExtracted } from "../entry.ts";
 import { countDropped, type SimpleStage, type StageDeps } from "../stage.ts";
 import { decodeStage, type YamlValue } from "../stage-config.ts";

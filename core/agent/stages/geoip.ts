@@ -1,5 +1,5 @@
 /** The `geoip` stage: adds labels with the location of an IP address. */
-import { GoError } from "../../golang/go-error.ts";
+import { GoError } from "../../lib/go/go-error.ts";
 import { formatExtracted } from "../entry.ts";
 import type { GeoLookup, SimpleStage, StageDeps } from "../stage.ts";
 import { decodeStage, type YamlValue } from "../stage-config.ts";

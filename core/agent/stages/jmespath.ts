@@ -1,7 +1,7 @@
 /** Compiles the JMESPath expressions of the `json` stage. */
 // The library of JMESPath's own author: https://github.com/jmespath/jmespath.js.
 import jmespath from "jmespath";
-import { GoError } from "../../golang/go-error.ts";
+import { GoError } from "../../lib/go/go-error.ts";
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 

@@ -1,6 +1,6 @@
 /** The `json` stage: extracts values with JMESPath expressions. */
-import { GoError } from "../../golang/go-error.ts";
-import { escapeHtmlInJson } from "../../golang/json-text.ts";
+import { GoError } from "../../lib/go/go-error.ts";
+import { escapeHtmlInJson } from "../../lib/go/json-text.ts";
 import type { ExtractedValue } from "../entry.ts";
 import { countDropped, type SimpleStage, type StageDeps } from "../stage.ts";
 import { decodeStage, type YamlValue } from "../stage-config.ts";

@@ -1,5 +1,5 @@
 /** The stages that set or remove labels, and the one that adds structured metadata. */
-import { GoError } from "../../golang/go-error.ts";
+import { GoError } from "../../lib/go/go-error.ts";
 import { type Entry, formatExtracted } from "../entry.ts";
 import type { SimpleStage } from "../stage.ts";
 import { decodeNames, decodeStringMap, type YamlValue } from "../stage-config.ts";

@@ -2,8 +2,8 @@
  * The `limit` stage, which rate-limits lines, and the `sampling` stage, which keeps a random
  * fraction.
  */
-import { formatFixed } from "../../golang/float.ts";
-import { GoError } from "../../golang/go-error.ts";
+import { formatFixed } from "../../lib/go/float.ts";
+import { GoError } from "../../lib/go/go-error.ts";
 import { countDropped, type SimpleStage, type StageDeps } from "../stage.ts";
 import { decodeStage, type YamlValue } from "../stage-config.ts";
 

@@ -1,7 +1,7 @@
 /** The `logfmt` stage: extracts values by key. */
 
-import { rawBytes, rawText } from "../../bytes/raw-text.ts";
-import { GoError } from "../../golang/go-error.ts";
+import { rawBytes, rawText } from "../../lib/bytes/raw-text.ts";
+import { GoError } from "../../lib/go/go-error.ts";
 import { LogfmtScanner } from "../../logql/stages/logfmt-scan.ts";
 import type { SimpleStage, StageDeps } from "../stage.ts";
 import { decodeStage, type YamlValue } from "../stage-config.ts";

@@ -1,5 +1,5 @@
 /** The `match` stage: runs nested stages on the lines that match a selector, or drops them. */
-import { GoError } from "../../golang/go-error.ts";
+import { GoError } from "../../lib/go/go-error.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Entry } from "../entry.ts";
 import { compileSelector, type EntryPredicate } from "../selector.ts";

@@ -1,8 +1,8 @@
 /** The `metrics` stage: updates counters, gauges and histograms from log lines. */
-import { goDurationSeconds, parseGoDuration } from "../../golang/duration.ts";
-import { parseGoFloat } from "../../golang/float.ts";
-import { GoError } from "../../golang/go-error.ts";
-import { byteSize } from "../../golang/template/byte-text.ts";
+import { goDurationSeconds, parseGoDuration } from "../../lib/go/duration.ts";
+import { parseGoFloat } from "../../lib/go/float.ts";
+import { GoError } from "../../lib/go/go-error.ts";
+import { byteSize } from "../../lib/template/byte-text.ts";
 import { type Entry, type ExtractedValue, formatExtracted } from "../entry.ts";
 import { type PipelineMetric, type PipelineMetrics, VALID_NAME } from "../pipeline-metrics.ts";
 import type { SimpleStage, StageDeps } from "../stage.ts";

@@ -3,9 +3,9 @@
  * `firstline`.
  */
 
-import { parseGoDuration } from "../../golang/duration.ts";
-import { GoError } from "../../golang/go-error.ts";
-import type { Regex } from "../../regex/regex.ts";
+import { parseGoDuration } from "../../lib/go/duration.ts";
+import { GoError } from "../../lib/go/go-error.ts";
+import type { Regex } from "../../lib/regex/regex.ts";
 import type { Entry } from "../entry.ts";
 import type { BufferingStage, Next, StageDeps } from "../stage.ts";
 import { decodeStage, type YamlValue } from "../stage-config.ts";

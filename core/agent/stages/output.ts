@@ -1,9 +1,9 @@
 /** The stages that rewrite the line: `output`, `pack` and `decolorize`. */
 
-import { rawBytes, rawText } from "../../bytes/raw-text.ts";
-import { compareText } from "../../bytes/text.ts";
-import { GoError } from "../../golang/go-error.ts";
-import { jsonText } from "../../golang/json-text.ts";
+import { rawBytes, rawText } from "../../lib/bytes/raw-text.ts";
+import { compareText } from "../../lib/bytes/text.ts";
+import { GoError } from "../../lib/go/go-error.ts";
+import { jsonText } from "../../lib/go/json-text.ts";
 import { withoutEscapes } from "../../logql/stages/decolorize.ts";
 import { formatExtracted } from "../entry.ts";
 import type { SimpleStage, StageDeps } from "../stage.ts";

@@ -1,5 +1,5 @@
 /** The `regex` stage: extracts the named groups of the first match. */
-import { GoError } from "../../golang/go-error.ts";
+import { GoError } from "../../lib/go/go-error.ts";
 import type { SimpleStage } from "../stage.ts";
 import { decodeStage, type YamlValue } from "../stage-config.ts";
 import { checkSource, compileStageRegex, getSourceText } from "./source.ts";

@@ -1,5 +1,5 @@
 /** The `replace` stage: replaces each capture group with the result of a template. */
-import { GoError } from "../../golang/go-error.ts";
+import { GoError } from "../../lib/go/go-error.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { SimpleStage, StageDeps } from "../stage.ts";
 import { decodeStage, type YamlValue } from "../stage-config.ts";

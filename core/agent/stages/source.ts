@@ -1,7 +1,7 @@
 /** Helpers for the `source` and regex settings that several stages share. */
-import { GoError } from "../../golang/go-error.ts";
+import { GoError } from "../../lib/go/go-error.ts";
+import { compileRegex, type Regex } from "../../lib/regex/regex.ts";
 import { BadRequest } from "../../model/errors.ts";
-import { compileRegex, type Regex } from "../../regex/regex.ts";
 import { type Entry, formatExtracted } from "../entry.ts";
 
 /**

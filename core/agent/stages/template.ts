@@ -1,5 +1,5 @@
 /** The `template` stage: sets an extracted value from a Go template. */
-import { GoError } from "../../golang/go-error.ts";
+import { GoError } from "../../lib/go/go-error.ts";
 import type { SimpleStage, StageDeps } from "../stage.ts";
 import { decodeStage, type YamlValue } from "../stage-config.ts";
 import { compileStageTemplate } from "../template.ts";

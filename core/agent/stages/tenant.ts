@@ -1,5 +1,5 @@
 /** The `tenant` stage: sets the tenant of a line. */
-import { GoError } from "../../golang/go-error.ts";
+import { GoError } from "../../lib/go/go-error.ts";
 import { formatExtracted } from "../entry.ts";
 import type { SimpleStage } from "../stage.ts";
 import { decodeStage, type YamlValue } from "../stage-config.ts";

@@ -1,8 +1,8 @@
 /** The `timestamp` stage: parses an entry's timestamp from an extracted value. */
-import { civilOf } from "../../golang/civil.ts";
-import { GoError } from "../../golang/go-error.ts";
-import { parseTime } from "../../golang/time-parse.ts";
-import { loadZone, UTC, type Zone } from "../../golang/zone.ts";
+import { civilOf } from "../../lib/go/civil.ts";
+import { GoError } from "../../lib/go/go-error.ts";
+import { parseTime } from "../../lib/go/time-parse.ts";
+import { loadZone, UTC, type Zone } from "../../lib/go/zone.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { type Entry, formatExtracted } from "../entry.ts";
 import type { SimpleStage, StageDeps } from "../stage.ts";

@@ -3,7 +3,7 @@
  * decoded lazily, since most rows are dropped first.
  */
 
-import { grown } from "../../bytes/copy.ts";
+import { grown } from "../../lib/bytes/copy.ts";
 import { cleanText, hashText, ValueCache } from "./decode-text.ts";
 import { matchesAt } from "./find-bytes.ts";
 import { unescapeText } from "./json-unescape.ts";

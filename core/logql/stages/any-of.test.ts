@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch } from "../../bytes/search.ts";
-import { utf8 } from "../../bytes/text.ts";
+import { portableSearch } from "../../lib/bytes/search.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import { Random } from "../../sim/random.ts";
 import { anyOf } from "./any-of.ts";
 import { ContainsTest, FoldedTest, type LineTest } from "./line-predicates.ts";

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { portableSearch } from "../../bytes/search.ts";
-import { printLabels } from "../../labels/labels.ts";
+import { portableSearch } from "../../lib/bytes/search.ts";
+import { printLabels } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Expr, LogExpr, RangeAggregation } from "../syntax/ast.ts";
 import { parseQuery } from "../syntax/parse.ts";

@@ -3,7 +3,7 @@
  * returns them without allocating.
  */
 
-import { runeSize } from "../../bytes/rune.ts";
+import { runeSize } from "../../lib/bytes/rune.ts";
 
 const SEED = 0x811c9dc5 | 0;
 const PRIME = 0x01000193;

@@ -1,5 +1,5 @@
 /** `| decolorize`: removes terminal escape sequences from the line, in linear time. */
-import { isDigit, isLetter } from "../../bytes/ascii.ts";
+import { isDigit, isLetter } from "../../lib/bytes/ascii.ts";
 import { decodeText } from "./decode-text.ts";
 import type { Row, RowStage } from "./row.ts";
 

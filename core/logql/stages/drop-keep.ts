@@ -1,5 +1,5 @@
 /** `| drop a, b="x"` and `| keep …`. Their patterns are anchored. */
-import { type CompiledMatcher, compileMatcher } from "../../labels/matcher.ts";
+import { type CompiledMatcher, compileMatcher } from "../../lib/labels/matcher.ts";
 import type { NamesStage } from "../syntax/ast-stages.ts";
 import { DETAILS, ERROR, PRESERVE } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";

@@ -1,6 +1,6 @@
 /** Explains an empty result by finding the stage that dropped the last sampled lines. */
 
-import { utf8 } from "../../bytes/text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import type { Block, Entry } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";

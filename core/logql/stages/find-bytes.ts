@@ -1,5 +1,5 @@
 /** Finding bytes within one line. Whole blocks are searched through the ByteSearch port instead. */
-import { findLinear, VAIN_MAX } from "../../bytes/linear-search.ts";
+import { findLinear, VAIN_MAX } from "../../lib/bytes/linear-search.ts";
 
 /** Offset of the first `needle` in [from, end), or -1. An empty needle is found at `from`. */
 export function findBytes(text: Uint8Array, needle: Uint8Array, from: number, end: number): number {

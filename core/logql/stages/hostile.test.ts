@@ -1,7 +1,7 @@
 /** Pathological lines must be processed in linear time and without deep recursion. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch } from "../../bytes/search.ts";
+import { portableSearch } from "../../lib/bytes/search.ts";
 import type { LogExpr } from "../syntax/ast.ts";
 import { parseQuery } from "../syntax/parse.ts";
 import { compilePipeline } from "./pipeline.ts";

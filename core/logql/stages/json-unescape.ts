@@ -1,5 +1,5 @@
 /** The escapes of JSON strings: `\" \\ \/ \b \f \n \r \t \uXXXX`. */
-import { hexValue } from "../../bytes/ascii.ts";
+import { hexValue } from "../../lib/bytes/ascii.ts";
 import { decodeText } from "./decode-text.ts";
 
 const BACKSLASH = 0x5c;

@@ -3,7 +3,7 @@
  * Lines from one program repeat their key order, so each key also records its successor.
  */
 
-import { utf8 } from "../../bytes/text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import { matchesAt } from "./find-bytes.ts";
 
 export interface Key {

@@ -1,7 +1,7 @@
 /** `| level="error" and took > 1s`: conditions on labels. */
 
-import { utf8 } from "../../bytes/text.ts";
-import { compileIp } from "../../regex/ip.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
+import { compileIp } from "../../lib/regex/ip.ts";
 import type { CompareOp, LabelFilter } from "../syntax/ast-stages.ts";
 import { ERROR } from "./error-labels.ts";
 import type { LabelBuilder, LabelTest } from "./label-builder.ts";

@@ -1,5 +1,5 @@
 /** `| label_format a=b, c="{{ .d }}"`: renames and computes labels. */
-import type { TemplateData } from "../../golang/template/values.ts";
+import type { TemplateData } from "../../lib/template/values.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { LabelFormat } from "../syntax/ast-stages.ts";
 import { ERROR } from "./error-labels.ts";

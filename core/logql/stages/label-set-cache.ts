@@ -4,7 +4,7 @@
  * shape (the sorted names) and fills in only the values.
  */
 
-import { grown } from "../../bytes/copy.ts";
+import { grown } from "../../lib/bytes/copy.ts";
 import type { Label } from "../../model/labels.ts";
 import { PARSED, STREAM } from "./added-labels.ts";
 import type { BaseLabels } from "./base-labels.ts";

@@ -2,7 +2,7 @@
  * The final labels of a row. Equal label sets are interned, so grouping compares object identity
  * instead of text.
  */
-import { printLabels } from "../../labels/labels.ts";
+import { printLabels } from "../../lib/labels/labels.ts";
 import { LimitExceeded } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import { METADATA, PARSED, STREAM } from "./added-labels.ts";

@@ -1,7 +1,7 @@
 /** Equal labels must intern to one object, however they were produced. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch } from "../../bytes/search.ts";
+import { portableSearch } from "../../lib/bytes/search.ts";
 import { LimitExceeded } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { LogExpr } from "../syntax/ast.ts";

@@ -2,7 +2,7 @@
  * A shape is the sorted list of a row's final label names, computed once for all rows that share
  * it.
  */
-import { compareText } from "../../bytes/text.ts";
+import { compareText } from "../../lib/bytes/text.ts";
 import { STREAM } from "./added-labels.ts";
 import type { BaseLabels } from "./base-labels.ts";
 import { hashText } from "./decode-text.ts";

@@ -1,12 +1,12 @@
 /** `|= "a"`, `!~ "b|c"`, `|> "<_> d"`, `|= ip("10.0.0.0/8")`: conditions on lines. */
 
-import { rawBytes } from "../../bytes/raw-text.ts";
-import { fromUtf8, utf8 } from "../../bytes/text.ts";
+import { rawBytes } from "../../lib/bytes/raw-text.ts";
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import { compileIp } from "../../lib/regex/ip.ts";
+import type { Regex } from "../../lib/regex/regex.ts";
+import { type Simplified, simplifyRegex } from "../../lib/regex/simplify.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
-import { compileIp } from "../../regex/ip.ts";
-import type { Regex } from "../../regex/regex.ts";
-import { type Simplified, simplifyRegex } from "../../regex/simplify.ts";
 import type { LineFilterStage } from "../syntax/ast-stages.ts";
 import { anyOf } from "./any-of.ts";
 import {

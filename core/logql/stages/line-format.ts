@@ -1,5 +1,5 @@
 /** `| line_format "{{ .msg }}"`: a new line from the labels. */
-import type { TemplateData } from "../../golang/template/values.ts";
+import type { TemplateData } from "../../lib/template/values.ts";
 import type { Row, RowStage } from "./row.ts";
 import {
   compileLabelTemplate,

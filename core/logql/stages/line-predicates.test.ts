@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { portableSearch } from "../../bytes/search.ts";
+import { portableSearch } from "../../lib/bytes/search.ts";
 import type { Block } from "../../model/block.ts";
 import { compileLineFilter } from "./line-filter.ts";
 import { ContainsTest, FoldedTest, type LineTest } from "./line-predicates.ts";

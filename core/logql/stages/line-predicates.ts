@@ -3,7 +3,7 @@
  * once, from its first to its last selected line, and hits are mapped to lines.
  */
 
-import { utf8 } from "../../bytes/text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import type { Block } from "../../model/block.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import { findBytes, findFolded } from "./find-bytes.ts";

@@ -1,5 +1,5 @@
 /** The rows of a block that passed a log pipeline, with their labels and lazily decoded lines. */
-import { utf8 } from "../../bytes/text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import type { Block } from "../../model/block.ts";
 import { decodeText } from "./decode-text.ts";
 import type { LabelSet } from "./label-set.ts";

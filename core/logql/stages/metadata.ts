@@ -1,5 +1,5 @@
 /** Structured metadata of a row as labels. */
-import { metadataName, storedNameTest } from "../../labels/metadata-name.ts";
+import { metadataName, storedNameTest } from "../../lib/labels/metadata-name.ts";
 import type { MetadataColumn } from "../../model/block.ts";
 import { hashText } from "./decode-text.ts";
 import { DETAILS, ERROR } from "./error-labels.ts";

@@ -1,6 +1,6 @@
 /** The parts of a pattern expression as bytes. The text itself is read in core/logql/syntax. */
 
-import { utf8 } from "../../bytes/text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import { captureName, splitPattern } from "../syntax/pattern-text.ts";
 
 export type PatternPart =

@@ -2,7 +2,7 @@
  * Runs a log query's stages over blocks, synchronously. Line filters process a whole block; the
  * remaining rows go through the other stages one by one.
  */
-import { shortened } from "../../bytes/copy.ts";
+import { shortened } from "../../lib/bytes/copy.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { LogExpr } from "../syntax/ast.ts";

@@ -4,11 +4,11 @@
  * unchanged.
  */
 
-import { utf8 } from "../../bytes/text.ts";
-import { storedNameTest } from "../../labels/metadata-name.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
+import { storedNameTest } from "../../lib/labels/metadata-name.ts";
+import { type Simplified, simplifyRegex } from "../../lib/regex/simplify.ts";
 import type { Block } from "../../model/block.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
-import { type Simplified, simplifyRegex } from "../../regex/simplify.ts";
 import type { LabelFilter } from "../syntax/ast-stages.ts";
 import { anyOf } from "./any-of.ts";
 import type { BaseLabels } from "./base-labels.ts";

@@ -1,7 +1,7 @@
 /** The three kinds of values that can be compared and unwrapped: numbers, durations, sizes. */
-import { byteSizeError, parseByteSize } from "../../golang/bytes-size.ts";
-import { goDurationError, goDurationSeconds } from "../../golang/duration.ts";
-import { floatError, parseGoFloat } from "../../golang/float.ts";
+import { byteSizeError, parseByteSize } from "../../lib/go/bytes-size.ts";
+import { goDurationError, goDurationSeconds } from "../../lib/go/duration.ts";
+import { floatError, parseGoFloat } from "../../lib/go/float.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 import { parseFloatFast, parseSecondsFast, parseSizeFast } from "./number-fast-path.ts";
 

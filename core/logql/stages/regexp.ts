@@ -1,5 +1,5 @@
 /** `| regexp "(?P<name>…)"`: labels from the named groups of the leftmost match. */
-import { compileRegex, type Regex } from "../../regex/regex.ts";
+import { compileRegex, type Regex } from "../../lib/regex/regex.ts";
 import type { NameTable } from "./name-table.ts";
 import type { ParserHints } from "./parser-hints.ts";
 import { wantsName } from "./parser-hints.ts";

@@ -1,5 +1,5 @@
 /** The row that stages work on: its line, which they may change, its labels, and its time. */
-import { utf8Size } from "../../bytes/text.ts";
+import { utf8Size } from "../../lib/bytes/text.ts";
 import type { Block } from "../../model/block.ts";
 import type { BaseLabels } from "./base-labels.ts";
 import { decodeText, encodeInto } from "./decode-text.ts";

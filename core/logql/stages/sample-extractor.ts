@@ -2,7 +2,7 @@
  * Extracts the samples of a range aggregation from blocks. Each row that passes the stages yields a
  * value and its grouping labels.
  */
-import { shortened } from "../../bytes/copy.ts";
+import { shortened } from "../../lib/bytes/copy.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Grouping, RangeAggregation, RangeOp, VectorAggregation } from "../syntax/ast.ts";

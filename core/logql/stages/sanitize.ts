@@ -1,5 +1,5 @@
 /** Converts field names to valid label names. */
-import { trimSpace } from "../../golang/space.ts";
+import { trimSpace } from "../../lib/go/space.ts";
 
 const INVALID_CHARS = /[^A-Za-z0-9_]/gu;
 const DIGIT_FIRST = /^[0-9]/;

@@ -3,9 +3,9 @@ import {
   compileTemplate,
   type Template,
   type TemplateOptions,
-} from "../../golang/template/template.ts";
-import { TemplateError } from "../../golang/template/template-error.ts";
-import type { TemplateData } from "../../golang/template/values.ts";
+} from "../../lib/template/template.ts";
+import { TemplateError } from "../../lib/template/template-error.ts";
+import type { TemplateData } from "../../lib/template/values.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Stage } from "../syntax/ast-stages.ts";
 import { DETAILS, ERROR } from "./error-labels.ts";

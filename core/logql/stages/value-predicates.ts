@@ -1,5 +1,5 @@
 /** Regex predicates on label values, for `| a=~"…"`. */
-import { type Simplified, simplifyRegex } from "../../regex/simplify.ts";
+import { type Simplified, simplifyRegex } from "../../lib/regex/simplify.ts";
 
 export type ValueTest = (value: string) => boolean;
 

@@ -2,7 +2,7 @@
  * Locates the mistake in an invalid query and suggests a fix. The error text stays Loki's; the
  * command line prints this advice below it.
  */
-import { nearest } from "../../config/nearest.ts";
+import { nearest } from "../../lib/text/nearest.ts";
 import { findCommonMistake } from "./common-mistakes.ts";
 import { describeConfusable, isConfusableQuote, isConfusableSpace } from "./confusables.ts";
 import { ParseError } from "./errors.ts";

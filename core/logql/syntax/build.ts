@@ -1,5 +1,5 @@
 /** Builds the AST of metric queries, and of the query as a whole, from the parse tree. */
-import { parsePromDuration } from "../../golang/duration.ts";
+import { parsePromDuration } from "../../lib/go/duration.ts";
 import { assert } from "../../model/errors.ts";
 import type {
   BinaryOp,

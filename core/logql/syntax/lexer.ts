@@ -2,8 +2,8 @@
  * The LogQL lexer. It adds keywords, two-character operators, durations, sizes, ranges and flags to
  * the tokens of Go's text/scanner. A token ends at the scanner's next character.
  */
-import { parsePromDuration } from "../../golang/duration.ts";
-import { GoError } from "../../golang/go-error.ts";
+import { parsePromDuration } from "../../lib/go/duration.ts";
+import { GoError } from "../../lib/go/go-error.ts";
 import { readBytes, readDuration, readGoDuration, unquote } from "./literals.ts";
 import { isDigit, type LexError, TextScanner } from "./scanner.ts";
 import {

@@ -1,11 +1,11 @@
 /** Parses the values of LogQL literals. */
-import { escapeByte, rawBytes, rawText } from "../../bytes/raw-text.ts";
-import { parseByteSize } from "../../golang/bytes-size.ts";
-import { parseGoDuration, parsePromDuration } from "../../golang/duration.ts";
-import { floatError, parseGoFloat } from "../../golang/float.ts";
-import { GoError } from "../../golang/go-error.ts";
-import { parseGoInt } from "../../golang/integer.ts";
-import { unquoteString } from "../../golang/unquote.ts";
+import { escapeByte, rawBytes, rawText } from "../../lib/bytes/raw-text.ts";
+import { parseByteSize } from "../../lib/go/bytes-size.ts";
+import { parseGoDuration, parsePromDuration } from "../../lib/go/duration.ts";
+import { floatError, parseGoFloat } from "../../lib/go/float.ts";
+import { GoError } from "../../lib/go/go-error.ts";
+import { parseGoInt } from "../../lib/go/integer.ts";
+import { unquoteString } from "../../lib/go/unquote.ts";
 import { ParseError } from "./errors.ts";
 
 /** Parses a Prometheus (`1d12h`) or Go (`1.5h`) duration to nanoseconds, or returns undefined. */

@@ -1,6 +1,6 @@
 /**
  * Runs an LALR(1) parser over tokens to find the first unexpected token and the expected
- * alternatives, for error messages. It builds no tree. scripts/grammar.ts describes the table
+ * alternatives, for error messages. It builds no tree. scripts/generate/grammar.ts describes the table
  * format.
  */
 import { END, TOKEN_NAMES, type Token } from "./tokens.ts";

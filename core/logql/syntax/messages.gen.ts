@@ -1,4 +1,4 @@
-// Made by scripts/grammar.ts from messages.bnf. Do not edit.
+// Made by scripts/generate/grammar.ts from messages.bnf. Do not edit.
 
 /** Of Loki 2.9.1. */
 export const LOKI_TABLE = `

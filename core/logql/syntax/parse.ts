@@ -5,9 +5,9 @@
 // The parser generator (https://ohmjs.org). The grammar is precompiled so that it loads quickly.
 
 import * as ohm from "ohm-js";
-import { utf8Size } from "../../bytes/text.ts";
-import { Memo } from "../../cache/cache.ts";
-import { quote } from "../../golang/quote.ts";
+import { utf8Size } from "../../lib/bytes/text.ts";
+import { Memo } from "../../lib/cache/cache.ts";
+import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import type { Expr, LogExpr } from "./ast.ts";

@@ -2,11 +2,11 @@
  * Formats an AST over several lines, for `format_query`. An expression of up to 100 bytes stays on
  * one line; a longer one is split into parts, each indented one level.
  */
-import { utf8 } from "../../bytes/text.ts";
-import { printGoDuration, printPromDuration } from "../../golang/duration.ts";
-import { formatFloat } from "../../golang/float.ts";
-import { quote } from "../../golang/quote.ts";
-import { printMatchers } from "../../labels/matcher.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
+import { printGoDuration, printPromDuration } from "../../lib/go/duration.ts";
+import { formatFloat } from "../../lib/go/float.ts";
+import { quote } from "../../lib/go/quote.ts";
+import { printMatchers } from "../../lib/labels/matcher.ts";
 import type { BinaryExpr, Expr, LogExpr, LogRange } from "./ast.ts";
 import type { Stage } from "./ast-stages.ts";
 import { readDuration } from "./literals.ts";

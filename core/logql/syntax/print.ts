@@ -2,13 +2,13 @@
  * Prints an AST as Loki does, such that parsing the text gives the same AST. Where 2.9.1 loses
  * information (rounded sizes, `by ()`), it is printed in full, as in 3.x.
  */
-import { printByteSize } from "../../golang/bytes-size.ts";
-import { printGoDuration, printPromDuration } from "../../golang/duration.ts";
-import { formatFixed, formatFloat, formatV } from "../../golang/float.ts";
-import { quote } from "../../golang/quote.ts";
-import { printMatchers } from "../../labels/matcher.ts";
+import { printByteSize } from "../../lib/go/bytes-size.ts";
+import { printGoDuration, printPromDuration } from "../../lib/go/duration.ts";
+import { formatFixed, formatFloat, formatV } from "../../lib/go/float.ts";
+import { quote } from "../../lib/go/quote.ts";
+import { printMatchers } from "../../lib/labels/matcher.ts";
+import { lokiRewrite } from "../../lib/regex/loki-rewrite.ts";
 import type { Matcher } from "../../model/matcher.ts";
-import { lokiRewrite } from "../../regex/loki-rewrite.ts";
 import type {
   BinaryExpr,
   Expr,

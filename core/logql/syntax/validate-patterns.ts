@@ -1,8 +1,8 @@
 /** Validates the regexes and patterns in a query's strings, as far as Loki does at parse time. */
-import { compileMatcher } from "../../labels/matcher.ts";
+import { compileMatcher } from "../../lib/labels/matcher.ts";
+import { compileRegex } from "../../lib/regex/regex.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Matcher } from "../../model/matcher.ts";
-import { compileRegex } from "../../regex/regex.ts";
 import { ParseError } from "./errors.ts";
 import { readInteger } from "./literals.ts";
 import { captureName, captures, splitPattern } from "./pattern-text.ts";

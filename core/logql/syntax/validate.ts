@@ -1,5 +1,5 @@
 /** Semantic validation of a parsed query, with Loki's error texts. */
-import { compileMatcher } from "../../labels/matcher.ts";
+import { compileMatcher } from "../../lib/labels/matcher.ts";
 import { ALL_LABEL, type Matcher } from "../../model/matcher.ts";
 import type {
   Expr,

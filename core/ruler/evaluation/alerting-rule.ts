@@ -3,7 +3,7 @@
  * selects the notifications to send.
  */
 
-import { byName, labelsKey, labelsOf } from "../../labels/labels.ts";
+import { byName, labelsKey, labelsOf } from "../../lib/labels/labels.ts";
 import type { MetricExpr } from "../../logql/syntax/ast.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { type Labels, METRIC_NAME } from "../../model/labels.ts";

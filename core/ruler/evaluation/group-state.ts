@@ -3,7 +3,7 @@
  * when.
  */
 
-import { labelsKey } from "../../labels/labels.ts";
+import { labelsKey } from "../../lib/labels/labels.ts";
 import { publicErrorMessage } from "../error-message.ts";
 import { type Expression, parseExpression, tryParseExpression } from "../rules/expression.ts";
 import {

@@ -1,6 +1,6 @@
 /** Builds the URLs that open an alert's query in Grafana or the web UI. */
-import { jsonText } from "../../golang/json-text.ts";
-import { escapeQuery } from "../../golang/template/escape.ts";
+import { jsonText } from "../../lib/go/json-text.ts";
+import { escapeQuery } from "../../lib/template/escape.ts";
 import type { LineQuery } from "./sample-lines.ts";
 
 export interface LinkSettings {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { corpus, START_MS } from "../../../scripts/bench/corpus.ts";
-import { labelsOf, printLabels } from "../../labels/labels.ts";
+import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { parseExpression } from "../rules/expression.ts";

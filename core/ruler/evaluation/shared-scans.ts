@@ -8,8 +8,8 @@
  * errors.
  */
 
-import { Semaphore } from "../../concurrency/semaphore.ts";
-import { labelValue } from "../../labels/labels.ts";
+import { Semaphore } from "../../lib/concurrency/semaphore.ts";
+import { labelValue } from "../../lib/labels/labels.ts";
 import type { CompareOp } from "../../logql/syntax/ast-stages.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";

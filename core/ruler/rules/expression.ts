@@ -2,7 +2,7 @@
  * Parses and caches a summary of each rule expression. Syntax trees are not kept, since there may
  * be thousands of rules.
  */
-import { printMatchers } from "../../labels/matcher.ts";
+import { printMatchers } from "../../lib/labels/matcher.ts";
 import type { Expr } from "../../logql/syntax/ast.ts";
 import type { CompareOp } from "../../logql/syntax/ast-stages.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";

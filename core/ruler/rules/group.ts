@@ -1,5 +1,5 @@
 /** The types of Prometheus-style rule groups with LogQL expressions. */
-import { byName } from "../../labels/labels.ts";
+import { byName } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Place } from "../../model/place.ts";
 import type { Tenant } from "../../model/tenant.ts";

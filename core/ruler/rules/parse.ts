@@ -1,6 +1,6 @@
 /** Parses rule groups from YAML: a rule file, a posted group or a server's listing. */
 import type { YamlNode } from "../../config/yaml.ts";
-import { quote } from "../../golang/quote.ts";
+import { quote } from "../../lib/go/quote.ts";
 import type { Place } from "../../model/place.ts";
 import { getRuleName, type Rule, type RuleGroup, type RuleProblem } from "./group.ts";
 import { type RuleError, validateLabels, validateRule } from "./validate.ts";

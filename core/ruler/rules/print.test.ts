@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { RULE_GROUP } from "../../cluster/rpc/ruler.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { RULE_GROUP } from "../../rpc/ruler.ts";
 import { Random } from "../../sim/random.ts";
 import type { RuleGroup } from "./group.ts";
 import { readPostedGroup, readRuleFile } from "./parse.ts";

@@ -1,9 +1,10 @@
 /**
  * Formats rule groups as YAML with Loki's exact layout and quoting, because tools compare the text.
  */
-import { compareText, utf8Size } from "../../bytes/text.ts";
+
 import { tagOf } from "../../config/scalars.ts";
-import { printPromDuration } from "../../golang/duration.ts";
+import { compareText, utf8Size } from "../../lib/bytes/text.ts";
+import { printPromDuration } from "../../lib/go/duration.ts";
 import type { Labels } from "../../model/labels.ts";
 import { nsOf } from "../../model/time.ts";
 import type { Rule, RuleGroup } from "./group.ts";

@@ -1,13 +1,14 @@
 /**
  * Converts rule groups to and from Loki's protobuf, which is used in the bucket and between rulers.
  */
-import { fromUtf8, utf8 } from "../../bytes/text.ts";
-import { byName } from "../../labels/labels.ts";
+
+import type { MessageInit, MessageOf } from "../../cluster/rpc/message.ts";
+import type { RULE, RULE_GROUP } from "../../cluster/rpc/ruler.ts";
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import { byName } from "../../lib/labels/labels.ts";
 import type { Label, Labels } from "../../model/labels.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { msOf, nsOf } from "../../model/time.ts";
-import type { MessageInit, MessageOf } from "../../rpc/message.ts";
-import type { RULE, RULE_GROUP } from "../../rpc/ruler.ts";
 import type { Rule, StoredGroup } from "./group.ts";
 
 type Pairs = MessageOf<typeof RULE>["labels"];

@@ -1,5 +1,5 @@
 /** Validates a rule, with Loki's error messages. */
-import { quote } from "../../golang/quote.ts";
+import { quote } from "../../lib/go/quote.ts";
 import { getQueryAdvice } from "../../logql/syntax/advice.ts";
 import { ParseError } from "../../logql/syntax/errors.ts";
 import { BadRequest } from "../../model/errors.ts";

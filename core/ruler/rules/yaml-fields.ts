@@ -2,7 +2,7 @@
  * Decodes YAML nodes as Go's library unmarshals structs, and collects errors with that library's
  * messages.
  */
-import { nearest } from "../../config/nearest.ts";
+
 import {
   readYaml,
   repeated,
@@ -10,9 +10,10 @@ import {
   type YamlLimits,
   type YamlNode,
 } from "../../config/yaml.ts";
-import { parsePromDuration } from "../../golang/duration.ts";
-import { quote } from "../../golang/quote.ts";
-import { byName } from "../../labels/labels.ts";
+import { parsePromDuration } from "../../lib/go/duration.ts";
+import { quote } from "../../lib/go/quote.ts";
+import { byName } from "../../lib/labels/labels.ts";
+import { nearest } from "../../lib/text/nearest.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Label, Labels } from "../../model/labels.ts";
 import type { Place } from "../../model/place.ts";

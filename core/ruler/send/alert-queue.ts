@@ -2,8 +2,8 @@
  * Queues and retries the notifications for one receiver, so that an unavailable one blocks no
  * other.
  */
-import { utf8 } from "../../bytes/text.ts";
-import { escapeHtmlInJson } from "../../golang/json-text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
+import { escapeHtmlInJson } from "../../lib/go/json-text.ts";
 import { nsOf, printNanos } from "../../model/time.ts";
 import type { Journal } from "../../ports/journal.ts";
 import type { Meter } from "../../ports/meter.ts";

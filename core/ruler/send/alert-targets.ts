@@ -1,7 +1,8 @@
 /** Reads a tenant's Alertmanagers and webhook from `ruler` and `ruler_alertmanager_config`. */
-import type { RelabelRule } from "../../agent/relabel.ts";
+
 import type { Config } from "../../config/config.ts";
 import type { Item } from "../../config/value.ts";
+import type { RelabelRule } from "../../lib/labels/relabel.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { type Endpoint, parseEndpoint } from "./endpoint.ts";
 import { UntypedBlock } from "./untyped-block.ts";

@@ -1,9 +1,10 @@
 /**
  * Sends one POST to a receiver of alerts or samples, and classifies a failure as retryable or not.
  */
-import { fromUtf8 } from "../../bytes/text.ts";
+
 import type { Item } from "../../config/value.ts";
-import { unescapeQuery } from "../../golang/template/escape.ts";
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { unescapeQuery } from "../../lib/template/escape.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Resolver } from "../../ports/resolver.ts";

@@ -2,8 +2,9 @@
  * Sends a tenant's alerts to all its receivers, with external labels, relabelling and DNS
  * discovery.
  */
-import { relabel } from "../../agent/relabel.ts";
-import { labelsOf } from "../../labels/labels.ts";
+
+import { labelsOf } from "../../lib/labels/labels.ts";
+import { relabel } from "../../lib/labels/relabel.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { AlertNotification } from "../evaluation/context.ts";
 import { withTimeout } from "../timeout.ts";

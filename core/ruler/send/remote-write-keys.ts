@@ -2,8 +2,9 @@
  * Validates the keys of a remote write client. An unknown key is rejected, since it could be meant
  * for authentication.
  */
-import { nearest } from "../../config/nearest.ts";
+
 import type { Item } from "../../config/value.ts";
+import { nearest } from "../../lib/text/nearest.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { hasBlock, type UntypedBlock } from "./untyped-block.ts";
 

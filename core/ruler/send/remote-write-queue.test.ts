@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { RulerHarness } from "../../../fixtures/ruler/harness.ts";
-import { fromHex } from "../../bytes/text.ts";
+import { fromHex } from "../../lib/bytes/text.ts";
 import { Unavailable } from "../../model/errors.ts";
 
 const RECORD = { record: "r", expr: "vector(1)" };

@@ -2,8 +2,9 @@
  * Batches a tenant's samples for one remote write client, spools them to disk and sends them in
  * order.
  */
-import { relabel } from "../../agent/relabel.ts";
-import { labelsOf } from "../../labels/labels.ts";
+
+import { labelsOf } from "../../lib/labels/labels.ts";
+import { relabel } from "../../lib/labels/relabel.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { publicErrorMessage } from "../error-message.ts";
 import type { Point } from "../evaluation/context.ts";

@@ -3,8 +3,8 @@
  *
  *   WriteRequest { 1: TimeSeries { 1: Label { 1: name, 2: value }…, 2: Sample { 1: double, 2: milliseconds }… }… }
  */
-import { ProtoWriter } from "../../bytes/proto.ts";
-import { snappyEncodeBlock } from "../../compress/snappy.ts";
+import { ProtoWriter } from "../../lib/bytes/proto.ts";
+import { snappyEncodeBlock } from "../../lib/compress/snappy.ts";
 import type { Point } from "../evaluation/context.ts";
 
 export const WRITE_HEADERS = {

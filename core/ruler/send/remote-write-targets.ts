@@ -1,8 +1,8 @@
 /** Reads a tenant's remote write clients from `ruler.remote_write` and the tenant's overrides. */
 
-import type { RelabelRule } from "../../agent/relabel.ts";
 import type { Config } from "../../config/config.ts";
 import type { Item } from "../../config/value.ts";
+import type { RelabelRule } from "../../lib/labels/relabel.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { type Endpoint, parseEndpoint } from "./endpoint.ts";
 import { checkWriteKeys } from "./remote-write-keys.ts";

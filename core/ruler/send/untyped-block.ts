@@ -1,7 +1,8 @@
 /** Reads a Prometheus-style configuration block that was loaded as untyped YAML. */
-import { compileRelabel, type RelabelConfig, type RelabelRule } from "../../agent/relabel.ts";
+
 import type { Item, Value } from "../../config/value.ts";
-import { parsePromDuration } from "../../golang/duration.ts";
+import { parsePromDuration } from "../../lib/go/duration.ts";
+import { compileRelabel, type RelabelConfig, type RelabelRule } from "../../lib/labels/relabel.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { msOf } from "../../model/time.ts";
 

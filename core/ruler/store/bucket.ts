@@ -2,12 +2,13 @@
  * Stores groups in a bucket with Loki's layout, `rules/<tenant>/<namespace>/<group>`, with both
  * names in base64url.
  */
-import { fromBase64, fromUtf8, toBase64, utf8, utf8Size } from "../../bytes/text.ts";
-import { pooled } from "../../concurrency/pooled.ts";
+
+import { RULE_GROUP } from "../../cluster/rpc/ruler.ts";
+import { fromBase64, fromUtf8, toBase64, utf8, utf8Size } from "../../lib/bytes/text.ts";
+import { pooled } from "../../lib/concurrency/pooled.ts";
 import { BadRequest, Corrupt } from "../../model/errors.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
-import { RULE_GROUP } from "../../rpc/ruler.ts";
 import type { StoredGroup } from "../rules/group.ts";
 import { groupFromProto, groupToProto } from "../rules/proto.ts";
 import { mergeRules, namespaceNotFound, type RuleStore, type StoredRules } from "./store.ts";

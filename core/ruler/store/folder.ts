@@ -2,14 +2,15 @@
  * Stores groups in files at `<directory>/<tenant>/<namespace>`. Unlike in Loki, the operator may
  * allow the API to write them.
  */
-import { utf8, utf8Size } from "../../bytes/text.ts";
-import { pooled } from "../../concurrency/pooled.ts";
+
 import { decodeTextFile } from "../../config/decode-text-file.ts";
-import { quote } from "../../golang/quote.ts";
-import { ServerError } from "../../http/rule-routes.ts";
+import { utf8, utf8Size } from "../../lib/bytes/text.ts";
+import { pooled } from "../../lib/concurrency/pooled.ts";
+import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { RuleFiles } from "../../ports/rules.ts";
+import { ServerError } from "../../server/routes/rule-routes.ts";
 import { publicErrorMessage } from "../error-message.ts";
 import type { RuleProblem, StoredGroup } from "../rules/group.ts";
 import { formatProblems, readRuleFile } from "../rules/parse.ts";

@@ -4,9 +4,9 @@
  * change is sent, and periodically to show that it is current. A group without alerts has no
  * object.
  */
-import { decodeOwn, encodeOwn, UnknownVersion, wholeOf } from "../../bytes/own-json.ts";
-import { sha256 } from "../../bytes/sha256.ts";
-import { toHex, utf8 } from "../../bytes/text.ts";
+import { decodeOwn, encodeOwn, UnknownVersion, wholeOf } from "../../lib/bytes/own-json.ts";
+import { sha256 } from "../../lib/bytes/sha256.ts";
+import { toHex, utf8 } from "../../lib/bytes/text.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Journal } from "../../ports/journal.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";

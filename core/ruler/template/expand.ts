@@ -2,14 +2,14 @@
  * Expands the Go templates in alert labels and annotations. The template engine is synchronous, so
  * a `query` call aborts the template, which runs again once the result is cached.
  */
-import { GoError } from "../../golang/go-error.ts";
-import { isShortCircuit } from "../../golang/template/funcs.ts";
-import { define, type FunctionTable } from "../../golang/template/functions.ts";
-import { TemplateEffort } from "../../golang/template/limits.ts";
-import { parseTemplate } from "../../golang/template/parse.ts";
-import { runTemplate, type Source } from "../../golang/template/run.ts";
-import { regexCache } from "../../golang/template/template.ts";
-import type { Value } from "../../golang/template/values.ts";
+import { GoError } from "../../lib/go/go-error.ts";
+import { isShortCircuit } from "../../lib/template/funcs.ts";
+import { define, type FunctionTable } from "../../lib/template/functions.ts";
+import { TemplateEffort } from "../../lib/template/limits.ts";
+import { parseTemplate } from "../../lib/template/parse.ts";
+import { runTemplate, type Source } from "../../lib/template/run.ts";
+import { regexCache } from "../../lib/template/template.ts";
+import type { Value } from "../../lib/template/values.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Label, Labels } from "../../model/labels.ts";
 import { nsOf } from "../../model/time.ts";

@@ -1,13 +1,14 @@
 /** The functions of https://prometheus.io/docs/prometheus/latest/configuration/template_reference/, beside Go's own. */
-import { compareText } from "../../bytes/text.ts";
-import { parsePromDuration } from "../../golang/duration.ts";
-import { floatError, parseGoFloat } from "../../golang/float.ts";
-import { GoError } from "../../golang/go-error.ts";
-import { BUILTINS } from "../../golang/template/builtins.ts";
-import { escapeQuery } from "../../golang/template/escape.ts";
-import { replaceMatches } from "../../golang/template/funcs-regex.ts";
-import { TEXT_FUNCTIONS } from "../../golang/template/funcs-text.ts";
-import { define, defineVariadic, type FunctionTable } from "../../golang/template/functions.ts";
+import { compareText } from "../../lib/bytes/text.ts";
+import { parsePromDuration } from "../../lib/go/duration.ts";
+import { floatError, parseGoFloat } from "../../lib/go/float.ts";
+import { GoError } from "../../lib/go/go-error.ts";
+import { UTC } from "../../lib/go/zone.ts";
+import { BUILTINS } from "../../lib/template/builtins.ts";
+import { escapeQuery } from "../../lib/template/escape.ts";
+import { replaceMatches } from "../../lib/template/funcs-regex.ts";
+import { TEXT_FUNCTIONS } from "../../lib/template/funcs-text.ts";
+import { define, defineVariadic, type FunctionTable } from "../../lib/template/functions.ts";
 import {
   Int,
   isArray,
@@ -17,8 +18,7 @@ import {
   Time,
   typeName,
   type Value,
-} from "../../golang/template/values.ts";
-import { UTC } from "../../golang/zone.ts";
+} from "../../lib/template/values.ts";
 import type { Labels } from "../../model/labels.ts";
 import { msOf, nsOf } from "../../model/time.ts";
 import type { Sample } from "../evaluation/queries.ts";

@@ -1,5 +1,5 @@
 /** The `humanize` functions of Prometheus' template reference. */
-import { sprintf } from "../../golang/template/printf.ts";
+import { sprintf } from "../../lib/template/printf.ts";
 
 /** `60.49k`, `123u` */
 export function humanize(value: number): string {

@@ -2,14 +2,14 @@
  * Evaluates recording rules over the past. A range query returns what evaluations at its steps
  * would have.
  */
-import { formatV } from "../../golang/float.ts";
-import { labelsKey, labelValue } from "../../labels/labels.ts";
+import { formatV } from "../../lib/go/float.ts";
+import { labelsKey, labelValue } from "../../lib/labels/labels.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { METRIC_NAME } from "../../model/labels.ts";
 import type { MatrixSeries, QueryResult } from "../../model/result.ts";
 import { nsOf } from "../../model/time.ts";
 import type { RangeRequest } from "../../ports/query-service.ts";
-import { escapeValue } from "../../telemetry/metrics.ts";
+import { escapeValue } from "../../server/telemetry/metrics.ts";
 import { recordedSeries } from "../evaluation/series.ts";
 import type { Rule } from "../rules/group.ts";
 

@@ -1,5 +1,5 @@
 /** Finds rules that are valid but probably do not do what was intended. */
-import { printPromDuration } from "../../golang/duration.ts";
+import { printPromDuration } from "../../lib/go/duration.ts";
 import type { MetricExpr } from "../../logql/syntax/ast.ts";
 import { longestRange } from "../../logql/syntax/visit.ts";
 import { nsOf } from "../../model/time.ts";

@@ -1,16 +1,16 @@
 /** Runs the real querier over the in-memory lines of a rule test. */
-import { portableSearch } from "../../bytes/search.ts";
-import { fingerprint } from "../../labels/fingerprint.ts";
-import { labelsKey } from "../../labels/labels.ts";
-import { compileMatcher, matchesAll } from "../../labels/matcher.ts";
+import { portableSearch } from "../../lib/bytes/search.ts";
+import { fingerprint } from "../../lib/labels/fingerprint.ts";
+import { labelsKey } from "../../lib/labels/labels.ts";
+import { compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
 import type { Entry } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { Bug } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { LogSource, StreamSpans } from "../../ports/log-source.ts";
-import { Querier } from "../../query/service.ts";
-import { blockOf } from "../../query/testing/memory-scanner.ts";
+import { blockOf } from "../../query/engine/scan/memory-scanner.ts";
+import { Querier } from "../../query/engine/service.ts";
 import type { RunQuery } from "../evaluation/queries.ts";
 
 export interface InputLine extends Entry {

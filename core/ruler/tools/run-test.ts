@@ -1,7 +1,7 @@
 /** Runs a unit test: the groups are evaluated as a server would, from time 0 on and without an offset. */
 import { Config } from "../../config/config.ts";
-import { printPromDuration } from "../../golang/duration.ts";
-import { printLabels } from "../../labels/labels.ts";
+import { printPromDuration } from "../../lib/go/duration.ts";
+import { printLabels } from "../../lib/labels/labels.ts";
 import { type Labels, METRIC_NAME } from "../../model/labels.ts";
 import type { Place } from "../../model/place.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";

@@ -3,8 +3,8 @@
  * (docs/rule-tools.md).
  */
 import type { YamlNode } from "../../config/yaml.ts";
-import { parseLabels } from "../../distributor/parse-labels.ts";
-import { floatError, parseGoFloat } from "../../golang/float.ts";
+import { floatError, parseGoFloat } from "../../lib/go/float.ts";
+import { parseLabels } from "../../lib/labels/parse-labels.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Place } from "../../model/place.ts";

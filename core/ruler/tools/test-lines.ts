@@ -1,7 +1,7 @@
 /** Parses the `input_streams` of a rule unit test. */
 import type { YamlNode } from "../../config/yaml.ts";
-import { parseLabels } from "../../distributor/parse-labels.ts";
-import { quote } from "../../golang/quote.ts";
+import { quote } from "../../lib/go/quote.ts";
+import { parseLabels } from "../../lib/labels/parse-labels.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { nsOf } from "../../model/time.ts";
 import type { YamlFields } from "../rules/yaml-fields.ts";

@@ -1,6 +1,6 @@
 /** Encodes a workload as snappy-compressed protobuf push bodies. */
-import { ProtoWriter } from "../../../core/bytes/proto.ts";
-import { snappyEncodeBlock } from "../../../core/compress/snappy.ts";
+import { ProtoWriter } from "../../../core/lib/bytes/proto.ts";
+import { snappyEncodeBlock } from "../../../core/lib/compress/snappy.ts";
 import type { Entry } from "./workload.ts";
 
 /** Promtail's default batch size. */

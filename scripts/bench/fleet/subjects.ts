@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { mergeSettings, type Settings } from "../../../cmd/testing/member-settings.ts";
-import { freePorts } from "../../services/free-port.ts";
+import { freePorts } from "../../integration/free-port.ts";
 import { Child } from "../processes.ts";
 import { type Query, STEP_SECONDS } from "./queries.ts";
 
@@ -87,7 +87,7 @@ export class Lokits {
       join(checkout, "cmd/program.mjs")
     );
     if (launcher.program().endsWith(".ts"))
-      Bun.spawnSync(["node", join(checkout, "scripts/bundle.mjs")], { stderr: "inherit" });
+      Bun.spawnSync(["node", join(checkout, "scripts/build/bundle.mjs")], { stderr: "inherit" });
     const command = [launcher.bun(), ...launcher.BUN_FLAGS, launcher.program()];
     return new Lokits(command, launcher.SERVER_ENGINE);
   }

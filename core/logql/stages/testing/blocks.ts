@@ -1,7 +1,7 @@
 /** Blocks made of plain entries, for tests. */
 
-import { fingerprint } from "../../../labels/fingerprint.ts";
-import { labelsOf } from "../../../labels/labels.ts";
+import { fingerprint } from "../../../lib/labels/fingerprint.ts";
+import { labelsOf } from "../../../lib/labels/labels.ts";
 import type { Block, MetadataColumn, StreamId } from "../../../model/block.ts";
 import type { Labels } from "../../../model/labels.ts";
 

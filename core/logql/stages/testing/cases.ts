@@ -1,5 +1,5 @@
 /** Reads the cases of fixtures/logql/stages; their form is described there. */
-import { labelsOf } from "../../../labels/labels.ts";
+import { labelsOf } from "../../../lib/labels/labels.ts";
 import type { Label, Labels } from "../../../model/labels.ts";
 
 export type Outcome =

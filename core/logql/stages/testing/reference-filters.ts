@@ -1,6 +1,6 @@
 /** Reference implementations of line filters and label filters. */
-import { compileIp } from "../../../regex/ip.ts";
-import { compileRegex } from "../../../regex/regex.ts";
+import { compileIp } from "../../../lib/regex/ip.ts";
+import { compileRegex } from "../../../lib/regex/regex.ts";
 import type { LabelFilter, LineFilterStage } from "../../syntax/ast-stages.ts";
 import { QUANTITIES } from "../quantity.ts";
 

@@ -2,8 +2,9 @@
  * The reference implementation of the stages: one line at a time, with strings and maps, and no
  * shortcuts or caches. The block pipeline must produce the same results.
  */
-import { compileTemplate } from "../../../golang/template/template.ts";
-import { compileMatcher } from "../../../labels/matcher.ts";
+
+import { compileMatcher } from "../../../lib/labels/matcher.ts";
+import { compileTemplate } from "../../../lib/template/template.ts";
 import type { Labels } from "../../../model/labels.ts";
 import type { LogExpr } from "../../syntax/ast.ts";
 import type { LabelFilter, Stage } from "../../syntax/ast-stages.ts";

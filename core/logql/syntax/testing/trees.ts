@@ -262,14 +262,12 @@ function aggregation(
   inner: Arbitrary<MetricExpr>,
   more: Arbitrary<{ parameter?: number; grouping?: Grouping }>,
 ): Arbitrary<MetricExpr> {
-  return fc
-    .tuple(fc.constantFrom(...ops), inner, more)
-    .map(([op, generated, rest]) => ({
-      kind: "vector-aggregation",
-      op,
-      inner: generated,
-      ...rest,
-    }));
+  return fc.tuple(fc.constantFrom(...ops), inner, more).map(([op, generated, rest]) => ({
+    kind: "vector-aggregation",
+    op,
+    inner: generated,
+    ...rest,
+  }));
 }
 
 function binary(ops: readonly BinaryOp[], leg: Arbitrary<MetricExpr>) {

@@ -1,0 +1,59 @@
+/** A client for Consul's key-value HTTP API. Two requests do not justify a library. */
+
+import type { Fetch } from "../../../core/lib/net/transport.ts";
+import { Unavailable } from "../../../core/model/errors.ts";
+import type { KeyValue } from "../../../core/ports/key-value.ts";
+
+export interface ConsulOptions {
+  /** `consul:8500`, or with a scheme. */
+  readonly host: string;
+  /** The ACL token, or "" for none. */
+  readonly token: string;
+  readonly timeoutMs: number;
+  readonly isConsistent: boolean;
+  readonly fetch?: Fetch;
+}
+
+type Entries = readonly { readonly Value: string | null; readonly ModifyIndex: number }[];
+
+export function consulKeyValue({
+  host,
+  token,
+  timeoutMs,
+  isConsistent,
+  fetch = globalThis.fetch,
+}: ConsulOptions): KeyValue {
+  const base = host.includes("://") ? host : `http://${host}`;
+  const call = async (key: string, query: string, init?: RequestInit): Promise<unknown> => {
+    const path = key.replace(/^\//, "").split("/").map(encodeURIComponent).join("/");
+    const headers: Record<string, string> = token === "" ? {} : { "X-Consul-Token": token };
+    const signal = timeoutMs > 0 ? AbortSignal.timeout(timeoutMs) : null;
+    try {
+      const response = await fetch(`${base}/v1/kv/${path}${query}`, { ...init, headers, signal });
+      const text = await response.text();
+      // Consul's own 404 has no body, unlike that of a proxy.
+      if (response.status === 404 && text === "" && init === undefined) return [];
+      if (!response.ok) throw new Error(`${response.status} ${text.slice(0, 200).trim()}`);
+      return JSON.parse(text);
+    } catch (cause) {
+      throw new Unavailable(`Consul at ${host}: ${(cause as Error).message}`, { cause });
+    }
+  };
+  return {
+    get: async (key) => {
+      const entries = await call(key, isConsistent ? "?consistent" : "").catch((error: Error) => {
+        // Any server can serve a stale read. It is the last resort, since it may be older than an
+        // earlier read.
+        if (isConsistent || !/no cluster leader/i.test(error.message)) throw error;
+        return call(key, "?stale");
+      });
+      const [entry] = entries as Entries;
+      return {
+        bytes: Buffer.from(entry?.Value ?? "", "base64"),
+        version: BigInt(entry?.ModifyIndex ?? 0),
+      };
+    },
+    swap: async (key, { bytes, version }) =>
+      (await call(key, `?cas=${version}`, { method: "PUT", body: new Uint8Array(bytes) })) === true,
+  };
+}

@@ -1,0 +1,190 @@
+/** The gRPC server, for both Loki and lokits peers. */
+
+import {
+  type handleBidiStreamingCall,
+  type handleUnaryCall,
+  type Metadata,
+  Server,
+  ServerCredentials,
+  type ServerDuplexStream,
+  ServerInterceptingCall,
+  type ServerInterceptor,
+  status,
+} from "@grpc/grpc-js";
+import { unlessAborted } from "../../../core/lib/concurrency/unless-aborted.ts";
+import type { RpcHandler, RpcHandlers, RpcListener, ServedCall } from "../../../core/ports/rpc.ts";
+import { KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS } from "./dialer.ts";
+import { readMessages, toBuffer, toBytes } from "./messages.ts";
+import { createSnappyInterceptor } from "./snappy.ts";
+import { type Status, toStatus } from "./status.ts";
+
+export interface ListenOptions {
+  readonly hostname: string;
+  /** 0 picks a free port. */
+  readonly port: number;
+  readonly receiveBytesMax: number;
+  readonly sendBytesMax: number;
+  readonly concurrentStreamsMax?: number;
+  readonly tls?: ServerTls | undefined;
+  readonly authenticate?: Authenticate;
+}
+
+/**
+ * Runs before any message of a call is read. Returns the reason for rejecting the call, or
+ * undefined to serve it.
+ */
+export type Authenticate = (metadata: ServedCall["metadata"], peer: string) => string | undefined;
+
+/**
+ * Certificates and keys are PEM. With `clientCa`, clients must present a certificate signed by that
+ * CA.
+ */
+export interface ServerTls {
+  readonly cert: Uint8Array;
+  readonly key: Uint8Array;
+  readonly clientCa?: Uint8Array | undefined;
+}
+
+export async function listenGrpc(
+  handlers: RpcHandlers,
+  options: ListenOptions,
+): Promise<RpcListener> {
+  const server = new Server({
+    "grpc.max_receive_message_length": options.receiveBytesMax,
+    "grpc.max_send_message_length": options.sendBytesMax,
+    // Without keepalives, a hung or partitioned querier would hold its queries forever.
+    "grpc.keepalive_time_ms": KEEPALIVE_MS,
+    "grpc.keepalive_timeout_ms": KEEPALIVE_TIMEOUT_MS,
+    "grpc.enable_channelz": 0,
+    interceptors: [
+      createSnappyInterceptor(options.receiveBytesMax),
+      ...(options.authenticate === undefined ? [] : [createAuthInterceptor(options.authenticate)]),
+    ],
+    ...(options.concurrentStreamsMax && {
+      "grpc.max_concurrent_streams": options.concurrentStreamsMax,
+    }),
+  });
+  for (const [path, handler] of Object.entries(handlers)) register(server, path, handler);
+  const { hostname } = options;
+  const host = hostname.includes(":") ? `[${hostname}]` : hostname;
+  const port = await new Promise<number>((resolve, reject) => {
+    server.bindAsync(`${host}:${options.port}`, createCredentials(options.tls), (error, bound) =>
+      error === null ? resolve(bound) : reject(error),
+    );
+  });
+  return {
+    address: `${host}:${port}`,
+    stop: async (waitMs) => {
+      // A partitioned peer never closes its connection, so a graceful shutdown needs a timeout.
+      const shutDown = new Promise<true>((resolve) => server.tryShutdown(() => resolve(true)));
+      const timeout = new AbortController();
+      const timer = setTimeout(() => timeout.abort(), waitMs);
+      if (!(await unlessAborted(timeout.signal, shutDown))) server.forceShutdown();
+      clearTimeout(timer);
+    },
+  };
+}
+
+function createAuthInterceptor(authenticate: Authenticate): ServerInterceptor {
+  return (_, call) =>
+    new ServerInterceptingCall(call, {
+      start: (start) =>
+        start({
+          onReceiveMetadata: (metadata, next) => {
+            const details = authenticate(textMetadata(metadata), peerHost(call.getPeer()));
+            if (details === undefined) next(metadata);
+            else call.sendStatus({ code: status.UNAUTHENTICATED, details });
+          },
+        }),
+    });
+}
+
+function createCredentials(tls: ServerTls | undefined): ServerCredentials {
+  if (tls === undefined) return ServerCredentials.createInsecure();
+  const { cert, key, clientCa } = tls;
+  return ServerCredentials.createSsl(
+    clientCa === undefined ? null : toBuffer(clientCa),
+    [{ cert_chain: toBuffer(cert), private_key: toBuffer(key) }],
+    clientCa !== undefined,
+  );
+}
+
+function register(server: Server, path: string, handler: RpcHandler): void {
+  const requestCodec = { path, requestSerialize: toBuffer, requestDeserialize: toBytes };
+  const responseCodec = { responseSerialize: toBuffer, responseDeserialize: toBytes };
+  const isStream = "stream" in handler;
+  const kind = { requestStream: isStream, responseStream: isStream };
+  server.addService(
+    { call: { ...requestCodec, ...responseCodec, ...kind } },
+    { call: isStream ? wrapStream(handler.stream) : wrapUnary(handler.unary) },
+  );
+}
+
+function wrapUnary(
+  handle: Extract<RpcHandler, { unary: unknown }>["unary"],
+): handleUnaryCall<Uint8Array, Uint8Array> {
+  return (call, done) => {
+    handle(call.request, toServedCall(call)).then(
+      (message) => done(null, message),
+      (error) => done(toStatus(error)),
+    );
+  };
+}
+
+function wrapStream(
+  handle: Extract<RpcHandler, { stream: unknown }>["stream"],
+): handleBidiStreamingCall<Uint8Array, Uint8Array> {
+  return (call) => {
+    const served = toServedCall(call);
+    void write(call, handle(readMessages(call), served), served.signal).then(
+      () => call.end(),
+      // grpc-js ends the call with the status that it is given as an error.
+      (error) => call.emit("error", toStatus(error) satisfies Status),
+    );
+  };
+}
+
+/** Writes responses with backpressure, and stops when the call is cancelled. */
+async function write(
+  call: ServerDuplexStream<Uint8Array, Uint8Array>,
+  responses: AsyncIterable<Uint8Array>,
+  signal: AbortSignal,
+): Promise<void> {
+  const iterator = responses[Symbol.asyncIterator]();
+  try {
+    for (;;) {
+      const next = await unlessAborted(signal, iterator.next());
+      if (next === undefined || next.done) return;
+      if (call.write(next.value)) continue;
+      await unlessAborted(signal, new Promise((resolve) => call.once("drain", resolve)));
+    }
+  } finally {
+    void iterator.return?.().catch(() => {});
+  }
+}
+
+function toServedCall(
+  call: Pick<ServerDuplexStream<Uint8Array, Uint8Array>, "metadata" | "cancelled" | "getPeer"> & {
+    on(event: "cancelled", listener: () => void): unknown;
+  },
+): ServedCall {
+  const controller = new AbortController();
+  call.on("cancelled", () => controller.abort(new Error("the caller gave up")));
+  return {
+    metadata: textMetadata(call.metadata),
+    peer: peerHost(call.getPeer()),
+    signal: controller.signal,
+  };
+}
+
+function peerHost(peer: string): string {
+  return peer.replace(/:\d+$/, "");
+}
+
+function textMetadata(all: Metadata): Record<string, string> {
+  const metadata: Record<string, string> = {};
+  for (const [name, value] of Object.entries(all.getMap())) {
+    if (typeof value === "string") metadata[name] = value;
+  }
+  return metadata;
+}

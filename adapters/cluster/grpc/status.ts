@@ -1,0 +1,68 @@
+/**
+ * Converts between errors and gRPC status trailers: a code, a message, and
+ * `grpc-status-details-bin`, which repeats both and adds details. Loki's distributor recognises a
+ * rejected push only by those details.
+ */
+import { Metadata } from "@grpc/grpc-js";
+import { ProtoReader, ProtoWriter } from "../../../core/lib/bytes/proto.ts";
+import { RPC_CODES, type RpcDetail, RpcFailure } from "../../../core/ports/rpc.ts";
+
+const DETAILS_KEY = "grpc-status-details-bin";
+
+/** The final status of a call, in the form that grpc-js expects. */
+export interface Status {
+  readonly code: number;
+  readonly details: string;
+  readonly metadata: Metadata;
+}
+
+export function toStatus(error: unknown): Status {
+  const metadata = new Metadata();
+  if (!(error instanceof RpcFailure)) {
+    const details = error instanceof Error ? error.message : String(error);
+    return { code: RPC_CODES.unknown, details: toWellFormed(details), metadata };
+  }
+  const { code, message, details } = error;
+  if (details.length > 0) {
+    const status = new ProtoWriter().uint(1, code).string(2, message);
+    for (const { type, value } of details) {
+      status.message(3, new ProtoWriter().string(1, type).bytes(2, value));
+    }
+    metadata.set(DETAILS_KEY, Buffer.from(status.take()));
+  }
+  return { code, details: toWellFormed(message), metadata };
+}
+
+/** Converts a grpc-js error to the port's error type. */
+export function toRpcFailure(error: unknown): RpcFailure {
+  const { code, details, message, metadata } = error as Partial<Status> & Error;
+  const text = details ?? message;
+  const [encoded] = metadata?.get(DETAILS_KEY) ?? [];
+  if (typeof code !== "number") return new RpcFailure(RPC_CODES.unknown, text);
+  return new RpcFailure(code, text, encoded instanceof Uint8Array ? decodeDetails(encoded) : []);
+}
+
+function decodeDetails(encoded: Uint8Array): RpcDetail[] {
+  const details: RpcDetail[] = [];
+  const status = new ProtoReader(encoded);
+  while (status.next()) {
+    if (status.number !== 3) {
+      status.skip();
+      continue;
+    }
+    let [type, value] = ["", new Uint8Array(0)];
+    const any = status.message();
+    while (any.next()) {
+      if (any.number === 1) type = any.string();
+      else if (any.number === 2) value = new Uint8Array(any.bytes());
+      else any.skip();
+    }
+    details.push({ type, value });
+  }
+  return details;
+}
+
+/** A trailer cannot carry a lone surrogate. */
+function toWellFormed(text: string): string {
+  return text.replaceAll(/\p{Surrogate}/gu, "\ufffd");
+}

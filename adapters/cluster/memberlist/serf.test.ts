@@ -1,0 +1,183 @@
+/** Tests interoperability with serf, which uses HashiCorp's memberlist. */
+import assert from "node:assert/strict";
+import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { test } from "node:test";
+import { promisify } from "node:util";
+import { skipIfMissing } from "../../../cmd/testing/external-programs.ts";
+import { Envelope } from "../../../core/cluster/memberlist/envelope.ts";
+import { Keyring } from "../../../core/cluster/memberlist/keyring.ts";
+import { GossipMember } from "../../../core/cluster/memberlist/member.ts";
+import { TYPE } from "../../../core/cluster/memberlist/messages.ts";
+import { pack } from "../../../core/cluster/memberlist/msgpack.ts";
+import { LAN_GOSSIP } from "../../../core/cluster/memberlist/settings.ts";
+import { toBase64, utf8 } from "../../../core/lib/bytes/text.ts";
+import { ByteWriter } from "../../../core/lib/bytes/writer.ts";
+import { SILENT } from "../../../core/ports/journal.ts";
+import { UNMETERED } from "../../../core/ports/meter.ts";
+import { freePorts } from "../../../scripts/integration/free-port.ts";
+import { systemClock } from "../../runtime/bun/clock.ts";
+import { systemRandom } from "../../runtime/bun/random.ts";
+import { openUdpTransport } from "./udp.ts";
+
+const host = "127.0.0.1";
+const skip = skipIfMissing("serf");
+/**
+ * A broadcast goes a few times to random members, dead ones included. A member that misses it
+ * catches up at the next push/pull.
+ */
+const SETTINGS = { ...LAN_GOSSIP, syncIntervalMs: 2000, gossipToDeadMs: 300_000 };
+const run = promisify(execFile);
+
+/** These are killed when the test ends, even if it fails. */
+const started: Serf[] = [];
+
+class Serf {
+  readonly address: string;
+  readonly #rpc: string;
+  readonly #process: ChildProcess;
+
+  private constructor(name: string, ports: readonly [number, number], key: Uint8Array | undefined) {
+    this.address = `${host}:${ports[0]}`;
+    this.#rpc = `-rpc-addr=${host}:${ports[1]}`;
+    const encrypt = key === undefined ? [] : [`-encrypt=${toBase64(key)}`];
+    const nodeFlags = [`-node=${name}`, `-bind=${this.address}`];
+    const args = ["agent", ...nodeFlags, this.#rpc, ...encrypt];
+    this.#process = spawn("serf", args, { stdio: "ignore" });
+  }
+
+  static async start(name: string, key: Uint8Array | undefined): Promise<Serf> {
+    const port = await freePorts(2);
+    const serf = new Serf(name, [port, port + 1], key);
+    started.push(serf);
+    await waitFor("serf runs", () =>
+      serf.members().then(
+        () => true,
+        () => false,
+      ),
+    );
+    return serf;
+  }
+
+  /** Returns `name state tags` for each member. */
+  async members(): Promise<readonly string[]> {
+    const { stdout } = await run("serf", ["members", this.#rpc]);
+    return stdout
+      .trim()
+      .split("\n")
+      .map((line) => line.split(/\s+/).toSpliced(1, 1).join(" ").trim());
+  }
+
+  async runCommand(...args: readonly string[]): Promise<void> {
+    await run("serf", [args[0]!, this.#rpc, ...args.slice(1)]);
+  }
+
+  kill(): void {
+    this.#process.kill("SIGKILL");
+  }
+}
+
+async function waitFor(what: string, condition: () => Promise<boolean> | boolean): Promise<void> {
+  for (let left = 400; !(await condition()); left--) {
+    assert.ok(left > 0, `never: ${what}`);
+    await systemClock.sleep(200);
+  }
+}
+
+async function startMember(
+  name: string,
+  key: Uint8Array<ArrayBuffer> | undefined,
+): Promise<GossipMember> {
+  const transport = await openUdpTransport({ host, port: 0, dialTimeoutMs: 10_000 });
+  const keyring = key && (await Keyring.of([key], systemRandom));
+  // Serf accepts only members that advertise its protocol versions.
+  const versions = [1, 5, 2, 2, 5, 4] as const;
+  return new GossipMember({
+    self: { name, address: transport.address, meta: encodeTags("role=one"), versions },
+    ...{
+      settings: SETTINGS,
+      envelope: new Envelope({ label: "", keyring }),
+      compress: true,
+      transport,
+    },
+    application: { localState: () => new Uint8Array(), merge: () => {}, handleMessage: () => {} },
+    ...{ streamTimeoutMs: 10_000, clock: systemClock, random: systemRandom },
+    ...{ journal: SILENT, meter: UNMETERED },
+  });
+}
+
+/** Encodes member tags in serf's format. */
+function encodeTags(text: string): Uint8Array {
+  const out = new ByteWriter();
+  out.u8(255);
+  pack(out, Object.fromEntries([text.split("=")]));
+  return out.take();
+}
+
+/** Encodes serf's leave intent. Without it, serf marks a leaving member as failed. */
+function leaveIntent(name: string): Uint8Array {
+  const out = new ByteWriter();
+  out.u8(TYPE.user);
+  out.u8(0);
+  pack(out, { LTime: 100, Node: name, Prune: false });
+  return out.take();
+}
+
+test("serf and lokits see each other join, change, leave and die, with and without encryption", {
+  skip,
+}, async () => {
+  try {
+    // Wait for both runs, or one could start a serf process after the cleanup.
+    const results = await Promise.allSettled(
+      [undefined, utf8("0123456789abcdef")].map(runScenario),
+    );
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+  } finally {
+    for (const serf of started) serf.kill();
+  }
+});
+
+async function runScenario(key: Uint8Array<ArrayBuffer> | undefined): Promise<void> {
+  const serf = await Serf.start("serf", key);
+  const [ours, other] = [await startMember("ours", key), await startMember("other", key)];
+  const serfLists = (line: string) => async () => (await serf.members()).includes(line);
+  const sees = (member: GossipMember, name: string, state: string) => () =>
+    member.nodes().some((node) => node.name === name && node.state === state);
+
+  assert.equal(await ours.join([serf.address]), 1);
+  assert.equal(await other.join([serf.address]), 1);
+  await waitFor("serf sees ours come", serfLists("ours alive role=one"));
+  await waitFor("serf sees the other come", serfLists("other alive role=one"));
+  await waitFor("ours sees serf", sees(ours, "serf", "alive"));
+  await waitFor("ours sees the other come", sees(ours, "other", "alive"));
+
+  ours.setMeta(encodeTags("role=two"));
+  await waitFor("serf sees ours change", serfLists("ours alive role=two"));
+  await serf.runCommand("tags", "-set", "color=red");
+  const seesTags = () =>
+    ours.nodes().some(({ name, meta }) => name === "serf" && Buffer.from(meta).includes("red"));
+  await waitFor("ours sees serf change", seesTags);
+
+  const second = await Serf.start("second", key);
+  await second.runCommand("join", serf.address);
+  await waitFor("the other sees the second come", sees(other, "second", "alive"));
+  await second.runCommand("leave");
+  await waitFor("the other sees the second leave", sees(other, "second", "left"));
+
+  await ours.stop();
+  await waitFor("serf sees ours die", serfLists("ours failed role=two"));
+  await waitFor("the other sees ours die", sees(other, "ours", "dead"));
+
+  await waitFor("serf hears that the other wants to leave", () => {
+    other.broadcast({ subject: "leave", bytes: leaveIntent("other") });
+    return serfLists("other leaving role=one")();
+  });
+  await other.leave(5000);
+  await waitFor("serf sees the other leave", serfLists("other left role=one"));
+  await other.stop();
+
+  const last = await startMember("last", key);
+  assert.equal(await last.join([serf.address]), 1);
+  serf.kill();
+  await waitFor("the last sees serf die", sees(last, "serf", "dead"));
+  await last.stop();
+}

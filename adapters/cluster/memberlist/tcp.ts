@@ -1,0 +1,213 @@
+/**
+ * The transport of dskit, which Loki's members speak: TCP alone, a connection for each packet.
+ *
+ *   packet   01 | size u8, address of the sender | packet | MD5 of it, 16
+ *   stream   02 | both ways
+ */
+import { createHash } from "node:crypto";
+import { createServer, type Server, type Socket } from "node:net";
+import type { ConnectionOptions } from "node:tls";
+import { createServer as createTlsServer, type TlsOptions } from "node:tls";
+import type {
+  GossipHearer,
+  GossipStream,
+  GossipTransport,
+} from "../../../core/ports/gossip-transport.ts";
+import { dial, joinAddress } from "./dial.ts";
+import { SocketStream } from "./socket-stream.ts";
+
+const PACKET = 1;
+const STREAM = 2;
+const DIGEST_SIZE = 16;
+/** No member sends larger ones. */
+const PACKET_SIZE_MAX = 16 * 1024 * 1024;
+/**
+ * The limit on packets in flight. Further packets are dropped, which is safe because gossip
+ * retransmits.
+ */
+const SENDING_MAX = 256;
+/** Bytes that all incoming connections hold together. Beyond it large messages are dropped, and probes still pass. */
+const RECEIVING_BYTES_MAX = 48 * 1024 * 1024;
+const SMALL_BYTES = 64 * 1024;
+const FIRST_BYTES_MS = 10_000;
+
+export interface TcpTransportOptions {
+  /**
+   * The bind addresses, empty for a client-only member. If `port` is 0, all use the port that the
+   * first one gets.
+   */
+  readonly hosts: readonly string[];
+  readonly port: number;
+  readonly dialTimeoutMs: number;
+  readonly writeTimeoutMs: number;
+  readonly tls?: { readonly server: TlsOptions; readonly client: ConnectionOptions } | undefined;
+}
+
+export interface ListeningTransport extends GossipTransport {
+  /** The advertised address. It may be overridden before anything is sent. */
+  address: string;
+}
+
+export async function openTcpTransport(options: TcpTransportOptions): Promise<ListeningTransport> {
+  const transport = new TcpTransport(options);
+  await transport.open();
+  return transport;
+}
+
+class TcpTransport implements ListeningTransport {
+  readonly #options: TcpTransportOptions;
+  readonly #servers: Server[] = [];
+  readonly #sockets = new Set<Socket>();
+  #handler: GossipHearer | undefined;
+  #sending = 0;
+  #receivingBytes = 0;
+  address = "";
+
+  constructor(options: TcpTransportOptions) {
+    this.#options = options;
+  }
+
+  async open(): Promise<void> {
+    const { hosts, tls } = this.#options;
+    let { port } = this.#options;
+    for (const host of hosts) {
+      const accept = (socket: Socket) => void this.#accept(socket);
+      const server = tls === undefined ? createServer(accept) : createTlsServer(tls.server, accept);
+      port = await listenOn(server, host, port);
+      this.#servers.push(server);
+    }
+    if (hosts[0] !== undefined) this.address = joinAddress(hosts[0], port);
+  }
+
+  listen(handler: GossipHearer): void {
+    this.#handler = handler;
+  }
+
+  send(to: string, packet: Uint8Array): void {
+    if (this.#sending >= SENDING_MAX) return;
+    this.#sending++;
+    // Send errors are ignored, because probes detect failed members.
+    void this.#send(to, packet)
+      .catch(() => {})
+      .finally(() => {
+        this.#sending--;
+      });
+  }
+
+  async #send(to: string, packet: Uint8Array): Promise<void> {
+    const socket = await this.#dial(to);
+    const sender = Buffer.from(this.address);
+    const head = Buffer.of(PACKET, sender.length);
+    const digest = createHash("md5").update(packet).digest();
+    const timer = setTimeout(() => socket.destroy(), this.#options.writeTimeoutMs);
+    await new Promise<void>((resolve) => {
+      socket.once("close", () => resolve());
+      socket.end(Buffer.concat([head, sender, packet, digest]));
+      // The peer sends nothing, but the socket must be read to observe its close.
+      socket.resume();
+    });
+    clearTimeout(timer);
+  }
+
+  async dial(to: string): Promise<GossipStream> {
+    const socket = await this.#dial(to);
+    const stream = new SocketStream(socket, to);
+    await stream.write(Uint8Array.of(STREAM));
+    return stream;
+  }
+
+  async #dial(to: string): Promise<Socket> {
+    const { dialTimeoutMs: timeoutMs, tls } = this.#options;
+    const socket = await dial(to, { timeoutMs, tls: tls?.client });
+    this.#track(socket);
+    return socket;
+  }
+
+  #track(socket: Socket): void {
+    this.#sockets.add(socket);
+    socket.once("close", () => this.#sockets.delete(socket));
+  }
+
+  #limitReceived(socket: Socket): void {
+    let received = 0;
+    socket.on("data", ({ length }: Uint8Array) => {
+      if (socket.destroyed) return;
+      received += length;
+      this.#receivingBytes += length;
+      if (received > SMALL_BYTES && this.#receivingBytes > RECEIVING_BYTES_MAX)
+        socket.destroy(new Error(`incoming gossip exceeds ${RECEIVING_BYTES_MAX} bytes at once`));
+    });
+    socket.once("close", () => {
+      this.#receivingBytes -= received;
+    });
+  }
+
+  async #accept(socket: Socket): Promise<void> {
+    this.#track(socket);
+    socket.setNoDelay(true);
+    const from = joinAddress(socket.remoteAddress ?? "", socket.remotePort ?? 0);
+    const stream = new SocketStream(socket, from);
+    this.#limitReceived(socket);
+    const timer = setTimeout(() => socket.destroy(), FIRST_BYTES_MS);
+    try {
+      const first = await stream.read();
+      if (first?.[0] === STREAM && this.#handler !== undefined) {
+        stream.unread(first.subarray(1));
+        this.#handler.stream(stream);
+        return;
+      }
+      if (first?.[0] === PACKET) this.#handlePacket(await readAll(stream, first));
+    } catch {
+      // A broken connection is harmless, because gossip retransmits.
+    } finally {
+      clearTimeout(timer);
+    }
+    stream.close();
+  }
+
+  /** Drops a packet whose digest does not match. Gossip retransmits it. */
+  #handlePacket(bytes: Uint8Array): void {
+    const start = 2 + (bytes[1] ?? 0);
+    const end = bytes.length - DIGEST_SIZE;
+    if (end < start) return;
+    const packet = bytes.subarray(start, end);
+    const digest = createHash("md5").update(packet).digest();
+    if (!digest.equals(bytes.subarray(end))) return;
+    const from = Buffer.from(bytes.subarray(2, start)).toString("latin1");
+    this.#handler?.packet(from, packet);
+  }
+
+  async close(): Promise<void> {
+    const closed = this.#servers.map(
+      (server) => new Promise<void>((resolve) => server.close(() => resolve())),
+    );
+    for (const socket of this.#sockets) socket.destroy();
+    await Promise.all(closed);
+  }
+}
+
+/** Reads until the sender closes. Returns no bytes if the packet exceeds the size limit. */
+async function readAll(stream: GossipStream, first: Uint8Array): Promise<Uint8Array> {
+  const chunks = [first];
+  let size = first.length;
+  for (;;) {
+    const next = await stream.read();
+    if (next === undefined) return chunks.length === 1 ? first : Buffer.concat(chunks);
+    chunks.push(next);
+    size += next.length;
+    if (size > PACKET_SIZE_MAX) return new Uint8Array();
+  }
+}
+
+/** Resolves to the port. */
+export function listenOn(server: Server, host: string, port: number): Promise<number> {
+  return new Promise((resolve, reject) => {
+    server.once("error", reject);
+    server.listen({ host, port }, () => {
+      server.off("error", reject);
+      server.on("error", () => {});
+      const address = server.address();
+      resolve(typeof address === "object" && address !== null ? address.port : port);
+    });
+  });
+}

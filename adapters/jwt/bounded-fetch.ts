@@ -1,0 +1,40 @@
+/** A fetch with a response size limit, so that a rogue identity provider cannot exhaust memory. */
+
+import type { Fetch } from "../../core/lib/net/transport.ts";
+import { Unavailable } from "../../core/model/errors.ts";
+
+/** A key takes half a kilobyte. */
+const BYTES_MAX = 1 << 20;
+
+/**
+ * Like fetch, but buffers the body. If the request fails or the body exceeds 1 MiB, it rejects with
+ * Unavailable, which an invalid token never causes. A TimeoutError is passed through.
+ */
+export async function fetchBounded(
+  url: string,
+  init: RequestInit,
+  send: Fetch = fetch,
+): Promise<Response> {
+  try {
+    return await bufferResponse(await send(url, init));
+  } catch (error) {
+    if (error instanceof Error && error.name === "TimeoutError") throw error;
+    throw new Unavailable(`${url} does not answer: ${String(error)}`, { cause: error });
+  }
+}
+
+async function bufferResponse({ body, status, headers }: Response): Promise<Response> {
+  const chunks: Uint8Array<ArrayBuffer>[] = [];
+  let size = 0;
+  // Leaving the loop cancels the rest of the body.
+  for await (const chunk of body ?? []) {
+    size += chunk.length;
+    if (size > BYTES_MAX) throw new Error(`more than ${BYTES_MAX} bytes`);
+    chunks.push(chunk);
+  }
+  const type = headers.get("content-type");
+  return new Response(new Blob(chunks), {
+    status,
+    headers: type === null ? {} : { "content-type": type },
+  });
+}

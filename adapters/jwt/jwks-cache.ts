@@ -1,0 +1,81 @@
+/**
+ * Fetches and caches an identity provider's JWKS. Agents push constantly and the provider may be
+ * down for a while, so keys that cannot be refreshed stay trusted for a day. Token expiry still
+ * applies.
+ */
+
+import { createRemoteJWKSet, customFetch, errors, type JWTVerifyGetKey } from "jose";
+import type { Fetch } from "../../core/lib/net/transport.ts";
+import { fetchBounded } from "./bounded-fetch.ts";
+
+const FETCH_TIMEOUT_MS = 5_000;
+/** Keys are refreshed at this age, or when a token names an unknown key. */
+const AGE_MAX_MS = 10 * 60_000;
+/** The minimum interval between refreshes, even with unknown keys or failures. */
+const COOLDOWN_MS = 30_000;
+/** How long keys stay trusted when they cannot be refreshed. */
+const STALE_MAX_MS = 24 * 60 * 60_000;
+
+export interface RemoteKeysOptions {
+  readonly fetch?: Fetch | undefined;
+  readonly nowMs: () => number;
+  /** Called when a refresh fails and the cached keys stay in use. */
+  readonly stale: (error: unknown) => void;
+}
+
+export class RemoteKeys {
+  readonly #options: RemoteKeysOptions;
+  readonly #jwks: ReturnType<typeof createRemoteJWKSet>;
+  #fetchedMs = Number.NEGATIVE_INFINITY;
+  #lastAttemptMs = Number.NEGATIVE_INFINITY;
+  /** Why the last attempt failed. */
+  #failure: unknown;
+
+  constructor(url: string, options: RemoteKeysOptions) {
+    this.#options = options;
+    // This class schedules refreshes, so jose's own are disabled.
+    const noAutoRefresh = {
+      cooldownDuration: Number.POSITIVE_INFINITY,
+      cacheMaxAge: Number.POSITIVE_INFINITY,
+    };
+    this.#jwks = createRemoteJWKSet(new URL(url), {
+      timeoutDuration: FETCH_TIMEOUT_MS,
+      [customFetch]: (address, init) => fetchBounded(address, init, options.fetch),
+      ...noAutoRefresh,
+    });
+  }
+
+  readonly getKey: JWTVerifyGetKey = async (header, token) => {
+    if (this.#ageMs() > AGE_MAX_MS) await this.#refresh();
+    try {
+      return await this.#jwks(header, token);
+    } catch (error) {
+      if (!(error instanceof errors.JWKSNoMatchingKey)) throw error;
+      await this.#refresh();
+      // While the provider is unreachable, an unknown key could be a valid new one.
+      if (this.#failure !== undefined) throw this.#failure;
+      return await this.#jwks(header, token);
+    }
+  };
+
+  #ageMs(): number {
+    return this.#options.nowMs() - this.#fetchedMs;
+  }
+
+  /** Does nothing during the cooldown. Throws if no usable keys remain. */
+  async #refresh(): Promise<void> {
+    const isUsable = this.#ageMs() <= STALE_MAX_MS;
+    const nowMs = this.#options.nowMs();
+    if (isUsable && nowMs - this.#lastAttemptMs < COOLDOWN_MS) return;
+    this.#lastAttemptMs = nowMs;
+    try {
+      await this.#jwks.reload();
+      this.#fetchedMs = nowMs;
+      this.#failure = undefined;
+    } catch (error) {
+      this.#failure = error;
+      if (!isUsable) throw error;
+      this.#options.stale(error);
+    }
+  }
+}

@@ -1,0 +1,151 @@
+/**
+ * Verifies JWTs with the jose package. Only this folder imports jose, and it is loaded only when
+ * tokens are configured.
+ */
+
+import { createLocalJWKSet, errors, importSPKI, type JWTVerifyGetKey, jwtVerify } from "jose";
+import type { Fetch } from "../../core/lib/net/transport.ts";
+import { Unavailable } from "../../core/model/errors.ts";
+import type { TokenVerdict, TokenVerifier } from "../../core/ports/sign-in.ts";
+import { fetchBounded } from "./bounded-fetch.ts";
+import { RemoteKeys } from "./jwks-cache.ts";
+
+/** Where the keys come from. */
+export type KeySource =
+  | { readonly kind: "url"; readonly url: string }
+  /** The text of a JWKS. */
+  | { readonly kind: "jwks"; readonly text: string }
+  /** One public key in PEM. */
+  | { readonly kind: "pem"; readonly text: string }
+  /** The URL that the issuer's OpenID configuration names. */
+  | { readonly kind: "discovery" };
+
+export interface VerifyOptions {
+  readonly keys: KeySource;
+  readonly issuer: string;
+  readonly audience: readonly string[];
+  readonly algorithms: readonly string[];
+  readonly clockSkewMs: number;
+  readonly fetch?: Fetch;
+  readonly nowMs: () => number;
+  /** Called when a JWKS refresh fails and the cached keys stay in use. */
+  readonly stale: (error: unknown) => void;
+}
+
+const FETCH_TIMEOUT_MS = 5_000;
+
+export function joseVerifier(options: VerifyOptions): TokenVerifier {
+  const { issuer, audience, algorithms, clockSkewMs, nowMs } = options;
+  const getKeys = createKeyGetter(options);
+  return {
+    async verify(token): Promise<TokenVerdict> {
+      try {
+        const { payload } = await jwtVerify(token, await getKeys(), {
+          issuer,
+          audience: [...audience],
+          algorithms: [...algorithms],
+          clockTolerance: clockSkewMs / 1000,
+          currentDate: new Date(nowMs()),
+          requiredClaims: ["exp"],
+        });
+        return { ok: true, claims: payload };
+      } catch (error) {
+        const why = describeRejection(error);
+        if (why === undefined) {
+          throw new Unavailable("the keys that sign tokens cannot be had", { cause: error });
+        }
+        return { ok: false, why };
+      }
+    },
+  };
+}
+
+type KeyGetter = () => Promise<JWTVerifyGetKey>;
+
+function createKeyGetter({ keys, issuer, nowMs, stale, fetch }: VerifyOptions): KeyGetter {
+  const remoteKeys = (url: string) => new RemoteKeys(url, { nowMs, stale, fetch }).getKey;
+  switch (keys.kind) {
+    case "url": {
+      const set = remoteKeys(keys.url);
+      return async () => set;
+    }
+    case "jwks": {
+      const set = createLocalJWKSet(JSON.parse(keys.text));
+      return async () => set;
+    }
+    case "pem": {
+      const { text } = keys;
+      // jose checks the algorithm against the allow list before it requests the key.
+      return async () =>
+        ({ alg }) =>
+          importSPKI(text, alg);
+    }
+    case "discovery":
+      return discoverLazily(issuer, remoteKeys, fetch);
+  }
+}
+
+type RemoteKeysFactory = (url: string) => JWTVerifyGetKey;
+
+/** Runs discovery once, on the first token. After a failure, the next token retries it. */
+function discoverLazily(issuer: string, openKeys: RemoteKeysFactory, fetch?: Fetch): KeyGetter {
+  let cached: Promise<JWTVerifyGetKey> | undefined;
+  return async () => {
+    cached ??= discover(issuer, openKeys, fetch);
+    try {
+      return await cached;
+    } catch (error) {
+      cached = undefined;
+      throw error;
+    }
+  };
+}
+
+async function discover(
+  issuer: string,
+  openKeys: RemoteKeysFactory,
+  fetch?: Fetch,
+): Promise<JWTVerifyGetKey> {
+  const url = `${issuer.replace(/\/$/, "")}/.well-known/openid-configuration`;
+  const response = await fetchBounded(
+    url,
+    {
+      signal: AbortSignal.timeout(FETCH_TIMEOUT_MS),
+      redirect: "error",
+    },
+    fetch,
+  );
+  if (!response.ok) throw new Unavailable(`${url} answers ${response.status}`);
+  const { issuer: advertisedIssuer, jwks_uri: keys } = (await response.json()) as Record<
+    string,
+    unknown
+  >;
+  if (advertisedIssuer !== issuer) throw new Unavailable(`${url} is of another issuer`);
+  if (typeof keys !== "string") throw new Unavailable(`${url} names no jwks_uri`);
+  // Keys fetched over plain HTTP could be forged in transit, so they must use the issuer's scheme.
+  if (new URL(keys).protocol !== new URL(issuer).protocol) {
+    throw new Unavailable(`${url} names keys on another protocol`);
+  }
+  return openKeys(keys);
+}
+
+/**
+ * Names the failed check without quoting the token. Returns undefined if the keys are unavailable.
+ */
+function describeRejection(error: unknown): string | undefined {
+  if (error instanceof errors.JWTExpired) return "the token has expired";
+  if (error instanceof errors.JWTClaimValidationFailed) {
+    return `the token's claim ${error.claim} is ${error.reason === "missing" ? "missing" : "not as wanted"}`;
+  }
+  if (error instanceof errors.JWKSTimeout || error instanceof errors.JWKSInvalid) return undefined;
+  if (error instanceof errors.JWKSNoMatchingKey) return "no key that we know has signed the token";
+  if (error instanceof errors.JWKSMultipleMatchingKeys)
+    return "several keys may have signed the token";
+  if (error instanceof errors.JOSEAlgNotAllowed) return "the token's algorithm is not allowed";
+  if (error instanceof errors.JWSSignatureVerificationFailed)
+    return "the token's signature is wrong";
+  // jose uses its generic error code for an unexpected response from the key server.
+  if (error instanceof errors.JOSEError && error.code !== "ERR_JOSE_GENERIC") return "no token";
+  if (error instanceof TypeError) return "no key of ours fits the token";
+  return undefined;
+}

@@ -1,0 +1,93 @@
+/** Who asks Azure where no key is configured, against a service of tokens on this machine. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SimClock } from "../../../core/sim/clock.ts";
+import type { AzureIdentity } from "../../../core/storage/objstore/azure-settings.ts";
+import {
+  ABSENT,
+  cureOf,
+  isAbsent,
+  isPastEnd,
+  isTaken,
+  type RemoteFailure,
+} from "../../../core/storage/objstore/failure.ts";
+import { startTokenServer } from "../../../scripts/integration/token-server.ts";
+import { azureTokens } from "./credentials.ts";
+
+const { signal } = new AbortController();
+
+type TokenIdentity = Exclude<AzureIdentity, { kind: "key" } | { kind: "sas" }>;
+
+/** What the service was asked, and the path of that. */
+async function asked(
+  identity: (url: string) => TokenIdentity,
+  env: (url: string) => Record<string, string> = () => ({}),
+) {
+  await using server = await startTokenServer(() => ({ access_token: "t", expires_in: 3600 }));
+  const tokens = azureTokens(identity(server.url), {
+    clock: new SimClock(),
+    env: env(server.url),
+    readFile: async (path) => `content of ${path}\n`,
+    metadataUrl: server.url,
+  });
+  assert.equal(await tokens.token(signal), "t");
+  return server.requests[0]!;
+}
+
+test("a machine asks its metadata server, by the identity that is assigned to it", async () => {
+  const { path, headers } = await asked(() => ({ kind: "managed", clientId: "id-1" }));
+  assert.match(path, /^\/metadata\/identity\/oauth2\/token\?api-version=2018-02-01&resource=/);
+  assert.match(path, /&client_id=id-1$/);
+  assert.equal(headers["metadata"], "true");
+});
+
+test("a workload and a principal ask the directory of their tenant", async () => {
+  const workload = await asked(
+    () => ({ kind: "federated", authority: "http://127.0.0.1:1" }),
+    (url) => ({
+      AZURE_AUTHORITY_HOST: `${url}/`,
+      AZURE_CLIENT_ID: "c",
+      AZURE_TENANT_ID: "t",
+      AZURE_FEDERATED_TOKEN_FILE: "/token",
+    }),
+  );
+  assert.equal(workload.path, "/t/oauth2/v2.0/token");
+  assert.equal(workload.fields["client_assertion"], "content of /token");
+  const who = { tenantId: "t2", clientId: "c2", clientSecret: "s" };
+  const principal = await asked((authority) => ({ kind: "principal", authority, ...who }));
+  assert.equal(principal.path, "/t2/oauth2/v2.0/token");
+  assert.equal(principal.fields["client_secret"], "s");
+  assert.equal(principal.fields["scope"], "https://storage.azure.com/.default");
+});
+
+test("default credentials are a principal, then a workload, then the machine", async () => {
+  const ask = (env: object) =>
+    asked(
+      (authority) => ({ kind: "default", authority }),
+      () => ({ AZURE_CLIENT_ID: "c", AZURE_TENANT_ID: "t", ...env }),
+    );
+  const workload = { AZURE_FEDERATED_TOKEN_FILE: "/token" };
+  assert.equal((await ask({ ...workload, AZURE_CLIENT_SECRET: "s" })).fields["client_secret"], "s");
+  assert.equal((await ask(workload)).fields["client_assertion"], "content of /token");
+  assert.match((await ask({})).path, /^\/metadata\/.*client_id=c$/);
+  await assert.rejects(ask({ AZURE_CLIENT_CERTIFICATE_PATH: "/pem" }), /PATH is not supported/);
+});
+
+test("a failure of the identity service says nothing of an object, and is retried if transient", async () => {
+  let status = 0;
+  await using server = await startTokenServer(() => Response.json({ error: ABSENT }, { status }));
+  const world = {
+    clock: new SimClock(),
+    env: {},
+    readFile: async () => "",
+    metadataUrl: server.url,
+  };
+  const tokens = azureTokens({ kind: "managed", clientId: undefined }, world);
+  for (status of [404, 410, 429, 500, 400, 412, 416]) {
+    await assert.rejects(tokens.token(signal), (error: RemoteFailure) => {
+      assert.equal(cureOf(error), [400, 412, 416].includes(status) ? "none" : "retry");
+      return !isAbsent(error) && !isTaken(error) && !isPastEnd(error);
+    });
+  }
+});

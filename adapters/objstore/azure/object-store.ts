@@ -1,0 +1,247 @@
+/**
+ * Azure Blob Storage by its REST API, with nothing but `fetch` and WebCrypto. A container is the bucket; an object in
+ * parts is a list of blocks, of which those that are never joined end by themselves.
+ */
+
+import { fromUtf8, toBase64, toHex, utf8 } from "../../../core/lib/bytes/text.ts";
+import type { Fetch } from "../../../core/lib/net/transport.ts";
+import type { Clock } from "../../../core/ports/clock.ts";
+import type { ObjectStore } from "../../../core/ports/object-store.ts";
+import type { AzureSettings } from "../../../core/storage/objstore/azure-settings.ts";
+import {
+  ABSENT,
+  codeForStatus,
+  NO_ANSWER,
+  RemoteFailure,
+} from "../../../core/storage/objstore/failure.ts";
+import { openRemote, type RemoteWorld } from "../../../core/storage/objstore/open.ts";
+import type {
+  Attempt,
+  ListPage,
+  ListQuery,
+  ObjectPlace,
+  PartPlace,
+  Payload,
+  PutHow,
+  ReadHow,
+  ReadObject,
+  UploadPlace,
+  Wire,
+  WriteHow,
+  Written,
+} from "../../../core/storage/objstore/wire.ts";
+import { type Answer, request } from "../request.ts";
+import type { TokenSource } from "../token.ts";
+import { elements, escapeXml, textOf } from "../xml.ts";
+import { AccountKey } from "./sign.ts";
+
+export interface AzureWorld extends RemoteWorld {
+  /** Asked where the settings have neither a key nor a signature. */
+  readonly tokens: TokenSource;
+}
+
+export function makeAzureStore(settings: AzureSettings, world: AzureWorld): ObjectStore {
+  return openRemote(new AzureWire(settings, world), settings, world);
+}
+
+/** Since this one a part may have 4000 MiB; every cloud and Azurite speak it. */
+const API_VERSION = "2021-08-06";
+const META = "x-ms-meta-";
+const BLOCKS_MAX = 50_000;
+
+type Headers = Record<string, string>;
+type Query = Readonly<Record<string, string>>;
+
+class AzureWire implements Wire {
+  readonly partsMax = BLOCKS_MAX;
+  readonly #settings: AzureSettings;
+  readonly #key: AccountKey | undefined;
+  readonly #tokens: TokenSource;
+  readonly #fetch: Fetch | undefined;
+  readonly #clock: Clock;
+
+  constructor(settings: AzureSettings, { tokens, clock, fetch }: AzureWorld) {
+    const { identity, account } = settings;
+    this.#settings = settings;
+    this.#key = identity.kind === "key" ? new AccountKey(account, identity.key) : undefined;
+    this.#tokens = tokens;
+    this.#fetch = fetch;
+    this.#clock = clock;
+  }
+
+  async get(place: ObjectPlace, { range }: ReadHow, attempt: Attempt): Promise<ReadObject> {
+    const headers = range === undefined ? {} : { "x-ms-range": range };
+    return found(await this.#send("GET", place, attempt, { headers }));
+  }
+
+  async head(place: ObjectPlace, attempt: Attempt): Promise<ReadObject> {
+    return found(await this.#send("HEAD", place, attempt));
+  }
+
+  async put(place: ObjectPlace, part: Payload, how: PutHow, attempt: Attempt): Promise<Written> {
+    const headers = { "x-ms-blob-type": "BlockBlob", "content-md5": part.md5, ...headersOf(how) };
+    await this.#send("PUT", place, attempt, { headers, body: part.bytes });
+    // Azure holds the bytes against the MD5 itself.
+    return { opaqueEtag: true };
+  }
+
+  async delete(place: ObjectPlace, attempt: Attempt): Promise<void> {
+    await this.#send("DELETE", place, attempt);
+  }
+
+  async list(bucket: string, asked: ListQuery, attempt: Attempt): Promise<ListPage> {
+    const { prefix, delimiter, token } = asked;
+    const query = {
+      restype: "container",
+      comp: "list",
+      ...(prefix !== "" && { prefix }),
+      ...(delimiter !== undefined && { delimiter }),
+      ...(token !== undefined && { marker: token }),
+    };
+    const xml = wholeXml(await this.#send("GET", { bucket, key: "" }, attempt, { query }));
+    const next = textOf(xml, "NextMarker");
+    // An account with a hierarchical namespace lists its directories as blobs.
+    const blobs = elements(xml, "Blob").filter(
+      (item) => textOf(item, "ResourceType") !== "directory",
+    );
+    const objects = blobs.map((item) => ({
+      key: textOf(item, "Name") ?? "",
+      size: Number(textOf(item, "Content-Length")),
+      ...timeOf(textOf(item, "Last-Modified")),
+    }));
+    return {
+      objects,
+      prefixes: elements(xml, "BlobPrefix").map((item) => textOf(item, "Name") ?? ""),
+      ...(next && { token: next }),
+    };
+  }
+
+  async beginParts(): Promise<string> {
+    return crypto.randomUUID();
+  }
+
+  async putPart(place: PartPlace, part: Payload, attempt: Attempt): Promise<Written> {
+    // All names of an object's blocks have one length.
+    const id = toBase64(utf8(`${place.uploadId}-${String(place.number).padStart(5, "0")}`));
+    const query = { comp: "block", blockid: id };
+    const headers = { "content-md5": part.md5 };
+    await this.#send("PUT", place, attempt, { query, headers, body: part.bytes });
+    return { etag: id, opaqueEtag: true };
+  }
+
+  async joinParts(
+    place: UploadPlace,
+    etags: readonly string[],
+    how: WriteHow,
+    attempt: Attempt,
+  ): Promise<void> {
+    const blocks = etags.map((id) => `<Latest>${escapeXml(id)}</Latest>`).join("");
+    const body = utf8(`<?xml version="1.0" encoding="utf-8"?><BlockList>${blocks}</BlockList>`);
+    const query = { comp: "blocklist" };
+    const headers = { "content-type": "application/xml", ...headersOf(how) };
+    await this.#send("PUT", place, attempt, { query, headers, body });
+  }
+
+  async dropParts(): Promise<void> {}
+
+  async #send(
+    method: string,
+    { bucket, key }: ObjectPlace,
+    attempt: Attempt,
+    more: { readonly query?: Query; readonly headers?: Headers; readonly body?: Uint8Array } = {},
+  ): Promise<Answer> {
+    const { endpoint, identity } = this.#settings;
+    const names = [bucket, ...(key === "" ? [] : key.split("/"))];
+    const url = new URL(`${endpoint}/${names.map(encodeURIComponent).join("/")}`);
+    for (const [name, value] of Object.entries(more.query ?? {})) url.searchParams.set(name, value);
+    const headers: Headers = {
+      "x-ms-version": API_VERSION,
+      "x-ms-date": new Date(this.#clock.nowMs()).toUTCString(),
+      ...more.headers,
+    };
+    let token: string | undefined;
+    if (this.#key !== undefined) {
+      const call = { method, url, headers, size: more.body?.length ?? 0 };
+      headers["authorization"] = await this.#key.authorization(call);
+    } else if (identity.kind === "sas") {
+      url.search += `${url.search === "" ? "?" : "&"}${identity.query}`;
+    } else {
+      token = await this.#tokens.token(attempt.signal);
+      if (token !== undefined) headers["authorization"] = `Bearer ${token}`;
+    }
+    const answer = await request(
+      url,
+      attempt,
+      {
+        method,
+        // Bytes are to come as they are stored.
+        headers: { ...headers, "accept-encoding": "identity" },
+        ...(more.body !== undefined && { body: more.body as Uint8Array<ArrayBuffer> }),
+      },
+      this.#fetch,
+    );
+    if (answer.ok) return answer;
+    if (answer.status === 401 && token !== undefined) this.#tokens.expired(token);
+    throw failureOf(method, answer, token !== undefined);
+  }
+}
+
+/** Names of metadata are identifiers there. */
+function headersOf({ ifAbsent, metadata }: WriteHow): Headers {
+  const headers: Headers = ifAbsent ? { "if-none-match": "*" } : {};
+  for (const [name, value] of Object.entries(metadata)) {
+    headers[META + name.replaceAll("-", "_")] = value;
+  }
+  return headers;
+}
+
+/** Azure's words for what core/storage/objstore knows by its status. */
+const STATUSES: Readonly<Record<string, number>> = {
+  BlobAlreadyExists: 412,
+  // Another write of the same name has joined its blocks, which ends all others.
+  InvalidBlockList: 409,
+};
+
+function failureOf(
+  method: string,
+  { status, headers, bytes }: Answer,
+  hasToken: boolean,
+): RemoteFailure {
+  const xml = fromUtf8(bytes);
+  const code =
+    headers.get("x-ms-error-code") ?? textOf(xml, "Code") ?? codeForStatus(method, status);
+  const message = (textOf(xml, "Message") ?? "").split("\n")[0]!;
+  if (status === 401 && hasToken) return new RemoteFailure("ExpiredToken", status, message);
+  if (code === "BlobNotFound") return new RemoteFailure(ABSENT, status, message);
+  if (code === "ContainerNotFound") return new RemoteFailure("NoSuchBucket", status, message);
+  return new RemoteFailure(code, STATUSES[code] ?? status, message);
+}
+
+function found({ headers, bytes }: Answer): ReadObject {
+  const length = headers.get("content-length");
+  const metadata: Record<string, string> = {};
+  headers.forEach((value, name) => {
+    if (name.startsWith(META)) metadata[name.slice(META.length).replaceAll("_", "-")] = value;
+  });
+  const md5 = headers.get("content-md5");
+  return {
+    bytes,
+    size: length === null ? undefined : Number(length),
+    range: headers.get("content-range") ?? undefined,
+    ...(md5 !== null && { etag: toHex(Uint8Array.from(atob(md5), (char) => char.charCodeAt(0))) }),
+    opaqueEtag: md5 === null,
+    metadata,
+  };
+}
+
+/** An answer of no announced size may have been cut short: a listing without its end would be a shorter one. */
+function wholeXml({ bytes }: Answer): string {
+  const xml = fromUtf8(bytes);
+  if (xml.trimEnd().endsWith("</EnumerationResults>")) return xml;
+  throw new RemoteFailure("IncompleteBody", NO_ANSWER, `${bytes.length} bytes are no listing`);
+}
+
+function timeOf(text: string | undefined): { modifiedMs?: number } {
+  const modifiedMs = Date.parse(text ?? "");
+  return Number.isNaN(modifiedMs) ? {} : { modifiedMs };
+}

@@ -1,0 +1,56 @@
+/** Signs a request with an account's key, as Azure's "Authorize with Shared Key" has it. */
+import { toBase64, utf8 } from "../../../core/lib/bytes/text.ts";
+
+export interface SignedCall {
+  readonly method: string;
+  readonly url: URL;
+  /** All that is sent, with names in lower case. */
+  readonly headers: Readonly<Record<string, string>>;
+  readonly size: number;
+}
+
+/** Headers that are signed by their place; others only when Azure has a name for them. */
+const PLACED = [
+  ...["content-encoding", "content-language", "content-length", "content-md5", "content-type"],
+  ...["date", "if-modified-since", "if-match", "if-none-match", "if-unmodified-since", "range"],
+];
+
+export class AccountKey {
+  readonly #account: string;
+  readonly #key: string;
+  #imported: Promise<CryptoKey> | undefined;
+
+  constructor(account: string, key: string) {
+    this.#account = account;
+    this.#key = key;
+  }
+
+  async authorization(call: SignedCall): Promise<string> {
+    this.#imported ??= importKey(this.#key);
+    const text = utf8(textToSign(this.#account, call));
+    const signature = await crypto.subtle.sign("HMAC", await this.#imported, text);
+    return `SharedKey ${this.#account}:${toBase64(new Uint8Array(signature))}`;
+  }
+}
+
+async function importKey(base64: string): Promise<CryptoKey> {
+  const bytes = Uint8Array.from(atob(base64), (char) => char.charCodeAt(0));
+  return await crypto.subtle.importKey("raw", bytes, { name: "HMAC", hash: "SHA-256" }, false, [
+    "sign",
+  ]);
+}
+
+function textToSign(account: string, { method, url, headers, size }: SignedCall): string {
+  const placed = PLACED.map((name) => {
+    if (name === "content-length") return size === 0 ? "" : String(size);
+    return headers[name] ?? "";
+  });
+  const own = Object.keys(headers)
+    .filter((name) => name.startsWith("x-ms-"))
+    .sort()
+    .map((name) => `${name}:${headers[name]!.trim()}\n`);
+  const query = [...url.searchParams]
+    .map(([name, value]) => `\n${name.toLowerCase()}:${value}`)
+    .sort();
+  return `${method}\n${placed.join("\n")}\n${own.join("")}/${account}${url.pathname}${query.join("")}`;
+}

@@ -1,0 +1,217 @@
+/**
+ * Who asks Google: a service account by its key, a person by a refresh token, a workload by the token that its platform
+ * gives it, or whoever the machine is, which its metadata server knows.
+ */
+
+import { toBase64, utf8 } from "../../../core/lib/bytes/text.ts";
+import type { Fetch } from "../../../core/lib/net/transport.ts";
+import { BadRequest } from "../../../core/model/errors.ts";
+import { credentialFailure } from "../../../core/storage/objstore/failure.ts";
+import {
+  askJson,
+  askText,
+  isReachable,
+  type MetadataAccess,
+  type NewToken,
+  renewedToken,
+  type TokenSource,
+  tokenOf,
+} from "../token.ts";
+
+export interface CredentialWorld extends MetadataAccess {
+  /** The machine may not be Google's: fail without retries if the metadata server has never responded. */
+  readonly probesMetadata?: boolean;
+  readonly fetch?: Fetch;
+  /** For tokens that a platform writes into files. */
+  readonly readFile: (path: string) => Promise<string>;
+  /** `http://metadata.google.internal` */
+  readonly metadataUrl: string;
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const SCOPE = "https://www.googleapis.com/auth/devstorage.read_write";
+/** What a token needs to impersonate a service account. */
+const PLATFORM_SCOPE = "https://www.googleapis.com/auth/cloud-platform";
+const TOKEN_URL = "https://oauth2.googleapis.com/token";
+const LIFE_SECONDS = 3600;
+/** Includes a DNS lookup. */
+const PROBE_MS = 3000;
+
+/** Takes the JSON of a file of credentials; without one the machine itself asks. Throws BadRequest. */
+export function tokensOf(credentials: Fields | undefined, world: CredentialWorld): TokenSource {
+  return renewedToken(world.clock, exchangeOf(credentials, world));
+}
+
+function exchangeOf(
+  fields: Fields | undefined,
+  world: CredentialWorld,
+  scope = SCOPE,
+): () => Promise<NewToken> {
+  if (fields === undefined) return fromMachine(world);
+  const { type } = fields;
+  if (type === "service_account") return () => fromKey(fields, world, scope);
+  if (type === "authorized_user") return () => fromRefreshToken(world, fields);
+  if (type === "external_account") {
+    const source = sourceOf(fields);
+    return async () =>
+      await impersonate(world, await fromWorkload(fields, source, world), fields, scope);
+  }
+  if (type === "impersonated_service_account") {
+    const { source_credentials: source, service_account_impersonation_url: url } = fields;
+    if (!source || !url)
+      throw new BadRequest(
+        `${type} needs source_credentials and service_account_impersonation_url`,
+      );
+    const ask = exchangeOf(source as Fields, world, PLATFORM_SCOPE);
+    return async () => await impersonate(world, await ask(), fields, scope);
+  }
+  throw new BadRequest(
+    `Google credentials have the type "${type}", want service_account, impersonated_service_account, external_account or authorized_user`,
+  );
+}
+
+function fromMachine(world: CredentialWorld): () => Promise<NewToken> {
+  const { metadataUrl, metadataFetch: fetch } = world;
+  const url = `${metadataUrl}/computeMetadata/v1/instance/service-accounts/default/token`;
+  let exists = !world.probesMetadata;
+  return async () => {
+    exists ||= await isReachable(world, metadataUrl, PROBE_MS);
+    if (!exists)
+      throw credentialFailure(
+        `found no Google credentials (${metadataUrl} does not respond). Run gcloud auth application-default login, or set GOOGLE_APPLICATION_CREDENTIALS`,
+        false,
+      );
+    return tokenOf(await askJson({ fetch }, url, { headers: { "metadata-flavor": "Google" } }));
+  };
+}
+
+async function fromKey(fields: Fields, world: CredentialWorld, scope: string): Promise<NewToken> {
+  const { clock } = world;
+  const url = String(fields["token_uri"] ?? TOKEN_URL);
+  const nowSeconds = Math.floor(clock.nowMs() / 1000);
+  const claims = {
+    iss: fields["client_email"],
+    scope,
+    aud: url,
+    iat: nowSeconds,
+    exp: nowSeconds + LIFE_SECONDS,
+  };
+  const assertion = await signed(
+    { kid: fields["private_key_id"] },
+    claims,
+    String(fields["private_key"]),
+  );
+  const grant = "urn:ietf:params:oauth:grant-type:jwt-bearer";
+  return tokenOf(await askJson(world, url, form({ grant_type: grant, assertion })));
+}
+
+async function fromRefreshToken(world: CredentialWorld, fields: Fields): Promise<NewToken> {
+  const own = ["client_id", "client_secret", "refresh_token"].map((name) => [
+    name,
+    String(fields[name]),
+  ]);
+  const query = { grant_type: "refresh_token", ...Object.fromEntries(own) };
+  return tokenOf(await askJson(world, String(fields["token_uri"] ?? TOKEN_URL), form(query)));
+}
+
+/** Where a workload finds its own token. */
+interface SubjectSource {
+  readonly environment_id?: string;
+  readonly file?: string;
+  readonly url?: string;
+  readonly headers?: Record<string, string>;
+  readonly format?: { readonly type?: string; readonly subject_token_field_name?: string };
+}
+
+function sourceOf(fields: Fields): SubjectSource {
+  const source = (fields["credential_source"] ?? {}) as SubjectSource;
+  if (source.environment_id !== undefined) {
+    throw new BadRequest(
+      `an external_account with environment_id "${source.environment_id}" is not supported: federate an OIDC token by credential_source.file or url`,
+    );
+  }
+  if (source.file !== undefined || source.url !== undefined) return source;
+  throw new BadRequest("credential_source of external_account has neither file nor url");
+}
+
+async function fromWorkload(
+  fields: Fields,
+  source: SubjectSource,
+  world: CredentialWorld,
+): Promise<NewToken> {
+  const token = await askJson(
+    world,
+    String(fields["token_url"]),
+    form({
+      grant_type: "urn:ietf:params:oauth:grant-type:token-exchange",
+      requested_token_type: "urn:ietf:params:oauth:token-type:access_token",
+      audience: String(fields["audience"]),
+      scope: PLATFORM_SCOPE,
+      subject_token_type: String(fields["subject_token_type"]),
+      subject_token: await subjectToken(source, world),
+    }),
+  );
+  return tokenOf(token);
+}
+
+/** The token of the service account that the fields name, or `own` if they name none. */
+async function impersonate(
+  world: CredentialWorld,
+  own: NewToken,
+  fields: Fields,
+  scope: string,
+): Promise<NewToken> {
+  const account = fields["service_account_impersonation_url"];
+  if (typeof account !== "string") return own;
+  const lent = await askJson(world, account, {
+    method: "POST",
+    headers: {
+      authorization: `Bearer ${own.token}`,
+      "content-type": "application/json",
+    },
+    body: JSON.stringify({
+      scope: [scope],
+      delegates: fields["delegates"],
+      lifetime: `${LIFE_SECONDS}s`,
+    }),
+  });
+  return tokenOf({ access_token: lent["accessToken"], expires_in: LIFE_SECONDS });
+}
+
+async function subjectToken(
+  { file, url, headers = {}, format }: SubjectSource,
+  world: CredentialWorld,
+): Promise<string> {
+  const field = format?.type === "json" ? (format.subject_token_field_name ?? "") : undefined;
+  if (file !== undefined) {
+    const text = await world.readFile(file);
+    return field === undefined ? text.trim() : String((JSON.parse(text) as Fields)[field]);
+  }
+  if (field !== undefined) return String((await askJson(world, url!, { headers }))[field]);
+  return (await askText(world, url!, { headers })).trim();
+}
+
+function form(fields: Record<string, string>): RequestInit {
+  return { method: "POST", body: new URLSearchParams(fields) };
+}
+
+/** A JSON Web Token by RS256. */
+async function signed(header: object, claims: object, pem: string): Promise<string> {
+  const text = [{ alg: "RS256", typ: "JWT", ...header }, claims]
+    .map((part) => urlBase64(utf8(JSON.stringify(part))))
+    .join(".");
+  const algorithm = { name: "RSASSA-PKCS1-v1_5", hash: "SHA-256" };
+  const key = await crypto.subtle.importKey("pkcs8", derOf(pem), algorithm, false, ["sign"]);
+  const signature = await crypto.subtle.sign(algorithm, key, utf8(text));
+  return `${text}.${urlBase64(new Uint8Array(signature))}`;
+}
+
+function derOf(pem: string): Uint8Array<ArrayBuffer> {
+  const text = pem.replaceAll(/-----[^-]+-----|\s/g, "");
+  return Uint8Array.from(atob(text), (char) => char.charCodeAt(0));
+}
+
+function urlBase64(bytes: Uint8Array): string {
+  return toBase64(bytes).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+}

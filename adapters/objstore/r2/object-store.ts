@@ -1,0 +1,124 @@
+/** A bucket of Cloudflare's R2 that is bound to a worker: no keys, no signatures, no way over the network. */
+
+import { Unavailable } from "../../../core/model/errors.ts";
+import type { Clock } from "../../../core/ports/clock.ts";
+import type {
+  CallOptions,
+  Folders,
+  GetOptions,
+  ListOptions,
+  ObjectInfo,
+  ObjectStore,
+  PutOptions,
+} from "../../../core/ports/object-store.ts";
+import { throwIfSubrequestLimit } from "../../../core/storage/objstore/failure.ts";
+import type { R2Bucket, R2Object, R2Page } from "./binding.ts";
+
+/** R2's codes for an internal error, an unavailable service and too many requests, and a lost connection. */
+const TRANSIENT = /\((10001|10043|10058)\)|connection lost/i;
+const TRIES_MAX = 5;
+const FIRST_DELAY_MS = 100;
+
+export class R2ObjectStore implements ObjectStore {
+  readonly #bucket: R2Bucket;
+  readonly #clock: Pick<Clock, "sleep">;
+
+  constructor(bucket: R2Bucket, clock: Pick<Clock, "sleep">) {
+    this.#clock = clock;
+    this.#bucket = bucket;
+  }
+
+  async get(key: string, { range, signal }: GetOptions = {}): Promise<Uint8Array | undefined> {
+    return await this.#call(signal, async () => {
+      if (range === undefined) return await bytesOf(this.#bucket.get(key));
+      // R2 refuses a range that is empty or begins behind the end: then what there is of it is nothing.
+      if (range.size > 0) {
+        const asked = { range: { offset: range.offset, length: range.size } };
+        const found = await bytesOf(this.#bucket.get(key, asked)).catch((error: Error) => error);
+        if (!(found instanceof Error)) return found;
+        const info = await this.#bucket.head(key);
+        if (info !== null && range.offset < info.size) throw found;
+      }
+      return (await this.#bucket.head(key)) === null ? undefined : new Uint8Array();
+    });
+  }
+
+  async put(key: string, bytes: Uint8Array, options: PutOptions = {}): Promise<boolean> {
+    const onlyIf = new Headers({ "if-none-match": "*" });
+    const asked = options.ifAbsent === true ? { onlyIf } : {};
+    const written = await this.#call(options.signal, () => this.#bucket.put(key, bytes, asked));
+    return written !== null;
+  }
+
+  async *list(prefix: string, options: ListOptions = {}): AsyncGenerator<ObjectInfo> {
+    const { startAfter, signal } = options;
+    const first = startAfter === undefined ? { prefix } : { prefix, startAfter };
+    for await (const { objects } of this.#pages(first, signal)) yield* objects.map(infoOf);
+  }
+
+  async folders(prefix: string, { signal }: CallOptions = {}): Promise<Folders> {
+    const [folders, objects]: [string[], ObjectInfo[]] = [[], []];
+    for await (const page of this.#pages({ prefix, delimiter: "/" }, signal)) {
+      for (const name of page.delimitedPrefixes) folders.push(name.slice(prefix.length, -1));
+      objects.push(...page.objects.map(infoOf));
+    }
+    return { folders, objects };
+  }
+
+  async delete(key: string, { signal }: CallOptions = {}): Promise<void> {
+    await this.#call(signal, () => this.#bucket.delete(key));
+  }
+
+  async *#pages(
+    asked: Parameters<R2Bucket["list"]>[0],
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<R2Page> {
+    for (let cursor: string | undefined; ; ) {
+      const from = cursor === undefined ? asked : { ...asked, cursor };
+      const page = await this.#call(signal, () => this.#bucket.list(from));
+      yield page;
+      // A page may be short, or empty, and still not be the last.
+      if (!page.truncated || page.cursor === undefined) return;
+      cursor = page.cursor;
+    }
+  }
+
+  async #retrying<T>(call: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+    for (let tries = 1; ; tries++) {
+      try {
+        return await call();
+      } catch (error) {
+        if (tries === TRIES_MAX || !TRANSIENT.test(String(error))) throw error;
+        await this.#clock.sleep(FIRST_DELAY_MS * 2 ** (tries - 1), signal);
+        signal?.throwIfAborted();
+      }
+    }
+  }
+
+  async #call<T>(signal: AbortSignal | undefined, call: () => Promise<T>): Promise<T> {
+    signal?.throwIfAborted();
+    const answer = this.#retrying(call, signal).catch((error: unknown) => {
+      throwIfSubrequestLimit(error);
+      const why = error instanceof Error ? error.message : String(error);
+      throw new Unavailable(`R2 does not answer: ${why}`, { cause: error });
+    });
+    if (signal === undefined) return await answer;
+    const { promise: aborted, reject } = Promise.withResolvers<never>();
+    const abort = () => reject(signal.reason);
+    signal.addEventListener("abort", abort, { once: true });
+    try {
+      return await Promise.race([answer, aborted]);
+    } finally {
+      signal.removeEventListener("abort", abort);
+    }
+  }
+}
+
+async function bytesOf(asked: ReturnType<R2Bucket["get"]>): Promise<Uint8Array | undefined> {
+  const object = await asked;
+  return object === null ? undefined : new Uint8Array(await object.arrayBuffer());
+}
+
+function infoOf({ key, size, uploaded }: R2Object): ObjectInfo {
+  return { key, size, modifiedMs: uploaded.getTime() };
+}

@@ -1,0 +1,58 @@
+/** One request by `fetch` for a store over the network: its whole answer, or a RemoteFailure. Nothing is tried twice. */
+
+import type { Fetch } from "../../core/lib/net/transport.ts";
+import { readBody } from "../../core/storage/objstore/body.ts";
+import {
+  NO_ANSWER,
+  RemoteFailure,
+  throwIfSubrequestLimit,
+} from "../../core/storage/objstore/failure.ts";
+import type { Attempt } from "../../core/storage/objstore/wire.ts";
+
+export interface Answer {
+  readonly ok: boolean;
+  readonly status: number;
+  readonly headers: Headers;
+  readonly bytes: Uint8Array;
+}
+
+const EMPTY = new Uint8Array(0);
+
+export async function request(
+  url: URL,
+  { signal, progress }: Pick<Attempt, "signal" | "progress">,
+  init: RequestInit,
+  send: Fetch = fetch,
+): Promise<Answer> {
+  try {
+    const answer = await send(url.href, { redirect: "manual", ...init, signal });
+    const { ok, status, headers } = answer;
+    // A service that has trouble of its own shows no progress.
+    const heard = status < 500 ? progress : () => {};
+    heard();
+    const length = init.method === "HEAD" ? null : headers.get("content-length");
+    const size = length === null ? undefined : Number(length);
+    const bytes = answer.body ? await readBody(chunksOf(answer.body), size, heard) : EMPTY;
+    return { ok, status, headers, bytes };
+  } catch (error) {
+    if (error instanceof RemoteFailure) throw error;
+    throwIfSubrequestLimit(error);
+    // Only words: the error may hold the request.
+    // Node says "fetch failed", and why in the cause.
+    const told = error instanceof TypeError && error.cause instanceof Error ? error.cause : error;
+    const { code, message } = told as { code?: unknown; message?: string };
+    // Not every runtime names the host that it could not reach.
+    const text = message?.includes(url.hostname) ? message : `${url.host}: ${message}`;
+    throw new RemoteFailure(typeof code === "string" ? code : "NoAnswer", NO_ANSWER, text);
+  }
+}
+
+/** Not a generator, which costs several more promises for each chunk. */
+function chunksOf(stream: ReadableStream<Uint8Array>): AsyncIterable<Uint8Array> {
+  const reader = stream.getReader();
+  const iterator: AsyncIterator<Uint8Array> = {
+    next: () => reader.read() as Promise<IteratorResult<Uint8Array>>,
+    return: async () => ({ done: true, value: await reader.cancel().catch(() => undefined) }),
+  };
+  return { [Symbol.asyncIterator]: () => iterator };
+}

@@ -1,0 +1,87 @@
+/** AWS credentials in the order of the Go SDK, which Loki uses: web identity (IRSA), profiles, SSO, containers, instances. */
+import {
+  fromNodeProviderChain,
+  fromTemporaryCredentials,
+  fromTokenFile,
+} from "@aws-sdk/credential-providers";
+import type { Transport } from "../../../core/lib/net/transport.ts";
+import type { Clock } from "../../../core/ports/clock.ts";
+import { credentialFailure, cureOf, NO_ANSWER } from "../../../core/storage/objstore/failure.ts";
+import { Renewed } from "../../../core/storage/objstore/renewed.ts";
+import type { AwsCredentials } from "../../../core/storage/objstore/s3-credentials.ts";
+import type { StaticKeys } from "../../../core/storage/objstore/s3-url.ts";
+import { failureOf } from "./failure.ts";
+import { handlerOptions } from "./handler.ts";
+
+export interface AwsIdentity {
+  readonly region: string;
+  /** With `roleArn`, used in place of the chain. */
+  readonly keys?: StaticKeys | undefined;
+  readonly profile?: string | undefined;
+  /** Assumed with the keys that were given or found. */
+  readonly roleArn?: string | undefined;
+  readonly externalId?: string | undefined;
+  readonly stsEndpoint?: string | undefined;
+  readonly stsFips?: boolean;
+}
+
+const STS_TIMEOUT_MS = 30_000;
+/** STS answers these with status 400 when it cannot reach the identity provider for a moment. */
+const TRANSIENT = /^(InvalidIdentityToken|IDPCommunicationError)/;
+
+/** `transport` leads to STS. */
+export function chainCredentials(
+  identity: AwsIdentity,
+  transport: Transport,
+  clock: Clock,
+): AwsCredentials {
+  const renewed = new Renewed<StaticKeys>(clock, async () => {
+    try {
+      // A new provider each time, because a provider caches the keys that are to be replaced.
+      const { accessKeyId, secretAccessKey, sessionToken, expiration } = await provider(
+        identity,
+        transport,
+      )();
+      return {
+        value: { accessKeyId, secretAccessKey, ...(sessionToken && { sessionToken }) },
+        lifeMs: (expiration?.getTime() ?? Infinity) - clock.nowMs(),
+      };
+    } catch (error) {
+      const failure = failureOf(error);
+      const isFileError = failure.status === NO_ANSWER && /^(ENOENT|EACCES)$/.test(failure.code);
+      const isTransient =
+        TRANSIENT.test(failure.code) || (cureOf(failure) !== "none" && !isFileError);
+      throw credentialFailure(failure.message, isTransient);
+    }
+  });
+  return { keys: () => renewed.get(), expired: (keys) => renewed.expired(keys) };
+}
+
+function provider(identity: AwsIdentity, transport: Transport) {
+  const { region, keys, profile, roleArn, externalId, stsEndpoint, stsFips } = identity;
+  const requestHandler = {
+    ...handlerOptions(transport),
+    requestTimeout: STS_TIMEOUT_MS,
+    throwOnRequestTimeout: true,
+  };
+  const clientConfig = {
+    requestHandler,
+    ...(stsEndpoint && { endpoint: stsEndpoint }),
+    ...(stsFips && { useFipsEndpoint: true }),
+  };
+  // As the parent's, the region is only a default: SSO has a region of its own.
+  const init = { clientConfig, parentClientConfig: { region }, ignoreCache: true };
+  const { env } = process;
+  const name = profile || env["AWS_PROFILE"] || env["AWS_DEFAULT_PROFILE"];
+  // Only a profile that the configuration names comes before web identity.
+  const chain =
+    !profile && env["AWS_WEB_IDENTITY_TOKEN_FILE"] && env["AWS_ROLE_ARN"]
+      ? fromTokenFile(init)
+      : fromNodeProviderChain({ ...init, ...(name && { profile: name }) });
+  if (!roleArn) return chain;
+  return fromTemporaryCredentials({
+    masterCredentials: keys === undefined ? chain : { ...keys },
+    params: { RoleArn: roleArn, ...(externalId && { ExternalId: externalId }) },
+    clientConfig: { ...clientConfig, region },
+  });
+}

@@ -1,0 +1,79 @@
+/**
+ * S3 through the AWS SDK: the portable path, which also knows every kind of endpoint. The SDK signs and speaks HTTP;
+ * retries, pacing and checksums are in core/storage/objstore. It is slow to import, so cmd loads it on demand.
+ */
+
+import { S3Client, type S3ClientConfig } from "@aws-sdk/client-s3";
+import type { Transport } from "../../../core/lib/net/transport.ts";
+import type { ObjectStore } from "../../../core/ports/object-store.ts";
+import { hasExpiredKeys } from "../../../core/storage/objstore/failure.ts";
+import { openRemote, REQUESTS_MAX, type RemoteWorld } from "../../../core/storage/objstore/open.ts";
+import type { AwsCredentials } from "../../../core/storage/objstore/s3-credentials.ts";
+import {
+  amazonEndpoint,
+  originOf,
+  type S3Settings,
+} from "../../../core/storage/objstore/s3-settings.ts";
+import { ClientWire } from "./client-wire.ts";
+import { failureOf } from "./failure.ts";
+import { handlerOptions } from "./handler.ts";
+
+/** Where neither the settings nor the environment name a region. */
+const DEFAULT_REGION = "us-east-1";
+
+export interface SdkS3World extends RemoteWorld {
+  readonly credentials: AwsCredentials;
+  readonly transport?: Transport;
+}
+
+export function makeS3Store(settings: S3Settings, world: SdkS3World): ObjectStore {
+  const client = new S3Client(configOf(settings, world));
+  client.middlewareStack.add(
+    (next) => async (args) => {
+      const keys = await world.credentials.keys();
+      try {
+        return await next(args);
+      } catch (error) {
+        if (hasExpiredKeys(failureOf(error))) world.credentials.expired(keys);
+        throw error;
+      }
+    },
+    { step: "initialize", name: "reportExpiredKeys" },
+  );
+  return openRemote(new ClientWire(client, settings), settings, world);
+}
+
+/** Where the settings name none: Amazon's variables, then the profile in ~/.aws/config, as the client finds them. */
+export async function ownRegion(profile?: string): Promise<string | undefined> {
+  return await new S3Client(profile ? { profile } : {}).config.region().catch(() => undefined);
+}
+
+function configOf(settings: S3Settings, world: SdkS3World): S3ClientConfig {
+  const { region, http, pathStyle, insecure } = settings;
+  const { credentials, transport = {}, requestsMax = REQUESTS_MAX } = world;
+  const pool = { keepAlive: true, keepAliveMsecs: http.idleMs, maxSockets: requestsMax };
+  return {
+    ...endpointConfig(settings),
+    // Keys that are about to expire are not cached by the SDK, which leaves renewal to their source.
+    credentials: async () => ({ ...(await credentials.keys()), expiration: new Date() }),
+    region: region ?? DEFAULT_REGION,
+    tls: !insecure,
+    forcePathStyle: pathStyle,
+    followRegionRedirects: true,
+    maxAttempts: 1, // The Caller tries again, and knows the pace of the prefix.
+    // Bytes are proved in core/storage/objstore, alike for every adapter.
+    requestChecksumCalculation: "WHEN_REQUIRED",
+    responseChecksumValidation: "WHEN_REQUIRED",
+    requestHandler: handlerOptions(transport, pool),
+  };
+}
+
+function endpointConfig(settings: S3Settings): S3ClientConfig {
+  const { endpoint, region } = settings;
+  if (endpoint === undefined) return {};
+  const amazon = amazonEndpoint(endpoint);
+  if (amazon === undefined) return { endpoint };
+  // Without an endpoint the SDK derives the host from the region, also after a redirect, but only for HTTPS.
+  if (amazon.insecure) return { endpoint: originOf(settings, region ?? DEFAULT_REGION) };
+  return { useDualstackEndpoint: amazon.dualStack, ignoreConfiguredEndpointUrls: true };
+}

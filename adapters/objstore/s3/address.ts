@@ -1,0 +1,25 @@
+/** The URL of a bucket or an object. */
+import { RemoteFailure } from "../../../core/storage/objstore/failure.ts";
+import { originOf, type S3Settings } from "../../../core/storage/objstore/s3-settings.ts";
+import { escapePath, escapeText } from "./sign.ts";
+
+export type Query = Readonly<Record<string, string>>;
+
+/** `key` is "" for the bucket itself. */
+export function urlOf(
+  settings: S3Settings,
+  region: string,
+  { bucket, key }: { bucket: string; key: string },
+  query: Query,
+): URL {
+  const base = originOf(settings, region);
+  // A URL would resolve these and address another object.
+  if (/(^|\/)\.\.?(\/|$)/.test(key))
+    throw new RemoteFailure("InvalidKey", 400, 'a key must have no "." or ".." part');
+  const root = settings.pathStyle
+    ? `${base}/${escapeText(bucket)}`
+    : base.replace("://", `://${bucket}.`);
+  const parts = Object.entries(query).map(([name, value]) => `${name}=${escapeText(value)}`);
+  const text = parts.length === 0 ? "" : `?${parts.join("&")}`;
+  return new URL(`${root}/${escapePath(key)}${text}`);
+}

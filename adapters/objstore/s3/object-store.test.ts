@@ -1,0 +1,63 @@
+/** The contract of object stores with nothing but `fetch`, against servers that we did not write. */
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { openS3Options } from "../../../cmd/stores/s3.ts";
+import type { ObjectStore } from "../../../core/ports/object-store.ts";
+import { Random } from "../../../core/sim/random.ts";
+import { staticCredentials } from "../../../core/storage/objstore/s3-credentials.ts";
+import { mannerTests } from "../../../scripts/integration/manner-tests.ts";
+import { startMinio, WITHOUT_MINIO } from "../../../scripts/integration/minio.ts";
+import {
+  bucketMaker,
+  type MakeStore,
+  optionsFor,
+  s3StoreTests,
+} from "../../../scripts/integration/s3-store-tests.ts";
+import { nativeDigests as digests } from "../../runtime/bun/digests.ts";
+import { makeFetchS3Store } from "./object-store.ts";
+
+const make: MakeStore = (settings, world) =>
+  makeFetchS3Store(settings, { ...world, digests, credentials: staticCredentials(settings.keys!) });
+
+await s3StoreTests("fetch-s3", make);
+await mannerTests("fetch-s3", make);
+
+const minio = await startMinio();
+if (minio === undefined) {
+  test("MinIO", { skip: WITHOUT_MINIO });
+} else {
+  after(() => minio.close());
+  await s3StoreTests("fetch-s3", make, [minio]);
+
+  test("on MinIO, which checks signatures, both clients agree on generated keys and ranges", async () => {
+    const options = optionsFor(minio, await bucketMaker(minio)());
+    const fast = await openS3Options(options, {});
+    const sdk = await openS3Options(options, { LOKITS_S3_CLIENT: "sdk" });
+    const random = new Random(5);
+    const letters = [..."aZ9 +%&=?#:;,@$!'()*<>\"[]{}|^~-_ü日😀"];
+    const word = () =>
+      Array.from({ length: 6 }, () => letters[random.int(0, letters.length)]).join("");
+    for (let round = 0; round < 30; round++) {
+      const prefix = `p${word()}/`;
+      const key = `${prefix}${word()}k`;
+      const bytes = random.bytes(random.int(0, 4) * random.int(0, 9000));
+      // Chunks that threads have encoded are in shared memory.
+      const shared = new Uint8Array(new SharedArrayBuffer(bytes.length + 3), 3);
+      shared.set(bytes);
+      await (round % 2 === 0 ? fast.put(key, shared) : sdk.put(key, bytes));
+      const range = { offset: random.int(0, 9000), size: random.int(0, 3) * random.int(0, 9000) };
+      const read = async (store: ObjectStore) => ({
+        whole: await store.get(key),
+        part: await store.get(key, { range }),
+        absent: await store.get(`${key}x`),
+        listed: await Array.fromAsync(store.list(prefix)),
+      });
+      const found = await read(fast);
+      assert.deepEqual(found, await read(sdk), key);
+      assert.deepEqual([found.whole, found.listed[0]?.key], [bytes, key]);
+    }
+    assert.deepEqual(await fast.folders(""), await sdk.folders(""));
+    const stranger = await openS3Options({ ...options, secret_access_key: "wrong" }, {});
+    await assert.rejects(stranger.get("a"), /SignatureDoesNotMatch/);
+  });
+}

@@ -1,0 +1,104 @@
+/**
+ * AWS Signature Version 4 with synchronous digests (aws4fetch, on WebCrypto, costs more than the request itself):
+ *
+ *     canonical request  method, path, query, headers, names of the signed headers, SHA-256 of the body
+ *     text to sign       AWS4-HMAC-SHA256, time, day/region/service/aws4_request, SHA-256 of the above
+ *     key                HMAC of day, region, service and "aws4_request", each keyed by the one before
+ */
+
+import { toHex, utf8 } from "../../../core/lib/bytes/text.ts";
+import type { Digests } from "../../../core/ports/digests.ts";
+import type { StaticKeys } from "../../../core/storage/objstore/s3-url.ts";
+
+export interface Unsigned {
+  readonly method: string;
+  /** Path and query escaped as they will be sent. */
+  readonly url: URL;
+  /** Names in lower case. All of them are signed. */
+  readonly headers: Readonly<Record<string, string>>;
+  /** SHA-256 of the body in hex, or UNSIGNED-PAYLOAD. */
+  readonly bodyHash: string;
+}
+
+export interface SignWith {
+  readonly keys: StaticKeys;
+  readonly region: string;
+  /** Unix milliseconds. */
+  readonly timeMs: number;
+}
+
+/** Over TLS the body needs no proof of its own. */
+export const UNSIGNED_PAYLOAD = "UNSIGNED-PAYLOAD";
+
+export class Signer {
+  readonly #service: string;
+  readonly #digests: Digests;
+  /** Deriving the key takes four HMACs, and it is good for a day. */
+  #derived: { secret: string; scope: string; key: Uint8Array } | undefined;
+
+  constructor(service: string, digests: Digests) {
+    this.#service = service;
+    this.#digests = digests;
+  }
+
+  /** All headers to send, the signature among them. `host` is signed and left to `fetch` to send. */
+  sign(
+    { method, url, headers: given, bodyHash }: Unsigned,
+    { keys, region, timeMs }: SignWith,
+  ): Record<string, string> {
+    const { sha256Hex, hmacSha256 } = this.#digests;
+    const time = new Date(timeMs).toISOString().replace(/[-:]|\.\d{3}/g, "");
+    const headers: Record<string, string> = {
+      ...given,
+      "x-amz-content-sha256": bodyHash,
+      "x-amz-date": time,
+    };
+    if (keys.sessionToken !== undefined) headers["x-amz-security-token"] = keys.sessionToken;
+    const names = ["host", ...Object.keys(headers)].sort();
+    // Every service but S3 escapes the path a second time.
+    const path = this.#service === "s3" ? url.pathname : escapePath(url.pathname);
+    let canonical = `${method}\n${path}\n${canonicalQuery(url)}\n`;
+    for (const name of names) {
+      const value = name === "host" ? url.host : headers[name]!.trim().replace(/ {2,}/g, " ");
+      canonical += `${name}:${value}\n`;
+    }
+    const signed = names.join(";");
+    const scope = `${time.slice(0, 8)}/${region}/${this.#service}/aws4_request`;
+    const hash = sha256Hex(`${canonical}\n${signed}\n${bodyHash}`);
+    const key = this.#signingKey(keys.secretAccessKey, scope);
+    const signature = toHex(hmacSha256(key, `AWS4-HMAC-SHA256\n${time}\n${scope}\n${hash}`));
+    headers["authorization"] =
+      `AWS4-HMAC-SHA256 Credential=${keys.accessKeyId}/${scope}, SignedHeaders=${signed}, Signature=${signature}`;
+    return headers;
+  }
+
+  #signingKey(secret: string, scope: string): Uint8Array {
+    if (this.#derived?.secret === secret && this.#derived.scope === scope) return this.#derived.key;
+    let key: Uint8Array = utf8(`AWS4${secret}`);
+    for (const word of scope.split("/")) key = this.#digests.hmacSha256(key, word);
+    this.#derived = { secret, scope, key };
+    return key;
+  }
+}
+
+function canonicalQuery(url: URL): string {
+  if (url.search === "") return "";
+  // A space sorts before every escaped character, so pairs are ordered by name first.
+  return [...url.searchParams]
+    .map(([name, value]) => `${escapeText(name)} ${escapeText(value)}`)
+    .sort()
+    .join("&")
+    .replaceAll(" ", "=");
+}
+
+export function escapePath(path: string): string {
+  return escapeText(path).replaceAll("%2F", "/");
+}
+
+/** RFC 3986: all but letters, digits and `-._~` is escaped. */
+export function escapeText(text: string): string {
+  return encodeURIComponent(text).replace(
+    /[!'()*]/g,
+    (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`,
+  );
+}

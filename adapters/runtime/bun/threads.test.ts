@@ -1,0 +1,68 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { LimitExceeded, Unavailable } from "../../../core/model/errors.ts";
+import type { Sum } from "./testing/adding-thread.ts";
+import { Threads } from "./threads.ts";
+
+const program = join(import.meta.dirname, "testing/adding-thread.ts");
+const threads = new Threads<Sum, number>({ program, width: 2 });
+after(() => threads.stop());
+
+const shared = new Uint8Array(new SharedArrayBuffer(3));
+shared.set([1, 2, 3]);
+
+test("more tasks than threads are all done, on bytes that are shared", async () => {
+  const sums = Array.from({ length: 9 }, (_, start) =>
+    threads.run({ numbers: shared.subarray(start % 3) }),
+  );
+  assert.deepEqual(await Promise.all(sums), [6, 5, 3, 6, 5, 3, 6, 5, 3]);
+});
+
+test("what a task throws comes back with its class and its words", async () => {
+  await assert.rejects(threads.run({ numbers: shared, how: "fail" }), (error) => {
+    assert.ok(error instanceof LimitExceeded);
+    assert.equal(error.limit, "max_sum");
+    return true;
+  });
+});
+
+test("a thread that ends costs its own task; others take its place", async () => {
+  await assert.rejects(threads.run({ numbers: shared, how: "exit" }), Unavailable);
+  assert.equal(await threads.run({ numbers: shared }), 6);
+});
+
+test("a task that was called off lets the next ones have its thread", async () => {
+  const controller = new AbortController();
+  const waiting = Array.from({ length: 4 }, () =>
+    threads.run({ numbers: shared, how: "wait" }, controller.signal),
+  );
+  const after = threads.run({ numbers: shared });
+  controller.abort(new Error("enough"));
+  for (const each of waiting) await assert.rejects(each, /enough/);
+  assert.equal(await after, 6);
+});
+
+test("the task of a new query goes before those of one that has had the thread", async () => {
+  const one = new Threads<Sum, number>({ program, width: 1 });
+  after(() => one.stop());
+  const [long, short] = [new AbortController().signal, new AbortController().signal];
+  await one.run({ numbers: shared }, long);
+  let done = 0;
+  const all = Array.from({ length: 10 }, () =>
+    one.run({ numbers: shared }, long).then(() => done++),
+  );
+  await one.run({ numbers: shared }, short);
+  assert.ok(done <= 2, `${done} tasks went before it`);
+  await Promise.all(all);
+});
+
+test("a task is made ready for sending when a thread is free for it", async () => {
+  let prepared = 0;
+  const sentAs = ({ numbers }: Sum) => ({ numbers: numbers.subarray(prepared++) });
+  const one = new Threads<Sum, number>({ program, width: 1, sentAs });
+  after(() => one.stop());
+  const sums = [1, 2, 3].map(() => one.run({ numbers: shared }));
+  assert.equal(prepared, 1);
+  assert.deepEqual(await Promise.all(sums), [6, 5, 3]);
+});

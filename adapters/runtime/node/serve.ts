@@ -1,0 +1,122 @@
+/** Listens with `node:http`, on Node and Deno, without TLS. */
+import { once } from "node:events";
+import { createServer, type IncomingMessage, ServerResponse } from "node:http";
+import type { AddressInfo, Socket } from "node:net";
+import {
+  authorityOf,
+  type Connections,
+  HEAD_BYTES_MAX,
+  type Listening,
+  type ListenOptions,
+  type RunSocket,
+  refusalOf,
+} from "../../../core/ports/http-server.ts";
+import { plainResponse, requestOf, sendResponse } from "./messages.ts";
+import { ServedSockets } from "./web-socket.ts";
+
+interface Exchange {
+  readonly incoming: IncomingMessage;
+  /** Whether the server has let go of the connection, as it does for a request to upgrade. */
+  readonly mayUpgrade: boolean;
+  run?: RunSocket;
+}
+
+export async function listen(options: ListenOptions): Promise<Listening> {
+  const { hostname, port, idleMs = 0, writeMs = 0 } = options;
+  const exchanges = new WeakMap<Request, Exchange>();
+  const connections = connectionsOf(exchanges);
+  const sockets = new ServedSockets();
+  const busy = new Set<Socket>();
+  const server = createServer({
+    // Twice of what we take, so that the refusal has our words.
+    maxHeaderSize: 2 * HEAD_BYTES_MAX,
+    // A push has its own time-out.
+    requestTimeout: 0,
+    keepAliveTimeout: idleMs,
+    // Java's client offers HTTP/2 by an upgrade with each push, whose body would not be read.
+    shouldUpgradeCallback: ({ headers }) => headers.upgrade?.toLowerCase() === "websocket",
+  });
+  server.timeout = idleMs;
+
+  async function answer(exchange: Exchange, outgoing: ServerResponse): Promise<void> {
+    const { incoming } = exchange;
+    const { socket } = incoming;
+    const gone = new AbortController();
+    // A query may think for long before its first byte.
+    socket.setTimeout(0);
+    busy.add(socket);
+    outgoing.once("close", () => {
+      busy.delete(socket);
+      if (!outgoing.writableFinished) gone.abort();
+      if (!server.listening) socket.destroySoon();
+    });
+    const response = await responseTo(exchange, gone.signal);
+    if (exchange.run !== undefined) sockets.accept(incoming, exchange.run);
+    else await sendResponse(response, outgoing, { writeMs, signal: gone.signal });
+  }
+
+  async function responseTo(exchange: Exchange, signal: AbortSignal): Promise<Response> {
+    try {
+      const request = requestOf(exchange.incoming, { ...options, signal });
+      if (request instanceof Response) return request;
+      exchanges.set(request, exchange);
+      return refusalOf(request) ?? (await options.fetch(request, connections));
+    } catch (error) {
+      options.failed?.(error as Error);
+      return plainResponse(500, "internal error\n");
+    }
+  }
+
+  server.on(
+    "request",
+    (incoming, outgoing) => void answer({ incoming, mayUpgrade: false }, outgoing),
+  );
+  server.on(
+    "upgrade",
+    (incoming) => void answer({ incoming, mayUpgrade: true }, lastResponseTo(incoming)),
+  );
+  await once(server.listen({ port, ...(hostname !== "" && { host: hostname }) }), "listening");
+  return {
+    url: `http://${authorityOf(hostname, (server.address() as AddressInfo).port)}`,
+    connections: () => busy.size,
+    stop: async (waitMs) => {
+      sockets.close();
+      const late = setTimeout(() => {
+        for (const socket of busy) socket.destroy();
+      }, waitMs);
+      server.close();
+      await Promise.all(
+        [...busy].map((socket) => new Promise((done) => socket.once("close", done))),
+      );
+      clearTimeout(late);
+      server.closeAllConnections();
+    },
+  };
+}
+
+function connectionsOf(exchanges: WeakMap<Request, Exchange>): Connections {
+  return {
+    peerOf: (request) => {
+      const { remoteAddress: address, remotePort: port } =
+        exchanges.get(request)?.incoming.socket ?? {};
+      return address === undefined || port === undefined ? undefined : { address, port };
+    },
+    upgrade: (request, run) => {
+      const exchange = exchanges.get(request);
+      if (exchange?.mayUpgrade !== true) return undefined;
+      exchange.run = run;
+      return new Response(null);
+    },
+  };
+}
+
+/** For an upgrade that may be refused: nobody reads further requests from its connection. */
+function lastResponseTo(incoming: IncomingMessage): ServerResponse {
+  const { socket } = incoming;
+  const outgoing = new ServerResponse(incoming);
+  outgoing.shouldKeepAlive = false;
+  outgoing.assignSocket(socket);
+  outgoing.once("finish", () => socket.destroySoon());
+  socket.on("error", () => socket.destroy());
+  return outgoing;
+}

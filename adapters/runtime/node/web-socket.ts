@@ -1,0 +1,67 @@
+/** Both ends of WebSockets on Node and Deno, by `ws`: Node has no server of them, and its client takes no certificates. */
+
+import type { IncomingMessage } from "node:http";
+import { WebSocketServer, WebSocket as Ws } from "ws";
+import type { Transport } from "../../../core/lib/net/transport.ts";
+import {
+  ABNORMAL_CLOSURE,
+  FRAME_BYTES_MAX,
+  GOING_AWAY,
+  type RunSocket,
+  type ServedSocket,
+  WAITING_BYTES_MAX,
+} from "../../../core/ports/http-server.ts";
+import { connectionOptions } from "./transport.ts";
+
+export interface SocketOptions extends Transport {
+  readonly headers: Readonly<Record<string, string>>;
+}
+
+export async function nodeWebSocket(url: string, options: SocketOptions): Promise<WebSocket> {
+  const connection = await connectionOptions(new URL(url), options);
+  const socket = new Ws(url, { ...connection, headers: options.headers });
+  // It closes after every error, and that is what callers wait for.
+  socket.on("error", () => {});
+  return socket as unknown as WebSocket;
+}
+
+/** The WebSockets of one server. */
+export class ServedSockets {
+  readonly #server = new WebSocketServer({ noServer: true, maxPayload: FRAME_BYTES_MAX });
+
+  /** Takes the request's connection over; a handshake that is wrong is answered with 400. */
+  accept(request: IncomingMessage, run: RunSocket): void {
+    this.#server.handleUpgrade(
+      request,
+      request.socket,
+      Buffer.alloc(0),
+      (socket) => void run(served(socket)),
+    );
+  }
+
+  close(): void {
+    for (const socket of this.#server.clients) socket.close(GOING_AWAY, "the server is stopping");
+  }
+}
+
+const REASON_BYTES_MAX = 123;
+
+function served(socket: Ws): ServedSocket {
+  const gone = new AbortController();
+  socket.on("close", () => gone.abort());
+  socket.on("error", () => gone.abort());
+  return {
+    gone: gone.signal,
+    ping: () => socket.ping(),
+    close: (code, reason) => {
+      if (code === ABNORMAL_CLOSURE) return socket.terminate();
+      const { read } = new TextEncoder().encodeInto(reason, new Uint8Array(REASON_BYTES_MAX));
+      socket.close(code, reason.slice(0, read));
+    },
+    send: (text) =>
+      new Promise((resolve) => {
+        socket.send(text, () => resolve());
+        if (socket.bufferedAmount < WAITING_BYTES_MAX) resolve();
+      }),
+  };
+}

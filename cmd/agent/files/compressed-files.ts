@@ -1,0 +1,118 @@
+/** Reads each compressed log once, from its start. As in promtail, positions are line counts. */
+import { createReadStream, type Stats } from "node:fs";
+import { pipeline } from "node:stream";
+import { createInflate } from "node:zlib";
+import { PieceStream } from "../../../adapters/disk/byte-streams.ts";
+import { statOf } from "../../../adapters/disk/file-mark.ts";
+import { logFilesAt } from "../../../adapters/disk/log-file.ts";
+import { TailedFile } from "../../../adapters/disk/tailed-file.ts";
+import { crc32c } from "../../../core/lib/bytes/crc32c.ts";
+import type { LogFile } from "../../../core/ports/log-file.ts";
+import { errorMessage, type SourceDeps } from "../sources/source.ts";
+import { readSequentially } from "./sequential-reader.ts";
+import type { FileProgress } from "./status.ts";
+import { buildDestinations, type FileTarget } from "./tailer.ts";
+
+/** A checksum of this many bytes distinguishes a file from an earlier one with the same inode. */
+const HEAD_BYTES = 256;
+
+export class CompressedFiles {
+  readonly #deps: SourceDeps;
+  /** The files that have been opened, by name. */
+  readonly files = new Map<string, FileProgress & { readonly changedMs: number }>();
+  /** Lines read, keyed by file identity because logrotate renames files. */
+  readonly #lines = new Map<string, number>();
+  /** Promtail's positions. Each applies only to the first file with that name. */
+  readonly #promtailOffsets = new Map<string, number>();
+  readonly #pending = new Map<string, { targets: readonly FileTarget[]; dueMs: number }>();
+  #running: Promise<void> | undefined;
+
+  constructor(deps: SourceDeps) {
+    this.#deps = deps;
+    for (const [name, { offset, mark }] of deps.saved) {
+      if (mark === "") this.#promtailOffsets.set(name, Number(offset) || 0);
+      else if (mark.startsWith("packed:"))
+        this.#lines.set(mark, Math.max(Number(offset), this.#lines.get(mark) ?? 0));
+    }
+  }
+
+  /** Queues a file, unless it has been read and has not changed since. */
+  add(name: string, targets: readonly FileTarget[]): void {
+    const [stat, previous] = [statOf(name), this.files.get(name)];
+    if (stat?.size === previous?.size && stat?.mtimeMs === previous?.changedMs) return;
+    const dueMs = this.#deps.clock.ticksMs() + (targets[0]?.decompressDelayMs ?? 0);
+    if (!this.#pending.has(name)) this.#pending.set(name, { targets, dueMs });
+  }
+
+  retainOnly(names: { has(name: string): boolean }): void {
+    for (const name of this.files.keys()) if (!names.has(name)) this.files.delete(name);
+  }
+
+  /**
+   * Resolves when no files are pending. Reads one at a time, because decompression occupies a core.
+   */
+  start(signal: AbortSignal): Promise<void> {
+    this.#running ??= this.#run(signal).finally(() => (this.#running = undefined));
+    return this.#running;
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    const { clock, journal } = this.#deps;
+    for (const [name, { targets, dueMs }] of this.#pending) {
+      await clock.sleep(dueMs - clock.ticksMs(), signal);
+      if (signal.aborted) return;
+      this.#pending.delete(name);
+      await this.#read(name, targets, signal).catch((error) =>
+        journal.log("error", "failed to read a compressed file", {
+          filename: name,
+          error: errorMessage(error),
+        }),
+      );
+    }
+  }
+
+  async #read(name: string, targets: readonly FileTarget[], signal: AbortSignal): Promise<void> {
+    const { processor } = this.#deps;
+    const stat = statOf(name);
+    if (stat === undefined) return;
+    const file = { name, offset: 0, size: stat.size, lines: 0, changedMs: stat.mtimeMs };
+    this.files.set(name, file);
+    const mark = identifyFile(name, stat);
+    const skipped = this.#lines.get(mark) ?? this.#promtailOffsets.get(name) ?? 0;
+    this.#promtailOffsets.delete(name);
+    const reader = { source: name, positionAt: (lines: number) => ({ offset: `${lines}`, mark }) };
+    const onProgress = (lines: number) => {
+      file.lines = lines - skipped;
+      this.#lines.set(mark, lines);
+      processor.recordPosition(name, reader.positionAt(lines));
+    };
+    onProgress(skipped);
+    const [destinations, { encoding }] = [buildDestinations(name, targets), targets[0]!];
+    await readSequentially(await openLogs(name), {
+      processor,
+      destinations,
+      encoding,
+      skipped,
+      reader,
+      onProgress,
+      signal,
+    });
+    file.offset = file.size;
+  }
+}
+
+function identifyFile(name: string, stat: Stats): string {
+  const file = new TailedFile(name, stat);
+  try {
+    return `packed:${stat.ino}:${crc32c(file.bytesAt(0, HEAD_BYTES)).toString(16)}`;
+  } finally {
+    file.close();
+  }
+}
+
+/** zlib's header could also be text, so it is detected by the file extension. */
+async function openLogs(name: string): Promise<Pick<LogFile, "open">[]> {
+  if (!/\.z$/i.test(name)) return await logFilesAt(name);
+  const inflate = () => pipeline(createReadStream(name), createInflate(), () => {});
+  return [{ open: async () => new PieceStream(inflate()) }];
+}

@@ -1,0 +1,251 @@
+/**
+ * Finishes logs that were compressed before they were read to the end. The compressed file is recognised by the
+ * checksums of the saved position, and progress is saved in the same form, so a restart finds it the same way.
+ */
+import { logFilesAt } from "../../../adapters/disk/log-file.ts";
+import { HEAD_BYTES, TRAIL_BYTES } from "../../../adapters/disk/tailed-file.ts";
+import { FINISHED, rotatedSource } from "../../../core/agent/positions.ts";
+import { READ_BLOCK_BYTES } from "../../../core/agent/processor.ts";
+import { crc32c } from "../../../core/lib/bytes/crc32c.ts";
+import type { ByteStream } from "../../../core/ports/log-file.ts";
+import { errorMessage, type SourceDeps } from "../sources/source.ts";
+import { detectTextEncoding } from "./detect-encoding.ts";
+import { LineSplitter } from "./line-splitter.ts";
+import type { CompressedFile } from "./rotated-files.ts";
+import { type FilePosition, toPosition } from "./saved-offsets.ts";
+import { buildDestinations, type FileTarget } from "./tailer.ts";
+
+export interface Recovery {
+  readonly name: string;
+  readonly targets: readonly FileTarget[];
+  /** Positions whose plain file was not found. */
+  readonly positions: readonly FilePosition[];
+  /** The position whose file was truncated, if any. */
+  readonly truncated: FilePosition | undefined;
+  /** Oldest first. */
+  readonly candidates: readonly CompressedFile[];
+  /** Newer files of the log wait for this. */
+  hasCaughtUp: boolean;
+}
+
+/** Compressors may keep modification times only to the second. */
+const MTIME_SLACK_MS = 1000;
+const LINE_BYTES_MAX = 4 << 20;
+
+export class CompressedRotations {
+  readonly #deps: SourceDeps;
+  readonly #pending = new Set<Recovery>();
+  #running: Promise<void> | undefined;
+
+  constructor(deps: SourceDeps) {
+    this.#deps = deps;
+    deps.meter.count("lokits_agent_unrecovered_files_total", 0);
+  }
+
+  add(recovery: Recovery): void {
+    for (const position of recovery.positions)
+      this.#deps.processor.recordPosition(
+        rotatedSource(recovery.name, position.identity),
+        toPosition(position),
+      );
+    this.#pending.add(recovery);
+  }
+
+  /** Resolves when all pending recoveries have finished. */
+  start(signal: AbortSignal): Promise<void> {
+    this.#running ??= this.#run(signal).finally(() => (this.#running = undefined));
+    return this.#running;
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    for (const recovery of this.#pending) {
+      await this.#recover(recovery, signal);
+      if (signal.aborted) return;
+      for (const { identity } of recovery.positions)
+        this.#deps.processor.recordPosition(rotatedSource(recovery.name, identity), FINISHED);
+      recovery.hasCaughtUp = true;
+      this.#pending.delete(recovery);
+    }
+  }
+
+  async #recover(recovery: Recovery, signal: AbortSignal): Promise<void> {
+    const matched = new Map<CompressedFile, FilePosition>();
+    for (const position of recovery.positions) {
+      const file = await findFile(recovery, position, signal);
+      if (signal.aborted) return;
+      if (file !== undefined) matched.set(file, position);
+      else
+        this.#reportLoss(
+          recovery.name,
+          `the file that was read up to byte ${position.offset} was not found`,
+        );
+    }
+    let lastMatched: CompressedFile | undefined;
+    for (const file of recovery.candidates) {
+      if (matched.has(file)) lastMatched = file;
+      if (
+        lastMatched === undefined ||
+        signal.aborted ||
+        !(file === lastMatched || file.follows(lastMatched))
+      )
+        continue;
+      // Files that were rotated after a recognised one have never been read.
+      const position = matched.get(file) ?? { ...matched.get(lastMatched)!, offset: 0 };
+      await this.#read(recovery, file.path, position, signal).catch((error) =>
+        this.#reportLoss(file.path, errorMessage(error)),
+      );
+    }
+  }
+
+  async #read(
+    { name, targets }: Recovery,
+    path: string,
+    position: FilePosition,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { processor, clock } = this.#deps;
+    const source = rotatedSource(name, position.identity);
+    const destinations = buildDestinations(name, targets);
+    const text = await DecompressedWindow.open(path);
+    try {
+      await text.seek(position.offset, signal);
+      const splitter = LineSplitter.of(detectTextEncoding(text.head, targets[0]!.encoding));
+      for (let want = READ_BLOCK_BYTES; !signal.aborted; ) {
+        const ahead = await text.peek(want);
+        const isLast = ahead.length < want;
+        const completeBytes = splitter.lineEnd?.(ahead) ?? ahead.lastIndexOf(10) + 1;
+        if (completeBytes === 0 && isLast && text.fault !== undefined) throw new Error(text.fault);
+        if (ahead.length === 0) return;
+        if (completeBytes === 0 && !isLast && want < LINE_BYTES_MAX) {
+          want *= 2;
+          continue;
+        }
+        want = READ_BLOCK_BYTES;
+        const start = text.offset;
+        const block = ahead.subarray(0, completeBytes || ahead.length);
+        const checksumsAt = text.checksums();
+        const reader = {
+          source,
+          positionAt: (offset: number) =>
+            toPosition({ ...position, ...checksumsAt(offset), offset }),
+        };
+        const lines = splitter.split({ text: block, start, isMore: !isLast });
+        const consumed = processor.processLines(destinations, lines, (row) => ({
+          reader,
+          start: start + lines.offsets[row]!,
+        }));
+        text.offset += consumed < lines.count ? lines.offsets[consumed]! : block.length;
+        processor.recordPosition(source, reader.positionAt(text.offset));
+        for (const { job } of destinations) await processor.waitForCapacity(job, signal);
+        await clock.sleep(0);
+      }
+    } finally {
+      text.close();
+    }
+  }
+
+  #reportLoss(filename: string, error: string): void {
+    const { journal, meter } = this.#deps;
+    journal.log("warn", "a rotated log cannot be finished, lines may be lost", { filename, error });
+    meter.count("lokits_agent_unrecovered_files_total", 1);
+  }
+}
+
+async function findFile(
+  { candidates, truncated }: Recovery,
+  position: FilePosition,
+  signal: AbortSignal,
+): Promise<CompressedFile | undefined> {
+  // At offset 0, the checksums would match every file.
+  if (position.offset === 0) return undefined;
+  const recent = candidates.filter(
+    ({ modifiedMs }) => modifiedMs >= position.bornMs - MTIME_SLACK_MS,
+  );
+  // A truncated log is older than all of its copies, which may begin alike.
+  for (const file of position === truncated ? recent.toReversed() : recent) {
+    if (await hasChecksums(file.path, position, signal).catch(() => false)) return file;
+  }
+  return undefined;
+}
+
+async function hasChecksums(
+  path: string,
+  position: FilePosition,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const text = await DecompressedWindow.open(path);
+  try {
+    await text.seek(0, signal);
+    if (crc32c(text.head.subarray(0, position.offset)) !== position.head) return false;
+    await text.seek(position.offset, signal);
+    return (
+      text.offset === position.offset && text.checksums()(position.offset).trail === position.trail
+    );
+  } finally {
+    text.close();
+  }
+}
+
+/** A window that moves forward over the text of a compressed file. */
+class DecompressedWindow {
+  readonly #stream: ByteStream;
+  #window = new Uint8Array(0);
+  #windowStart = 0;
+  head: Uint8Array = new Uint8Array(0);
+  offset = 0;
+
+  static async open(path: string): Promise<DecompressedWindow> {
+    const logs = await logFilesAt(path);
+    if (logs.length !== 1) throw new Error(`the archive has ${logs.length} files, want one`);
+    return new DecompressedWindow(await logs[0]!.open());
+  }
+
+  private constructor(stream: ByteStream) {
+    this.#stream = stream;
+  }
+
+  get fault(): string | undefined {
+    return this.#stream.fault;
+  }
+
+  /** Stops early if the text ends before the offset. */
+  async seek(offset: number, signal: AbortSignal): Promise<void> {
+    if (this.offset === 0) this.head = (await this.peek(HEAD_BYTES)).slice();
+    while (this.offset < offset && !signal.aborted) {
+      const { length } = await this.peek(Math.min(READ_BLOCK_BYTES, offset - this.offset));
+      if (length === 0) return;
+      this.offset += length;
+    }
+  }
+
+  /** Returns `size` bytes from the offset, or fewer at the end of the text. */
+  async peek(size: number): Promise<Uint8Array> {
+    const before = Math.min(TRAIL_BYTES, this.offset);
+    const retained = this.#window.subarray(this.offset - before - this.#windowStart);
+    const window = new Uint8Array(Math.max(retained.length, before + size));
+    window.set(retained);
+    let filled = retained.length;
+    for (let got = 1; got > 0 && filled < window.length; filled += got)
+      got = await this.#stream.read(window.subarray(filled));
+    this.#window = window.subarray(0, filled);
+    this.#windowStart = this.offset - before;
+    return this.#window.subarray(before, before + size);
+  }
+
+  /**
+   * Covers offsets within the last peek. The result stays valid after later peeks, since a stage
+   * may hold a line for longer.
+   */
+  checksums(): (offset: number) => Pick<FilePosition, "head" | "trail"> {
+    const window = this.#window;
+    const start = this.#windowStart;
+    return (offset) => ({
+      head: crc32c(this.head.subarray(0, offset)),
+      trail: crc32c(window, Math.max(0, offset - start - TRAIL_BYTES), offset - start),
+    });
+  }
+
+  close(): void {
+    this.#stream.close();
+  }
+}

@@ -1,0 +1,259 @@
+/**
+ * Tails the files of all targets. It reads one block of each file in turn, so that a large file
+ * cannot starve the others.
+ */
+import { existsSync, readFileSync } from "node:fs";
+import { Moved } from "../../../adapters/disk/tailed-file.ts";
+import { asMillis } from "../../../core/agent/config/values.ts";
+import type { TargetStatus } from "../../../core/agent/status-pages.ts";
+import type { TargetTable } from "../../../core/agent/target-table.ts";
+import type { Item } from "../../../core/config/value.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
+import { errorMessage, type Source, type SourceDeps } from "../sources/source.ts";
+import { CompressedFiles } from "./compressed-files.ts";
+import { CompressedRotations } from "./compressed-rotations.ts";
+import { isCompressedName, NotText } from "./detect-encoding.ts";
+import { FileMatcher, POLLS_PER_SECOND } from "./file-matcher.ts";
+import { guessOriginalNames } from "./rotated-files.ts";
+import { describeFileTargets, type FileProgress, measureFiles } from "./status.ts";
+import type { FileTailer, FileTarget } from "./tailer.ts";
+import { DRAIN_MS, TailerManager } from "./tailer-manager.ts";
+
+/** The read loop yields to sockets and timers after this long. */
+const TIME_SLICE_MS = 5;
+
+export class FileSource implements Source {
+  readonly #deps: SourceDeps;
+  readonly #table: TargetTable;
+  readonly #tailers: TailerManager;
+  readonly #compressedFiles: CompressedFiles;
+  readonly #compressedRotations: CompressedRotations;
+  readonly #matcher: FileMatcher;
+  /** The poll intervals for an active file (min) and an idle one (max). */
+  readonly #pollMs: { readonly min: number; readonly max: number };
+  /** With more files than this, each is open only while it is being read. */
+  readonly #openMax = Math.min(8000, readOpenFileLimit() / 2);
+  /** The error for each file or pattern that cannot be read. */
+  readonly #failed = new Map<string, string>();
+  #hasFinishedRotated = false;
+
+  constructor(table: TargetTable, settings: Item, deps: SourceDeps) {
+    const poll = (end: string) =>
+      Math.max(1, asMillis(settings[`global.file_watch_config.${end}_poll_frequency`]));
+    this.#deps = deps;
+    this.#table = table;
+    this.#pollMs = { min: poll("min"), max: poll("max") };
+    this.#compressedRotations = new CompressedRotations(deps);
+    this.#tailers = new TailerManager(deps, this.#compressedRotations);
+    this.#compressedFiles = new CompressedFiles(deps);
+    this.#matcher = new FileMatcher({
+      table,
+      clock: deps.clock,
+      syncMs: asMillis(settings["target_config.sync_period"]),
+      pollMs: this.#pollMs.min,
+      onError: (path, error) => this.#fail(path, [], error),
+    });
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock, isOnce, journal } = this.#deps;
+    const tailers = this.#tailers.all;
+    for (let isFirst = true; !signal.aborted; isFirst = false) {
+      if ((isFirst || !isOnce) && this.#matcher.refresh()) this.#sync();
+      this.#compressedFiles.start(signal);
+      this.#compressedRotations.start(signal);
+      const nextMs = await this.#pollFiles(signal);
+      if (isOnce && [...tailers].every(({ hasCaughtUp }) => hasCaughtUp)) break;
+      await clock.sleep(nextMs - clock.ticksMs(), signal);
+    }
+    await this.#compressedFiles.start(signal);
+    await this.#compressedRotations.start(signal);
+    if (
+      isOnce &&
+      this.#matcher.files.size === 0 &&
+      !this.#hasFinishedRotated &&
+      this.targets().length > 0
+    )
+      journal.log("error", "no file matches the __path__ of a target");
+  }
+
+  close(): void {
+    for (const { file } of this.#tailers.all) file.close();
+  }
+
+  targets(): TargetStatus[] {
+    const read = new Map(this.#files().map((file) => [file.name, file]));
+    return describeFileTargets(this.#table, {
+      matched: this.#matcher.files,
+      read,
+      failed: this.#failed,
+    });
+  }
+
+  measure(meter: Meter): void {
+    measureFiles(this.#files(), meter);
+  }
+
+  #files(): FileProgress[] {
+    const plain = Array.from(this.#tailers.active.values(), ({ name, lines, file }) => ({
+      name,
+      lines,
+      offset: file.offset,
+      size: file.size,
+    }));
+    return [...plain, ...this.#compressedFiles.files.values()];
+  }
+
+  #sync(): void {
+    const { files } = this.#matcher;
+    const rotations: string[] = [];
+    for (const [name, targets] of files) {
+      const tailer = this.#tailers.active.get(name);
+      if (tailer !== undefined) tailer.retarget(targets);
+      else if (guessOriginalNames(name).some((log) => files.has(log))) rotations.push(name);
+      else this.#startTailing(name, targets);
+    }
+    // Shorter names go first, so that a log can claim its own rotated files.
+    for (const name of rotations.sort((a, b) => a.length - b.length))
+      this.#startTailing(name, files.get(name)!);
+    for (const name of this.#tailers.unclaimed) if (!existsSync(name)) this.#finishRotated(name);
+    this.#compressedFiles.retainOnly(files);
+    for (const name of this.#failed.keys())
+      if (!files.has(name) && !/[[\\]/.test(name)) this.#failed.delete(name);
+  }
+
+  #finishRotated(name: string): void {
+    try {
+      const targets = this.#matcher.targetsFor(name);
+      if (targets.length === 0) return;
+      this.#tailers.finish(name, targets);
+      this.#hasFinishedRotated = true;
+    } catch (error) {
+      this.#fail(name, [], error);
+    }
+  }
+
+  /** Reads one block of each file that is due, and returns the time of the next poll. */
+  async #pollFiles(signal: AbortSignal): Promise<number> {
+    const { clock, processor, isOnce } = this.#deps;
+    const [tailers, { min, max }] = [this.#tailers.all, this.#pollMs];
+    const now = clock.ticksMs();
+    const idleMs = Math.max(max, (1000 * tailers.size) / POLLS_PER_SECOND);
+    let [nextMs, lastYieldMs] = [now + min, now];
+    for (const tailer of tailers) {
+      if (tailer.dueMs > now + min / 2 || (isOnce && tailer.hasCaughtUp)) continue;
+      if (signal.aborted) break;
+      if (tailer.after?.hasCaughtUp === false) continue;
+      tailer.after = undefined;
+      const pausedMs = tailer.targets.reduce(
+        (ms, { job }) => Math.max(ms, processor.pausedUntilMs(job)),
+        0,
+      );
+      if (pausedMs > now) {
+        nextMs = Math.min(nextMs, pausedMs);
+        continue;
+      }
+      // A backlog stays in its file while delivery is behind. In the queue, it would delay every
+      // new line.
+      if (!tailer.hasCaughtUp && this.#deps.isBehind() && tailer.hasBacklog()) {
+        tailer.waitMs = Math.min(min, 1.5 * tailer.waitMs + 2);
+        nextMs = Math.min(nextMs, now + tailer.waitMs);
+        continue;
+      }
+      const result = this.#read(tailer);
+      tailer.waitMs =
+        result === "nothing" ? Math.min(idleMs, Math.max(min, 2 * tailer.waitMs)) : min;
+      if (result === "more") [tailer.waitMs, nextMs] = [0, now];
+      tailer.dueMs = now + tailer.waitMs;
+      // A file that has exhausted its rate limit moves to the end of the order.
+      if (
+        tailer.targets.some(({ job }) => processor.pausedUntilMs(job) > now) &&
+        tailers.delete(tailer)
+      )
+        tailers.add(tailer);
+      if (processor.isFull) await processor.flush();
+      if (clock.ticksMs() - lastYieldMs < TIME_SLICE_MS) continue;
+      await clock.sleep(0);
+      lastYieldMs = clock.ticksMs();
+    }
+    return nextMs;
+  }
+
+  #read(tailer: FileTailer): "more" | "some" | "nothing" {
+    const [{ file, name }, tailers, { clock, isOnce }] = [tailer, this.#tailers, this.#deps];
+    try {
+      const isActive = tailer.drainUntilMs === undefined;
+      if (isActive && file.offset === 0 && file.copiedMs > 0 && file.look())
+        tailers.adoptCopies(tailer);
+      if (tailer.after !== undefined) return "more";
+      const block = tailer.read(isOnce);
+      if (block !== undefined && !isActive) tailer.drainUntilMs = clock.ticksMs() + DRAIN_MS;
+      this.#failed.delete(name);
+      if (isActive && file.change === "same" && tailers.all.size > this.#openMax) file.close();
+      if (block?.isMore) return "more";
+      this.#handleEndOfFile(tailer, block === undefined);
+      return block === undefined ? "nothing" : "some";
+    } catch (error) {
+      tailers.end(tailer);
+      this.#fail(name, tailer.targets, error);
+      return "nothing";
+    }
+  }
+
+  /** Handles rotation and removal once a file has been read to its current end. */
+  #handleEndOfFile(tailer: FileTailer, isQuiet: boolean): void {
+    const { file, name, drainUntilMs } = tailer;
+    const targets = this.#matcher.files.get(name);
+    if (drainUntilMs === undefined) {
+      if (file.change === "same" && targets !== undefined) return;
+      this.#tailers.retire(tailer);
+      if (targets !== undefined) this.#startTailing(name, targets);
+    } else if (isQuiet && (file.isUnlinked || this.#deps.clock.ticksMs() >= drainUntilMs)) {
+      if (tailer.read(true)?.isMore) return;
+      this.#tailers.end(tailer);
+      // A pattern may match the file under its new name.
+      this.#matcher.expire();
+    }
+  }
+
+  #startTailing(name: string, targets: readonly FileTarget[]): void {
+    try {
+      if (isCompressedName(name)) throw new NotText("it is compressed", true);
+      const file = this.#tailers.start(name, targets)?.file;
+      if (this.#matcher.files.size > this.#openMax) file?.close();
+      else file?.open();
+    } catch (error) {
+      this.#fail(name, targets, error);
+    }
+  }
+
+  /** An unreadable file is logged once and retried the next time that patterns are matched. */
+  #fail(name: string, targets: readonly FileTarget[], error: unknown): void {
+    const { journal, meter } = this.#deps;
+    const isCompressed = error instanceof NotText && error.isCompressed;
+    const decompressing = targets.filter(
+      ({ decompressDelayMs }) => decompressDelayMs !== undefined,
+    );
+    if (error instanceof Moved && !this.#deps.isOnce) this.#matcher.expire();
+    else if (isCompressed && decompressing.length > 0)
+      this.#compressedFiles.add(name, decompressing);
+    else if (!this.#failed.has(name)) {
+      const reason =
+        errorMessage(error) + (isCompressed ? ", and decompression is not enabled" : "");
+      this.#failed.set(name, reason);
+      const level = error instanceof NotText ? "warn" : "error";
+      journal.log(level, "failed to start tailer", { filename: name, error: reason });
+      meter.count("promtail_targets_failed_total", 1, { reason: "tailer" });
+    }
+  }
+}
+
+/** Returns this process's limit on open files. */
+function readOpenFileLimit(): number {
+  try {
+    return Number(/Max open files\s+(\d+)/.exec(readFileSync("/proc/self/limits", "utf8"))![1]);
+  } catch {
+    // Only Linux has this file.
+    return 4096;
+  }
+}

@@ -1,0 +1,89 @@
+/** Splits blocks of a file into lines and converts them to UTF-8. */
+import type { LineEnd, Piece } from "../../../adapters/disk/tailed-file.ts";
+import type { Lines } from "../../../core/agent/entry-writer.ts";
+import { LineBounds } from "../../../core/analysis/logfile/line-pieces.ts";
+import { ByteWriter } from "../../../core/lib/bytes/writer.ts";
+import { createDecoder, type Decoder } from "./decoder.ts";
+
+const NEWLINE = 10;
+const UTF8_BOM = [0xef, 0xbb, 0xbf];
+
+export interface SplitLines extends Lines {
+  /** The offset of each line in the original, undecoded block. */
+  readonly offsets: ArrayLike<number>;
+}
+
+const SPLITTERS = new Map<string, LineSplitter>();
+
+export class LineSplitter {
+  /** Finds the last line end, for encodings in which a newline is not a single byte. */
+  readonly lineEnd: LineEnd | undefined;
+  readonly #decoder: Decoder | undefined;
+  /** The index of the low byte in a UTF-16 code unit. */
+  readonly #lowByteIndex: number | undefined;
+  readonly #bounds = new LineBounds();
+
+  /**
+   * Returns the shared splitter for an encoding; "" is UTF-8. Throws RangeError for an unknown
+   * encoding.
+   */
+  static of(encoding: string): LineSplitter {
+    if (!SPLITTERS.has(encoding)) SPLITTERS.set(encoding, new LineSplitter(encoding));
+    return SPLITTERS.get(encoding)!;
+  }
+
+  private constructor(encoding: string) {
+    if (encoding === "") return;
+    this.#decoder = createDecoder(encoding);
+    this.#lowByteIndex = { "utf-16le": 0, "utf-16be": 1 }[this.#decoder.encoding];
+    if (this.#lowByteIndex === undefined) return;
+    this.lineEnd = (text) => {
+      let end = text.length & ~1;
+      while (end > 0 && !this.#isWideNewline(text, end - 2)) end -= 2;
+      return end;
+    };
+  }
+
+  /** The result is valid until the next call. */
+  split({ text, start }: Piece): SplitLines {
+    this.#bounds.count = 0;
+    if (this.#decoder !== undefined) return this.#decode(text, this.#decoder);
+    const hasBom = start === 0 && UTF8_BOM.every((byte, at) => text[at] === byte);
+    for (let at = hasBom ? UTF8_BOM.length : 0; at < text.length; ) {
+      const newline = text.indexOf(NEWLINE, at);
+      const end = newline < 0 ? text.length : newline;
+      // Skip the zeros left in a truncated file. One run of them may span several blocks.
+      while (at < end && text[at] === 0) at++;
+      if (at < end || text[at - 1] !== 0) this.#add(text, at, end);
+      at = end + 1;
+    }
+    const { starts, ends, count } = this.#bounds;
+    return { text, starts, ends, count, offsets: starts };
+  }
+
+  #decode(text: Uint8Array, decoder: Decoder): SplitLines {
+    const out = new ByteWriter(text.length + 64);
+    const offsets: number[] = [];
+    for (let at = 0, end = 0; at < text.length; at = end) {
+      if (this.#lowByteIndex === undefined) end = text.indexOf(NEWLINE, at) + 1 || text.length;
+      else for (end += 2; end < text.length && !this.#isWideNewline(text, end - 2); ) end += 2;
+      const from = out.size;
+      out.text(decoder.decode(text.subarray(at, end)).replace(/\n$/, ""));
+      this.#add(text, from, out.size);
+      offsets.push(at);
+    }
+    const { starts, ends, count } = this.#bounds;
+    return { text: out.view(), starts, ends, count, offsets };
+  }
+
+  #isWideNewline(text: Uint8Array, at: number): boolean {
+    return text[at + this.#lowByteIndex!] === NEWLINE && text[at + 1 - this.#lowByteIndex!] === 0;
+  }
+
+  #add(text: Uint8Array, start: number, end: number): void {
+    const bounds = this.#bounds;
+    bounds.add(text, start, end);
+    // Promtail leaves a carriage return in the line.
+    bounds.ends[bounds.count - 1] = end;
+  }
+}

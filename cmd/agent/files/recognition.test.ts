@@ -1,0 +1,144 @@
+/** Tests that files are recognised by content after their names and inodes change. */
+import assert from "node:assert/strict";
+import { execSync } from "node:child_process";
+import { appendFileSync, writeFileSync } from "node:fs";
+import { test } from "node:test";
+import { until } from "../../../adapters/runtime/bun/testing/until.ts";
+import { withHarness } from "../testing/harness.ts";
+
+/**
+ * `app.log` starts with the line "1", already sent. Each case lists all lines expected after its
+ * command.
+ */
+const WHILE_STOPPED: readonly (readonly [
+  name: string,
+  command: string,
+  lines: string,
+  path?: string,
+])[] = [
+  ["restored under a new inode", "cp -p app.log .new; mv .new app.log; echo 2 >> app.log", "1 2"],
+  ["a new log begins like the rotated one", "mv app.log app.log.1; seq 2 > app.log", "1 1 2"],
+  ["renamed and not created again", "echo 2 >> app.log; mv app.log app.log.1", "1 2"],
+  [
+    "compressed and not created again",
+    "echo 2 >> app.log; mv app.log app.log.1; gzip app.log.1",
+    "1 2",
+  ],
+  ["copied to .old", "echo 2 >> app.log; cp app.log app.log.old; echo 3 > app.log", "1 2 3"],
+  [
+    "copied to a date that the path matches",
+    "echo 2 >> app.log; cp app.log app-20240514.log; echo 3 > app.log",
+    "1 2 3",
+    "*.log",
+  ],
+  [
+    "copied and compressed",
+    "echo 2 >> app.log; gzip < app.log > app.log.1.gz; echo 3 > app.log",
+    "1 2 3",
+  ],
+  [
+    "numbered twice",
+    "echo 2 >> app.log; mv app.log app.2.log; sleep .02; echo 3 > app.1.log; echo 4 > app.log",
+    "1 2 3 4",
+  ],
+  [
+    "another log has a number",
+    "mv app.log app.log.1; echo other > app-2.log; echo 2 > app.log",
+    "1 2",
+  ],
+  [
+    "compressed twice",
+    "echo old > app.log.4; touch -t 202001010000 app.log.4; echo 2 >> app.log; mv app.log app.log.3; sleep .02; echo 3 > app.log.2; echo 4 > app.log.1; echo 5 > app.log; gzip app.log.[234]",
+    "1 2 3 4 5",
+  ],
+];
+
+for (const [name, command, lines, path = "app.log"] of WHILE_STOPPED) {
+  test(`while stopped: ${name}`, () =>
+    withHarness(async ({ folder, log, once, server }) => {
+      writeFileSync(log, "1\n");
+      await once({ path });
+      execSync(command, { cwd: folder });
+      assert.deepEqual(await once({ path }), []);
+      assert.equal(server.received().join(" "), lines);
+      appendFileSync(log, "later\n");
+      assert.deepEqual(await once({ path }), []);
+      assert.equal(server.received().join(" "), `${lines} later`);
+    }));
+}
+
+test("a stop in the middle of a compressed rotation repeats and loses nothing", () =>
+  withHarness(async ({ folder, log, once, run, server }) => {
+    const lines = Array.from({ length: 900 }, (_, index) => `${index} `.repeat(300));
+    writeFileSync(log, `${lines.slice(0, 300).join("\n")}\n`);
+    await once();
+    appendFileSync(log, lines.slice(300).join("\n"));
+    execSync("mv app.log app.log.1; gzip -1 app.log.1; echo new > app.log", { cwd: folder });
+    const scrape = "pipeline_stages: [limit: {rate: 1, burst: 10}]";
+    await run(() => until("some came", () => server.lines.length > 300), { scrape });
+    assert.ok(server.lines.length < 900);
+    assert.deepEqual(await once(), []);
+    assert.deepEqual(server.received(), [...lines, "new"]);
+  }));
+
+test("a file that is not found is reported and counted, once", () =>
+  withHarness(async ({ folder, log, once, run, expectLines }) => {
+    writeFileSync(log, "1\n");
+    await once();
+    execSync("mkdir old; mv app.log old; echo 2 > app.log", { cwd: folder });
+    await run(async ({ log: messages, meter }) => {
+      await expectLines("1", "2");
+      assert.match(messages.join(), /lines may be lost.*up to byte 2/);
+      assert.match(meter.print(), /lokits_agent_unrecovered_files_total 1/);
+    });
+    assert.deepEqual(await once(), []);
+  }));
+
+test("a log mirrored by copy and rename resumes at its offset, even mid-line", () =>
+  withHarness(async ({ folder, log, run, expectLines }) => {
+    writeFileSync(log, "1\nha");
+    await run(async () => {
+      await expectLines("1");
+      execSync("cp app.log .new; echo lf >> .new; mv .new app.log", { cwd: folder });
+      await expectLines("1", "half");
+    });
+    await expectLines("1", "half");
+  }));
+
+test("a preallocated log is read as it fills, even after a hole", () =>
+  withHarness(async ({ folder, once, run, expectLines }) => {
+    const write = (text: string, at: number) =>
+      execSync(`echo ${text} | dd of=app.log bs=1 seek=${at} conv=notrunc status=none`, {
+        cwd: folder,
+      });
+    execSync("truncate -s 5M app.log", { cwd: folder });
+    await once();
+    write("1", 0);
+    await once();
+    await run(async () => {
+      write("2", 2);
+      await expectLines("1", "2");
+    });
+    write("3", 1 << 20);
+    await run(() => expectLines("1", "2", "3"));
+  }));
+
+test("lastlog and a named pipe are skipped with one warning each", () =>
+  withHarness(async ({ folder, once, expectLines }) => {
+    writeFileSync(`${folder}/lastlog`, `${"\0".repeat(292_000)}\x11\n3epts/0\0\0\0`);
+    execSync("mkfifo pipelog; echo 1 > syslog", { cwd: folder });
+    assert.match(
+      (await once({ path: "*log" })).toSorted().join("\n"),
+      /^.*lastlog.*no text.*\n.*named pipe.*$/,
+    );
+    await expectLines("1");
+  }));
+
+test("the agent decodes DOS code pages", () =>
+  withHarness(async ({ log, once, expectLines }) => {
+    for (const encoding of ["IBM437", "IBM850"]) {
+      appendFileSync(log, Uint8Array.of(0x61, 0x81, 0x9b, 10));
+      await once({ scrape: `encoding: ${encoding}` });
+    }
+    await expectLines("aü¢", "aüø");
+  }));

@@ -1,0 +1,155 @@
+/** Tests where reading resumes after a restart when files changed in between. */
+import assert from "node:assert/strict";
+import {
+  appendFileSync,
+  existsSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  unlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { until } from "../../../adapters/runtime/bun/testing/until.ts";
+import { sleep, withHarness } from "../testing/harness.ts";
+
+test("a restart resumes at the last acknowledged offset in promtail's positions file", () =>
+  withHarness(async ({ folder, log, run, expectLines }) => {
+    writeFileSync(log, "l1\nl2\n");
+    await run(() => expectLines("l1", "l2"));
+    const positions = join(folder, "positions.yaml");
+    assert.equal(readFileSync(positions, "utf8"), `positions:\n  ${log}: "6"\n`);
+    assert.equal(statSync(positions).mode & 0o777, 0o600);
+    appendFileSync(log, "l3\n");
+    await run(() => expectLines("l1", "l2", "l3"));
+  }));
+
+test("after a rotation while stopped, the rest of the old file and all of the new one are read", () =>
+  withHarness(async ({ log, run, expectLines }) => {
+    writeFileSync(log, "l1\n");
+    await run(() => expectLines("l1"));
+    appendFileSync(log, "l2\n");
+    renameSync(log, `${log}.1`);
+    writeFileSync(log, "l3\nl4\nl5\n");
+    await run(() => expectLines("l1", "l2", "l3", "l4", "l5"));
+  }));
+
+test("intermediate files are read after several rotations between polls", () =>
+  withHarness(async ({ log, run, expectLines }) => {
+    const rotate = (number: number) => {
+      for (let index = 5; index > 0; index--)
+        if (existsSync(`${log}.${index}`)) renameSync(`${log}.${index}`, `${log}.${index + 1}`);
+      renameSync(log, `${log}.1`);
+      writeFileSync(log, `l${number}\n`);
+    };
+    writeFileSync(log, "l1\n");
+    await run(async () => {
+      await expectLines("l1");
+      for (const number of [2, 3, 4]) rotate(number);
+      await expectLines("l1", "l2", "l3", "l4");
+    });
+    for (const number of [5, 6]) rotate(number);
+    await run(async () => {
+      await expectLines("l1", "l2", "l3", "l4", "l5", "l6");
+      await sleep(150);
+      await expectLines("l1", "l2", "l3", "l4", "l5", "l6");
+    });
+  }));
+
+test("no lines are lost if the log is missing at shutdown and rotated again", () =>
+  withHarness(async ({ log, run, expectLines }) => {
+    writeFileSync(log, "l1\n");
+    await run(async () => {
+      await expectLines("l1");
+      renameSync(log, `${log}.2`);
+      await sleep(200);
+    });
+    writeFileSync(log, "l2\n");
+    renameSync(log, `${log}.1`);
+    writeFileSync(log, "l3\n");
+    await run(() => expectLines("l1", "l2", "l3"));
+  }));
+
+test("a restart soon after a rotation still reads writes to the old file", () =>
+  withHarness(async ({ log, run, expectLines }) => {
+    writeFileSync(log, "l1\n");
+    await run(async () => {
+      await expectLines("l1");
+      renameSync(log, `${log}.1`);
+      writeFileSync(log, "l2\n");
+      await expectLines("l1", "l2");
+    });
+    appendFileSync(`${log}.1`, "l3\n");
+    await run(() => expectLines("l1", "l2", "l3"));
+  }));
+
+test("the agent resumes at the offsets of a positions file written by promtail", () =>
+  withHarness(async ({ folder, log, run, expectLines }) => {
+    writeFileSync(log, "l1\nl2\nl3\n");
+    const positions = join(folder, "positions.yaml");
+    writeFileSync(
+      positions,
+      `positions:\n  ${log}: "6"\n  cursor-abc: "5"\n  /nowhere/gone.log: "7"\n`,
+    );
+    await run(() => expectLines("l3"));
+    assert.equal(readFileSync(positions, "utf8"), `positions:\n  ${log}: "9"\n  cursor-abc: "5"\n`);
+    // Promtail reads further, and then the agent takes over again.
+    appendFileSync(log, "l4\nl5\n");
+    writeFileSync(positions, `positions:\n  ${log}: "12"\n`);
+    await run(() => expectLines("l3", "l5"));
+  }));
+
+test("an invalid positions file fails startup", () =>
+  withHarness(async ({ folder, log, run, expectLines }) => {
+    writeFileSync(log, "l1\n");
+    writeFileSync(join(folder, "positions.yaml"), "{{{");
+    await assert.rejects(
+      run(async () => {}),
+      /^Error: invalid yaml positions file \[.*positions\.yaml\]: yaml: line 1: /,
+    );
+    rmSync(join(folder, "positions.yaml"));
+    await run(() => expectLines("l1"));
+  }));
+
+test("a log that was empty at shutdown, then filled and rotated, is read", () =>
+  withHarness(async ({ folder, log, run, expectLines }) => {
+    writeFileSync(log, "");
+    await run(() => until("it is known", () => existsSync(join(folder, "positions.yaml"))));
+    appendFileSync(log, "l1\n");
+    renameSync(log, `${log}.1`);
+    writeFileSync(log, "l2\n");
+    await run(() => expectLines("l1", "l2"));
+  }));
+
+test("a new file that may have the inode of a deleted one is read from its start", () =>
+  withHarness(async ({ log, run, expectLines }) => {
+    const same = "x".repeat(100);
+    writeFileSync(log, `l1 ${same}\n`);
+    await run(() => expectLines(`l1 ${same}`));
+    unlinkSync(log);
+    writeFileSync(log, `l2 ${same}\nl3\n`);
+    await run(() => expectLines(`l1 ${same}`, `l2 ${same}`, "l3"));
+  }));
+
+test("a partial line buffered by a stage at shutdown is read again, even in UTF-16", () =>
+  withHarness(async ({ log, run, expectLines }) => {
+    const add = (text: string) =>
+      appendFileSync(log, `2026-01-01T00:00:00Z stdout ${text}\n`, "utf16le");
+    const cri = { scrape: "pipeline_stages: [cri: {}]" };
+    for (const text of ["F whole", "P first "]) add(text);
+    await run(() => expectLines("whole"), cri);
+    add("F second");
+    await run(() => expectLines("whole", "first second"), cri);
+  }));
+
+test("a second agent with the same positions file fails to start", () =>
+  withHarness(({ run }) =>
+    run(() =>
+      assert.rejects(
+        run(async () => {}),
+        /another agent uses /,
+      ),
+    ),
+  ));

@@ -1,0 +1,115 @@
+/** Tracks where to resume each file, by its identity and content as well as by its name. */
+import type { Stats } from "node:fs";
+import { type FileMark, isFileOf, parseMark, printMark } from "../../../adapters/disk/file-mark.ts";
+import type { TailedFile } from "../../../adapters/disk/tailed-file.ts";
+import { type Position, rotatedFrom } from "../../../core/agent/positions.ts";
+
+export interface FilePosition extends FileMark {
+  readonly offset: number;
+}
+
+export function toPosition(position: FilePosition): Position {
+  return { offset: `${position.offset}`, mark: printMark(position) };
+}
+
+/** How many files are tracked in addition to those loaded at startup. */
+const EXTRA_FILES_MAX = 20_000;
+
+export class SavedOffsets {
+  /** The position of the last file that had each name. */
+  readonly #byName = new Map<string, FilePosition>();
+  readonly #byIdentity = new Map<string, FilePosition>();
+  /** Rotated files that were still being read at the last shutdown, by their original name. */
+  readonly #rotated = new Map<string, FilePosition[]>();
+  /** Offsets written by promtail, which do not identify the file. */
+  readonly #promtailOffsets = new Map<string, string>();
+  readonly #sizeMax: number;
+  /** Names that were being read at the last shutdown and have not been resumed. */
+  readonly unclaimed = new Set<string>();
+
+  constructor(saved: ReadonlyMap<string, Position>) {
+    this.#sizeMax = saved.size + EXTRA_FILES_MAX;
+    for (const [source, { offset, mark: text }] of saved) {
+      const mark = parseMark(text);
+      if (mark === undefined) {
+        this.#promtailOffsets.set(source, offset);
+        continue;
+      }
+      const [position, name] = [{ ...mark, offset: Number(offset) }, rotatedFrom(source)];
+      if (name === undefined) this.#byName.set(source, position);
+      else this.#rotated.set(name, [...this.getRotated(name), position]);
+      if (!position.isFinished) this.unclaimed.add(name ?? source);
+      const other = this.#byIdentity.get(position.identity);
+      if (
+        other === undefined ||
+        (position.bornMs - other.bornMs || position.offset - other.offset) > 0
+      )
+        this.#byIdentity.set(position.identity, position);
+    }
+  }
+
+  /** Pass `name` if this is the last file that had that name. */
+  record(
+    { identity, offset, head, trail, bornMs, copiedMs, isFinished = false }: FilePosition,
+    name?: string,
+  ): void {
+    const position = { identity, offset, head, trail, bornMs, copiedMs, isFinished };
+    this.#setBounded(this.#byIdentity, identity, position);
+    if (name !== undefined) this.#setBounded(this.#byName, name, position);
+  }
+
+  getLast(name: string): FilePosition | undefined {
+    return this.#byName.get(name);
+  }
+
+  getRotated(name: string): readonly FilePosition[] {
+    return this.#rotated.get(name) ?? [];
+  }
+
+  /** Seeks a file to its saved position, if one matches, and returns that position. */
+  resume(
+    file: TailedFile,
+    stat: Stats,
+    ...candidates: (FilePosition | undefined)[]
+  ): FilePosition | undefined {
+    for (const position of new Set([...candidates, this.#byIdentity.get(file.identity)])) {
+      if (position === undefined || !isFileOf(position, stat) || position.offset > stat.size)
+        continue;
+      const { head, trail } = file.sumsAt(position.offset);
+      if (head !== position.head || trail !== position.trail) continue;
+      file.rewind(position.offset, position);
+      file.copiedMs = position.copiedMs;
+      return position;
+    }
+    return undefined;
+  }
+
+  /** Seeks a file to promtail's offset for its name. Throws if the offset is not a number. */
+  resumeFromPromtail(name: string, file: TailedFile): void {
+    const offset = this.#promtailOffsets.get(name);
+    if (offset === undefined) return;
+    if (!/^\d+$/.test(offset)) throw new Error(`its position is "${offset}", want a number`);
+    if (Number(offset) <= file.size) file.rewind(Number(offset));
+  }
+
+  /** Records that no file has this name and that its rotated files have been handled. */
+  claim(name: string): void {
+    const last = this.getLast(name);
+    if (last !== undefined) this.#byName.set(name, { ...last, isFinished: true });
+    this.#rotated.delete(name);
+    this.unclaimed.delete(name);
+  }
+
+  /** Drops the saved state of a file that is now being tailed. */
+  markStarted(name: string, { identity }: TailedFile): void {
+    for (const positions of [this.#byName, this.#rotated, this.#promtailOffsets, this.unclaimed])
+      positions.delete(name);
+    this.#byIdentity.delete(identity);
+  }
+
+  #setBounded(positions: Map<string, FilePosition>, key: string, position: FilePosition): void {
+    positions.delete(key);
+    positions.set(key, position);
+    if (positions.size > this.#sizeMax) positions.delete(positions.keys().next().value!);
+  }
+}

@@ -1,0 +1,75 @@
+/**
+ * Reads inputs that cannot seek, such as compressed files and standard input, from start to end.
+ * Positions are line counts.
+ */
+import type { Reader } from "../../../core/agent/entry.ts";
+import {
+  type Destination,
+  type EntryProcessor,
+  READ_BLOCK_BYTES,
+} from "../../../core/agent/processor.ts";
+import { asUtf8 } from "../../../core/analysis/logfile/encoding.ts";
+import { LineBounds, LinePieces } from "../../../core/analysis/logfile/line-pieces.ts";
+import { utf8 } from "../../../core/lib/bytes/text.ts";
+import type { LogFile } from "../../../core/ports/log-file.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { createDecoder } from "./decoder.ts";
+
+export interface SequentialReadOptions {
+  readonly processor: EntryProcessor;
+  readonly destinations: readonly Destination[];
+  /** UTF-8 and UTF-16 are detected from the content. */
+  readonly encoding: string;
+  /** The number of leading lines that an earlier run has read. */
+  readonly skipped?: number;
+  readonly reader?: Reader;
+  /** Called with the total number of lines processed, before they are flushed. */
+  readonly onProgress?: (lines: number) => void;
+  readonly signal: AbortSignal;
+}
+
+/** If an input is truncated, processes its complete lines and then throws. */
+export async function readSequentially(
+  logs: readonly Pick<LogFile, "open">[],
+  options: SequentialReadOptions,
+): Promise<void> {
+  const { processor, destinations, encoding, skipped = 0, reader, onProgress, signal } = options;
+  const bounds = new LineBounds();
+  let linesBefore = 0;
+  for await (const text of readBlocks(logs, encoding)) {
+    bounds.split(text);
+    for (let row = Math.max(0, skipped - linesBefore); row < bounds.count && !signal.aborted; ) {
+      const [starts, ends] = [bounds.starts.subarray(row), bounds.ends.subarray(row)];
+      const first = linesBefore + row;
+      const getOrigin = reader && ((index: number) => ({ reader, start: first + index }));
+      row += processor.processLines(
+        destinations,
+        { text, starts, ends, count: bounds.count - row },
+        getOrigin,
+      );
+      onProgress?.(linesBefore + row);
+      for (const { job } of destinations) await processor.waitForCapacity(job, signal);
+    }
+    linesBefore += bounds.count;
+    await runtime.clock.sleep(0);
+    if (signal.aborted) return;
+  }
+}
+
+async function* readBlocks(logs: readonly Pick<LogFile, "open">[], encoding: string) {
+  const decoder = /^(utf|$)/i.test(encoding) ? undefined : createDecoder(encoding);
+  for (const log of logs) {
+    const stream = await asUtf8(await log.open());
+    try {
+      const blocks = new LinePieces(stream, READ_BLOCK_BYTES);
+      for (let text = await blocks.next(); text !== undefined; text = await blocks.next()) {
+        // A truncated last line is read later, when the file is complete.
+        if (stream.fault !== undefined && text.at(-1) !== 10) break;
+        yield decoder === undefined ? text : utf8(decoder.decode(text));
+      }
+      if (stream.fault !== undefined) throw new Error(stream.fault);
+    } finally {
+      stream.close();
+    }
+  }
+}

@@ -1,0 +1,155 @@
+/** Tails one file. Each line is read once and passed to every target that matches the file. */
+import { printMark } from "../../../adapters/disk/file-mark.ts";
+import type { Piece, TailedFile } from "../../../adapters/disk/tailed-file.ts";
+import type { Reader } from "../../../core/agent/entry.ts";
+import { LabelSet } from "../../../core/agent/label-set.ts";
+import { type Position, rotatedSource } from "../../../core/agent/positions.ts";
+import type { Destination, EntryProcessor } from "../../../core/agent/processor.ts";
+import { checkSparseFile, detectTextEncoding, HEAD_BYTES } from "./detect-encoding.ts";
+import { LineSplitter } from "./line-splitter.ts";
+
+export interface FileTarget extends Destination {
+  readonly path: string;
+  readonly exclude: string;
+  readonly encoding: string;
+  /**
+   * How long to wait for a compressed file to be complete. Undefined if decompression is disabled.
+   */
+  readonly decompressDelayMs: number | undefined;
+}
+
+const BACKLOG_BYTES = 16 << 20;
+
+/** Adds the `filename` label, and deduplicates targets with the same job and labels. */
+export function buildDestinations(name: string, targets: readonly FileTarget[]): Destination[] {
+  const isFirst = (target: FileTarget) =>
+    targets.find(({ job, labels }) => job === target.job && labels.text === target.labels.text) ===
+    target;
+  return targets.filter(isFirst).map(({ job, labels }) => ({
+    job,
+    labels: LabelSet.of([...labels.labels, ["filename", name]]),
+  }));
+}
+
+export class FileTailer implements Reader {
+  /** The path used in the positions file and the `filename` label. */
+  readonly name: string;
+  readonly file: TailedFile;
+  targets: readonly FileTarget[];
+  readonly #processor: EntryProcessor;
+  /** Undefined until the file has content from which to detect its encoding. */
+  #splitter: LineSplitter | undefined;
+  #destinations: readonly Destination[] | undefined;
+  #isSaved = false;
+  lines = 0;
+  dueMs = 0;
+  waitMs = 0;
+  /** Whether the file has been read to its end at least once. */
+  hasCaughtUp = false;
+  /** The previous file with this name, whose lines must be read first. */
+  after: { readonly hasCaughtUp: boolean } | undefined;
+  /** A renamed or deleted file is still read until this time. Undefined for an active file. */
+  drainUntilMs: number | undefined;
+
+  constructor(
+    name: string,
+    file: TailedFile,
+    targets: readonly FileTarget[],
+    processor: EntryProcessor,
+  ) {
+    this.name = name;
+    this.file = file;
+    this.targets = targets;
+    this.#processor = processor;
+  }
+
+  /** The key of this file's position. The plain name belongs to the file that currently has it. */
+  get source(): string {
+    return this.drainUntilMs === undefined
+      ? this.name
+      : rotatedSource(this.name, this.file.identity);
+  }
+
+  get position(): Position {
+    return { offset: String(this.file.offset), mark: printMark(this.file) };
+  }
+
+  /** Whether a large part of the initial content is unread and can safely stay in the file. */
+  hasBacklog(): boolean {
+    const { file } = this;
+    const isLong = !this.hasCaughtUp && file.offset > 0 && file.size - file.offset > BACKLOG_BYTES;
+    return isLong && this.drainUntilMs === undefined && file.look() && file.change === "same";
+  }
+
+  positionAt(start: number): Position | undefined {
+    const { file } = this;
+    const { isAsleep } = file;
+    if (file.change === "emptied") return undefined;
+    try {
+      return { offset: String(start), mark: printMark({ ...file, ...file.sumsAt(start) }) };
+    } catch {
+      // The file is gone, so the line cannot be read again.
+      return undefined;
+    } finally {
+      if (isAsleep) file.close();
+    }
+  }
+
+  /** Sets the targets for subsequent lines. */
+  retarget(targets: readonly FileTarget[]): void {
+    this.targets = targets;
+    this.#destinations = undefined;
+  }
+
+  /**
+   * Processes the next block of lines, or returns undefined if there is none. Throws I/O errors and
+   * NotText.
+   */
+  read(isLast = false): Piece | undefined {
+    const { file } = this;
+    const hasNewData = file.look() || (isLast && file.size > file.offset);
+    let block = hasNewData && this.#detectEncoding() ? file.read(isLast) : undefined;
+    if (block !== undefined) block = this.#processBlock(block);
+    // An empty file gets a position too, because it may be filled and rotated while the agent is
+    // stopped.
+    if (block !== undefined || !this.#isSaved) this.save();
+    this.hasCaughtUp ||= block?.isMore !== true;
+    return block;
+  }
+
+  save(): void {
+    this.#processor.recordPosition(this.source, this.position);
+    this.#isSaved = true;
+  }
+
+  /** Returns false while the file is empty and nothing has been read from it. */
+  #detectEncoding(): boolean {
+    if (this.#splitter !== undefined) return true;
+    const head = this.file.bytesAt(0, Math.min(this.file.size, HEAD_BYTES));
+    if (head.length === 0 && this.file.offset === 0) return false;
+    const splitter = LineSplitter.of(detectTextEncoding(head, this.targets[0]!.encoding));
+    if (this.file.offset === 0 && splitter.lineEnd === undefined && head.includes(0)) {
+      if (head[0] === 0 && this.file.dataEnd() === 0) {
+        // The file is preallocated and still empty. The rewind makes the next poll read it again.
+        this.file.rewind(0);
+        return false;
+      }
+      checkSparseFile(this.file);
+    }
+    this.#splitter = splitter;
+    this.file.lineEnd = this.#splitter.lineEnd;
+    return true;
+  }
+
+  #processBlock(block: Piece): Piece {
+    const lines = this.#splitter!.split(block);
+    const getOrigin = (row: number) => ({ reader: this, start: block.start + lines.offsets[row]! });
+    this.#destinations ??= buildDestinations(this.name, this.targets);
+    const consumed = this.#processor.processLines(this.#destinations, lines, getOrigin);
+    this.lines += consumed;
+    if (consumed === lines.count) return block;
+    // A rate limit paused the job, so the remaining lines are read again later.
+    this.file.rewind(getOrigin(consumed).start);
+    return { ...block, isMore: true };
+  }
+}

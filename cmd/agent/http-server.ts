@@ -1,0 +1,56 @@
+/** Starts an HTTP server from a `server` block: the agent's own, or that of `loki_push_api`. */
+
+import { asMillis, asString } from "../../core/agent/config/values.ts";
+import type { Item } from "../../core/config/value.ts";
+import type { Listening } from "../../core/ports/http-server.ts";
+import type { Journal } from "../../core/ports/journal.ts";
+import { listen } from "../platform/listen.ts";
+import { readTextFile } from "../platform/text-file.ts";
+import { readTls, speaksTls } from "../server/auth/listener-tls.ts";
+import { errorMessage } from "./sources/source.ts";
+
+/** `path` excludes the server's path prefix. */
+export type RequestHandler = (request: Request, path: string) => Response | Promise<Response>;
+
+const CLIENT_AUTH = ["", "NoClientCert", "VerifyClientCertIfGiven", "RequireAndVerifyClientCert"];
+
+export async function openListener(
+  settings: Item,
+  handle: RequestHandler,
+  journal: Journal,
+): Promise<Listening> {
+  const config = { text: (path: string) => asString(settings[path]) };
+  const prefix = `/${config.text("server.http_path_prefix")}/`.replace(/\/+/g, "/");
+  const mode = config.text("server.http_tls_config.client_auth_type");
+  if (!CLIENT_AUTH.includes(mode))
+    throw new Error(
+      `client_auth_type is "${mode}", want one of ${CLIENT_AUTH.slice(1).join(", ")}`,
+    );
+  const options = {
+    hostname: config.text("server.http_listen_address") || "0.0.0.0",
+    port: Number(settings["server.http_listen_port"]),
+    // Bodies are bounded where they are read.
+    bodyBytesMax: Number.MAX_SAFE_INTEGER,
+    idleMs: asMillis(settings["server.http_server_idle_timeout"]),
+    writeMs: asMillis(settings["server.http_server_write_timeout"]),
+    failed: (error: Error) => journal.log("error", "request failed", { err: error }),
+    fetch: (request: Request) => {
+      const { pathname } = new URL(request.url, "http://localhost");
+      return handle(request, pathname.startsWith(prefix) ? pathname.slice(prefix.length - 1) : "");
+    },
+  };
+  const tls = speaksTls(config) ? await readTls(config, readTextFile) : undefined;
+  try {
+    const listening = await (tls === undefined
+      ? listen(options)
+      : (await import("../../adapters/runtime/bun/serve-tls.ts")).listenTls(
+          { ...options, tls },
+          listen,
+        ));
+    journal.log("info", "server listening on addresses", { http: listening.url });
+    return listening;
+  } catch (error) {
+    const address = `${options.hostname}:${options.port} (server.http_listen_port)`;
+    throw new Error(`cannot listen on ${address}: ${errorMessage(error)}`, { cause: error });
+  }
+}

@@ -1,0 +1,64 @@
+/** Builds a job for each scrape config by compiling its pipeline with the real dependencies. */
+import { openGeoIpDatabase } from "../../adapters/geoip/geoip.ts";
+import type { AgentConfig, ScrapeConfig } from "../../core/agent/config/config.ts";
+import { compilePipeline, type Inspector } from "../../core/agent/pipeline.ts";
+import { PipelineMetrics } from "../../core/agent/pipeline-metrics.ts";
+import type { Job } from "../../core/agent/processor.ts";
+import type { StageDeps } from "../../core/agent/stage.ts";
+import { sprigFunctions } from "../../core/lib/template/sprig/sprig.ts";
+import { type Journal, SILENT } from "../../core/ports/journal.ts";
+import { type Meter, UNMETERED } from "../../core/ports/meter.ts";
+import { runtime } from "../platform/runtime.ts";
+import { LineSplitter } from "./files/line-splitter.ts";
+import { errorMessage } from "./sources/source.ts";
+
+export interface JobDeps {
+  readonly journal: Journal;
+  readonly meter: Meter;
+  readonly metrics: PipelineMetrics;
+  readonly inspector?: Inspector | undefined;
+}
+
+/** Rejects invalid stages with promtail's messages. */
+export function createJobs(
+  { scrapes }: AgentConfig,
+  deps: JobDeps,
+): { job: Job; scrape: ScrapeConfig }[] {
+  return scrapes.map((scrape) => {
+    try {
+      LineSplitter.of(scrape.encoding);
+      return { job: createJob(scrape, deps), scrape };
+    } catch (error) {
+      throw new Error(
+        `failed to make file target manager: ${errorMessage(error)} (job ${scrape.jobName})`,
+        { cause: error },
+      );
+    }
+  });
+}
+
+/** Throws the errors that starting the jobs would. */
+export function checkJobs(config: AgentConfig, journal = SILENT): void {
+  createJobs(config, { journal, meter: UNMETERED, metrics: new PipelineMetrics(runtime.clock) });
+}
+
+function createJob({ jobName, stages }: ScrapeConfig, deps: JobDeps): Job {
+  const { clock, random, search } = runtime;
+  const { journal, meter, metrics, inspector } = deps;
+  const stageDeps: StageDeps = {
+    clock,
+    random,
+    search,
+    meter,
+    journal,
+    metrics,
+    functions: sprigFunctions({ random, environment: process.env }),
+    openGeoIpDatabase,
+    pause: (ms) => {
+      job.pausedUntilMs = Math.max(job.pausedUntilMs, clock.ticksMs() + ms);
+    },
+  };
+  const pipeline = compilePipeline(stages, stageDeps, inspector);
+  const job: Job = { name: jobName, pipeline, pausedUntilMs: 0 };
+  return job;
+}

@@ -1,0 +1,156 @@
+/**
+ * Loads and saves read positions. Offsets go into promtail's positions file. File identities and
+ * each client's progress do not fit there, and go into `state.json` in the queue directory. The
+ * positions file is written first and wins where the two differ, since another program may have
+ * advanced it.
+ */
+import {
+  closeSync,
+  existsSync,
+  fchmodSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname, join } from "node:path";
+import { lockFolder } from "../../adapters/sqlite/folder-lock.ts";
+import type { CommittedState } from "../../core/agent/committed-positions.ts";
+import { asString } from "../../core/agent/config/values.ts";
+import {
+  type Position,
+  parsePositions,
+  printPositions,
+  rotatedFrom,
+} from "../../core/agent/positions.ts";
+import { decodeTextFile } from "../../core/config/decode-text-file.ts";
+import type { Item } from "../../core/config/value.ts";
+import { parseOwn, printOwn, UnknownVersion } from "../../core/lib/bytes/own-json.ts";
+import { type Journal, SILENT } from "../../core/ports/journal.ts";
+import { errorMessage } from "./sources/source.ts";
+
+interface SavedState {
+  readonly clients: Readonly<Record<string, number>>;
+  /** Offset and mark by source. */
+  readonly sources: Readonly<Record<string, readonly [offset: string, mark: string]>>;
+  /** Sources omitted from the positions file because their file was renamed and not recreated. */
+  readonly gone: readonly string[];
+}
+
+export interface PositionsLocation {
+  readonly file: string;
+  /** The queue's folder. */
+  readonly folder: string;
+  readonly ignoresInvalid: boolean;
+}
+
+export function getPositionsLocation(settings: Item): PositionsLocation {
+  const file = asString(settings["positions.filename"]);
+  const folder = asString(settings["wal.dir"])
+    ? join(asString(settings["wal.dir"]), "lokits")
+    : `${file}.queue`;
+  return { file, folder, ignoresInvalid: settings["positions.ignore_invalid_yaml"] === true };
+}
+
+/**
+ * Returns an unlock function. Throws if another agent holds the lock or the directory cannot be
+ * created.
+ */
+export function lockPositions({ folder }: PositionsLocation): () => void {
+  try {
+    mkdirSync(dirname(folder), { recursive: true });
+    // The queue may hold lines of logs with restricted permissions.
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ENOSPC")
+      throw new Error(
+        `the queue needs a folder (positions.filename, wal.dir): ${errorMessage(error)}`,
+      );
+  }
+  const lock = lockFolder(folder);
+  if (lock === "taken")
+    throw new Error(`another agent uses ${folder}: each needs a positions.filename of its own`);
+  return lock === "none" ? () => {} : lock.release;
+}
+
+const EMPTY_STATE: SavedState = { clients: {}, sources: {}, gone: [] };
+
+/** Throws if the positions file is invalid, unless `ignoresInvalid` is set. */
+export function loadPositions(location: PositionsLocation, journal = SILENT): CommittedState {
+  const { clients, sources, gone } = readState(join(location.folder, STATE_FILE), journal);
+  const unlisted = new Set(gone);
+  const offsets = readOffsets(location.file, location.ignoresInvalid);
+  const positions = new Map<string, Position>();
+  for (const [source, offset] of offsets) {
+    const stored = sources[source];
+    positions.set(source, { offset, mark: stored?.[0] === offset ? stored[1] : "" });
+  }
+  for (const [source, [offset, mark]] of Object.entries(sources))
+    if (rotatedFrom(source) !== undefined || (unlisted.has(source) && !offsets.has(source)))
+      positions.set(source, { offset, mark });
+  return { clients: new Map(Object.entries(clients)), positions };
+}
+
+/** `gone` are sources that promtail would have forgotten. */
+export function savePositions(
+  location: PositionsLocation,
+  { clients, positions }: CommittedState,
+  gone: ReadonlySet<string>,
+): void {
+  const listed = [...positions].filter(
+    ([source]) => rotatedFrom(source) === undefined && !gone.has(source),
+  );
+  const offsets = new Map(listed.map(([source, { offset }]) => [source, offset]));
+  writeAtomically(location.file, printPositions(offsets));
+  const sources = [...positions].map(([source, { offset, mark }]) => [source, [offset, mark]]);
+  const saved: SavedState = {
+    clients: Object.fromEntries(clients),
+    sources: Object.fromEntries(sources) as SavedState["sources"],
+    gone: [...gone],
+  };
+  writeAtomically(join(location.folder, STATE_FILE), printOwn({ ...saved }));
+}
+
+const STATE_FILE = "state.json";
+
+/** The file is readable only by its owner. */
+function writeAtomically(path: string, text: string): void {
+  mkdirSync(dirname(path), { recursive: true });
+  const temporary = `${path}.new`;
+  const out = openSync(temporary, "w", 0o600);
+  try {
+    fchmodSync(out, 0o600);
+    writeFileSync(out, text);
+    fsyncSync(out);
+  } finally {
+    closeSync(out);
+  }
+  renameSync(temporary, path);
+}
+
+function readState(path: string, journal: Journal): SavedState {
+  if (!existsSync(path)) return EMPTY_STATE;
+  try {
+    return { ...EMPTY_STATE, ...(parseOwn(readFileSync(path, "utf8")) as Partial<SavedState>) };
+  } catch (error) {
+    if (error instanceof UnknownVersion) throw new Error(`${path}: ${error.message}`);
+    const text = "files are known by their names alone, and what is in the queue is sent again";
+    journal.log("warn", text, { path, error: errorMessage(error) });
+    return EMPTY_STATE;
+  }
+}
+
+function readOffsets(path: string, ignoresInvalid: boolean): ReadonlyMap<string, string> {
+  if (!existsSync(path)) return new Map();
+  try {
+    return parsePositions(decodeTextFile(path, readFileSync(path)));
+  } catch (error) {
+    if (ignoresInvalid) return new Map();
+    throw new Error(
+      `invalid yaml positions file [${path}]: ${errorMessage(error)}; remove it or set positions.ignore_invalid_yaml: true, and files are read from their start`,
+      { cause: error },
+    );
+  }
+}

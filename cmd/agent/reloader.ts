@@ -1,0 +1,65 @@
+/**
+ * Reloads the configuration by stopping the agent cleanly and starting a new one from the same
+ * queue and positions.
+ */
+import type { AgentConfig } from "../../core/agent/config/config.ts";
+import { Semaphore } from "../../core/lib/concurrency/semaphore.ts";
+import { Agent, type AgentOptions } from "./agent.ts";
+import { checkJobs } from "./jobs.ts";
+import type { ReloadableAgent } from "./routes.ts";
+import { errorMessage } from "./sources/source.ts";
+
+export class Reloader implements ReloadableAgent {
+  agent: Agent;
+  readonly #options: AgentOptions;
+  readonly #load: () => Promise<AgentConfig>;
+  readonly #mutex = new Semaphore(1);
+  #controller = new AbortController();
+  #next: { config: AgentConfig; resolve: () => void; reject: (error: unknown) => void } | undefined;
+
+  constructor(agent: Agent, options: AgentOptions, load: () => Promise<AgentConfig>) {
+    this.agent = agent;
+    this.#options = options;
+    this.#load = load;
+  }
+
+  async run(stop: AbortSignal): Promise<void> {
+    for (;;) {
+      await this.agent.run(AbortSignal.any([stop, this.#controller.signal]));
+      const next = this.#next;
+      if (next === undefined || stop.aborted)
+        return next?.reject(new Error("the agent is stopping"));
+      [this.#next, this.#controller] = [undefined, new AbortController()];
+      try {
+        this.agent = await Agent.open({ ...this.#options, config: next.config });
+        next.resolve();
+      } catch (error) {
+        this.agent = await Agent.open({ ...this.#options, config: this.agent.config });
+        next.reject(error);
+      }
+    }
+  }
+
+  async reload(): Promise<void> {
+    const { journal, meter } = this.#options;
+    try {
+      await this.#mutex.through(() => this.#applyNewConfig());
+    } catch (error) {
+      meter.count("promtail_config_reload_fail_total", 1);
+      journal.log("error", "failed to reload config", { error: errorMessage(error) });
+      throw error;
+    }
+    meter.count("promtail_config_reload_success_total", 1);
+    journal.log("info", "the configuration was reloaded");
+  }
+
+  async #applyNewConfig(): Promise<void> {
+    const config = await this.#load();
+    if (config.text === this.agent.config.text) throw new Error("config has not changed");
+    checkJobs(config);
+    await new Promise<void>((resolve, reject) => {
+      this.#next = { config, resolve, reject };
+      this.#controller.abort();
+    });
+  }
+}

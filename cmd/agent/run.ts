@@ -1,0 +1,205 @@
+/**
+ * The agent's entry point: runs `lokits ingest` with promtail's configuration, flags and messages.
+ */
+import { watchGarbage } from "../../adapters/runtime/bun/garbage.ts";
+import { ALLOY_ADVICE, isAlloyConfig } from "../../core/agent/config/alloy.ts";
+import {
+  type AgentConfig,
+  printAgentConfig,
+  printClient,
+  readAgentConfig,
+} from "../../core/agent/config/config.ts";
+import { formatAgentUsage, readAgentFlags } from "../../core/agent/config/flags.ts";
+import { createInspector, printEntry } from "../../core/agent/inspect.ts";
+import { AGENT_FAMILIES } from "../../core/agent/metric-families.ts";
+import { ConfigError } from "../../core/config/config-error.ts";
+import { expandEnvironment } from "../../core/config/expand.ts";
+import { isOn } from "../../core/config/flags.ts";
+import type { Journal, Level } from "../../core/ports/journal.ts";
+import { Metrics } from "../../core/server/telemetry/metrics.ts";
+import { stderrJournal } from "../platform/journal.ts";
+import { INTERRUPTED, onStop } from "../platform/stop-signals.ts";
+import { readTextFile } from "../platform/text-file.ts";
+import { VERSION } from "../platform/version.ts";
+import { gaugeProcess } from "../server/telemetry/metrics.ts";
+import { Progress } from "../terminal/progress.ts";
+import { Agent, type AgentOptions } from "./agent.ts";
+import { findFirstExisting } from "./detect-mode.ts";
+import { openListener } from "./http-server.ts";
+import { checkJobs } from "./jobs.ts";
+import { Reloader } from "./reloader.ts";
+import { agentRoutes } from "./routes.ts";
+import { errorMessage } from "./sources/source.ts";
+import { openTerminal } from "./terminal.ts";
+
+/**
+ * Collect garbage sooner than the server does: an agent runs on every machine and is not
+ * latency-sensitive.
+ */
+const GC_OPTIONS = { grownBytes: 12 << 20, pauseMs: 150 };
+
+type ParsedFlags = ReturnType<typeof readAgentFlags>;
+
+/** Returns the exit code. */
+export async function runAgent(rawArgs: readonly string[]): Promise<number> {
+  // The reader of stderr may have exited, and a clean shutdown matters more than the last log
+  // lines.
+  process.stderr.on("error", () => {});
+  let parsed: ParsedFlags;
+  let config: AgentConfig;
+  try {
+    parsed = readAgentFlags(rawArgs);
+    const flags = parsed.process;
+    if (isOn(flags.help) || isOn(flags.h)) return printResult(formatAgentUsage(), 0);
+    if (isOn(flags.version)) return printResult(`lokits, version ${VERSION}`, 0);
+    config = await load(parsed);
+    if (isOn(flags["print-config-stderr"])) console.error(`---\n${printAgentConfig(config)}`);
+    if (isOn(flags["check-syntax"])) {
+      if (!flags["config.file"]) return printResult("Invalid config file", 1);
+      checkJobs(config, stderrJournal("warn"));
+      return printResult("Valid config file! No syntax issues found", 0);
+    }
+  } catch (error) {
+    if (!(error instanceof ConfigError))
+      return printResult(`Unable to parse config: ${errorMessage(error)}`, 1);
+    console.error(error.message);
+    return 2;
+  }
+  return await start(config, parsed);
+}
+
+function printResult(text: string, code: number): number {
+  console.log(text);
+  return code;
+}
+
+async function load({ layer, process: flags }: ParsedFlags): Promise<AgentConfig> {
+  const name = findFirstExisting(flags["config.file"] ?? "");
+  if (name === "") return readAgentConfig("", layer);
+  const text = await readTextFile(name);
+  const expands = isOn(flags["config.expand-env"]);
+  try {
+    return readAgentConfig(expands ? expandEnvironment(text, process.env) : text, layer);
+  } catch (error) {
+    if (isAlloyConfig(text)) throw new Error(`${name}: ${ALLOY_ADVICE}`, { cause: error });
+    const hint =
+      ". Use `-config.expand-env=true` flag if you want to expand environment variables in your config file";
+    throw new Error(`${name}: ${errorMessage(error)}${expands ? "" : hint}`, { cause: error });
+  }
+}
+
+async function start(config: AgentConfig, parsed: ParsedFlags): Promise<number> {
+  const { settings } = config;
+  const format = settings["server.log_format"] === "json" ? "json" : "logfmt";
+  const journal = stderrJournal(settings["server.log_level"] as Level, format);
+  if (isOn(parsed.process["log-config-reverse-order"]))
+    for (const line of printAgentConfig(config).trimEnd().split("\n").reverse())
+      journal.log("info", line);
+  const controller = new AbortController();
+  const removeSignalHandlers = onStop(["SIGINT", "SIGTERM"], () => controller.abort(INTERRUPTED));
+  watchGarbage(controller.signal, GC_OPTIONS);
+  const options = {
+    config,
+    journal,
+    meter: createMetrics(),
+    ...resolveModes(config, parsed, () => controller.abort(0)),
+  };
+  try {
+    if (options.isOnce) return await runOnce(options, controller.signal);
+    await serve(options, () => load(parsed), controller.signal);
+    return 0;
+  } catch (error) {
+    journal.log("error", "error creating promtail", { error: errorMessage(error) });
+    return 1;
+  } finally {
+    removeSignalHandlers();
+  }
+}
+
+function resolveModes(
+  { settings, clients }: AgentConfig,
+  { process: flags }: ParsedFlags,
+  onOutputClosed: () => void,
+): Partial<AgentOptions> {
+  const { write, paint } = openTerminal(onOutputClosed);
+  const [{ store }, isDry] = [flags, isOn(flags["dry-run"])];
+  if (isDry)
+    write(
+      ["Clients configured:\n", ...clients.map(printClient), ""].join("----------------------\n"),
+    );
+  return {
+    isOnce: isOn(flags.once) || store !== undefined || settings["target_config.stdin"] === true,
+    bucket:
+      store === undefined
+        ? undefined
+        : { store, config: flags["store-config"], tenant: flags["org-id"] },
+    show: isDry ? (entry) => write(printEntry(entry, paint)) : undefined,
+    inspector: isOn(flags.inspect) ? createInspector(write, paint) : undefined,
+  };
+}
+
+function createMetrics(): Metrics {
+  const meter = new Metrics(AGENT_FAMILIES);
+  meter.gauge("promtail_build_info", 1, { version: VERSION });
+  meter.onPrint(gaugeProcess);
+  return meter;
+}
+
+/**
+ * Processes all that it can, then returns a non-zero code if anything could not be read or
+ * delivered.
+ */
+async function runOnce(options: AgentOptions, signal: AbortSignal): Promise<number> {
+  const bar = new Progress("ingest", { quiet: options.inspector !== undefined });
+  let [count, errors] = [0, 0];
+  const journal: Journal = {
+    log: (level, message, fields) => {
+      if (level === "error") errors++;
+      bar.done();
+      options.journal.log(level, message, fields);
+    },
+  };
+  const progress = (lines: number, bytes: number) => {
+    count += lines;
+    bar.add({ lines, bytes, total: 0 });
+  };
+  const agent = await Agent.open({ ...options, journal, progress });
+  await agent.run(signal).catch((error) => journal.log("error", errorMessage(error)));
+  bar.done();
+  const end = signal.aborted
+    ? "read, then interrupted"
+    : errors > 0
+      ? "read, with errors"
+      : "ingested";
+  if (options.show === undefined) console.error(`${count} lines ${end}`);
+  return signal.aborted ? (signal.reason as number) : errors > 0 ? 1 : 0;
+}
+
+async function serve(
+  options: AgentOptions,
+  load: () => Promise<AgentConfig>,
+  signal: AbortSignal,
+): Promise<void> {
+  const { config, journal, show } = options;
+  const reloader = new Reloader(await Agent.open(options), options, load);
+  const onListenError = async (error: unknown) => {
+    // A dry run may run next to the real agent, which already holds the port.
+    if (show !== undefined) return void journal.log("warn", errorMessage(error));
+    await reloader.run(AbortSignal.abort());
+    throw error;
+  };
+  const server =
+    config.settings["server.disable"] === true
+      ? undefined
+      : await openListener(config.settings, agentRoutes(reloader), journal).catch(onListenError);
+  // The reloader has already logged any failure.
+  const reload = () => void reloader.reload().catch(() => {});
+  process.on("SIGHUP", reload);
+  journal.log("info", "Starting lokits ingest", { version: VERSION });
+  try {
+    await reloader.run(signal);
+  } finally {
+    process.off("SIGHUP", reload);
+    await server?.stop(1000);
+  }
+}

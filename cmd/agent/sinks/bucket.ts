@@ -1,0 +1,89 @@
+/**
+ * The sink for `--store`: writes batches as chunks into a bucket. Positions are saved with the
+ * index, so a killed run starts over.
+ */
+import type { Batch } from "../../../core/agent/batcher.ts";
+import { CommittedPositions } from "../../../core/agent/committed-positions.ts";
+import { withExternalLabels } from "../../../core/agent/external-labels.ts";
+import type { Put } from "../../../core/agent/processor.ts";
+import { decodeProto } from "../../../core/ingest/codec/decode-proto.ts";
+import { snappyDecodeBlock } from "../../../core/lib/compress/snappy.ts";
+import { parseLabels } from "../../../core/lib/labels/parse-labels.ts";
+import { copyRows } from "../../../core/storage/chunk/sort.ts";
+import { StoreSink } from "../../stores/import/sinks.ts";
+import {
+  getPositionsLocation,
+  loadPositions,
+  lockPositions,
+  savePositions,
+} from "../positions-file.ts";
+import { errorMessage } from "../sources/source.ts";
+import type { Sink, SinkDeps } from "./sink.ts";
+
+export interface BucketOptions {
+  readonly store: string;
+  /** Loki's configuration. */
+  readonly config: string | undefined;
+  readonly tenant: string | undefined;
+}
+
+/** Uses the tenant and external labels of the first client. */
+export async function openBucketSink(
+  bucket: BucketOptions,
+  { config, journal }: SinkDeps,
+): Promise<Sink> {
+  const [{ settings }, client] = [config, config.clients[0]];
+  const hasPositions = config.hasPositionsFile && settings["target_config.stdin"] !== true;
+  const location = hasPositions ? getPositionsLocation(settings) : undefined;
+  const defaultSink = await StoreSink.open({
+    ...bucket,
+    tenant: bucket.tenant ?? (client?.tenant || undefined),
+  });
+  const sinks = new Map([["", defaultSink]]);
+  const unlock = location && lockPositions(location);
+  const state = location ? loadPositions(location) : { clients: new Map(), positions: new Map() };
+  const committed = new CommittedPositions(["bucket"], state);
+  let [last, failure] = [Promise.resolve(true), undefined as unknown];
+  const store = async ({ tenant, body }: Batch) => {
+    if (!sinks.has(tenant)) sinks.set(tenant, defaultSink.of(tenant));
+    const labelledBody = client?.externalLabels.length
+      ? withExternalLabels(body, client.externalLabels)
+      : body;
+    for (const { labelText, rows } of decodeProto(snappyDecodeBlock(labelledBody, 1 << 30))) {
+      const labels = parseLabels(labelText).filter(([, value]) => value !== "");
+      // Copy the rows, which would otherwise pin the buffer of the whole batch.
+      const copied = copyRows(rows);
+      if (labels.length > 0) await sinks.get(tenant)!.add(labels, copied);
+      else journal.log("error", "lines without a label cannot be stored", { lines: rows.rows });
+    }
+  };
+  const put: Put = async (batches, positions) => {
+    try {
+      for (const batch of batches) await store(batch);
+    } catch (error) {
+      failure = error;
+      return false;
+    }
+    committed.markSent("bucket", { seq: committed.seq + 1, positions, batches });
+    return true;
+  };
+  return {
+    saved: state.positions,
+    put: (batches, positions) =>
+      (last = last.then((succeeded) => succeeded && put(batches, positions))),
+    close: async () => {
+      try {
+        if (!(await last)) throw failure;
+        for (const sink of sinks.values()) await sink.close();
+        if (location)
+          savePositions(location, { ...committed.state, clients: state.clients }, new Set());
+      } catch (error) {
+        const cleanupNotes = new Set<string>();
+        for (const sink of sinks.values()) cleanupNotes.add(await sink.abandon());
+        throw new Error([errorMessage(error), ...cleanupNotes].join("; "), { cause: error });
+      } finally {
+        unlock?.();
+      }
+    },
+  };
+}

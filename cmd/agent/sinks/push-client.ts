@@ -1,0 +1,100 @@
+/** The HTTP client that posts one batch to a server's push API. */
+import { readFileSync } from "node:fs";
+import type { ClientConfig } from "../../../core/agent/config/client.ts";
+import type { Post, PushResult } from "../../../core/agent/sender.ts";
+import { BATCH_HEADER } from "../../../core/ingest/distributor/known-batches.ts";
+import { describeConnectionError } from "../../client/response.ts";
+import { HttpClient } from "../../platform/http-client.ts";
+import { VERSION } from "../../platform/version.ts";
+
+/** How long shutdown waits for servers that are still accepting pushes. */
+export const SHUTDOWN_GRACE_MS = 5000;
+/** How much of an error response is read. */
+const ERROR_BODY_MAX = 1024;
+const REDIRECTS_MAX = 5;
+
+export function createPushClient({
+  url,
+  timeoutMs,
+  headers,
+  httpHeaders,
+  http,
+}: ClientConfig): Post {
+  const client = new HttpClient(http);
+  const follows = http["follow_redirects"] !== false;
+  const baseHeaders = new Headers(headers);
+  baseHeaders.set("Content-Type", "application/x-protobuf");
+  baseHeaders.set("User-Agent", `lokits/${VERSION}`);
+  return async (body, { tenant, id }, signal) => {
+    // A stage may take the tenant from a line. Retrying such a batch would block all others.
+    if (/[^ -~]/.test(tenant))
+      return { status: 400, text: "the tenant has characters that a header cannot have" };
+    const requestSignal =
+      timeoutMs > 0 ? AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]) : signal;
+    const request = {
+      method: "POST",
+      body: body as Uint8Array<ArrayBuffer>,
+      signal: requestSignal,
+      headers: new Headers(baseHeaders),
+    };
+    if (tenant !== "") request.headers.set("X-Scope-OrgID", tenant);
+    if (id !== "") request.headers.set(BATCH_HEADER, `"${id}"`);
+    try {
+      for (const { name, text, isFile } of httpHeaders) {
+        const value = isFile ? readFileSync(text, "utf8").trim() : text;
+        // The error of `append` would quote the secret.
+        if (/[^\t -~]/.test(value))
+          return { status: -1, text: `http_headers: ${name} has an invalid value` };
+        request.headers.append(name, value);
+      }
+      let target = url;
+      for (let hop = 0; ; hop++) {
+        const response = await client.fetch(target, request);
+        const next = response.headers.get("location");
+        // Other redirects turn the POST into a GET, whose 200 would look like a successful push.
+        const isRedirect = (response.status === 307 || response.status === 308) && next !== null;
+        if (!isRedirect || !follows || hop === REDIRECTS_MAX) return await toPushResult(response);
+        const redirectUrl = new URL(next, target);
+        if (redirectUrl.origin !== new URL(target).origin) return await toPushResult(response);
+        target = redirectUrl.href;
+      }
+    } catch (error) {
+      const timedOut = requestSignal.aborted && !signal.aborted;
+      return {
+        status: -1,
+        text: timedOut ? `no answer within ${timeoutMs} ms` : describeConnectionError(error),
+      };
+    }
+  };
+}
+
+async function toPushResult(response: Response): Promise<PushResult> {
+  const { status, statusText } = response;
+  if (response.ok) {
+    await response.body?.cancel();
+    // An HTML response is a login page or the wrong server, so the lines were not stored.
+    const isPage =
+      status === 200 &&
+      /^text\/html/i.test(response.headers.get("content-type") ?? "") &&
+      response.headers.get("content-length") !== "0";
+    return isPage
+      ? { status: -1, text: "the answer is a web page, want that of a push API" }
+      : { status, text: "" };
+  }
+  const [line = ""] = (await readBodyPrefix(response)).split("\n");
+  return {
+    status,
+    text: `server returned HTTP status ${status} ${statusText} (${status}): ${line}`,
+  };
+}
+
+/** Reads only the start of the body, which may be endless. */
+async function readBodyPrefix(response: Response): Promise<string> {
+  let text = "";
+  const decoder = new TextDecoder();
+  for await (const chunk of response.body ?? []) {
+    text += decoder.decode(chunk as Uint8Array, { stream: true });
+    if (text.length >= ERROR_BODY_MAX) break;
+  }
+  return text.slice(0, ERROR_BODY_MAX);
+}

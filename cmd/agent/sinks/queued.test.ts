@@ -1,0 +1,199 @@
+/**
+ * Tests delivery with unavailable, misbehaving and authenticating servers, and with a full queue or
+ * disk.
+ */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { appendFileSync, cpSync, existsSync, mkdirSync, unlinkSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
+import { join } from "node:path";
+import { test } from "node:test";
+import { WITHOUT_OPENSSL } from "../../../adapters/runtime/bun/testing/certificates.ts";
+import { until } from "../../../adapters/runtime/bun/testing/until.ts";
+import { inFolder, startServer } from "../../testing/process.ts";
+import { formatTlsConfig, sleep, withHarness, writeCertificates } from "../testing/harness.ts";
+import { runLedger } from "../testing/ledger.ts";
+import { FakePushServer } from "../testing/push-server.ts";
+
+const status = (code: number) => new Response(null, { status: code });
+const randomLines = (count: number) =>
+  Array.from({ length: count }, () => randomBytes(500).toString("hex"));
+
+test("a full queue blocks reading, and all lines arrive when the server recovers", () =>
+  withHarness(async ({ folder, log, run, server }) => {
+    const lines = randomLines(8000);
+    writeFileSync(log, `${lines.join("\n")}\n`);
+    server.respond = () => status(503);
+    await run(
+      async (running) => {
+        await until("it is full", () => running.log.some((line) => line.includes("queue is full")));
+        await sleep(200);
+        const read = /^promtail_read_lines_total\S* (\d+)/m.exec(running.agent.printMetrics());
+        assert.ok(Number(read![1]) < lines.length);
+        assert.ok(!existsSync(join(folder, "positions.yaml")));
+        server.respond = () => status(204);
+        await until("all came", () => server.lines.length >= lines.length);
+      },
+      { top: "wal: {max_size: 100KB}" },
+    );
+    assert.deepEqual(server.received(), lines);
+  }));
+
+test("queued lines survive file deletion and a restart, and keep their idempotency key", () =>
+  withHarness(async ({ log, run, expectLines, server }) => {
+    writeFileSync(log, "l1\n");
+    server.respond = () => status(500);
+    await run(() => until("a try", () => server.requests.length > 0));
+    unlinkSync(log);
+    server.respond = () => status(204);
+    await run(() => expectLines("l1"));
+    const ids = new Set(server.requests.map(({ headers }) => headers.get("idempotency-key")));
+    assert.match([...ids].join(), /^"[0-9a-f]{32}"$/);
+  }));
+
+test("a queue of the first version is opened and sent", () =>
+  withHarness(async ({ folder, run, expectLines, server }) => {
+    cpSync(join(import.meta.dirname, "../../../fixtures/promtail/queue-1"), folder, {
+      recursive: true,
+    });
+    await run(() => expectLines("waits in the queue"));
+    assert.equal(server.lines[0]!.tenant, "shop");
+    writeFileSync(join(folder, "positions.yaml.queue/state.json"), '{"version":2}');
+    await assert.rejects(
+      run(async () => {}),
+      /it is of version 2, this release knows 1/,
+    );
+  }));
+
+test("a push is retried after a timeout, garbage, a closed connection or an HTML page", () =>
+  withHarness(async ({ folder, log, run }) => {
+    const page =
+      "HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nConnection: close\r\n\r\n<p>Sign in";
+    const responses = [undefined, "\x00\x01 what?\r\n\r\n", "", page];
+    const faultyServer = createServer((socket) =>
+      socket
+        .on("error", () => {})
+        .once("data", () => {
+          const response =
+            responses.length > 0 ? responses.shift() : "HTTP/1.1 204 No Content\r\n\r\n";
+          if (response !== undefined) socket.end(response);
+        }),
+    );
+    await once(faultyServer.listen(0, "127.0.0.1"), "listening");
+    writeFileSync(log, "l1\n");
+    const url = `http://127.0.0.1:${(faultyServer.address() as AddressInfo).port}/push`;
+    await run(
+      async ({ meter }) => {
+        await until("it is taken", () => existsSync(join(folder, "positions.yaml")));
+        assert.deepEqual(responses, []);
+        assert.match(meter.print(), /promtail_sent_entries_total\S* 1\n/);
+      },
+      { url, client: "timeout: 500ms" },
+    ).finally(() => faultyServer.close());
+  }));
+
+test("on a full disk, lines are sent from memory", (context) =>
+  withHarness(async ({ folder, log, run, expectLines }) => {
+    const small = join(folder, "small");
+    mkdirSync(small);
+    if (spawnSync("mount", ["-t", "tmpfs", "-o", "size=64k", "tmpfs", small]).status !== 0)
+      return context.skip("a file system of its own cannot be mounted");
+    try {
+      assert.throws(() => writeFileSync(join(small, "filler"), new Uint8Array(1 << 17)), /ENOSPC/);
+      const lines = randomLines(6000);
+      writeFileSync(log, `${lines.join("\n")}\n`);
+      const config = { folder: small, path: "../app.log" };
+      await run(() => expectLines(...lines).then(() => unlinkSync(join(small, "filler"))), config);
+      appendFileSync(log, "later\n");
+      await run(() => expectLines(...lines, "later"), config);
+    } finally {
+      spawnSync("umount", [small]);
+    }
+  }));
+
+test("two clients with one URL use their own tenant, labels and credentials", () =>
+  withHarness(async ({ log, run, expectLines, server }) => {
+    writeFileSync(log, "l1\n");
+    const client = `tenant_id: a
+  bearer_token: t0ken
+  external_labels: {job: theirs, site: x}
+- {url: "${server.url.replace("//", "//anna:p%40ss@")}", tenant_id: b}`;
+    await run(() => expectLines("l1", "l1"), { client });
+    const credentials = server.requests.map(
+      ({ headers }) => `${headers.get("x-scope-orgid")} ${headers.get("authorization")}`,
+    );
+    assert.deepEqual(credentials.sort(), ["a Bearer t0ken", `b Basic ${btoa("anna:p@ss")}`]);
+    assert.deepEqual(server.received('job="t", site="x"'), ["l1"]);
+  }));
+
+test(
+  "a client authenticates with a certificate and an OAuth 2 token",
+  { skip: WITHOUT_OPENSSL },
+  () =>
+    withHarness(async ({ folder, log, run }) => {
+      const server = new FakePushServer({ ...writeCertificates(folder), requestCert: true });
+      const tokens = Bun.serve({
+        hostname: "127.0.0.1",
+        port: 0,
+        fetch: async (request) => Response.json({ access_token: await request.text() }),
+      });
+      writeFileSync(log, "l1\n");
+      const client = `tls_config: ${formatTlsConfig(folder)}
+  oauth2: {client_id: a, client_secret: b, scopes: [logs], token_url: "${tokens.url}"}`;
+      await run(() => until("l1", () => server.lines.length > 0), {
+        url: server.url,
+        client,
+      }).finally(() => Promise.all([server.stop(), tokens.stop(true)]));
+      assert.equal(
+        server.requests[0]!.headers.get("authorization"),
+        "Bearer grant_type=client_credentials&scope=logs",
+      );
+    }),
+);
+
+test("every line is stored exactly once despite rotations and kills of agent and server", () =>
+  inFolder(async (folder) => {
+    const options = {
+      seconds: 4,
+      seed: 5,
+      files: 4,
+      linesPerSecond: 400,
+      rotateSeconds: 1,
+      killSeconds: 1,
+    };
+    const { missing, twice, invented, written, counted } = await runLedger({ folder, ...options });
+    assert.deepEqual(
+      { missing, twice, invented, counted },
+      { missing: [], twice: [], invented: [], counted: written },
+    );
+  }));
+
+test("lokits stores a batch once when its response is lost", () =>
+  withHarness(async ({ folder, log, run }) => {
+    const lokits = await startServer(["-server.grpc-listen-port=0"], { cwd: folder });
+    let pushes = 0;
+    const proxy = Bun.serve({
+      hostname: "127.0.0.1",
+      port: 0,
+      fetch: async (request) => {
+        const { method, headers } = request;
+        await fetch(`${lokits.url}/loki/api/v1/push`, {
+          method,
+          headers,
+          body: await request.bytes(),
+        });
+        return status(++pushes === 1 ? 502 : 204);
+      },
+    });
+    try {
+      writeFileSync(log, "l1\nl2\n");
+      await run(() => until("the second try", () => pushes > 1), { url: proxy.url.href });
+      const metrics = await (await fetch(`${lokits.url}/metrics`)).text();
+      assert.match(metrics, /^loki_distributor_lines_received_total\S* 2$/m);
+      assert.match(metrics, /^lokits_repeated_batches_total\S* [1-9]$/m);
+    } finally {
+      await Promise.all([lokits.stop(), proxy.stop(true)]);
+    }
+  }));

@@ -1,0 +1,268 @@
+/**
+ * The default sink: queues batches on disk, sends them to each client and saves the delivered
+ * positions.
+ */
+import { existsSync } from "node:fs";
+import { DiskLogDisk } from "../../../adapters/disk/log-disk.ts";
+import { CommittedPositions } from "../../../core/agent/committed-positions.ts";
+import { asMillis } from "../../../core/agent/config/values.ts";
+import type { DeferredBatches } from "../../../core/agent/deferred-batches.ts";
+import { type Position, rotatedFrom } from "../../../core/agent/positions.ts";
+import type { Put } from "../../../core/agent/processor.ts";
+import { Queue } from "../../../core/agent/queue.ts";
+import type { QueueRecord } from "../../../core/agent/queue-record.ts";
+import { Sender } from "../../../core/agent/sender.ts";
+import { runtime } from "../../platform/runtime.ts";
+import {
+  getPositionsLocation,
+  loadPositions,
+  lockPositions,
+  savePositions,
+} from "../positions-file.ts";
+import { openDeferred } from "./deferred-folders.ts";
+import { createPushClient, SHUTDOWN_GRACE_MS } from "./push-client.ts";
+import type { Sink, SinkDeps } from "./sink.ts";
+
+/** The base interval for checking whether a save is due or sending has finished. */
+const POLL_MS = 50;
+const BEHIND_RECORDS = 6;
+const FORGET_MS = 3_600_000;
+
+interface SinkState {
+  readonly queue: Queue;
+  readonly saved: Sink["saved"];
+  readonly committed: CommittedPositions;
+  /** One for each client. */
+  readonly deferred: readonly DeferredBatches[];
+  readonly unlock: () => void;
+}
+
+export class QueuedSink implements Sink {
+  /** Includes the positions of records that are still queued. */
+  readonly saved: Sink["saved"];
+  readonly put: Put;
+  readonly #deps: SinkDeps;
+  readonly #state: SinkState;
+  readonly #senders: readonly Sender[];
+  readonly #controller = new AbortController();
+  readonly #running: Promise<unknown>;
+  /** When each missing source was first found missing. */
+  #missingSinceMs: ReadonlyMap<string, number> = new Map();
+  #isShuttingDown = false;
+  #isFailing = false;
+
+  /** Throws if the positions file is invalid or locked by another agent. */
+  static async open(deps: SinkDeps): Promise<QueuedSink> {
+    const unlock = lockPositions(getPositionsLocation(deps.config.settings));
+    try {
+      return new QueuedSink(deps, { ...(await recover(deps)), unlock });
+    } catch (error) {
+      unlock();
+      throw error;
+    }
+  }
+
+  private constructor(deps: SinkDeps, state: SinkState) {
+    const { queue, committed, saved, deferred } = state;
+    const { isOnce = false } = deps;
+    const [{ clock, random }, { journal, meter }, { clients }] = [runtime, deps, deps.config];
+    this.#deps = deps;
+    this.#state = state;
+    this.saved = saved;
+    this.put = async (batches, positions) =>
+      !this.#hasGivenUp && (await queue.put(batches, positions));
+    this.#senders = clients.map(
+      (config, index) =>
+        new Sender({
+          config,
+          post: createPushClient(config),
+          clock,
+          random,
+          journal,
+          meter,
+          isOnce,
+          deferred: deferred[index]!,
+        }),
+    );
+    const { signal } = this.#controller;
+    const sending = clients.flatMap(({ name }, index) => {
+      const sent = (record: QueueRecord) => {
+        committed.markSent(name, record);
+        queue.markSent(committed.seq);
+      };
+      const sender = this.#senders[index]!;
+      const senderSignal = AbortSignal.any([signal]);
+      const loops = [
+        sender.run(queue, { done: committed.getClientSeq(name), sent, signal: senderSignal }),
+        sender.retryDeferred(senderSignal),
+      ];
+      // Once a sender has stopped, a full queue stays full.
+      return loops.map((loop) => loop.then(() => queue.stopWaiting()));
+    });
+    this.#running = Promise.all([...sending, this.#runSaveLoop(signal)]);
+  }
+
+  get #hasGivenUp(): boolean {
+    return this.#senders.every(({ hasGivenUp }) => hasGivenUp);
+  }
+
+  get #deferredBytes(): number {
+    return this.#state.deferred.reduce((sum, { size }) => sum + size, 0);
+  }
+
+  #isSending(): boolean {
+    const { queue, committed, deferred } = this.#state;
+    const awaitsDeferred = this.#deps.isOnce && !this.#isShuttingDown;
+    return this.#deps.config.clients.some(({ name }, index) => {
+      if (this.#senders[index]!.hasGivenUp) return false;
+      return (
+        committed.getClientSeq(name) < queue.seq || (awaitsDeferred && deferred[index]!.size > 0)
+      );
+    });
+  }
+
+  isBehind(): boolean {
+    if (this.#hasGivenUp) return false;
+    const { queue, committed } = this.#state;
+    return queue.seq - Math.max(...committed.state.clients.values()) >= BEHIND_RECORDS;
+  }
+
+  beginShutdown(): void {
+    this.#isShuttingDown = true;
+    this.#state.queue.stopWaiting();
+  }
+
+  /**
+   * Waits until everything is sent. During shutdown it waits only briefly, and only while a server
+   * accepts pushes. Unsent lines stay on disk.
+   */
+  async close(): Promise<void> {
+    const [{ clock }, { queue, committed, unlock }] = [runtime, this.#state];
+    const end = clock.ticksMs() + SHUTDOWN_GRACE_MS;
+    const shouldWait = () =>
+      clock.ticksMs() < end && this.#senders.some(({ isFailing }) => !isFailing);
+    while (this.#isSending() && (!this.#isShuttingDown || shouldWait()))
+      await clock.sleep(POLL_MS / 5);
+    this.#controller.abort();
+    await this.#running;
+    await this.#save();
+    if (committed.seq < queue.seq || this.#deferredBytes > 0)
+      this.#deps.journal.log("info", "lines wait in the queue for the next start", {
+        bytes: queue.size + this.#deferredBytes,
+      });
+    await queue.close().finally(unlock);
+  }
+
+  /** Runs independently of the sources, which may be blocked until this frees queue space. */
+  async #runSaveLoop(signal: AbortSignal): Promise<void> {
+    const [{ clock }, { queue, committed }, { config, meter, journal }] = [
+      runtime,
+      this.#state,
+      this.#deps,
+    ];
+    const [saveMs, sizeMax] = [
+      asMillis(config.settings["positions.sync_period"]),
+      getQueueSizeLimit(this.#deps),
+    ];
+    meter.gauge("lokits_agent_queue_limit_bytes", sizeMax);
+    for (let savedMs = clock.ticksMs(), wasFull = false; !signal.aborted; ) {
+      const isHalfFull = queue.size > sizeMax / 2;
+      if (committed.isDirty && (isHalfFull || clock.ticksMs() - savedMs >= saveMs)) {
+        await this.#save();
+        savedMs = clock.ticksMs();
+      }
+      const isFull = queue.size >= sizeMax;
+      if (isFull && !wasFull)
+        journal.log("warn", "the queue is full, reading waits (wal.max_size)", {
+          bytes: queue.size,
+        });
+      wasFull = isFull || (wasFull && isHalfFull);
+      meter.gauge("lokits_agent_queue_bytes", queue.size);
+      meter.gauge("lokits_agent_deferred_bytes", this.#deferredBytes);
+      await clock.sleep(2 * POLL_MS, signal);
+    }
+  }
+
+  async #save(): Promise<void> {
+    const [{ queue, committed }, { config, journal }] = [this.#state, this.#deps];
+    try {
+      savePositions(
+        getPositionsLocation(config.settings),
+        committed.state,
+        this.#findMissingSources(),
+      );
+      [this.#isFailing, committed.isDirty] = [false, false];
+    } catch (error) {
+      if (!this.#isFailing)
+        journal.log("error", "error writing positions file", { error: String(error) });
+      this.#isFailing = true;
+    }
+    // Release even if the save failed, since the queue may be what fills the disk. A crash then
+    // resends lines.
+    await queue.release(committed.seq);
+  }
+
+  /**
+   * Returns the names without a file. Their positions are kept for a while, so that a new file of
+   * that name can find its predecessors.
+   */
+  #findMissingSources(): ReadonlySet<string> {
+    const { committed } = this.#state;
+    const now = runtime.clock.ticksMs();
+    const missing = new Map<string, number>();
+    for (const source of committed.state.positions.keys()) {
+      const exists = /^(cursor|journal)-/.test(source) || existsSync(rotatedFrom(source) ?? source);
+      if (!exists) missing.set(source, this.#missingSinceMs.get(source) ?? now);
+    }
+    this.#missingSinceMs = missing;
+    committed.prune((source) => now - (missing.get(source) ?? now) > FORGET_MS);
+    return new Set(missing.keys());
+  }
+}
+
+function getQueueSizeLimit({ config }: SinkDeps): number {
+  return Math.max(1, Number(config.settings["wal.max_size"]));
+}
+
+/** Restores the queue, positions and deferred batches of the last run. */
+async function recover(deps: SinkDeps): Promise<Omit<SinkState, "unlock">> {
+  const { config, journal } = deps;
+  const location = getPositionsLocation(config.settings);
+  const state = loadPositions(location, journal);
+  const queued = new Map<string, Position>();
+  /** Sources whose offset in the positions file was written by this agent. */
+  const ownSources = new Set(
+    [...state.positions].flatMap(([name, { mark }]) => (mark ? [name] : [])),
+  );
+  const options = {
+    disk: new DiskLogDisk(location.folder),
+    clock: runtime.clock,
+    journal,
+    sizeMax: getQueueSizeLimit(deps),
+  };
+  const committed = new CommittedPositions(
+    config.clients.map(({ name }) => name),
+    state,
+  );
+  const deferred = await openDeferred(deps, state.clients, options.sizeMax);
+  for (const { files } of deferred)
+    for (const { entries } of files.values()) deps.progress?.(entries, 0);
+  const queue = await Queue.open(options, ({ seq, positions, batches }) => {
+    if (seq > committed.seq)
+      for (const { entries, lineBytes } of batches) deps.progress?.(entries, lineBytes);
+    for (const [source, position] of positions) {
+      queued.set(source, position);
+      const stored = state.positions.get(source);
+      if (stored === undefined || stored.offset === position.offset) ownSources.add(source);
+    }
+  });
+  queue.startAfter(Math.max(0, ...state.clients.values()));
+  const saved = new Map(state.positions);
+  for (const [source, position] of queued) {
+    if (position.offset === "") saved.delete(source);
+    else if (ownSources.has(source)) saved.set(source, position);
+  }
+  // The last run may have crashed between saving positions and releasing segments.
+  await queue.release(committed.seq);
+  return { queue, saved, committed, deferred };
+}

@@ -1,0 +1,70 @@
+/** Tests delivery to a server that rejects some streams, large bodies, or everything. */
+import assert from "node:assert/strict";
+import { appendFileSync, writeFileSync } from "node:fs";
+import { test } from "node:test";
+import { until } from "../../../adapters/runtime/bun/testing/until.ts";
+import { withHarness } from "../testing/harness.ts";
+
+const response = (status: number, text: string | null = null) => new Response(text, { status });
+
+for (const [scope, text, scrape] of [
+  ["stream", "Maximum active stream limit exceeded", ""],
+  [
+    "tenant",
+    "Ingestion rate limit exceeded",
+    'pipeline_stages: [regex: {expression: "(?P<t>.)"}, tenant: {source: t}]',
+  ],
+] as const) {
+  test(`a ${scope} that gets 429 blocks no other, and is delivered in order after a restart`, () =>
+    withHarness(async ({ folder, run, once, server }) => {
+      const config = { path: "*.log", scrape };
+      server.respond = (_, lines) =>
+        lines.some(({ line }) => line.startsWith("a")) ? response(429, text) : response(204);
+      await run(async () => {
+        for (const number of [1, 2, 3]) {
+          for (const name of "ab") appendFileSync(`${folder}/${name}.log`, `${name}${number}\n`);
+          await until("the other stream came", () => server.lines.length === number);
+        }
+      }, config);
+      server.respond = () => response(204);
+      appendFileSync(`${folder}/a.log`, "a4\n");
+      await once({ ...config, client: "name: renamed" });
+      assert.equal(server.received().join(" "), "b1 b2 b3 a1 a2 a3 a4");
+    }));
+}
+
+test("413 halves a batch, and only a line that is too large alone is dropped", () =>
+  withHarness(async ({ folder, once, server }) => {
+    writeFileSync(`${folder}/a.log`, "1\n2\n3\n");
+    writeFileSync(`${folder}/b.log`, "4\nlarge\n5\n6\n7\n");
+    server.respond = (_, lines) =>
+      response(lines.map(({ line }) => line).join("").length > 2 ? 413 : 204);
+    const messages = await once({ path: "*.log" });
+    assert.deepEqual(
+      [server.received("a.log").join(""), server.received("b.log").join("")],
+      ["123", "4567"],
+    );
+    assert.equal(messages.filter((text) => text.startsWith("final error")).length, 1);
+  }));
+
+for (const status of [401, 429, 503]) {
+  test(`a single run ends on ${status}, and the next delivers its lines`, () =>
+    withHarness(async ({ folder, once, expectLines, server }) => {
+      for (const name of "ab") writeFileSync(`${folder}/${name}.log`, `${name}\n`);
+      server.respond = () => response(status);
+      assert.match((await once({ path: "*.log" })).at(-1)!, /^giving up/);
+      server.respond = () => response(204);
+      await once({ path: "*.log" });
+      await expectLines("a", "b");
+    }));
+}
+
+test("http_headers are sent, from values, secrets and files", () =>
+  withHarness(async ({ folder, log, once, server }) => {
+    writeFileSync(log, "1\n");
+    writeFileSync(`${folder}/key`, "c\n");
+    await once({
+      client: `http_headers: {X-Key: {values: [a], secrets: [b], files: [${folder}/key]}}`,
+    });
+    assert.equal(server.requests[0]!.headers.get("x-key"), "a, b, c");
+  }));

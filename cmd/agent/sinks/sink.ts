@@ -1,0 +1,41 @@
+/**
+ * A sink receives the agent's batches. It queues them, sends them directly, stores them in a bucket
+ * or discards them.
+ */
+import type { AgentConfig } from "../../../core/agent/config/config.ts";
+import type { Position } from "../../../core/agent/positions.ts";
+import type { Put } from "../../../core/agent/processor.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
+import { getPositionsLocation, loadPositions } from "../positions-file.ts";
+
+export interface Sink {
+  /** The positions saved by the previous run. */
+  readonly saved: ReadonlyMap<string, Position>;
+  readonly put: Put;
+  /** Whether the backlog is large enough to delay new lines. */
+  isBehind?(): boolean;
+  /** Called when the agent is asked to stop. No operation blocks for long afterwards. */
+  beginShutdown?(): void;
+  /** Rejects if some batches could be neither sent nor stored. */
+  close(): Promise<void>;
+}
+
+export interface SinkDeps {
+  readonly config: AgentConfig;
+  readonly journal: Journal;
+  readonly meter: Meter;
+  readonly isOnce?: boolean;
+  /** Called for the lines that an earlier run left unsent. */
+  readonly progress?: (lines: number, bytes: number) => void;
+}
+
+/** The sink for `-dry-run`, which loads the saved positions but writes nothing. */
+export function createDryRunSink({ config: { settings } }: SinkDeps): Sink {
+  const isStdin = settings["target_config.stdin"] === true;
+  return {
+    saved: isStdin ? new Map() : loadPositions(getPositionsLocation(settings)).positions,
+    put: async () => true,
+    close: async () => {},
+  };
+}

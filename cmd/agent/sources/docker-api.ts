@@ -1,0 +1,75 @@
+/**
+ * A client for the Docker daemon, over a Unix socket or TCP. Paths are unversioned, so each daemon
+ * uses its own API version. It uses node:http because fetch allows only 256 concurrent requests:
+ * each container holds one, which would block pushes.
+ */
+import http, { type IncomingMessage } from "node:http";
+import https from "node:https";
+import { json, text } from "node:stream/consumers";
+import { asString } from "../../../core/agent/config/values.ts";
+import type { Item } from "../../../core/config/value.ts";
+import { HttpClient } from "../../platform/http-client.ts";
+
+const LIST_TIMEOUT_MS = 30_000;
+
+export class NotFound extends Error {}
+
+export class DockerApi {
+  readonly #client: HttpClient;
+  readonly #origin: string;
+  readonly #socketPath: string | undefined;
+
+  constructor(settings: Item) {
+    const host = asString(settings["host"]);
+    const [, scheme, rest] = /^(unix|tcp|https?):\/\/(.+?)\/?$/.exec(host) ?? [];
+    if (rest === undefined)
+      throw new Error(`host is "${host}", want unix://, tcp://, http:// or https://`);
+    if (asString(settings["proxy_url"]) !== "")
+      throw new Error("lokits does not reach Docker through a proxy_url");
+    this.#client = new HttpClient(settings);
+    const isTls =
+      scheme === "https" || (scheme === "tcp" && Object.keys(this.#client.tls()).length > 0);
+    this.#socketPath = scheme === "unix" ? rest : undefined;
+    this.#origin = scheme === "unix" ? "http://localhost" : `${isTls ? "https" : "http"}://${rest}`;
+  }
+
+  async list<T>(path: string, signal: AbortSignal): Promise<T[]> {
+    const items = await json(
+      await this.open(path, AbortSignal.any([signal, AbortSignal.timeout(LIST_TIMEOUT_MS)])),
+    );
+    if (!Array.isArray(items)) throw new Error(`the answer to ${path} is no list`);
+    return items as T[];
+  }
+
+  async hasBody(path: string, signal: AbortSignal): Promise<boolean> {
+    return (
+      (await text(
+        await this.open(path, AbortSignal.any([signal, AbortSignal.timeout(LIST_TIMEOUT_MS)])),
+      )) !== ""
+    );
+  }
+
+  /** Rejects unless the status is 200. */
+  async open(path: string, signal: AbortSignal): Promise<IncomingMessage> {
+    const authorization = await this.#client.authorization(signal);
+    const { serverName: servername, ...tls } = this.#client.tls();
+    const headers = authorization === undefined ? {} : { authorization };
+    // Each of possibly hundreds of requests gets its own signal, because more than ten listeners
+    // trigger a warning.
+    const options = {
+      ...tls,
+      servername,
+      headers,
+      socketPath: this.#socketPath,
+      agent: false,
+      signal: AbortSignal.any([signal]),
+    };
+    const { get } = this.#origin.startsWith("https:") ? https : http;
+    const response = await new Promise<IncomingMessage>((resolve, reject) =>
+      get(this.#origin + path, options, resolve).on("error", reject),
+    );
+    if (response.statusCode === 200) return response;
+    const message = `Docker answers ${response.statusCode}: ${(await text(response)).slice(0, 500).trim()}`;
+    throw response.statusCode === 404 ? new NotFound(message) : new Error(message);
+  }
+}

@@ -1,0 +1,137 @@
+/** Tests the Docker source against a fake Engine API on a temporary socket. */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { existsSync, readFileSync } from "node:fs";
+import { createServer as createHttpServer, type ServerResponse } from "node:http";
+import { join } from "node:path";
+import { test } from "node:test";
+import { until } from "../../../adapters/runtime/bun/testing/until.ts";
+import { type Harness, withHarness } from "../testing/harness.ts";
+
+const SECOND = 1767225600;
+
+class FakeDaemon {
+  readonly containers = new Map<
+    string,
+    { State: string; frames: [bigint, Buffer][]; followers: ServerResponse[] }
+  >();
+  readonly server = createHttpServer(({ url }, response) =>
+    this.#handle(new URL(url!, "http://docker"), response),
+  );
+  filters = "";
+  /** A container that does not pass the filters. */
+  hidden = "";
+  #count = 0;
+
+  /** Appends a log line. All timestamps fall within one second. */
+  write(id: string, stream: 1 | 2, text: string): void {
+    const container = this.containers.get(id) ?? { State: "running", frames: [], followers: [] };
+    const nanos = String(++this.#count).padStart(9, "0");
+    const frame = Buffer.from(`${"\0".repeat(8)}2026-01-01T00:00:00.${nanos}Z ${text}`);
+    frame[0] = stream;
+    frame.writeUInt32BE(frame.length - 8, 4);
+    this.containers.set(id, container);
+    container.frames.push([BigInt(`${SECOND}${nanos}`), frame]);
+    for (const follower of container.followers) follower.write(frame);
+  }
+
+  #handle({ pathname, searchParams }: URL, response: ServerResponse): unknown {
+    if (pathname === "/networks") return response.end('[{"Id":"n1","Scope":"local"}]');
+    if (pathname === "/containers/json") {
+      this.filters = searchParams.get("filters")!;
+      const common = {
+        Created: 1,
+        Labels: { "com.example": "x" },
+        NetworkSettings: { Networks: { bridge: { NetworkID: "n1" } } },
+      };
+      const all = [...this.containers].map(([Id, { State }]) => ({
+        Id,
+        State,
+        Names: [`/${Id}`],
+        ...common,
+      }));
+      return response.end(JSON.stringify(all.filter(({ Id }) => Id !== this.hidden)));
+    }
+    const container = this.containers.get(pathname.split("/")[2]!);
+    if (container === undefined) return response.writeHead(404).end();
+    const { frames, State, followers } = container;
+    const since = BigInt(searchParams.get("since")!.replace(".", ""));
+    response.flushHeaders();
+    for (const [time, frame] of frames) if (time >= since) response.write(frame);
+    return State === "running" && searchParams.get("follow") === "1"
+      ? followers.push(response)
+      : response.end();
+  }
+}
+
+function withDaemon(
+  use: (daemon: FakeDaemon, harness: Harness, source: string) => Promise<void>,
+): Promise<void> {
+  return withHarness(async (harness) => {
+    const [daemon, socket] = [new FakeDaemon(), join(harness.folder, "daemon.sock")];
+    await once(daemon.server.listen(socket), "listening");
+    const source = `docker_sd_configs: [{host: "unix://${socket}", refresh_interval: 100ms, filters: [{name: label, values: [a=b]}]}]
+  relabel_configs: [{action: labelmap, regex: "__meta_docker_(?:container_)?(name|log_stream|label_.*|network_scope)"}]`;
+    await use(daemon, harness, source).finally(() => daemon.server.close());
+  });
+}
+
+test("each line is sent once across new containers, broken streams and restarts", () =>
+  withDaemon(async (daemon, { folder, run, expectLines, server }, source) => {
+    daemon.write("web", 1, "l1\n");
+    await run(
+      async () => {
+        await expectLines("l1");
+        daemon.containers.get("web")!.followers.pop()!.destroy();
+        daemon.write("web", 2, "l2\n");
+        daemon.write("db", 1, "l3\n");
+        await expectLines("l1", "l2", "l3");
+      },
+      { source },
+    );
+    assert.match(readFileSync(join(folder, "positions.yaml"), "utf8"), /cursor-web: "1767225600"/);
+    daemon.write("web", 1, "last words");
+    daemon.containers.get("web")!.State = "exited";
+    await run(() => expectLines("l1", "l2", "l3", "last words"), { source });
+    const labels =
+      '{label_com_example="x", log_stream="stderr", name="/web", network_scope="local"}';
+    assert.deepEqual([server.received(labels), daemon.filters], [["l2"], '{"label":["a=b"]}']);
+    assert.equal(server.lines[0]!.time, 1767225600_000_000_001n);
+  }));
+
+test("300 containers are followed at once", () =>
+  withDaemon(async (daemon, { run, expectLines }, source) => {
+    const names = Array.from({ length: 300 }, (_, index) => `c${index}`);
+    for (const name of names) daemon.write(name, 1, `${name}\n`);
+    await run(() => expectLines(...names), { source });
+  }));
+
+test("a position survives leaving the filter and is removed with its container", () =>
+  withDaemon(async (daemon, { folder, run, expectLines }, source) => {
+    daemon.write("web", 1, "l1\n");
+    const web = daemon.containers.get("web")!;
+    const isSaved = () =>
+      readFileSync(join(folder, "positions.yaml"), "utf8").includes("cursor-web");
+    await run(
+      async ({ agent }) => {
+        await expectLines("l1");
+        daemon.hidden = "web";
+        web.State = "exited";
+        web.followers.pop()!.end();
+        await until("it has left the filter", () => agent.targets().length === 0);
+        daemon.write("web", 1, "l2\n");
+        daemon.hidden = "";
+        await expectLines("l1", "l2");
+        // It ran again between two refreshes.
+        daemon.write("web", 1, "l3\n");
+        await expectLines("l1", "l2", "l3");
+        await until(
+          "the position is saved",
+          () => existsSync(join(folder, "positions.yaml")) && isSaved(),
+        );
+        daemon.containers.delete("web");
+        await until("the position is forgotten", () => !isSaved());
+      },
+      { source },
+    );
+  }));

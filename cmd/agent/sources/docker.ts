@@ -1,0 +1,222 @@
+/** The `docker_sd_configs` source: streams container logs from the Docker daemon. */
+import { asItems, asMillis, asString, asStrings } from "../../../core/agent/config/values.ts";
+import { Entry } from "../../../core/agent/entry.ts";
+import type { LabelSet } from "../../../core/agent/label-set.ts";
+import type { Position } from "../../../core/agent/positions.ts";
+import {
+  type Container,
+  containerLabels,
+  type Network,
+} from "../../../core/agent/sources/docker-labels.ts";
+import { type DockerLine, DockerLogs } from "../../../core/agent/sources/docker-logs.ts";
+import type { TargetStatus } from "../../../core/agent/status-pages.ts";
+import { relabelEntry } from "../../../core/agent/target.ts";
+import type { Item } from "../../../core/config/value.ts";
+import { DockerApi, NotFound } from "./docker-api.ts";
+import { errorMessage, type JobSourceDeps, runWithBackoff, type Source } from "./source.ts";
+
+const SECOND_NS = 1_000_000_000n;
+
+interface ContainerState {
+  readonly id: string;
+  discovered: ReadonlyMap<string, string>;
+  /** Undefined for a stream that relabelling drops. */
+  labels: Partial<Record<DockerLine["stream"], LabelSet | undefined>>;
+  /** Lines at or after this timestamp are unread. */
+  since: bigint;
+  /** Whether the container may have unread lines even though it is not running. */
+  isBehind: boolean;
+  reading: Promise<void> | undefined;
+  fault: string;
+}
+
+export class DockerSource implements Source {
+  readonly #deps: JobSourceDeps;
+  readonly #settings: Item;
+  readonly #api: DockerApi;
+  readonly #containers = new Map<string, ContainerState>();
+  readonly #startSeconds: number;
+  #listed: ReadonlySet<string> = new Set();
+  #count = 0;
+
+  constructor(settings: Item, deps: JobSourceDeps) {
+    this.#deps = deps;
+    this.#settings = settings;
+    this.#api = new DockerApi(settings);
+    this.#startSeconds = Math.floor(deps.clock.nowMs() / 1000);
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock, journal, job, isOnce } = this.#deps;
+    const failed = (error: string) =>
+      journal.log("error", "containers cannot be listed", { job: job.name, error });
+    const work = async () => {
+      while (!signal.aborted) {
+        await this.#refresh(signal);
+        if (isOnce) return;
+        await clock.sleep(Math.max(10, asMillis(this.#settings["refresh_interval"])), signal);
+      }
+    };
+    await runWithBackoff(work, this.#deps, { signal, failed });
+    await Promise.all([...this.#containers.values()].map(({ reading }) => reading));
+  }
+
+  targets(): TargetStatus[] {
+    return Array.from(
+      [...this.#containers.values()].filter(
+        ({ id, reading }) => this.#listed.has(id) || reading !== undefined,
+      ),
+      ({ id, discovered, labels, since, reading, fault }) => {
+        const streamLabels = labels.stdout ?? labels.stderr;
+        return {
+          job: this.#deps.job.name,
+          type: "Docker",
+          isReady: reading !== undefined,
+          discovered,
+          labels: streamLabels?.labels ?? [],
+          details: Object.entries({
+            id,
+            position: toPosition(since).offset,
+            ...(fault && { error: fault }),
+          }),
+          ...(streamLabels === undefined && {
+            dropped: "relabelling drops it, or leaves it no label",
+          }),
+        };
+      },
+    );
+  }
+
+  async #refresh(signal: AbortSignal): Promise<void> {
+    const [settings, { scrape, processor }] = [this.#settings, this.#deps];
+    const filters: Record<string, string[]> = {};
+    for (const { name, values } of asItems(settings["filters"]))
+      (filters[asString(name)] ??= []).push(...asStrings(values));
+    const query = new URLSearchParams({ all: "1", filters: JSON.stringify(filters) });
+    const listed = await this.#api.list<Container>(`/containers/json?${query}`, signal);
+    // A socket proxy often allows only container routes, and logs do not depend on networks.
+    const networks = await this.#api.list<Network>("/networks", signal).catch(() => []);
+    const networkInfo = {
+      networks,
+      port: Number(settings["port"]),
+      host: asString(settings["host_networking_host"]),
+    };
+    for (const container of listed) {
+      const state = this.#containers.get(container.Id) ?? this.#add(container);
+      state.discovered = containerLabels(container, networkInfo);
+      for (const stream of ["stdout", "stderr"] as const) {
+        const labels = new Map(state.discovered).set("__meta_docker_container_log_stream", stream);
+        state.labels[stream] = relabelEntry(labels, scrape.relabel);
+      }
+      const hasEnded = container.State === "exited" || container.State === "dead";
+      if (!(state.labels.stdout ?? state.labels.stderr)) continue;
+      // It may have run again between two refreshes.
+      if (
+        hasEnded &&
+        !state.isBehind &&
+        !state.reading &&
+        (await this.#probe(state, signal)) !== "lines"
+      )
+        continue;
+      state.reading ??= this.#read(state, signal).then(() => {
+        state.reading = undefined;
+        state.isBehind = !hasEnded || state.fault !== "";
+      });
+    }
+    this.#listed = new Set(listed.map(({ Id }) => Id));
+    for (const state of this.#containers.values()) {
+      const { id, reading } = state;
+      if (this.#listed.has(id) || reading !== undefined) continue;
+      // A container that only left the filter may come back, and its log must not be sent again.
+      if (state.since > 0n && (await this.#probe(state, signal)) !== "gone") continue;
+      this.#containers.delete(id);
+      processor.recordPosition(`cursor-${id}`, { offset: "", mark: "" });
+    }
+  }
+
+  /** Checks for a new last line. With `tail`, the daemon need not scan the log. */
+  async #probe(
+    { id, since }: ContainerState,
+    signal: AbortSignal,
+  ): Promise<"lines" | "gone" | undefined> {
+    const path = logsPath(id, since || BigInt(this.#startSeconds) * SECOND_NS);
+    try {
+      return (await this.#api.hasBody(`${path}&tail=1`, signal)) ? "lines" : undefined;
+    } catch (error) {
+      // Any other failure is retried at the next refresh.
+      return error instanceof NotFound ? "gone" : undefined;
+    }
+  }
+
+  /** An exited container is read if it has a saved position or ran between two refreshes. */
+  #add({ Id: id, Created = 0 }: Container): ContainerState {
+    const saved = this.#deps.saved.get(`cursor-${id}`);
+    const timestamp = saved?.mark || `${saved?.offset}000000000`;
+    const since = /^\d+$/.test(timestamp) ? BigInt(timestamp) : 0n;
+    const isBehind = saved !== undefined || Created >= this.#startSeconds || this.#deps.isOnce;
+    const state = {
+      id,
+      discovered: new Map(),
+      labels: {},
+      since,
+      isBehind,
+      reading: undefined,
+      fault: "",
+    };
+    this.#containers.set(id, state);
+    return state;
+  }
+
+  async #read(state: ContainerState, signal: AbortSignal): Promise<void> {
+    const { processor, job, journal, isOnce } = this.#deps;
+    const { id, since } = state;
+    const logs = new DockerLogs();
+    try {
+      const chunks = await this.#api.open(
+        `${logsPath(id, since)}&follow=${isOnce ? 0 : 1}`,
+        signal,
+      );
+      state.fault = "";
+      for await (const chunk of chunks) {
+        for (const line of logs.add(chunk as Uint8Array)) this.#processLine(state, line);
+        await processor.waitForCapacity(job, signal);
+      }
+      if (!signal.aborted) for (const line of logs.end()) this.#processLine(state, line);
+    } catch (error) {
+      if (signal.aborted || state.fault === errorMessage(error)) return;
+      state.fault = errorMessage(error);
+      journal.log("error", "the log of a container cannot be read", {
+        container: id,
+        error: state.fault,
+      });
+    }
+  }
+
+  #processLine(state: ContainerState, { stream, time, text }: DockerLine): void {
+    const { processor, job, meter } = this.#deps;
+    const [labels, source, before] = [state.labels[stream], `cursor-${state.id}`, state.since];
+    if (time === undefined) meter.count("promtail_docker_target_parsing_errors_total", 1);
+    else if (time >= before) state.since = time + 1n;
+    processor.recordPosition(source, toPosition(state.since));
+    if (labels === undefined) return;
+    const reader = { source, positionAt: () => toPosition(time ?? before) };
+    meter.count("promtail_docker_target_entries_total", 1);
+    processor.process(
+      job,
+      new Entry(labels, time ?? processor.nextTimestamp(), text, { reader, start: this.#count++ }),
+    );
+  }
+}
+
+/**
+ * Promtail's offset has only seconds, which would resend lines after a restart, so the mark holds
+ * nanoseconds.
+ */
+function toPosition(since: bigint): Position {
+  return { offset: String(since / SECOND_NS), mark: String(since) };
+}
+
+function logsPath(id: string, since: bigint): string {
+  const timestamp = `${since / SECOND_NS}.${String(since % SECOND_NS).padStart(9, "0")}`;
+  return `/containers/${encodeURIComponent(id)}/logs?stdout=1&stderr=1&timestamps=1&since=${timestamp}`;
+}

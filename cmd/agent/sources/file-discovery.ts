@@ -1,0 +1,79 @@
+/** `file_sd_configs`: targets that other programs write into files of YAML or JSON, `[{targets: […], labels: {…}}]`. */
+import { statOf } from "../../../adapters/disk/file-mark.ts";
+import { FileRound } from "../../../adapters/disk/matching-files.ts";
+import { expandTargetGroup } from "../../../core/agent/config/config.ts";
+import { asMillis, asStrings, nodeAt, readLabels } from "../../../core/agent/config/values.ts";
+import type { Discovery } from "../../../core/agent/target-table.ts";
+import type { Item } from "../../../core/config/value.ts";
+import { readYaml } from "../../../core/config/yaml.ts";
+import { readTextFile } from "../../platform/text-file.ts";
+import { errorMessage, type SourceDeps } from "./source.ts";
+
+/** The longest interval between checks for changed files. */
+const POLL_MS = 2000;
+
+export class FileDiscovery implements Discovery {
+  readonly #settings: Item;
+  readonly #deps: SourceDeps;
+  readonly #files = new Map<string, { state: string; targets: Map<string, string>[] }>();
+  version = 0;
+
+  constructor(settings: Item, deps: SourceDeps) {
+    this.#settings = settings;
+    this.#deps = deps;
+  }
+
+  targets(): Map<string, string>[] {
+    return [...this.#files.values()].flatMap(({ targets }) => targets);
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock, isOnce } = this.#deps;
+    while (!signal.aborted) {
+      await this.#refresh();
+      if (isOnce) return;
+      await clock.sleep(
+        Math.min(POLL_MS, asMillis(this.#settings["refresh_interval"]) || POLL_MS),
+        signal,
+      );
+    }
+  }
+
+  async #refresh(): Promise<void> {
+    const round = new FileRound();
+    const paths = new Set(
+      asStrings(this.#settings["files"]).flatMap((pattern) => round.matching(pattern)),
+    );
+    for (const path of this.#files.keys())
+      if (!paths.has(path) && this.#files.delete(path)) this.version++;
+    for (const path of paths) {
+      const [stat, cached] = [statOf(path), this.#files.get(path)];
+      const state = `${stat?.ino} ${stat?.size} ${stat?.mtimeMs}`;
+      if (state === cached?.state) continue;
+      const targets = await readTargets(path).catch((error) => {
+        this.#deps.journal.log("error", "a file of targets cannot be read", {
+          path,
+          error: errorMessage(error),
+        });
+        return cached?.targets ?? [];
+      });
+      this.#files.set(path, { state, targets });
+      this.version++;
+    }
+  }
+}
+
+async function readTargets(path: string): Promise<Map<string, string>[]> {
+  const { root, problems } = readYaml(await readTextFile(path));
+  if (problems[0] !== undefined) throw new Error(`line ${problems[0].line}: ${problems[0].text}`);
+  if (root === undefined) return [];
+  if (root.kind !== "list") throw new Error("want a list of groups, each with targets and labels");
+  return root.items.flatMap((group) => {
+    const listed = nodeAt(group, "targets");
+    const addresses = (listed?.kind === "list" ? listed.items : []).flatMap((item) =>
+      item.kind === "scalar" ? [item.text] : [],
+    );
+    const targets = expandTargetGroup(addresses, readLabels(nodeAt(group, "labels")));
+    return targets.map(({ labels }) => new Map(labels).set("__meta_filepath", path));
+  });
+}

@@ -1,0 +1,131 @@
+/**
+ * The `journal` source. It runs `journalctl`, because systemd's journal files have no stable
+ * format.
+ */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { asString } from "../../../core/agent/config/values.ts";
+import { Entry } from "../../../core/agent/entry.ts";
+import type { Position } from "../../../core/agent/positions.ts";
+import {
+  type JournalEntry,
+  JournalExport,
+  journalJson,
+  journalLabels,
+} from "../../../core/agent/sources/journal-export.ts";
+import type { TargetStatus } from "../../../core/agent/status-pages.ts";
+import { relabelEntry } from "../../../core/agent/target.ts";
+import { parseGoDuration } from "../../../core/lib/go/duration.ts";
+import { type JobSourceDeps, runWithBackoff, type Source } from "./source.ts";
+
+/** The mark of a cursor whose own entry is still to be read. */
+const UNREAD = "unread";
+
+export class JournalSource implements Source {
+  readonly #deps: JobSourceDeps;
+  readonly #source: string;
+  readonly #filters: readonly string[];
+  readonly #sinceSeconds: number;
+  #position: Position | undefined;
+  #followFlags: readonly string[];
+  #count = 0;
+  #lastError = "";
+
+  /** Throws if the settings are invalid. */
+  constructor(deps: JobSourceDeps) {
+    const { settings } = deps.scrape.journal!;
+    const matches = asString(settings["matches"]).split(/\s+/).filter(Boolean);
+    const invalid = matches.find((match) => !/^([A-Z_][A-Z0-9_]*=|\+$)/.test(match));
+    if (invalid !== undefined) throw new Error(`matches has "${invalid}", want FIELD=value`);
+    const path = asString(settings["path"]);
+    const ageMs = Number(parseGoDuration(asString(settings["max_age"]) || "7h")) / 1e6;
+    this.#deps = deps;
+    this.#source = `journal-${deps.job.name}`;
+    this.#filters = [...(path === "" ? [] : [`--directory=${path}`]), ...matches];
+    // A folder may hold the journals of other machines, each with boots of its own.
+    this.#followFlags = path === "" ? ["--follow"] : ["--follow", "--merge"];
+    this.#sinceSeconds = Math.max(0, Math.floor((deps.clock.nowMs() - ageMs) / 1000));
+    this.#position = deps.saved.get(this.#source);
+  }
+
+  run(signal: AbortSignal): Promise<void> {
+    const { journal, job } = this.#deps;
+    const failed = (error: string) => {
+      this.#lastError = error;
+      journal.log("error", "the journal cannot be read", { job: job.name, error });
+    };
+    return runWithBackoff(() => this.#follow(signal), this.#deps, { signal, failed });
+  }
+
+  targets(): TargetStatus[] {
+    const { job, scrape } = this.#deps;
+    const isReady = this.#lastError === "";
+    const details = Object.entries(
+      isReady ? { position: this.#position?.offset ?? "" } : { error: this.#lastError },
+    );
+    return [{ job: job.name, type: "Journal", isReady, labels: scrape.journal!.labels, details }];
+  }
+
+  /**
+   * Since systemd 250, `--follow` shows only the last boot, so earlier entries are first read
+   * without it.
+   */
+  async #follow(signal: AbortSignal): Promise<void> {
+    await this.#read([], signal);
+    if (!this.#deps.isOnce && !signal.aborted) await this.#read(this.#followFlags, signal);
+  }
+
+  async #read(mode: readonly string[], signal: AbortSignal): Promise<void> {
+    const { processor, job } = this.#deps;
+    const from = this.#position;
+    // --after-cursor would skip the first entry even if it is not the cursor's.
+    const start = from?.offset ? `--cursor=${from.offset}` : `--since=@${this.#sinceSeconds}`;
+    const args = ["--output=export", "--all", "--quiet", "--no-tail", start, ...this.#filters];
+    const child = spawn("journalctl", [...mode, ...args], {
+      stdio: ["ignore", "pipe", "pipe"],
+      signal,
+    });
+    let errorOutput = "";
+    const exit = once(child, "close").then(
+      ([code]) => code as number | null,
+      (error: Error) => (errorOutput = `journalctl does not start: ${error.message}`),
+    );
+    child.stderr.on("data", (chunk: Buffer) => (errorOutput = (errorOutput + chunk).slice(-1000)));
+    this.#lastError = "";
+    const entries = new JournalExport();
+    for await (const chunk of child.pid === undefined ? [] : child.stdout) {
+      for (const entry of entries.add(chunk as Uint8Array))
+        if (entry.get("__CURSOR") !== from?.offset || from?.mark === UNREAD)
+          this.#processEntry(entry);
+      await processor.waitForCapacity(job, signal);
+    }
+    const code = await exit;
+    if (/seek to cursor/.test(errorOutput)) this.#position = undefined;
+    // systemd 250 to 253 may require --boot=all, which much older versions do not support.
+    if (/--boot.* with --merge/.test(errorOutput))
+      this.#followFlags = ["--follow", "--merge", "--boot=all"];
+    if (code !== 0) throw new Error(errorOutput.trim() || `journalctl left with ${code}`);
+  }
+
+  #processEntry(fields: JournalEntry): void {
+    const { processor, job, scrape, meter } = this.#deps;
+    const { settings, labels: staticLabels } = scrape.journal!;
+    const offset = fields.get("__CURSOR") ?? "";
+    this.#position = { offset, mark: "read" };
+    processor.recordPosition(this.#source, this.#position);
+    const line = settings["json"] === true ? journalJson(fields) : fields.get("MESSAGE");
+    const labels = relabelEntry(
+      new Map([...journalLabels(fields), ...staticLabels]),
+      scrape.relabel,
+    );
+    if (line === undefined || labels === undefined) {
+      const error = line === undefined ? "no_message" : "empty_labels";
+      meter.count("promtail_journal_target_parsing_errors_total", 1, { error });
+      return;
+    }
+    const time = 1000n * BigInt(fields.get("__REALTIME_TIMESTAMP") ?? 0);
+    const reader = { source: this.#source, positionAt: () => ({ offset, mark: UNREAD }) };
+    meter.count("promtail_journal_target_lines_total", 1);
+    processor.process(job, new Entry(labels, time, line, { reader, start: this.#count++ }));
+  }
+}

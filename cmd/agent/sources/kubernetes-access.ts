@@ -1,0 +1,97 @@
+/**
+ * Resolves the Kubernetes API server's URL and credentials from the settings, a kubeconfig or the
+ * pod's service account.
+ */
+import { readFileSync } from "node:fs";
+import { dirname, resolve } from "node:path";
+import { asString, nodeAt } from "../../../core/agent/config/values.ts";
+import type { Item } from "../../../core/config/value.ts";
+import { readYaml, type YamlNode } from "../../../core/config/yaml.ts";
+import { authorityOf } from "../../../core/ports/http-server.ts";
+
+export interface ApiAccess {
+  readonly url: string;
+  /** Keys of Prometheus' `http_config`. */
+  readonly http: Item;
+  /** The namespace that `own_namespace` refers to. */
+  readonly namespace: string | undefined;
+}
+
+/** The environment variables and service account directory of a pod. */
+export interface PodEnvironment {
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly account: string;
+}
+
+const IN_CLUSTER: PodEnvironment = {
+  env: process.env,
+  account: "/var/run/secrets/kubernetes.io/serviceaccount",
+};
+
+export function resolveApiAccess(settings: Item, { env, account } = IN_CLUSTER): ApiAccess {
+  const [server, file] = [asString(settings["api_server"]), asString(settings["kubeconfig_file"])];
+  if (server !== "" && file !== "")
+    throw new Error("cannot use 'kubeconfig_file' and 'api_server' simultaneously");
+  if (file !== "") return readKubeconfig(file);
+  if (server !== "") {
+    const url = server.includes("://") ? server : `https://${server}`;
+    return { url, http: settings, namespace: undefined };
+  }
+  const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = env;
+  if (!host || !port) {
+    throw new Error(
+      "unable to load in-cluster configuration, KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT must be defined; outside of a pod set api_server or kubeconfig_file",
+    );
+  }
+  const isOwn = settings["namespaces.own_namespace"] === true;
+  return {
+    url: `https://${authorityOf(host, Number(port))}`,
+    http: { bearer_token_file: `${account}/token`, "tls_config.ca_file": `${account}/ca.crt` },
+    namespace: isOwn ? readFileSync(`${account}/namespace`, "utf8").trim() : undefined,
+  };
+}
+
+function readKubeconfig(file: string): ApiAccess {
+  const { root } = readYaml(readFileSync(file, "utf8"));
+  const findNamed = (kind: string, name: string) => {
+    const list = nodeAt(root, `${kind}s`);
+    const items = list?.kind === "list" ? list.items : [];
+    return nodeAt(
+      items.find((item) => readString(item, "name") === name),
+      kind,
+    );
+  };
+  const context = findNamed("context", readString(root, "current-context"));
+  const [cluster, user] = ["cluster", "user"].map((kind) =>
+    findNamed(kind, readString(context, kind)),
+  );
+  const url = readString(cluster, "server");
+  if (url === "") throw new Error(`${file} has no current-context with a server`);
+  if (nodeAt(user, "exec") ?? nodeAt(user, "auth-provider"))
+    throw new Error(
+      `${file} signs in by a program, which lokits does not run; want a token or a certificate`,
+    );
+  const path = (name: string) => name && resolve(dirname(file), name);
+  const pem = (key: string, node: YamlNode | undefined, name: string) => ({
+    [`tls_config.${key}`]: atob(readString(node, `${name}-data`)),
+    [`tls_config.${key}_file`]: path(readString(node, name)),
+  });
+  const http = {
+    ...pem("ca", cluster, "certificate-authority"),
+    ...pem("cert", user, "client-certificate"),
+    ...pem("key", user, "client-key"),
+    "tls_config.server_name": readString(cluster, "tls-server-name"),
+    "tls_config.insecure_skip_verify": readString(cluster, "insecure-skip-tls-verify") === "true",
+    proxy_url: readString(cluster, "proxy-url"),
+    bearer_token: readString(user, "token"),
+    bearer_token_file: path(readString(user, "tokenFile")),
+    "basic_auth.username": readString(user, "username"),
+    "basic_auth.password": readString(user, "password"),
+  };
+  return { url, http, namespace: readString(context, "namespace") || "default" };
+}
+
+function readString(node: YamlNode | undefined, key: string): string {
+  const found = nodeAt(node, key);
+  return found?.kind === "scalar" ? found.text : "";
+}

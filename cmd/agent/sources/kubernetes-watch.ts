@@ -1,0 +1,129 @@
+/**
+ * Caches Kubernetes objects with a paged list followed by a watch. An ended watch resumes from its
+ * last resource version. If that version has expired (410), the objects are listed again.
+ */
+
+import type { KubernetesObject } from "../../../core/agent/sources/pod-labels.ts";
+import type { HttpClient } from "../../platform/http-client.ts";
+import { RetryLater } from "./source.ts";
+
+const PAGE_SIZE = 500;
+/**
+ * The server ends a watch after this long. A watch that lasts much longer has lost its connection.
+ */
+const WATCH_SECONDS = 240;
+const RESPONSE_TIMEOUT_MS = 60_000;
+const EVENT_CHARS_MAX = 16 << 20;
+/** A deleted pod may still write, and a short-lived one may not have been read yet. */
+const LINGER_MS = 5000;
+const GONE = 410;
+
+interface List<T> {
+  readonly metadata?: { readonly resourceVersion?: string; readonly continue?: string };
+  readonly items?: readonly T[] | null;
+}
+
+type WatchEvent<T> =
+  | { readonly type: "ADDED" | "MODIFIED" | "DELETED" | "BOOKMARK"; readonly object: T }
+  | { readonly type: "ERROR"; readonly object: { code?: number; message?: string } };
+
+export class KubernetesWatch<T extends KubernetesObject> {
+  readonly #client: HttpClient;
+  readonly #url: URL;
+  #resourceVersion: string | undefined;
+  /** Keyed by `namespace/name`. Objects are retained while the server is unavailable. */
+  objects = new Map<string, T>();
+  /** Incremented on every change. */
+  version = 0;
+
+  /** `url` is the list endpoint, including selectors. */
+  constructor(client: HttpClient, url: URL) {
+    this.#client = client;
+    this.#url = url;
+  }
+
+  async list(signal: AbortSignal): Promise<void> {
+    const objects = new Map<string, T>();
+    let page: List<T> = {};
+    do {
+      const next = page.metadata?.continue ?? "";
+      // Version 0 is served from the API server's cache and spares etcd. A later list must not go back in time.
+      const resourceVersion = this.version === 0 && next === "" ? "0" : "";
+      const query = { limit: `${PAGE_SIZE}`, continue: next, resourceVersion };
+      page = (await (await this.#request(query, RESPONSE_TIMEOUT_MS, signal)).json()) as List<T>;
+      for (const item of page.items ?? []) objects.set(getObjectKey(item), item);
+    } while (page.metadata?.continue);
+    this.objects = objects;
+    this.#resourceVersion = page.metadata?.resourceVersion ?? "";
+    this.version++;
+  }
+
+  /** Applies events until the watch ends. */
+  async follow(signal: AbortSignal): Promise<void> {
+    if (this.#resourceVersion === undefined) await this.list(signal);
+    const query = {
+      watch: "true",
+      allowWatchBookmarks: "true",
+      resourceVersion: this.#resourceVersion!,
+      timeoutSeconds: `${WATCH_SECONDS}`,
+    };
+    const { body } = await this.#request(query, 1000 * WATCH_SECONDS + RESPONSE_TIMEOUT_MS, signal);
+    const decoder = new TextDecoder();
+    let rest = "";
+    for await (const chunk of body ?? []) {
+      const lines = (rest + decoder.decode(chunk as Uint8Array, { stream: true })).split("\n");
+      rest = lines.pop()!;
+      if (rest.length > EVENT_CHARS_MAX) throw new Error("an event of the watch has no end");
+      for (const line of lines) if (line.trim() !== "" && !this.#apply(JSON.parse(line))) return;
+    }
+  }
+
+  /** False when the watch is over. */
+  #apply({ type, object }: WatchEvent<T>): boolean {
+    if (type === "ERROR") {
+      this.#resourceVersion = undefined;
+      if (object.code === GONE) return false;
+      throw new Error(`the watch ends with ${object.code}: ${object.message}`);
+    }
+    this.#resourceVersion = object.metadata.resourceVersion;
+    if (type === "BOOKMARK") return true;
+    const key = getObjectKey(object);
+    this.objects.set(key, object);
+    this.version++;
+    if (type === "DELETED") setTimeout(() => this.#remove(key, object), LINGER_MS).unref();
+    return true;
+  }
+
+  /** Removes a deleted object, unless a new one has taken its name. */
+  #remove(key: string, object: T): void {
+    if (this.objects.get(key) !== object) return;
+    this.objects.delete(key);
+    this.version++;
+  }
+
+  async #request(
+    query: Record<string, string>,
+    timeoutMs: number,
+    signal: AbortSignal,
+  ): Promise<Response> {
+    const url = new URL(this.#url);
+    for (const [name, value] of Object.entries(query)) if (value) url.searchParams.set(name, value);
+    const response = await this.#client.fetch(url.href, {
+      headers: { Accept: "application/json", "Accept-Encoding": "identity" },
+      signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]),
+    });
+    if (response.ok) return response;
+    if (response.status === GONE) this.#resourceVersion = undefined;
+    const status = (await response.json().catch(() => undefined)) as
+      | { message?: string }
+      | undefined;
+    throw new RetryLater(
+      1000 * (Number(response.headers.get("retry-after")) || 0),
+      `${url.pathname} answers ${response.status}: ${status?.message ?? response.statusText}`,
+    );
+  }
+}
+
+function getObjectKey({ metadata }: KubernetesObject): string {
+  return `${metadata.namespace ?? ""}/${metadata.name}`;
+}

@@ -1,0 +1,96 @@
+/**
+ * `kubernetes_sd_configs`: discovers this node's pods as targets. Relabelling maps them to log
+ * files.
+ */
+import { asItems, asString, asStrings } from "../../../core/agent/config/values.ts";
+import {
+  type KubernetesObject,
+  type Pod,
+  podTargets,
+} from "../../../core/agent/sources/pod-labels.ts";
+import type { Discovery } from "../../../core/agent/target-table.ts";
+import type { Item } from "../../../core/config/value.ts";
+import { HttpClient } from "../../platform/http-client.ts";
+import { resolveApiAccess } from "./kubernetes-access.ts";
+import { KubernetesWatch } from "./kubernetes-watch.ts";
+import { type JobSourceDeps, runWithBackoff } from "./source.ts";
+
+export class PodDiscovery implements Discovery {
+  readonly #deps: JobSourceDeps;
+  readonly #host: string;
+  readonly #pods: readonly KubernetesWatch<Pod>[];
+  readonly #nodes: readonly KubernetesWatch<KubernetesObject>[];
+  /** Caches each pod's targets until the pod or its node changes. */
+  readonly #cache = new WeakMap<Pod, { node: unknown; targets: Map<string, string>[] }>();
+  #hasWarned = false;
+
+  /** `host` is the name of this node. Throws if the settings are invalid. */
+  constructor(settings: Item, host: string, deps: JobSourceDeps) {
+    const { url, http, namespace } = resolveApiAccess(settings);
+    const client = new HttpClient(http);
+    const watch = (path: string, role: string, nodeField: string) => {
+      const selectors = asItems(settings["selectors"]).filter(
+        (selector) => selector["role"] === role,
+      );
+      const getSelectors = (kind: string) =>
+        selectors.map((selector) => asString(selector[kind])).filter(Boolean);
+      const fields = getSelectors("field");
+      // Without this selector, every agent would receive all pods of the cluster.
+      if (!fields.join().includes(nodeField)) fields.push(`${nodeField}=${host}`);
+      const address = new URL(`${url.replace(/\/$/, "")}/api/v1/${path}`);
+      address.searchParams.set("fieldSelector", fields.join());
+      if (getSelectors("label").length > 0)
+        address.searchParams.set("labelSelector", getSelectors("label").join());
+      return new KubernetesWatch<Pod>(client, address);
+    };
+    const names = new Set(asStrings(settings["namespaces.names"]));
+    if (settings["namespaces.own_namespace"] === true) {
+      if (namespace === undefined)
+        throw new Error("cannot use 'api_server' and 'namespaces.own_namespace' simultaneously");
+      names.add(namespace);
+    }
+    const paths = [...names].map((name) => `namespaces/${encodeURIComponent(name)}/pods`);
+    this.#deps = deps;
+    this.#host = host;
+    this.#pods = (paths.length > 0 ? paths : ["pods"]).map((path) =>
+      watch(path, "pod", "spec.nodeName"),
+    );
+    this.#nodes =
+      settings["attach_metadata.node"] === true ? [watch("nodes", "node", "metadata.name")] : [];
+  }
+
+  get version(): number {
+    return [...this.#pods, ...this.#nodes].reduce((sum, { version }) => sum + version, 0);
+  }
+
+  targets(): Map<string, string>[] {
+    // Lines that were read before the node is known would lack its labels.
+    if (this.#nodes[0]?.version === 0) return [];
+    const pods = this.#pods.flatMap(({ objects }) => [...objects.values()]);
+    if (pods.length === 0 && !this.#hasWarned && this.#pods.every(({ version }) => version > 0)) {
+      this.#hasWarned = true;
+      const text = "no pods were found on this node: HOSTNAME must be its name";
+      this.#deps.journal.log("warn", text, { job: this.#deps.job.name, node: this.#host });
+    }
+    return pods.flatMap((pod) => {
+      const node = this.#nodes[0]?.objects.get(`/${pod.spec?.nodeName}`);
+      let cached = this.#cache.get(pod);
+      if (cached === undefined || cached.node !== node)
+        this.#cache.set(pod, (cached = { node, targets: podTargets(pod, node) }));
+      return cached.targets;
+    });
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { journal, job, isOnce } = this.#deps;
+    const failed = (error: string) =>
+      journal.log("error", "Kubernetes cannot be asked", { job: job.name, error });
+    const watching = [...this.#pods, ...this.#nodes].map((watch) =>
+      runWithBackoff(() => (isOnce ? watch.list(signal) : watch.follow(signal)), this.#deps, {
+        signal,
+        failed,
+      }),
+    );
+    await Promise.all(watching);
+  }
+}

@@ -1,0 +1,90 @@
+/** The interface, dependencies and shared helpers of log sources. */
+import type { ScrapeConfig } from "../../../core/agent/config/config.ts";
+import type { Position } from "../../../core/agent/positions.ts";
+import type { EntryProcessor, Job } from "../../../core/agent/processor.ts";
+import type { TargetStatus } from "../../../core/agent/status-pages.ts";
+import type { Clock } from "../../../core/ports/clock.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
+
+export interface Source {
+  /**
+   * Runs until the signal aborts or the input ends. A listening source closes its socket before it
+   * resolves.
+   */
+  run(signal: AbortSignal): Promise<void>;
+  /** Called after the source's last position has been flushed. */
+  close?(): void;
+  targets(): TargetStatus[];
+  /** Records the metrics that are computed at scrape time. */
+  measure?(meter: Meter): void;
+}
+
+export interface SourceDeps {
+  readonly processor: EntryProcessor;
+  /** The positions saved by the previous run. */
+  readonly saved: ReadonlyMap<string, Position>;
+  /** Read the existing input and do not wait for more. */
+  readonly isOnce: boolean;
+  /** Whether the sink has a large backlog. */
+  readonly isBehind: () => boolean;
+  readonly clock: Clock;
+  readonly journal: Journal;
+  readonly meter: Meter;
+}
+
+/** The dependencies of a source that belongs to one scrape config. */
+export interface JobSourceDeps extends SourceDeps {
+  readonly job: Job;
+  readonly scrape: ScrapeConfig;
+}
+
+export function errorMessage(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+export function waitForAbort(signal: AbortSignal): Promise<unknown> {
+  if (signal.aborted) return Promise.resolve();
+  return new Promise((resolve) => signal.addEventListener("abort", resolve, { once: true }));
+}
+
+const BACKOFF_MS = { first: 250, most: 30_000 };
+
+const RETRY_AFTER_MS_MAX = 5 * 60_000;
+
+/** A failure with a Retry-After delay. */
+export class RetryLater extends Error {
+  readonly afterMs: number;
+
+  constructor(afterMs: number, message: string) {
+    super(message);
+    this.afterMs = Math.min(afterMs, RETRY_AFTER_MS_MAX);
+  }
+}
+
+/**
+ * Restarts `work` whenever it ends, with exponential backoff that resets after a long run. With
+ * `isOnce`, runs it only once.
+ */
+export async function runWithBackoff(
+  work: () => Promise<void>,
+  { clock, isOnce }: Pick<SourceDeps, "clock" | "isOnce">,
+  { signal, failed }: { signal: AbortSignal; failed: (reason: string) => void },
+): Promise<void> {
+  for (
+    let waitMs = BACKOFF_MS.first;
+    !signal.aborted;
+    waitMs = Math.min(2 * waitMs, BACKOFF_MS.most)
+  ) {
+    const startMs = clock.ticksMs();
+    let retryAfterMs = 0;
+    await work().catch((error) => {
+      if (error instanceof RetryLater) retryAfterMs = error.afterMs;
+      if (!signal.aborted) failed(errorMessage(error));
+    });
+    if (isOnce) return;
+    if (clock.ticksMs() - startMs > BACKOFF_MS.most) waitMs = BACKOFF_MS.first;
+    // Jitter keeps the agents of all nodes from retrying at the same time.
+    await clock.sleep(retryAfterMs + waitMs * (0.5 + Math.random() / 2), signal);
+  }
+}

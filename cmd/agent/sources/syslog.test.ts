@@ -1,0 +1,179 @@
+/**
+ * Tests the syslog source with real rsyslog and syslog-ng senders, which read only the test's own
+ * file.
+ */
+import assert from "node:assert/strict";
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { connect } from "node:net";
+import { homedir, machine } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { connect as connectTls } from "node:tls";
+import { WITHOUT_OPENSSL } from "../../../adapters/runtime/bun/testing/certificates.ts";
+import {
+  formatTlsConfig,
+  getListenAddress,
+  skipWithout,
+  withHarness,
+  writeCertificates,
+} from "../testing/harness.ts";
+
+const RSYSLOG = "/usr/sbin/rsyslogd";
+/** Unpacked by .ci/run: Debian lets only one of the two be installed. */
+const SYSLOG_NG = join(homedir(), ".cache/lokits/syslog-ng");
+const LINES = Array.from({ length: 40 }, (_, index) => `order ${index}: "päid" [ok]`);
+
+type Transport = "tcp" | "udp" | "tls";
+
+function buildSourceConfig(transport: Transport, folder: string, more = ""): string {
+  const transportSetting =
+    transport === "tls"
+      ? `tls_config: ${formatTlsConfig(folder)}`
+      : `listen_protocol: ${transport}`;
+  return `syslog: {listen_address: "127.0.0.1:0", use_incoming_timestamp: true, ${transportSetting}, ${more}}
+  relabel_configs: [{action: labelmap, regex: "__syslog_message_(app_name|severity|facility|sd_.*)"}]`;
+}
+
+function testSender(
+  transport: Transport,
+  start: (folder: string, port: string) => ChildProcess,
+): Promise<void> {
+  return withHarness(async ({ folder, log, run, expectLines, server }) => {
+    if (transport === "tls") writeCertificates(folder);
+    writeFileSync(log, `${LINES.join("\n")}\n`);
+    await run(
+      async (running) => {
+        const sender = start(folder, getListenAddress(running).split(":")[1]!);
+        const exit = once(sender, "exit");
+        await Promise.race([expectLines(...LINES), exit]).finally(() => sender.kill("SIGKILL"));
+        await exit;
+      },
+      { source: buildSourceConfig(transport, folder) },
+    );
+    assert.deepEqual(
+      server.received('{app_name="shop", facility="local3", severity="warning"}'),
+      LINES,
+    );
+    assert.ok(Math.abs(Number(server.lines[0]!.time) / 1e6 - Date.now()) < 600_000);
+  });
+}
+
+const RFC5424_TEMPLATE = 'template="RSYSLOG_SyslogProtocol23Format"';
+const RSYSLOG_CASES: readonly (readonly [Transport, string, string])[] = [
+  ["tcp", "RFC 5424 with lengths", `${RFC5424_TEMPLATE} TCP_Framing="octet-counted"`],
+  ["tcp", "RFC 3164 with newlines", ""],
+  ["udp", "RFC 5424", RFC5424_TEMPLATE],
+  [
+    "tls",
+    "RFC 5424",
+    `${RFC5424_TEMPLATE} StreamDriver="gtls" StreamDriverMode="1" StreamDriverAuthMode="x509/certvalid"`,
+  ],
+];
+
+for (const [transport, form, action] of RSYSLOG_CASES) {
+  test(
+    `rsyslog over ${transport}, ${form}`,
+    { skip: skipWithout(RSYSLOG) || WITHOUT_OPENSSL },
+    () =>
+      testSender(transport, (folder, port) => {
+        const files = Object.entries(
+          transport === "tls" ? { CA: "ca.pem", Cert: "own.pem", Key: "own.key" } : {},
+        );
+        const tls = files.map(
+          ([kind, name]) => `DefaultNetstreamDriver${kind}File="${folder}/${name}"`,
+        );
+        writeFileSync(
+          `${folder}/conf`,
+          `global(workDirectory="${folder}" processInternalMessages="on" localHostname="web" ${tls.join(" ")})
+module(load="imfile")
+input(type="imfile" file="${folder}/app.log" tag="shop:" facility="local3" severity="warning")
+local3.* action(type="omfwd" target="127.0.0.1" port="${port}" protocol="${transport === "udp" ? transport : "tcp"}" ${action})\n`,
+        );
+        return spawn(RSYSLOG, ["-n", "-f", `${folder}/conf`, "-i", `${folder}/pid`], {
+          stdio: ["ignore", "ignore", "inherit"],
+        });
+      }),
+  );
+}
+
+// syslog-ng's `syslog` driver sends RFC 5424, and its `network` driver RFC 3164.
+for (const [transport, driver] of [
+  ["tcp", "syslog"],
+  ["tcp", "network"],
+  ["udp", "network"],
+  ["tls", "syslog"],
+] as const) {
+  const program = `${SYSLOG_NG}/usr/sbin/syslog-ng`;
+  test(
+    `syslog-ng over ${transport}, ${driver}()`,
+    { skip: skipWithout(program) || WITHOUT_OPENSSL },
+    () =>
+      testSender(transport, (folder, port) => {
+        const tls = `tls(ca-file("${folder}/ca.pem") cert-file("${folder}/own.pem") key-file("${folder}/own.key"))`;
+        writeFileSync(
+          `${folder}/conf`,
+          `@version: 3.38
+options { use-dns(no); dns-cache(no); };
+log {
+  source { file("${folder}/app.log" flags(no-parse) program-override("shop") default-facility(local3) default-priority(warning)); };
+  destination { ${driver}("127.0.0.1" port(${port}) transport("${transport}") ${transport === "tls" ? tls : ""}); };
+};\n`,
+        );
+        const fileFlags = ["-f", "conf", "-R", "persist", "-p", "pid", "-c", "control"].map(
+          (item) => (item.startsWith("-") ? item : join(folder, item)),
+        );
+        const libraries = [
+          "usr/lib/syslog-ng",
+          `usr/lib/${machine()}-linux-gnu`,
+          `lib/${machine()}-linux-gnu`,
+        ];
+        return spawn(
+          program,
+          ["-F", "--no-caps", `--module-path=${SYSLOG_NG}/usr/lib/syslog-ng/3.38`, ...fileFlags],
+          {
+            env: {
+              ...process.env,
+              LD_LIBRARY_PATH: libraries.map((item) => join(SYSLOG_NG, item)).join(":"),
+            },
+            stdio: ["ignore", "ignore", "inherit"],
+          },
+        );
+      }),
+  );
+}
+
+test("an invalid message is counted, and the messages around it are delivered", () =>
+  withHarness(async ({ folder, run, expectLines, server }) => {
+    await run(
+      async (running) => {
+        const socket = connect(Number(getListenAddress(running).split(":")[1]), "127.0.0.1");
+        socket.end('<14>1 2026-01-02T03:04:05Z - - - - [a@1 b="c"] l1\nhello?\n<14>l2');
+        await expectLines("l1", "l2");
+        assert.match(running.meter.print(), /promtail_syslog_target_parsing_errors_total 1\n/);
+      },
+      { source: buildSourceConfig("tcp", folder, "label_structured_data: true") },
+    );
+    assert.deepEqual(server.received('sd_a_1_b="c"'), ["l1"]);
+    assert.equal(server.lines[0]!.time, 1767323045_000_000_000n);
+  }));
+
+test("with a CA, a sender without a certificate is rejected", { skip: WITHOUT_OPENSSL }, () =>
+  withHarness(async ({ folder, run, expectLines }) => {
+    const { ca, ...pair } = writeCertificates(folder);
+    await run(
+      async (running) => {
+        const to = { host: "127.0.0.1", port: Number(getListenAddress(running).split(":")[1]), ca };
+        await new Promise((done) =>
+          connectTls(to).on("error", done).on("close", done).resume().end("<14>stranger\n"),
+        );
+        connectTls({ ...to, ...pair })
+          .on("error", () => {})
+          .end("<14>known\n");
+        await expectLines("known");
+      },
+      { source: buildSourceConfig("tls", folder) },
+    );
+  }),
+);

@@ -1,0 +1,154 @@
+/** The `syslog` source: turns received bytes into entries. */
+import { lookupService } from "node:dns/promises";
+import { Entry } from "../../../core/agent/entry.ts";
+import type { LabelSet } from "../../../core/agent/label-set.ts";
+import { SyslogFrames } from "../../../core/agent/sources/syslog-frames.ts";
+import { parseSyslog } from "../../../core/agent/sources/syslog-message.ts";
+import { createTimeParser } from "../../../core/agent/stages/timestamp.ts";
+import { relabelEntry } from "../../../core/agent/target.ts";
+import type { Label } from "../../../core/model/labels.ts";
+import { authorityOf } from "../../../core/ports/http-server.ts";
+import { localZone } from "../../terminal/timezone.ts";
+import { type JobSourceDeps, type Source, waitForAbort } from "./source.ts";
+import { listenSyslog } from "./syslog-listener.ts";
+
+/** The size limit of the hostname and label set caches. */
+const CACHE_SIZE_MAX = 4096;
+/**
+ * The limit on datagrams waiting for queue space. UDP has no backpressure, so further ones are
+ * dropped.
+ */
+const WAITING_BYTES_MAX = 16 << 20;
+const DATAGRAM_COST_BYTES = 512;
+const HOST_LABEL = "__syslog_connection_hostname";
+
+export async function openSyslog(deps: JobSourceDeps): Promise<Source> {
+  const { job, scrape, processor, journal, meter } = deps;
+  const { settings, labels } = scrape.syslog!;
+  const bytesMax = Math.max(0, Number(settings["max_message_length"])) || 8192;
+  const [handleMessage, resolveSender, controller] = [
+    createMessageHandler(deps),
+    createSenderResolver(deps),
+    new AbortController(),
+  ];
+  const connections = new Set<Promise<void>>();
+  let [datagrams, waitingBytes] = [Promise.resolve(), 0];
+  const read = async (chunks: AsyncIterable<Uint8Array>, peer: string) => {
+    const [frames, sender] = [new SyslogFrames(bytesMax), await resolveSender(peer)];
+    for await (const chunk of chunks) {
+      for (const message of frames.add(chunk)) handleMessage(message, sender);
+      await processor.waitForCapacity(job, controller.signal);
+    }
+    for (const message of frames.end()) handleMessage(message, sender);
+  };
+  const { address, close } = await listenSyslog(settings, {
+    failed: (error) =>
+      journal.log("warn", "syslog connection failed", { job: job.name, error: error.message }),
+    connected: (chunks, peer) => {
+      const reading: Promise<void> = read(chunks, peer).finally(() => connections.delete(reading));
+      connections.add(reading);
+    },
+    datagram: (bytes, peer) => {
+      if (waitingBytes > WAITING_BYTES_MAX)
+        return meter.count("logentry_dropped_lines_total", 1, { reason: "syslog_udp_overflow" });
+      const cost = bytes.length + DATAGRAM_COST_BYTES;
+      const messages = SyslogFrames.ofDatagram(bytes, bytesMax);
+      waitingBytes += cost;
+      datagrams = datagrams.then(async () => {
+        const sender = await resolveSender(peer);
+        for (const message of messages) handleMessage(message, sender);
+        await processor.waitForCapacity(job, controller.signal);
+        waitingBytes -= cost;
+      });
+    },
+  });
+  const endpoint = {
+    address: authorityOf(address.address, address.port),
+    protocol: `${settings["listen_protocol"]}`,
+  };
+  journal.log("info", "syslog listening on address", endpoint);
+  return {
+    targets: () => [
+      { job: job.name, type: "Syslog", isReady: true, labels, details: Object.entries(endpoint) },
+    ],
+    run: async (signal) => {
+      await waitForAbort(signal);
+      controller.abort();
+      close();
+      await Promise.all([...connections, datagrams]);
+    },
+  };
+}
+
+function createMessageHandler({ job, scrape, processor, clock, meter, journal }: JobSourceDeps) {
+  const { settings, labels: staticLabels } = scrape.syslog!;
+  const isOn = (name: string) => settings[name] === true;
+  const keepsTime = isOn("use_incoming_timestamp");
+  const parseRfc3164Time = keepsTime
+    ? createTimeParser("Jan _2 15:04:05", localZone(), clock)
+    : () => undefined;
+  const labelCache = new Map<string, LabelSet | undefined>();
+  let quietUntilMs = 0;
+  return (text: string, sender: readonly Label[]): void => {
+    const message = parseSyslog(text, parseRfc3164Time);
+    if (message === undefined) {
+      meter.count("promtail_syslog_target_parsing_errors_total", 1);
+      if (clock.ticksMs() < quietUntilMs) return;
+      quietUntilMs = clock.ticksMs() + 10_000;
+      const error = `got ${JSON.stringify(text.slice(0, 40))}, want a priority such as <13> in front`;
+      journal.log("warn", "error parsing syslog stream", {
+        job: job.name,
+        from: sender[0]![1],
+        error,
+      });
+      return;
+    }
+    const line = isOn("use_rfc5424_message") ? text : message.text;
+    meter.count(`promtail_syslog_${line === "" ? "empty_messages" : "target_entries"}_total`, 1);
+    const messageLabels = [
+      ...sender,
+      ...message.labels,
+      ...(isOn("label_structured_data") ? message.data : []),
+    ];
+    const key = JSON.stringify(messageLabels);
+    if (labelCache.size >= CACHE_SIZE_MAX) labelCache.clear();
+    if (!labelCache.has(key))
+      labelCache.set(
+        key,
+        relabelEntry(new Map([...staticLabels, ...messageLabels]), scrape.relabel),
+      );
+    const labels = labelCache.get(key);
+    if (labels === undefined || line === "") return;
+    processor.process(
+      job,
+      new Entry(labels, (keepsTime ? message.time : undefined) ?? processor.nextTimestamp(), line),
+    );
+  };
+}
+
+/** Does a reverse DNS lookup only if a relabel rule may use the hostname. */
+function createSenderResolver({
+  scrape,
+}: JobSourceDeps): (peer: string) => Promise<readonly Label[]> {
+  const needsHostname = scrape.relabel.some(
+    ({ source, action, regex }) =>
+      source.includes(HOST_LABEL) || (action === "labelmap" && regex.test(HOST_LABEL)),
+  );
+  const names = new Map<string, Promise<string>>();
+  return async (peer) => {
+    const address = peer.replace(/^::ffff:/, "");
+    if (names.size >= CACHE_SIZE_MAX) names.clear();
+    if (needsHostname && !names.has(address))
+      names.set(
+        address,
+        lookupService(address, 0).then(
+          ({ hostname }) => hostname,
+          () => "",
+        ),
+      );
+    return [
+      ["__syslog_connection_ip_address", address],
+      [HOST_LABEL, (await names.get(address)) ?? ""],
+    ];
+  };
+}

@@ -1,0 +1,100 @@
+/**
+ * Simulates programs that write numbered lines. Half of the logs are rotated by rename while
+ * writing continues, and half by copy-truncate.
+ */
+import {
+  closeSync,
+  copyFileSync,
+  existsSync,
+  openSync,
+  renameSync,
+  truncateSync,
+  writeSync,
+} from "node:fs";
+import { join } from "node:path";
+import type { Random } from "../../../core/sim/random.ts";
+
+export interface WritersOptions {
+  readonly folder: string;
+  readonly files: number;
+  readonly linesPerSecond: number;
+  readonly random: Random;
+  /** Mean seconds from one rotation of a file to the next. */
+  readonly rotateSeconds: number;
+}
+
+const TICK_MS = 20;
+const ROTATIONS_KEPT = 500;
+
+export function formatLine(file: number, number: number): string {
+  return `w${file} ${number} ${"x".repeat((number * 37) % 100)}.`;
+}
+
+export class LogWriters {
+  readonly #options: WritersOptions;
+  readonly #logs: { readonly path: string; file: number; lines: number; isMoved: boolean }[];
+  #timer: ReturnType<typeof setInterval> | undefined;
+  rotations = 0;
+
+  constructor(options: WritersOptions) {
+    this.#options = options;
+    this.#logs = Array.from({ length: options.files }, (_, index) => {
+      const path = join(options.folder, `w${index}.log`);
+      const file = openSync(path, "a");
+      writeSync(file, `${formatLine(index, 0)}\n`);
+      return { path, file, lines: 1, isMoved: false };
+    });
+  }
+
+  start(): void {
+    this.#timer = setInterval(() => this.#tick(), TICK_MS);
+  }
+
+  /** Lines that were written, by file. */
+  get lines(): readonly number[] {
+    return this.#logs.map(({ lines }) => lines);
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+    for (const log of this.#logs) {
+      if (log.file >= 0) closeSync(log.file);
+      log.file = -1;
+    }
+  }
+
+  #tick(): void {
+    const { random, linesPerSecond, files, rotateSeconds } = this.#options;
+    const linesMax = Math.ceil((2 * linesPerSecond * TICK_MS) / 1000 / files);
+    for (const [index, log] of this.#logs.entries()) {
+      let text = "";
+      for (let left = random.int(0, linesMax + 1); left > 0; left--) {
+        text += `${formatLine(index, log.lines++)}\n`;
+      }
+      // Two writes let the agent see a partial line.
+      const cut = random.int(0, text.length + 1);
+      writeSync(log.file, text.slice(0, cut));
+      writeSync(log.file, text.slice(cut));
+      if (log.isMoved) {
+        if (random.chance(0.3)) this.#reopen(log);
+      } else if (random.chance(TICK_MS / 1000 / rotateSeconds)) this.#rotate(log, index % 2 === 1);
+    }
+  }
+
+  #rotate(log: { readonly path: string; isMoved: boolean }, isCopyTruncate: boolean): void {
+    for (let index = ROTATIONS_KEPT; index > 0; index--) {
+      if (existsSync(`${log.path}.${index}`))
+        renameSync(`${log.path}.${index}`, `${log.path}.${index + 1}`);
+    }
+    (isCopyTruncate ? copyFileSync : renameSync)(log.path, `${log.path}.1`);
+    if (isCopyTruncate) truncateSync(log.path);
+    log.isMoved = !isCopyTruncate;
+    this.rotations++;
+  }
+
+  #reopen(log: { readonly path: string; file: number; isMoved: boolean }): void {
+    closeSync(log.file);
+    log.file = openSync(log.path, "a");
+    log.isMoved = false;
+  }
+}

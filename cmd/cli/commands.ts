@@ -1,0 +1,56 @@
+/** The subcommands, each loaded when it is asked for. */
+import type { CommandDef } from "citty";
+import type { CommandDescription } from "./help/command-descriptions.ts";
+
+/** Each with the arguments after its name, of which the first may choose among commands of that name. */
+export const COMMANDS: Record<string, (args?: readonly string[]) => Promise<CommandDef>> = {
+  serve: async () => (await import("./serve/serve.ts")).command,
+  query: async () => (await import("./query/query.ts")).command,
+  summary: async () => (await import("./summary/summary.ts")).command,
+  mcp: async () => (await import("./mcp/mcp.ts")).command,
+  tail: async () => (await import("./tail/tail.ts")).command,
+  ingest: async () => (await import("./ingest/ingest.ts")).command,
+  compact: async (args = []) => (await import("./compact/compact.ts")).resolveCompactCommand(args),
+  rules: async (args = []) => (await import("./rules/rules.ts")).commandOf(args),
+  ring: async () => (await import("./ring/ring.ts")).command,
+  doctor: async () => (await import("./doctor/doctor.ts")).command,
+  "wal-replay": async () => (await import("./wal-replay.ts")).command,
+  "instant-query": async () => (await import("./query/query.ts")).instantCommand,
+  labels: async () => (await import("./logcli/labels.ts")).command,
+  series: async () => (await import("./logcli/series.ts")).command,
+  stats: async () => (await import("./logcli/stats.ts")).command,
+  volume: async () => (await import("./logcli/volume.ts")).command,
+  volume_range: async () => (await import("./logcli/volume.ts")).rangeCommand,
+  "detected-fields": async () => (await import("./logcli/detected-fields.ts")).command,
+  delete: async () => (await import("./logcli/delete.ts")).command,
+  demo: async () => (await import("./demo/demo.ts")).command,
+  "hash-password": async () => (await import("./hash-password/hash-password.ts")).command,
+  completion: async () =>
+    (await import("./completion/completion.ts")).completionCommand(describeCommands),
+  man: async () => (await import("./help/man.ts")).manCommand(describeCommands),
+  fmt: async () => (await import("./logcli/fmt.ts")).command,
+};
+
+/** Words that some of them take first. */
+export const ACTIONS: Readonly<Record<string, readonly string[]>> = {
+  compact: ["verify", "rebuild", "inspect", "migrate", "stats", "skip-files"],
+  rules: ["check", "lint", "test", "diff", "sync", "backfill"],
+  delete: ["create", "list", "cancel"],
+  completion: ["bash", "zsh", "fish"],
+};
+
+/** Every command as its definition has it; after one with tools of their own these. */
+export async function describeCommands(): Promise<CommandDescription[]> {
+  const { describeCommand } = await import("./help/command-descriptions.ts");
+  const all: CommandDescription[] = [];
+  for (const [name, load] of Object.entries(COMMANDS)) {
+    const command = await load();
+    const actions = ACTIONS[name] ?? [];
+    all.push(await describeCommand(name, command, actions));
+    for (const action of actions) {
+      const tool = await load([action]);
+      if (tool !== command) all.push(await describeCommand(`${name} ${action}`, tool, []));
+    }
+  }
+  return all;
+}

@@ -1,0 +1,180 @@
+/**
+ * Helpers shared by the `compact` subcommands: flags, opening buckets, reports and interruption.
+ */
+import type { ArgsDef } from "citty";
+import { toHex } from "../../../core/lib/bytes/text.ts";
+import { type Journal, SILENT } from "../../../core/ports/journal.ts";
+import type { Bucket } from "../../../core/storage/store/bucket.ts";
+import { Buckets } from "../../../core/storage/store/objects/buckets.ts";
+import { INTERRUPTED, onStop } from "../../platform/stop-signals.ts";
+import { openBucket, openNamedBuckets } from "../../stores/bucket.ts";
+import { type Flags, type FlagsOptions, parseFlags, UsageError } from "../../terminal/flags.ts";
+import { Output, print } from "../../terminal/output.ts";
+import type { Progress } from "../../terminal/progress.ts";
+
+export const REPORT_ARGS: ArgsDef = {
+  output: {
+    type: "enum",
+    alias: "o",
+    options: ["default", "jsonl"],
+    default: "default",
+    description: "Output format",
+  },
+};
+
+export const BUCKET_ARGS: ArgsDef = {
+  store: { type: "string", description: "The bucket", valueHint: "BUCKET" },
+  "config.file": {
+    type: "string",
+    description: "Loki's configuration, instead of --store or for its schema",
+    valueHint: "FILE",
+  },
+  ...REPORT_ARGS,
+};
+
+export const QUIET_ARGS: ArgsDef = {
+  quiet: { type: "boolean", alias: "q", description: "No progress on stderr" },
+};
+
+export const RESUME_ARGS: ArgsDef = {
+  resume: {
+    type: "string",
+    description: "Save progress in this file and resume from it",
+    valueHint: "FILE",
+  },
+};
+
+/** Drops the subcommand name from the arguments. */
+export function toolArgs(rawArgs: readonly string[]): string[] {
+  return rawArgs.slice(1);
+}
+
+/** Rejects positional arguments, which may be a mistyped flag or subcommand. */
+export function parseToolFlags(rawArgs: readonly string[], options: FlagsOptions): Flags {
+  const flags = parseFlags(rawArgs, options);
+  const [word] = flags.positionals;
+  if (word !== undefined) throw new UsageError(`"${word}" is one word too many`);
+  return flags;
+}
+
+/**
+ * Returns a function that clears the progress line and immediately prints a finding as text or
+ * JSON.
+ */
+export function createReportWriter(
+  flags: Flags,
+  progress: Progress,
+): (value: object, text: string) => Promise<void> {
+  const json = flags.text("output") === "jsonl";
+  const output = new Output();
+  return async (value, text) => {
+    progress.done();
+    await output.line(json ? JSON.stringify(value) : text);
+    await output.flush();
+  };
+}
+
+/**
+ * Throws if a tenant is not in the index, because a typo would otherwise succeed without doing
+ * anything.
+ */
+export async function assertTenants(
+  buckets: readonly Bucket[],
+  tenants: readonly string[],
+): Promise<void> {
+  if (tenants.length === 0) return;
+  const known = await new Buckets(buckets).tenants();
+  const missing = tenants.filter((tenant) => !known.includes(tenant));
+  if (missing.length === 0) return;
+  const examples = known.slice(0, 5).join(", ") + (known.length > 5 ? ", …" : "");
+  throw new Error(`--tenant: the bucket has no ${missing.join(", ")}, its tenants are ${examples}`);
+}
+
+export async function openBucketFromFlags(flags: Flags, journal: Journal): Promise<Bucket> {
+  const [store, config] = [flags.text("store"), flags.text("config.file")];
+  if (store === undefined && config === undefined)
+    throw new UsageError("--store or --config.file is wanted");
+  return await openBucket({ store, config, journal, mustExist: true });
+}
+
+/**
+ * Runs `work` on each store of the schema in turn and returns the highest exit code. A store with
+ * several index folders needs a separate configuration for each.
+ */
+export async function forEachBucket(
+  flags: Flags,
+  work: (bucket: Bucket) => Promise<number>,
+  { tenants = [] }: { tenants?: readonly string[] } = {},
+): Promise<number> {
+  const location = { store: flags.text("store"), config: flags.text("config.file") };
+  const named = await openNamedBuckets({ ...location, journal: SILENT, mustExist: true });
+  await assertTenants(
+    named.map(({ bucket }) => bucket),
+    tenants,
+  );
+  if (named.length === 1) return await work(named[0]!.bucket);
+  const names = named.map(({ name }) => name).join(", ");
+  if (new Set(named.map(({ bucket }) => bucket.objects)).size < named.length)
+    throw new UsageError(`the configuration has indexes of one store in several folders: ${names}`);
+  if (flags.text("resume") !== undefined)
+    throw new UsageError(`--resume is about one store, not ${names}: say which with --store`);
+  let worst = 0;
+  for (const { name, bucket } of named) {
+    const isJson = flags.text("output") === "jsonl";
+    await print([isJson ? JSON.stringify({ kind: "store", name }) : `store ${name}`]);
+    worst = Math.max(worst, await work(bucket));
+    if (worst === INTERRUPTED) break;
+  }
+  return worst;
+}
+
+/** Bounds a graceful stop, in case the store hangs. */
+const STOP_TIMEOUT_MS = 5_000;
+
+/**
+ * Runs `work` with a signal that Ctrl-C or SIGTERM aborts, so that it can stop at a resumable
+ * point.
+ */
+export async function runInterruptible(
+  work: (signal: AbortSignal) => Promise<number>,
+): Promise<number> {
+  const controller = new AbortController();
+  const removeHandlers = onStop(["SIGINT", "SIGTERM"], () => {
+    controller.abort();
+    setTimeout(() => {
+      console.error("lokits compact: interrupted, while the store did not answer");
+      process.exit(INTERRUPTED);
+    }, STOP_TIMEOUT_MS).unref();
+  });
+  try {
+    return await work(controller.signal);
+  } catch (error) {
+    if (!controller.signal.aborted) throw error;
+    console.error("lokits compact: interrupted");
+    return INTERRUPTED;
+  } finally {
+    removeHandlers();
+  }
+}
+
+export function hex64(value: bigint): string {
+  return value.toString(16).padStart(16, "0");
+}
+
+export function hex32(value: number): string {
+  const bytes = new Uint8Array(4);
+  new DataView(bytes.buffer).setUint32(0, value);
+  return toHex(bytes);
+}
+
+/** `1.5 MB` */
+export function formatByteCount(bytes: number): string {
+  const units = ["B", "kB", "MB", "GB", "TB", "PB"];
+  let unit = 0;
+  let value = bytes;
+  while (value >= 1000 && unit < units.length - 1) {
+    value /= 1000;
+    unit++;
+  }
+  return unit === 0 ? `${value} B` : `${value.toFixed(1)} ${units[unit]}`;
+}

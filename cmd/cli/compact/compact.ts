@@ -1,0 +1,61 @@
+/** `lokits compact`: runs one compactor pass, or dispatches to a subcommand. */
+import { type ArgsDef, type CommandContext, type CommandDef, defineCommand } from "citty";
+import { SILENT } from "../../../core/ports/journal.ts";
+import { openBuckets } from "../../stores/bucket.ts";
+import { parseFlags, UsageError } from "../../terminal/flags.ts";
+import { command as run } from "./pass.ts";
+
+const tools: Record<string, () => Promise<CommandDef>> = {
+  inspect: async () => (await import("./inspect.ts")).command,
+  verify: async () => (await import("./verify.ts")).command,
+  rebuild: async () => (await import("./rebuild.ts")).command,
+  migrate: async () => (await import("./migrate.ts")).command,
+  stats: async () => (await import("./stats.ts")).command,
+  "skip-files": async () => (await import("./skip-files.ts")).command,
+};
+
+const summaries: Record<string, string> = {
+  inspect: "show one chunk or index file",
+  verify: "list what is missing, truncated, damaged or orphaned",
+  rebuild: "rebuild the index from the chunks",
+  migrate: "copy a bucket, or convert its index",
+  stats: "count lines, bytes, streams and label values by tenant and day",
+  "skip-files": "build missing index segments",
+};
+
+/**
+ * Rejects unknown subcommands first, so that a mistyped read-only one does not modify the bucket.
+ */
+async function runCheckedPass(context: CommandContext): Promise<unknown> {
+  const { rawArgs } = context;
+  const flags = parseFlags(rawArgs, { args: run.args as ArgsDef });
+  const [subcommand] = flags.positionals;
+  if (subcommand !== undefined) {
+    const names = Object.keys(tools).join(", ");
+    throw new UsageError(
+      `there is no tool "${subcommand}", want one of ${names}, or none for one pass`,
+    );
+  }
+  const [store, config] = [flags.text("store"), flags.text("config.file")];
+  if (store !== undefined || config !== undefined)
+    await openBuckets({ store, config, journal: SILENT, mustExist: true });
+  return await run.run?.(context);
+}
+
+/** Selects the command from the arguments after `compact`. */
+export async function resolveCompactCommand(args: readonly string[]): Promise<CommandDef> {
+  const [subcommand = ""] = args;
+  return (await tools[subcommand]?.()) ?? command;
+}
+
+export const command: CommandDef = defineCommand({
+  ...run,
+  run: runCheckedPass,
+  meta: async () => {
+    const meta = await (typeof run.meta === "function" ? run.meta() : run.meta);
+    const list = Object.entries(summaries).map(
+      ([subcommand, text]) => `  compact ${subcommand.padEnd(11)} ${text}`,
+    );
+    return { ...meta, description: `${meta?.description}\n\nTools:\n${list.join("\n")}` };
+  },
+});

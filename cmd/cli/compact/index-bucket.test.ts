@@ -1,0 +1,99 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Finding } from "../../../core/storage/repair/finding.ts";
+import { verifyBucket } from "../../../core/storage/repair/verify.ts";
+import { SEGMENTS_PREFIX } from "../../../core/storage/store/segments/keys.ts";
+import { LEGACY_SKIP_PREFIX } from "../../../core/storage/store/segments/legacy-skip-files.ts";
+import { bucketOver, smallBucket } from "../../../fixtures/repair/small-bucket.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { commandSegments } from "../../stores/segments.ts";
+import { type IndexBucketOptions, indexBucket } from "./index-bucket.ts";
+
+async function setUp() {
+  const { objects, chunks } = await smallBucket({ form: "plain" });
+  const bucket = bucketOver(objects, { segments: commandSegments() });
+  const findings: string[] = [];
+  const onFinding = ({ kind }: Finding) => void findings.push(kind);
+  const run = (overrides: Partial<IndexBucketOptions> = {}) =>
+    indexBucket(bucket, {
+      dryRun: false,
+      signal: new AbortController().signal,
+      onFinding,
+      ...overrides,
+    });
+  const verify = async () => {
+    const options = {
+      store: objects,
+      indexPrefix: "index/",
+      sample: { share: 1, seed: 1 },
+      graceMs: 0,
+      onFinding,
+    };
+    return (await verifyBucket({ ...runtime, ...options })).skipFiles;
+  };
+  const keys = (prefix = SEGMENTS_PREFIX) =>
+    Array.fromAsync(objects.list(prefix), ({ key }) => key);
+  return { objects, chunks, run, verify, keys, findings };
+}
+
+test("a dry run reports what would be read, and a run indexes it once", async () => {
+  const { objects, chunks, run, keys } = await setUp();
+  let bytes = 0;
+  for (const key of chunks) bytes += (await objects.get(key))!.length;
+  const found = {
+    complete: true,
+    chunks: 5,
+    missing: 5,
+    missingBytes: bytes,
+    strays: 0,
+    outdated: 0,
+  };
+  assert.deepEqual(await run({ dryRun: true }), { ...found, made: 0 });
+  assert.deepEqual(await keys(), []);
+  assert.deepEqual(await run(), { ...found, made: 5 });
+  const segments = await keys();
+  assert.deepEqual(await run(), { ...found, missing: 0, missingBytes: 0, made: 0 });
+  assert.deepEqual(await keys(), segments);
+});
+
+test("per-chunk skip files are reported and removed", async () => {
+  const { objects, chunks, run, verify, keys } = await setUp();
+  for (const key of [chunks[0], "gone/1/1:2:3"])
+    await objects.put(LEGACY_SKIP_PREFIX + key, new Uint8Array(4));
+  await run({ dryRun: true });
+  assert.deepEqual(await verify(), { files: 2, bytes: 8, outdated: 1, strays: 1 });
+  const { outdated, strays } = await run();
+  assert.deepEqual([outdated, strays, await keys(LEGACY_SKIP_PREFIX)], [1, 1, []]);
+});
+
+test("an interrupted run resumes", async () => {
+  const { run } = await setUp();
+  const stop = new AbortController();
+  let read = 0;
+  const { complete, made } = await run({
+    signal: stop.signal,
+    onChunk: () => ++read === 5 && stop.abort(),
+  });
+  assert.ok(!complete && made > 0 && made < 5, `${made} were made`);
+  assert.equal((await run()).made, 5 - made);
+});
+
+test("a damaged chunk is reported and the others are indexed", async () => {
+  const { objects, chunks, run, findings } = await setUp();
+  await objects.put(chunks[0]!, (await objects.get(chunks[0]!))!.subarray(0, 40));
+  assert.deepEqual([(await run()).made, findings], [4, ["damaged"]]);
+});
+
+test("verify finds a damaged section, and a run repairs it", async () => {
+  const { objects, run, verify, keys, findings } = await setUp();
+  await run();
+  const key = (await keys())[0]!;
+  const bytes = (await objects.get(key))!;
+  bytes[10]! ^= 1;
+  await objects.put(key, bytes);
+  await verify();
+  assert.deepEqual(findings.splice(0), ["unusual"]);
+  assert.ok((await run()).made > 0);
+  await verify();
+  assert.deepEqual(findings, []);
+});

@@ -1,0 +1,149 @@
+/**
+ * Builds the index segments of a whole bucket and removes the per-chunk skip files of earlier releases.
+ * An interrupted run resumes, because covered chunks are not read again.
+ */
+
+import { inFlight } from "../../../core/lib/concurrency/in-flight.ts";
+import { Corrupt } from "../../../core/model/errors.ts";
+import { SILENT } from "../../../core/ports/journal.ts";
+import { UNMETERED } from "../../../core/ports/meter.ts";
+import { SegmentMaintenance } from "../../../core/storage/compactor/segments.ts";
+import { listChunks } from "../../../core/storage/repair/chunk-name.ts";
+import type { Finding } from "../../../core/storage/repair/finding.ts";
+import { RefTable } from "../../../core/storage/repair/ref-table.ts";
+import type { Bucket } from "../../../core/storage/store/bucket.ts";
+import { Buckets } from "../../../core/storage/store/objects/buckets.ts";
+import {
+  LEGACY_SKIP_PREFIX,
+  parseLegacySkipKey,
+} from "../../../core/storage/store/segments/legacy-skip-files.ts";
+import type { ChunkPlace } from "../../../core/storage/store/sink.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { sitesOf } from "../../server/compactor/compactor.ts";
+
+const CONCURRENT_DELETES = 32;
+
+export interface IndexBucketOptions {
+  readonly dryRun: boolean;
+  readonly signal: AbortSignal;
+  readonly onChunk?: (bytes: number, total: number) => void;
+  readonly onFinding: (finding: Finding) => Promise<void> | void;
+}
+
+export interface IndexBucketReport {
+  /** False when the signal ended the run. */
+  complete: boolean;
+  chunks: number;
+  /** Chunks without a usable segment, their stored size, and how many of them have one now. */
+  missing: number;
+  missingBytes: number;
+  made: number;
+  /** Chunks that are gone and were still described by a segment or a skip file. */
+  strays: number;
+  /** Per-chunk skip files that were removed. */
+  outdated: number;
+}
+
+export async function indexBucket(
+  bucket: Bucket,
+  options: IndexBucketOptions,
+): Promise<IndexBucketReport> {
+  const { objects, indexPrefix } = bucket;
+  const { signal, dryRun } = options;
+  const report = {
+    complete: false,
+    chunks: 0,
+    missing: 0,
+    missingBytes: 0,
+    made: 0,
+    strays: 0,
+    outdated: 0,
+  };
+  /** The `kb` column holds stored bytes here. */
+  const stored = new RefTable();
+  const removeSkipFile = async ({ key }: { readonly key: string }) => {
+    const chunk = parseLegacySkipKey(key);
+    if (chunk === undefined) return;
+    if (!dryRun) await objects.delete(key, { signal });
+    if (stored.find(chunk) === undefined) report.strays++;
+    else report.outdated++;
+  };
+  try {
+    for await (const { name, size } of listChunks(objects, { indexPrefix, signal }))
+      stored.add(name, { kb: size, entries: 0 });
+    report.chunks = stored.count;
+    await buildSegments(bucket, { stored, report }, options);
+    const bounds = { width: CONCURRENT_DELETES, bytesMax: 1, sizeOf: () => 0, signal };
+    report.complete = await inFlight(
+      objects.list(LEGACY_SKIP_PREFIX, { signal }),
+      removeSkipFile,
+      bounds,
+    );
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  }
+  return report;
+}
+
+async function buildSegments(
+  bucket: Bucket,
+  { stored, report }: { readonly stored: RefTable; readonly report: IndexBucketReport },
+  { signal, dryRun, onChunk, onFinding }: IndexBucketOptions,
+): Promise<void> {
+  const storedBytes = ({ tenant, fingerprint, ref }: ChunkPlace) => {
+    const row = stored.find({ tenant, fingerprint, ...ref });
+    return row === undefined ? 0 : stored.weightAt(row).kb;
+  };
+  const { codecs, clock } = runtime;
+  const sites = sitesOf(new Buckets([bucket]));
+  const options = {
+    sites,
+    schema: bucket.schema ?? [],
+    codecs,
+    clock,
+    journal: SILENT,
+    meter: UNMETERED,
+    signal,
+  };
+  const policy = { graceMs: 0, merges: false, catchUpDays: Number.POSITIVE_INFINITY };
+  const onUncovered = (chunk: ChunkPlace) => {
+    report.missing++;
+    report.missingBytes += storedBytes(chunk);
+  };
+  // The dry run reads footers only, and gives the progress bar its total.
+  let result = await new SegmentMaintenance().run(options, {
+    ...policy,
+    dryRun: true,
+    onUncovered,
+  });
+  const findings: Finding[] = [];
+  if (result.chunks === 0 && stored.count > 0 && result.failures.length === 0) {
+    const what = "names none of the stored chunks; if the index is elsewhere, use --config.file";
+    findings.push({ kind: "unusual", key: bucket.indexPrefix, what });
+  } else if (!dryRun) {
+    const total = report.missingBytes;
+    report.missing = report.missingBytes = 0;
+    result = await new SegmentMaintenance().run(options, {
+      ...policy,
+      verifies: true,
+      onUncovered,
+      onCovered: () => report.made++,
+      onChunk(chunk, what) {
+        const bytes = storedBytes(chunk);
+        onChunk?.(bytes, total);
+        if (what !== undefined)
+          findings.push({
+            kind: bytes > 0 ? "damaged" : "missing",
+            key: bucket.chunks.keyOf(chunk),
+            what,
+          });
+      },
+    });
+  }
+  report.strays += result.strays;
+  for (const { table, error } of result.failures) {
+    if (!(error instanceof Corrupt)) throw error;
+    findings.push({ kind: "damaged", key: bucket.indexPrefix + table, what: error.message });
+  }
+  for (const finding of findings) await onFinding(finding);
+}

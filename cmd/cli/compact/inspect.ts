@@ -1,0 +1,135 @@
+/** `lokits compact inspect`: one chunk or one index file, of a bucket or in a local file. */
+import { readFile } from "node:fs/promises";
+import { type ArgsDef, defineCommand } from "citty";
+import { SILENT } from "../../../core/ports/journal.ts";
+import { namesOf } from "../../../core/storage/repair/chunk-name.ts";
+import { inspectChunk } from "../../../core/storage/repair/inspect-chunk.ts";
+import { inspectIndex } from "../../../core/storage/repair/inspect-index.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
+import { Output } from "../../terminal/output.ts";
+import { BUCKET_ARGS, openBucketFromFlags, toolArgs } from "./bucket-tools.ts";
+import {
+  chunkToJson,
+  formatBlockLines,
+  formatChunk,
+  formatIndex,
+  formatSeries,
+  indexToJson,
+} from "./inspect-format.ts";
+
+const args: ArgsDef = {
+  keys: {
+    type: "positional",
+    description: "Keys of objects; paths of files when there is no --store",
+    required: false,
+  },
+  key: { type: "string", description: "A key, may be repeated", valueHint: "KEY" },
+  ...BUCKET_ARGS,
+  lines: { type: "boolean", description: "Print the lines of chunks too" },
+  series: { type: "boolean", description: "List the series of index files too" },
+};
+
+export const command = defineCommand({
+  meta: {
+    name: "compact inspect",
+    description: `Show chunks and index files: blocks, sizes, encodings, times, labels, checksums
+
+Examples:
+  lokits compact inspect --store file:///srv/loki index/index_19658/fake/1795418191-compactor-….tsdb.gz
+  lokits compact inspect --store s3://logs fake/c3a8d9abf646ef12/18bcfe56800:18bcfe56be8:bfe03d54 --lines
+  lokits compact inspect /tmp/copied.tsdb.gz --series`,
+  },
+  args,
+  run: ({ rawArgs }) => inspect(toolArgs(rawArgs)),
+});
+
+async function inspect(rawArgs: readonly string[]): Promise<number> {
+  const flags = parseFlags(rawArgs, { args, repeatable: ["key"] });
+  const keys = [...flags.list("key"), ...flags.positionals];
+  if (keys.length === 0) throw new UsageError("a key or a file is wanted");
+  const read = await createReader(flags);
+  const printer = new Printer(flags);
+  let failed = false;
+  for (const key of keys) {
+    const found = await read(key);
+    if (found === undefined) {
+      console.error(`lokits compact inspect: ${key}: no such object`);
+      failed = true;
+    } else if (await printer.print(found.name, found.bytes)) {
+      failed = true;
+    }
+  }
+  await printer.output.flush();
+  return failed ? 1 : 0;
+}
+
+type ReadObject = (key: string) => Promise<{ name: string; bytes: Uint8Array } | undefined>;
+
+async function createReader(flags: Flags): Promise<ReadObject> {
+  if (flags.text("store") === undefined && flags.text("config.file") === undefined) {
+    return async (path) => ({ name: path, bytes: new Uint8Array(await readFile(path)) });
+  }
+  const { objects } = await openBucketFromFlags(flags, SILENT);
+  return async (key) => {
+    for (const name of [key, ...namesOf(key)]) {
+      const bytes = await objects.get(name);
+      if (bytes !== undefined) return { name: key, bytes };
+    }
+    return undefined;
+  };
+}
+
+/** Prints reports. `print` returns true if the object is damaged. */
+class Printer {
+  readonly output = new Output();
+  readonly #json: boolean;
+  readonly #lines: boolean;
+  readonly #series: boolean;
+
+  constructor(flags: Flags) {
+    this.#json = flags.text("output") === "jsonl";
+    this.#lines = flags.on("lines");
+    this.#series = flags.on("series");
+  }
+
+  async print(name: string, bytes: Uint8Array): Promise<boolean> {
+    return isIndex(name, bytes) ? await this.#index(name, bytes) : await this.#chunk(name, bytes);
+  }
+
+  async #chunk(name: string, bytes: Uint8Array): Promise<boolean> {
+    const report = await inspectChunk(name, bytes, runtime.codecs);
+    if (this.#json) await this.output.line(JSON.stringify(chunkToJson(report)));
+    else for (const line of formatChunk(report)) await this.output.line(line);
+    if (this.#lines) {
+      await inspectChunk(name, bytes, runtime.codecs, async (block) => {
+        for (const line of formatBlockLines(block, this.#json)) await this.output.line(line);
+      });
+    }
+    return report.problems.length > 0;
+  }
+
+  async #index(name: string, bytes: Uint8Array): Promise<boolean> {
+    const report = await inspectIndex(name, bytes, runtime.codecs);
+    if (this.#json) await this.output.line(JSON.stringify(indexToJson(report)));
+    else for (const line of formatIndex(report)) await this.output.line(line);
+    if (this.#series) {
+      await inspectIndex(name, bytes, runtime.codecs, async (series) => {
+        for (const line of formatSeries(series, this.#json)) await this.output.line(line);
+      });
+    }
+    return report.problems.length > 0;
+  }
+}
+
+const GZIP_MAGIC = [0x1f, 0x8b];
+const INDEX_MAGIC = [0xba, 0xaa, 0xd7, 0x00];
+
+/**
+ * Detects an index file by name or magic bytes. A chunk cannot match, since it begins with a length
+ * below 2^24.
+ */
+function isIndex(name: string, bytes: Uint8Array): boolean {
+  const starts = (magic: readonly number[]) => magic.every((byte, at) => bytes[at] === byte);
+  return /\.tsdb(\.gz)?$/.test(name) || starts(GZIP_MAGIC) || starts(INDEX_MAGIC);
+}

@@ -1,0 +1,118 @@
+/** `lokits compact migrate --index tsdb`: converts BoltDB indexes to TSDB in place. */
+import { resolve } from "node:path";
+import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
+import type { Config } from "../../../core/config/config.ts";
+import { loadConfig } from "../../../core/config/load.ts";
+import { DAY_MS } from "../../../core/model/schema.ts";
+import { migratedConfig } from "../../../core/server/settings/schema-config.ts";
+import type { PassOptions } from "../../../core/storage/compactor/pass.ts";
+import {
+  type LocalIndex,
+  type MigratedIndex,
+  migrateIndex,
+} from "../../../core/storage/repair/migrate-index.ts";
+import { stderrJournal } from "../../platform/journal.ts";
+import { INTERRUPTED } from "../../platform/stop-signals.ts";
+import { readTextFile } from "../../platform/text-file.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { Progress } from "../../terminal/progress.ts";
+import { createReportWriter } from "./bucket-tools.ts";
+import { BUSY, loadPassOptions, runWithLease } from "./pass.ts";
+
+const COPY_ONLY_FLAGS = [
+  "to",
+  "to-store",
+  "chunk-encoding",
+  "schema",
+  "index-prefix",
+  "tenant",
+  "from",
+];
+
+export async function migrateIndexes(flags: Flags, signal: AbortSignal): Promise<number> {
+  const conflicting = COPY_ONLY_FLAGS.find((name) => flags.given(name));
+  if (conflicting !== undefined)
+    throw new UsageError(`--${conflicting} applies to a copy, but --index converts in place`);
+  const file = flags.text("config.file");
+  const config =
+    file === undefined
+      ? undefined
+      : (
+          await loadConfig({
+            args: ["-config.file", file],
+            readFile: readTextFile,
+            env: process.env,
+          })
+        ).config;
+  const options = { ...(await loadPassOptions(flags, stderrJournal("error"))), signal };
+  const work = (guarded: PassOptions) => migrateAll(guarded, { flags, config });
+  const exitCode = flags.on("dry-run") ? await work(options) : await runWithLease(options, work);
+  return exitCode ?? BUSY;
+}
+
+async function migrateAll(
+  { sites, codecs, schema, signal }: PassOptions,
+  { flags, config }: { readonly flags: Flags; readonly config: Config | undefined },
+): Promise<number> {
+  const dryRun = flags.on("dry-run");
+  const progress = new Progress("migrate", { quiet: flags.on("quiet"), unit: "chunks" });
+  const emit = createReportWriter(flags, progress);
+  const sum = { tables: 0, chunks: 0, lines: 0, removed: 0, damaged: 0 };
+  let complete = true;
+  for (const [index, { store, prefix, chunks }] of sites.entries()) {
+    const report = await migrateIndex({
+      store,
+      chunks,
+      codecs,
+      schema,
+      dryRun,
+      indexPrefix: prefix,
+      ...(signal !== undefined && { signal }),
+      // The tables of a local index go to the store of the oldest period.
+      local: index === 0 && config !== undefined ? openLocalIndex(config) : undefined,
+      onFinding: (finding) => emit(finding, `${finding.kind}  ${finding.key}  ${finding.what}`),
+      onTable: (table) =>
+        emit(
+          { kind: "table", ...table },
+          `${table.table}: ${table.series} series, ${table.chunks} chunks, ${table.lines} lines`,
+        ),
+      onChunk: () => progress.add({ bytes: 0, lines: 1, total: 0 }),
+    });
+    for (const name of ["tables", "chunks", "lines", "removed", "damaged"] as const)
+      sum[name] += report[name];
+    complete &&= report.complete;
+  }
+  progress.done();
+  const text = config === undefined ? "" : migratedConfig(config);
+  const report = { complete, ...sum };
+  await emit({ kind: "report", ...report, config: text }, formatSummary(report, { dryRun, text }));
+  if (!complete) return INTERRUPTED;
+  return sum.damaged > 0 ? 1 : 0;
+}
+
+/** Returns undefined if no period uses `boltdb`. */
+function openLocalIndex(config: Config): LocalIndex | undefined {
+  const periods = config.items("schema_config.configs").filter(({ store }) => store === "boltdb");
+  const folder = config.text("storage_config.boltdb.directory");
+  if (periods.length === 0 || folder === "") return undefined;
+  const tables = periods.map((period) => ({
+    prefix: String(period["index.prefix"]),
+    days: Number(period["index.period"]) / 1e6 === DAY_MS ? (1 as const) : (7 as const),
+  }));
+  return { folder: new DiskObjectStore(resolve(folder)), tables };
+}
+
+function formatSummary(
+  { complete, tables, chunks, lines, removed, damaged }: MigratedIndex,
+  { dryRun, text }: { readonly dryRun: boolean; readonly text: string },
+): string {
+  if (tables === 0 && damaged === 0) return "there is no older index: nothing to do";
+  const parts = [
+    `${tables} tables ${dryRun ? "would be" : "are"} tsdb: ${chunks} chunks, ${lines} lines`,
+    ...(removed > 0 ? [`${removed} old files removed`] : []),
+    ...(damaged > 0 ? [`${damaged} tables are left as they are`] : []),
+    ...(complete ? [] : ["interrupted"]),
+  ];
+  const isDone = complete && damaged === 0 && text !== "";
+  return parts.join("; ") + (isDone ? `\nput this into the configuration:\n${text}` : "");
+}

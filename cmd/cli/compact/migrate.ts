@@ -1,0 +1,231 @@
+/** `lokits compact migrate`: copies a bucket, optionally changing encoding, schema or tenant. */
+import { type ArgsDef, defineCommand } from "citty";
+import { UTC } from "../../../core/lib/go/zone.ts";
+import type { Schema, SchemaVersion } from "../../../core/model/schema.ts";
+import { ENCODINGS, type EncodingName } from "../../../core/ports/codecs.ts";
+import { SILENT } from "../../../core/ports/journal.ts";
+import {
+  type MigrateReport,
+  type MigrateState,
+  migrateBucket,
+} from "../../../core/storage/repair/migrate.ts";
+import type { Bucket } from "../../../core/storage/store/bucket.ts";
+import { discoverSchema } from "../../../core/storage/store/index/discover.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { INTERRUPTED } from "../../platform/stop-signals.ts";
+import { openBucket, storesAt } from "../../stores/bucket.ts";
+import { isInsideBucket } from "../../stores/bucket-inside.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { Progress } from "../../terminal/progress.ts";
+import { parseTime } from "../../terminal/time-flags.ts";
+import {
+  assertTenants,
+  BUCKET_ARGS,
+  createReportWriter,
+  formatByteCount,
+  openBucketFromFlags,
+  parseToolFlags,
+  QUIET_ARGS,
+  RESUME_ARGS,
+  runInterruptible,
+  toolArgs,
+} from "./bucket-tools.ts";
+import { migrateIndexes } from "./migrate-index.ts";
+import { ResumeFile } from "./resume-file.ts";
+
+const args: ArgsDef = {
+  ...BUCKET_ARGS,
+  "to-store": {
+    type: "string",
+    description: "The bucket to write; it may have lines already",
+    valueHint: "s3://bucket",
+  },
+  index: {
+    type: "enum",
+    options: ["tsdb"],
+    description: "Rewrite the bucket's older index in place instead; chunks stay as they are",
+  },
+  "dry-run": { type: "boolean", description: "With --index: say what would be done" },
+  "chunk-encoding": {
+    type: "enum",
+    options: Object.keys(ENCODINGS),
+    description: "Encoding of chunks in the target; as they are unless given",
+  },
+  schema: {
+    type: "enum",
+    options: ["v11", "v12", "v13"],
+    description: "Schema of the target; its own, or the source's unless given",
+  },
+  "index-prefix": {
+    type: "string",
+    description: "Table name prefix in the target; by default its own or the source's",
+    valueHint: "PREFIX",
+  },
+  tenant: {
+    type: "string",
+    description: "Only this tenant, or this one under another name; may be repeated",
+    valueHint: "ID[=NEW]",
+  },
+  from: { type: "string", description: "Only lines from this time on", valueHint: "TIME" },
+  to: {
+    type: "string",
+    description: "Only lines before this time; or the bucket to write, as --to-store",
+    valueHint: "TIME|BUCKET",
+  },
+  ...RESUME_ARGS,
+  ...QUIET_ARGS,
+};
+
+export const command = defineCommand({
+  meta: {
+    name: "compact migrate",
+    description: `Copy a bucket, optionally changing encoding, schema, tenants or time range
+
+Lines are counted on both sides; exit code 1 when any could not be read. An interrupted run can
+be repeated; with --resume it skips finished work.
+
+--index tsdb instead converts a boltdb-shipper or boltdb index in place, and verifies it before deleting the
+old files. It is safe to interrupt. At the end it prints the new schema_config.
+
+Examples:
+  lokits compact migrate --index tsdb --config.file /etc/loki/config.yaml
+  lokits compact migrate --store file:///srv/loki --to s3://logs?region=eu-central-1
+  lokits compact migrate --store s3://old --to s3://new --schema v13 --chunk-encoding zstd --resume m.json
+  lokits compact migrate --store s3://logs --to file:///copy --tenant team-a=team-b --from 2023-10-01 --to 2023-11-01`,
+  },
+  args,
+  run: ({ rawArgs }) => runInterruptible((signal) => migrate(toolArgs(rawArgs), signal)),
+});
+
+async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
+  const flags = parseToolFlags(rawArgs, { args, repeatable: ["tenant", "to"] });
+  if (flags.text("index") !== undefined) return await migrateIndexes(flags, signal);
+  const destination = parseDestination(flags);
+  const tenants = parseTenantMapping(flags.list("tenant"));
+  const window = { from: flags.text("from"), to: destination.end };
+  const timeContext = { zone: UTC, now: runtime.clock.now(), isPast: false };
+  const bounds = {
+    from: window.from === undefined ? -(2n ** 62n) : parseTime("from", window.from, timeContext),
+    to: window.to === undefined ? 2n ** 62n : parseTime("to", window.to, timeContext),
+  };
+  if (bounds.from >= bounds.to)
+    throw new UsageError(`--from ${window.from} is not before --to ${window.to}`);
+  const source = await openBucketFromFlags(flags, SILENT);
+  await assertTargetOutsideSource(flags, destination.address);
+  await assertTenants([source], [...(tenants?.keys() ?? [])]);
+  const target = await openBucket({
+    store: destination.address,
+    config: undefined,
+    journal: SILENT,
+  });
+  const schema = await resolveSchema(flags, source, target);
+  const encoding = flags.text("chunk-encoding") as EncodingName | undefined;
+  const resume = new ResumeFile<MigrateState>(flags.text("resume"), {
+    tool: "migrate",
+    store: flags.text("store"),
+    config: flags.text("config.file"),
+    target: destination.address,
+    encoding,
+    schema: schema.map(({ schema: version }) => version),
+    tenants: flags.list("tenant"),
+    window,
+  });
+  const progress = new Progress("migrate", { quiet: flags.on("quiet"), unit: "chunks" });
+  const emit = createReportWriter(flags, progress);
+  let bytesRead = 0;
+  const report = await migrateBucket({
+    store: source.objects,
+    codecs: runtime.codecs,
+    indexPrefix: source.indexPrefix,
+    target: {
+      objects: target.objects,
+      chunks: target.withSchema(schema).chunks,
+      segmentWriter: target.segmentWriter,
+      indexPrefix: target.indexPrefix,
+      schema,
+    },
+    tenants,
+    ...bounds,
+    encoding: encoding === undefined ? undefined : ENCODINGS[encoding],
+    signal,
+    state: await resume.load(),
+    onState: (state) => resume.save(state),
+    onChunk: (bytes, total) => {
+      bytesRead += bytes;
+      progress.add({ bytes, lines: 1, total });
+    },
+    onFinding: (finding) => emit(finding, `${finding.kind}  ${finding.key}  ${finding.what}`),
+    onTable: (table, tenant, lines) =>
+      emit({ kind: "table", table, tenant, lines }, `${table} of ${tenant}: ${lines} lines`),
+  });
+  progress.done();
+  await emit({ kind: "report", ...report }, formatSummary(report, bytesRead));
+  if (!report.complete) return INTERRUPTED;
+  await resume.remove();
+  return report.isWhole && report.damaged === 0 ? 0 : 1;
+}
+
+/**
+ * Throws if the target is inside the source: chunks get new names, so every line would be
+ * duplicated.
+ */
+async function assertTargetOutsideSource(flags: Flags, address: string): Promise<void> {
+  const [store, config] = [flags.text("store"), flags.text("config.file")];
+  const [target] = (await storesAt({ store: address, config: undefined })).stores;
+  for (const source of (await storesAt({ store, config })).stores) {
+    if (!(await isInsideBucket(target!, source))) continue;
+    throw new UsageError(`--to ${target!.name} is the bucket ${source.name} itself, or lies in it`);
+  }
+}
+
+/** `--to` is either the target bucket or the end time, depending on its syntax. */
+function parseDestination(flags: Flags): { address: string; end: string | undefined } {
+  const isTime = (text: string) => /^(-?\d+|\d{4}-\d\d-\d\d.*)$/.test(text);
+  const values = flags.list("to");
+  const addresses = [flags.text("to-store"), ...values.filter((text) => !isTime(text))].filter(
+    (text) => text !== undefined,
+  );
+  const ends = values.filter(isTime);
+  if (addresses.length !== 1 || ends.length > 1)
+    throw new UsageError("one bucket to write is wanted, as --to file:///path or --to s3://bucket");
+  return { address: addresses[0]!, end: ends[0] };
+}
+
+function parseTenantMapping(values: readonly string[]): ReadonlyMap<string, string> | undefined {
+  if (values.length === 0) return undefined;
+  return new Map(
+    values.map((text) => {
+      const [tenant = "", name = tenant, ...rest] = text.split("=");
+      if (tenant === "" || name === "" || rest.length > 0)
+        throw new UsageError(`--tenant is "${text}", want ID or ID=NEW`);
+      return [tenant, name];
+    }),
+  );
+}
+
+/** Uses the target's schema if it has tables, else the source's, and applies the flags on top. */
+async function resolveSchema(flags: Flags, source: Bucket, target: Bucket): Promise<Schema> {
+  const isEmpty = (await target.files.tables()).length === 0;
+  const schema = isEmpty
+    ? (source.schema ?? (await discoverSchema(source)))
+    : await discoverSchema(target);
+  const [version, prefix] = [flags.text("schema"), flags.text("index-prefix")];
+  return schema.map((period) => ({
+    ...period,
+    store: "tsdb",
+    ...(version !== undefined && { schema: version as SchemaVersion }),
+    ...(prefix !== undefined && { indexPrefix: prefix }),
+  }));
+}
+
+function formatSummary(report: MigrateReport, bytes: number): string {
+  const { chunks, linesIn, linesOut, linesNamed, damaged, complete, isWhole } = report;
+  const parts = [
+    `${chunks} chunks of ${formatByteCount(bytes)}: ${linesIn} lines in, ${linesOut} lines out`,
+    ...(linesIn > linesOut ? [`${linesIn - linesOut} of them came twice in their chunk`] : []),
+    ...(isWhole || !complete ? [] : [`the index of the target names ${linesNamed}`]),
+    ...(damaged > 0 ? [`${damaged} objects were missing or damaged`] : []),
+    ...(complete ? [] : ["interrupted"]),
+  ];
+  return parts.join("; ");
+}

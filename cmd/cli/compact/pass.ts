@@ -1,0 +1,236 @@
+/** `lokits compact` without a subcommand: runs one compactor pass over a bucket. */
+
+import { readFile } from "node:fs/promises";
+import { type ArgsDef, defineCommand } from "citty";
+import { loadConfig } from "../../../core/config/load.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import { UNMETERED } from "../../../core/ports/meter.ts";
+import type { PassOptions } from "../../../core/storage/compactor/pass.ts";
+import { runPass } from "../../../core/storage/compactor/pass.ts";
+import { leaveLeases, underLease } from "../../../core/storage/compactor/service.ts";
+import { stderrJournal } from "../../platform/journal.ts";
+import { runtime } from "../../platform/runtime.ts";
+import {
+  compactorSettings,
+  DEFAULT_JOINING,
+  leaseHolder,
+  packingAfter,
+  sitesOf,
+} from "../../server/compactor/compactor.ts";
+import { appliedDeletes, bucketRequests, importFromLoki } from "../../server/compactor/deletes.ts";
+import { commandBarrier } from "../../server/compactor/flush-barrier.ts";
+import { checkedSettings } from "../../server/config.ts";
+import { bucketsOf, writableBuckets } from "../../stores/bucket.ts";
+import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
+import { commandSegments } from "../../stores/segments.ts";
+import { storeOfConfig } from "../../stores/store-config.ts";
+import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
+import { print } from "../../terminal/output.ts";
+import { parseDuration } from "../../terminal/time-flags.ts";
+import { REPORT_ARGS, runInterruptible } from "./bucket-tools.ts";
+import { formatJsonReport, formatTextReport, isUneventful, tableFailures } from "./report.ts";
+
+const args: ArgsDef = {
+  store: { type: "string", description: "Bucket to compact", valueHint: "BUCKET" },
+  "config.file": {
+    type: "string",
+    description:
+      "Loki's configuration: its retention and deletes; its bucket unless --store is given",
+    valueHint: "FILE",
+  },
+  "dry-run": {
+    type: "boolean",
+    description: "Report changes by tenant, stream and day without making them",
+  },
+  "skip-files": {
+    type: "boolean",
+    description: "Read chunks to build and merge index segments; --no-skip-files for none",
+  },
+  "join-after": {
+    type: "string",
+    description:
+      "Join small chunks in days that ended this long ago; overrides compactor.join_after",
+    valueHint: "6h",
+  },
+  "pack-after": {
+    type: "string",
+    description:
+      "Recompress chunks of days that ended this long ago; overrides compactor.pack_after",
+    valueHint: "48h",
+  },
+  confirm: {
+    type: "boolean",
+    description: "Apply retention that is shorter than before",
+  },
+  streams: {
+    type: "string",
+    description: "Number of most affected streams to report",
+    default: "10",
+    valueHint: "N",
+  },
+  quiet: {
+    type: "boolean",
+    alias: "q",
+    description: "Log only errors, and print no text report if nothing changed",
+  },
+  ...REPORT_ARGS,
+};
+
+/** Exit code: another compactor holds the lease, and nothing was done. */
+export const BUSY = 3;
+/** Exit code: shorter retention awaits confirmation, and everything else was done. */
+const UNCONFIRMED = 4;
+
+export const command = defineCommand({
+  meta: {
+    name: "compact",
+    description: `Compact a bucket's index and apply retention and deletes
+
+Leaves one index file per tenant and table. With --config.file it also applies retention and
+delete requests, and deletes marked chunks after retention_delete_delay.
+Exit codes: 1 a table failed, 3 another compactor is running, 4 shorter retention waits for --confirm
+
+Examples:
+  lokits compact --store file:///srv/loki
+  lokits compact --config.file /etc/loki/config.yaml --dry-run`,
+  },
+  args,
+  run: ({ rawArgs }) => runInterruptible((signal) => compact(rawArgs, signal)),
+});
+
+async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
+  const flags = parseFlags(rawArgs, { args });
+  const quiet = flags.on("quiet");
+  // Validate the flags before changing anything.
+  const streams = flags.count("streams") ?? 0;
+  const joinAfterMs = durationMs(flags, "join-after");
+  const packAfterMs = durationMs(flags, "pack-after");
+  // A terminal gets a progress line instead of the usual log lines.
+  const showsProgress = !quiet && process.stderr.isTTY === true;
+  const journal = stderrJournal(quiet ? "error" : showsProgress ? "warn" : "info");
+  const base = await loadPassOptions(flags, journal);
+  const { joining = DEFAULT_JOINING } = base;
+  const options: LeasedOptions = {
+    ...base,
+    joining: { ...joining, afterMs: joinAfterMs ?? joining.afterMs },
+    dryRun: flags.on("dry-run"),
+    provesAll: true,
+    buildsSegments: !flags.given("skip-files") || flags.on("skip-files"),
+    signal,
+    ...(showsProgress && { onTable: drawTable, onJoined: drawJoined }),
+    ...(packAfterMs !== undefined && { packing: packingAfter(packAfterMs) }),
+  };
+  const report = options.dryRun ? await runPass(options) : await runWithLease(options, runPass);
+  if (showsProgress) process.stderr.write("\r\x1b[K");
+  if (report === undefined) return BUSY;
+  const formatReport = flags.text("output") === "jsonl" ? formatJsonReport : formatTextReport;
+  // cron mails any output.
+  if (quiet && formatReport === formatTextReport && !options.dryRun && isUneventful(report))
+    return 0;
+  const { sizeBytes } = options.retention;
+  await print([formatReport(report, { dryRun: flags.on("dry-run"), streams, sizeBytes })]);
+  if (tableFailures(report).length > 0) return 1;
+  return (report.retention?.shrinkages.length ?? 0) > 0 ? UNCONFIRMED : 0;
+}
+
+/** Adds how long an unreadable lease counts as held, if a configuration determines it. */
+export type LeasedOptions = PassOptions & { readonly unreadMs?: number };
+
+/** Returns undefined if another compactor holds the lease. */
+export async function runWithLease<T>(
+  options: LeasedOptions,
+  work: (guarded: PassOptions) => Promise<T>,
+): Promise<T | undefined> {
+  let result: T | undefined;
+  const leaseOptions = { ...options, holder: leaseHolder() };
+  const otherLease = await underLease(leaseOptions, async (guarded) => {
+    result = await work(guarded);
+  }).finally(() => leaveLeases(leaseOptions));
+  if (otherLease !== undefined) {
+    const until = new Date(otherLease.endMs).toISOString();
+    console.error(
+      `lokits compact: another compactor, ${otherLease.holder}, is at work until ${until}`,
+    );
+  }
+  return result;
+}
+
+/**
+ * With a configuration, all its settings apply. With only a bucket, retention and deletes are off.
+ */
+export async function loadPassOptions(flags: Flags, journal: Journal): Promise<LeasedOptions> {
+  const [store, config] = [flags.text("store"), flags.text("config.file")];
+  if (config !== undefined) return await loadConfiguredOptions(config, store, flags, journal);
+  if (store === undefined) throw new UsageError("--store or --config.file is wanted");
+  if (flags.on("confirm")) throw new UsageError("--confirm is about --config.file");
+  const { buckets, schema } = await writableBuckets({ store, config, journal });
+  return {
+    ...runtime,
+    sites: sitesOf(buckets),
+    schema,
+    journal,
+    meter: UNMETERED,
+    tenantLimits: COMMAND_LIMITS,
+    ignoresOrphans: true,
+    choice: { skipLatestTables: 0, tablesMax: 0, parallelism: 1 },
+    retention: { enabled: false, sizeBytes: 0, confirmed: false, tableTimeoutMs: 0 },
+    sweeping: { delayMs: 2 * 3_600_000, workers: 16 },
+  };
+}
+
+async function loadConfiguredOptions(
+  file: string,
+  store: string | undefined,
+  flags: Flags,
+  journal: Journal,
+): Promise<LeasedOptions> {
+  const loaded = await loadConfig({
+    // The value is one file name, not a comma-separated list.
+    args: ["-config.file", file],
+    readFile: (path) => readFile(path, "utf8"),
+    env: process.env,
+  });
+  const settings = checkedSettings(loaded);
+  await settings.limits.reload();
+  const storage = await storeOfConfig(file, store);
+  const { limits, schema } = settings;
+  const segments = commandSegments(loaded.config.bool("storage_config.skip_files"));
+  const buckets = bucketsOf(storage, { limits, journal, uploader: leaseHolder(), segments });
+  const { deletes, retention, ...rest } = compactorSettings(loaded.config);
+  const app = { ...settings, verifyOnly: false, storage } as const;
+  const requests = retention.enabled ? await bucketRequests(app, journal) : undefined;
+  // With --store, the working directory of the configuration belongs to another bucket.
+  if (requests !== undefined && store === undefined && !flags.on("dry-run")) {
+    await importFromLoki(app, requests, journal).catch((err) =>
+      journal.log("error", "failed to import pending deletes from Loki", { err }),
+    );
+  }
+  return {
+    ...runtime,
+    ...rest,
+    sites: sitesOf(buckets),
+    schema,
+    journal,
+    meter: UNMETERED,
+    tenantLimits: limits,
+    appliedDeletes: () => appliedDeletes(app, journal),
+    unreadMs: 2 * loaded.config.ms("compactor.compaction_interval"),
+    retention: { ...retention, confirmed: retention.confirmed || flags.on("confirm") },
+    ...(requests && {
+      deletes: { requests, settings: deletes, barrier: commandBarrier(settings, journal) },
+    }),
+  };
+}
+
+function durationMs(flags: Flags, name: string): number | undefined {
+  const text = flags.text(name);
+  return text === undefined ? undefined : Number(parseDuration(name, text) / 1_000_000n);
+}
+
+function drawJoined(table: string, chunks: number): void {
+  process.stderr.write(`\r\x1b[Kjoined ${chunks} chunks of ${table}`);
+}
+
+function drawTable(done: number, total: number, what: string): void {
+  process.stderr.write(`\r\x1b[K${what} ${done} of ${total} tables`);
+}

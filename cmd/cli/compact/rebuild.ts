@@ -1,0 +1,233 @@
+/** `lokits compact rebuild`: rebuilds a bucket's index from its chunks. */
+import { type ArgsDef, defineCommand } from "citty";
+import { loadConfig } from "../../../core/config/load.ts";
+import type { DeleteRequest } from "../../../core/model/delete-request.ts";
+import { Corrupt } from "../../../core/model/errors.ts";
+import { DAY_MS, isBolt, type Schema, type SchemaVersion } from "../../../core/model/schema.ts";
+import type { Tenant } from "../../../core/model/tenant.ts";
+import { SILENT } from "../../../core/ports/journal.ts";
+import { rewriteSelected } from "../../../core/storage/compactor/rewrite.ts";
+import { filtersByTenant } from "../../../core/storage/deletes/filter.ts";
+import { type RebuildReport, rebuildIndex } from "../../../core/storage/repair/rebuild.ts";
+import type { Bucket } from "../../../core/storage/store/bucket.ts";
+import { discoverSchema } from "../../../core/storage/store/index/discover.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { INTERRUPTED } from "../../platform/stop-signals.ts";
+import { readTextFile } from "../../platform/text-file.ts";
+import { appliedDeletes } from "../../server/compactor/deletes.ts";
+import { storesAt } from "../../stores/bucket.ts";
+import type { Flags } from "../../terminal/flags.ts";
+import { Progress } from "../../terminal/progress.ts";
+import {
+  BUCKET_ARGS,
+  createReportWriter,
+  forEachBucket,
+  parseToolFlags,
+  QUIET_ARGS,
+  RESUME_ARGS,
+  runInterruptible,
+  toolArgs,
+} from "./bucket-tools.ts";
+import { areMarksReadable, readMarkedChunks } from "./marked-chunks.ts";
+import { ResumeFile } from "./resume-file.ts";
+
+/** The prefix that Loki's documentation uses. */
+const TABLE_PREFIX = "index_";
+
+const args: ArgsDef = {
+  ...BUCKET_ARGS,
+  schema: {
+    type: "enum",
+    options: ["v11", "v12", "v13"],
+    description: "Schema of all tables; by default from the configuration or the chunks",
+  },
+  "index-prefix": {
+    type: "string",
+    description: `Table name prefix if no table exists, ${TABLE_PREFIX} unless given`,
+    valueHint: "PREFIX",
+  },
+  tenant: { type: "string", description: "Only this tenant, may be repeated", valueHint: "ID" },
+  replace: {
+    type: "boolean",
+    description: "Rewrite existing tables too, then remove their old index files",
+  },
+  "without-marked": {
+    type: "boolean",
+    description: "Leave out chunks that the compactor has marked for deletion",
+  },
+  "ignore-deletes": {
+    type: "boolean",
+    description: "Also index lines that match a processed delete request",
+  },
+  "dry-run": { type: "boolean", description: "Say what would be written and change nothing" },
+  ...RESUME_ARGS,
+  ...QUIET_ARGS,
+};
+
+export const command = defineCommand({
+  meta: {
+    name: "compact rebuild",
+    description: `Rebuild a bucket's index from its chunks, one file for each tenant and table
+
+Existing tables gain the chunks that are neither indexed nor marked for deletion. In tables without an index,
+chunks that the compactor has marked but not yet removed are indexed again, unless --without-marked
+is given. Lines of processed delete requests are left out. Unreadable chunks are reported and skipped.
+
+Examples:
+  lokits compact rebuild --store file:///srv/loki
+  lokits compact rebuild --config.file /etc/loki/config.yaml --replace --resume rebuild.json`,
+  },
+  args,
+  run: ({ rawArgs }) => runInterruptible((signal) => rebuild(toolArgs(rawArgs), signal)),
+});
+
+async function rebuild(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
+  const flags = parseToolFlags(rawArgs, { args, repeatable: ["tenant"] });
+  let chunks = 0;
+  const code = await forEachBucket(flags, async (bucket) => {
+    const report = await rebuildBucket(bucket, flags, signal);
+    chunks += report.chunks;
+    return report.code;
+  });
+  const tenants = flags.list("tenant");
+  if (tenants.length > 0 && chunks === 0 && code === 0)
+    throw new Error(`--tenant: the bucket has no ${tenants.join(", ")}`);
+  return code;
+}
+
+async function rebuildBucket(
+  bucket: Bucket,
+  flags: Flags,
+  signal: AbortSignal,
+): Promise<{ code: number; chunks: number }> {
+  const [replace, dryRun, tenants] = [
+    flags.on("replace"),
+    flags.on("dry-run"),
+    flags.list("tenant"),
+  ];
+  const resume = new ResumeFile<readonly string[]>(flags.text("resume"), {
+    tool: "rebuild",
+    store: flags.text("store"),
+    config: flags.text("config.file"),
+    replace,
+    tenants,
+  });
+  const progress = new Progress("rebuild", { quiet: flags.on("quiet"), unit: "chunks" });
+  const emit = createReportWriter(flags, progress);
+  const schema = parseSchemaFlags(flags);
+  const filters = filtersByTenant(
+    flags.on("ignore-deletes") || dryRun ? [] : await readDeletes(flags),
+  );
+  let damaged = 0;
+  let deletedLines = 0;
+  const report = await rebuildIndex({
+    store: bucket.objects,
+    codecs: runtime.codecs,
+    clock: runtime.clock,
+    indexPrefix: bucket.indexPrefix,
+    schema: schema ?? bucket.schema ?? (await discoverBoltSchema(bucket)),
+    ...(schema === undefined &&
+      bucket.schema !== undefined && { owns: (table: string) => bucket.ownsTable(table) }),
+    tablePrefix: flags.text("index-prefix") ?? TABLE_PREFIX,
+    tenants: tenants.length > 0 ? tenants : undefined,
+    replace,
+    marked: readMarkedChunks(bucket.objects),
+    keepsIndexed: !(await areMarksReadable(bucket.objects)),
+    withoutMarked: flags.on("without-marked"),
+    withoutDeleted: async (tenant, entry) => {
+      const chunk = { ...entry, tenant: tenant as Tenant };
+      const deps = { chunks: bucket.chunks, codecs: runtime.codecs };
+      const rest = await rewriteSelected(chunk, filters.get(chunk.tenant), deps);
+      if (rest.kind === "same") return entry.ref;
+      if (rest.kind === "absent") return undefined;
+      for (const count of rest.counts.values()) deletedLines += count;
+      if (rest.kind === "gone") return undefined;
+      await bucket.chunks.put({ ...chunk, ref: rest.ref, object: rest.object });
+      return rest.ref;
+    },
+    dryRun,
+    signal,
+    done: await resume.load(),
+    onDone: (done) => resume.save(done),
+    onObject: (bytes, total) => progress.add({ bytes, lines: 1, total }),
+    onFinding: (finding) => {
+      damaged++;
+      return emit(finding, `${finding.kind}  ${finding.key}  ${finding.what}`);
+    },
+    onJob: (job) => {
+      const { table, tenant, chunks, entries, series } = job;
+      const text = dryRun
+        ? `${table} of ${tenant} would get an index of ${chunks} chunks`
+        : `${table} of ${tenant}: ${chunks} chunks, ${entries} lines, ${series} series`;
+      return emit({ kind: "table", ...job }, text);
+    },
+  });
+  await emit({ kind: "report", ...report }, formatSummary(report, dryRun));
+  if (report.isPrefixGuessed && flags.text("index-prefix") === undefined && report.chunks > 0) {
+    console.error(
+      `warning: nothing says what tables are called, so they are ${TABLE_PREFIX}…; a server that is configured otherwise (loki_index_ in Loki's charts) does not find them: --config.file or --index-prefix says it`,
+    );
+  }
+  if (deletedLines > 0) {
+    console.error(
+      `warning: ${deletedLines} lines match processed delete requests and were left out: --ignore-deletes indexes them`,
+    );
+  }
+  if (report.damagedFiles > 0) {
+    console.error(
+      `warning: ${report.damagedFiles} damaged index files are left beside the new ones: --replace removes them`,
+    );
+  }
+  const { chunks } = report;
+  if (!report.complete) return { code: INTERRUPTED, chunks };
+  await resume.remove();
+  return { code: damaged > 0 ? 1 : 0, chunks };
+}
+
+async function readDeletes(flags: Flags): Promise<DeleteRequest[]> {
+  const store = flags.text("store");
+  const config = flags.text("config.file");
+  // With --store, the request store of the configuration belongs to another bucket.
+  const usesConfig = config !== undefined && store === undefined;
+  const loaded = await loadConfig({
+    args: ["-config.file", config ?? "empty"],
+    readFile: usesConfig ? readTextFile : async () => "{}",
+    env: process.env,
+  });
+  try {
+    return await appliedDeletes({ loaded, storage: await storesAt({ store, config }) }, SILENT);
+  } catch (error) {
+    if (!(error instanceof Corrupt)) throw error;
+    throw new Corrupt(`${error.message}; --ignore-deletes rebuilds without the requests`, {
+      cause: error,
+    });
+  }
+}
+
+/** Returns a single-period schema if --schema is given. */
+function parseSchemaFlags(flags: Flags): Schema | undefined {
+  const schema = flags.text("schema") as SchemaVersion | undefined;
+  if (schema === undefined) return undefined;
+  const indexPrefix = flags.text("index-prefix") ?? TABLE_PREFIX;
+  const store = { store: "tsdb", objectStore: "filesystem" };
+  return [{ fromMs: 0, schema, ...store, indexPrefix, tableMs: DAY_MS }];
+}
+
+/** Returns the discovered schema only for a BoltDB index; TSDB tables need none. */
+async function discoverBoltSchema(bucket: Bucket): Promise<Schema | undefined> {
+  const schema = await discoverSchema(bucket);
+  return schema.some(isBolt) ? schema : undefined;
+}
+
+function formatSummary(report: RebuildReport, dryRun: boolean): string {
+  const { written, removed, kept, chunks, leftOut, complete } = report;
+  const parts = [
+    `${chunks} chunks`,
+    ...(dryRun ? [] : [`${written} index files written`]),
+    ...(removed > 0 ? [`${removed} old ones removed`] : []),
+    ...(kept > 0 ? [`${kept} tables of tenants have an index and were left as they are`] : []),
+    ...(leftOut > 0 ? [`${leftOut} chunks could not be read`] : []),
+    ...(complete ? [] : ["interrupted"]),
+  ];
+  return parts.join("; ");
+}

@@ -1,0 +1,85 @@
+/** `lokits compact skip-files`: builds index segments for the chunks of a bucket that have none. */
+import { type ArgsDef, defineCommand } from "citty";
+import type { Bucket } from "../../../core/storage/store/bucket.ts";
+import { INTERRUPTED } from "../../platform/stop-signals.ts";
+import type { Flags } from "../../terminal/flags.ts";
+import { Progress } from "../../terminal/progress.ts";
+import {
+  BUCKET_ARGS,
+  createReportWriter,
+  forEachBucket,
+  formatByteCount,
+  parseToolFlags,
+  QUIET_ARGS,
+  runInterruptible,
+  toolArgs,
+} from "./bucket-tools.ts";
+import { type IndexBucketReport, indexBucket } from "./index-bucket.ts";
+
+const args: ArgsDef = {
+  ...BUCKET_ARGS,
+  "dry-run": {
+    type: "boolean",
+    description: "Say how much would be read, and change nothing",
+  },
+  ...QUIET_ARGS,
+};
+
+export const command = defineCommand({
+  meta: {
+    name: "compact skip-files",
+    description: `Build index segments, which let queries skip text, for chunks that have none, such as Loki's
+
+Each of these chunks is read once. Damaged segments are rebuilt, and the per-chunk skip files of earlier
+releases are deleted. An interrupted run resumes when it is started again; servers may be running meanwhile.
+
+Examples:
+  lokits compact skip-files --store s3://logs --dry-run
+  lokits compact skip-files --config.file /etc/loki/config.yaml`,
+  },
+  args,
+  run: ({ rawArgs }) => runInterruptible((signal) => run(toolArgs(rawArgs), signal)),
+});
+
+async function run(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
+  const flags = parseToolFlags(rawArgs, { args });
+  return await forEachBucket(flags, (bucket) => runOne(bucket, flags, signal));
+}
+
+async function runOne(bucket: Bucket, flags: Flags, signal: AbortSignal): Promise<number> {
+  const progress = new Progress("skip files", { quiet: flags.on("quiet"), unit: "chunks" });
+  const emit = createReportWriter(flags, progress);
+  const dryRun = flags.on("dry-run");
+  let findings = 0;
+  const report = await indexBucket(bucket, {
+    dryRun,
+    signal,
+    onChunk: (bytes, total) => progress.add({ bytes, lines: 1, total }),
+    onFinding: (finding) => {
+      findings++;
+      return emit(finding, `${finding.kind}  ${finding.key}  ${finding.what}`);
+    },
+  });
+  await emit({ kind: "report", dryRun, ...report }, formatSummary(report, dryRun));
+  if (!report.complete) return INTERRUPTED;
+  return findings > 0 ? 1 : 0;
+}
+
+function formatSummary(report: IndexBucketReport, dryRun: boolean): string {
+  const { chunks, missing, missingBytes, made, strays, outdated, complete } = report;
+  const rest = `${missing} of ${chunks} chunks`;
+  const bytes = formatByteCount(missingBytes);
+  const parts = [
+    dryRun
+      ? `${rest} have no skip file: ${bytes} would be read`
+      : `${rest} had no skip file, ${bytes}: ${made} made`,
+    ...(strays > 0
+      ? [`${strays} of chunks that are gone ${dryRun ? "would be " : ""}deleted`]
+      : []),
+    ...(outdated > 0
+      ? [`${outdated} of an earlier release ${dryRun ? "would be " : ""}deleted`]
+      : []),
+    ...(complete ? [] : ["interrupted"]),
+  ];
+  return parts.join("; ");
+}

@@ -1,0 +1,151 @@
+/** `lokits compact stats`: lines, bytes, chunks, streams and cardinality of a bucket, from its index. */
+import { type ArgsDef, defineCommand } from "citty";
+import { nsOf, printNanos } from "../../../core/model/time.ts";
+import {
+  type BucketStats,
+  bucketStats,
+  type TenantStats,
+} from "../../../core/storage/repair/stats.ts";
+import type { Bucket } from "../../../core/storage/store/bucket.ts";
+import { runtime } from "../../platform/runtime.ts";
+import type { Flags } from "../../terminal/flags.ts";
+import { Output } from "../../terminal/output.ts";
+import { Progress } from "../../terminal/progress.ts";
+import { formatTextTable } from "../../terminal/text-table.ts";
+import {
+  BUCKET_ARGS,
+  forEachBucket,
+  formatByteCount,
+  parseToolFlags,
+  QUIET_ARGS,
+  toolArgs,
+} from "./bucket-tools.ts";
+
+const DEFAULT_TOP = 20;
+
+const args: ArgsDef = {
+  ...BUCKET_ARGS,
+  tenant: { type: "string", description: "Only this tenant, may be repeated", valueHint: "ID" },
+  top: {
+    type: "string",
+    description: `Rows of each list, ${DEFAULT_TOP} unless given, 0 for all`,
+    valueHint: "N",
+  },
+  ...QUIET_ARGS,
+};
+
+export const command = defineCommand({
+  meta: {
+    name: "compact stats",
+    description: `Count lines, bytes, chunks, streams and label values of a bucket by tenant and day, from its index
+
+Examples:
+  lokits compact stats --store file:///srv/loki
+  lokits compact stats --store s3://logs --tenant team-a --top 50 --output jsonl`,
+  },
+  args,
+  run: ({ rawArgs }) => stats(toolArgs(rawArgs)),
+});
+
+async function stats(rawArgs: readonly string[]): Promise<number> {
+  const flags = parseToolFlags(rawArgs, { args, repeatable: ["tenant"] });
+  return await forEachBucket(flags, (bucket) => printBucketStats(bucket, flags), {
+    tenants: flags.list("tenant"),
+  });
+}
+
+async function printBucketStats(bucket: Bucket, flags: Flags): Promise<number> {
+  const tenants = flags.list("tenant");
+  const top = flags.count("top") ?? DEFAULT_TOP;
+  const progress = new Progress("stats", { quiet: flags.on("quiet"), unit: "index files" });
+  const report = await bucketStats({
+    store: bucket.objects,
+    chunks: bucket.chunks,
+    codecs: runtime.codecs,
+    indexPrefix: bucket.indexPrefix,
+    ...(tenants.length > 0 && { tenants }),
+    onFile: ({ size }, total) => progress.add({ bytes: size, lines: 1, total }),
+  });
+  progress.done();
+  const output = new Output();
+  const lines =
+    flags.text("output") === "jsonl" ? formatJson(report) : formatText(report, top || Infinity);
+  for (const line of lines) await output.line(line);
+  await output.flush();
+  for (const { problem } of report.problems) console.error(`lokits compact stats: ${problem}`);
+  return report.problems.length > 0 ? 1 : 0;
+}
+
+function* formatJson({ tenants, tables, skipFiles, problems }: BucketStats): Generator<string> {
+  for (const { fromMs, throughMs, ...rest } of tenants) {
+    const times =
+      rest.chunks > 0 ? { from: formatMillis(fromMs), through: formatMillis(throughMs) } : {};
+    yield JSON.stringify({ kind: "tenant", ...rest, ...times });
+  }
+  for (const { dayMs, ...rest } of tables)
+    yield JSON.stringify({ kind: "table", ...rest, day: formatDay(dayMs) });
+  if (skipFiles.files > 0) yield JSON.stringify({ kind: "skip-files", ...skipFiles });
+  for (const problem of problems) yield JSON.stringify({ kind: "problem", ...problem });
+}
+
+function* formatText({ tenants, tables, skipFiles }: BucketStats, top: number): Generator<string> {
+  const shown = tenants.slice(0, top);
+  yield* formatTextTable(
+    ["tenant", " bytes", " lines", " chunks", " streams", "from", "through"],
+    shown.map((tenant) => [
+      tenant.tenant,
+      ...formatSizeCells(tenant),
+      tenant.chunks > 0 ? formatMillis(tenant.fromMs) : "",
+      tenant.chunks > 0 ? formatMillis(tenant.throughMs) : "",
+    ]),
+  );
+  yield* formatOmitted(tenants.length, top, "tenants");
+  yield "";
+  const newest = tables.toReversed();
+  yield* formatTextTable(
+    ["table", "day", " bytes", " lines", " chunks", " streams", " files", " index"],
+    newest
+      .slice(0, top)
+      .map((table) => [
+        table.table,
+        formatDay(table.dayMs),
+        ...formatSizeCells(table),
+        String(table.files),
+        formatByteCount(table.indexBytes),
+      ]),
+  );
+  yield* formatOmitted(tables.length, top, "tables");
+  for (const tenant of shown) {
+    yield "";
+    const rows = tenant.labels.slice(0, top);
+    const cells = rows.map(({ name, values, exact }) => [name, formatEstimate(values, exact)]);
+    yield* formatTextTable([`label of ${tenant.tenant}`, " values"], cells);
+    yield* formatOmitted(tenant.labels.length, top, "labels");
+  }
+  if (skipFiles.files === 0) return;
+  yield "";
+  yield `skip files: ${skipFiles.files}, ${formatByteCount(skipFiles.bytes)}`;
+}
+
+function formatSizeCells(
+  row: Pick<TenantStats, "bytes" | "lines" | "chunks" | "streams" | "exact">,
+) {
+  const { bytes, lines, chunks, streams, exact } = row;
+  return [formatByteCount(bytes), String(lines), String(chunks), formatEstimate(streams, exact)];
+}
+
+function* formatOmitted(count: number, top: number, what: string): Generator<string> {
+  if (count > top) yield `… ${count - top} ${what} more: --top 0 shows all`;
+}
+
+function formatEstimate(count: number, exact: boolean): string {
+  return exact ? String(count) : `~${count}`;
+}
+
+function formatMillis(ms: number): string {
+  return printNanos(nsOf(ms));
+}
+
+function formatDay(ms: number): string {
+  return formatMillis(ms).slice(0, "2023-10-28".length);
+}

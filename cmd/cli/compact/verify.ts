@@ -1,0 +1,146 @@
+/** `lokits compact verify`: what is missing, truncated, damaged or orphaned in a bucket. */
+import { type ArgsDef, defineCommand } from "citty";
+import type { Finding } from "../../../core/storage/repair/finding.ts";
+import { type VerifyReport, verifyBucket } from "../../../core/storage/repair/verify.ts";
+import type { VerifyState } from "../../../core/storage/repair/verify-progress.ts";
+import type { Bucket } from "../../../core/storage/store/bucket.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { INTERRUPTED } from "../../platform/stop-signals.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { Progress } from "../../terminal/progress.ts";
+import { parseDuration } from "../../terminal/time-flags.ts";
+import {
+  BUCKET_ARGS,
+  createReportWriter,
+  forEachBucket,
+  formatByteCount,
+  parseToolFlags,
+  QUIET_ARGS,
+  RESUME_ARGS,
+  runInterruptible,
+  toolArgs,
+} from "./bucket-tools.ts";
+import { readMarkedChunks } from "./marked-chunks.ts";
+import { ResumeFile } from "./resume-file.ts";
+
+const DEFAULT_GRACE = "1h";
+
+const args: ArgsDef = {
+  ...BUCKET_ARGS,
+  sample: {
+    type: "string",
+    description: "Read only this fraction of the objects; all are listed",
+    valueHint: "1%",
+  },
+  seed: {
+    type: "string",
+    description: "Seed for --sample; random by default",
+    valueHint: "N",
+  },
+  grace: {
+    type: "string",
+    description: `Minimum age at which an unindexed chunk is orphaned, ${DEFAULT_GRACE} unless given`,
+    valueHint: "1h",
+  },
+  ...RESUME_ARGS,
+  ...QUIET_ARGS,
+};
+
+export const command = defineCommand({
+  meta: {
+    name: "compact verify",
+    description: `Read a bucket and list what is missing, truncated, damaged or orphaned; exit code 1 when anything is
+
+Examples:
+  lokits compact verify --store file:///srv/loki
+  lokits compact verify --store s3://logs --sample 1%
+  lokits compact verify --store s3://logs --resume verify.json --output jsonl`,
+  },
+  args,
+  run: ({ rawArgs }) => runInterruptible((signal) => verify(toolArgs(rawArgs), signal)),
+});
+
+async function verify(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
+  const flags = parseToolFlags(rawArgs, { args });
+  const share = parseSampleRate(flags.text("sample"));
+  const grace = parseDuration("grace", flags.text("grace") ?? DEFAULT_GRACE);
+  return await forEachBucket(flags, (bucket) => verifyOne(bucket, { flags, share, grace, signal }));
+}
+
+interface VerifyRun {
+  readonly flags: Flags;
+  readonly share: number;
+  readonly grace: bigint;
+  readonly signal: AbortSignal;
+}
+
+async function verifyOne(
+  bucket: Bucket,
+  { flags, share, grace, signal }: VerifyRun,
+): Promise<number> {
+  const location = { store: flags.text("store"), config: flags.text("config.file") };
+  const resume = new ResumeFile<VerifyState>(flags.text("resume"), {
+    tool: "verify",
+    ...location,
+    share,
+  });
+  const state = await resume.load();
+  const seed = state?.seed ?? flags.count("seed") ?? runtime.random.int(0, 2 ** 31);
+  const progress = new Progress("verify", { quiet: flags.on("quiet"), unit: "objects" });
+  const emit = createReportWriter(flags, progress);
+  const report = await verifyBucket({
+    store: bucket.objects,
+    codecs: runtime.codecs,
+    clock: runtime.clock,
+    indexPrefix: bucket.indexPrefix,
+    sample: { share, seed },
+    graceMs: Number(grace / 1_000_000n),
+    schemaFromMs: bucket.schema?.[0]?.fromMs,
+    marked: readMarkedChunks(bucket.objects),
+    signal,
+    state,
+    onState: (reached) => resume.save(reached),
+    onObject: (bytes, total) => progress.add({ bytes, lines: 1, total }),
+    onFinding: (finding) => emit(finding, formatFinding(finding)),
+  });
+  await emit({ kind: "report", seed, ...report }, formatSummary(report));
+  if (!report.complete) return INTERRUPTED;
+  await resume.remove();
+  return report.sound ? 0 : 1;
+}
+
+function parseSampleRate(text: string | undefined): number {
+  if (text === undefined) return 1;
+  const [, number, percent] = /^(\d+(?:\.\d+)?)(%?)$/.exec(text) ?? [];
+  const share = Number(number) / (percent === "%" ? 100 : 1);
+  if (!(share > 0 && share <= 1))
+    throw new UsageError(`--sample is "${text}", want a part such as 1% or 0.01`);
+  return share;
+}
+
+function formatFinding({ kind, key, what }: Finding): string {
+  return `${kind.padEnd("truncated".length)}  ${key}  ${what}`;
+}
+
+function formatSummary(report: VerifyReport): string {
+  const { read, bytes, lines, listed, named, indexFiles, young, marked, findings, complete } =
+    report;
+  const { files, outdated, strays } = report.skipFiles;
+  const unused = [
+    ...(outdated > 0 ? [`${outdated} of another version`] : []),
+    ...(strays > 0 ? [`${strays} of chunks that are gone`] : []),
+  ];
+  const found = Object.entries(findings).filter(([, count]) => count > 0);
+  const okMessage = young > 0 ? "nothing else to tell" : "all is well";
+  const parts = [
+    `${read} of ${listed} chunks read, ${formatByteCount(bytes)}, ${lines} lines`,
+    `${named} named by ${indexFiles} index files`,
+    ...(young > 0 ? [`${young} that no index names yet: --grace 0s lists them`] : []),
+    ...(marked > 0 ? [`${marked} marked for deletion`] : []),
+    ...(files > 0 ? [[`${files} skip files`, ...unused].join(", ")] : []),
+    ...(unused.length > 0 ? ["compact skip-files mends them"] : []),
+    found.length === 0 ? okMessage : found.map(([kind, count]) => `${count} ${kind}`).join(", "),
+    ...(complete ? [] : ["interrupted"]),
+  ];
+  return parts.join("; ");
+}

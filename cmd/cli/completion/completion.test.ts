@@ -1,0 +1,89 @@
+/** Runs the completion scripts in real shells and renders the manual page with groff. */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { test } from "node:test";
+import { skipIfMissing } from "../../testing/external-programs.ts";
+import { inFolder, lokits } from "../../testing/process.ts";
+
+test("bash completes commands, tools, options and their values", async () => {
+  const { stdout: script } = await lokits(["completion", "bash"]);
+  const assertCompletes = (words: string[], expected: string[]) => {
+    const list = words.map((word) => `'${word}'`).join(" ");
+    const command = `COMP_WORDS=(lokits ${list}); COMP_CWORD=${words.length}; _lokits; echo "\${COMPREPLY[@]}"`;
+    const { stdout, stderr } = spawnSync("bash", ["-uc", `${script}\n${command}`], {
+      encoding: "utf8",
+    });
+    assert.deepEqual([stdout.trim().split(/\s+/).filter(Boolean), stderr], [expected, ""], list);
+  };
+  assertCompletes(["volume"], ["volume", "volume_range"]);
+  assertCompletes(["--addr", "http://x", "det"], ["detected-fields"]);
+  assertCompletes(["-q", "lab"], ["labels"]);
+  assertCompletes(["--org"], ["--org-id"]);
+  assertCompletes(["help", "ser"], ["serve", "series"]);
+  assertCompletes(["compact", "ver"], ["verify"]);
+  assertCompletes(["compact", "inspect", "--st"], ["--store"]);
+  assertCompletes(["compact", "--dry"], ["--dry-run"]);
+  assertCompletes(["delete", "create", "--fr"], ["--from"]);
+  assertCompletes(["serve", "--verify"], ["--verify-config"]);
+  assertCompletes(["query", "{}", "--inc"], ["--include-label", "--include-common-labels"]);
+  assertCompletes(["query", "-o", ""], ["default", "raw", "jsonl", "lines", "github", "pretty"]);
+  assertCompletes(["summary", "-o", ""], ["default", "markdown", "jsonl"]);
+  assertCompletes(["query", "--output", "=", "j"], ["jsonl"]);
+  assertCompletes(["query", "--timezone", "="], ["Local", "UTC"]);
+  // No flags are offered where a value is expected.
+  assertCompletes(["query", "{}", "--store", ""], []);
+  assertCompletes(["query", "{}", "--limit", "--l"], []);
+});
+
+test("fish completes commands, options and their values", {
+  skip: skipIfMissing("fish"),
+}, async () => {
+  await inFolder(async (cwd) => {
+    const { stdout: script } = await lokits(["completion", "fish"]);
+    await writeFile(join(cwd, "lokits.fish"), script);
+    const assertCompletes = (line: string, expected: string[]) => {
+      const run = spawnSync("fish", ["-Nc", `source lokits.fish; complete -C '${line}'`], {
+        cwd,
+        encoding: "utf8",
+      });
+      const words = run.stdout.trim().split("\n");
+      assert.deepEqual(words.map((word) => word.split("\t")[0]).sort(), expected, line);
+    };
+    assertCompletes("lokits volume", ["volume", "volume_range"]);
+    assertCompletes("lokits compact verify --st", ["--store"]);
+    assertCompletes("lokits query --output ", [
+      "default",
+      "github",
+      "jsonl",
+      "lines",
+      "pretty",
+      "raw",
+    ]);
+  });
+});
+
+test("the zsh script has valid syntax", { skip: skipIfMissing("zsh") }, async () => {
+  const { stdout: script } = await lokits(["completion", "zsh"]);
+  const { status, stderr } = spawnSync("zsh", ["-n"], { input: script, encoding: "utf8" });
+  assert.deepEqual([status, stderr], [0, ""]);
+});
+
+test("the manual page renders without warnings and its examples can be copied", {
+  skip: skipIfMissing("groff"),
+}, async () => {
+  const { stdout: page } = await lokits(["man"]);
+  assert.match(page, /^[\n\x20-\x7e]*$/, "groff reads ASCII");
+  const run = spawnSync("groff", ["-man", "-ww", "-Tutf8"], { input: page, encoding: "utf8" });
+  assert.deepEqual([run.status, run.stderr], [0, ""]);
+  // groff renders bold and underline as escape sequences or backspace overstrikes.
+  const text = run.stdout.replaceAll(/\x1b\[[0-9;]*m|.\x08/g, "");
+  for (const example of [
+    `lokits query '|~ "(?i)fatal"' build/*.log --fail-on-match`,
+    "lokits compact verify --store file:///srv/loki",
+    "-q, --quiet",
+    "--help",
+  ])
+    assert.ok(text.includes(example), example);
+});

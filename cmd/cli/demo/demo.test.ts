@@ -1,0 +1,62 @@
+/** End-to-end tests of `lokits demo` and the queries that it suggests. */
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readdir } from "node:fs/promises";
+import { test } from "node:test";
+import { inFolder, lokits, program } from "../../testing/process.ts";
+import { splitShellWords } from "../../testing/shell-words.ts";
+
+test("demo fills a folder, and each query that it prints finds something there", async () => {
+  await inFolder(async (cwd) => {
+    const { stdout, code } = await lokits(["demo"], { cwd });
+    assert.equal(code, 0);
+    assert.match(stdout, /^12602 lines of the last hour of a shop are in lokits-demo\./);
+    const commands = stdout.split("\n").filter((line) => line.startsWith("lokits "));
+    assert.equal(commands.length, 5);
+    const results = await Promise.all(
+      commands.map((command) => lokits(splitShellWords(command).slice(1), { cwd })),
+    );
+    for (const [index, command] of commands.entries()) {
+      assert.equal(results[index]!.code, 0, command);
+      assert.notEqual(results[index]!.stdout.trim(), "", command);
+    }
+    assert.match(results[1]!.stdout, /certificate of pay\.example has expired/);
+    assert.match(results[2]!.stdout, /payment failed/);
+  });
+});
+
+test("demo rejects a non-empty folder", async () => {
+  await inFolder(async (cwd) => {
+    await lokits(["demo", "a b"], { cwd });
+    const again = await lokits(["demo", "a b"], { cwd });
+    assert.equal(again.code, 1);
+    assert.match(again.stderr, /a b has files in it already: remove it, or name another folder/);
+  });
+});
+
+test("demo --serve serves the shop from a temporary directory, whatever the environment says", async () => {
+  await inFolder(async (cwd) => {
+    const [command, ...first] = program();
+    const env = { ...process.env, TMPDIR: cwd, LOKITS_CONFIG_FILE: "production.yaml" };
+    const child = spawn(command!, [...first, "demo", "--serve"], { cwd, env });
+    const closed = once(child, "close");
+    try {
+      const [url] = /http:\S+/.exec(
+        String(await Promise.race([once(child.stdout, "data"), closed])),
+      )!;
+      const response = await fetch(
+        `${url}loki/api/v1/top_values?field=service_name&query={__all__=~".*"}|detected_level="error"`,
+      );
+      assert.match(await response.text(), /"value":"payments","lines":102/);
+    } finally {
+      child.kill();
+    }
+    assert.equal((await closed)[0], 0);
+    assert.deepEqual(
+      (await readdir(cwd)).filter((name) => name.startsWith("lokits")),
+      [],
+    );
+  });
+});

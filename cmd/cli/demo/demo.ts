@@ -1,0 +1,96 @@
+/** `lokits demo`: a log to play with, and queries worth trying on it. */
+import { readdir } from "node:fs/promises";
+import { type ArgsDef, defineCommand } from "citty";
+import { msOf } from "../../../core/model/time.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { StoreSink } from "../../stores/import/sinks.ts";
+import { parseFlags, UsageError } from "../../terminal/flags.ts";
+import { writeStdout } from "../../terminal/output.ts";
+import { generateShopLogs } from "./shop-logs.ts";
+
+const FOLDER = "lokits-demo";
+
+const args: ArgsDef = {
+  folder: {
+    type: "positional",
+    description: `Directory to create (default ${FOLDER})`,
+    required: false,
+  },
+  serve: { type: "boolean", description: "Show the demo in the web UI of a temporary server" },
+  listen: {
+    type: "string",
+    valueHint: "[HOST:]PORT",
+    description: "Address for --serve; a free local port by default",
+  },
+};
+
+export const command = defineCommand({
+  meta: {
+    name: "demo",
+    description: `Generate an hour of sample logs and print queries to try
+
+The folder is a bucket as Loki writes them; no server is needed. Remove it when you are done.
+
+Examples:
+  lokits demo --serve
+  lokits demo
+  lokits demo /tmp/shop`,
+  },
+  args,
+  run: ({ rawArgs }) => demo(rawArgs),
+});
+
+async function demo(rawArgs: readonly string[]): Promise<number> {
+  const flags = parseFlags(rawArgs, { args });
+  const { positionals } = flags;
+  if (flags.on("serve")) {
+    if (positionals.length > 0)
+      throw new UsageError("--serve takes no folder; lokits serve --store FOLDER serves one");
+    return await (await import("./demo-server.ts")).serveDemo(flags.text("listen") || "0");
+  }
+  if (flags.text("listen")) throw new UsageError("--listen needs --serve");
+  const folder = positionals[0] ?? FOLDER;
+  if (!(await isEmptyOrMissing(folder))) {
+    throw new Error(`${folder} has files in it already: remove it, or name another folder`);
+  }
+  const sink = await StoreSink.open({ store: folder, config: undefined, tenant: undefined });
+  const streams = generateShopLogs(msOf(runtime.clock.now()));
+  await sink.send({ streams });
+  await sink.close();
+  const lines = streams.reduce((sum, { entries }) => sum + entries.length, 0);
+  await writeStdout(
+    `${lines} lines of the last hour of a shop are in ${folder}. What went wrong there?\n\n${formatSuggestions(folder)}\n# To see it in the web UI: lokits demo --serve\n`,
+  );
+  return 0;
+}
+
+async function isEmptyOrMissing(folder: string): Promise<boolean> {
+  try {
+    return (await readdir(folder)).length === 0;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return true;
+    throw error;
+  }
+}
+
+/** The suggested queries, each with the question that it answers. */
+export const QUESTIONS: readonly (readonly [question: string, query: string])[] = [
+  [
+    "Which part has errors, and since when?",
+    `'sum by (app) (count_over_time({app=~".+"} |= "error" [5m]))' --step 5m`,
+  ],
+  ["What does it say?", `'{app="payments"} | json | level != "info"' --forward --limit 3`],
+  ["What happened to one order?", `'{namespace="shop"} |= "A-1420"' --forward`],
+  [
+    "How long do people wait?",
+    `'quantile_over_time(0.95, {app="web"} | json | unwrap took_ms [5m]) by (path)' --step 5m`,
+  ],
+  ["What was logged around the first warning?", `'{app="payments"} |= "has expired"' -C 2`],
+];
+
+function formatSuggestions(folder: string): string {
+  const store = /^[\w./-]+$/.test(folder) ? folder : `'${folder.replaceAll("'", "'\\''")}'`;
+  return QUESTIONS.map(
+    ([question, query]) => `# ${question}\nlokits query ${query} --store ${store}\n`,
+  ).join("\n");
+}

@@ -1,0 +1,103 @@
+/**
+ * An hour of a small shop's logs: requests as JSON, orders as logfmt, payments as JSON, a database that
+ * writes plain text. Ten minutes of it go wrong, so that there is something to find.
+ */
+import type { Entry } from "../../../core/model/block.ts";
+import type { Labels } from "../../../core/model/labels.ts";
+import { nsOf } from "../../../core/model/time.ts";
+import { Random } from "../../../core/sim/random.ts";
+
+export interface ShopStream {
+  readonly labels: Labels;
+  readonly entries: Entry[];
+}
+
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+const ORDERS = 720;
+const VIEWS = 9_000;
+const PATHS = ["/", "/cart", "/products/12", "/products/47", "/products/88", "/search"] as const;
+
+/** The incident: the payment provider's certificate is expired during this period. */
+const INCIDENT_FROM_MS = 35 * MINUTE_MS;
+const INCIDENT_THROUGH_MS = 45 * MINUTE_MS;
+
+/** Generates the streams of the hour before `endMs`, deterministically. */
+export function generateShopLogs(endMs: number): ShopStream[] {
+  const shop = new Shop(endMs - HOUR_MS);
+  for (let view = 0; view < VIEWS; view++) shop.view();
+  for (let order = 0; order < ORDERS; order++) shop.order(order);
+  shop.provider();
+  return shop.streams();
+}
+
+class Shop {
+  readonly #startMs: number;
+  readonly #random = new Random(1);
+  readonly #entries = new Map<string, Entry[]>();
+
+  constructor(startMs: number) {
+    this.#startMs = startMs;
+  }
+
+  /** Logs one page view. */
+  view(): void {
+    const random = this.#random;
+    const path = random.pick(PATHS);
+    const tookMs = Math.round(4 + 30 * random.fraction() ** 3) + (path === "/search" ? 40 : 0);
+    const status = random.chance(0.01) ? 404 : 200;
+    const request = { method: "GET", path, status, took_ms: tookMs };
+    this.#log("web", random.int(0, HOUR_MS), JSON.stringify(request));
+  }
+
+  /** Logs one order in each service that handles it. */
+  order(number: number): void {
+    const random = this.#random;
+    const order = `A-${1000 + number}`;
+    const afterMs = ((number + random.fraction()) / ORDERS) * HOUR_MS;
+    const total = (5 + 120 * random.fraction()).toFixed(2);
+    const isIncident = afterMs >= INCIDENT_FROM_MS && afterMs < INCIDENT_THROUGH_MS;
+    const fails = isIncident && random.chance(0.8);
+    const tookMs = fails ? 3_000 : random.int(80, 200);
+    const selectMs = random.int(1, 10);
+
+    const received = `level=info msg="order received" order=${order} items=${random.int(1, 5)}`;
+    this.#log("checkout", afterMs, received);
+    this.#log("database", afterMs + 4, `duration: ${selectMs} ms  SELECT stock FOR '${order}'`);
+    const charge = fails
+      ? { level: "error", msg: "pay.example: timeout after 3s", order, total }
+      : { level: "info", msg: "charged", order, total };
+    this.#log("payments", afterMs + tookMs, JSON.stringify(charge));
+    const outcome = fails ? 'level=error msg="payment failed"' : 'level=info msg="order paid"';
+    this.#log("checkout", afterMs + tookMs + 2, `${outcome} order=${order} total=${total}`);
+    const status = fails ? 502 : 200;
+    const response = { method: "POST", path: "/checkout", status, took_ms: tookMs + 5, order };
+    this.#log("web", afterMs + tookMs + 5, JSON.stringify(response));
+  }
+
+  /** Logs the cause and the end of the incident. */
+  provider(): void {
+    const log = (afterMs: number, level: string, msg: string) =>
+      this.#log("payments", afterMs, JSON.stringify({ level, msg }));
+    log(INCIDENT_FROM_MS, "warn", "the certificate of pay.example has expired");
+    log(INCIDENT_THROUGH_MS, "info", "the certificate of pay.example was renewed");
+  }
+
+  streams(): ShopStream[] {
+    return Array.from(this.#entries, ([app, entries]) => ({
+      labels: [
+        ["app", app],
+        ["namespace", "shop"],
+      ],
+      entries: entries.sort((a, b) => Number(a.time - b.time)),
+    }));
+  }
+
+  #log(app: string, afterMs: number, line: string): void {
+    // The last orders finish after the hour ends.
+    if (afterMs >= HOUR_MS) return;
+    const entries = this.#entries.get(app) ?? [];
+    this.#entries.set(app, entries);
+    entries.push({ time: nsOf(Math.floor(this.#startMs + afterMs)), line, metadata: [] });
+  }
+}

@@ -1,0 +1,86 @@
+/** Follows the newest index table of a schema period to one chunk, and decodes it. */
+
+import { labelValue } from "../../../core/lib/labels/labels.ts";
+import { isBolt, periodAt, type SchemaPeriod } from "../../../core/model/schema.ts";
+import { literalTenant } from "../../../core/model/tenant.ts";
+import { chunkKey } from "../../../core/storage/chunk/keys.ts";
+import { checkObject } from "../../../core/storage/repair/check-object.ts";
+import type { Bucket } from "../../../core/storage/store/bucket.ts";
+import type { ChunkPlace } from "../../../core/storage/store/sink.ts";
+import { isBoltKey, TENANT_LABEL, tableNamed } from "../../../core/storage/tsdb/table.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { failure, ok, type Probe, type Result } from "./probe.ts";
+
+const VERIFY_FIX = "run `lokits compact verify` to list what is damaged or missing";
+const SCHEMA_FIX = "copy schema_config from the installation that wrote the bucket";
+
+export function chunkProbe(bucket: Bucket, period: SchemaPeriod): Probe {
+  const day = new Date(period.fromMs).toISOString().slice(0, 10);
+  return {
+    check: "chunk",
+    subject: `period ${day} (${period.store}, ${period.schema})`,
+    fix: `check that objects can be read, also through any proxy; then ${VERIFY_FIX}`,
+    run: async (signal) => {
+      for (const table of await bucket.files.tables()) {
+        if (tableNamed(bucket.schema ?? [], table)?.period !== period) continue;
+        const result = await checkTable(bucket, period, table, signal);
+        if (result !== undefined) return [result];
+      }
+      return [ok("has no chunks to read")];
+    },
+  };
+}
+
+/** Undefined when the table names no chunk that starts in the period. */
+async function checkTable(
+  bucket: Bucket,
+  period: SchemaPeriod,
+  table: string,
+  signal: AbortSignal,
+): Promise<Result | undefined> {
+  const {
+    folders: [folder = ""],
+    keys,
+  } = await bucket.files.folder(table);
+  const tenantKeys = folder === "" ? [] : (await bucket.files.folder(`${table}/${folder}`)).keys;
+  const all = [...keys, ...tenantKeys];
+  const files = all.filter((key) => isBoltKey(key) === isBolt(period));
+  if (files.length === 0 && all.length > 0)
+    return failure(`${all[0]} is no ${period.store} index`, SCHEMA_FIX);
+  for (const key of files) {
+    signal.throwIfAborted();
+    const file = await bucket.files.open(key);
+    for (const { labels, fingerprint, chunks } of file?.reader.wholeSeries() ?? []) {
+      const ref = chunks.findLast(({ fromMs }) => periodAt(bucket.schema ?? [], fromMs) === period);
+      const tenant = literalTenant(file?.common ? labelValue(labels, TENANT_LABEL) : folder);
+      if (ref !== undefined)
+        return await checkChunk(bucket, period, { tenant, fingerprint, ref }, signal);
+    }
+  }
+  return undefined;
+}
+
+async function checkChunk(
+  { chunks }: Bucket,
+  period: SchemaPeriod,
+  location: ChunkPlace,
+  signal: AbortSignal,
+): Promise<Result> {
+  const { tenant, fingerprint, ref } = location;
+  const key = chunks.keyOf(location);
+  const naming = await chunks.namingOf(location);
+  const bytes = naming && (await chunks.part(location, undefined, signal));
+  if (naming === undefined || bytes === undefined) {
+    return failure(
+      `the index names ${key}, which is missing`,
+      `compare chunk_delimiter and the order of bucketnames with Loki's, and look for a lifecycle rule; then ${VERIFY_FIX}`,
+    );
+  }
+  if (chunkKey(naming, tenant, fingerprint, ref) !== key)
+    return failure(`chunks are named as in schema ${naming}, not ${period.schema}`, SCHEMA_FIX);
+  const named = { object: key, key, name: { tenant, fingerprint, ...ref } };
+  const { findings, lines } = await checkObject(named, bytes, undefined, runtime.codecs);
+  return findings.length === 0
+    ? ok(`read ${key}; lines: ${lines}`)
+    : failure(`${key} is damaged: ${findings[0]!.what}`, VERIFY_FIX);
+}

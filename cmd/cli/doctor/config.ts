@@ -1,0 +1,42 @@
+/** Probes that need only the configuration and local files. */
+import type { Config } from "../../../core/config/config.ts";
+import { unauthenticatedPorts } from "../../server/auth/open-ports.ts";
+import type { CheckedSettings } from "../../server/config.ts";
+import { startProblems } from "../../server/start-files.ts";
+import { failure, ok, type Probe, warning } from "./probe.ts";
+
+export function configProbe(settings: CheckedSettings): Probe {
+  const fix = "correct the setting, or provide the file or folder that it names";
+  return {
+    check: "config",
+    subject: settings.loaded.file ?? "built in",
+    fix,
+    run: async () => {
+      const problems = Object.values(await startProblems(settings)).flat();
+      const warnings = [...settings.warnings, ...settings.limits.overrides.warnings];
+      return [
+        ...(problems.length === 0
+          ? [ok("valid")]
+          : problems.map((text) => failure(`a start would fail: ${text}`, fix))),
+        ...warnings.map((text) =>
+          warning(text, "review the setting that is named; the server starts with this warning"),
+        ),
+      ];
+    },
+  };
+}
+
+export function portsProbe(config: Config): Probe {
+  return {
+    check: "ports",
+    subject: "listeners",
+    fix: "correct the server and memberlist blocks",
+    run: async () => {
+      const open = (await unauthenticatedPorts(config)).filter(({ isLoopback }) => !isLoopback);
+      if (open.length === 0) return [ok("none is open to other machines without authentication")];
+      return open.map(({ protocol, address, fix }) =>
+        warning(`${protocol} ${address} serves unauthenticated callers`, fix),
+      );
+    },
+  };
+}

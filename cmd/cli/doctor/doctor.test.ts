@@ -1,0 +1,321 @@
+/** One healthy setup, with MinIO, memcached and a running member, and one mistake at a time planted in it. */
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { systemResolver } from "../../../adapters/cluster/dns/resolver.ts";
+import { isolateAwsEnvironment } from "../../../scripts/integration/aws-environment.ts";
+import { startMemcached } from "../../../scripts/integration/daemon.ts";
+import { startFaultyProxy } from "../../../scripts/integration/faulty-proxy.ts";
+import { freePorts } from "../../../scripts/integration/free-port.ts";
+import { startMinio, WITHOUT_MINIO } from "../../../scripts/integration/minio.ts";
+import type { S3Service } from "../../../scripts/integration/s3-service.ts";
+import { startTokenServer } from "../../../scripts/integration/token-server.ts";
+import { openS3Options } from "../../stores/s3.ts";
+import { skipIfMissing } from "../../testing/external-programs.ts";
+import { lokits, startServer } from "../../testing/process.ts";
+import type { Finding } from "./probe.ts";
+import { runChecks } from "./run-checks.ts";
+
+const minio = skipIfMissing("memcached") ? undefined : await startMinio();
+if (minio === undefined) test("doctor", { skip: skipIfMissing("memcached") || WITHOUT_MINIO });
+else await doctorTests(minio);
+
+async function doctorTests(minio: Required<S3Service>): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), "lokits-doctor-"));
+  const port = await freePorts(5);
+  const closed = `127.0.0.1:${port + 4}`;
+  const memcached = await startMemcached(`127.0.0.1:${port + 3}`);
+  const proxy = await startFaultyProxy(
+    minio.endpoint,
+    { slowDown: 0, silence: 0, reset: 0, flip: 0 },
+    1,
+  );
+  const receiver = await startTokenServer(({ path, headers }) => {
+    const status = { "/api/v2/status": 200, "/write": 405 }[path] ?? 404;
+    return new Response("", { status: headers["authorization"] === "Bearer right" ? status : 401 });
+  });
+  await minio.makeBucket("logs");
+  const aws = {
+    endpoint: proxy.endpoint,
+    region: "us-east-1",
+    bucketnames: "logs",
+    access_key_id: minio.keys.accessKeyId,
+    secret_access_key: minio.keys.secretAccessKey,
+  };
+  const period = { store: "tsdb", object_store: "s3", index: { prefix: "index_", period: "24h" } };
+  mkdirSync(join(folder, "rules"));
+  const healthy = JSON.stringify({
+    auth_enabled: false,
+    server: {
+      http_listen_address: "127.0.0.1",
+      grpc_listen_address: "127.0.0.1",
+      grpc_listen_port: port,
+    },
+    common: {
+      path_prefix: folder,
+      instance_addr: "127.0.0.1",
+      replication_factor: 1,
+      ring: { kvstore: { store: "memberlist" } },
+      compactor_grpc_address: `127.0.0.1:${port}`,
+    },
+    memberlist: {
+      bind_addr: ["127.0.0.1"],
+      bind_port: port + 2,
+      join_members: [`127.0.0.1:${port + 1}`],
+      cluster_label: "ours",
+    },
+    limits_config: { query_timeout: "2m" },
+    ingester: { lifecycler: { min_ready_duration: "0s" } },
+    schema_config: {
+      configs: [
+        { from: "2020-01-01", schema: "v11", ...period },
+        { from: "2024-01-01", schema: "v13", ...period },
+      ],
+    },
+    storage_config: {
+      aws,
+      object_prefix: "prod",
+      boltdb_shipper: { index_gateway_client: { server_address: closed } },
+    },
+    chunk_store_config: {
+      chunk_cache_config: { memcached_client: { addresses: memcached.address } },
+    },
+    ruler: {
+      storage: { type: "local", local: { directory: join(folder, "rules") } },
+      alertmanager_url: receiver.url,
+      alertmanager_client: { credentials: "right" },
+      remote_write: {
+        enabled: true,
+        clients: { main: { url: `${receiver.url}/write`, bearer_token: "right" } },
+      },
+    },
+  });
+  const file = join(folder, "healthy.yaml");
+  writeFileSync(file, healthy);
+  const stdin = "2023-05-01T10:00:00Z old\n2024-05-01T10:00:00Z new\n";
+  const store = `s3://logs/prod?endpoint=${minio.endpoint}&region=${aws.region}`;
+  const env = {
+    AWS_ACCESS_KEY_ID: aws.access_key_id,
+    AWS_SECRET_ACCESS_KEY: aws.secret_access_key,
+    AWS_PROFILE: "",
+  };
+  const ingested = await lokits(
+    ["ingest", "--label", "app=a", "--store", store, "--config.file", file, "-"],
+    { stdin, env },
+  );
+  assert.equal(ingested.code, 0, ingested.stderr);
+  const memberArgs = [
+    `-config.file=${file}`,
+    "-target=ingester",
+    `-memberlist.bind-port=${port + 1}`,
+    `-s3.endpoint=${minio.endpoint}`,
+  ];
+  const member = await startServer(memberArgs, { cwd: folder });
+  const bucket = await openS3Options({ ...aws, endpoint: minio.endpoint }, {});
+  const chunk = (await Array.fromAsync(bucket.list("prod/fake/")))[0]!.key;
+
+  // Isolate the test from DNS and from this machine's credentials.
+  const restoreAws = isolateAwsEnvironment();
+  const { addresses } = systemResolver;
+  systemResolver.addresses = async (host) =>
+    host === "127.0.0.1" ? [host] : Promise.reject(new Error(`${host}: ENOTFOUND`));
+  after(async () => {
+    systemResolver.addresses = addresses;
+    restoreAws();
+    await member.stop("SIGKILL");
+    await Promise.all([
+      memcached.stop(),
+      proxy.close(),
+      receiver[Symbol.asyncDispose](),
+      minio.close(),
+    ]);
+    rmSync(folder, { recursive: true });
+  });
+
+  /** Asserts that there is at least one problem and that all match `expected`. */
+  async function assertReported(
+    expected: RegExp,
+    text = healthy,
+    lokiVersion = "2.9.1",
+  ): Promise<void> {
+    const planted = join(folder, "planted.yaml");
+    writeFileSync(planted, text);
+    const findings = await Array.fromAsync(
+      runChecks([`-config.file=${planted}`], { timeoutMs: 100_000, lokiVersion }),
+    );
+    const problems = findings.filter((finding) => finding.status !== "ok");
+    assert.notDeepEqual(problems, []);
+    for (const { status, check, message, fix } of problems)
+      assert.match(`${status} ${check}: ${message} -> ${fix}`, expected);
+    assert.ok(!JSON.stringify(findings).includes(aws.secret_access_key));
+  }
+
+  test("a healthy setup passes every check, and doctor only reads", async () => {
+    const before = proxy.requests.length;
+    const { code, stdout } = await lokits([
+      "doctor",
+      `-config.file=${file}`,
+      "--loki-version",
+      "2.9.1",
+      "-o",
+      "jsonl",
+      "--strict",
+      "-timeout=100s",
+    ]);
+    assert.equal(code, 0, stdout);
+    const findings = stdout
+      .trim()
+      .split("\n")
+      .map((line) => JSON.parse(line) as Finding);
+    assert.equal(
+      findings.map(({ check }) => check).join(" "),
+      "config loki ports storage chunk chunk deletes storage ring peer cache alertmanager remote-write",
+    );
+    assert.equal(stdout.match(/read fake.*lines: 1/g)?.length, 2);
+    assert.match(stdout, /1 of 1 ingesters/);
+    assert.deepEqual(
+      proxy.requests.slice(before).filter((request) => !request.startsWith("GET ")),
+      [],
+    );
+  });
+
+  test("an error exits with 1 and prints its fix; an invalid flag exits with 2", async () => {
+    const { code, stdout } = await lokits(["doctor", "-config.file", file, "-s3.buckets=other"]);
+    assert.equal(code, 1);
+    assert.match(
+      stdout,
+      /^error +storage .*NoSuchBucket.*\n +fix: correct the name of the bucket/m,
+    );
+    assert.equal((await lokits(["doctor", "--output", "xml"])).code, 2);
+  });
+
+  const mistakes: [name: string, right: string | RegExp, wrong: string, wanted: RegExp][] = [
+    ["a misspelt key", "auth_enabled", "auth_enabld", /^error config: .*auth_enabld/s],
+    [
+      "a wrong secret",
+      aws.secret_access_key,
+      "wrong",
+      /^error storage: .*SignatureDoesNotMatch.* -> correct the key/,
+    ],
+    [
+      "no credentials",
+      /,"access_key_id[^}]*/g,
+      "",
+      /^error storage: .*NoCredentials.* -> give this process/,
+    ],
+    [
+      "a wrong endpoint",
+      proxy.endpoint,
+      `http://${closed}`,
+      /^error storage: .* -> check the endpoint/,
+    ],
+    ["a wrong object prefix", '"prod"', '"prd"', /^error storage: .*some at prod.index/],
+    [
+      "a wrong index prefix",
+      '"index_"',
+      '"loki_"',
+      /^error storage: 2 of 2 index tables belong to no schema period/,
+    ],
+    ["a wrong schema version", "v11", "v12", /^error chunk: chunks are named as in schema v11/],
+    [
+      "an unknown seed",
+      `127.0.0.1:${port + 1}`,
+      "members.invalid",
+      /^error ring: members.invalid: ENOTFOUND -> correct the name/,
+    ],
+    ["a wrong cluster label", '"ours"', '"theirs"', /^error ring: .*another label/],
+    [
+      "a wrong ring prefix",
+      '"store":"memberlist"',
+      '"store":"memberlist","prefix":"x/"',
+      /^error ring: .*not x.ring/,
+    ],
+    [
+      "a Consul that is down",
+      '"store":"memberlist"',
+      `"store":"consul","consul":{"host":"${closed}"}`,
+      /^error ring: Consul/,
+    ],
+    ["too few ingesters", '_factor":1', '_factor":3', /^error ring: .*factor 3 needs 2/],
+    ["a wrong compactor address", `127.0.0.1:${port}`, closed, /^error peer: .*ECONNREFUSED/],
+    [
+      "a cache that is down",
+      memcached.address,
+      `${memcached.address},${closed}`,
+      /^error cache: .*ECONNREFUSED/,
+    ],
+    [
+      "a cache that is none",
+      memcached.address,
+      new URL(minio.endpoint).host,
+      /^error cache: .*does not answer as memcached/,
+    ],
+    [
+      "a wrong Alertmanager path",
+      `${receiver.url}"`,
+      `${receiver.url}/api/v2/alerts"`,
+      /^error alertmanager: .*404/,
+    ],
+    [
+      "a wrong Alertmanager token",
+      'credentials":"right',
+      'credentials":"no',
+      /^error alertmanager: .*401 -> .*alertmanager_client/,
+    ],
+    ["a wrong remote write token", 'token":"right', 'token":"no', /^error remote-write: .*401/],
+    [
+      "an open port",
+      'grpc_listen_address":"127.0.0.1',
+      'grpc_listen_address":"0.0.0.0',
+      /^warning ports: gRPC 0.0.0.0.*cluster_auth/,
+    ],
+    [
+      "a secret that Loki lacks",
+      '"auth_enabled"',
+      `"cluster_auth":{"secret":"${"s".repeat(32)}"},"auth_enabled"`,
+      /^error (loki|ring): .*secret/,
+    ],
+  ];
+  for (const [name, right, wrong, expected] of mistakes)
+    test(`doctor reports ${name}`, () =>
+      assertReported(expected, healthy.replaceAll(right, wrong)));
+
+  test("doctor reports an unsafe Loki release", async () => {
+    await assertReported(/^error loki: .*(schema v13|before 2.9)/, healthy, "2.8.4");
+    await assertReported(/^warning loki: .*compatibility=3/, healthy, "3.7.6");
+    await assertReported(
+      /^error loki: .*twice/,
+      healthy.replace("{", '{"compatibility":"3",'),
+      "3.4",
+    );
+  });
+
+  test("doctor reports damaged and missing chunks", async () => {
+    const bytes = (await bucket.get(chunk))!;
+    try {
+      await bucket.put(chunk, bytes.subarray(0, -9));
+      await assertReported(/^error chunk: .*is damaged.*compact verify/);
+      await bucket.delete(chunk);
+      await assertReported(/^error chunk: .*which is missing.*chunk_delimiter/);
+    } finally {
+      await bucket.put(chunk, bytes);
+    }
+  });
+
+  test("doctor reports Loki's pending deletes, as an error if they would be dropped", async () => {
+    const key = "prod/index/delete_requests/delete_requests.gz";
+    await bucket.put(
+      key,
+      readFileSync(new URL("../../../fixtures/loki-compactor/delete_requests.gz", import.meta.url)),
+    );
+    try {
+      await assertReported(/^error deletes: .*t.cbb858bf.*retention_enabled/);
+      const applied = healthy.replace("{", '{"compactor":{"retention_enabled":true},');
+      await assertReported(/^warning deletes: .*t.cbb858bf.*takes them over/, applied);
+    } finally {
+      await bucket.delete(key);
+    }
+  });
+}

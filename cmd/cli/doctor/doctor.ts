@@ -1,0 +1,100 @@
+/** `lokits doctor`: the command line and the report. */
+import { type ArgsDef, defineCommand } from "citty";
+import { parseGoDuration } from "../../../core/lib/go/duration.ts";
+import { msOf } from "../../../core/model/time.ts";
+import { programState } from "../../platform/program-state.ts";
+import { parseFlags, UsageError } from "../../terminal/flags.ts";
+import { print } from "../../terminal/output.ts";
+import type { Finding } from "./probe.ts";
+
+const DOCTOR_ARGS: ArgsDef = {
+  "loki-version": {
+    type: "string",
+    description: "The Loki release that shares the cluster or the bucket",
+    valueHint: "X.Y[.Z]",
+  },
+  output: { type: "string", alias: "o", description: "default or jsonl", valueHint: "MODE" },
+  strict: { type: "boolean", description: "Exit with 1 for warnings too" },
+  timeout: {
+    type: "string",
+    description: "Limit for each check; default: 30s",
+    valueHint: "DURATION",
+  },
+};
+
+export const command = defineCommand<ArgsDef>({
+  meta: {
+    name: "doctor",
+    description: `Check a configuration against the services it names
+
+It only reads, and joins no ring. Give it the flags and the environment of the server. The exit code is 1 if it finds an error.
+
+Examples:
+  lokits doctor -config.file=/etc/loki/config.yaml -config.expand-env
+  lokits doctor -config.file=loki.yaml --loki-version 3.5 --output jsonl`,
+  },
+  args: {
+    "config.file": { type: "string", description: "The server's configuration", valueHint: "FILE" },
+    ...DOCTOR_ARGS,
+  },
+  run: ({ rawArgs }) => doctor(rawArgs),
+});
+
+async function doctor(rawArgs: readonly string[]): Promise<number> {
+  const { own, serverArgs } = splitArguments(rawArgs);
+  const flags = parseFlags(own, { args: DOCTOR_ARGS });
+  const output = flags.text("output") ?? "default";
+  if (output !== "default" && output !== "jsonl")
+    throw new UsageError(`--output is "${output}", want default or jsonl`);
+  const timeoutMs = readTimeout(flags.text("timeout") ?? "30s");
+  const { runChecks } = await import("./run-checks.ts");
+  const counts = { ok: 0, warning: 0, error: 0 };
+  const onWait = (what: string) => console.error(`waiting for ${what}`);
+  for await (const finding of runChecks(serverArgs, {
+    timeoutMs,
+    lokiVersion: flags.text("loki-version"),
+    onWait,
+  })) {
+    counts[finding.status]++;
+    await print([output === "jsonl" ? JSON.stringify(finding) : formatFinding(finding)]);
+  }
+  console.error(`passed: ${counts.ok}, warnings: ${counts.warning}, errors: ${counts.error}`);
+  const code = counts.error > 0 || (flags.on("strict") && counts.warning > 0) ? 1 : 0;
+  // A check that timed out may still hold a connection.
+  if (programState.isProgram) setTimeout(() => process.exit(code), 200).unref();
+  return code;
+}
+
+/** Separates doctor's flags from the server's. Both kinds may have a single dash. */
+function splitArguments(args: readonly string[]) {
+  const own: string[] = [];
+  const serverArgs: string[] = [];
+  for (let index = 0; index < args.length; index++) {
+    const [, flagName = "", value = ""] = /^--?([^=]+)(=.*)?$/s.exec(args[index]!) ?? [];
+    const name = flagName === "o" ? "output" : flagName;
+    if (!Object.hasOwn(DOCTOR_ARGS, name)) {
+      serverArgs.push(args[index]!);
+      continue;
+    }
+    own.push(`--${name}${value}`);
+    if (value === "" && DOCTOR_ARGS[name]!.type === "string" && index + 1 < args.length)
+      own.push(args[++index]!);
+  }
+  return { own, serverArgs };
+}
+
+function readTimeout(text: string): number {
+  try {
+    const ms = msOf(parseGoDuration(text));
+    if (ms > 0) return ms;
+  } catch {
+    // Reported below.
+  }
+  throw new UsageError(`--timeout is "${text}", want a duration such as 30s`);
+}
+
+function formatFinding(finding: Finding): string {
+  const { status, check, subject, message } = finding;
+  const text = `${status.padEnd(8)}${check} ${subject}: ${message}${finding.status === "ok" ? "" : `\nfix: ${finding.fix}`}`;
+  return text.replaceAll("\n", "\n        ");
+}

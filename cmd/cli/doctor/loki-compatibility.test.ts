@@ -1,0 +1,29 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Config } from "../../../core/config/config.ts";
+import type { Value } from "../../../core/config/value.ts";
+import { SCHEMA_V13 } from "../../../core/server/grpc/testing/ingesters.ts";
+import { checkSharedCluster, parseLokiVersion } from "./loki-compatibility.ts";
+
+function findings(version: string, settings: Record<string, Value>, store = "tsdb"): string {
+  const config = new Config([new Map(Object.entries(settings))]);
+  const results = checkSharedCluster(
+    config,
+    [{ ...SCHEMA_V13[0]!, store }],
+    parseLokiVersion(version),
+  );
+  return Array.from(results, ({ message }) => message).join("\n");
+}
+
+test("only unsafe combinations of Loki release and settings are reported", () => {
+  assert.equal(findings("2.9.1", {}, "boltdb-shipper"), "");
+  assert.equal(findings("3.4.6", { compatibility: "3.4" }), "");
+  assert.equal(findings("3.7.6", { compatibility: "3" }), "");
+  assert.match(findings("3.7.6", { compatibility: "3.4" }), /twice/);
+  assert.match(findings("3.7.6", { "query_range.shard_aggregations": "approx_topk" }), /sketches/);
+  assert.match(
+    findings("2.9.1", { "index_gateway.mode": "ring" }, "boltdb-shipper"),
+    /index gateway/,
+  );
+  assert.match(findings("2.9.1", { "ingester.query_store_max_look_back_period": -1n }), /disk/);
+});

@@ -1,0 +1,113 @@
+/** Resolves the names of other roles and of memcached servers, and connects to each address. */
+
+import { once } from "node:events";
+import { connect, type Socket } from "node:net";
+import { connectMemcached } from "../../../adapters/memcached/server-connection.ts";
+import type { Config } from "../../../core/config/config.ts";
+import { KEYS } from "../../../core/config/keys.ts";
+import { unusedWhy } from "../../../core/config/unused.ts";
+import { splitEntries, splitHost } from "../../../core/lib/net/members.ts";
+import { isBolt, type Schema } from "../../../core/model/schema.ts";
+import { SILENT } from "../../../core/ports/journal.ts";
+import { trustSystemAuthorities } from "../../platform/ca-certificates.ts";
+import { addressLookup } from "../../platform/names.ts";
+import { MEMCACHED_PORT, memcachedTls, serverNames } from "../../server/storage/caches.ts";
+import { ok, type Probe } from "./probe.ts";
+
+const GRPC_PEERS = [
+  "frontend.scheduler_address",
+  "frontend_worker.scheduler_address",
+  "frontend_worker.frontend_address",
+  "ruler.evaluation.query_frontend.address",
+  "common.compactor_grpc_address",
+];
+/** A webhook is not sent a request, because any request might trigger it. */
+const HTTP_PEERS = [
+  "common.compactor_address",
+  "frontend.downstream_url",
+  "frontend.tail_proxy_url",
+  "ruler.webhook_url",
+];
+
+export function peerProbes(config: Config, schema: Schema): Probe[] {
+  // Charts set both; only that of the newest period is used.
+  const shipper = isBolt(schema.at(-1)) ? "boltdb_shipper" : "tsdb_shipper";
+  const grpcPeers = [
+    ...GRPC_PEERS,
+    `storage_config.${shipper}.index_gateway_client.server_address`,
+  ];
+  const probe = (key: string, name: () => string): Probe => ({
+    check: "peer",
+    subject: key,
+    fix: "correct the address, or start that service",
+    run: async (signal) => {
+      const addresses = await addressLookup(name(), SILENT)();
+      await reachAny(addresses, async (address) => {
+        await once(closeOnAbort(signal, connect(splitHost(address, 0))), "connect");
+      });
+      return [ok(`${name()} accepts connections`)];
+    },
+  });
+  return [
+    ...grpcPeers.flatMap((key) =>
+      splitEntries(config.text(key)).map((name) => probe(key, () => name)),
+    ),
+    ...HTTP_PEERS.filter((key) => config.text(key) !== "").map((key) =>
+      probe(key, () => hostAndPort(config.text(key))),
+    ),
+  ];
+}
+
+export function cacheProbes(config: Config): Probe[] {
+  const suffix = ".memcached_client.addresses";
+  const blocks = [...KEYS.keys()]
+    .filter((key) => key.endsWith(suffix) && unusedWhy(key) === undefined)
+    .map((key) => key.slice(0, -suffix.length));
+  return blocks.flatMap((block) =>
+    splitEntries(serverNames(config, block)).map(
+      (name): Probe => ({
+        check: "cache",
+        subject: block,
+        fix: `correct the address or the TLS settings in ${block}.memcached_client, or start memcached at ${name}`,
+        run: async (signal) => {
+          const tls = memcachedTls(config, block);
+          if (tls !== undefined) await trustSystemAuthorities();
+          await reachAny(await addressLookup(name, SILENT, MEMCACHED_PORT)(), async (address) => {
+            const socket = closeOnAbort(
+              signal,
+              connectMemcached({ ...splitHost(address, 0), tls }),
+            );
+            // Proxies of memcached know this command too.
+            socket.write("get lokits-doctor\r\n");
+            const [response] = await Promise.race([once(socket, "data"), once(socket, "close")]);
+            if (!/^(END|VALUE)/.test(String(response)))
+              throw new Error(`${address} does not answer as memcached`);
+          });
+          return [ok(`memcached answers at ${name}`)];
+        },
+      }),
+    ),
+  );
+}
+
+/** One is enough: a name may have addresses of both IP families while its server listens on one. */
+async function reachAny(
+  addresses: readonly string[],
+  reach: (address: string) => Promise<void>,
+): Promise<void> {
+  await Promise.any(addresses.map(reach)).catch((error: AggregateError) =>
+    Promise.reject(error.errors[0]),
+  );
+}
+
+function closeOnAbort(signal: AbortSignal, socket: Socket): Socket {
+  signal.addEventListener("abort", () => socket.destroy());
+  return socket.on("error", () => {});
+}
+
+function hostAndPort(address: string): string {
+  const { hostname, port, protocol } = new URL(
+    address.includes("://") ? address : `http://${address}`,
+  );
+  return `${hostname}:${port || (protocol === "https:" ? 443 : 80)}`;
+}

@@ -1,0 +1,79 @@
+/** One read-only check, and what it finds. */
+import { withTimeout } from "../../../core/ruler/timeout.ts";
+import { runtime } from "../../platform/runtime.ts";
+
+export type Result =
+  | { readonly status: "ok"; readonly message: string }
+  | { readonly status: "warning" | "error"; readonly message: string; readonly fix: string };
+
+export const ok = (message: string): Result => ({ status: "ok", message });
+export const warning = (message: string, fix: string): Result => ({
+  status: "warning",
+  message,
+  fix,
+});
+export const failure = (message: string, fix: string): Result => ({
+  status: "error",
+  message,
+  fix,
+});
+
+export interface Probe {
+  readonly check:
+    | "config"
+    | "storage"
+    | "chunk"
+    | "deletes"
+    | "ring"
+    | "peer"
+    | "cache"
+    | "alertmanager"
+    | "remote-write"
+    | "ports"
+    | "loki";
+  /** The setting, store or address that is checked. */
+  readonly subject: string;
+  /** The suggested fix if `run` throws an error that is not in COMMON_FIXES. */
+  readonly fix: string;
+  /** The signal is aborted when the probe is over. */
+  run(signal: AbortSignal): Promise<readonly Result[]>;
+}
+
+export type Finding = Pick<Probe, "check" | "subject"> & Result;
+
+/** Suggested fixes by system or object store error code. */
+const COMMON_FIXES: readonly (readonly [RegExp, string])[] = [
+  [/NoCredentials/, "give this process the keys, or the service account and role, that Loki has"],
+  [/ENOTFOUND|EAI_AGAIN|ESERVFAIL/, "correct the name, or run the check where the server runs"],
+  [
+    /UNABLE_TO_VERIFY|SELF_SIGNED|UNABLE_TO_GET_ISSUER|self.signed|unable to verify/,
+    "put the authority's certificate into /etc/ssl/certs, or name it in SSL_CERT_FILE or the client's CA setting",
+  ],
+  [/ALTNAME/, "use a host name that the certificate has, or set the client's TLS server name"],
+  [/NoSuchBucket/, "correct the name of the bucket, or create it"],
+  [
+    /SignatureDoesNotMatch|InvalidAccessKeyId|AuthenticationFailed/,
+    "correct the key and its secret; variables in the file need -config.expand-env",
+  ],
+  [
+    /AccessDenied|AuthorizationPermissionMismatch/,
+    "allow list, get, put and delete (s3:ListBucket, s3:GetObject, s3:PutObject, s3:DeleteObject)",
+  ],
+];
+
+/** Never rejects. */
+export async function runProbe(
+  { check, subject, fix, run }: Probe,
+  timeoutMs: number,
+): Promise<Finding[]> {
+  const results = await withTimeout({ clock: runtime.clock, ms: timeoutMs }, run).catch(
+    (error: unknown) => [diagnose(error, fix)],
+  );
+  return results.map((result) => ({ check, subject, ...result }));
+}
+
+export function diagnose(error: unknown, defaultFix: string): Result {
+  const { code = "", message = String(error) } = error as { code?: string; message?: string };
+  const text = message.includes(code) ? message : `${code}: ${message}`;
+  return failure(text, COMMON_FIXES.find(([cause]) => cause.test(text))?.[1] ?? defaultFix);
+}

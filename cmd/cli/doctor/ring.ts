@@ -1,0 +1,130 @@
+/** Reads the rings from memberlist, Consul or etcd without joining them. */
+import { openTcpTransport } from "../../../adapters/cluster/memberlist/tcp.ts";
+import { Envelope } from "../../../core/cluster/memberlist/envelope.ts";
+import { fetchMemberState } from "../../../core/cluster/memberlist/fetch-state.ts";
+import { KeyValueStore } from "../../../core/cluster/memberlist/key-value-store.ts";
+import { decodeRing, toMembers } from "../../../core/cluster/ring/codec.ts";
+import { GossipRingStore, ringCodec } from "../../../core/cluster/ring/gossip-store.ts";
+import type { Config } from "../../../core/config/config.ts";
+import { SILENT } from "../../../core/ports/journal.ts";
+import { RING_KEYS, type RingMembers, type RingName } from "../../../core/ports/ring.ts";
+import { ringConfig, ringHome, ringKey } from "../../../core/server/settings/ring-settings.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { clusterAuth } from "../../server/auth/cluster-auth.ts";
+import { readMemberTls } from "../../server/cluster/member-tls.ts";
+import { openKeyValue } from "../../server/cluster/ring-stores.ts";
+import { includesPeer, resolveSeeds } from "../../server/cluster/seeds.ts";
+import { diagnose, failure, ok, type Probe, type Result, warning } from "./probe.ts";
+
+const DIAL_MS = 5000;
+const GOSSIP_FIX =
+  "check memberlist.join_members, cluster_label, TLS and cluster_auth, and that a member runs";
+
+export function ringProbes(config: Config): Probe[] {
+  if (ringHome(config, "ingester") === undefined) return [];
+  // Each key-value server gets one probe, preferably of the ingester ring.
+  const probes = new Map<string, Probe>();
+  for (const name of new Set(["ingester", ...Object.keys(RING_KEYS)] as RingName[])) {
+    const { store, block } = ringHome(config, name)!;
+    if (store === "memberlist") {
+      probes.set(store, {
+        check: "ring",
+        subject: store,
+        fix: GOSSIP_FIX,
+        run: () => checkGossip(config),
+      });
+      continue;
+    }
+    const subject = `${store} ${config.value(`${block}.${store}.${store === "etcd" ? "endpoints" : "host"}`)}`;
+    const run = async (signal: AbortSignal) => {
+      const server = await openKeyValue(config, block, signal, store);
+      const members = toMembers(decodeRing((await server.get(ringKey(config, name))).bytes));
+      return name === "ingester" ? checkIngesters(config, members) : [ok("answers")];
+    };
+    const fix = `check the address and the credentials in ${block}.${store}`;
+    if (!probes.has(subject)) probes.set(subject, { check: "ring", subject, fix, run });
+  }
+  return [...probes.values()];
+}
+
+async function checkGossip(config: Config): Promise<Result[]> {
+  const { addresses, failures } = await resolveSeeds(config);
+  const unresolved = failures.map((error) => diagnose(error, "correct memberlist.join_members"));
+  const tls = await readMemberTls(config);
+  const transport = await openTcpTransport({
+    hosts: [],
+    port: 0,
+    dialTimeoutMs: DIAL_MS,
+    writeTimeoutMs: DIAL_MS,
+    ...(tls && { tls }),
+  });
+  const envelope = new Envelope({
+    ...(await clusterAuth(config)).gossip,
+    label: config.text("memberlist.cluster_label"),
+    anyLabel: config.bool("memberlist.cluster_label_verification_disabled"),
+  });
+  let lastError: unknown;
+  for (const address of addresses) {
+    try {
+      const { userState } = await fetchMemberState(transport, address, {
+        envelope,
+        compress: true,
+      });
+      return [...unresolved, ...checkState(config, userState)];
+    } catch (error) {
+      lastError = error;
+    }
+  }
+  if (await includesPeer(config, addresses))
+    return [...unresolved, diagnose(lastError, GOSSIP_FIX)];
+  return unresolved.length > 0 ? unresolved : [ok("join_members names no other process")];
+}
+
+function checkState(config: Config, state: Uint8Array): Result[] {
+  if (ringHome(config, "ingester")?.store !== "memberlist") return [ok("answers")];
+  const codec = ringCodec(runtime.clock, Infinity);
+  const store = new KeyValueStore([codec], SILENT);
+  store.merge(state);
+  const key = ringKey(config, "ingester");
+  const other = store.keys().find((name) => name.endsWith(`/${RING_KEYS.ingester}`));
+  if (other !== undefined && !store.keys().includes(key))
+    return [
+      failure(
+        `the cluster has the ring ${other}, not ${key}`,
+        "set kvstore.prefix as on the other members",
+      ),
+    ];
+  return checkIngesters(config, new GossipRingStore(store, codec, runtime.clock).read(key));
+}
+
+function checkIngesters(config: Config, members: RingMembers): Result[] {
+  const { replicationFactor, heartbeatTimeoutMs } = ringConfig(config, "ingester").lookup;
+  if (members.size === 0)
+    return [
+      warning(
+        "the ring has no ingesters",
+        "unless the cluster is new, set kvstore.prefix as on the other members",
+      ),
+    ];
+  const oldestMs = heartbeatTimeoutMs > 0 ? runtime.clock.nowMs() - heartbeatTimeoutMs : 0;
+  const unhealthy = [...members.values()].filter(
+    ({ state, heartbeatSeconds }) => state !== "ACTIVE" || 1000 * heartbeatSeconds < oldestMs,
+  );
+  const healthy = members.size - unhealthy.length;
+  const text = `${healthy} of ${members.size} ingesters are healthy`;
+  const quorum = Math.floor(replicationFactor / 2) + 1;
+  if (healthy < quorum)
+    return [
+      failure(
+        `${text}; replication factor ${replicationFactor} needs ${quorum}`,
+        "start more ingesters, or lower replication_factor",
+      ),
+    ];
+  if (unhealthy.length === 0) return [ok(text)];
+  return [
+    warning(
+      `${text}, not ${unhealthy.map(({ id }) => id).join(", ")}`,
+      "bring them back, or forget them on the /ring page, before replacing another",
+    ),
+  ];
+}

@@ -1,0 +1,56 @@
+/** Loads a configuration as the server does, and runs all probes that apply to it. */
+import { ConfigError } from "../../../core/config/config-error.ts";
+import { type CheckedSettings, loadSettings } from "../../server/config.ts";
+import { UsageError } from "../../terminal/flags.ts";
+import { configProbe, portsProbe } from "./config.ts";
+import { lokiProbe, parseLokiVersion } from "./loki-compatibility.ts";
+import { cacheProbes, peerProbes } from "./peers.ts";
+import { diagnose, type Finding, runProbe } from "./probe.ts";
+import { receiverProbes } from "./receivers.ts";
+import { ringProbes } from "./ring.ts";
+import { storageProbes } from "./storage.ts";
+
+export interface CheckOptions {
+  readonly timeoutMs: number;
+  readonly lokiVersion?: string | undefined;
+  /** Called when a slow probe delays the report. */
+  readonly onWait?: (what: string) => void;
+}
+
+const SLOW_MS = 3000;
+
+/** Runs the probes concurrently and yields findings in a fixed order. Throws UsageError. */
+export async function* runChecks(
+  serverArgs: readonly string[],
+  { timeoutMs, lokiVersion, onWait }: CheckOptions,
+): AsyncGenerator<Finding> {
+  const release = lokiVersion === undefined ? undefined : parseLokiVersion(lokiVersion);
+  let settings: CheckedSettings;
+  try {
+    settings = await loadSettings(["-verify-config", ...serverArgs]);
+  } catch (error) {
+    if (error instanceof ConfigError && error.kind === "flag") throw new UsageError(error.message);
+    yield {
+      check: "config",
+      subject: "file",
+      ...diagnose(error, "correct the configuration; nothing else was checked"),
+    };
+    return;
+  }
+  const { config } = settings.loaded;
+  const probes = [
+    configProbe(settings),
+    ...(release === undefined ? [] : [lokiProbe(settings, release)]),
+    portsProbe(config),
+    ...(await storageProbes(settings)),
+    ...ringProbes(config),
+    ...peerProbes(config, settings.schema),
+    ...cacheProbes(config),
+    ...receiverProbes(config),
+  ];
+  const running = probes.map((probe) => runProbe(probe, timeoutMs));
+  for (const [index, { check, subject }] of probes.entries()) {
+    const slow = setTimeout(() => onWait?.(`${check} ${subject}`), SLOW_MS);
+    yield* await running[index]!.finally(() => clearTimeout(slow));
+  }
+}

@@ -1,0 +1,113 @@
+/** Lists each store, and finds index tables where the configuration does not look for them. */
+
+import { SILENT } from "../../../core/ports/journal.ts";
+import type { ObjectStore } from "../../../core/ports/object-store.ts";
+import type { Bucket } from "../../../core/storage/store/bucket.ts";
+import { tableNamed, tableNumber } from "../../../core/storage/tsdb/table.ts";
+import type { CheckedSettings } from "../../server/config.ts";
+import { hasRules, rulePlace } from "../../server/ruler/rule-place.ts";
+import { bucketsOf } from "../../stores/bucket.ts";
+import { openNamed } from "../../stores/named-store.ts";
+import { openConfigured, type PeriodStore } from "../../stores/store-config.ts";
+import { chunkProbe } from "./chunks.ts";
+import { deletesProbe } from "./deletes.ts";
+import { failure, ok, type Probe, type Result, warning } from "./probe.ts";
+
+const FEW_RETRIES = { triesMax: 3 };
+/** Top-level folders that are searched for a misplaced index. */
+const FOLDERS_MAX = 50;
+
+export async function storageProbes(settings: CheckedSettings): Promise<Probe[]> {
+  const { config } = settings.loaded;
+  // The configuration's probe reports a store that cannot be opened.
+  const storage = await openConfigured(config, FEW_RETRIES).catch(() => undefined);
+  if (storage === undefined) return [];
+  const buckets = bucketsOf(storage, {
+    limits: settings.limits,
+    journal: SILENT,
+    uploader: "doctor",
+  }).all;
+  const listings = buckets.map((bucket) => bucket.files.tables());
+  const probes = storage.stores.flatMap((store, index): Probe[] => [
+    {
+      check: "storage",
+      subject: store.remote ?? store.folder ?? store.name,
+      fix: "check the endpoint, region, proxy and permissions of the store",
+      run: async () => await checkTables(settings, store, buckets[index]!, await listings[index]!),
+    },
+    ...[...(store.periods ?? [])].map((period) =>
+      afterListing(listings[index]!, chunkProbe(buckets[index]!, period)),
+    ),
+  ]);
+  probes.push(
+    afterListing(Promise.all(listings), deletesProbe({ ...settings, storage, verifyOnly: false })),
+  );
+  const openRules = rulePlace(config);
+  if (openRules === undefined) return probes;
+  const run = async (signal: AbortSignal) => [
+    ok((await hasRules(await openRules(FEW_RETRIES), signal)) ? "has rules" : "has no rules"),
+  ];
+  return [
+    ...probes,
+    { check: "storage", subject: "ruler.storage", fix: "correct the ruler's store", run },
+  ];
+}
+
+/** A store that cannot be listed is reported once, and not by every probe that needs it. */
+function afterListing(listing: Promise<unknown>, probe: Probe): Probe {
+  const isListed = listing.then(
+    () => true,
+    () => false,
+  );
+  return { ...probe, run: async (signal) => ((await isListed) ? await probe.run(signal) : []) };
+}
+
+async function checkTables(
+  settings: CheckedSettings,
+  store: PeriodStore,
+  bucket: Bucket,
+  folders: readonly string[],
+): Promise<Result[]> {
+  const tables = folders.filter((name) => tableNumber(name) !== undefined);
+  if (tables.length === 0) return [await explainEmpty(settings, store, bucket)];
+  const unread = tables.filter((name) => tableNamed(settings.schema, name) === undefined);
+  if (unread.length === 0) return [ok(`listed; index tables: ${tables.length}`)];
+  return [
+    (unread.length === tables.length ? failure : warning)(
+      `${unread.length} of ${tables.length} index tables belong to no schema period and are not read, such as ${unread[0]}`,
+      "copy schema_config from the installation that wrote them: every period, with its from and index.prefix",
+    ),
+  ];
+}
+
+async function explainEmpty(
+  { loaded, schema }: CheckedSettings,
+  store: PeriodStore,
+  bucket: Bucket,
+): Promise<Result> {
+  const message = `no index tables below ${store.indexPrefix}`;
+  const fix =
+    "unless this store is new, correct its bucket or directory, object_prefix (storage_prefix) or index.path_prefix";
+  // With several periods, an index in another folder may be that of another period.
+  if (store.periods?.size !== schema.length) return warning(message, fix);
+  const bare = loaded.withOverrides(new Map([["storage_config.object_prefix", ""]]));
+  const root =
+    store.remote === undefined
+      ? bucket.indexObjects
+      : (await openNamed(bare, store.name, FEW_RETRIES)).objects;
+  // A policy may forbid listing outside the prefix.
+  const found = await findIndex(root, store.indexPrefix).catch(() => undefined);
+  return found === undefined
+    ? warning(message, fix)
+    : failure(`${message}, but the bucket has some at ${found}`, fix);
+}
+
+async function findIndex(root: ObjectStore, indexPrefix: string): Promise<string | undefined> {
+  const { folders } = await root.folders("");
+  const nested = folders.slice(0, FOLDERS_MAX).map((name) => `${name}/${indexPrefix}`);
+  for (const prefix of new Set([indexPrefix, "index/", ...nested])) {
+    if ((await root.folders(prefix)).folders.some((name) => tableNumber(name) !== undefined))
+      return prefix;
+  }
+  return undefined;
+}

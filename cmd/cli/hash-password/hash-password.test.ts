@@ -1,0 +1,60 @@
+/** Tests `lokits hash-password` end to end, and the key handling of its prompt. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { lokits } from "../../testing/process.ts";
+import { SecretLine } from "./secret-prompt.ts";
+
+const hash = (stdin: string | Uint8Array, ...args: string[]) =>
+  lokits(["hash-password", ...args], { stdin });
+
+test("a password from stdin verifies against the printed hash", async () => {
+  const { code, stdout } = await hash("open sesame");
+  assert.equal(code, 0);
+  assert.match(stdout, /^\$argon2id\$v=19\$m=65536,t=2,p=1\$\S+\n$/);
+  assert.ok(await Bun.password.verify("open sesame", stdout.trim()));
+});
+
+test("flags select bcrypt and the cost, and a trailing newline is ignored", async () => {
+  for (const end of ["", "\n", "\r\n"]) {
+    const { stdout } = await hash(`ß:pass${end}`, "--algorithm", "bcrypt", "--cost", "10");
+    assert.match(stdout, /^\$2b\$10\$[./A-Za-z0-9]{53}\n$/);
+    assert.ok(await Bun.password.verify("ß:pass", stdout.trim()));
+  }
+});
+
+test("invalid passwords and costs are rejected without printing the password", async () => {
+  const cases: [stdin: string | Uint8Array, args: string[], code: number, message: RegExp][] = [
+    ["", [], 1, /the password is empty/],
+    ["\n", [], 1, /the password is empty/],
+    ["hunter2\nhunter2\n", [], 1, /more than one line/],
+    [new Uint8Array([0xff, 0xfe]), [], 1, /not valid UTF-8/],
+    ["hunter2".repeat(11), ["--algorithm=bcrypt"], 1, /has 77 bytes, bcrypt takes 72/],
+    ["hunter2".repeat(1000), [], 1, /more than 4096 bytes/],
+    ["hunter2", ["hunter2"], 2, /on the command line is visible/],
+    ["hunter2", ["--algorithm=md5"], 2, /argon2id/],
+    ["hunter2", ["--algorithm=bcrypt", "--cost=4"], 2, /--cost is 4, want 10 to 16/],
+    ["hunter2", ["--cost=99"], 2, /--cost is 99, want 2 to 20/],
+  ];
+  for (const [stdin, args, code, message] of cases) {
+    const finished = await hash(stdin, ...args);
+    assert.equal(finished.code, code, String(message));
+    assert.match(finished.stderr, message);
+    assert.equal(finished.stdout, "");
+    assert.doesNotMatch(finished.stderr, /hunter2/);
+  }
+});
+
+test("SecretLine applies editing keys until the line ends", () => {
+  const typed = (...keys: string[]) => {
+    const line = new SecretLine();
+    return keys.map((key) => line.type(key)).at(-1);
+  };
+  assert.deepEqual(typed("a", "b", "\r"), { text: "ab" });
+  assert.deepEqual(typed("pasted all at once\n"), { text: "pasted all at once" });
+  assert.deepEqual(typed("aß\x7f\x7fc\r"), { text: "c" });
+  assert.deepEqual(typed("wrong\x15right\r"), { text: "right" });
+  assert.deepEqual(typed("\x7f\r"), { text: "" });
+  assert.equal(typed("a\x03"), "interrupted");
+  assert.equal(typed("\x04"), "interrupted");
+  assert.equal(typed("abc"), undefined);
+});

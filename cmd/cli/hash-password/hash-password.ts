@@ -1,0 +1,118 @@
+/** `lokits hash-password`: a password as the hash that `auth.users` takes. The password is never an argument. */
+import { type ArgsDef, defineCommand } from "citty";
+import type { HashOptions } from "../../../core/ports/sign-in.ts";
+import { hashPassword } from "../../server/auth/passwords.ts";
+import { parseFlags, UsageError } from "../../terminal/flags.ts";
+import { writeStdout } from "../../terminal/output.ts";
+import { promptSecret } from "./secret-prompt.ts";
+
+const ALGORITHMS = ["argon2id", "bcrypt"] as const;
+
+const args: ArgsDef = {
+  algorithm: {
+    type: "enum",
+    options: [...ALGORITHMS],
+    description: "Hash algorithm",
+    default: "argon2id",
+  },
+  cost: {
+    type: "string",
+    valueHint: "COUNT",
+    description: "Rounds: argon2id's passes (2), or the power of two of bcrypt's (12)",
+  },
+};
+
+export const command = defineCommand({
+  meta: {
+    name: "hash-password",
+    description: `Hash a password for auth.users
+
+It asks for the password on a terminal, and else reads it from standard input. Every push with a
+password that the server has not seen for five minutes costs it one such hash.
+
+Examples:
+  lokits hash-password
+  lokits hash-password --algorithm bcrypt < password.txt > /etc/lokits/grafana.hash
+
+  auth:
+    users:
+      - {name: grafana, password_hash_file: /etc/lokits/grafana.hash, read: ['*']}`,
+  },
+  args,
+  run: ({ rawArgs }) => run(rawArgs),
+});
+
+async function run(rawArgs: readonly string[]): Promise<number> {
+  const flags = parseFlags(rawArgs, { args });
+  if (flags.positionals.length > 0) {
+    throw new UsageError(
+      "a password on the command line is visible to other users; enter it at the prompt or on standard input",
+    );
+  }
+  const options = hashOptions(flags.text("algorithm")!, flags.count("cost", 1));
+  const password = process.stdin.isTTY ? await promptWithConfirmation() : await readStdin();
+  if (password === undefined) return 130;
+  checkPassword(password, options);
+  await writeStdout(`${await hashPassword(password, options)}\n`);
+  return 0;
+}
+
+/** Lower costs are insecure, and higher ones make authentication too slow. */
+const COSTS: Readonly<Record<HashOptions["algorithm"], readonly [least: number, most: number]>> = {
+  argon2id: [2, 20],
+  bcrypt: [10, 16],
+};
+
+function hashOptions(algorithm: string, cost: number | undefined): HashOptions {
+  const name = ALGORITHMS.find((known) => known === algorithm)!;
+  const [min, max] = COSTS[name];
+  if (cost !== undefined && (cost < min || cost > max)) {
+    throw new UsageError(`--cost is ${cost}, want ${min} to ${max} with ${name}`);
+  }
+  return { algorithm: name, cost: cost ?? { argon2id: 2, bcrypt: 12 }[name] };
+}
+
+async function promptWithConfirmation(): Promise<string | undefined> {
+  const first = await promptSecret("password: ");
+  if (first === undefined) return undefined;
+  const second = await promptSecret("again: ");
+  if (second !== undefined && second !== first) throw new Error("the two passwords differ");
+  return second;
+}
+
+/** Larger input is almost certainly the wrong file. */
+const STDIN_BYTES_MAX = 4_096;
+
+async function readStdin(): Promise<string> {
+  const buffers: Buffer[] = [];
+  let size = 0;
+  for await (const buffer of process.stdin) {
+    buffers.push(buffer as Buffer);
+    size += (buffer as Buffer).length;
+    if (size > STDIN_BYTES_MAX) throw new Error(`more than ${STDIN_BYTES_MAX} bytes came`);
+  }
+  // Strip the newline that echo appends.
+  return decodeUtf8(Buffer.concat(buffers)).replace(/\r?\n$/, "");
+}
+
+function decodeUtf8(bytes: Uint8Array): string {
+  try {
+    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
+  } catch {
+    throw new Error("the password is not valid UTF-8");
+  }
+}
+
+/** bcrypt ignores bytes beyond this length. */
+const BCRYPT_BYTES_MAX = 72;
+
+function checkPassword(password: string, { algorithm }: HashOptions): void {
+  if (password === "") throw new Error("the password is empty");
+  if (/[\r\n\0]/.test(password)) throw new Error("the password has more than one line");
+  const size = new TextEncoder().encode(password).length;
+  if (algorithm === "bcrypt" && size > BCRYPT_BYTES_MAX) {
+    throw new Error(
+      `the password has ${size} bytes, bcrypt takes ${BCRYPT_BYTES_MAX}; use argon2id`,
+    );
+  }
+}

@@ -1,0 +1,92 @@
+/** Describes commands and their options as plain data, for help, completions and the manual page. */
+import type { ArgsDef, CommandDef } from "citty";
+import { PROCESS_FLAGS, TEXT_FLAGS, VALUE_HINTS } from "../../../core/config/flags.ts";
+
+export interface CommandDescription {
+  /** A subcommand's name includes its parent: `compact verify`. */
+  readonly name: string;
+  /** The first line of its description. */
+  readonly summary: string;
+  /** The rest of the description, including examples. */
+  readonly details: string;
+  readonly options: readonly OptionDescription[];
+  readonly positionals: readonly { name: string; summary: string; required: boolean }[];
+  readonly actions: readonly string[];
+}
+
+export interface OptionDescription {
+  readonly name: string;
+  readonly short: string | undefined;
+  readonly summary: string;
+  readonly takesValue: boolean;
+  readonly valueHint: string;
+  readonly choices: readonly string[];
+  readonly fallback: string | undefined;
+}
+
+export async function describeCommand(
+  name: string,
+  command: CommandDef,
+  actions: readonly string[],
+): Promise<CommandDescription> {
+  const [summary = "", ...rest] = (await resolveDescription(command)).split("\n");
+  const entries = Object.entries((command.args ?? {}) as ArgsDef).filter(([option]) =>
+    appliesTo(name, option),
+  );
+  return {
+    name,
+    summary,
+    details: rest.join("\n").trim(),
+    options: [
+      ...(name === "serve" ? SERVE_OPTIONS : []),
+      ...entries.filter(([, { type }]) => type !== "positional").map(describeOption),
+      HELP,
+    ],
+    positionals: entries
+      .filter(([, { type }]) => type === "positional")
+      .map(([argName, { description = "", required = false }]) => {
+        return { name: argName, summary: description, required: required === true };
+      }),
+    actions,
+  };
+}
+
+/** Commands share sets of flags with logcli, and parse some that they have no use for. */
+function appliesTo(command: string, option: string): boolean {
+  if (option === "stdin") return command === "query" || command === "instant-query";
+  return !(command === "delete" && BUCKET_OPTIONS.includes(option));
+}
+
+const BUCKET_OPTIONS = ["store", "config.file", "remote-schema", "schema-store"];
+
+const HELP = describeOption([
+  "help",
+  { type: "boolean", alias: "h", description: "Print this help" },
+]);
+
+async function resolveDescription({ meta }: CommandDef): Promise<string> {
+  const resolved = await (typeof meta === "function" ? meta() : meta);
+  return resolved?.description ?? "";
+}
+
+/** The process flags of `serve`. The flags for configuration keys are too many to list. */
+const SERVE_OPTIONS = Object.entries(PROCESS_FLAGS)
+  .filter(([name]) => name !== "h" && name !== "help")
+  .map(([name, description]) => {
+    const type = TEXT_FLAGS.has(name) ? "string" : "boolean";
+    const valueHint = VALUE_HINTS[name] ?? "";
+    return describeOption([name, { type, description, valueHint }]);
+  });
+
+function describeOption([name, def]: [string, ArgsDef[string]]): OptionDescription {
+  const aliases = "alias" in def ? [def.alias ?? []].flat() : [];
+  return {
+    name,
+    short: aliases.find((alias) => alias.length === 1),
+    summary: def.description ?? "",
+    takesValue: def.type !== "boolean",
+    valueHint: def.valueHint ?? "TEXT",
+    choices: def.type === "enum" ? (def.options ?? []) : [],
+    fallback: "default" in def && typeof def.default === "string" ? def.default : undefined,
+  };
+}

@@ -1,0 +1,105 @@
+/** `lokits man`: the manual page, made from the definitions of the commands. */
+import { type CommandDef, defineCommand } from "citty";
+import { VERSION } from "../../platform/version.ts";
+import { writeStdout } from "../../terminal/output.ts";
+import type { CommandDescription, OptionDescription } from "./command-descriptions.ts";
+
+export const manCommand = (describeCommands: () => Promise<CommandDescription[]>): CommandDef =>
+  defineCommand({
+    meta: {
+      name: "man",
+      description: `Print the manual page
+
+Examples:
+  lokits man | man -l -
+  lokits man > /usr/local/share/man/man1/lokits.1`,
+    },
+    run: async () => {
+      await writeStdout(printMan(await describeCommands()));
+      return 0;
+    },
+  });
+
+function printMan(commands: readonly CommandDescription[]): string {
+  return `.TH LOKITS 1 "" "lokits ${VERSION}" "User Commands"
+.SH NAME
+lokits \\- a log database for Grafana Loki\\(aqs buckets, and a CLI for them
+.SH SYNOPSIS
+.B lokits
+.I command
+.RI [ options ]
+.SH COMMANDS
+${commands.map(printCommand).join("\n")}
+.SH ENVIRONMENT
+LOKI_ADDR, LOKI_ORG_ID, LOKI_USERNAME, LOKI_PASSWORD, LOKI_BEARER_TOKEN and the
+others that options name stand for these options.
+NO_COLOR turns colours off.
+.SH EXIT STATUS
+0 when all went well, 1 when something failed, 2 when the command line makes no
+sense, 130 after Ctrl\\-C. With a \\-\\-fail\\-on option 1 means only what that says,
+and a failure is 3.
+`;
+}
+
+function printCommand({
+  name,
+  summary,
+  details,
+  options,
+  positionals,
+  actions,
+}: CommandDescription): string {
+  const words = positionals.map(({ name: argName, required }) =>
+    required ? argName : `[${argName}]`,
+  );
+  const heads = actions.length > 0 ? [`[${actions.join("|")}]`] : [];
+  const lines = [
+    `.SS "${escapeTroff(["lokits", name, ...heads, ...words].join(" "))}"`,
+    escapeTroff(summary),
+    ...positionals.map(
+      ({ name: argName, summary: text }) => `.TP\n.I ${argName}\n${escapeTroff(text)}`,
+    ),
+    ...options.map(printOption),
+  ];
+  if (details !== "") lines.push(".PP", ".nf", escapeTroff(details), ".fi");
+  return lines.join("\n");
+}
+
+function printOption({
+  name,
+  short,
+  summary,
+  takesValue,
+  valueHint,
+  choices,
+  fallback,
+}: OptionDescription): string {
+  // `\:` allows a line break after each choice.
+  const value = choices.length > 0 ? choices.map(escapeTroff).join("|\\:") : escapeTroff(valueHint);
+  const head = `\\-\\-${escapeTroff(name)}${takesValue ? ` ${value}` : ""}`;
+  const letter = short === undefined ? "" : `\\-${short}, `;
+  const rest =
+    fallback === undefined || fallback === "" ? "" : ` (default ${escapeTroff(fallback)})`;
+  return `.TP\n.B ${letter}${head}\n${escapeTroff(summary)}${rest}`;
+}
+
+/** Escapes leading dots, and keeps hyphens and quotes as ASCII so that examples can be copied. */
+function escapeTroff(text: string): string {
+  return text
+    .replaceAll("\\", "\\e")
+    .replaceAll(/[-'`^~]/g, (mark) => TROFF_ESCAPES[mark]!)
+    .replaceAll(/^\./gm, "\\&.")
+    .replaceAll(/[^\n\x20-\x7e]/gu, (letter) => `\\[u${hex(letter)}]`);
+}
+
+const TROFF_ESCAPES: Readonly<Record<string, string>> = {
+  "-": "\\-",
+  "'": "\\(aq",
+  "`": "\\(ga",
+  "^": "\\(ha",
+  "~": "\\(ti",
+};
+
+function hex(letter: string): string {
+  return letter.codePointAt(0)!.toString(16).toUpperCase().padStart(4, "0");
+}

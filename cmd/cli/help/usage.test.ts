@@ -1,0 +1,81 @@
+/**
+ * Tests the help layout: each option appears once, lines fit the terminal, and examples can be
+ * copied.
+ */
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { lokits } from "../../testing/process.ts";
+import { describeCommands } from "../commands.ts";
+import { groupOptions, printUsage } from "./usage.ts";
+
+const commands = await describeCommands();
+
+test("every option of every command is in exactly one group", () => {
+  for (const { name, options } of commands) {
+    const shown = groupOptions(name, options).flatMap(([, group]) =>
+      group.map((item) => item.name),
+    );
+    const known = options.map((item) => item.name).filter((item) => item !== "help");
+    assert.deepEqual(shown.toSorted(), known.toSorted(), name);
+  }
+});
+
+test("help fits the terminal, and says the same at any width", () => {
+  const wordsAt = (command: (typeof commands)[number], width: number) => {
+    const text = printUsage(command, { width, bold: false });
+    // Examples are exempt, because wrapping would change a query or path.
+    const prose = `${text}\n`.replace(/^Examples\n([ ].*\n|\n)+/m, "");
+    for (const line of prose.split("\n")) assert.ok(line.length <= width, line);
+    return text.replaceAll(/\s+(\\\n\s+)?/g, " ");
+  };
+  for (const command of commands) {
+    const narrow = wordsAt(command, 60);
+    for (const width of [80, 120, 200]) assert.equal(wordsAt(command, width), narrow);
+  }
+});
+
+test("a long example wraps between options with a backslash", () => {
+  const command = { ...commands.find(({ name }) => name === "fmt")! };
+  const details =
+    'Examples:\n  lokits query \'{app="shop"} |= "card number"\' --from yesterday --limit 0 -o raw';
+  const text = printUsage({ ...command, details }, { width: 60, bold: false });
+  assert.match(
+    text,
+    /^ {2}lokits query '\{app="shop"\} \|= "card number"' \\\n {4}--from yesterday --limit 0 -o raw$/m,
+  );
+});
+
+test("the list of commands fits 80 columns", async () => {
+  const { stdout } = await lokits(["--help"]);
+  assert.match(stdout, /^ {2}serve /m);
+  assert.deepEqual(
+    stdout.split("\n").filter((line) => line.length > 80),
+    [],
+  );
+});
+
+test("help omits shared flags that a command cannot use", () => {
+  const offering = (flag: string) =>
+    commands
+      .filter(({ options }) => options.some(({ name }) => name === flag))
+      .map(({ name }) => name);
+  assert.deepEqual(offering("stdin"), ["query", "instant-query"]);
+  assert.ok(!offering("store").includes("delete"));
+});
+
+const RECORDED = join(import.meta.dirname, "../../../fixtures/help");
+
+test("help looks as recorded at four widths", () => {
+  for (const name of ["query", "serve"]) {
+    const command = commands.find((item) => item.name === name)!;
+    for (const width of [60, 80, 120, 200]) {
+      const file = join(RECORDED, `${name}-${width}.txt`);
+      const text = `${printUsage(command, { width, bold: false })}\n`;
+      // Run with RECORD=1 to update the snapshots.
+      if (process.env["RECORD"] === "1") writeFileSync(file, text);
+      assert.equal(text, readFileSync(file, "utf8"), `${name} at ${width}`);
+    }
+  }
+});

@@ -1,0 +1,294 @@
+/** `lokits ingest`: files or standard input to a server, or straight into a bucket. */
+
+import { type ArgsDef, defineCommand } from "citty";
+import type { LogReader } from "../../../core/analysis/logfile/log-reader.ts";
+import { labelsOf } from "../../../core/lib/labels/labels.ts";
+import type { Labels } from "../../../core/model/labels.ts";
+import { NS_PER_SECOND, printSeconds } from "../../../core/model/time.ts";
+import { isForAgent } from "../../agent/detect-mode.ts";
+import {
+  CLIENT_ARGS,
+  CLIENT_ENVIRONMENT,
+  CLIENT_REPEATABLE,
+  GLOBAL_ARGS,
+} from "../../client/client-flags.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { INTERRUPTED, onStop } from "../../platform/stop-signals.ts";
+import { DistinctEntries } from "../../stores/import/distinct.ts";
+import { type Batch, LineReader, type TimeField } from "../../stores/import/lines.ts";
+import { deliverWhileWaiting, piecesOf } from "../../stores/import/pieces.ts";
+import { type Sink, StoreSink } from "../../stores/import/sinks.ts";
+import { timeFormat } from "../../stores/import/timestamps.ts";
+import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
+import { Progress } from "../../terminal/progress.ts";
+import { resolveTimezone } from "../../terminal/timezone.ts";
+import { warn } from "../../terminal/warn.ts";
+import { openFiles, parseLabelFlag } from "../query/input-files.ts";
+import { MULTILINE_ARG, TIME_FIELD_ARG, TIME_FORMAT_ARG } from "../query/query-flags.ts";
+import { guessedTimeRemarks } from "../query/timestamp-notes.ts";
+import { ServerSink } from "./server-sink.ts";
+
+const args: ArgsDef = {
+  files: {
+    type: "positional",
+    description: "Files or globs; none for standard input",
+    required: false,
+  },
+  label: { type: "string", description: "Label of the stream, may be repeated", valueHint: "k=v" },
+  ...CLIENT_ARGS,
+  store: {
+    type: "string",
+    description: "Bucket to write to, without a server",
+    valueHint: "BUCKET",
+  },
+  "config.file": {
+    type: "string",
+    description: "Promtail's configuration; or Loki's, for the schema of --store",
+    valueHint: "FILE",
+  },
+  "store-config": {
+    type: "string",
+    description: "Loki's configuration for --store, when --config.file is Promtail's",
+    valueHint: "FILE",
+  },
+  "from-json": {
+    type: "boolean",
+    description:
+      "Lines are objects with labels, line and timestamp, as query --output jsonl prints",
+  },
+  "detect-level": {
+    type: "boolean",
+    description: "Store the level that query finds in files, as detected_level",
+  },
+  "timestamp-field": TIME_FIELD_ARG,
+  "timestamp-format": {
+    type: "string",
+    description:
+      "Timestamp format: RFC3339, RFC3339Nano, RFC1123, Unix, UnixMs, UnixUs, UnixNs, …, or a layout such as '2006-01-02 15:04:05.000' (without a zone: UTC, or an explicit --timezone)",
+    valueHint: "FORMAT",
+  },
+  "time-format": TIME_FORMAT_ARG,
+  multiline: MULTILINE_ARG,
+  timezone: GLOBAL_ARGS["timezone"]!,
+  quiet: { type: "boolean", alias: "q", description: "No progress on stderr" },
+};
+
+export const command = defineCommand({
+  meta: {
+    name: "ingest",
+    description: `Send log files to a server or write them to a bucket
+
+A line has the time that it begins with, or that of its time field; one without a time comes right after the line
+before. Lines may be in any order: they are sorted in bounded memory, with a
+temporary file below $TMPDIR. With --store they may be of any age.
+
+With promtail's configuration it follows logs and sends them until it is stopped; lokits ingest -help has those flags.
+
+Examples:
+  lokits ingest --label app=shop /var/log/shop/*.log
+  lokits ingest --label job=ci --store file:///srv/loki build.log.gz
+  lokits ingest -config.file=/etc/promtail/config.yaml
+  lokits ingest --label app=shop --timestamp-field ts --timestamp-format UnixMs --store file:///srv/loki old/*.jsonl
+  lokits query '{app="shop"}' --limit 0 --forward -o jsonl | lokits ingest --from-json --store file:///srv/copy`,
+  },
+  args,
+  run: async ({ rawArgs }) =>
+    (await isForAgent(rawArgs))
+      ? await (await import("../../agent/run.ts")).runAgent(rawArgs)
+      : await ingest(rawArgs),
+});
+
+async function ingest(rawArgs: readonly string[]): Promise<number> {
+  const flags = parseFlags(rawArgs, {
+    args,
+    repeatable: ["label", ...CLIENT_REPEATABLE],
+    environment: CLIENT_ENVIRONMENT,
+  });
+  const own = labelsOf(new Map(flags.list("label").map(parseLabelFlag)));
+  const fromJson = flags.on("from-json");
+  const isInput = flags.positionals.length === 0;
+  if (own.length === 0 && isInput && !fromJson)
+    throw new UsageError("standard input needs a --label");
+  timeOf(flags, { modifiedMs: 0 });
+  const isMultiline = flags.on("multiline");
+  const { inputs, unread } = await openFiles(flags.positionals, {
+    labels: [],
+    zone: resolveTimezone(flags).name,
+    layout: flags.text("time-format"),
+    isMultiline,
+    onTrouble: warn,
+    onRemark: warn,
+  });
+  const store = flags.text("store");
+  const unused = (where: string, names: readonly string[]) => {
+    for (const name of names.filter(flags.given)) warn(`--${name} has no effect ${where}`);
+  };
+  if (store === undefined) unused("without --store", ["store-config", "config.file"]);
+  else unused("with --store", ["addr"]);
+  if (fromJson) unused("with --from-json", ["detect-level"]);
+  const distinct = new DistinctEntries({ comparesMetadata: fromJson });
+  const sink: Sink =
+    store === undefined
+      ? new ServerSink(flags, distinct)
+      : await StoreSink.open({
+          store,
+          config: flags.text("store-config") ?? flags.text("config.file"),
+          tenant: flags.text("org-id"),
+          isExport: fromJson,
+          distinct,
+        });
+  const progress = new Progress("ingest", { quiet: flags.on("quiet") });
+  const untimed = { lines: 0, ahead: 0, first: "" };
+  const proof = new TimeProof(sink, flags);
+  let lines = 0;
+  let span: { first: bigint; last: bigint } | undefined;
+  /** An open pipe would keep the process alive after a failure. */
+  let log: LogReader | undefined;
+  // Ctrl-C ends the reading: what came before is stored.
+  const reading = new AbortController();
+  const { signal } = reading;
+  const free = onStop(["SIGINT", "SIGTERM"], () => reading.abort());
+  try {
+    for (const text of inputs) {
+      if (signal.aborted) break;
+      const labels = isInput ? own : withFile(own, text.name);
+      const reader = new LineReader({
+        labels: fromJson ? own : labels,
+        defaultLabels: labels,
+        fromJson,
+        ...timeOf(flags, text),
+      });
+      log = await text.open();
+      const pieces = piecesOf(log, { isMultiline, signal, detectsLevel: flags.on("detect-level") });
+      const isPipe = log.file.size === undefined;
+      for await (const piece of isPipe
+        ? deliverWhileWaiting(pieces, () => sink.flush?.())
+        : pieces) {
+        const batch: Batch = reader.read(piece);
+        for (const { entries } of batch.streams) {
+          for (const { time } of entries) {
+            span ??= { first: time, last: time };
+            if (time < span.first) span.first = time;
+            if (time > span.last) span.last = time;
+          }
+        }
+        await proof.send(batch, { lines: piece.lines.length, reader });
+        for (const { entries } of batch.streams) lines += entries.length;
+        progress.add({ bytes: piece.bytes, lines: piece.lines.length, total: text.bytes });
+      }
+      text.done(log);
+      log.close();
+      log = undefined;
+      if (untimed.lines === 0) untimed.first = reader.firstUntimed;
+      untimed.lines += reader.untimed;
+      untimed.ahead += reader.untimedAhead;
+    }
+    await proof.end();
+    await sink.close();
+  } catch (error) {
+    progress.done();
+    log?.close();
+    console.error(`ingest failed after ${lines} lines were read; ${await sink.abandon()}`);
+    throw error;
+  } finally {
+    distinct.close();
+    free();
+  }
+  // A read that waits on an idle pipe would keep the process alive.
+  if (signal.aborted) process.stdin.destroy();
+  progress.done();
+  if (!fromJson && !flags.given("timestamp-field"))
+    guessedTimeRemarks(inputs, resolveTimezone(flags).name, {
+      isZoneGiven: flags.given("timezone"),
+    }).forEach(warn);
+  if (untimed.lines > 0) {
+    const after = untimed.lines - untimed.ahead;
+    const which = [
+      ...(after > 0 ? [`${after} come after the line before`] : []),
+      ...(untimed.ahead > 0 ? [`${untimed.ahead} have the time when their text was changed`] : []),
+    ].join(", ");
+    console.error(
+      `warning: ${untimed.lines} of ${lines} lines have no readable time: ${which}, the first: ${untimed.first.slice(0, 120)}`,
+    );
+  }
+  // A query covers the last hour by default, and would not find older lines.
+  if (span && span.first < runtime.clock.now() - 3600n * NS_PER_SECOND && !flags.on("quiet"))
+    console.error(
+      `time range: --from ${printSeconds(span.first)} --to ${printSeconds(span.last + NS_PER_SECOND)}`,
+    );
+  console.error(`${signal.aborted ? "interrupted: " : ""}${lines} lines ingested`);
+  return signal.aborted ? INTERRUPTED : unread > 0 ? 1 : 0;
+}
+
+/** Lines that may be without a time before it is clear that the field was mistyped. */
+const UNPROVEN_LINES = 1000;
+
+/** Holds what comes until a line had its time in the field: with a name mistyped nothing is written. */
+class TimeProof {
+  readonly #sink: Sink;
+  readonly #field: string | undefined;
+  #held: Batch[] | undefined;
+  #lines = 0;
+  #first = "";
+
+  constructor(sink: Sink, flags: Flags) {
+    this.#sink = sink;
+    this.#field = flags.text("timestamp-field");
+    this.#held = timeOf(flags, { modifiedMs: 0 }).time === undefined ? undefined : [];
+  }
+
+  async send(batch: Batch, { lines, reader }: { lines: number; reader: LineReader }) {
+    this.#lines += lines;
+    this.#first ||= reader.firstUntimed;
+    if (this.#held !== undefined && !reader.hasTimed) {
+      this.#held.push(batch);
+      if (this.#lines >= UNPROVEN_LINES) this.#refuse();
+      return;
+    }
+    await this.#release();
+    if (batch.streams.length > 0) await this.#sink.send(batch);
+  }
+
+  /** Blank lines alone prove nothing and lack nothing. */
+  async end(): Promise<void> {
+    if (this.#held !== undefined && this.#first !== "") this.#refuse();
+    await this.#release();
+  }
+
+  async #release(): Promise<void> {
+    const held = this.#held ?? [];
+    this.#held = undefined;
+    for (const batch of held) if (batch.streams.length > 0) await this.#sink.send(batch);
+  }
+
+  #refuse(): never {
+    const field = this.#field === undefined ? "" : ` in --timestamp-field ${this.#field}`;
+    throw new Error(
+      `none of the first ${this.#lines} lines has a time that can be read${field}, nothing was written; the first: ${this.#first.slice(0, 120)}`,
+    );
+  }
+}
+
+/** Where lines have their time. A format is checked before anything is read. */
+function timeOf(
+  flags: Flags,
+  { modifiedMs }: { readonly modifiedMs: number },
+): { modifiedMs: number; time?: TimeField } {
+  const [field, format] = [flags.text("timestamp-field"), flags.text("timestamp-format")];
+  if (field === undefined && format === undefined) return { modifiedMs };
+  if (field === undefined && !flags.on("from-json")) {
+    throw new UsageError("--timestamp-format needs the --timestamp-field that it is about");
+  }
+  const zone = flags.given("timezone") ? resolveTimezone(flags) : undefined;
+  return {
+    modifiedMs,
+    time: { field, read: timeFormat(format ?? flags.text("time-format"), modifiedMs, zone) },
+  };
+}
+
+/** Streams of files say which file, unless the user's labels do. */
+function withFile(own: Labels, filename: string): Labels {
+  return own.some(([name]) => name === "filename")
+    ? own
+    : labelsOf([...own, ["filename", filename]]);
+}

@@ -1,0 +1,147 @@
+/** `lokits delete create|list|cancel`: the delete API of a server. */
+import { type ArgsDef, type CommandDef, defineCommand } from "citty";
+import { printSeconds } from "../../../core/model/time.ts";
+import { Client, withParams } from "../../client/client.ts";
+import { getListField, readResponseJson } from "../../client/response.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { print } from "../../terminal/output.ts";
+import { defaultToLastHour, parseWindow } from "../../terminal/time-flags.ts";
+import { API_ARGS, parseApiFlags } from "./loki-api.ts";
+
+const args: ArgsDef = {
+  action: {
+    type: "positional",
+    description: "create QUERY, list or cancel",
+    required: true,
+  },
+  query: { type: "positional", description: "What to delete, with create", required: false },
+  ...API_ARGS,
+  "max-interval": {
+    type: "string",
+    description: "With create: split the request into ranges of at most this length",
+    valueHint: "DURATION",
+  },
+  "request-id": { type: "string", description: "With cancel: the request", valueHint: "ID" },
+  force: { type: "boolean", description: "With cancel: even if it is partly processed" },
+};
+
+export const command: CommandDef = defineCommand({
+  meta: {
+    name: "delete",
+    description: `Create, list or cancel delete requests on a server
+
+Examples:
+  lokits delete create '{app="shop"} |= "card number"' --from 2026-11-01T00:00:00Z --to 2026-11-02T00:00:00Z
+  lokits delete list
+  lokits delete cancel --request-id 79eefd34`,
+  },
+  args,
+  run: ({ rawArgs }) => run(rawArgs),
+});
+
+const PATH = "/loki/api/v1/delete";
+
+async function run(rawArgs: readonly string[]): Promise<number> {
+  const flags = parseApiFlags(rawArgs, { args });
+  if (flags.text("store") !== undefined)
+    throw new UsageError("lokits delete needs a server; it does not take --store");
+  const [action] = flags.positionals;
+  switch (action) {
+    case "create":
+      return await create(flags);
+    case "list":
+      return await list(flags);
+    case "cancel":
+      return await cancel(flags);
+    default:
+      throw new UsageError(`expected create, list or cancel but got "${action ?? ""}"`);
+  }
+}
+
+async function create(flags: Flags): Promise<number> {
+  const [, query] = flags.positionals;
+  if (query === undefined) throw new UsageError("a query is wanted: what it finds is deleted");
+  const now = runtime.clock.now();
+  const { start, end } = defaultToLastHour(parseWindow(flags, now), now);
+  const seconds = (time: bigint) => String(time / 1_000_000_000n);
+  const params = new URLSearchParams({
+    query,
+    start: seconds(start),
+    end: seconds(end),
+  });
+  const interval = flags.text("max-interval");
+  if (interval !== undefined) params.set("max_interval", interval);
+  // Also with --quiet: times without a zone are local, and a wrong range deletes other lines.
+  console.error(`Deleting from ${printSeconds(start)} to ${printSeconds(end)}`);
+  await send(flags, "POST", params);
+  await printOutcome(flags, "Delete request created successfully", { query, status: "created" });
+  return 0;
+}
+
+interface DeleteRequestJson {
+  readonly request_id: string;
+  readonly query: string;
+  /** Unix seconds. */
+  readonly start_time: number;
+  readonly end_time: number;
+  readonly status: string;
+}
+
+async function list(flags: Flags): Promise<number> {
+  const response = await send(flags, "GET", new URLSearchParams());
+  // A server with no delete requests may return null.
+  const requests = getListField<DeleteRequestJson>(
+    { requests: await readResponseJson(response) },
+    "requests",
+  );
+  if (flags.text("output") === "jsonl") {
+    await print(requests.map((request) => JSON.stringify(request)));
+    return 0;
+  }
+  const time = (seconds: number) => printSeconds(BigInt(Math.round(seconds * 1000)) * 1_000_000n);
+  const texts = requests.map(({ request_id, query, start_time, end_time, status }) =>
+    [
+      `Request ID: ${request_id}`,
+      `Query: ${query}`,
+      `Start Time: ${time(start_time)}`,
+      `End Time: ${time(end_time)}`,
+      `Status: ${status}`,
+      "---",
+    ].join("\n"),
+  );
+  await print([`Found ${requests.length} delete requests:`, ...texts]);
+  return 0;
+}
+
+async function cancel(flags: Flags): Promise<number> {
+  const id = flags.text("request-id");
+  if (id === undefined) throw new UsageError("--request-id is wanted");
+  const params = new URLSearchParams({ request_id: id });
+  if (flags.on("force")) params.set("force", "true");
+  await send(flags, "DELETE", params);
+  await printOutcome(flags, `Delete request ${id} cancelled successfully`, {
+    request_id: id,
+    status: "cancelled",
+  });
+  return 0;
+}
+
+async function printOutcome(
+  flags: Flags,
+  text: string,
+  object: Record<string, string>,
+): Promise<void> {
+  await print([flags.text("output") === "jsonl" ? JSON.stringify(object) : text]);
+}
+
+async function send(flags: Flags, method: string, params: URLSearchParams): Promise<Response> {
+  const client = new Client(flags);
+  if (!flags.on("quiet")) client.logRequest(PATH, params);
+  return await client.send(withParams(PATH, params), { method }).catch((error: Error) => {
+    if (error.message.includes("404 page not found"))
+      error.message +=
+        "\nDeletes are off on this server. Set compactor.retention_enabled, or start it with\n--retention (0 expires nothing). In a cluster, --addr must reach the compactor.";
+    throw error;
+  });
+}

@@ -1,0 +1,90 @@
+/** `lokits detected-fields QUERY [FIELD]`: the fields that lines have, or the values of one. */
+import { type ArgsDef, defineCommand } from "citty";
+import { getListField } from "../../client/response.ts";
+import { UsageError } from "../../terminal/flags.ts";
+import { print, wantsColour } from "../../terminal/output.ts";
+import { parseDuration } from "../../terminal/time-flags.ts";
+import { API_ARGS, openApi, parseApiFlags, printWarnings } from "./loki-api.ts";
+
+const args: ArgsDef = {
+  query: { type: "positional", description: "Log query", required: true },
+  field: { type: "positional", description: "Print the values of this field", required: false },
+  ...API_ARGS,
+  limit: {
+    type: "string",
+    valueHint: "N",
+    description: "Maximum fields or values to print",
+    default: "100",
+  },
+  "line-limit": {
+    type: "string",
+    valueHint: "N",
+    description: "Number of lines to sample",
+    default: "1000",
+  },
+  step: {
+    type: "string",
+    description: "Sent to the server",
+    default: "10s",
+    valueHint: "DURATION",
+  },
+};
+
+export const command = defineCommand({
+  meta: {
+    name: "detected-fields",
+    description: `List the fields of sampled lines, with type and cardinality
+
+Examples:
+  lokits detected-fields '{app="shop"}'
+  lokits detected-fields '{app="shop"}' status --since 24h
+  lokits detected-fields '{app="shop"}' --store file:///srv/loki`,
+  },
+  args,
+  run: ({ rawArgs }) => detectedFields(rawArgs),
+});
+
+interface Field {
+  readonly label: string;
+  readonly type: string;
+  readonly cardinality: number;
+}
+
+async function detectedFields(rawArgs: readonly string[]): Promise<number> {
+  const flags = parseApiFlags(rawArgs, { args });
+  const [query, field] = flags.positionals;
+  if (query === undefined) throw new UsageError("a query is wanted");
+  const api = await openApi(flags);
+  const params = api.window();
+  params.set("query", query);
+  params.set("limit", String(flags.count("limit", 1)));
+  params.set("line_limit", String(flags.count("line-limit", 1)));
+  params.set("step", String(Number(parseDuration("step", flags.text("step")!)) / 1e9));
+  const path =
+    field === undefined
+      ? "/loki/api/v1/detected_fields"
+      : `/loki/api/v1/detected_field/${encodeURIComponent(field)}/values`;
+  const body = await api.get(path, params);
+  const mode = flags.text("output");
+  await print(
+    mode === "raw" ? [JSON.stringify(body)] : formatFields(body, field, mode === "jsonl"),
+  );
+  printWarnings(body);
+  return 0;
+}
+
+function formatFields(body: unknown, field: string | undefined, isJson: boolean): string[] {
+  if (field !== undefined) {
+    const values = getListField<string>(body, "values");
+    return values.map((value) => (isJson ? JSON.stringify({ label: field, value }) : value));
+  }
+  const bold = (value: string | number) => (wantsColour() ? `\x1b[1m${value}\x1b[0m` : value);
+  const fields = [...getListField<Field>(body, "fields")].sort((a, b) =>
+    a.label < b.label ? -1 : 1,
+  );
+  return fields.map((detected) => {
+    if (isJson) return JSON.stringify(detected);
+    const { label, type, cardinality } = detected;
+    return `label: ${bold(label)}\t\ttype: ${bold(type)}\t\tcardinality: ${bold(cardinality)}`;
+  });
+}

@@ -1,0 +1,45 @@
+/** `lokits fmt`: pretty-prints a query from standard input. */
+
+import { type ArgsDef, defineCommand } from "citty";
+import { parseQuery } from "../../../core/logql/syntax/parse.ts";
+import { prettyExpr } from "../../../core/logql/syntax/pretty.ts";
+import { CLIENT_ARGS, CLIENT_REPEATABLE, GLOBAL_ARGS } from "../../client/client-flags.ts";
+import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
+import { parseFlags, rejectExtraArgs } from "../../terminal/flags.ts";
+import { print } from "../../terminal/output.ts";
+import { OUTPUT_ARG } from "../query/query-flags.ts";
+import { withSyntaxHint } from "../query/syntax-hints.ts";
+
+/** The command contacts no server, but accepts logcli's global flags. */
+const args: ArgsDef = { output: OUTPUT_ARG, ...CLIENT_ARGS, ...GLOBAL_ARGS };
+
+export const command = defineCommand({
+  meta: {
+    name: "fmt",
+    description: `Format a query from standard input
+
+Examples:
+  echo 'sum(rate({app="x"}|json|status>=500[5m]))' | lokits fmt`,
+  },
+  args,
+  run: ({ rawArgs }) => fmt(rawArgs),
+});
+
+async function fmt(rawArgs: readonly string[]): Promise<number> {
+  const flags = parseFlags(rawArgs, { args, repeatable: CLIENT_REPEATABLE });
+  rejectExtraArgs(flags, args);
+  const buffers: Buffer[] = [];
+  for await (const buffer of process.stdin) buffers.push(buffer as Buffer);
+  await print([formatQuery(Buffer.concat(buffers).toString().trim(), flags.text("output"))]);
+  return 0;
+}
+
+function formatQuery(query: string, output: string | undefined): string {
+  try {
+    const text = prettyExpr(parseQuery(expandAngleSelectors(query)));
+    return output === "jsonl" ? JSON.stringify({ query: text }) : text;
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : error;
+    throw withSyntaxHint(new Error(`unable to format logql: ${reason}`), query);
+  }
+}

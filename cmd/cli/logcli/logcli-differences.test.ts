@@ -1,0 +1,47 @@
+/** Tests the deliberate differences from logcli. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { withFakeLoki } from "../../testing/fake-loki.ts";
+import { lokits } from "../../testing/process.ts";
+
+test("--since counts back from --to and accepts days, unlike in logcli", async () => {
+  await withFakeLoki(
+    () => Response.json({ status: "success", data: [] }),
+    async (addr, requests) => {
+      const to = ["--to", "2023-11-14T22:50:00Z"];
+      assert.equal((await lokits(["labels", ...addr, ...to, "--since", "10m"])).code, 0);
+      assert.equal((await lokits(["labels", ...addr, ...to, "--since", "1d"])).code, 0);
+      const end = 1_700_002_200;
+      const starts = requests.map(({ params }) => Number(params.get("start")) / 1e9);
+      assert.deepEqual(starts, [end - 600, end - 86_400]);
+    },
+  );
+});
+
+test("a scalar's timestamp is printed in seconds, where logcli prints milliseconds", async () => {
+  // Loki 2.9.1 sends milliseconds, so both units must be accepted.
+  for (const time of [1_700_002_200, 1_700_002_200_000]) {
+    await withFakeLoki(
+      () =>
+        Response.json({
+          status: "success",
+          data: { resultType: "scalar", result: [time, "2"] },
+        }),
+      async (addr) => {
+        const { stdout } = await lokits(["instant-query", "1+1", "-q", ...addr]);
+        assert.deepEqual(JSON.parse(stdout), [1_700_002_200, "2"]);
+      },
+    );
+  }
+});
+
+test("a 400 response is not retried, unlike in logcli", async () => {
+  await withFakeLoki(
+    () => new Response("parse error at line 1", { status: 400 }),
+    async (addr, requests) => {
+      const { code } = await lokits(["query", '{app="x"}', "--retries", "3", ...addr]);
+      assert.equal(code, 1);
+      assert.equal(requests.length, 1);
+    },
+  );
+});

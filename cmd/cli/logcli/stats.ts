@@ -1,0 +1,61 @@
+/** `lokits stats QUERY`: prints index statistics for a selector. */
+import { type ArgsDef, defineCommand } from "citty";
+import { printByteSize } from "../../../core/lib/go/bytes-size.ts";
+import { getListField, getNumberField } from "../../client/response.ts";
+import { UsageError } from "../../terminal/flags.ts";
+import { print, wantsColour } from "../../terminal/output.ts";
+import { API_ARGS, type LokiApi, openApi, parseApiFlags } from "./loki-api.ts";
+
+const args: ArgsDef = {
+  query: { type: "positional", description: "Selector", required: true },
+  ...API_ARGS,
+};
+
+export const command = defineCommand({
+  meta: {
+    name: "stats",
+    description: `Show index statistics: bytes, chunks, streams and entries
+
+Examples:
+  lokits stats '{namespace="shop"}' --since 24h
+  lokits stats '{app=~".+"}' --store file:///srv/loki`,
+  },
+  args,
+  run: ({ rawArgs }) => stats(rawArgs),
+});
+
+async function stats(rawArgs: readonly string[]): Promise<number> {
+  const flags = parseApiFlags(rawArgs, { args });
+  const [query] = flags.positionals;
+  if (query === undefined) throw new UsageError("a query is wanted");
+  const api = await openApi(flags);
+  const params = api.window();
+  params.set("query", query);
+  const body = await api.get("/loki/api/v1/index/stats", params);
+  const [bytes, chunks, streamDays, entries] = ["bytes", "chunks", "streams", "entries"].map(
+    (name) => getNumberField(body, name),
+  );
+  // Like Loki, the route counts a stream once per day. A server's answer is printed as it is, as logcli does.
+  const isBucket = flags.text("store") !== undefined || flags.text("config.file") !== undefined;
+  const streams = isBucket && streamDays! > 1 ? await countStreams(api, query) : streamDays;
+  if (flags.text("output") === "jsonl") {
+    await print([JSON.stringify({ bytes, chunks, streams, entries })]);
+    return 0;
+  }
+  const key = (name: string) => (wantsColour() ? `\x1b[34m${name}\x1b[0m` : name);
+  await print([
+    "{",
+    `  ${key("bytes")}: ${printByteSize(bytes!)}`,
+    `  ${key("chunks")}: ${chunks}`,
+    `  ${key("streams")}: ${streams}`,
+    `  ${key("entries")}: ${entries}`,
+    "}",
+  ]);
+  return 0;
+}
+
+async function countStreams(api: LokiApi, selector: string): Promise<number> {
+  const params = api.window();
+  params.set("match[]", selector);
+  return getListField(await api.get("/loki/api/v1/series", params), "data").length;
+}

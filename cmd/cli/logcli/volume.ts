@@ -1,0 +1,83 @@
+/** `lokits volume` and `volume_range`: bytes by series or label, the largest first. */
+import { type ArgsDef, defineCommand } from "citty";
+import { parseQueryResult } from "../../client/query-result.ts";
+import { UsageError } from "../../terminal/flags.ts";
+import { formatMetricJson, formatMetricLines } from "../../terminal/metric-format.ts";
+import { formatMetricTable, tableWidth } from "../../terminal/metric-table.ts";
+import { print, writeStdout } from "../../terminal/output.ts";
+import { parseDuration } from "../../terminal/time-flags.ts";
+import { resolveTimezone } from "../../terminal/timezone.ts";
+import { API_ARGS, openApi, parseApiFlags, printWarnings } from "./loki-api.ts";
+
+const args: ArgsDef = {
+  query: { type: "positional", description: "Selector", required: true },
+  ...API_ARGS,
+  limit: { type: "string", valueHint: "N", description: "Maximum series to print", default: "30" },
+  targetLabels: {
+    type: "string",
+    description: "Label to group by, may be repeated",
+    valueHint: "NAME",
+  },
+  aggregateByLabels: { type: "boolean", description: "Sums by label name and not by series" },
+  table: { type: "boolean", description: "A table, as on a terminal" },
+};
+
+const rangeArgs: ArgsDef = {
+  ...args,
+  step: {
+    type: "string",
+    description: "Time between points",
+    default: "1h",
+    valueHint: "DURATION",
+  },
+};
+
+export const command = defineCommand({
+  meta: {
+    name: "volume",
+    description: `Show the series with the most bytes, from the index
+
+Examples:
+  lokits volume '{namespace="shop"}' --since 24h
+  lokits volume '{app=~".+"}' --targetLabels app --store file:///srv/loki`,
+  },
+  args,
+  run: ({ rawArgs }) => volume(rawArgs, args, false),
+});
+
+export const rangeCommand = defineCommand({
+  meta: {
+    name: "volume_range",
+    description: `Show the series with the most bytes, over time
+
+Examples:
+  lokits volume_range '{namespace="shop"}' --since 24h --step 1h`,
+  },
+  args: rangeArgs,
+  run: ({ rawArgs }) => volume(rawArgs, rangeArgs, true),
+});
+
+async function volume(rawArgs: readonly string[], args: ArgsDef, ranged: boolean): Promise<number> {
+  const flags = parseApiFlags(rawArgs, { args, repeatable: ["targetLabels"] });
+  const [query] = flags.positionals;
+  if (query === undefined) throw new UsageError("a query is wanted");
+  const api = await openApi(flags);
+  const params = api.window();
+  params.set("query", query);
+  params.set("limit", String(flags.count("limit", 1)));
+  const targets = flags.list("targetLabels");
+  if (targets.length > 0) params.set("targetLabels", targets.join(","));
+  if (flags.on("aggregateByLabels")) params.set("aggregateBy", "labels");
+  const step = flags.text("step");
+  if (ranged) params.set("step", String(Number(parseDuration("step", step!)) / 1e9));
+  const path = `/loki/api/v1/index/${ranged ? "volume_range" : "volume"}`;
+  const body = await api.get(path, params);
+  const result = parseQueryResult(body);
+  if (result.kind === "streams") throw new Error("the server answered with lines");
+  if (flags.text("output") === "jsonl") await print(formatMetricLines(result));
+  else if (flags.on("table") || process.stdout.isTTY === true)
+    await print(formatMetricTable(result, { zone: resolveTimezone(flags), width: tableWidth() }));
+  else await writeStdout(formatMetricJson(result));
+  printWarnings(body);
+  return 0;
+}

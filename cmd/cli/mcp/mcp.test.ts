@@ -1,0 +1,153 @@
+/** The SDK's own client drives `lokits mcp`. */
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { test } from "node:test";
+import { Client } from "@modelcontextprotocol/client";
+import { StdioClientTransport } from "@modelcontextprotocol/client/stdio";
+import type { ArgsDef } from "citty";
+import { parseFlags } from "../../terminal/flags.ts";
+import { inFolder, lokits, program } from "../../testing/process.ts";
+import { buildUnlimitedQuery } from "../summary/read-lines.ts";
+import { fileSource } from "./file-source.ts";
+import { command as mcpCommand } from "./mcp.ts";
+
+const LOG = [
+  "compiling",
+  "ERROR disk is full",
+  "stopping",
+  ...new Array<string>(30).fill("x".repeat(5000)),
+]
+  .map((line, index) => `build\tTest\t2024-05-14T09:30:${10 + index}Z ${line}\n`)
+  .join("");
+
+type CallTool = (name: string, input?: Record<string, unknown>) => Promise<string>;
+
+async function connected(
+  cwd: string,
+  args: readonly string[],
+  use: (call: CallTool) => Promise<void>,
+): Promise<void> {
+  const [command, ...first] = program();
+  const client = new Client({ name: "test", version: "1" });
+  await client.connect(
+    new StdioClientTransport({ command: command!, args: [...first, "mcp", ...args], cwd }),
+  );
+  try {
+    const { tools } = await client.listTools();
+    assert.deepEqual(
+      tools.map(({ name }) => name),
+      ["labels", "query", "context", "summary"],
+    );
+    assert.ok(tools.every(({ annotations }) => annotations?.readOnlyHint));
+    await use(async (name, input = {}) => {
+      const { content, isError } = await client.callTool({ name, arguments: input });
+      return `${isError ? "refused: " : ""}${(content[0] as { text: string }).text}`;
+    });
+  } finally {
+    await client.close();
+  }
+}
+
+test("files: answers are bounded, and only the named files are read", () =>
+  inFolder(async (cwd) => {
+    writeFileSync(join(cwd, "ci.log"), LOG);
+    writeFileSync(join(cwd, "other.log"), "private\n");
+    await connected(cwd, ["ci.log"], async (call) => {
+      assert.equal(await call("labels"), '"detected_level"\n"filename"\n"job"\n"step"');
+      assert.equal(await call("labels", { name: "step" }), '"Test"');
+      assert.equal(JSON.parse(await call("query", { query: "disk is" })).number, 2);
+      assert.match(await call("query", { query: "sum(count_over_time({}[1h]))" }), /33/);
+      assert.match(
+        await call("query", { query: "{}", limit: 2 }),
+        /full"\}\n\[cut: there are more than 2/,
+      );
+      assert.match(await call("query", { query: "disk.*full" }), /note: .*literal text/);
+      const long = await call("query", { query: "xxx" });
+      assert.ok(long.length < 31_000);
+      assert.match(long, /more characters\]"\}\n\[cut: an answer/);
+      assert.match(
+        await call("context", { file: "ci.log", line: 2, after: 1 }),
+        /^.*compiling.*\n.*full.*\n.*stopping"\}$/,
+      );
+      assert.match(await call("summary"), /> 2 \| ERROR disk is full/);
+      assert.match(await call("context", { file: "other.log", line: 1 }), /^refused: .*not among/);
+      assert.match(await call("summary", { file: "ci.log", baseline: "other.log" }), /^refused: /);
+      assert.equal(await call("query", { query: '{filename="other.log"}' }), "[nothing found]");
+      assert.match(await call("query", { query: "{} | jsn" }), /^refused: .*parse error/);
+    });
+  }));
+
+test("a bucket has the same tools", () =>
+  inFolder(async (cwd) => {
+    await lokits(["ingest", "--label", "app=ci", "--store", "bucket"], { cwd, stdin: LOG });
+    await connected(cwd, ["--store", "bucket"], async (call) => {
+      const query = '{app="ci"}';
+      assert.equal(await call("labels", { name: "app" }), '"ci"');
+      const { timestamp: time, metadata } = JSON.parse(
+        await call("query", { query: `${query} |= "disk"` }),
+      );
+      assert.deepEqual(metadata, { job: "build", step: "Test" });
+      assert.match(
+        await call("context", { query, time, after: 1 }),
+        /^.*compiling.*\n.*full.*\n.*stopping"\}$/,
+      );
+      const range = { from: time, to: "2024-05-14T09:30:12Z", baseline_offset: "1s" };
+      assert.match(
+        await call("summary", { query, ...range }),
+        /0 → 1 +ERROR disk is full.*1 → 0 +compiling/s,
+      );
+    });
+  }));
+
+test("cancellation and the end of input close the request to the server", async () => {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const [command, ...first] = program();
+  const child = spawn(command!, [...first, "mcp", "--addr", address, "--retries", "9"]);
+  const send = (message: object) =>
+    child.stdin.write(`${JSON.stringify({ jsonrpc: "2.0", ...message })}\n`);
+  try {
+    const clientInfo = { name: "test", version: "1" };
+    send({
+      id: 0,
+      method: "initialize",
+      params: { protocolVersion: "2025-11-25", capabilities: {}, clientInfo },
+    });
+    await once(child.stdout, "data");
+    send({ method: "notifications/initialized" });
+    for (const name of ["query", "summary", "labels"]) {
+      const input = name === "labels" ? {} : { query: '{app="a"}' };
+      send({ id: name, method: "tools/call", params: { name, arguments: input } });
+      const [, response] = await once(server, "request");
+      send({ method: "notifications/cancelled", params: { requestId: name } });
+      await once(response, "close");
+    }
+    send({ id: 1, method: "tools/call", params: { name: "labels", arguments: {} } });
+    await once(server, "request");
+    child.stdin.end();
+    assert.deepEqual(await once(child, "exit"), [0, null]);
+  } finally {
+    child.kill();
+    server.close();
+  }
+});
+
+test("a cancelled call stops reading files", () =>
+  inFolder(async (folder) => {
+    const path = join(folder, "ci.log");
+    writeFileSync(path, LOG.repeat(30));
+    const source = await fileSource(parseFlags([path], { args: mcpCommand.args as ArgsDef }));
+    const cancel = new AbortController();
+    const session = await source.open(() => {}, cancel.signal);
+    cancel.abort();
+    await assert.rejects(Array.fromAsync(session.lines(undefined, {})), /abort/i);
+    await assert.rejects(session.ask(buildUnlimitedQuery("count_over_time({}[1h])", {})), /abort/i);
+    session.close();
+  }));

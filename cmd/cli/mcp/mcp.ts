@@ -1,0 +1,59 @@
+/** `lokits mcp`: a read-only MCP server on standard input and output. */
+import { type ArgsDef, defineCommand } from "citty";
+import {
+  CLIENT_ARGS,
+  CLIENT_ENVIRONMENT,
+  CLIENT_REPEATABLE,
+  GLOBAL_ARGS,
+} from "../../client/client-flags.ts";
+import { parseFlags, UsageError } from "../../terminal/flags.ts";
+import { resolveTimezone } from "../../terminal/timezone.ts";
+import { STORE_ARGS, TIME_FIELD_ARG, TIME_FORMAT_ARG } from "../query/query-flags.ts";
+
+const args: ArgsDef = {
+  files: {
+    type: "positional",
+    description: "Files, folders or archives that the client may read",
+    required: false,
+  },
+  ...STORE_ARGS,
+  ...CLIENT_ARGS,
+  "time-format": TIME_FORMAT_ARG,
+  "timestamp-field": TIME_FIELD_ARG,
+  timezone: GLOBAL_ARGS["timezone"]!,
+};
+
+export const command = defineCommand({
+  meta: {
+    name: "mcp",
+    description: `Let an AI assistant read logs (MCP on stdio)
+
+Examples:
+  lokits mcp build.log logs/
+  lokits mcp --store file:///srv/loki
+  lokits mcp --addr http://loki:3100 --org-id shop`,
+  },
+  args,
+  run: async ({ rawArgs }) => {
+    const flags = parseFlags(rawArgs, {
+      args,
+      repeatable: CLIENT_REPEATABLE,
+      environment: CLIENT_ENVIRONMENT,
+    });
+    const hasFiles = flags.positionals.length > 0;
+    const named = [
+      hasFiles,
+      ["store", "config.file"].some(flags.given),
+      flags.given("addr"),
+    ].filter(Boolean).length;
+    if (named > 1 || (named === 0 && flags.text("addr") === undefined))
+      throw new UsageError("name one source: files, --store or --addr");
+    if (!hasFiles && ["time-format", "timestamp-field"].some(flags.given))
+      throw new UsageError("--time-format and --timestamp-field are for files");
+    const source = hasFiles
+      ? await (await import("./file-source.ts")).fileSource(flags)
+      : await (await import("./remote-source.ts")).remoteSource(flags);
+    // Help loads every command, and must not load the SDK. The process lives until standard input ends.
+    (await import("./tools.ts")).serveTools(source, resolveTimezone(flags));
+  },
+});

@@ -1,0 +1,18 @@
+/** What the MCP tools read from. It is fixed at the start: no argument of a tool is a path, an address or a tenant. */
+import type { Window } from "../../terminal/time-flags.ts";
+import type { Batches, QueryRunner } from "../summary/read-lines.ts";
+
+export interface Source {
+  readonly kind: "files" | "bucket" | "server";
+  /** For one call of a tool. `note` is told what is missing or guessed; `signal` cancels the call. */
+  open(note: (text: string) => void, signal: AbortSignal): Promise<Session>;
+}
+
+export interface Session {
+  readonly ask: QueryRunner;
+  /** The names of labels, or the values of one; it may stop after `limit`. */
+  labels(name: string | undefined, window: Window, limit: number): Promise<readonly string[]>;
+  /** `selection` is the name of a file (all without it), or a log query. */
+  lines(selection: string | undefined, window: Partial<Window>): Batches;
+  close(): void;
+}

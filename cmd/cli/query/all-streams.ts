@@ -1,0 +1,41 @@
+/** Words, or stages without a selector, search all streams of a server or bucket. */
+
+import { ALL_STREAMS } from "../../../core/model/matcher.ts";
+import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
+import type { Flags } from "../../terminal/flags.ts";
+import { warn } from "../../terminal/warn.ts";
+import { hasNoSelector, misreadWarning, parseSearchFlags, searchToLogql } from "./search-text.ts";
+
+const TEXT_FLAGS = [
+  "ignore-case",
+  "word-regexp",
+  "invert-match",
+  "fixed-strings",
+  "extended-regexp",
+];
+/** `app="shop"` is a selector without its braces, and searching for that text would hide the mistake. */
+const BARE_MATCHER = /^\s*\w+\s*(=~?|![=~])\s*["`]/;
+
+/**
+ * Returns the LogQL query and the flags that it did not consume, or undefined if the text already
+ * is LogQL.
+ */
+export function toAllStreamsQuery(
+  text: string,
+  flags: Flags,
+): { text: string; flags: Flags } | undefined {
+  const search = parseSearchFlags(flags);
+  if (
+    flags.on("format") ||
+    text.trim() === "" ||
+    !hasNoSelector(expandAngleSelectors(text), search)
+  )
+    return undefined;
+  if (BARE_MATCHER.test(text) && !TEXT_FLAGS.some(flags.on)) return undefined;
+  const warning = misreadWarning(text, search);
+  if (warning !== undefined) warn(warning);
+  return {
+    text: searchToLogql(text, ALL_STREAMS, search),
+    flags: { ...flags, on: (name) => !TEXT_FLAGS.includes(name) && flags.on(name) },
+  };
+}

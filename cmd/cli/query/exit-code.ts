@@ -1,0 +1,34 @@
+/**
+ * Exit codes of `query`: 0 success, 1 failure, 2 usage error. With `--fail-on-match` or
+ * `--fail-on-empty`, 1 means only that condition and a failure is 3, so that a CI job can
+ * distinguish them.
+ */
+import { ExitError } from "../../platform/exit-error.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
+
+export interface Outcome {
+  /** Lines or samples. */
+  readonly found: number;
+  /** False if some data could not be read. */
+  readonly isComplete: boolean;
+  /** An explicitly named file could not be read. */
+  readonly isFailed?: boolean;
+}
+
+export function getExitCode(
+  flags: Flags,
+  { found, isComplete, isFailed = false }: Outcome,
+): number {
+  const isGate = flags.on("fail-on-match") || flags.on("fail-on-empty");
+  if (flags.on("fail-on-match") && found > 0) return 1;
+  const hasFailed = isFailed || (flags.on("strict") && !isComplete);
+  if (hasFailed || (isGate && found === 0 && !isComplete)) return isGate ? 3 : 1;
+  // With --fail-on-match, "empty" is about the input, which the caller has checked.
+  return flags.on("fail-on-empty") && !flags.on("fail-on-match") && found === 0 ? 1 : 0;
+}
+
+/** Gives the error exit code 3 if a --fail-on flag is set. */
+export function withExitCode(flags: Flags, error: unknown): unknown {
+  const isGate = flags.on("fail-on-match") || flags.on("fail-on-empty");
+  return !isGate || error instanceof UsageError ? error : new ExitError(error, 3);
+}

@@ -1,0 +1,104 @@
+/** Expands file names, globs and folders into a list of files. */
+import { lstatSync, readdirSync, realpathSync, statSync } from "node:fs";
+import fs from "node:fs/promises";
+import { join } from "node:path";
+import { FileRound } from "../../../adapters/disk/matching-files.ts";
+import { UsageError } from "../../terminal/flags.ts";
+
+export interface ExpandedPaths {
+  /** The deduplicated paths, in argument order. */
+  readonly paths: readonly string[];
+  /** Error messages for unreadable folder entries, such as dangling links. */
+  readonly errors: readonly string[];
+  /** Files found by walking a folder. Unlike explicitly named files, these may be skipped. */
+  readonly found: ReadonlySet<string>;
+}
+
+/** Throws UsageError for a glob without matches. A missing file is reported when it is opened. */
+export async function expandPaths(patterns: readonly string[]): Promise<ExpandedPaths> {
+  const paths = new Set<string>();
+  const found = new Set<string>();
+  const errors: string[] = [];
+  for (const pattern of patterns) {
+    for (const path of await expandPattern(pattern)) {
+      if (!isFolder(path)) {
+        paths.add(path);
+        continue;
+      }
+      for (const file of walkFolder(path, errors)) {
+        paths.add(file);
+        found.add(file);
+      }
+    }
+  }
+  return { paths: deduplicate([...paths], found), errors, found };
+}
+
+async function expandPattern(pattern: string): Promise<readonly string[]> {
+  if (!/[*?[{]/.test(pattern) || exists(pattern)) return [pattern];
+  const paths = (await matchGlob(pattern)).sort();
+  if (paths.length === 0) throw new UsageError(`no file matches ${pattern}`);
+  return paths;
+}
+
+/** Node 20 has no glob. The fallback, the agent's matcher, finds files but not folders. */
+async function matchGlob(pattern: string): Promise<string[]> {
+  if (typeof fs.glob !== "function") return new FileRound().matching(pattern);
+  return await Array.fromAsync(fs.glob(pattern));
+}
+
+/**
+ * Yields non-hidden files recursively. Links to folders are not followed, since they may form
+ * cycles.
+ */
+function* walkFolder(folder: string, errors: string[]): Generator<string> {
+  let names: string[];
+  try {
+    names = readdirSync(folder).sort();
+  } catch (error) {
+    errors.push(`${folder}: ${describeFileError(error)}`);
+    return;
+  }
+  for (const name of names) {
+    if (name.startsWith(".")) continue;
+    const path = join(folder, name);
+    try {
+      const isLink = lstatSync(path).isSymbolicLink();
+      const stat = statSync(path);
+      if (stat.isFile()) yield path;
+      else if (stat.isDirectory() && !isLink) yield* walkFolder(path, errors);
+    } catch (error) {
+      errors.push(`${path}: ${describeFileError(error)}`);
+    }
+  }
+}
+
+/** A folder may contain both a file and links to it, as `/var/log` does for containers. */
+function deduplicate(paths: readonly string[], found: ReadonlySet<string>): string[] {
+  const seen = new Set<string>();
+  return paths.filter((path) => {
+    if (found.size === 0) return true;
+    const real = exists(path) ? realpathSync(path) : path;
+    const isNew = !seen.has(real);
+    seen.add(real);
+    return isNew || !found.has(path);
+  });
+}
+
+function isFolder(path: string): boolean {
+  return exists(path) && statSync(path).isDirectory();
+}
+
+function exists(path: string): boolean {
+  return statSync(path, { throwIfNoEntry: false }) !== undefined;
+}
+
+/** Describes a file system error without its code: `permission denied`. */
+export function describeFileError(error: unknown): string {
+  const code = (error as NodeJS.ErrnoException).code;
+  if (code === "ENOENT") return "no such file";
+  if (code === "EACCES" || code === "EPERM") return "permission denied";
+  if (code === "EISDIR") return "is a folder";
+  if (code === "ELOOP") return "too many links";
+  return error instanceof Error ? error.message : String(error);
+}

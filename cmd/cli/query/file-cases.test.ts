@@ -1,0 +1,184 @@
+/** Tests queries on realistic files: timestamps, compression, encodings and warnings. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { unpack } from "../../../fixtures/unpack.ts";
+import { type CommandResult, inFolder, lokits, program } from "../../testing/process.ts";
+import { queryPlainFiles } from "./file-query.ts";
+import { openFiles } from "./input-files.ts";
+import { searchToLogql } from "./search-text.ts";
+import type { UserQuery } from "./user-query.ts";
+
+const FILES = unpack("files/samples.tar.gz");
+const WORDS = { isFixed: false, ignoresCase: false, wholeWords: false, isInverted: false };
+const ALL: UserQuery = {
+  ...{ text: "", start: undefined, end: undefined, at: undefined, step: undefined },
+  ...{ interval: 0n, limit: Number.POSITIVE_INFINITY, batch: 1000, direction: "forward" },
+  ...{ isLast: true, around: undefined, explain: undefined },
+};
+
+/** Returns the matching lines, their timestamps and all warnings. */
+async function querySamples(
+  names: string | readonly string[],
+  { text = "{}", zone = "UTC", ...overrides }: Partial<UserQuery> & { zone?: string } = {},
+): Promise<{ lines: string[]; times: string[]; troubles: string[] }> {
+  const troubles: string[] = [];
+  const files = await openFiles(
+    [names].flat().map((name) => join(FILES, name)),
+    {
+      labels: [],
+      zone,
+      onTrouble: (text) => troubles.push(text),
+      onRemark: (text) => troubles.push(text),
+    },
+  );
+  const query = searchToLogql(text, '{filename=~".+"}', WORDS);
+  const options = { zone, numbered: false, onRemark: () => {} };
+  const response = await queryPlainFiles({ ...ALL, ...overrides, text: query }, files, options);
+  const [lines, times]: [string[], string[]] = [[], []];
+  for await (const batch of response.kind === "lines" ? response.lines : []) {
+    for (const { line, time } of batch) {
+      lines.push(line);
+      times.push(new Date(Number(time / 1_000_000n)).toISOString().slice(5, -1));
+    }
+  }
+  return { lines, times, troubles };
+}
+
+test("timestamps are detected in every sample format", async () => {
+  const assertTimes = async (name: string, ...times: string[]) =>
+    assert.deepEqual((await querySamples(name)).times, times, name);
+  const seconds = (...all: string[]) => all.map((second) => `10-28T03:00:${second}`);
+  await assertTimes(
+    "formats/access.log",
+    ...["01", "05", "09"].map((at) => `10-28T01:00:${at}.000`),
+  );
+  const precise = seconds("01.123", "02.456", "03.789");
+  await assertTimes("formats/app.jsonl", ...precise);
+  await assertTimes("formats/app.logfmt.log", ...precise);
+  await assertTimes("formats/docker-json.log", ...seconds("01.123", "02.223", "03.323"));
+  await assertTimes("formats/events.csv", ...seconds("01.000", "01.000", "02.000", "03.000"));
+  await assertTimes(
+    "formats/java.log",
+    precise[0]!,
+    ...new Array<string>(6).fill(precise[1]!),
+    precise[2]!,
+  );
+  await assertTimes("formats/journal.json", ...seconds("01.123", "02.123", "03.123"));
+  const minutes = ["00:01", "00:07", "01:12", "02:00"].map((at) => `10-28T03:${at}.000`);
+  await assertTimes("formats/syslog.log", ...minutes);
+  await assertTimes("ingest-times/expiry.log", ...seconds("01.000", "02.000", "03.000"));
+  await assertTimes("ingest-times/expiry.jsonl", ...seconds("01.000", "02.000", "03.500"));
+  await assertTimes("ingest-times/epoch.jsonl", ...seconds("03.500", "03.500", "03.000"));
+  await assertTimes("ingest-times/pino.jsonl", ...seconds("03.500"));
+  await assertTimes("ingest-times/zap.jsonl", ...seconds("03.500"));
+  const local = await querySamples("ingest-times/local.log", { zone: "Europe/Berlin" });
+  assert.deepEqual(
+    local.times.slice(0, 3),
+    ["01.000", "02.000", "03.000"].map((at) => `10-28T01:00:${at}`),
+  );
+});
+
+test("rotated files are merged in time order and filtered by line timestamps", async () => {
+  const names = ["app.log", "app.log.1", "app.log.2.gz", "other.log"].map(
+    (name) => `order/${name}`,
+  );
+  const all = await querySamples(names);
+  assert.equal(all.lines.length, 8);
+  assert.deepEqual(all.times, all.times.toSorted());
+  const at = (hour: number) => BigInt(Date.UTC(2026, 11, 18, hour)) * 1_000_000n;
+  const some = await querySamples(names, { start: at(11), end: at(12) });
+  assert.deepEqual(some.times, ["12-18T11:00:00.000", "12-18T11:30:00.000"]);
+  const last = await querySamples(names, { limit: 2 });
+  assert.deepEqual(last.times, ["12-18T14:00:00.000", "12-18T14:45:00.000"]);
+});
+
+test("compression is detected by content, and a truncated file yields its readable lines", async () => {
+  const line = "2023-10-28T03:00:01Z ERROR boom";
+  for (const name of [
+    ...[
+      "a.log",
+      "a.log.gz",
+      "a.log.bz2",
+      "a.log.xz",
+      "a.log.zst",
+      "a.zip",
+      "logs.tgz",
+      "app.log.1",
+    ],
+  ]) {
+    assert.deepEqual((await querySamples(`compressed/${name}`)).lines, [line], name);
+    const stdin = readFileSync(join(FILES, "compressed", name));
+    const piped = await lokits(["query", "boom"], { stdin });
+    assert.equal(piped.stdout, `${line}\n`, `${name} through a pipe: ${piped.stderr}`);
+  }
+  assert.deepEqual((await querySamples("compressed/multi.log.gz")).lines, [line, line]);
+  const truncated = await querySamples("compressed/trunc.log.gz");
+  assert.deepEqual(truncated.lines, ["202"]);
+  assert.match(truncated.troubles.join(), /compressed\/trunc\.log\.gz is cut short or damaged/);
+});
+
+test("UTF-16 and byte order marks are decoded, and other bytes are preserved", async () => {
+  for (const name of ["encodings/powershell.log", "encodings/powershell-be.log"]) {
+    const { lines, times } = await querySamples(name, { text: "ERROR" });
+    assert.deepEqual(
+      [lines, times],
+      [["2023-10-28T03:00:02Z ERROR login failed"], ["10-28T03:00:02.000"]],
+    );
+  }
+  assert.equal(
+    (await querySamples("encodings/bom.jsonl", { text: '|~ "^{" | json | level="error"' })).lines
+      .length,
+    2,
+  );
+  assert.deepEqual((await querySamples("encodings/crlf.log")).lines, ["a", "b"]);
+  const latin = join(FILES, "encodings/latin1.jsonl");
+  const { troubles } = await querySamples("encodings/latin1.jsonl");
+  assert.match(troubles.join(), /latin1\.jsonl is in an old code page/);
+  const printed = execFileSync("sh", [
+    "-c",
+    `"$@" query Jos "$0" -q | od -An -c`,
+    latin,
+    ...program(),
+  ]);
+  assert.match(printed.toString(), /J {3}o {3}s 351/);
+});
+
+test("folders are searched, and an unreadable file is reported without stopping the search", async () => {
+  const { lines } = await querySamples("folders", { text: "ERROR in" });
+  assert.deepEqual(lines.toSorted(), ["ERROR in d", "ERROR in sub"]);
+  assert.deepEqual((await querySamples("folders/nul.log", { text: "ERROR" })).lines, [
+    "one\0two ERROR",
+  ]);
+  assert.deepEqual((await querySamples("folders/nonl.log", { text: "ERROR" })).lines, [
+    "no newline ERROR",
+  ]);
+  const some = await lokits(["query", "boom", "nope.log", join(FILES, "compressed/a.log")]);
+  assert.deepEqual([some.code, some.stderr], [1, "warning: nope.log: no such file\n"]);
+  assert.match(some.stdout, /boom\n$/);
+});
+
+const exitCode = ({ code }: CommandResult) => code;
+
+test("query preserves line order, handles long lines and UTF-16, and sets exit codes", async () => {
+  const trace = join(FILES, "formats/traceback.log");
+  const text = readFileSync(trace, "utf8");
+  const around = await lokits(["query", '|= "Traceback"', trace, "-C", "2", "-q", "-o", "raw"]);
+  assert.equal(around.stdout, text.split("\n").slice(0, 5).join("\n").concat("\n"));
+  const piped = await lokits(["query", '|~ "."', "--stdin", "-q", "-o", "raw"], { stdin: text });
+  assert.equal(piped.stdout, text);
+  const utf16 = join(FILES, "encodings/utf16.log");
+  assert.equal(exitCode(await lokits(["query", '|= "error"', utf16, "--fail-on-match"])), 1);
+  await inFolder(async (cwd) => {
+    writeFileSync(join(cwd, "big.log"), `${"a".repeat(18 << 20)} needle\nshort\n`);
+    const found = await lokits(["query", "-c", "needle", "big.log", "--fail-on-match"], { cwd });
+    assert.deepEqual([found.stdout, found.code], ["1\n", 1]);
+    // A match and a read failure have different exit codes.
+    const missing = ["query", "x", "nope.log"];
+    assert.equal(exitCode(await lokits([...missing, "--fail-on-match"], { cwd })), 3);
+    assert.equal(exitCode(await lokits([...missing, "--fail-on-empty"], { cwd })), 3);
+    assert.equal(exitCode(await lokits(missing, { cwd })), 1);
+  });
+});

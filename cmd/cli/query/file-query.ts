@@ -1,0 +1,101 @@
+/** Runs queries on log files and piped input. */
+
+import { bunSearch } from "../../../adapters/runtime/bun/byte-search.ts";
+import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
+import type { LogExpr } from "../../../core/logql/syntax/ast.ts";
+import { parseQuery } from "../../../core/logql/syntax/parse.ts";
+import { newScanStats } from "../../../core/model/stats.ts";
+import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
+import type { FileLine } from "../../../core/query/engine/files/file-query.ts";
+import { queryFiles } from "../../../core/query/engine/files/file-query.ts";
+import type { FileStream } from "../../../core/query/engine/files/file-reader.ts";
+import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
+import type { OutputEntry } from "../../terminal/output.ts";
+import type { InputFile } from "./input-file.ts";
+import type { FileQueryOptions, InputFiles } from "./input-files.ts";
+import type { QueryResponse, UserQuery } from "./user-query.ts";
+import { ALL_TIME, createDiagnostics } from "./user-query.ts";
+
+export async function queryPlainFiles(
+  userQuery: UserQuery,
+  files: InputFiles,
+  options: FileQueryOptions,
+): Promise<QueryResponse> {
+  const expr = parseQuery(userQuery.text);
+  if (expr.kind === "log" && userQuery.explain === undefined)
+    return queryFileLines(expr, userQuery, files.inputs, options);
+  const { explain, queryFileMetrics } = await import("./file-metrics.ts");
+  return await (userQuery.explain === undefined ? queryFileMetrics : explain)(
+    expr,
+    userQuery,
+    files,
+    options,
+  );
+}
+
+/**
+ * Returns lines in file order. With a limit these are the last lines, unless the user asked for the
+ * first.
+ */
+export function queryFileLines(
+  expr: LogExpr,
+  userQuery: UserQuery,
+  inputs: readonly FileStream[],
+  { numbered, isMeasured = false, skipsLineLabels = false, onRemark }: FileQueryOptions,
+): Extract<QueryResponse, { kind: "lines" }> {
+  const {
+    start = ALL_TIME.start,
+    end = ALL_TIME.end,
+    limit,
+    direction,
+    interval,
+    around,
+  } = userQuery;
+  const search = bunSearch;
+  const clock = systemClock;
+  const scan = newScanStats();
+  const startMs = clock.ticksMs();
+  const limits = COMMAND_LIMITS.of(SINGLE_TENANT);
+  const params = {
+    start,
+    end,
+    interval,
+    limit,
+    direction,
+    limits,
+    step: 1_000_000n,
+    instant: false,
+  };
+  const isLast = userQuery.isLast === true;
+  const query = { expr, params, isLast, around, numbered, isMeasured, skipsLineLabels };
+  const { batches, hasMore } = queryFiles(inputs, query, { search, clock, stats: scan });
+  const stats = () => ({ scan, execMs: clock.ticksMs() - startMs, ...NO_QUEUE });
+  return {
+    kind: "lines",
+    lines: toOutputEntries(batches, () => {
+      if (!hasMore()) return;
+      const which = isLast || direction === "backward" ? "last" : "first";
+      onRemark(`these are the ${which} ${limit} lines, and there are more: --limit 0 for all`);
+    }),
+    diagnostics: createDiagnostics(scan.warnings, stats),
+  };
+}
+
+const NO_QUEUE = { queueMs: 0, subqueries: 0, splits: 0, shards: 0 };
+
+async function* toOutputEntries(
+  batches: AsyncIterable<readonly FileLine[]>,
+  onEnd: () => void,
+): AsyncGenerator<readonly OutputEntry[]> {
+  for await (const batch of batches) {
+    yield batch.map(({ stream: _, labels, ...entry }) => ({ ...entry, labels: labels.labels }));
+  }
+  onEnd();
+}
+
+/** Returns the tail of each file, as a sample for explaining an empty result. */
+export async function readTails(files: InputFiles): Promise<InputFiles> {
+  const inputs: InputFile[] = [];
+  for (const text of files.inputs) inputs.push((await text.tail()) ?? text);
+  return { ...files, inputs };
+}

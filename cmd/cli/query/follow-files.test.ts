@@ -1,0 +1,50 @@
+/** Tests `query -f` on a file that is appended to, rotated and truncated. */
+import assert from "node:assert/strict";
+import { appendFileSync, renameSync, truncateSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { followedFile } from "../../../adapters/disk/followed-file.ts";
+import { until } from "../../../adapters/runtime/bun/testing/until.ts";
+import { inFolder } from "../../testing/process.ts";
+import { followFiles } from "./follow-files.ts";
+
+test("following a file through rotation loses and splits no line", async () => {
+  await inFolder(async (folder) => {
+    const file = join(folder, "app.log");
+    writeFileSync(file, "1 ERROR\nno\n2 ERROR\nhalf ");
+    const stop = new AbortController();
+    const userQuery = {
+      ...{ text: '{filename=~".+"} |= "ERROR"', start: undefined, end: undefined, at: undefined },
+      ...{ step: undefined, interval: 0n, limit: 1, batch: 1, direction: "forward" as const },
+      ...{ isLast: true, around: undefined, explain: undefined },
+    };
+    const { lines } = await followFiles(userQuery, [file], {
+      ...{ labels: [], zone: "UTC", numbered: false, signal: stop.signal },
+      ...{ onTrouble: assert.fail, onRemark: assert.fail },
+    });
+    const found: string[] = [];
+    const done = (async () => {
+      for await (const batch of lines) found.push(...batch.map(({ line }) => line));
+    })();
+    const waitForLine = (line: string) =>
+      until(`${line} is seen`, async () => found.includes(line));
+    await waitForLine("2 ERROR");
+    appendFileSync(file, "ERROR 3\n");
+    await waitForLine("half ERROR 3");
+    renameSync(file, `${file}.1`);
+    appendFileSync(`${file}.1`, "4 ERROR\n");
+    writeFileSync(file, "5 ERROR and more\n");
+    await waitForLine("5 ERROR and more");
+    truncateSync(file);
+    appendFileSync(file, "6 ERROR\n");
+    await waitForLine("6 ERROR");
+    stop.abort();
+    await done;
+    const rest = ["4 ERROR", "5 ERROR and more", "6 ERROR"];
+    assert.deepEqual(found, ["2 ERROR", "half ERROR 3", ...rest]);
+  });
+});
+
+test("following a missing file fails immediately", () => {
+  assert.throws(() => followedFile("/nowhere/app.log", new AbortController().signal), /ENOENT/);
+});

@@ -1,0 +1,86 @@
+/** `query -f` over files: prints their last lines, then follows them through rotation. */
+
+import { type FollowedFile, followedFile } from "../../../adapters/disk/followed-file.ts";
+import { logFilesAt } from "../../../adapters/disk/log-file.ts";
+import { LogReader } from "../../../core/analysis/logfile/log-reader.ts";
+import type { LogExpr } from "../../../core/logql/syntax/ast.ts";
+import { parseQuery } from "../../../core/logql/syntax/parse.ts";
+import { isLogExpr } from "../../../core/logql/syntax/visit.ts";
+import type { LogFile } from "../../../core/ports/log-file.ts";
+import { UsageError } from "../../terminal/flags.ts";
+import type { OutputEntry } from "../../terminal/output.ts";
+import { expandPaths } from "./expand-paths.ts";
+import { queryFileLines } from "./file-query.ts";
+import type { FileQueryOptions } from "./input-files.ts";
+import { type InputFiles, type InputFilesOptions, openLogs } from "./input-files.ts";
+import type { UserQuery } from "./user-query.ts";
+
+export interface Followed {
+  readonly files: InputFiles;
+  /** Yields the last lines, then new ones until the signal is aborted. */
+  readonly lines: AsyncIterable<readonly OutputEntry[]>;
+}
+
+export async function followFiles(
+  userQuery: UserQuery,
+  patterns: readonly string[],
+  options: InputFilesOptions &
+    FileQueryOptions & {
+      readonly signal: AbortSignal;
+      /** Adapts the query once the first lines of the files are known. */
+      readonly adapt?: (files: InputFiles) => UserQuery;
+    },
+): Promise<Followed> {
+  const parsed = parseQuery(userQuery.text);
+  if (!isLogExpr(parsed))
+    throw new UsageError("only lines can be followed, and this query gives numbers");
+  const followed = new Map<string, FollowedFile>();
+  const logs: { file: LogFile; path: string }[] = [];
+  const { paths, found } = await expandPaths(patterns);
+  for (const path of paths) {
+    const [file, ...others] = await logFilesAt(path);
+    if (file?.openAt === undefined || others.length > 0)
+      throw new UsageError(`${path} cannot be followed: it is compressed`);
+    const follower = followedFile(path, options.signal);
+    followed.set(path, follower);
+    logs.push({ file: follower.past, path });
+  }
+  const files = await openLogs(logs, { ...options, found });
+  const expr = parseQuery((options.adapt?.(files) ?? userQuery).text) as LogExpr;
+  const quietOptions = { ...options, onRemark: () => {} };
+  async function* lines(): AsyncGenerator<readonly OutputEntry[]> {
+    yield* queryFileLines(expr, userQuery, files.inputs, quietOptions).lines;
+    const all = { ...userQuery, limit: Number.POSITIVE_INFINITY, isLast: false };
+    // Files are followed independently, so that an idle one does not block the others.
+    yield* mergeByArrival(
+      files.inputs.map((input) => {
+        const { coming } = followed.get(input.name)!;
+        const { stream, isAny, isMultiline } = input;
+        const open = () => LogReader.open(coming, input.continued);
+        const next = { stream, isAny, isMultiline, first: 0n, bytes: 0, open, done: () => {} };
+        return queryFileLines(expr, all, [next], quietOptions).lines;
+      }),
+    );
+  }
+  return { files, lines: lines() };
+}
+
+async function* mergeByArrival<T>(sources: readonly AsyncIterable<T>[]): AsyncGenerator<T> {
+  const next = (iterator: AsyncIterator<T>) =>
+    iterator.next().then((result) => ({ iterator, result }));
+  const waiting = new Map(
+    sources.map((source) => {
+      const iterator = source[Symbol.asyncIterator]();
+      return [iterator, next(iterator)] as const;
+    }),
+  );
+  while (waiting.size > 0) {
+    const { iterator, result } = await Promise.race(waiting.values());
+    if (result.done === true) {
+      waiting.delete(iterator);
+      continue;
+    }
+    yield result.value;
+    waiting.set(iterator, next(iterator));
+  }
+}

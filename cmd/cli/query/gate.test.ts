@@ -1,0 +1,122 @@
+/** `query` as a gate in CI, and on the logs of CI systems and containers. */
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
+import { streamsJson, withFakeLoki } from "../../testing/fake-loki.ts";
+import { runCommands } from "../../testing/many-commands.ts";
+import { inFolder } from "../../testing/process.ts";
+
+const POD =
+  '[pod/web/app] 2024-05-14T09:30:07Z {"msg":"no user info","level":"error","id":12345678901234567891,"stack":"a\\nb\\u0007"}\n';
+const FILES: Readonly<Record<string, string>> = {
+  "empty.log": "",
+  "month.log": "2024-05-01T00:00:00Z a\n2024-05-14T09:31:07Z boom\n2024-05-31T00:00:00Z b\n",
+  "journal.log": 'May 14 09:30:07 web1 shop[12]: {"status":502}\n',
+  "plain.log": "ERROR a boom <nil>\n",
+  "colour.log": "\x1b[31merror\x1b[0m\x1b[1m: could not compile\x1b[0m\n",
+  "pod.log": `${POD}[pod/web/proxy] 2024-05-14T09:30:08Z {"level":"info"}\n`,
+};
+const HOURLY = 'count_over_time({} |= "boom" [1h])';
+const GATE = "--fail-on-match";
+
+const CASES: readonly (readonly [args: string[], code: number, output: RegExp | string])[] = [
+  [["x", "empty.log", GATE], 3, /no lines/],
+  [["x", "empty.log", GATE, "--allow-empty"], 0, ""],
+  [['{app="x"} |= "boom"', "plain.log", GATE], 3, /matches no file/],
+  [["boom", "plain.log", GATE, "--to", "2020-01-01", "-q"], 3, /no time was found/],
+  [['sum(count_over_time(<filename=~".+">[1h]))', "plain.log", GATE], 1, /"1"/],
+  [['count_over_time(|= "boom" [1h])', "plain.log", GATE], 3, /parse error/],
+  [["ERROR.*boom", "plain.log", GATE], 0, /add -E/],
+  [["-E", "ERROR.*\\<boom", "plain.log", GATE], 1, /a boom/],
+  [["-E", "ERROR.*(boom|bang)", "plain.log", GATE], 1, /a boom/],
+  [["-ic", "BOOM", "plain.log", "pod.log"], 0, /pod.log:0\n.*plain.log:1\n$/],
+  [["-E", "|x", "plain.log", GATE], 1, /a boom/],
+  [["-E", "(", "plain.log", GATE], 2, /-E: /],
+  [['| json | status="502"', "journal.log", GATE], 1, /web1 shop/],
+  [['count_over_time({} |= "boom" [1m])', "month.log", GATE], 3, /between them are not counted/],
+  [[HOURLY, "month.log", GATE], 1, /"1"/],
+  [[HOURLY, "month.log", GATE, "--to", "2024-05-14T09:45:00Z", "-z", "UTC"], 1, /"1"/],
+  [[HOURLY, "pod.log", GATE, "--to", "2024-05-14T10:45:00Z", "-z", "UTC"], 0, "[]"],
+  [["boom", "plain.log", GATE, "--fail-on-empty"], 1, /a boom/],
+  [["bang", "plain.log", GATE, "--fail-on-empty"], 0, ""],
+  [["bang", "plain.log", "--fail-on-empty", "-q"], 1, ""],
+  [["<nil>", "plain.log", GATE], 1, /a boom/],
+  [["boom", "plain.log", GATE, "--explain"], 2, /does not work/],
+  [['{a="b"}', "--store", "empty.log", "-f"], 2, /--follow does not work on a bucket/],
+  [["boom", "plain.log", "--step", "1m"], 0, /--step has no effect/],
+  [["error: could", "colour.log", GATE], 1, FILES["colour.log"]!],
+  [["-iw", "ERROR", "colour.log", "-c"], 0, "1\n"],
+  [["-E", "^error: c", "colour.log"], 0, FILES["colour.log"]!],
+  [["error", "colour.log", "-o", "github"], 0, /^::error .*::error: could not compile\n$/],
+  [['| json | level="error" |= "pod/web"', "pod.log", "-o", "raw"], 0, POD],
+  [['{container="app"}', "pod.log", "-o", "raw"], 0, POD],
+  [["sum by (container) (count_over_time({}[1h]))", "pod.log"], 0, /"app".*"proxy"/s],
+  [['|= "boom"', "plain.log", "pod.log", "-q"], 0, /filename=".*plain.log"/],
+  [
+    ["user", "pod.log", "-o", "pretty", "-z", "UTC"],
+    0,
+    "2024-05-14T09:30:07Z ERROR [web app] no user info id=12345678901234567891\n  stack: a\n  | b^G\n",
+  ],
+];
+
+test("a gate passes only when it has read the lines and understood the query", () =>
+  inFolder(async (folder) => {
+    for (const [name, text] of Object.entries(FILES)) writeFileSync(join(folder, name), text);
+    const resolvePath = (arg: string) => (arg in FILES ? join(folder, arg) : arg);
+    const results = await runCommands(
+      CASES.map(([args]) => ({ args: ["query", ...args.map(resolvePath)] })),
+    );
+    const mismatches = CASES.flatMap(([args, code, output], index) => {
+      const result = results[index]!;
+      const text = result.stdout + result.stderr;
+      const fits = typeof output === "string" ? text === output : output.test(text);
+      return fits && result.code === code ? [] : [`${args.join(" ")}: ${result.code} ${text}`];
+    });
+    assert.deepEqual(mismatches, []);
+  }));
+
+test("a gate on a bucket or server warns or fails when its selector has no lines", () =>
+  inFolder(async (folder) => {
+    const file = join(folder, "shop.log");
+    writeFileSync(file, "2024-05-14T09:30:07Z ready\n");
+    const store = ["--store", `file://${folder}/bucket`];
+    const now = ["--now", "2024-05-14T10:00:00Z", ...store];
+    await withFakeLoki(
+      () => streamsJson(),
+      async (addr) => {
+        const cases: [code: number, ...args: string[]][] = [
+          [0, "query", '{app="shop"} |= "boom"', ...store],
+          [0, "query", "boom", ...store],
+          [0, "query", '{app="shop", level="error"}', ...store],
+          [3, "query", '{app="shpo", level="error"}', ...store],
+          [3, "query", '{app="shop"}', "--from", "2024-06-01", ...store],
+          [0, "instant-query", 'count_over_time({app="shop"}[1h]) > 1', ...now],
+          [3, "instant-query", 'count_over_time({app="shop"}[1h] offset 1h)', ...now],
+          [3, "query", '{app="shpo"}', ...addr],
+        ];
+        const [, warned, allowed, ...results] = await runCommands([
+          { args: ["ingest", file, "--label", "app=shop", "--label", "level=info", ...store] },
+          { args: ["query", '{app="shpo"}', GATE, "-q", ...addr] },
+          { args: ["query", '{app="shpo"}', GATE, "-q", "--allow-empty", ...addr] },
+          ...cases.map(([, ...args]) => ({ args: [...args, GATE, "--fail-on-empty", "-q"] })),
+        ]);
+        assert.deepEqual([warned!.code, allowed!.code, allowed!.stderr], [0, 0, ""]);
+        assert.match(warned!.stderr, /^warning: .*nothing was checked/);
+        for (const [index, [code, ...args]] of cases.entries()) {
+          assert.match(results[index]!.stderr, code === 0 ? /^$/ : /nothing was checked/);
+          assert.equal(results[index]!.code, code, args.join(" "));
+        }
+      },
+    );
+  }));
+
+test("angle brackets are a selector wherever one may stand, and nowhere else", () => {
+  assert.equal(
+    expandAngleSelectors('rate(<a=">", b!~`c`>[1m]) > rate( <a="b">[1m])'),
+    'rate({a=">", b!~`c`}[1m]) > rate( {a="b"}[1m])',
+  );
+  for (const query of ['{a="b"} |= `(<a="b">`', '{a="b"} | pattern "<a> <b>" | a < 1 or b > 2'])
+    assert.equal(expandAngleSelectors(query), query);
+});

@@ -1,0 +1,116 @@
+/** Runs a query on buckets or files in this process: the querier without a server around it. */
+
+import { parseQuery } from "../../../core/logql/syntax/parse.ts";
+import type { Tenant } from "../../../core/model/tenant.ts";
+import type { LogSource } from "../../../core/ports/log-source.ts";
+import type { InstantRequest, LineEntry, RangeRequest } from "../../../core/ports/query-service.ts";
+import { Querier } from "../../../core/query/engine/service.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
+import type { OutputEntry } from "../../terminal/output.ts";
+import {
+  ALL_TIME,
+  createDiagnostics,
+  defaultStep,
+  type QueryResponse,
+  type UserQuery,
+} from "./user-query.ts";
+
+export interface LocalQuery extends UserQuery {
+  readonly tenant: Tenant;
+  readonly sources: readonly LogSource[];
+  /** Returns the time span of the sources, for queries without bounds. */
+  readonly bounds: () => Promise<{ start: bigint; end: bigint }>;
+}
+
+export const NEVER_ABORTED = new AbortController().signal;
+
+export async function queryInProcess(userQuery: LocalQuery): Promise<QueryResponse> {
+  const { sources, explain } = userQuery;
+  const querier = new Querier({ sources, limits: COMMAND_LIMITS, ...runtime });
+  const isLogQuery = parseQuery(userQuery.text).kind === "log";
+  if (explain !== undefined) return await explainQuery(querier, userQuery, isLogQuery);
+  return isLogQuery ? queryLines(querier, userQuery) : await queryMetric(querier, userQuery);
+}
+
+function queryLines(querier: Querier, userQuery: LocalQuery): QueryResponse {
+  const { start = ALL_TIME.start, end = ALL_TIME.end, around } = userQuery;
+  const request = {
+    ...buildLogRequest({ start, end }, userQuery),
+    ...(around === undefined ? {} : { around }),
+  };
+  const startMs = runtime.clock.ticksMs();
+  const { batches, scan } = querier.lines(
+    [userQuery.tenant],
+    request,
+    userQuery.signal ?? NEVER_ABORTED,
+  );
+  const stats = () => {
+    const execMs = runtime.clock.ticksMs() - startMs;
+    return { scan, execMs, queueMs: 0, subqueries: 0, splits: 0, shards: 0 };
+  };
+  return {
+    kind: "lines",
+    lines: toOutputEntries(batches),
+    diagnostics: createDiagnostics(scan.warnings, stats),
+  };
+}
+
+async function queryMetric(querier: Querier, userQuery: LocalQuery): Promise<QueryResponse> {
+  const prepared = querier.prepare([userQuery.tenant], await buildMetricRequest(userQuery));
+  const { result, stats, warnings } = await prepared.run(userQuery.signal ?? NEVER_ABORTED);
+  if (result.kind === "streams") throw new Error("a metric query gave lines");
+  return { kind: "metric", result, diagnostics: createDiagnostics(warnings, () => stats) };
+}
+
+async function explainQuery(
+  querier: Querier,
+  userQuery: LocalQuery,
+  isLogQuery: boolean,
+): Promise<QueryResponse> {
+  const request = isLogQuery
+    ? buildLogRequest(await resolveBounds(userQuery), userQuery)
+    : await buildMetricRequest(userQuery);
+  const options = {
+    analyze: userQuery.explain === "analyze",
+    signal: userQuery.signal ?? NEVER_ABORTED,
+  };
+  const explanation = await querier.explain([userQuery.tenant], request, options);
+  return { kind: "explanation", explanation, diagnostics: { warnings: [], stats: () => [] } };
+}
+
+/** Log queries ignore the step. */
+function buildLogRequest(
+  { start, end }: { start: bigint; end: bigint },
+  { text: query, limit, direction, interval }: UserQuery,
+): RangeRequest {
+  const stepMs = Math.max(1, Number((end - start) / 1_000_000n));
+  return { kind: "range", query, start, end, stepMs, interval, limit, direction };
+}
+
+async function buildMetricRequest(userQuery: LocalQuery): Promise<RangeRequest | InstantRequest> {
+  const { text: query, at, direction } = userQuery;
+  if (at !== undefined) return { kind: "instant", query, time: at, limit: 0, direction };
+  const { start, end } = await resolveBounds(userQuery);
+  const step = userQuery.step ?? defaultStep(start, end);
+  const stepMs = Math.max(1, Number(step / 1_000_000n));
+  return { kind: "range", query, start, end, stepMs, interval: 0n, limit: 0, direction };
+}
+
+async function resolveBounds({ start, end, bounds }: LocalQuery) {
+  if (start !== undefined && end !== undefined) return { start, end };
+  const all = await bounds();
+  return { start: start ?? all.start, end: end ?? all.end };
+}
+
+async function* toOutputEntries(
+  batches: AsyncIterable<readonly LineEntry[]>,
+): AsyncGenerator<readonly OutputEntry[]> {
+  for await (const batch of batches) {
+    yield batch.map((entry) => ({
+      ...entry,
+      labels: entry.labels.labels,
+      metadata: entry.labels.metadata,
+    }));
+  }
+}

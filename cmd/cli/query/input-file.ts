@@ -1,0 +1,154 @@
+/** One input of a file query. It can be reopened, and tracks what is known about its timestamps. */
+
+import { heldFile, kept } from "../../../adapters/disk/log-file.ts";
+import type { ClockState, LineClock } from "../../../core/analysis/logfile/line-clock.ts";
+import { sampleWrapping, type Wrapping } from "../../../core/analysis/logfile/line-labels.ts";
+import { LogReader, type ReaderOptions } from "../../../core/analysis/logfile/log-reader.ts";
+import { type TimeSpan, timeSpanOf } from "../../../core/analysis/logfile/time-span.ts";
+import type { StreamId } from "../../../core/model/block.ts";
+import type { LogFile } from "../../../core/ports/log-file.ts";
+import type { FileStream } from "../../../core/query/engine/files/file-reader.ts";
+
+export interface InputFileOptions {
+  readonly stream: StreamId;
+  /** Every selector matches this input. */
+  readonly isAny: boolean;
+  readonly reading: ReaderOptions;
+  /** Whether the file may stay open after its first lines are sampled. */
+  readonly keepsOpen: boolean;
+  /** Called for each read error. */
+  readonly onTrouble: (text: string) => void;
+  /** Called with informational notes. */
+  readonly onRemark: (text: string) => void;
+}
+
+export class InputFile implements FileStream {
+  readonly stream: StreamId;
+  readonly first: bigint;
+  readonly isBinary: boolean;
+  readonly isForeign: boolean;
+  readonly isEmpty: boolean;
+  readonly isPipe: boolean;
+  readonly wrapping: Wrapping;
+  /** One clock per reader. Each records which timestamps were missing or guessed. */
+  readonly clocks: LineClock[];
+  /** Whether the file turned out to be truncated or corrupt. */
+  isDamaged = false;
+  #tail: Uint8Array | undefined;
+  #clock: ClockState | undefined;
+  #file: LogFile;
+  readonly #options: InputFileOptions;
+  #reader: LogReader | undefined;
+  readonly #reported = new Set<string>();
+
+  private constructor(file: LogFile, reader: LogReader, options: InputFileOptions) {
+    const { seconds, nanos } = reader.clock.before;
+    this.#file = file;
+    this.#options = options;
+    this.#reader = reader;
+    this.stream = options.stream;
+    this.first = BigInt(seconds) * 1_000_000_000n + BigInt(nanos);
+    this.isEmpty = reader.head === undefined;
+    this.isPipe = file.size === undefined;
+    this.wrapping = sampleWrapping(reader.head ?? new Uint8Array(0));
+    this.clocks = [reader.clock];
+    this.isBinary = reader.isBinary;
+    this.isForeign = reader.isForeign;
+  }
+
+  /** Samples the first lines. Rejects if the file cannot be read. */
+  static async open(file: LogFile, options: InputFileOptions): Promise<InputFile> {
+    const input = new InputFile(file, await LogReader.open(file, options.reading), options);
+    if (!options.keepsOpen && file.size !== undefined) input.close();
+    if (input.isForeign)
+      options.onRemark(
+        `${file.name} is in an old code page, not in UTF-8: letters beyond ASCII are left as they are, and not found`,
+      );
+    return input;
+  }
+
+  get name(): string {
+    return this.#file.name;
+  }
+
+  get isAny(): boolean {
+    return this.#options.isAny;
+  }
+
+  get isMultiline(): boolean {
+    return this.#options.reading.isMultiline === true;
+  }
+
+  get modifiedMs(): number {
+    return this.#file.modifiedMs;
+  }
+
+  /** The reader options for lines that are appended later. */
+  get continued(): ReaderOptions {
+    return { ...this.#options.reading, clock: this.#clock };
+  }
+
+  get bytes(): number {
+    return this.#file.size ?? 0;
+  }
+
+  async open(): Promise<LogReader> {
+    const openReader = this.#reader;
+    this.#reader = undefined;
+    if (openReader !== undefined) return openReader;
+    const reader = await LogReader.open(this.#file, this.#options.reading);
+    this.clocks.push(reader.clock);
+    return reader;
+  }
+
+  close(): void {
+    this.#reader?.close();
+    this.#reader = undefined;
+  }
+
+  done(reader: LogReader): void {
+    for (const fault of reader.faults()) {
+      if (!this.#reported.has(fault)) this.#options.onTrouble(fault);
+      this.#reported.add(fault);
+      this.isDamaged = true;
+    }
+    this.#tail = reader.tail;
+    this.#clock = reader.clock.state;
+  }
+
+  /**
+   * Returns the last lines as a separate input, or undefined if the file has not been read to its
+   * end.
+   */
+  async tail(): Promise<InputFile | undefined> {
+    if (this.#tail === undefined) return undefined;
+    return await InputFile.open(heldFile(this.#file, this.#tail), this.#options);
+  }
+
+  /**
+   * Spools piped input, which can be read only once: a metric query needs the last timestamp before
+   * it starts.
+   */
+  async keep(): Promise<void> {
+    if (this.#file.size !== undefined) return;
+    const reader = await this.open();
+    async function* pieces(): AsyncGenerator<Uint8Array> {
+      for (let piece = await reader.next(); piece !== undefined; piece = await reader.next())
+        yield piece;
+    }
+    this.#file = await kept(this.#file, pieces());
+    this.done(reader);
+    reader.close();
+  }
+
+  async span(): Promise<TimeSpan> {
+    const reader = await this.open();
+    try {
+      const span = await timeSpanOf(reader);
+      this.done(reader);
+      return span;
+    } finally {
+      reader.close();
+    }
+  }
+}

@@ -1,0 +1,173 @@
+/** Opens the files named by `query FILE…`, or standard input. */
+import { logFilesAt, standardInput } from "../../../adapters/disk/log-file.ts";
+import { labelsOf } from "../../../core/lib/labels/labels.ts";
+import type { Label } from "../../../core/model/labels.ts";
+import type { LogFile } from "../../../core/ports/log-file.ts";
+import { UsageError } from "../../terminal/flags.ts";
+import { describeFileError, expandPaths } from "./expand-paths.ts";
+import { InputFile } from "./input-file.ts";
+
+export interface InputFilesOptions {
+  /** Labels in addition to `filename`. */
+  readonly labels: readonly Label[];
+  /** The zone of timestamps that have none. */
+  readonly zone: string;
+  /** The timestamp format, if the user gave one. */
+  readonly layout?: string | undefined;
+  /** The field that has the time. */
+  readonly field?: string | undefined;
+  /** Whether to join stack traces to the preceding line. */
+  readonly isMultiline?: boolean;
+  /** True for a metric query, which runs on all cores. */
+  readonly isCounted?: boolean;
+  /** Bytes read at a time, if not the default. */
+  readonly pieceBytes?: number;
+  /** Called as soon as something cannot be read. */
+  readonly onTrouble: (text: string) => void;
+  /** Called with informational notes about the files. */
+  readonly onRemark: (text: string) => void;
+}
+
+export interface FileQueryOptions {
+  /** Hour and day steps are aligned in this zone. */
+  readonly zone: string;
+  /** Whether to include line numbers. */
+  readonly numbered: boolean;
+  /** Whether statistics are to count all lines that were searched. */
+  readonly isMeasured?: boolean;
+  /** Neither query nor output uses the labels of single lines, such as the level. */
+  readonly skipsLineLabels?: boolean;
+  /** Called with informational notes about the result. */
+  readonly onRemark: (text: string) => void;
+}
+
+export interface InputFiles {
+  /** The files, sorted by first timestamp. */
+  readonly inputs: readonly InputFile[];
+  /** The number of explicitly named files that could not be read. */
+  readonly unread: number;
+  /** Files in folders that could not be read. */
+  readonly skipped: number;
+}
+
+/** The buffer budget of all files together. */
+const BUFFER_BUDGET_BYTES = 64 << 20;
+/** A buffer that fits the CPU cache is searched fastest. */
+const READ_BYTES = 1 << 20;
+/** Large enough to make the cost of dispatching to a thread negligible. */
+const METRIC_READ_BYTES = 2 << 20;
+const READ_BYTES_MIN = 1 << 16;
+/** With up to this many files, each stays open after its first lines are sampled. */
+const OPEN_MAX = 32;
+
+/**
+ * Reads standard input if there are no patterns. Unreadable files are reported and skipped; the
+ * promise rejects if a named file failed and no other is left.
+ */
+export async function openFiles(
+  patterns: readonly string[],
+  options: InputFilesOptions,
+): Promise<InputFiles> {
+  const { onTrouble } = options;
+  const isStdin = patterns.length === 0;
+  const { paths, errors, found } = await expandPaths(isStdin ? ["-"] : patterns);
+  for (const message of errors) onTrouble(message);
+  const logs: NamedLog[] = [];
+  const failures: Failure[] = [];
+  for (const path of paths) {
+    try {
+      const members = path === "-" ? await standardInput() : await logFilesAt(path);
+      logs.push(...members.map((file) => ({ file, path })));
+    } catch (error) {
+      failures.push({ name: path, path, error });
+    }
+  }
+  const files = await openLogs(logs, { ...options, found, failures });
+  const denied = errors.filter((message) => message.endsWith("permission denied"));
+  return { ...files, skipped: files.skipped + denied.length };
+}
+
+/** A log file and the path through which it was opened. */
+export interface NamedLog {
+  readonly file: LogFile;
+  readonly path: string;
+}
+
+interface Failure {
+  readonly name: string;
+  readonly path: string;
+  readonly error: unknown;
+}
+
+export async function openLogs(
+  files: readonly NamedLog[],
+  options: InputFilesOptions & {
+    /** Paths that were found in folders. */
+    readonly found: ReadonlySet<string>;
+    readonly failures?: readonly Failure[];
+  },
+): Promise<InputFiles> {
+  const { labels, zone, layout, field, isMultiline = false, onTrouble, onRemark, found } = options;
+  const failures = [...(options.failures ?? [])];
+  const bytesPerFile = Math.floor(BUFFER_BUDGET_BYTES / Math.max(1, files.length));
+  const pieceBytes =
+    options.pieceBytes ??
+    Math.max(
+      READ_BYTES_MIN,
+      Math.min(options.isCounted ? METRIC_READ_BYTES : READ_BYTES, bytesPerFile),
+    );
+  const reading = { zone, layout, field, pieceBytes, isMultiline };
+  const inputs: InputFile[] = [];
+  let binaries = 0;
+  for (const { file, path } of files) {
+    const name: Label = path === "-" ? ["source", "logcli"] : ["filename", file.name];
+    // Members of a piped archive, and a pipe among files, need a name too.
+    const member: Label[] = files.length > 1 ? [["filename", file.name]] : [];
+    const stream = {
+      labels: labelsOf([...new Map<string, string>([name, ...member, ...labels])]),
+      fingerprint: BigInt(inputs.length),
+    };
+    const keepsOpen = files.length <= OPEN_MAX;
+    // As in logcli, any selector matches standard input, unless the user gave it labels.
+    const isAny = path === "-" && labels.length === 0;
+    try {
+      const input = await InputFile.open(file, {
+        stream,
+        isAny,
+        reading,
+        onTrouble,
+        onRemark,
+        keepsOpen,
+      });
+      if (!input.isBinary || !found.has(path)) inputs.push(input);
+      else binaries++;
+    } catch (error) {
+      failures.push({ name: file.name, path, error });
+    }
+  }
+  const messages = failures.map(({ name, error }) => `${name}: ${describeFileError(error)}`);
+  const unread = failures.filter(({ path }) => !found.has(path)).length;
+  if (inputs.length === 0 && unread > 0) throw new Error(messages.join("\n"));
+  for (const message of messages) onTrouble(message);
+  if (binaries > 0) onTrouble(`${binaries} binary files were skipped; name one to search it`);
+  return { inputs: inputs.sort(compareByAge), unread, skipped: failures.length - unread };
+}
+
+/** Sorts by first timestamp, then oldest rotation first: `app.log.2.gz`, `app.log.1`, `app.log`. */
+function compareByAge(a: InputFile, b: InputFile): number {
+  if (a.first !== b.first) return a.first < b.first ? -1 : 1;
+  return getRotationIndex(b) - getRotationIndex(a);
+}
+
+function getRotationIndex({ name }: InputFile): number {
+  return Number(/\.(\d{1,4})(\.\w+)?$/.exec(name)?.[1] ?? 0);
+}
+
+/** Parses the `k=v` of `--label`. */
+export function parseLabelFlag(text: string): Label {
+  const equalsIndex = text.indexOf("=");
+  if (equalsIndex <= 0 || !/^[a-zA-Z_][a-zA-Z0-9_]*$/.test(text.slice(0, equalsIndex))) {
+    throw new UsageError(`--label is "${text}", want name=value`);
+  }
+  return [text.slice(0, equalsIndex), text.slice(equalsIndex + 1)];
+}

@@ -1,0 +1,155 @@
+/**
+ * Generates 1,000 lines in each common log format across four rotated files, two of them
+ * compressed, and checks timestamps, order and hourly counts.
+ */
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { gzipSync, zstdCompressSync } from "node:zlib";
+import { Random } from "../../../core/sim/random.ts";
+import type { OutputEntry } from "../../terminal/output.ts";
+import { inFolder } from "../../testing/process.ts";
+import { queryPlainFiles } from "./file-query.ts";
+import { openFiles } from "./input-files.ts";
+import type { UserQuery } from "./user-query.ts";
+
+const START = Date.parse("2026-03-14T21:30:00Z");
+const LINES = 1000;
+const HOUR = 3_600_000;
+
+const pad = (value: number, size = 2) => String(value).padStart(size, "0");
+const MONTHS = ["Jan", "Feb", "Mar", "Apr"];
+
+interface DateParts {
+  readonly ms: number;
+  readonly date: string;
+  readonly time: string;
+  readonly day: number;
+  readonly month: string;
+}
+
+function toDateParts(ms: number): DateParts {
+  const iso = new Date(ms).toISOString();
+  const month = MONTHS[Number(iso.slice(5, 7)) - 1]!;
+  return {
+    ms,
+    date: iso.slice(0, 10),
+    time: iso.slice(11, 19),
+    day: Number(iso.slice(8, 10)),
+    month,
+  };
+}
+
+/** Each format's timestamp precision in milliseconds, and its line generator. */
+const FORMATS: Readonly<
+  Record<string, readonly [unit: number, (at: DateParts, n: number) => string]>
+> = {
+  syslog: [
+    1000,
+    (at, n) => `${at.month} ${String(at.day).padStart(2)} ${at.time} web1 app[7]: line ${n}`,
+  ],
+  nginx: [
+    1000,
+    (at, n) =>
+      `10.0.0.${n % 250} - - [${pad(at.day)}/${at.month}/2026:${at.time} +0000] "GET /${n} HTTP/1.1" 200 5`,
+  ],
+  json: [1, (at, n) => JSON.stringify({ level: "info", time: new Date(at.ms).toISOString(), n })],
+  logfmt: [
+    1,
+    (at, n) => `level=info ts=${new Date(at.ms).toISOString()} n=${n} until="2031-01-01 00:00:00"`,
+  ],
+  docker: [
+    1,
+    (at, n) => JSON.stringify({ log: `line ${n}\n`, time: new Date(at.ms).toISOString() }),
+  ],
+  journald: [
+    1,
+    (at, n) => JSON.stringify({ __REALTIME_TIMESTAMP: `${at.ms}000`, MESSAGE: `${n}` }),
+  ],
+  log4j: [
+    1,
+    (at, n) => `${at.date} ${at.time},${pad(at.ms % 1000, 3)} INFO  [main] c.e.Shop - line ${n}`,
+  ],
+  go: [
+    1000,
+    (at, n) => `${at.date.replaceAll("-", "/")} ${at.time} line ${n} of 2031-01-01T00:00:00Z`,
+  ],
+  klog: [
+    1,
+    (at, n) =>
+      `I${pad(MONTHS.indexOf(at.month) + 1)}${pad(at.day)} ${at.time}.${pad(at.ms % 1000, 3)}000    1 x.go:${n}] line`,
+  ],
+  epoch: [1, (at, n) => `${Math.floor(at.ms / 1000)}.${pad(at.ms % 1000, 3)} line ${n}`],
+  csv: [1000, (at, n) => `${n};info;${at.date} ${at.time};"line; ${n}"`],
+};
+
+const ALL: UserQuery = {
+  ...{ text: '{filename=~".+"}', start: undefined, end: undefined, at: undefined, step: undefined },
+  ...{ interval: 0n, limit: Number.POSITIVE_INFINITY, batch: 1000, direction: "forward" },
+  ...{ isLast: true, around: undefined, explain: undefined },
+};
+const OPTIONS = { zone: "UTC", numbered: false, onRemark: assert.fail };
+
+test("every format yields correct timestamps, order across rotated files and hourly counts", async () => {
+  for (const [seed, [format, [unit, print]]] of Object.entries(FORMATS).entries()) {
+    const random = new Random(seed + 1);
+    let ms = START;
+    const generated = Array.from({ length: LINES }, (_, n) => {
+      // Some lines share a timestamp.
+      ms += random.int(0, 3) === 0 ? 0 : random.int(1, 60_000);
+      const truncatedMs = ms - (ms % unit);
+      return { ms: truncatedMs, line: print(toDateParts(truncatedMs), n) };
+    });
+    await inFolder(async (folder) => {
+      const paths = ["app.log", "app.log.1", "app.log.2.gz", "app.log.3.zst"].map((name) =>
+        join(folder, name),
+      );
+      const head = format === "csv" ? ["n;level;time;text"] : [];
+      const cuts = [0, random.int(1, 300), random.int(301, 600), random.int(601, 900), LINES];
+      const encoders = [Buffer.from, Buffer.from, gzipSync, zstdCompressSync] as const;
+      for (const [index, path] of paths.entries()) {
+        const [from, end] = [cuts[3 - index]!, cuts[4 - index]!];
+        const text = [...head, ...generated.slice(from, end).map(({ line }) => line), ""].join(
+          "\n",
+        );
+        writeFileSync(path, encoders[index]!(text));
+      }
+      const files = () =>
+        openFiles(
+          paths.toSorted(() => random.int(0, 1) - 0.5),
+          {
+            ...{ labels: [], zone: "UTC", onTrouble: assert.fail, onRemark: assert.fail },
+          },
+        );
+      const response = await queryPlainFiles(ALL, await files(), OPTIONS);
+      assert.equal(response.kind, "lines");
+      const found: OutputEntry[] = [];
+      for await (const batch of response.kind === "lines" ? response.lines : [])
+        found.push(...batch.filter(({ line }) => !head.includes(line)));
+      assert.deepEqual(
+        found.map(({ time, line }) => [Number(time / 1_000_000n), line]),
+        generated.map(({ ms, line }) => [ms, line]),
+        format,
+      );
+      const counted = await queryPlainFiles(
+        { ...ALL, text: 'sum(count_over_time({filename=~".+"} != "level;time" [1h]))' },
+        await files(),
+        OPTIONS,
+      );
+      assert.ok(counted.kind === "metric" && counted.result.kind === "matrix");
+      const expected = new Map<number, number>();
+      for (const { ms } of generated) {
+        // A point counts the lines after the previous point, up to and including its own timestamp.
+        const point = Math.ceil(ms / HOUR) * HOUR;
+        expected.set(point, (expected.get(point) ?? 0) + 1);
+      }
+      const [series] = counted.result.series;
+      assert.deepEqual(
+        new Map(series!.times.map((time, at) => [time, series!.values[at]])),
+        expected,
+        format,
+      );
+    });
+  }
+});

@@ -1,0 +1,166 @@
+/** Fetches lines of a server page by page, as logcli does with `--batch`. */
+import { byName, compareLabels, printLabels } from "../../../core/lib/labels/labels.ts";
+import { Shown } from "../../../core/model/shown.ts";
+import type { Client } from "../../client/client.ts";
+import { parseQueryResult } from "../../client/query-result.ts";
+import type { OutputEntry } from "../../terminal/output.ts";
+import type { WireStats } from "./statistics.ts";
+import type { Diagnostics, UserQuery } from "./user-query.ts";
+
+export type BoundedQuery = UserQuery & { readonly start: bigint; readonly end: bigint };
+
+export interface Paging {
+  readonly diagnostics: ServerDiagnostics;
+  readonly quiet: boolean;
+  /** The first page, if it has already been fetched. */
+  readonly first?: unknown;
+}
+
+/** Gathers warnings and statistics of a server's responses. */
+export class ServerDiagnostics implements Diagnostics {
+  readonly warnings: string[] = [];
+  readonly #stats: WireStats[] = [];
+
+  record(body: unknown): void {
+    const { warnings = [], data } = body as { warnings?: string[]; data?: { stats?: WireStats } };
+    this.warnings.push(...warnings);
+    if (data?.stats !== undefined) this.#stats.push(data.stats);
+  }
+
+  stats(): readonly WireStats[] {
+    return this.#stats;
+  }
+}
+
+/**
+ * Each page starts at the timestamp of the previous page's last line, since more lines may share
+ * it. Lines that were already printed are not printed again.
+ */
+export async function* fetchPages(
+  client: Client,
+  userQuery: BoundedQuery,
+  { diagnostics, quiet, first }: Paging,
+): AsyncGenerator<OutputEntry[]> {
+  let prefetched = first;
+  const forward = userQuery.direction === "forward";
+  let { start, end } = userQuery;
+  let remaining = userQuery.limit;
+  const boundary = new Shown();
+  let overlap = 0;
+  while (remaining > 0) {
+    const size = Math.min(userQuery.batch, remaining + overlap);
+    if (overlap >= size) throw overlapError(userQuery.batch, overlap);
+    const body =
+      prefetched ?? (await fetchPage(client, { ...userQuery, start, end }, { size, quiet }));
+    prefetched = undefined;
+    const all = parseEntries(body, forward);
+    diagnostics.record(body);
+    const fresh: OutputEntry[] = [];
+    const before: OutputEntry[] = [];
+    for (const entry of all) {
+      if (boundary.takes(entryKey(entry))) before.push({ ...entry, isPrinted: true });
+      else if (fresh.length < remaining) fresh.push(entry);
+    }
+    if (fresh.length > 0) yield [...before, ...fresh];
+    remaining -= fresh.length;
+    if (all.length < size) return;
+    if (fresh.length === 0) throw overlapError(userQuery.batch, all.length);
+    const last = all.at(-1)!.time;
+    if (forward) start = last;
+    else end = last + 1n;
+    const overlapEntries = all.filter(({ time }) => time === last);
+    overlap = overlapEntries.length;
+    boundary.clear();
+    for (const entry of overlapEntries) boundary.add(entryKey(entry));
+  }
+}
+
+/** Fetches one page. For a query that only the server can parse, the result may be metrics. */
+export async function fetchPage(
+  client: Client,
+  userQuery: BoundedQuery,
+  { size = Math.min(userQuery.batch, userQuery.limit), quiet }: { size?: number; quiet: boolean },
+): Promise<unknown> {
+  const params = linesParams(userQuery);
+  params.set("limit", String(size));
+  return await getAndLog(
+    client,
+    "/loki/api/v1/query_range",
+    params,
+    quiet,
+    linesRequest(userQuery),
+  );
+}
+
+export function linesRequest({ categorize }: UserQuery): RequestInit {
+  return categorize ? { headers: { "X-Loki-Response-Encoding-Flags": "categorize-labels" } } : {};
+}
+
+/** Repeats logcli's message, including its typo, and adds a hint. */
+function overlapError(batch: number, lines: number): Error {
+  return new Error(
+    `Invalid batch size ${batch}, the next query will have ${lines} overlapping entries (lines of one time, which no page can be set between). ` +
+      `Please increase your batch size to at least ${lines + 1} to account for overlapping entryes, or take all lines with --limit 0`,
+  );
+}
+
+export function parseEntries(body: unknown, forward: boolean): OutputEntry[] {
+  const result = parseQueryResult(body);
+  if (result.kind !== "streams")
+    throw new Error(`the server answered with a ${result.kind} where lines were asked for`);
+  const entries = result.streams.flatMap(({ labels, entries: list }) =>
+    list.map(({ parsed = [], ...entry }) => {
+      const others = [...(entry.metadata ?? []), ...parsed];
+      return {
+        ...entry,
+        labels: others.length === 0 ? labels : [...new Map([...labels, ...others])].sort(byName),
+      };
+    }),
+  );
+  const sign = forward ? 1 : -1;
+  return entries.sort((a, b) =>
+    a.time === b.time ? compareLabels(a.labels, b.labels) : a.time < b.time ? -sign : sign,
+  );
+}
+
+function entryKey({ time, line, labels }: OutputEntry): string {
+  return `${time} ${printLabels(labels)} ${line}`;
+}
+
+/** Parameters of `query_range` for a query of lines. */
+export function linesParams({
+  text,
+  direction,
+  start,
+  end,
+  interval,
+  step,
+}: BoundedQuery): URLSearchParams {
+  return new URLSearchParams({
+    query: text,
+    direction: direction.toUpperCase(),
+    start: String(start),
+    end: String(end),
+    ...durationParams({ interval, step }),
+  });
+}
+
+/** Converts the positive durations to parameters in seconds. */
+export function durationParams(
+  durations: Readonly<Record<string, bigint | undefined>>,
+): Record<string, string> {
+  const positive = Object.entries(durations).filter(([, ns]) => ns !== undefined && ns > 0n);
+  return Object.fromEntries(positive.map(([name, ns]) => [name, String(Number(ns) / 1e9)]));
+}
+
+/** Sends a request and, unless `quiet`, logs its URL as logcli does. */
+export async function getAndLog(
+  client: Client,
+  path: string,
+  params: URLSearchParams,
+  quiet: boolean,
+  init: RequestInit = {},
+): Promise<unknown> {
+  if (!quiet) client.logRequest(path, params);
+  return await client.get(path, params, init);
+}

@@ -1,0 +1,152 @@
+/** Tests parallel downloads into part files. */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { readdirSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { test } from "node:test";
+import { type RecordedRequest, streamsJson, withFakeLoki } from "../../testing/fake-loki.ts";
+import { inFolder, lokits } from "../../testing/process.ts";
+
+const T0 = 1_795_416_945_000_000_000n; // 2026-11-23T06:55:45Z
+const TEN_MINUTES = 600_000_000_000n;
+const RANGE = ["--from", String(T0), "--to", String(T0 + 12n * TEN_MINUTES)];
+const PARTS = ["--parallel-max-workers", "3", "--parallel-duration", "30m", "-o", "raw"];
+const NAMES = ["065545_20261123T072545", "072545_20261123T075545", "075545_20261123T082545"];
+
+/** Serves one line every ten minutes for two hours, without streaming support. */
+function serveLines({ params }: RecordedRequest): Response {
+  if (params.has("stream")) return new Response("limit must be a positive value", { status: 400 });
+  const [start, end] = [BigInt(params.get("start")!), BigInt(params.get("end")!)];
+  const all = Array.from({ length: 12 }, (_, index): [bigint, string] => {
+    return [T0 + BigInt(index) * TEN_MINUTES, `line ${index}`];
+  });
+  const found = all.filter(([time]) => time >= start && time < end);
+  return streamsJson([
+    { a: "b" },
+    ...(params.get("direction") === "FORWARD" ? found : found.reverse()),
+  ]);
+}
+
+const FORWARD = Array.from({ length: 12 }, (_, index) => `line ${index}`);
+
+test("parts are printed in order, and completed parts are not downloaded again", async () => {
+  await withFakeLoki(serveLines, async (addr, received) => {
+    await inFolder(async (cwd) => {
+      const query = ["query", '{a="b"}', ...addr, ...RANGE, ...PARTS];
+      const run = async (...flags: string[]) => {
+        (received as RecordedRequest[]).length = 0;
+        const { code, stdout, stderr } = await lokits([...query, ...flags], { cwd });
+        assert.equal(code, 0, stderr);
+        return { printed: stdout.trimEnd().split("\n"), stderr };
+      };
+      assert.deepEqual((await run()).printed, FORWARD.toReversed());
+      assert.deepEqual(readdirSync(cwd), []);
+      const parts = ["--forward", "--part-path-prefix", "out"];
+      assert.deepEqual((await run(...parts)).printed, [""]);
+      assert.deepEqual(
+        readdirSync(cwd).sort().slice(0, 3),
+        NAMES.map((name) => `out_20261123T${name}.part`),
+      );
+      // Parts are printed only with --merge-parts, and --keep-parts retains them.
+      assert.deepEqual((await run(...parts, "--keep-parts")).printed, [""]);
+      const kept = await run(...parts, "--merge-parts", "--keep-parts");
+      assert.deepEqual([kept.printed, readdirSync(cwd).length, received.length], [FORWARD, 4, 0]);
+      await run(...parts, "--overwrite-completed-parts");
+      assert.equal(received.filter(({ params }) => !params.has("stream")).length, 4);
+      const merged = await run(...parts, "--merge-parts");
+      assert.deepEqual([merged.printed, readdirSync(cwd), received.length], [FORWARD, [], 0]);
+      assert.equal(merged.stderr.match(/Skip range: .*: already downloaded/g)?.length, 4);
+    });
+  });
+});
+
+test("--since leaves no tiny extra part", async () => {
+  await withFakeLoki(
+    () => streamsJson(),
+    async (addr) => {
+      await inFolder(async (cwd) => {
+        const flags = ["--since", "2h", "--part-path-prefix", "out", "-q"];
+        await lokits(["query", '{a="b"}', ...addr, ...PARTS, ...flags], { cwd });
+        assert.equal(readdirSync(cwd).length, 4);
+      });
+    },
+  );
+});
+
+test("unwritable parts and ineffective flags are reported, and metric queries are not split", async () => {
+  await withFakeLoki(
+    (received) =>
+      received.params.get("query")!.startsWith("{")
+        ? serveLines(received)
+        : Response.json({ data: { resultType: "matrix", result: [] } }),
+    async (addr) => {
+      await inFolder(async (cwd) => {
+        const run = async (...flags: string[]) =>
+          await lokits([...flags, ...addr, ...RANGE], { cwd });
+        const lost = await run(
+          "query",
+          '{a="b"}',
+          ...PARTS,
+          "-q",
+          "--part-path-prefix",
+          "no/such/x",
+        );
+        assert.match(
+          lost.stderr,
+          /^lokits query: part no\/such\/x_\S+\.part cannot be written: ENOENT: no such file or directory\n$/,
+        );
+        assert.deepEqual([lost.code, lost.stdout], [1, ""]);
+        const none = await run(
+          "query",
+          '{a="b"}',
+          "--parallel-max-workers",
+          "0",
+          "--limit",
+          "1",
+          "-oraw",
+        );
+        assert.match(
+          none.stderr,
+          /parallel-max-workers must be greater than 0, defaulting to 1\.\n/,
+        );
+        assert.deepEqual([none.code, none.stdout], [0, "line 11\n"]);
+        const alone = await run("query", '{a="b"}', "--part-path-prefix", "x", "--limit", "1");
+        assert.match(alone.stderr, /no parts are written: .* of 2 or more\n/);
+        assert.equal((await run("query", 'rate({a="b"}[1m])', ...PARTS, "-q")).stdout, "[]");
+      });
+    },
+  );
+});
+
+test("an interrupted run keeps its completed parts and removes temporary files", async () => {
+  await withFakeLoki(
+    async (received) => {
+      // The last two parts never come.
+      if (BigInt(received.params.get("start")!) >= T0 + 6n * TEN_MINUTES) await Bun.sleep(60_000);
+      return serveLines(received);
+    },
+    async (addr) => {
+      await inFolder(async (cwd) => {
+        const launch = resolve(import.meta.dirname, "../../launch.mjs");
+        const query = [launch, "query", '{a="b"}', ...addr, ...RANGE, ...PARTS, "--forward"];
+        const interruptWhen = async (ready: () => boolean, ...flags: string[]) => {
+          const child = spawn("node", [...query, ...flags], {
+            cwd,
+            env: { ...process.env, TMPDIR: cwd },
+            stdio: "ignore",
+          });
+          while (!ready()) await Bun.sleep(20);
+          child.kill("SIGINT");
+          return await new Promise((done) => child.once("exit", done));
+        };
+        const parts = () => readdirSync(cwd, { recursive: true }).map(String);
+        const hasTwoParts = () => parts().filter((name) => name.endsWith(".part")).length === 2;
+        assert.equal(await interruptWhen(hasTwoParts, "--part-path-prefix", join(cwd, "own")), 130);
+        assert.equal(hasTwoParts(), true);
+        for (const name of parts()) await Bun.file(join(cwd, name)).delete();
+        const begun = () => parts().some((name) => name.endsWith(".part.tmp"));
+        assert.deepEqual([await interruptWhen(begun), parts()], [130, []]);
+      });
+    },
+  );
+});

@@ -1,0 +1,202 @@
+/**
+ * Downloads a long range in parallel parts (`--parallel-duration`). A part file gets its final name
+ * only when it is complete, so an interrupted run can resume.
+ */
+import { createReadStream, existsSync, rmSync } from "node:fs";
+import { mkdtemp, open, rename, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { ArgsDef } from "citty";
+import { pooled } from "../../../core/lib/concurrency/pooled.ts";
+import { formatTime } from "../../../core/lib/go/time-layout.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { getWriter, Output } from "../../terminal/output.ts";
+import { logToStderr } from "../../terminal/stderr-log.ts";
+import { parseDuration } from "../../terminal/time-flags.ts";
+import type { BoundedQuery } from "./pagination.ts";
+import { Printer } from "./print.ts";
+import { lineOptions } from "./query-flags.ts";
+import type { UserQuery } from "./user-query.ts";
+import { isMetric } from "./user-query.ts";
+
+export const PARTS_ARGS: ArgsDef = {
+  "parallel-duration": {
+    type: "string",
+    description: "Time range of each downloaded part",
+    default: "1h",
+    valueHint: "DURATION",
+  },
+  "parallel-max-workers": {
+    type: "string",
+    valueHint: "N",
+    description: "Parts downloaded at a time; more than one turns --limit off",
+    default: "1",
+  },
+  "part-path-prefix": {
+    type: "string",
+    description: "Save the parts as files with this prefix",
+    valueHint: "PATH",
+  },
+  "overwrite-completed-parts": { type: "boolean", description: "Download existing parts again" },
+  "merge-parts": {
+    type: "boolean",
+    description: "Print the parts in order and remove their files",
+  },
+  "keep-parts": { type: "boolean", description: "With --merge-parts: leave the files" },
+};
+
+export interface PartsPlan {
+  readonly lengthNs: bigint;
+  readonly workers: number;
+  readonly prefix: string | undefined;
+  readonly overwrite: boolean;
+  readonly merge: boolean;
+  readonly keep: boolean;
+}
+
+/** Returns undefined if the query is not to be split. */
+export function planParts(flags: Flags, userQuery: UserQuery): PartsPlan | undefined {
+  const { at, explain, around } = userQuery;
+  const workers = flags.count("parallel-max-workers", Number.NEGATIVE_INFINITY) ?? 1;
+  if (workers < 1) logToStderr("parallel-max-workers must be greater than 0, defaulting to 1.");
+  if (workers <= 1) {
+    if (flags.text("part-path-prefix") !== undefined && !flags.on("quiet"))
+      logToStderr(
+        "no parts are written: --part-path-prefix needs a --parallel-max-workers of 2 or more",
+      );
+    return undefined;
+  }
+  if (isMetric(userQuery.text)) return undefined;
+  if (flags.text("store") !== undefined || flags.on("stdin") || flags.positionals.length > 1)
+    throw new UsageError("--parallel-max-workers is for servers: a bucket or file is read at once");
+  if (at !== undefined || explain !== undefined || around !== undefined)
+    throw new UsageError("--parallel-max-workers is for log lines without --now, --explain and -C");
+  return {
+    lengthNs: parseDuration("parallel-duration", flags.text("parallel-duration")!),
+    workers,
+    prefix: flags.text("part-path-prefix"),
+    overwrite: flags.on("overwrite-completed-parts"),
+    merge: flags.on("merge-parts"),
+    keep: flags.on("keep-parts"),
+  };
+}
+
+interface Part {
+  readonly userQuery: BoundedQuery;
+  readonly file: string;
+}
+
+export async function downloadParts(
+  flags: Flags,
+  userQuery: UserQuery,
+  plan: PartsPlan,
+): Promise<number> {
+  const folder =
+    plan.prefix === undefined ? await mkdtemp(join(tmpdir(), "lokits-parts-")) : undefined;
+  const prefix = plan.prefix ?? join(folder!, "part");
+  // Ctrl-C removes temporary parts. Parts under --part-path-prefix stay, for resuming.
+  const onStop = () => {
+    if (folder !== undefined) rmSync(folder, { recursive: true, force: true });
+    process.exit(130);
+  };
+  process.once("SIGINT", onStop);
+  // A search of files loads this module for its flags, and needs no network code.
+  const { Client } = await import("../../client/client.ts");
+  const { fetchLines, withBounds } = await import("./server.ts");
+  const client = new Client(flags, "Query failed");
+  const quiet = flags.on("quiet");
+  const parts = splitIntoParts(
+    { ...withBounds(userQuery), limit: Number.POSITIVE_INFINITY },
+    plan,
+    prefix,
+  );
+  const options = {
+    ...lineOptions(flags),
+    batch: userQuery.batch,
+    quiet: true,
+    table: false,
+  };
+
+  async function download({ userQuery, file }: Part): Promise<void> {
+    if (existsSync(file) && !plan.overwrite) {
+      const range = [userQuery.start, userQuery.end]
+        .map((time) => formatTime(time, RANGE))
+        .join(" - ");
+      if (!quiet) logToStderr(`Skip range: ${range}: already downloaded`);
+      return;
+    }
+    await writePart(file, async (output) => {
+      await new Printer(output, options).print(await fetchLines(client, userQuery, quiet));
+    });
+  }
+
+  // Parts are printed in order, each as soon as it and all before it are there.
+  const done = parts.map(() => Promise.withResolvers<void>());
+  for (const completion of done) completion.promise.catch(() => {});
+  const downloads = pooled([...parts.entries()], plan.workers, async ([index, part]) => {
+    await download(part);
+    done[index]!.resolve();
+  }).catch((error) => {
+    for (const completion of done) completion.reject(error);
+  });
+  try {
+    for (const [index, { file }] of parts.entries()) {
+      await done[index]!.promise;
+      if (folder === undefined && !plan.merge) continue;
+      await printFile(file, getWriter(options.mode));
+      if (folder !== undefined || !plan.keep) await rm(file);
+    }
+  } finally {
+    await downloads;
+    process.off("SIGINT", onStop);
+    if (folder !== undefined) await rm(folder, { recursive: true, force: true });
+  }
+  return 0;
+}
+
+const STAMP = "20060102T150405";
+const RANGE = "2006-01-02 15:04:05";
+
+/**
+ * Splits the range at multiples of the part length from its start, ordered by the query's
+ * direction.
+ */
+function splitIntoParts(userQuery: BoundedQuery, { lengthNs }: PartsPlan, prefix: string): Part[] {
+  const parts: Part[] = [];
+  for (let start = userQuery.start; start < userQuery.end; start += lengthNs) {
+    const limit = start + lengthNs;
+    const end = limit < userQuery.end ? limit : userQuery.end;
+    const file = `${prefix}_${formatTime(start, STAMP)}_${formatTime(end, STAMP)}.part`;
+    parts.push({ userQuery: { ...userQuery, start, end }, file });
+  }
+  return userQuery.direction === "forward" ? parts : parts.reverse();
+}
+
+/** Writes to a temporary file and renames it when complete. Errors name the file. */
+async function writePart(file: string, fill: (output: Output) => Promise<void>): Promise<void> {
+  const writeError = (error: unknown) => {
+    const reason = error instanceof Error ? error.message.replace(/, \w+( '.*')?$/, "") : error;
+    return new Error(`part ${file} cannot be written: ${reason}`, { cause: error });
+  };
+  const handle = await open(`${file}.tmp`, "w").catch((error) => {
+    throw writeError(error);
+  });
+  try {
+    const write = async (text: string) => {
+      await handle.writeFile(text).catch((error) => {
+        throw writeError(error);
+      });
+    };
+    await fill(new Output(write));
+  } finally {
+    await handle.close();
+  }
+  await rename(`${file}.tmp`, file);
+}
+
+async function printFile(file: string, write: (text: string) => Promise<void>): Promise<void> {
+  const decoder = new TextDecoder();
+  for await (const bytes of createReadStream(file)) {
+    await write(decoder.decode(bytes as Uint8Array, { stream: true }));
+  }
+}

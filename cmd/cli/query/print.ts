@@ -1,0 +1,187 @@
+/** Prints the response of `query`: data to stdout, everything else to stderr. */
+import { printLabels } from "../../../core/lib/labels/labels.ts";
+import { LineFormat } from "../../terminal/line-format.ts";
+import {
+  formatMetricJson,
+  formatMetricLines,
+  type MetricResult,
+} from "../../terminal/metric-format.ts";
+import { formatMetricTable, tableWidth } from "../../terminal/metric-table.ts";
+import { getWriter, Output, type OutputEntry } from "../../terminal/output.ts";
+import { logToStderr } from "../../terminal/stderr-log.ts";
+import { labelFilterNotes, type PrinterOptions } from "./query-flags.ts";
+import { printStats } from "./statistics.ts";
+import type { Diagnostics, QueryResponse } from "./user-query.ts";
+
+/** Writes to the pager if there is one, else to stdout. */
+export function createOutput({ mode, pager }: Pick<PrinterOptions, "mode" | "pager">): Output {
+  return new Output(pager === undefined ? getWriter(mode) : (text) => pager.write(text));
+}
+
+export class Printer {
+  readonly #output: Output;
+  readonly #options: PrinterOptions;
+  readonly #format: LineFormat;
+  #diagnostics: Diagnostics | undefined;
+  #group: number | undefined;
+  #hasLoggedFilters = false;
+  #common = "";
+
+  constructor(output: Output, options: PrinterOptions) {
+    this.#output = output;
+    this.#options = options;
+    this.#format = new LineFormat(options);
+  }
+
+  /** Gives the number of lines or samples that were found. */
+  async print(response: QueryResponse): Promise<number> {
+    this.#diagnostics = response.diagnostics;
+    const found = await this.#print(response).finally(() => this.#output.flush());
+    await this.#options.pager?.close();
+    // Warnings mean that lines may be missing, so they are printed even with --quiet. Pages may
+    // repeat them.
+    for (const warning of new Set(response.diagnostics.warnings))
+      console.error(`warning: ${warning}`);
+    return found;
+  }
+
+  async #print(response: QueryResponse): Promise<number> {
+    const { mode, table } = this.#options;
+    switch (response.kind) {
+      case "lines":
+        return await this.#printLines(response);
+      case "explanation": {
+        const { text, json } = response.explanation;
+        await this.#output.line(mode === "jsonl" ? JSON.stringify(json) : text);
+        return 0;
+      }
+      case "metric": {
+        const { result } = response;
+        if (mode === "jsonl") await this.#writeLines(formatMetricLines(result));
+        else if (table)
+          await this.#writeLines(
+            formatMetricTable(result, { zone: this.#options.zone, width: tableWidth() }),
+          );
+        else await this.#output.text(formatMetricJson(result));
+        return countSamples(result);
+      }
+    }
+  }
+
+  /**
+   * The default mode buffers lines to find their common labels; other modes write immediately. The
+   * buffer is flushed when the source is idle.
+   */
+  async #printLines({ lines, paged }: Extract<QueryResponse, { kind: "lines" }>): Promise<number> {
+    const size = this.#options.mode === "default" && !paged ? this.#options.batch : 1;
+    let found = 0;
+    let buffered: OutputEntry[] = [];
+    const flushBuffer = async () => {
+      await this.#printBatch(buffered);
+      buffered = [];
+    };
+    try {
+      for await (const entries of whenIdle(lines, async () => {
+        await flushBuffer();
+        await this.#output.flush();
+        await this.#options.pager?.release();
+      })) {
+        for (const { match, isPrinted } of entries) if (match !== false && !isPrinted) found++;
+        buffered = buffered.length === 0 ? [...entries] : buffered.concat(entries);
+        if (buffered.length >= size) await flushBuffer();
+      }
+    } finally {
+      // Print the buffered lines even if the source fails.
+      await flushBuffer();
+    }
+    return found;
+  }
+
+  async #printBatch(entries: readonly OutputEntry[]): Promise<void> {
+    const common = this.#format.common(entries);
+    this.#logCommonLabels(printLabels(common));
+    this.#logLabelFilters(entries);
+    const texts = this.#format.print(entries, common);
+    for (let index = 0; index < entries.length; index++) {
+      const { group, isPrinted } = entries[index]!;
+      if (isPrinted) continue;
+      if (group !== undefined) await this.#separate(group);
+      await this.#output.text(`${texts[index]!}\n`);
+    }
+  }
+
+  /** Logs the common labels only when they change. */
+  #logCommonLabels(common: string): void {
+    if (common === this.#common) return;
+    this.#common = common;
+    if (common !== "{}" && !this.#options.quiet) logToStderr(`Common labels: ${common}`);
+  }
+
+  /** Logs the user's label filters once. */
+  #logLabelFilters(entries: readonly OutputEntry[]): void {
+    if (this.#options.quiet || this.#hasLoggedFilters || entries.length === 0) return;
+    this.#hasLoggedFilters = true;
+    for (const text of labelFilterNotes(this.#options)) logToStderr(text);
+  }
+
+  /** Separates context groups with `--`, as grep does. */
+  async #separate(group: number): Promise<void> {
+    const { mode } = this.#options;
+    if (mode === "jsonl" || mode === "github") return;
+    if (this.#group !== undefined && this.#group !== group) await this.#output.line("--");
+    this.#group = group;
+  }
+
+  async #writeLines(lines: Iterable<string>): Promise<void> {
+    for (const line of lines) await this.#output.line(line);
+  }
+
+  /** Whether the response had warnings, so that the output may be incomplete. */
+  get warned(): boolean {
+    return (this.#diagnostics?.warnings.length ?? 0) > 0;
+  }
+
+  printStats(): void {
+    for (const stats of this.#diagnostics?.stats() ?? []) {
+      for (const line of printStats(stats)) console.error(line);
+    }
+  }
+}
+
+/** A source counts as idle after this long. */
+const IDLE_MS = 100;
+
+/** Passes the items through and calls `onIdle` when the next one is slow. */
+async function* whenIdle<T>(
+  items: AsyncIterable<T>,
+  onIdle: () => Promise<void>,
+): AsyncGenerator<T> {
+  const iterator = items[Symbol.asyncIterator]();
+  try {
+    for (;;) {
+      const next = iterator.next();
+      let timer: ReturnType<typeof setTimeout> | undefined;
+      const idle = new Promise<"idle">((resolve) => {
+        timer = setTimeout(() => resolve("idle"), IDLE_MS);
+      });
+      const first = await Promise.race([next, idle]).finally(() => clearTimeout(timer));
+      if (first === "idle") await onIdle();
+      const { value, done } = await next;
+      if (done === true) return;
+      yield value;
+    }
+  } finally {
+    await iterator.return?.();
+  }
+}
+
+function countSamples(result: MetricResult): number {
+  switch (result.kind) {
+    case "scalar":
+      return 1;
+    case "vector":
+      return result.samples.length;
+    case "matrix":
+      return result.series.reduce((sum, { values }) => sum + values.length, 0);
+  }
+}

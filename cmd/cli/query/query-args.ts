@@ -1,0 +1,176 @@
+/** Defines the arguments of `query` and converts them to a UserQuery. */
+
+import type { ArgsDef } from "citty";
+import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
+import type { Around } from "../../../core/ports/query-service.ts";
+import { CLIENT_ARGS, CLIENT_ENVIRONMENT, CLIENT_REPEATABLE } from "../../client/client-flags.ts";
+import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
+import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
+import { parseDuration, parseTime, parseWindow } from "../../terminal/time-flags.ts";
+import { resolveTimezone } from "../../terminal/timezone.ts";
+import { PARTS_ARGS } from "./parallel-download.ts";
+import { LINE_ARGS, LINE_REPEATABLE, SEARCH_ARGS, STORE_ARGS, WINDOW_ARGS } from "./query-flags.ts";
+import type { UserQuery } from "./user-query.ts";
+
+export const QUERY_ARGS: ArgsDef = {
+  query: {
+    type: "positional",
+    description: 'Words to find in files, or LogQL; a selector may also be written <app="x">',
+    required: true,
+  },
+  files: {
+    type: "positional",
+    description: "Files, folders or globs to search instead of a server; - is standard input",
+    required: false,
+  },
+  ...CLIENT_ARGS,
+  ...STORE_ARGS,
+  ...WINDOW_ARGS,
+  limit: {
+    type: "string",
+    valueHint: "N",
+    description:
+      "Maximum lines to print, 0 for all; files and standard input are unlimited unless set",
+    default: "30",
+  },
+  batch: {
+    type: "string",
+    valueHint: "N",
+    description: "Lines per request",
+    default: "1000",
+  },
+  forward: { type: "boolean", description: "Oldest lines first (the default for files)" },
+  backward: {
+    type: "boolean",
+    description: "Newest lines first (the default for servers and buckets)",
+  },
+  step: {
+    type: "string",
+    description: "Time between the points of a metric query",
+    valueHint: "DURATION",
+  },
+  interval: {
+    type: "string",
+    description: "Minimum time between the returned lines of a stream",
+    valueHint: "DURATION",
+  },
+  now: {
+    type: "string",
+    description: "Evaluate a metric query at this time only",
+    valueHint: "TIME",
+  },
+  ...LINE_ARGS,
+  table: { type: "boolean", description: "Print metric results as a table, as on a terminal" },
+  ...SEARCH_ARGS,
+  label: {
+    type: "string",
+    description: "Label for files and standard input, may be repeated",
+    valueHint: "k=v",
+  },
+  context: {
+    type: "string",
+    alias: "C",
+    description: "Lines of the same stream around each line",
+    valueHint: "N",
+  },
+  "after-context": {
+    type: "string",
+    alias: "A",
+    description: "Lines after each line",
+    valueHint: "N",
+  },
+  "before-context": {
+    type: "string",
+    alias: "B",
+    description: "Lines before each line",
+    valueHint: "N",
+  },
+  ...PARTS_ARGS,
+  tail: { type: "boolean", alias: "t", description: "logcli's name for --follow" },
+  follow: { type: "boolean", alias: "f", description: "Follow the query, as lokits tail does" },
+  "delay-for": {
+    type: "string",
+    valueHint: "N",
+    description: "With --tail: seconds that lines are held back, 0 to 5",
+    default: "0",
+  },
+  format: { type: "boolean", description: "Print the formatted query without running it" },
+  explain: { type: "boolean", description: "Print the query plan" },
+  analyze: { type: "boolean", description: "Run the query and print its plan with measurements" },
+  "fail-on-match": {
+    type: "boolean",
+    description: "Exit code 1 when a line or sample was found, 3 when something failed",
+  },
+  strict: {
+    type: "boolean",
+    description: "Exit code 1 when damaged or missing data makes the result incomplete",
+  },
+  "allow-empty": {
+    type: "boolean",
+    description: "Let --fail-on-match pass when there are no lines to check",
+  },
+  "fail-on-empty": {
+    type: "boolean",
+    description:
+      "Exit code 1 when nothing was found, 3 when something failed. With --fail-on-match: 3 when there are no lines to check",
+  },
+};
+
+/** Throws UsageError for an invalid flag. */
+export function parseQueryFlags(
+  rawArgs: readonly string[],
+  environment: Readonly<Record<string, string>> = CLIENT_ENVIRONMENT,
+): Flags {
+  return parseFlags(rawArgs, {
+    args: QUERY_ARGS,
+    repeatable: ["label", ...LINE_REPEATABLE, ...CLIENT_REPEATABLE],
+    environment,
+  });
+}
+
+export interface QueryInput {
+  readonly text: string;
+  readonly instant: boolean;
+  readonly isText: boolean;
+}
+
+export function buildUserQuery(flags: Flags, { text, instant, isText }: QueryInput): UserQuery {
+  const [step, interval] = [flags.text("step"), flags.text("interval")];
+  const at = flags.text("now");
+  const now = systemClock.now();
+  const [isForward, isBackward] = [flags.on("forward"), flags.on("backward")];
+  if (isForward && isBackward) throw new UsageError("either --forward or --backward, not both");
+  // Like logcli on stdin, a file search is unlimited unless --limit is given.
+  const isFollowed = flags.on("tail") || flags.on("follow");
+  const isUnlimited = isText && !isFollowed && !flags.given("limit");
+  const limit = isUnlimited ? 0 : flags.count("limit");
+  return {
+    text:
+      flags.on("fixed-strings") || flags.on("extended-regexp") ? text : expandAngleSelectors(text),
+    ...parseWindow(flags, now),
+    at:
+      at !== undefined
+        ? parseTime("now", at, { zone: resolveTimezone(flags), now, isPast: true })
+        : instant
+          ? now
+          : undefined,
+    isAtEnd: at === undefined,
+    step: step === undefined ? undefined : parseDuration("step", step),
+    interval: interval === undefined ? 0n : parseDuration("interval", interval),
+    batch: flags.count("batch", 1) ?? 1000,
+    limit: limit === 0 || limit === undefined ? Number.POSITIVE_INFINITY : limit,
+    direction: isForward || (isText && !isBackward) ? "forward" : "backward",
+    isLast: isText && !isForward && !isBackward,
+    categorize: flags.text("output") === "jsonl",
+    around: parseContextFlags(flags),
+    explain: flags.on("analyze") ? "analyze" : flags.on("explain") ? "plan" : undefined,
+  };
+}
+
+function parseContextFlags(flags: Flags): Around | undefined {
+  const both = flags.count("context");
+  const before = flags.count("before-context") ?? both;
+  const after = flags.count("after-context") ?? both;
+  if (before === undefined && after === undefined) return undefined;
+  return { before: before ?? 0, after: after ?? 0 };
+}

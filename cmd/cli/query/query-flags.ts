@@ -1,0 +1,219 @@
+/** Options of `query`, `instant-query` and `tail` on time range, bucket and form of the output. */
+import type { ArgsDef } from "citty";
+import { GLOBAL_ARGS } from "../../client/client-flags.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { Highlighter } from "../../terminal/highlight.ts";
+import {
+  type LineOptions,
+  TIMESTAMP_FORMATS,
+  type TimestampFormat,
+} from "../../terminal/line-format.ts";
+import { getWriter, type OutputMode, wantsColour } from "../../terminal/output.ts";
+import { findPager, Pager } from "../../terminal/pager.ts";
+import { resolveTimezone } from "../../terminal/timezone.ts";
+
+export const WINDOW_ARGS: ArgsDef = {
+  from: {
+    type: "string",
+    description: "Start: 14:00, yesterday, 2h ago, 2026-12-18 14:00, RFC 3339 or Unix",
+    valueHint: "TIME",
+  },
+  to: { type: "string", description: "End, exclusive", valueHint: "TIME" },
+  since: {
+    type: "string",
+    description: "Look back from --to (1h on a server; all of time on buckets and files)",
+    valueHint: "DURATION",
+  },
+};
+
+export const TIME_FORMAT_ARG: ArgsDef[string] = {
+  type: "string",
+  description:
+    "Timestamp format, if it is not detected: 2006-01-02 15:04:05, %d.%m.%y %H:%M, UnixMs, …",
+  valueHint: "FORMAT",
+};
+
+export const TIME_FIELD_ARG: ArgsDef[string] = {
+  type: "string",
+  description: "Field of JSON or logfmt lines that has their time, such as ts or event.time",
+  valueHint: "NAME",
+};
+
+export const MULTILINE_ARG: ArgsDef[string] = {
+  type: "boolean",
+  description: "Join stack traces to the preceding line",
+};
+
+/** Flags for searching files. The short names are grep's. */
+export const SEARCH_ARGS: ArgsDef = {
+  "ignore-case": { type: "boolean", alias: "i", description: "Ignore case" },
+  "word-regexp": {
+    type: "boolean",
+    alias: "w",
+    description: "Match whole words only",
+  },
+  "invert-match": { type: "boolean", alias: "v", description: "Select lines that do not match" },
+  "fixed-strings": {
+    type: "boolean",
+    alias: "F",
+    description: "Treat the query as literal text",
+  },
+  "extended-regexp": {
+    type: "boolean",
+    alias: "E",
+    description: "Treat the query as a regular expression (RE2)",
+  },
+  count: {
+    type: "boolean",
+    alias: "c",
+    description: "Print the number of matching lines per file",
+  },
+  "files-with-matches": {
+    type: "boolean",
+    alias: "l",
+    description: "Print only the names of files with matches",
+  },
+  "line-number": { type: "boolean", alias: "n", description: "Print the number of each line" },
+  "time-format": TIME_FORMAT_ARG,
+  "timestamp-field": TIME_FIELD_ARG,
+  multiline: MULTILINE_ARG,
+};
+
+/** Flags for reading a bucket instead of a server. */
+export const STORE_ARGS: ArgsDef = {
+  store: {
+    type: "string",
+    description:
+      "Read a bucket without a server: a path, file:///path, s3://bucket?region=…, s3://bucket?endpoint=URL, gs://bucket or azure://container",
+    valueHint: "BUCKET",
+  },
+  "config.file": {
+    type: "string",
+    alias: "store-config",
+    description: "Loki's configuration, for the bucket or for the schema of --store",
+    valueHint: "FILE",
+  },
+  "remote-schema": {
+    type: "boolean",
+    description:
+      "Take the schema from the bucket of --config.file: TENANT-schemaconfig.yaml or schemaconfig.yaml",
+  },
+  "schema-store": {
+    type: "string",
+    description: "With --remote-schema: which of its stores has that file",
+    valueHint: "NAME",
+  },
+};
+
+export const OUTPUT_ARG: ArgsDef[string] = {
+  type: "enum",
+  alias: "o",
+  options: ["default", "raw", "jsonl"],
+  default: "default",
+  description: "Output format",
+};
+
+export const LINE_ARGS: ArgsDef = {
+  output: {
+    ...OUTPUT_ARG,
+    options: ["default", "raw", "jsonl", "lines", "github", "pretty"],
+    description:
+      "Output format; lines is as grep prints them, github marks them in GitHub Actions, pretty lays out JSON and logfmt",
+  },
+  "output-timestamp-format": {
+    type: "enum",
+    options: Object.keys(TIMESTAMP_FORMATS),
+    default: "rfc3339",
+    description: "Format of printed timestamps",
+  },
+  "no-labels": { type: "boolean", description: "Leave labels out" },
+  "exclude-label": {
+    type: "string",
+    description: "Label to leave out, may be repeated",
+    valueHint: "NAME",
+  },
+  "include-label": {
+    type: "string",
+    description: "The only labels to print, may be repeated",
+    valueHint: "NAME",
+  },
+  "include-common-labels": {
+    type: "boolean",
+    description: "Print labels that all lines share with each line",
+  },
+  "labels-length": {
+    type: "string",
+    valueHint: "N",
+    description: "Width that labels are padded to",
+    default: "0",
+  },
+  pager: {
+    type: "boolean",
+    description: "Page long output with $PAGER on a terminal; --no-pager disables it",
+  },
+  "colored-output": {
+    type: "boolean",
+    description: "Colour each label set on a terminal",
+  },
+  ...GLOBAL_ARGS,
+};
+
+export const LINE_REPEATABLE = ["exclude-label", "include-label"];
+
+export function getOutputMode(flags: Flags): OutputMode {
+  return (flags.text("output") ?? "default") as OutputMode;
+}
+
+export function lineOptions(flags: Flags): LineOptions {
+  const [exclude, include] = [flags.list("exclude-label"), flags.list("include-label")];
+  if (exclude.some((name) => include.includes(name)))
+    throw new UsageError("--exclude-label and --include-label name the same label");
+  return {
+    mode: getOutputMode(flags),
+    noLabels: flags.on("no-labels"),
+    commonLabels: flags.on("include-common-labels"),
+    exclude,
+    include,
+    labelsLength: flags.count("labels-length") ?? 0,
+    colour: !wantsColour() ? "none" : flags.on("colored-output") ? "by labels" : "plain",
+    zone: resolveTimezone(flags),
+    timestamps: flags.text("output-timestamp-format") as TimestampFormat,
+  };
+}
+
+export interface PrinterOptions extends LineOptions {
+  readonly quiet: boolean;
+  /** Maximum lines to buffer for finding common labels. */
+  readonly batch: number;
+  /** Prints metric results as a table instead of JSON. */
+  readonly table: boolean;
+  /** Receives output that exceeds one screen. */
+  readonly pager?: Pager | undefined;
+}
+
+/** `patterns` are the texts that the query looks for. */
+export function printerOptions(
+  flags: Flags,
+  { batch, patterns }: { batch: number; patterns: readonly string[] },
+): PrinterOptions {
+  const options = lineOptions(flags);
+  const isFollowed = flags.on("follow") || flags.on("tail");
+  const isPaged = !isFollowed && (!flags.given("pager") || flags.on("pager"));
+  const command = isPaged ? findPager() : undefined;
+  return {
+    ...options,
+    highlighter: options.colour === "none" ? undefined : new Highlighter(patterns),
+    pager: command === undefined ? undefined : new Pager(command, getWriter(options.mode)),
+    batch,
+    quiet: flags.on("quiet"),
+    table: flags.on("table") || process.stdout.isTTY === true,
+  };
+}
+
+/** logcli's notes on labels that are left out by `--exclude-label` and `--include-label`. */
+export function labelFilterNotes({ exclude, include }: LineOptions): string[] {
+  return [
+    ...(exclude.length > 0 ? [`Ignoring labels key: ${exclude.join(",")}`] : []),
+    ...(include.length > 0 ? [`Print only labels key: ${include.join(",")}`] : []),
+  ];
+}

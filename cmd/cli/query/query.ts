@@ -1,0 +1,151 @@
+/** `lokits query`: queries a server, a bucket or plain files. */
+
+import { existsSync, fstatSync } from "node:fs";
+import { defineCommand } from "citty";
+import { parseQuery } from "../../../core/logql/syntax/parse.ts";
+import { prettyExpr } from "../../../core/logql/syntax/pretty.ts";
+import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { closedPipe, print } from "../../terminal/output.ts";
+import { logToStderr } from "../../terminal/stderr-log.ts";
+import { warn } from "../../terminal/warn.ts";
+import { toAllStreamsQuery } from "./all-streams.ts";
+import { explainEmptyResult, requireSelectedLines } from "./empty-result.ts";
+import { getExitCode, withExitCode } from "./exit-code.ts";
+import { downloadParts, planParts } from "./parallel-download.ts";
+import { createOutput, Printer } from "./print.ts";
+import { buildUserQuery, parseQueryFlags, QUERY_ARGS } from "./query-args.ts";
+import { printerOptions } from "./query-flags.ts";
+import {
+  getQueryHighlights,
+  hasNoSelector,
+  parseSearchFlags,
+  searchToLogql,
+} from "./search-text.ts";
+import { withSyntaxHint } from "./syntax-hints.ts";
+import { checkUnusedFlags } from "./unused-flags.ts";
+import type { QueryResponse, UserQuery } from "./user-query.ts";
+import { isMetric } from "./user-query.ts";
+
+export const command = defineCommand({
+  meta: {
+    name: "query",
+    description: `Query a server, a bucket or files
+
+Examples:
+  lokits query 'connection refused' /var/log/shop/*.log
+  dmesg | lokits query -i oom -C 3
+  lokits query '|~ "(?i)fatal"' build/*.log --fail-on-match
+  lokits query 'sum by (detected_level) (count_over_time({}[1h]))' app.log*
+  lokits query '{app="shop"} |= "error"' --since 2h
+  lokits query '{app="shop"} | json | status >= 500' --store file:///srv/loki --limit 0 --output jsonl
+  lokits query 'sum by (app) (rate({cluster="a"}[5m]))' --since 6h --step 5m`,
+  },
+  args: QUERY_ARGS,
+  run: ({ rawArgs }) => query(rawArgs),
+});
+
+/** logcli's name for a metric query at one time. */
+export const instantCommand = defineCommand({
+  meta: {
+    name: "instant-query",
+    description: `Evaluate a metric query at a single point in time
+
+Examples:
+  lokits instant-query 'sum by (app) (rate({cluster="a"}[5m]))'`,
+  },
+  args: QUERY_ARGS,
+  run: ({ rawArgs }) => query(rawArgs, { instant: true }),
+});
+
+async function query(rawArgs: readonly string[], { instant = false } = {}): Promise<number> {
+  const flags = parseQueryFlags(rawArgs);
+  const [text, ...files] = flags.positionals;
+  if (text === undefined) throw new UsageError("a query is wanted");
+  try {
+    return await runQuery(flags, { text, files, instant });
+  } catch (error) {
+    throw withExitCode(flags, withSyntaxHint(error, text));
+  }
+}
+
+async function runQuery(
+  flags: Flags,
+  { text, files, instant }: { text: string; files: readonly string[]; instant: boolean },
+): Promise<number> {
+  const logql = expandAngleSelectors(text);
+  const isText = !flags.on("format") && searchesFiles(flags, logql, files);
+  const search = isText ? undefined : toAllStreamsQuery(text, flags);
+  if (search) return await runQuery(search.flags, { text: search.text, files, instant });
+  const source = isText ? "files" : isServer(flags) ? "server" : "bucket";
+  const fullQuery = isText ? searchToLogql(logql, '{a="b"}', parseSearchFlags(flags)) : logql;
+  checkUnusedFlags(flags, { source, isMetric: isMetric(fullQuery) });
+  closedPipe.exitCode = flags.on("fail-on-match") ? 1 : 0;
+  if (flags.on("format")) {
+    await print([prettyExpr(parseQuery(logql))]);
+    return 0;
+  }
+  if (!isText && (flags.on("tail") || flags.on("follow")))
+    return await (await import("../tail/tail.ts")).follow(flags, text);
+  const userQuery = buildUserQuery(flags, { text, instant, isText });
+  const parts = planParts(flags, userQuery);
+  if (parts !== undefined) return await downloadParts(flags, userQuery, parts);
+  if (isText) return await (await import("./search-files.ts")).searchFiles(flags, userQuery, files);
+  const patterns = getQueryHighlights(userQuery.text);
+  const options = printerOptions(flags, { batch: userQuery.batch, patterns });
+  const printer = new Printer(createOutput(options), options);
+  const found = await printer.print(await fetchResponse(flags, userQuery));
+  const sample = {
+    ask: (other: UserQuery) => fetchResponse(withQuiet(flags), other),
+    isText: false,
+    isServer: isServer(flags),
+  };
+  // With --fail-on-match an empty result is expected and needs no explanation.
+  const wantsReason = !flags.on("quiet") && !flags.on("fail-on-match") && !userQuery.explain;
+  if (found === 0 && wantsReason) {
+    const reason = await explainEmptyResult(userQuery, sample);
+    if (reason !== undefined) logToStderr(`Nothing found: ${reason}`);
+  }
+  if (flags.on("stats")) printer.printStats();
+  if (found === 0 && flags.on("fail-on-match") && !flags.on("allow-empty") && !printer.warned)
+    await requireSelectedLines(userQuery, sample).catch((error: Error) => {
+      if (flags.on("fail-on-empty")) throw error;
+      // The selector may be the gate's condition, as in `{stream="stderr"}`.
+      warn(`${error.message} (--fail-on-empty fails on that, --allow-empty accepts it)`);
+    });
+  return getExitCode(flags, { found, isComplete: !printer.warned });
+}
+
+/** Adds --quiet, for internal follow-up queries. */
+function withQuiet(flags: Flags): Flags {
+  return { ...flags, on: (name) => name === "quiet" || flags.on(name) };
+}
+
+/**
+ * Decides whether to search files or piped input, which is the default for a query without a
+ * selector.
+ */
+function searchesFiles(flags: Flags, text: string, files: readonly string[]): boolean {
+  if (flags.on("stdin") && files.length > 0)
+    throw new UsageError("either --stdin or files, not both");
+  if (flags.on("stdin") || files.length > 0) return true;
+  const hasExplicitSource = flags.given("addr") || !isServer(flags);
+  if (hasExplicitSource || !hasNoSelector(text, parseSearchFlags(flags))) return false;
+  if (existsSync(text)) throw new UsageError(`${text} is a file: want a text or a query before it`);
+  // A terminal, or /dev/null as under cron: nothing was piped in.
+  if (fstatSync(0).isCharacterDevice()) {
+    throw new UsageError(
+      `"${text}" names no streams of a server, such as {app="shop"}: name files to search, or pipe lines in`,
+    );
+  }
+  return true;
+}
+
+function isServer(flags: Flags): boolean {
+  return (flags.text("store") ?? flags.text("config.file")) === undefined;
+}
+
+async function fetchResponse(flags: Flags, userQuery: UserQuery): Promise<QueryResponse> {
+  if (isServer(flags)) return await (await import("./server.ts")).queryServer(userQuery, flags);
+  return await (await import("./bucket.ts")).queryBucket(userQuery, flags);
+}

@@ -1,0 +1,265 @@
+/** `query` over files and piped input, from flags to exit code. */
+
+import { compileMatcher, matchesAll } from "../../../core/lib/labels/matcher.ts";
+import { parseQuery } from "../../../core/logql/syntax/parse.ts";
+import { collectSelectors } from "../../../core/logql/syntax/visit.ts";
+import { nsOf } from "../../../core/model/time.ts";
+import { onStop } from "../../platform/stop-signals.ts";
+import { escapeForTerminal } from "../../platform/terminal-escape.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { logToStderr } from "../../terminal/stderr-log.ts";
+import { resolveTimezone } from "../../terminal/timezone.ts";
+import { warn } from "../../terminal/warn.ts";
+import { countEntries, countLiteral, printCounts } from "./counts.ts";
+import { explainEmptyResult } from "./empty-result.ts";
+import { getExitCode } from "./exit-code.ts";
+import { queryPlainFiles, readTails } from "./file-query.ts";
+import { followFiles } from "./follow-files.ts";
+import type { FileQueryOptions } from "./input-files.ts";
+import {
+  type InputFiles,
+  type InputFilesOptions,
+  openFiles,
+  parseLabelFlag,
+} from "./input-files.ts";
+import { createOutput, Printer } from "./print.ts";
+import { type PrinterOptions, printerOptions } from "./query-flags.ts";
+import {
+  filtersThroughColours,
+  getSearchHighlights,
+  isPlainSearch,
+  misreadWarning,
+  parseSearchFlags,
+  searchToLogql,
+} from "./search-text.ts";
+import { guessedTimeRemarks, hasNoTimes, missingTimeRemarks } from "./timestamp-notes.ts";
+import type { UserQuery } from "./user-query.ts";
+import { isMetric } from "./user-query.ts";
+import { adaptToWrappedLogs } from "./wrapped-query.ts";
+
+/** Returns the exit code. */
+export async function searchFiles(
+  flags: Flags,
+  request: UserQuery,
+  patterns: readonly string[],
+): Promise<number> {
+  const quiet = flags.on("quiet");
+  const remark = (text: string) => {
+    if (!quiet) logToStderr(escapeForTerminal(text));
+  };
+  const search = parseSearchFlags(flags);
+  const isStdin = patterns.every((pattern) => pattern === "-");
+  const selector = isStdin ? '{source="logcli"}' : '{filename=~".+"}';
+  const userQuery = { ...request, text: searchToLogql(request.text, selector, search) };
+  const zone = resolveTimezone(flags).name;
+  const readOptions = {
+    labels: flags.list("label").map(parseLabelFlag),
+    zone,
+    layout: flags.text("time-format"),
+    field: flags.text("timestamp-field"),
+    isMultiline: flags.on("multiline"),
+    isCounted: isMetric(userQuery.text),
+    // Warnings about missing lines are printed even with --quiet.
+    onTrouble: warn,
+    onRemark: remark,
+  };
+  const highlights = getSearchHighlights(request.text, userQuery.text, search);
+  const options = printerOptions(flags, { batch: userQuery.batch, patterns: highlights });
+  const mode =
+    flags.given("output") || !isPlainSearch(request.text, search) ? options.mode : "lines";
+  const isNumbered = flags.on("line-number") || mode === "github";
+  const queryOptions = {
+    zone,
+    numbered: isNumbered,
+    isMeasured: flags.on("stats"),
+    onRemark: remark,
+  };
+  const adapt = ({ inputs }: InputFiles): UserQuery => {
+    if (!isPlainSearch(request.text, search))
+      return { ...userQuery, text: adaptToWrappedLogs(userQuery.text, inputs) };
+    // The first piece of a pipe may be a single line, which says little about the rest.
+    const mayHaveColours = inputs.some(
+      ({ wrapping, isPipe }) => wrapping.hasColours || (isPipe && !search.isRegex),
+    );
+    return mayHaveColours
+      ? { ...userQuery, text: `${selector} ${filtersThroughColours(request.text, search)}` }
+      : userQuery;
+  };
+  if (flags.on("follow") || flags.on("tail"))
+    return await follow(userQuery, patterns, {
+      ...readOptions,
+      ...queryOptions,
+      adapt,
+      printer: { ...options, mode },
+    });
+  const files = await openFiles(patterns, readOptions);
+  const isCounted = flags.on("count") || flags.on("files-with-matches");
+  const adapted = adapt(files);
+  const finish = (found: number, isComplete: boolean): number => {
+    const filtersByTime = (userQuery.start ?? userQuery.end) !== undefined;
+    const showsTimes =
+      !isCounted && found > 0 && (files.inputs.length > 1 || TIMED_MODES.includes(mode));
+    const hasTimeFlags = (readOptions.layout ?? readOptions.field) !== undefined;
+    if (filtersByTime || showsTimes || hasTimeFlags) {
+      // A metric query has counted its untimed lines itself. Local times are printed as they were read.
+      const missing =
+        readOptions.isCounted && !(filtersByTime && quiet) ? [] : missingTimeRemarks(files.inputs);
+      const isZoneGiven = flags.given("timezone") || !(filtersByTime || mode === "jsonl");
+      for (const text of [...missing, ...guessedTimeRemarks(files.inputs, zone, { isZoneGiven })])
+        (filtersByTime ? warn : remark)(text);
+    }
+    const misread = found === 0 ? misreadWarning(request.text, search) : undefined;
+    if (misread !== undefined) warn(misread);
+    const uncheckedReason =
+      found === 0 && flags.on("fail-on-match")
+        ? findUncheckedReason(adapted, files, flags)
+        : undefined;
+    if (uncheckedReason !== undefined) throw new Error(uncheckedReason);
+    return getExitCode(flags, {
+      found,
+      isComplete: isComplete && wasFullyRead(files),
+      isFailed: files.unread > 0,
+    });
+  };
+  const printsTextOnly = (mode === "lines" || mode === "raw") && options.colour === "none";
+  const response = await queryPlainFiles(adapted, files, {
+    ...queryOptions,
+    numbered: isNumbered && !isCounted,
+    skipsLineLabels: isPlainSearch(request.text, search) && (isCounted || printsTextOnly),
+  });
+  if (isCounted) {
+    if (response.kind !== "lines")
+      throw new UsageError("-c and -l go with lines, and this query gives numbers");
+    const isLiteral = isPlainSearch(request.text, search) && !NON_LITERAL_FLAGS.some(flags.given);
+    const counts = isLiteral
+      ? await countLiteral(request.text, search.ignoresCase, files)
+      : undefined;
+    const found = await printCounts(counts ?? (await countEntries(response.lines, files)), {
+      onlyNames: flags.on("files-with-matches"),
+    });
+    return finish(found, true);
+  }
+  const several = files.inputs.length > 1;
+  // A script must learn the file of each line, also when all matches are in one of several.
+  const isPiped = process.stdout.isTTY !== true && !Number.isFinite(userQuery.limit);
+  const commonLabels = options.commonLabels || (several && isPiped);
+  const printer = new Printer(createOutput({ ...options, mode }), {
+    ...options,
+    mode,
+    several,
+    commonLabels,
+  });
+  const found = await printer.print(response);
+  const wantsReason = !quiet && !flags.on("fail-on-match") && userQuery.explain === undefined;
+  if (
+    found === 0 &&
+    wantsReason &&
+    (adapted.text === userQuery.text || isPlainSearch(request.text, search))
+  )
+    await logEmptyReason(userQuery, files, zone);
+  if (flags.on("stats")) printer.printStats();
+  return finish(found, !printer.warned);
+}
+
+/** Flags with which a count is more than the lines that contain a literal. */
+const NON_LITERAL_FLAGS = [
+  "extended-regexp",
+  "word-regexp",
+  "invert-match",
+  "from",
+  "to",
+  "since",
+  "limit",
+  "interval",
+  "multiline",
+  "label",
+];
+
+/** Output modes that print times. */
+const TIMED_MODES = ["default", "jsonl", "pretty"];
+
+/**
+ * Explains why an empty result proves nothing. Returns undefined if lines were actually searched.
+ */
+function findUncheckedReason(
+  { text, end }: UserQuery,
+  { inputs }: InputFiles,
+  flags: Flags,
+): string | undefined {
+  if (inputs.every(({ isEmpty }) => isEmpty))
+    return flags.on("allow-empty")
+      ? undefined
+      : "the input has no lines, so nothing was checked (--allow-empty accepts that)";
+  const selectors = collectSelectors(parseQuery(text)).map((matchers) =>
+    matchers.map(compileMatcher),
+  );
+  const selected = inputs.filter(
+    ({ isAny, stream }) =>
+      isAny || selectors.some((matchers) => matchesAll(matchers, stream.labels)),
+  );
+  if (selected.length === 0)
+    return "the selector matches no file, so nothing was checked ({} selects all)";
+  const untimed = selected.find(
+    (input) =>
+      end !== undefined &&
+      hasNoTimes(input) &&
+      nsOf(Math.floor(input.modifiedMs / 1000) * 1000) >= end,
+  );
+  return (
+    untimed &&
+    `${escapeForTerminal(untimed.name)} was not checked: its lines have no times, and may be in the range`
+  );
+}
+
+/** Follows the files until Ctrl-C, which is a successful exit. */
+async function follow(
+  userQuery: UserQuery,
+  patterns: readonly string[],
+  {
+    printer,
+    ...options
+  }: InputFilesOptions &
+    FileQueryOptions & { printer: PrinterOptions; adapt: (files: InputFiles) => UserQuery },
+): Promise<number> {
+  if (patterns.length === 0) throw new UsageError("piped input is followed anyway: leave out -f");
+  const stop = new AbortController();
+  const removeHandlers = onStop(["SIGINT", "SIGTERM"], () => stop.abort());
+  try {
+    const { signal } = stop;
+    const { files, lines } = await followFiles(userQuery, patterns, { ...options, signal });
+    const several = files.inputs.length > 1;
+    const diagnostics = { warnings: [], stats: () => [] };
+    await new Printer(createOutput(printer), { ...printer, several }).print({
+      kind: "lines",
+      lines,
+      diagnostics,
+    });
+  } finally {
+    removeHandlers();
+  }
+  return 0;
+}
+
+function wasFullyRead({ inputs, unread, skipped }: InputFiles): boolean {
+  return unread + skipped === 0 && inputs.every(({ isDamaged }) => !isDamaged);
+}
+
+async function logEmptyReason(
+  userQuery: UserQuery,
+  files: InputFiles,
+  zone: string,
+): Promise<void> {
+  const tails = await readTails(files);
+  const options = { zone, numbered: false, onRemark: () => {} };
+  const reason = await explainEmptyResult(userQuery, {
+    ask: (other) => queryPlainFiles(other, tails, options),
+    isText: true,
+    isServer: false,
+  });
+  if (reason === undefined) return;
+  // Hide the implicit selector, which the user did not type.
+  const message = reason
+    .replace(/^no stream matches (\{source="logcli"\}|\{filename=~"\.\+"\})$/, "there are no lines")
+    .replace(/^(\{source="logcli"\}|\{filename=~"\.\+"\}) has lines/, "there are lines");
+  logToStderr(`Nothing found: ${message}`);
+}

@@ -1,0 +1,193 @@
+/**
+ * Converts search input to LogQL. The input is plain text, such as `connection refused`, or LogQL
+ * without a selector.
+ */
+import { ESCAPE_SEQUENCE } from "../../../core/analysis/logfile/unwrap.ts";
+import { compileRegex } from "../../../core/lib/regex/regex.ts";
+import { ParseError } from "../../../core/logql/syntax/errors.ts";
+import { parseQuery } from "../../../core/logql/syntax/parse.ts";
+import { collectLogExprs, collectSelectors } from "../../../core/logql/syntax/visit.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { getHighlightPatterns, literalPattern } from "../../terminal/highlight.ts";
+import { onUnwrappedText } from "./wrapped-query.ts";
+
+/** The grep-style flags of a text search. */
+export interface TextSearch {
+  /** The text is literal even if it looks like LogQL. */
+  readonly isFixed: boolean;
+  readonly isRegex?: boolean;
+  readonly ignoresCase: boolean;
+  readonly wholeWords: boolean;
+  /** Selects lines that do not match. */
+  readonly isInverted: boolean;
+}
+
+export function parseSearchFlags(flags: Flags): TextSearch {
+  if (flags.on("fixed-strings") && flags.on("extended-regexp"))
+    throw new UsageError("either -F or -E, not both");
+  return {
+    isRegex: flags.on("extended-regexp"),
+    isFixed: flags.on("fixed-strings"),
+    ignoresCase: flags.on("ignore-case"),
+    wholeWords: flags.on("word-regexp"),
+    isInverted: flags.on("invert-match"),
+  };
+}
+
+/**
+ * Matches a LogQL function call with a selector. A mistake in it is a syntax error, not text to
+ * search for.
+ */
+const CALL = /^\s*[a-z_]+\s*(?:(?:by|without)\s*\([^)]*\)\s*)?\(.*\{/s;
+/** Matches a range function whose selector is missing or mistyped. */
+const RANGE_CALL =
+  /^[\s(]*(?:\w+\s*(?:(?:by|without)\s*\([^)]*\)\s*)?\([\s\d.,]*)*(?:\w+_over_time|rate|bytes_rate)\s*\(/;
+
+/**
+ * Matches `{}`, which selects everything. Strings are matched too, so that braces inside them are
+ * skipped.
+ */
+const EMPTY_SELECTOR = /"(?:\\.|[^"\\])*"|`[^`]*`|\{\s*\}/g;
+
+function withSelector(text: string, selector: string): string {
+  return text.replace(EMPTY_SELECTOR, (all) => (all.startsWith("{") ? selector : all));
+}
+
+/** Whether the input is text to search for rather than LogQL. */
+export function isPlainSearch(
+  text: string,
+  { isFixed, isRegex }: Pick<TextSearch, "isFixed" | "isRegex">,
+): boolean {
+  if (isFixed || isRegex) return true;
+  if (/^\s*(\(*\{|<\s*\w+\s*[=!]|\|[=~>]?|![=~>])/.test(text)) return false;
+  if (CALL.test(text) || RANGE_CALL.test(text)) return false;
+  if (!text.includes("{")) return true;
+  try {
+    // `500` and `1 + 1` are queries too, but read nothing.
+    return collectSelectors(parseQuery(withSelector(text, '{a="b"}'))).length === 0;
+  } catch {
+    return true;
+  }
+}
+
+/** Whether the input lacks the selector that a server would need. */
+export function hasNoSelector(
+  text: string,
+  search: Pick<TextSearch, "isFixed" | "isRegex">,
+): boolean {
+  if (/^\s*[|!]/.test(text)) return true;
+  return (
+    isPlainSearch(text, search) && (search.isFixed || search.isRegex === true || !isQuery(text))
+  );
+}
+
+/** An expression such as `1 + 1` has no selector but is a valid query. */
+function isQuery(text: string): boolean {
+  // Avoids initializing the parser for a plain text search.
+  if (!/\d/.test(text)) return false;
+  try {
+    parseQuery(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Builds the complete LogQL query. Parse errors report columns relative to the typed text. */
+export function searchToLogql(text: string, selector: string, search: TextSearch): string {
+  if (isPlainSearch(text, search)) return `${selector} ${buildLineFilter(text, search)}`;
+  for (const [name, isOn] of Object.entries(search))
+    if (isOn)
+      throw new UsageError(
+        `${FLAG_HINTS[name as keyof TextSearch]} goes with words, and this is a query`,
+      );
+  if (!/^\s*[|!]/.test(text)) return withSelector(text, selector);
+  const fullQuery = `${selector} ${text}`;
+  try {
+    parseQuery(fullQuery);
+  } catch (error) {
+    if (!(error instanceof ParseError)) throw error;
+    const added = fullQuery.length - text.length;
+    error.message = error.message.replace(
+      /(line [01], col )(\d+)/,
+      (_, prefix: string, column: string) => `${prefix}${Number(column) - added}`,
+    );
+    throw error;
+  }
+  return fullQuery;
+}
+
+const FLAG_HINTS: Readonly<Record<keyof TextSearch, string>> = {
+  isFixed: "-F",
+  isRegex: "-E",
+  ignoresCase: '-i (in LogQL: |~ "(?i)…")',
+  wholeWords: '-w (in LogQL: |~ "\\\\bword\\\\b")',
+  isInverted: '-v (in LogQL: != "…")',
+};
+
+function buildLineFilter(text: string, search: TextSearch): string {
+  const { ignoresCase, wholeWords, isInverted, isRegex } = search;
+  if (!ignoresCase && !wholeWords && !isRegex)
+    return `${isInverted ? "!=" : "|="} ${JSON.stringify(text)}`;
+  return `${isInverted ? "!~" : "|~"} ${JSON.stringify(buildRegex(text, search))}`;
+}
+
+function buildRegex(text: string, { ignoresCase, wholeWords, isRegex }: TextSearch): string {
+  const body = isRegex ? grepRegex(text) : literalPattern(text);
+  return (ignoresCase ? "(?i)" : "") + (wholeWords ? `(?:^|\\W)${body}(?:\\W|$)` : body);
+}
+
+function grepRegex(text: string): string {
+  // RE2 would take grep's word edges for literal brackets.
+  const pattern = text.replace(/\\./gs, (pair) =>
+    pair === "\\<" || pair === "\\>" ? "\\b" : pair,
+  );
+  try {
+    compileRegex(pattern);
+  } catch (error) {
+    throw new UsageError(`-E: ${(error as Error).message}`);
+  }
+  // A Loki server turns some simple expressions into substring tests that match other lines. Any anchor prevents that.
+  return `(?:${pattern})(?:|$)`;
+}
+
+/** Filters that also find the words where colour codes interrupt them. */
+export function filtersThroughColours(text: string, search: TextSearch): string {
+  const { ignoresCase, wholeWords, isInverted, isRegex } = search;
+  if (isRegex)
+    return /\\x1b|\\033/i.test(text) || text.includes("\x1b")
+      ? buildLineFilter(text, search)
+      : onUnwrappedText(buildLineFilter(text, search), [ESCAPE_SEQUENCE]);
+  const body = [...text].map(literalPattern).join(`(?:${ESCAPE_SEQUENCE})*`);
+  const words = wholeWords ? `(?:^|\\W|${ESCAPE_SEQUENCE})${body}(?:\\W|$)` : body;
+  const exact = JSON.stringify(ignoresCase ? `(?i)${words}` : words);
+  if (isInverted) return `!~ ${exact}`;
+  // The first filter is a cheap prefilter for the second.
+  return ignoresCase || text === ""
+    ? `|~ ${exact}`
+    : `|= ${JSON.stringify(text)} or "\\x1b" |~ ${exact}`;
+}
+
+/** For literal text that found nothing and was probably meant as something else. */
+export function misreadWarning(text: string, search: TextSearch): string | undefined {
+  if (search.isFixed || search.isRegex || !isPlainSearch(text, search)) return undefined;
+  if (!/\.[*+?]|\||^\^|\$$|\\[\w.<(]|\[[^\]]*\w-\w|\[[A-Z][a-z]\]|[\])][*+?{]|\(\?|\*/.test(text))
+    return undefined;
+  return `${JSON.stringify(text)} was searched as literal text: add -E for a regular expression, or -F to confirm`;
+}
+
+/** Returns the patterns to highlight, without the word boundaries that -w adds. */
+export function getSearchHighlights(text: string, query: string, search: TextSearch): string[] {
+  if (!isPlainSearch(text, search)) return getQueryHighlights(query);
+  if (search.isInverted) return [];
+  return [buildRegex(text, { ...search, wholeWords: false })];
+}
+
+/** Returns the highlight patterns of a LogQL query, or none if it cannot be parsed locally. */
+export function getQueryHighlights(query: string): string[] {
+  try {
+    return collectLogExprs(parseQuery(query)).flatMap(getHighlightPatterns);
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,147 @@
+/**
+ * Runs `query` against a server. Metrics and plans take one request; lines are paginated or
+ * streamed.
+ */
+
+import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
+import { isExtensionStage } from "../../../core/logql/stages/reorder.ts";
+import { Client } from "../../client/client.ts";
+import { parseQueryResult } from "../../client/query-result.ts";
+import type { Flags } from "../../terminal/flags.ts";
+import { defaultToLastHour } from "../../terminal/time-flags.ts";
+import { openStream, readStreamedEntries } from "./line-stream.ts";
+import {
+  type BoundedQuery,
+  durationParams,
+  fetchPage,
+  fetchPages,
+  getAndLog,
+  linesParams,
+  linesRequest,
+  parseEntries,
+  ServerDiagnostics,
+} from "./pagination.ts";
+import type { QueryResponse, UserQuery } from "./user-query.ts";
+import { isMetric, tryParseQuery } from "./user-query.ts";
+
+export async function queryServer(userQuery: UserQuery, flags: Flags): Promise<QueryResponse> {
+  const client = new Client(flags, "Query failed", userQuery.signal);
+  const quiet = flags.on("quiet");
+  const query = withBounds(userQuery);
+  const isLogQuery = !isMetric(userQuery.text);
+  if (userQuery.explain !== undefined) return await explainQuery(client, query, isLogQuery);
+  if (!isLogQuery || userQuery.at !== undefined) return await queryOnce(client, query, quiet);
+  const isParsable = tryParseQuery(userQuery.text) !== undefined;
+  const { around, limit } = query;
+  if (isParsable || around !== undefined || !Number.isFinite(limit))
+    return await fetchLines(client, query, quiet);
+  const first = await fetchPage(client, query, { quiet });
+  if (parseQueryResult(first).kind !== "streams") return toQueryResponse(first, query);
+  const diagnostics = new ServerDiagnostics();
+  const lines = fetchPages(client, query, { diagnostics, quiet, first });
+  return { kind: "lines", lines, paged: true, diagnostics };
+}
+
+/** The bounds of a query without --from and --to: the last hour. */
+export function withBounds(userQuery: UserQuery): BoundedQuery {
+  return { ...userQuery, ...defaultToLastHour(userQuery, systemClock.now()) };
+}
+
+export async function fetchLines(
+  client: Client,
+  userQuery: BoundedQuery,
+  quiet: boolean,
+): Promise<Extract<QueryResponse, { kind: "lines" }>> {
+  const diagnostics = new ServerDiagnostics();
+  const stream = await tryOpenStream(client, userQuery, quiet);
+  if (stream !== undefined) {
+    return { kind: "lines", lines: readStreamedEntries(stream, diagnostics.warnings), diagnostics };
+  }
+  const lines = fetchPages(client, userQuery, { diagnostics, quiet });
+  return { kind: "lines", lines, paged: true, diagnostics };
+}
+
+/**
+ * Uses a streaming response where pagination is unsuitable: unlimited queries, context lines, and
+ * results that are not in time order.
+ */
+async function tryOpenStream(
+  client: Client,
+  userQuery: BoundedQuery,
+  quiet: boolean,
+): Promise<Response | undefined> {
+  const { around, limit } = userQuery;
+  const expr = tryParseQuery(userQuery.text);
+  const needsWholeResult = expr?.kind === "log" && expr.stages.some(isExtensionStage);
+  const isNeeded = around !== undefined || needsWholeResult;
+  if (!isNeeded && Number.isFinite(limit)) return undefined;
+  const params = linesParams(userQuery);
+  params.set("limit", Number.isFinite(limit) ? String(limit) : "0");
+  for (const [name, count] of Object.entries(around ?? {})) params.set(name, String(count));
+  try {
+    const stream = await openStream(client, params, quiet, linesRequest(userQuery));
+    if (stream === undefined && isNeeded) {
+      throw new Error("the server cannot do this: it has no streams of lines, as lokits has");
+    }
+    return stream;
+  } catch (error) {
+    if (isNeeded) throw error;
+    // Loki rejects a query without a limit. Any other error will recur on the first page.
+    return undefined;
+  }
+}
+
+async function explainQuery(
+  client: Client,
+  userQuery: BoundedQuery,
+  isLogQuery: boolean,
+): Promise<QueryResponse> {
+  const params = isLogQuery ? linesParams(userQuery) : metricParams(userQuery);
+  if (isLogQuery && Number.isFinite(userQuery.limit)) params.set("limit", String(userQuery.limit));
+  if (userQuery.explain === "analyze") params.set("analyze", "true");
+  params.set("format", "json");
+  const body = await client.get("/loki/api/v1/explain", params);
+  const { text, ...json } = (body as { data: { text: string } }).data;
+  return { kind: "explanation", explanation: { text, json }, diagnostics: new ServerDiagnostics() };
+}
+
+/** Runs a metric query or an instant log query in one request. */
+async function queryOnce(
+  client: Client,
+  userQuery: BoundedQuery,
+  quiet: boolean,
+): Promise<QueryResponse> {
+  const path = userQuery.at === undefined ? "/loki/api/v1/query_range" : "/loki/api/v1/query";
+  const body = await getAndLog(client, path, metricParams(userQuery), quiet);
+  return toQueryResponse(body, userQuery);
+}
+
+function toQueryResponse(body: unknown, { direction }: BoundedQuery): QueryResponse {
+  const result = parseQueryResult(body);
+  const diagnostics = new ServerDiagnostics();
+  diagnostics.record(body);
+  if (result.kind !== "streams") return { kind: "metric", result, diagnostics };
+  return {
+    kind: "lines",
+    lines: once(parseEntries(body, direction === "forward")),
+    diagnostics,
+  };
+}
+
+async function* once<T>(value: T): AsyncGenerator<T> {
+  yield value;
+}
+
+/** logcli sends limit and direction with all queries. */
+function metricParams(userQuery: BoundedQuery): URLSearchParams {
+  const { text, start, end, at, step, limit, batch, direction, interval } = userQuery;
+  const requestLimit = at === undefined ? Math.min(limit, batch) : limit;
+  return new URLSearchParams({
+    query: text,
+    direction: direction.toUpperCase(),
+    ...(Number.isFinite(requestLimit) && { limit: String(requestLimit) }),
+    ...(at === undefined
+      ? { start: String(start), end: String(end), ...durationParams({ step, interval }) }
+      : { time: String(at) }),
+  });
+}

@@ -1,0 +1,29 @@
+/** Adds the position and a suggested fix to a query's parse error. */
+import { getQueryAdvice } from "../../../core/logql/syntax/advice.ts";
+import { lineWithCarets } from "./carets.ts";
+
+const INDENT = "  ";
+
+/**
+ * Inserts the query line, carets and a hint into a parse error's message. Other errors are
+ * unchanged.
+ */
+export function withSyntaxHint(error: unknown, ...queries: readonly string[]): unknown {
+  if (!(error instanceof Error) || !error.message.includes("parse error")) return error;
+  const { message } = error;
+  const found = queries
+    .map((query) => ({ query, advice: getQueryAdvice(query, message) }))
+    .find(({ advice }) => advice !== undefined);
+  if (found?.advice === undefined) return error;
+  const { query, advice } = found;
+  const columns = Math.max(40, Math.min(process.stderr.columns ?? 100, 160)) - INDENT.length;
+  const [line, carets] = lineWithCarets(query, advice, columns);
+  const hint = advice.fix === undefined ? [] : [advice.fix];
+  const fits = carets.length + 1 + (advice.fix?.length ?? 0) <= columns;
+  const below = fits ? [[carets, ...hint].join(" ")] : [carets, ...hint];
+  const lines = error.message.trimEnd().split("\n");
+  const index = lines.findIndex((text) => text.includes("parse error"));
+  lines.splice(index + 1, 0, ...[line, ...below].map((text) => INDENT + text));
+  error.message = lines.join("\n");
+  return error;
+}

@@ -1,0 +1,58 @@
+/** Builds the notes about missing or guessed timestamps. */
+import type { TimeGuess } from "../../../core/analysis/logfile/time-text.ts";
+import type { InputFile } from "./input-file.ts";
+
+const GUESSES: Readonly<Record<TimeGuess, (zone: string) => string>> = {
+  zone: (zone) => `times without a zone were read as ${zone} (see --timezone)`,
+  abbreviation: (zone) =>
+    `a zone abbreviation is ambiguous, so times were read as ${zone} (see --timezone)`,
+  year: () => "dates have no year, so it was taken from the modification time",
+  "day-order": () => "dates such as 01/04 were read month first (see --time-format)",
+  "repeated-hour": (zone) =>
+    `times in the hour that ${zone} repeats were placed by the order of the lines`,
+};
+
+const NAMES_MAX = 3;
+
+export function hasNoTimes({ clocks, isEmpty }: InputFile): boolean {
+  return !isEmpty && !clocks.some(({ isKnown }) => isKnown);
+}
+
+export function missingTimeRemarks(inputs: readonly InputFile[]): string[] {
+  const hint = "(see --time-format and --timestamp-field)";
+  const untimed = ({ clocks }: InputFile) => Math.max(...clocks.map((clock) => clock.untimed));
+  const count = inputs.reduce((sum, input) => sum + untimed(input), 0);
+  return [
+    ...withFileNames(
+      inputs.filter(hasNoTimes),
+      `no time was found in the lines, so the modification time is used ${hint}`,
+    ),
+    ...withFileNames(
+      inputs.filter((input) => untimed(input) > 0),
+      `no time was found in ${count} of the lines, so that of the line before is used ${hint}`,
+    ),
+  ];
+}
+
+/** The zone is no guess when the user has named it. */
+export function guessedTimeRemarks(
+  inputs: readonly InputFile[],
+  zone: string,
+  { isZoneGiven }: { isZoneGiven: boolean },
+): string[] {
+  return (Object.keys(GUESSES) as TimeGuess[])
+    .filter((guess) => guess !== "zone" || !isZoneGiven)
+    .flatMap((guess) =>
+      withFileNames(
+        inputs.filter(({ clocks }) => clocks.some(({ guesses }) => guesses.has(guess))),
+        GUESSES[guess](zone),
+      ),
+    );
+}
+
+function withFileNames(inputs: readonly InputFile[], remark: string): string[] {
+  if (inputs.length === 0) return [];
+  const names = inputs.slice(0, NAMES_MAX).map(({ name }) => name);
+  const more = inputs.length > NAMES_MAX ? ` and ${inputs.length - NAMES_MAX} more` : "";
+  return [`${names.join(", ")}${more}: ${remark}`];
+}

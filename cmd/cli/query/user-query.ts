@@ -1,0 +1,103 @@
+/** A query as the command line gives it, and its response, the same for servers, buckets and files. */
+
+import type { Expr } from "../../../core/logql/syntax/ast.ts";
+import { parseQuery } from "../../../core/logql/syntax/parse.ts";
+import type { QueryResult } from "../../../core/model/result.ts";
+import type { Around, Explanation, QueryStats } from "../../../core/ports/query-service.ts";
+import { jsonStats } from "../../../core/server/http/stats-json.ts";
+import type { OutputEntry } from "../../terminal/output.ts";
+import type { WireStats } from "./statistics.ts";
+
+export interface UserQuery {
+  readonly text: string;
+  /** Cancels the query. */
+  readonly signal?: AbortSignal;
+  /** Unix nanoseconds; undefined where the user set no bound. */
+  readonly start: bigint | undefined;
+  readonly end: bigint | undefined;
+  /** The evaluation time of an instant query. */
+  readonly at: bigint | undefined;
+  /** The user gave no evaluation time, so files use their last timestamp. */
+  readonly isAtEnd?: boolean;
+  /** Nanoseconds. */
+  readonly step: bigint | undefined;
+  /** The minimum distance between returned entries of a stream, in nanoseconds. */
+  readonly interval: bigint;
+  /** Maximum lines; Infinity for all. */
+  readonly limit: number;
+  /** Lines per request. */
+  readonly batch: number;
+  readonly direction: "forward" | "backward";
+  /** For files: the limit keeps the last lines, which are still printed in `direction`. */
+  readonly isLast?: boolean;
+  /** Requests structured metadata separately from stream labels. */
+  readonly categorize?: boolean;
+  /** Context lines around each match. */
+  readonly around: Around | undefined;
+  /** Show how the query is run, not its result. */
+  readonly explain: "plan" | "analyze" | undefined;
+}
+
+/** A stream of log lines, a metric result or a query plan. */
+export type QueryResponse =
+  | {
+      readonly kind: "lines";
+      readonly lines: AsyncIterable<readonly OutputEntry[]>;
+      /** Lines come in pages, and those of a page are printed together. */
+      readonly paged?: true;
+      readonly diagnostics: Diagnostics;
+    }
+  | {
+      readonly kind: "metric";
+      readonly result: Exclude<QueryResult, { kind: "streams" }>;
+      readonly diagnostics: Diagnostics;
+    }
+  | {
+      readonly kind: "explanation";
+      readonly explanation: Explanation;
+      readonly diagnostics: Diagnostics;
+    };
+
+/** Warnings and statistics, which go to stderr; complete once the lines have been read. */
+export interface Diagnostics {
+  readonly warnings: readonly string[];
+  /**
+   * Returns each request's statistics in Loki's format. They are complete once the lines have been
+   * read.
+   */
+  stats(): readonly WireStats[];
+}
+
+/** Returns Loki's default step in nanoseconds. */
+export function defaultStep(start: bigint, end: bigint): bigint {
+  const seconds = (end - start) / 250n / 1_000_000_000n;
+  return (seconds < 1n ? 1n : seconds) * 1_000_000_000n;
+}
+
+/** Wider than any bucket, narrower than 64 bits with room to subtract. */
+export const ALL_TIME = { start: -(2n ** 62n), end: 2n ** 62n };
+
+/** Converts local statistics to the format of a server's response. */
+export function createDiagnostics(
+  warnings: readonly string[],
+  stats: () => QueryStats,
+): Diagnostics {
+  return { warnings, stats: () => [JSON.parse(jsonStats(stats(), 0)) as WireStats] };
+}
+
+export function isMetric(text: string): boolean {
+  const expr = tryParseQuery(text);
+  return expr !== undefined && expr.kind !== "log";
+}
+
+/**
+ * Returns undefined on a parse error. Such a query is sent to the server as a log query, and may
+ * return metrics.
+ */
+export function tryParseQuery(text: string): Expr | undefined {
+  try {
+    return parseQuery(text);
+  } catch {
+    return undefined;
+  }
+}

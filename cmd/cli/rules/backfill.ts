@@ -1,0 +1,169 @@
+/** `lokits rules backfill`: evaluates recording rules over past data from a server or a bucket. */
+import { type ArgsDef, type CommandDef, defineCommand } from "citty";
+import type { MatrixSeries } from "../../../core/model/result.ts";
+import { msCeilOf, msOf } from "../../../core/model/time.ts";
+import type { QueryAnswer, RangeRequest } from "../../../core/ports/query-service.ts";
+import { type JsonAnswer, readAnswer } from "../../../core/query/frontend/read-answer.ts";
+import { resolveRules } from "../../../core/ruler/rules/group.ts";
+import {
+  type BackfillRange,
+  evaluateRange,
+  formatOpenMetrics,
+  type Recording,
+  splitRange,
+} from "../../../core/ruler/tools/backfill.ts";
+import { Client } from "../../client/client.ts";
+import { CLIENT_ARGS, GLOBAL_ARGS } from "../../client/client-flags.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { Output } from "../../terminal/output.ts";
+import { Progress } from "../../terminal/progress.ts";
+import { parseWindow } from "../../terminal/time-flags.ts";
+import { openBucketQuerier, printWarnings } from "../logcli/loki-api.ts";
+import { STORE_ARGS, WINDOW_ARGS } from "../query/query-flags.ts";
+import { createRemoteWriter, REMOTE_WRITE_ARGS } from "./remote-write.ts";
+import {
+  FILES_ARG,
+  INTERVAL_ARG,
+  parseIntervalMs,
+  parseToolFlags,
+  pluralize,
+  readValidRuleFiles,
+} from "./rule-files.ts";
+
+const args: ArgsDef = {
+  files: FILES_ARG,
+  ...WINDOW_ARGS,
+  interval: INTERVAL_ARG,
+  ...REMOTE_WRITE_ARGS,
+  ...STORE_ARGS,
+  ...CLIENT_ARGS,
+  quiet: GLOBAL_ARGS["quiet"]!,
+  timezone: GLOBAL_ARGS["timezone"]!,
+};
+
+export const command: CommandDef = defineCommand({
+  meta: {
+    name: "rules backfill",
+    description: `Evaluate recording rules over the past, as OpenMetrics or remote write
+
+Examples:
+  lokits rules backfill shop.yaml --from 2026-11-01 --to 2026-11-08 > shop.om
+  lokits rules backfill shop.yaml --since 1h --remote-write http://localhost:9090/api/v1/write`,
+  },
+  args,
+  run: ({ rawArgs }) => run(parseToolFlags(rawArgs, args)),
+});
+
+const STEPS_MAX = 5000;
+const DAY_MS = 86_400_000;
+/**
+ * Prometheus rejects samples an hour older than its newest, so all rules advance together in
+ * windows of this length.
+ */
+const REMOTE_WRITE_WINDOW_MS = 1_800_000;
+
+async function run(flags: Flags): Promise<number> {
+  const now = runtime.clock.now();
+  const { start, end = now } = parseWindow(flags, now);
+  if (start === undefined) throw new UsageError("--from or --since is wanted");
+  const fullRange = { firstMs: msCeilOf(start), lastMs: msOf(end) };
+  const write = createRemoteWriter(flags);
+  const recordings = await loadRecordingRules(flags);
+  const lengthMs = recordings.reduce(
+    (ms, { intervalMs }) => Math.min(ms, intervalMs * STEPS_MAX),
+    write ? REMOTE_WRITE_WINDOW_MS : DAY_MS,
+  );
+  const ranges = [...splitRange(fullRange, lengthMs)];
+  const runQuery = await createQuerier(flags);
+  const progress = new Progress("backfill", {
+    quiet: flags.on("quiet"),
+    unit: "samples",
+    showsRate: false,
+  });
+  let samples = 0;
+
+  async function* evaluate(
+    selected: readonly Recording[],
+    times: readonly BackfillRange[],
+  ): AsyncGenerator<MatrixSeries> {
+    for (const [range, recording] of times.flatMap((time) =>
+      selected.map((rule) => [time, rule] as const),
+    )) {
+      const series = await evaluateRange(recording, range, async (request) => {
+        const response = await runQuery(request);
+        printWarnings(response);
+        return response.result;
+      }).catch((cause) => {
+        throw new Error(
+          `${recording.rule.record} from ${new Date(range.firstMs).toISOString()}: ${cause.message}`,
+          { cause },
+        );
+      });
+      const count = series.reduce((sum, { values }) => sum + values.length, 0);
+      samples += count;
+      progress.add({ bytes: 1, lines: count, total: ranges.length * recordings.length });
+      yield* series;
+    }
+  }
+
+  try {
+    if (write !== undefined) for (const range of ranges) await write(evaluate(recordings, [range]));
+    else await printMetrics(recordings, (selected) => evaluate(selected, ranges));
+  } finally {
+    progress.done();
+  }
+  if (!flags.on("quiet"))
+    console.error(`${pluralize(samples, "sample")} of ${pluralize(recordings.length, "rule")}`);
+  return 0;
+}
+
+async function printMetrics(
+  all: readonly Recording[],
+  evaluate: (selected: Recording[]) => AsyncIterable<MatrixSeries>,
+): Promise<void> {
+  const output = new Output();
+  for (const name of new Set(all.map(({ rule }) => rule.record))) {
+    for await (const text of formatOpenMetrics(
+      evaluate(all.filter(({ rule }) => rule.record === name)),
+    ))
+      await output.text(text);
+  }
+  await output.line("# EOF");
+  await output.flush();
+}
+
+async function loadRecordingRules(flags: Flags): Promise<Recording[]> {
+  const defaultIntervalMs = parseIntervalMs(flags);
+  const recordings = (await readValidRuleFiles(flags.positionals))
+    .flatMap(({ groups }) => groups)
+    .flatMap((group) =>
+      resolveRules(group).map((rule) => ({
+        rule,
+        intervalMs: group.intervalMs || defaultIntervalMs,
+      })),
+    )
+    .filter(({ rule }) => rule.record !== "");
+  if (recordings.length === 0) throw new Error("the files have no recording rules");
+  return recordings;
+}
+
+async function createQuerier(
+  flags: Flags,
+): Promise<(request: RangeRequest) => Promise<QueryAnswer>> {
+  const [store, config] = [flags.text("store"), flags.text("config.file")];
+  if (store !== undefined || config !== undefined) {
+    const { query, tenant } = await openBucketQuerier(flags, { store, config });
+    return (request) => query.prepare([tenant], request).run(new AbortController().signal);
+  }
+  const client = new Client(flags, "Query failed");
+  return async ({ query, start, end, stepMs }) => {
+    const params = new URLSearchParams({
+      query,
+      start: `${start}`,
+      end: `${end}`,
+      step: `${stepMs}ms`,
+    });
+    return readAnswer((await client.get("/loki/api/v1/query_range", params)) as JsonAnswer);
+  };
+}

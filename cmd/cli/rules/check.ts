@@ -1,0 +1,69 @@
+/** `lokits rules check` and `lokits rules lint`. */
+import { type ArgsDef, type CommandDef, defineCommand } from "citty";
+import { lintRules } from "../../../core/ruler/tools/lint.ts";
+import type { Flags } from "../../terminal/flags.ts";
+import { print } from "../../terminal/output.ts";
+import {
+  FILES_ARG,
+  type Finding,
+  formatFinding,
+  INTERVAL_ARG,
+  listErrors,
+  type NamedFile,
+  parseIntervalMs,
+  parseToolFlags,
+  pluralize,
+  REPORT_ARG,
+  readRuleFiles,
+} from "./rule-files.ts";
+
+const checkArgs: ArgsDef = { files: FILES_ARG, output: REPORT_ARG };
+const lintArgs: ArgsDef = { ...checkArgs, interval: INTERVAL_ARG };
+
+export const checkCommand: CommandDef = defineCommand({
+  meta: {
+    name: "rules check",
+    description: `Report what a ruler would reject, with file, line and column
+
+Examples:
+  lokits rules check rules/
+  lokits rules check shop.yaml --output github`,
+  },
+  args: checkArgs,
+  run: ({ rawArgs }) => report(parseToolFlags(rawArgs, checkArgs), listErrors),
+});
+
+export const lintCommand: CommandDef = defineCommand({
+  meta: {
+    name: "rules lint",
+    description: `Check rules, and find those that never fire, always fire or miss lines
+
+Examples:
+  lokits rules lint rules/`,
+  },
+  args: lintArgs,
+  run: ({ rawArgs }) => {
+    const flags = parseToolFlags(rawArgs, lintArgs);
+    const options = { intervalMs: parseIntervalMs(flags), seen: new Map<string, string>() };
+    return report(flags, (file) =>
+      file.problems.length > 0
+        ? listErrors(file)
+        : lintRules(file, { ...options, path: file.path }).map((warning) => ({
+            ...warning,
+            file: file.path,
+            level: "warn",
+          })),
+    );
+  },
+});
+
+async function report(flags: Flags, find: (file: NamedFile) => Finding[]): Promise<number> {
+  const files = await readRuleFiles(flags.positionals);
+  const findings = files.flatMap(find);
+  await print(findings.map((finding) => formatFinding(finding, flags.text("output"))));
+  const rules = files.flatMap(({ groups }) => groups.flatMap((group) => group.rules));
+  console.error(
+    `${pluralize(rules.length, "rule")} in ${pluralize(files.length, "file")}, ${pluralize(findings.length, "problem")}`,
+  );
+  return findings.length > 0 ? 1 : 0;
+}

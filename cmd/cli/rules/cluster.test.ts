@@ -1,0 +1,169 @@
+/**
+ * Tests two `-target=ruler` processes behind a gateway, with rules in S3. One evaluates locally,
+ * the other through the frontend.
+ */
+import assert from "node:assert/strict";
+import { dirname, join } from "node:path";
+import { test } from "node:test";
+import { freePort } from "../../../scripts/integration/free-port.ts";
+import { TEST_KEYS } from "../../../scripts/integration/s3-service.ts";
+import { startS3rver } from "../../../scripts/integration/s3rver.ts";
+import { eventually } from "../../testing/external-programs.ts";
+import { inFolder, pushLines, type RunningServer, startServer } from "../../testing/process.ts";
+import {
+  type ApiAlert,
+  buildServerConfig,
+  eventuallyEquals,
+  getJson,
+  type Webhook,
+  withWebhook,
+  writeJson,
+} from "./testing/services.ts";
+
+/** Enough groups that both rulers own some. */
+const NAMES = Array.from({ length: 20 }, (_, at) => `${at} of many`);
+
+test("rulers shard the groups, list all alerts, and take over those of a killed ruler", async () => {
+  const s3 = await startS3rver();
+  await s3.makeBucket("rules");
+  await inFolder((folder) =>
+    withWebhook(async (hook) => {
+      const servers: RunningServer[] = [];
+      try {
+        await runScenario(
+          hook,
+          await createStarter({ folder, hook, servers, endpoint: s3.endpoint }),
+        );
+      } finally {
+        await Promise.all(
+          servers.filter(({ child }) => !child.killed).map((server) => server.stop("SIGKILL")),
+        );
+        await s3.close();
+      }
+    }),
+  );
+});
+
+type Start = (target: string, ...flags: string[]) => Promise<RunningServer>;
+
+async function runScenario(hook: Webhook, start: Start): Promise<void> {
+  const main = await start("distributor,ingester,querier,query-frontend");
+  const [local, remote] = [
+    await start("ruler"),
+    await start("ruler", "-ruler.evaluation.mode=remote"),
+  ];
+  const gateway = await start(
+    "gateway",
+    `-gateway.ruler-url=${remote.url}`,
+    `-gateway.distributor-url=${main.url}`,
+    `-gateway.query-frontend-url=${main.url}`,
+  );
+  const members = async ({ url }: RunningServer) =>
+    (
+      await (await fetch(`${url}/ruler/ring`, { headers: { Accept: "application/json" } })).text()
+    ).match(/ACTIVE/g)?.length;
+  await eventuallyEquals(() => Promise.all([local, remote].map(members)), [2, 2]);
+  await eventually(() =>
+    pushLines(gateway.url, { app: "pay" }, [[BigInt(Date.now()) * 1_000_000n, "timeout"]]),
+  );
+  for (const name of NAMES) {
+    const rules = [
+      {
+        alert: name,
+        expr: 'count_over_time({app="pay"}[1h])',
+        annotations: { line: "{{ .Lines }}" },
+      },
+    ];
+    const response = await fetch(`${gateway.url}/api/prom/rules/shop`, {
+      method: "POST",
+      body: JSON.stringify({ name, rules }),
+    });
+    assert.equal(response.status, 202, await response.text());
+  }
+  const listAlerts = () =>
+    getJson<{ data: { alerts: ApiAlert[] } }>(`${gateway.url}/prometheus/api/v1/alerts`);
+  await eventuallyEquals(
+    async () => (await listAlerts()).data.alerts.map(({ annotations }) => annotations["line"]),
+    NAMES.map(() => "timeout"),
+  );
+  const sent = () => hook.requests.flatMap(({ body }): ApiAlert[] => JSON.parse(body));
+  const starts = () =>
+    new Set(sent().map(({ labels, startsAt }) => `${labels["alertname"]} ${startsAt}`)).size;
+  await eventuallyEquals(starts, NAMES.length);
+  const [before, count] = [await listAlerts(), sent().length];
+  for (const ruler of [local, remote])
+    assert.match(ruler.log(), /rule groups at work" groups=[1-9]/);
+
+  await local.stop("SIGKILL");
+  // Forget the member, as an operator would, instead of waiting for its heartbeat to time out.
+  await fetch(`${remote.url}/ruler/ring`, {
+    method: "POST",
+    body: new URLSearchParams({ forget: "member-1" }),
+    redirect: "manual",
+  });
+  await eventuallyEquals(() => sent().length > count, true);
+  await eventuallyEquals(listAlerts, before);
+  assert.equal(await remote.stop(), 0);
+  assert.equal(starts(), NAMES.length);
+}
+
+async function createStarter({
+  folder,
+  hook,
+  servers,
+  endpoint,
+}: {
+  folder: string;
+  hook: Webhook;
+  servers: RunningServer[];
+  endpoint: string;
+}): Promise<Start> {
+  const seedPorts = [await freePort(), await freePort()];
+  const keys = {
+    access_key_id: TEST_KEYS.accessKeyId,
+    secret_access_key: TEST_KEYS.secretAccessKey,
+  };
+  const s3 = {
+    ...keys,
+    endpoint,
+    bucketnames: "rules",
+    region: "us-east-1",
+    s3forcepathstyle: true,
+    insecure: true,
+  };
+  return async (target, ...flags) => {
+    const name = `member-${servers.length}`;
+    const [grpcPort, gossipPort] =
+      servers.length === 0 ? seedPorts : [await freePort(), await freePort()];
+    const file = writeJson(join(folder, name, "lokits.yaml"), {
+      ...buildServerConfig(folder),
+      target,
+      memberlist: {
+        bind_addr: ["127.0.0.1"],
+        advertise_addr: "127.0.0.1",
+        bind_port: gossipPort,
+        advertise_port: gossipPort,
+        join_members: [`127.0.0.1:${seedPorts[1]}`],
+      },
+      ruler: {
+        ...{ storage: { type: "s3", s3 }, enable_sharding: true, ring: { instance_id: name } },
+        ...{
+          evaluation_interval: "1s",
+          poll_interval: "1s",
+          resend_delay: "1h",
+          alertmanager_url: hook.url,
+        },
+        evaluation: { query_frontend: { address: `dns:///127.0.0.1:${seedPorts[0]}` } },
+      },
+    });
+    servers.push(
+      await startServer(
+        [`-config.file=${file}`, `-server.grpc-listen-port=${grpcPort}`, ...flags],
+        {
+          cwd: dirname(file),
+        },
+      ),
+    );
+    return servers.at(-1)!;
+  };
+}

@@ -1,0 +1,141 @@
+/** Reads rule files and formats their problems for the `lokits rules` subcommands. */
+import { readdir, stat } from "node:fs/promises";
+import { join } from "node:path";
+import type { ArgsDef } from "citty";
+import type { RuleProblem } from "../../../core/ruler/rules/group.ts";
+import { type RuleFile, readRuleFile } from "../../../core/ruler/rules/parse.ts";
+import { CLIENT_ENVIRONMENT, CLIENT_REPEATABLE } from "../../client/client-flags.ts";
+import { escapeForTerminal } from "../../platform/terminal-escape.ts";
+import { readTextFile } from "../../platform/text-file.ts";
+import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
+import { formatAnnotation } from "../../terminal/github-annotation.ts";
+import { parseDuration } from "../../terminal/time-flags.ts";
+
+export const FILES_ARG = {
+  type: "positional",
+  description: "Files, or folders with files that end in .yaml or .yml",
+  required: true,
+} as const;
+
+export const REPORT_ARG: ArgsDef[string] = {
+  type: "enum",
+  alias: "o",
+  options: ["default", "jsonl", "github"],
+  default: "default",
+  description: "How findings are printed",
+};
+
+export const INTERVAL_ARG = {
+  type: "string",
+  valueHint: "DURATION",
+  default: "1m",
+  description: "Evaluation interval of groups that set none",
+} as const;
+
+/** A ruler ignores a second document, so a sync would delete its groups. */
+const SECOND_DOCUMENT = {
+  kind: "rule",
+  text: "only the first YAML document is read",
+  advice: "give each document a file of its own",
+} as const;
+
+export interface NamedFile extends RuleFile {
+  readonly path: string;
+}
+
+export interface Finding extends Omit<RuleProblem, "kind"> {
+  readonly file: string;
+  readonly level: "error" | "warn";
+}
+
+/** The first argument is the subcommand's name. */
+export function parseToolFlags(rawArgs: readonly string[], args: ArgsDef): Flags {
+  const client =
+    "addr" in args ? { repeatable: CLIENT_REPEATABLE, environment: CLIENT_ENVIRONMENT } : {};
+  const flags = parseFlags(rawArgs.slice(1), { args, ...client });
+  if (flags.positionals.length === 0) throw new UsageError("files or folders are wanted");
+  return flags;
+}
+
+export function parseIntervalMs(flags: Flags): number {
+  const ms = Number(
+    parseDuration("interval", flags.text("interval") ?? INTERVAL_ARG.default) / 1_000_000n,
+  );
+  if (ms < 1) throw new UsageError("--interval must be at least 1ms");
+  return ms;
+}
+
+/** A folder may mix rule files and test files. Test files have a top-level `tests` key. */
+export async function readYamlFiles(
+  names: readonly string[],
+  kind: "rules" | "tests",
+): Promise<Map<string, string>> {
+  const texts = new Map<string, string>();
+  for (const name of names) {
+    const stats = await stat(name).catch((cause) => {
+      throw cause.code === "ENOENT"
+        ? new Error(`${name}: no such file or folder`, { cause })
+        : cause;
+    });
+    if (!stats.isDirectory()) texts.set(name, await readTextFile(name));
+    const entries = stats.isDirectory() ? await readdir(name, { recursive: true }) : [];
+    for (const path of entries
+      .filter((entry) => /\.ya?ml$/i.test(entry) && !/(^|[/\\])\./.test(entry))
+      .sort()) {
+      const text = await readTextFile(join(name, path));
+      if (/^tests:/m.test(text) === (kind === "tests")) texts.set(join(name, path), text);
+    }
+  }
+  if (texts.size === 0 && names.length > 0)
+    throw new Error(`${names.join(", ")}: no files of ${kind} that end in .yaml or .yml`);
+  return texts;
+}
+
+export async function readRuleFiles(names: readonly string[]): Promise<NamedFile[]> {
+  return [...(await readYamlFiles(names, "rules"))].map(([path, text]) => {
+    const file = readRuleFile(text, { mayNameNamespace: true });
+    const unread = file.rest === undefined ? [] : [{ ...file.rest, ...SECOND_DOCUMENT }];
+    return { path, ...file, problems: [...file.problems, ...unread] };
+  });
+}
+
+/** Throws one error that lists all problems, if there are any. */
+export async function readValidRuleFiles(names: readonly string[]): Promise<NamedFile[]> {
+  const files = await readRuleFiles(names);
+  const lines = files.flatMap(listErrors).map((finding) => formatFinding(finding));
+  if (lines.length > 0) throw new Error(lines.join("\n"));
+  return files;
+}
+
+export function listErrors({ path, problems }: Pick<NamedFile, "path" | "problems">): Finding[] {
+  return problems
+    .map((problem): Finding => ({ ...problem, file: path, level: "error" }))
+    .sort((a, b) => a.line - b.line);
+}
+
+export function formatFinding(
+  { file, line, column, level, group, rule, text, advice }: Finding,
+  mode = "default",
+): string {
+  if (mode === "jsonl")
+    return JSON.stringify({ file, line, column, level, group, rule, text, advice });
+  const prefix =
+    group === undefined || text.includes(`group '${group}'`)
+      ? ""
+      : `group '${group}'${rule ? `, rule '${rule}'` : ""}: `;
+  const message = `${prefix}${text}${advice === undefined ? "" : `\n    ${advice}`}`;
+  if (mode === "github")
+    return formatAnnotation({
+      time: 0n,
+      labels: Object.entries({ filename: file, level }),
+      line: message,
+      number: line,
+    });
+  return escapeForTerminal(
+    `${file}:${line}:${column}: ${level === "warn" ? "warning: " : ""}${message}`,
+  );
+}
+
+export function pluralize(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
+}

@@ -1,0 +1,39 @@
+/** `lokits rules`: tools for files of alerting and recording rules. */
+import { type CommandDef, defineCommand } from "citty";
+import { UsageError } from "../../terminal/flags.ts";
+
+const TOOLS: ReadonlyMap<string, () => Promise<CommandDef>> = new Map([
+  ["check", async () => (await import("./check.ts")).checkCommand],
+  ["lint", async () => (await import("./check.ts")).lintCommand],
+  ["test", async () => (await import("./unit-tests.ts")).command],
+  ["diff", async () => (await import("./sync.ts")).diffCommand],
+  ["sync", async () => (await import("./sync.ts")).syncCommand],
+  ["backfill", async () => (await import("./backfill.ts")).command],
+]);
+
+export async function commandOf([word = ""]: readonly string[]): Promise<CommandDef> {
+  return (await TOOLS.get(word)?.()) ?? command;
+}
+
+const command: CommandDef = defineCommand({
+  meta: {
+    name: "rules",
+    description: `Check, test and upload alerting and recording rules
+
+Examples:
+  lokits rules check rules/
+  lokits rules sync rules/
+
+Tools:
+  rules check     Report what a ruler would reject
+  rules lint      Also find likely mistakes
+  rules test      Run unit tests: lines in, alerts out
+  rules diff      Compare files with a server's rules
+  rules sync      Upload rule files to a server
+  rules backfill  Evaluate recording rules over the past`,
+  },
+  args: {},
+  run: ({ rawArgs: [word = ""] }) => {
+    throw new UsageError(`expected one of ${[...TOOLS.keys()].join(", ")} but got "${word}"`);
+  },
+});

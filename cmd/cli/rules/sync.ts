@@ -1,0 +1,168 @@
+/**
+ * `lokits rules diff` and `lokits rules sync`: compare rule files with a lokits or Loki server, and
+ * update it.
+ */
+import { parse } from "node:path";
+import { type ArgsDef, type CommandDef, defineCommand } from "citty";
+import { GroupReader } from "../../../core/ruler/rules/parse.ts";
+import { printGroup } from "../../../core/ruler/rules/print.ts";
+import { YamlFields } from "../../../core/ruler/rules/yaml-fields.ts";
+import { Client } from "../../client/client.ts";
+import { CLIENT_ARGS } from "../../client/client-flags.ts";
+import { excerpt } from "../../client/response.ts";
+import { escapeForTerminal } from "../../platform/terminal-escape.ts";
+import type { Flags } from "../../terminal/flags.ts";
+import { print } from "../../terminal/output.ts";
+import { type Change, diffNamespaces, formatDiff, type Namespaces } from "./diff.ts";
+import {
+  FILES_ARG,
+  type NamedFile,
+  parseToolFlags,
+  pluralize,
+  readValidRuleFiles,
+} from "./rule-files.ts";
+
+const PATH = "/loki/api/v1/rules";
+
+const syncArgs: ArgsDef = {
+  files: FILES_ARG,
+  prune: { type: "boolean", description: "Also delete the namespaces that no file has" },
+  output: {
+    type: "enum",
+    alias: "o",
+    options: ["default", "jsonl"],
+    default: "default",
+    description: "How changes are printed",
+  },
+  ...CLIENT_ARGS,
+};
+const diffArgs: ArgsDef = {
+  ...syncArgs,
+  "fail-on-diff": { type: "boolean", description: "Exit code 1 when something differs" },
+};
+
+export const diffCommand: CommandDef = defineCommand({
+  meta: {
+    name: "rules diff",
+    description: `Show what sync would change on a server
+
+Examples:
+  lokits rules diff rules/ --fail-on-diff`,
+  },
+  args: diffArgs,
+  run: async ({ rawArgs }) => {
+    const flags = parseToolFlags(rawArgs, diffArgs);
+    const changes = await plan(flags, new Client(flags));
+    for (const change of changes) await printChange(flags, change, formatDiff(change));
+    console.error(`${pluralize(changes.length, "group")} to change`);
+    return changes.length > 0 && flags.on("fail-on-diff") ? 1 : 0;
+  },
+});
+
+export const syncCommand: CommandDef = defineCommand({
+  meta: {
+    name: "rules sync",
+    description: `Synchronise a server's rules with files: shop.yaml is the namespace shop
+
+Examples:
+  lokits rules sync rules/ --org-id shop
+  lokits rules sync rules/ --prune`,
+  },
+  args: syncArgs,
+  run: async ({ rawArgs }) => {
+    const flags = parseToolFlags(rawArgs, syncArgs);
+    const client = new Client(flags);
+    const changes = await plan(flags, client);
+    for (const change of changes) {
+      await apply(client, change);
+      await printChange(flags, change, []);
+    }
+    console.error(`${pluralize(changes.length, "group")} changed`);
+    return 0;
+  },
+});
+
+async function plan(flags: Flags, client: Client): Promise<Change[]> {
+  const files = await readValidRuleFiles(flags.positionals);
+  const current = await fetchNamespaces(client);
+  return diffNamespaces(current, groupByNamespace(files, current), { prunes: flags.on("prune") });
+}
+
+function groupByNamespace(files: readonly NamedFile[], current: Namespaces): Namespaces {
+  const namespaces = new Map<string, Map<string, string>>();
+  for (const { path, groups, namespace: declared } of files) {
+    // In a server's rule directory, the namespace is the file name including its extension.
+    const { base, name } = parse(path);
+    const namespace = declared || (current.has(base) ? base : name);
+    const byName = namespaces.get(namespace) ?? new Map<string, string>();
+    namespaces.set(namespace, byName);
+    for (const group of groups) {
+      if (byName.has(group.name))
+        throw new Error(
+          `${path}: another file has the group ${group.name} of namespace ${namespace} too`,
+        );
+      byName.set(group.name, printGroup(group));
+    }
+  }
+  return namespaces;
+}
+
+async function fetchNamespaces(client: Client): Promise<Namespaces> {
+  const text = await client.send(PATH, {}).then(
+    (response) => response.text(),
+    (error) => {
+      if (/no rule groups found/.test(String(error))) return "";
+      throw error;
+    },
+  );
+  const yaml = new YamlFields(text, { isStrict: false });
+  const reader = new GroupReader(yaml, text);
+  const namespaces = yaml
+    .entries(yaml.root, "namespaces")
+    .map(
+      ({ key, value }) =>
+        [
+          key,
+          new Map(reader.groups(value).map((group) => [group.name, printGroup(group)])),
+        ] as const,
+    );
+  if (yaml.problems.some(({ kind }) => kind !== "rule"))
+    throw new Error(`the server's answer is no list of rules: ${excerpt(text)}`);
+  return new Map(namespaces);
+}
+
+async function apply(client: Client, { action, namespace, group, after }: Change): Promise<void> {
+  // Servers decode names twice, and a path segment of only dots would select another route.
+  const encodeSegment = (name: string) =>
+    encodeURIComponent(name.replace(/[%/]/g, encodeURIComponent).replace(/^\.(?=\.?$)/, "%2E"));
+  try {
+    if (action === "delete")
+      await client.send(`${PATH}/${encodeSegment(namespace)}/${encodeSegment(group)}`, {
+        method: "DELETE",
+      });
+    else
+      await client.send(`${PATH}/${encodeSegment(namespace)}`, {
+        method: "POST",
+        body: after,
+        headers: { "Content-Type": "application/yaml" },
+      });
+  } catch (cause) {
+    const [message] = (cause as Error).message.split(" attempts remaining");
+    const hint = /rule local store/.test(message!)
+      ? "; the server only reads its folder of rules, unless ruler.storage.local.writable is set"
+      : "";
+    throw new Error(`${action} ${namespace}/${group}: ${message}${hint}`, { cause });
+  }
+}
+
+async function printChange(
+  flags: Flags,
+  change: Change,
+  details: readonly string[],
+): Promise<void> {
+  if (flags.text("output") === "jsonl") await print([JSON.stringify(change)]);
+  else
+    await print(
+      [`${change.action} ${change.namespace}/${change.group}`, ...details].map(escapeForTerminal),
+    );
+}

@@ -1,0 +1,74 @@
+/** `lokits rules test`: unit tests of rules, without a server. */
+import { dirname, isAbsolute, join } from "node:path";
+import { type ArgsDef, type CommandDef, defineCommand } from "citty";
+import { runTest } from "../../../core/ruler/tools/run-test.ts";
+import { readTestFile } from "../../../core/ruler/tools/test-file.ts";
+import { runtime } from "../../platform/runtime.ts";
+import type { Flags } from "../../terminal/flags.ts";
+import { print } from "../../terminal/output.ts";
+import {
+  FILES_ARG,
+  type Finding,
+  formatFinding,
+  listErrors,
+  parseToolFlags,
+  pluralize,
+  REPORT_ARG,
+  readRuleFiles,
+  readYamlFiles,
+} from "./rule-files.ts";
+
+const args: ArgsDef = {
+  files: FILES_ARG,
+  run: { type: "string", description: "Only tests whose name has this text" },
+  output: REPORT_ARG,
+};
+
+export const command: CommandDef = defineCommand({
+  meta: {
+    name: "rules test",
+    description: `Run unit tests of rules: lines in, alerts out
+
+Examples:
+  lokits rules test shop.test.yaml
+  lokits rules test rules/ --run timeout`,
+  },
+  args,
+  run: ({ rawArgs }) => run(parseToolFlags(rawArgs, args)),
+});
+
+async function run(flags: Flags): Promise<number> {
+  let [passed, failed] = [0, 0];
+  const reportFailures = async (findings: readonly Finding[]) => {
+    await print(findings.map((finding) => formatFinding(finding, flags.text("output"))));
+    if (findings.length > 0) failed++;
+    return findings.length > 0;
+  };
+  for (const [path, text] of await readYamlFiles(flags.positionals, "tests")) {
+    const testFile = { path, ...readTestFile(text) };
+    const files = [
+      testFile,
+      ...(await readRuleFiles(
+        testFile.ruleFiles.map((name) => (isAbsolute(name) ? name : join(dirname(path), name))),
+      )),
+    ];
+    if (await reportFailures(files.flatMap(listErrors))) continue;
+    const groups = files.flatMap((file) => file.groups);
+    for (const test of testFile.tests.filter(({ name }) =>
+      name.includes(flags.text("run") ?? ""),
+    )) {
+      const failures = await runTest(test, groups, runtime.clock);
+      const findings = failures.map(
+        (failure): Finding => ({
+          ...failure,
+          file: path,
+          level: "error",
+          text: `${test.name}: ${failure.text}`,
+        }),
+      );
+      if (!(await reportFailures(findings))) passed++;
+    }
+  }
+  console.error(`${pluralize(passed, "test")} passed, ${failed} failed`);
+  return failed > 0 || passed === 0 ? 1 : 0;
+}

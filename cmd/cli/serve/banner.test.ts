@@ -1,0 +1,42 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { hashSync } from "bcryptjs";
+import { inFolder, program, startServer } from "../../testing/process.ts";
+
+const SECRET = "a-secret-of-more-than-thirty-two-characters";
+const ACCOUNT = { name: "ann", read: ["*"], write: ["*"] };
+
+for (const [name, config] of Object.entries({
+  "a token": { auth: { tokens: [{ ...ACCOUNT, token_file: "token" }] } },
+  "a user and tenants": {
+    auth_enabled: true,
+    auth: { users: [{ ...ACCOUNT, password_hash: hashSync(SECRET, 10) }] },
+  },
+}))
+  test(`the banner's commands work with ${name}`, () =>
+    inFolder(async (cwd) => {
+      writeFileSync(join(cwd, "token"), SECRET);
+      writeFileSync(join(cwd, "config.yaml"), JSON.stringify(config));
+      const server = await startServer(["-config.file=config.yaml"], { cwd });
+      try {
+        assert.ok(!server.log().includes(SECRET));
+        const [, push, query] = /(curl .*)Find it:.*?lokits (query [^\n]*)/s.exec(server.log())!;
+        const env = {
+          ...process.env,
+          TOKEN: SECRET,
+          NAME: "ann",
+          PASSWORD: SECRET,
+          TENANT: "shop",
+        };
+        const output = execFileSync("sh", ["-c", `${push} "$@" ${query}`, "sh", ...program()], {
+          env,
+          stdio: "pipe",
+        });
+        assert.match(String(output), /it works/);
+      } finally {
+        await server.stop();
+      }
+    }));

@@ -1,0 +1,56 @@
+/** The start banner of the default server, with commands that can be pasted into a shell. */
+import { existsSync } from "node:fs";
+import { delimiter, join, resolve } from "node:path";
+import type { Config } from "../../../core/config/config.ts";
+import { signsIn, takesJwt } from "../../../core/config/validate-auth.ts";
+import type { AppSettings } from "../../server/config.ts";
+
+/** What a newcomer needs to see something. */
+export function welcome(url: string, { dataDir, storage, loaded }: AppSettings): void {
+  const { folder, remote, name } = storage.stores[0]!;
+  const store =
+    folder === resolve(dataDir, "chunks")
+      ? ""
+      : `\nChunks and index are in ${folder ?? remote ?? name}`;
+  const page = loaded.config.bool("page.enabled") ? `\n  Web UI:\n    ${url}/` : "";
+  const address = url === "http://127.0.0.1:3100" ? "" : ` --addr ${url}`;
+  const access = accessOptions(loaded.config);
+  const variables = access.lokits.match(/(?<=\$)\w+/g);
+  const hint = variables ? ` (set ${variables.join(", ")} first)` : "";
+  console.error(`lokits listens on ${url} and keeps its data in ${dataDir}${store}
+${page}
+  Send a line${hint}:
+    curl${access.curl} -H 'Content-Type: application/json' ${url}/loki/api/v1/push -d \\
+      "{\\"streams\\":[{\\"stream\\":{\\"app\\":\\"hello\\"},\\"values\\":[[\\"$(date +%s%N)\\",\\"it works\\"]]}]}"
+  Find it:
+    ${commandName()} query '{app="hello"}'${address}${access.lokits}
+`);
+}
+
+/** How the user runs this program in another shell. */
+function commandName(): string {
+  const { argv0, env } = process;
+  if (globalThis.Bun?.isStandaloneExecutable) return argv0.includes(" ") ? `"${argv0}"` : argv0;
+  // npm adds its folders to the PATH only for the commands that it runs.
+  const folders = (env["PATH"] ?? "")
+    .split(delimiter)
+    .filter((path) => !path.includes("node_modules"));
+  return folders.some((folder) => existsSync(join(folder, "lokits"))) ? "lokits" : "npx lokits";
+}
+
+/** Options for curl and lokits. They name shell variables, because the banner ends up in logs. */
+function accessOptions(config: Config): { curl: string; lokits: string } {
+  const { curl, lokits } = credentialOptions(config);
+  if (!config.bool("auth_enabled")) return { curl, lokits };
+  return { curl: `${curl} -H "X-Scope-OrgID: $TENANT"`, lokits: `${lokits} --org-id "$TENANT"` };
+}
+
+function credentialOptions(config: Config): { curl: string; lokits: string } {
+  if (!signsIn(config)) return { curl: "", lokits: "" };
+  if (config.items("auth.tokens").length > 0 || takesJwt(config))
+    return { curl: ' -H "Authorization: Bearer $TOKEN"', lokits: ' --bearer-token "$TOKEN"' };
+  if (config.items("auth.users").length > 0)
+    return { curl: ' -u "$NAME:$PASSWORD"', lokits: ' --username "$NAME" --password "$PASSWORD"' };
+  const certificate = ' --cert "$CERT_FILE" --key "$KEY_FILE"';
+  return { curl: certificate, lokits: certificate };
+}

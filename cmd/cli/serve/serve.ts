@@ -1,0 +1,130 @@
+/** `lokits serve`: the daemon. Its flags are Loki's own, so they are read by the configuration, not by citty. */
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { defineCommand } from "citty";
+import { ConfigError } from "../../../core/config/config-error.ts";
+import { STARTED, targetProblem, targetsPage } from "../../../core/config/targets.ts";
+import { stderrJournal } from "../../platform/journal.ts";
+import { onStop } from "../../platform/stop-signals.ts";
+import { type App, startApp } from "../../server/app.ts";
+import { startGateway } from "../../server/cluster/gateway.ts";
+import { loadSettings, type VerifiedSettings } from "../../server/config.ts";
+import { startProblems } from "../../server/start-files.ts";
+import { print } from "../../terminal/output.ts";
+import { welcome } from "./banner.ts";
+
+export const command = defineCommand({
+  meta: {
+    name: "serve",
+    description: `Run the server: ingestion, queries and the web UI
+
+A configuration file without schema_config extends the default server. Loki's files and flags work
+unchanged; -help lists the flag of every setting.
+
+Examples:
+  lokits serve --data-dir /srv/logs --listen 0.0.0.0:3100 --retention 30d
+  lokits serve --store 's3://logs?region=eu-west-1'
+  lokits serve -config.file=/etc/loki/config.yaml -config.expand-env
+  lokits serve -config.file=/etc/loki/config.yaml -verify-config`,
+  },
+  run: ({ rawArgs }) => serve(rawArgs),
+});
+
+/** Runs until asked to stop. `onStart` takes the place of the banner. */
+export async function serve(
+  rawArgs: readonly string[],
+  onStart?: (url: string) => Promise<void>,
+): Promise<number> {
+  // The log pipe may be closed, which must not prevent a graceful shutdown.
+  process.stderr.on("error", () => {});
+  const settings = await loadSettings(rawArgs).catch(reportConfigError);
+  if (typeof settings === "number") return settings;
+  const { health } = settings.loaded;
+  if (health !== undefined) return (await import("./health.ts")).health(settings, health);
+  if (settings.verifyOnly) return verifyConfig(settings);
+  const missing = targetProblem(settings.target);
+  if (missing !== undefined) return reportFailure(new Error(missing), settings.logFormat);
+  const started = performance.now();
+  const isGateway = settings.target.includes("gateway");
+  const start = isGateway ? startGateway : startApp;
+  const app = await start(settings).catch((error) => reportFailure(error, settings.logFormat));
+  if (typeof app === "number") return app;
+  // Install the handlers before announcing the start, since a supervisor may signal immediately.
+  const stopRequested = waitForStopRequest(app);
+  if (onStart !== undefined) {
+    await onStart(app.url).catch(async (error) => {
+      await app.stop();
+      throw error;
+    });
+  } else if (settings.zeroConfig && !isGateway && settings.logFormat !== "json")
+    welcome(app.url, settings);
+  app.journal.log("info", "lokits started", {
+    url: app.url,
+    startup_ms: Math.round(performance.now() - started),
+  });
+  await stopRequested;
+  app.journal.log("info", "stopping", { delay_ms: settings.shutdownDelayMs });
+  app.leave();
+  // Give load balancers time to see /ready fail and route requests elsewhere.
+  if (settings.shutdownDelayMs > 0) await sleep(settings.shutdownDelayMs);
+  try {
+    await app.stop();
+  } catch (error) {
+    // Unflushed data is in the WAL, and the next start replays it.
+    app.journal.log("error", "lokits stopped, and not all was done that a stop does", {
+      err: error,
+    });
+    return exitSoon(1);
+  }
+  app.journal.log("info", "lokits stopped");
+  return exitSoon(0);
+}
+
+/** Forces an exit shortly, so that hung connections cannot keep the process alive. */
+function exitSoon(code: number): number {
+  setTimeout(() => process.exit(code), 200).unref();
+  return code;
+}
+
+/** Reports the error as Loki does. Returns exit code 2 for a flag and 1 otherwise. */
+function reportConfigError(error: unknown): number {
+  if (!(error instanceof ConfigError)) return reportFailure(error);
+  if (error.kind === "values") {
+    stderrJournal().log("error", "validating config", { err: error.message });
+  } else console.error(error.message);
+  return error.kind === "flag" ? 2 : 1;
+}
+
+/** Uses the logger, because log collectors expect a level on every line. */
+function reportFailure(error: unknown, format?: "logfmt" | "json"): number {
+  stderrJournal("error", format).log("error", "error running lokits", {
+    err: error instanceof Error ? error.message : String(error),
+  });
+  return 1;
+}
+
+async function verifyConfig(settings: VerifiedSettings): Promise<number> {
+  const { loaded, warnings, limits, logFormat } = settings;
+  const journal = stderrJournal("info", logFormat);
+  if (loaded.listTargets) {
+    for (const warning of warnings) journal.log("warn", warning);
+    await print([targetsPage({ legacy: loaded.config.bool("legacy_read_target") })]);
+    console.error(`this release starts ${STARTED.join(", ")}`);
+    return 0;
+  }
+  const { wrong, missing } = await startProblems(settings);
+  for (const warning of [...warnings, ...limits.overrides.warnings]) journal.log("warn", warning);
+  for (const problem of missing) journal.log("warn", `a start would fail: ${problem}`);
+  for (const problem of wrong) journal.log("error", `a start would fail: ${problem}`);
+  if (wrong.length > 0) return 1;
+  journal.log("info", "config is valid");
+  return 0;
+}
+
+async function waitForStopRequest(app: App): Promise<void> {
+  await new Promise<void>((resolve) => {
+    // SIGHUP also terminates Loki. Changed files are reloaded without a signal.
+    onStop(["SIGINT", "SIGTERM", "SIGHUP"], resolve);
+    void app.asked.then(resolve);
+  });
+}

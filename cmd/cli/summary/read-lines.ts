@@ -1,0 +1,125 @@
+/** Reads the input of a summary from files, or from a query on a bucket or server. */
+
+import { LineBounds, rowTexts } from "../../../core/analysis/logfile/line-pieces.ts";
+import { levelByName } from "../../../core/analysis/logfile/message-level.ts";
+import type { SummaryLine } from "../../../core/analysis/summary/summarizer.ts";
+import { labelValue, printLabels } from "../../../core/lib/labels/labels.ts";
+import { DETECTED_LEVEL } from "../../../core/model/levels.ts";
+import { msOf } from "../../../core/model/time.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
+import type { Progress } from "../../terminal/progress.ts";
+import type { Window } from "../../terminal/time-flags.ts";
+import type { InputFile } from "../query/input-file.ts";
+import { queryServer } from "../query/server.ts";
+import type { QueryResponse, UserQuery } from "../query/user-query.ts";
+import { isMetric } from "../query/user-query.ts";
+
+export type Batches = AsyncIterable<readonly SummaryLine[]>;
+
+/** Reads and batches are small, so that few objects survive a garbage collection. */
+export const READ_SIZE_BYTES = 1 << 16;
+
+/** A log without timestamps is read in full, regardless of the window. */
+export async function* readFileLines(
+  texts: readonly InputFile[],
+  { start, end }: Partial<Window>,
+  progress?: Progress,
+): Batches {
+  const total = texts.reduce((sum, { bytes }) => sum + bytes, 0);
+  const bounds = new LineBounds();
+  for (const file of texts) {
+    const reader = await file.open();
+    let number = 0;
+    try {
+      for (let text = await reader.next(); text !== undefined; text = await reader.next()) {
+        bounds.split(text);
+        const times = new BigInt64Array(bounds.count);
+        reader.clock.fill(text, bounds, times);
+        const { isKnown } = reader.clock;
+        const lineAt = rowTexts(text, bounds);
+        const lines: SummaryLine[] = [];
+        for (let row = 0; row < bounds.count; row++) {
+          const time = times[row]!;
+          number++;
+          if (isKnown && (time < (start ?? time) || (end !== undefined && time >= end))) continue;
+          lines.push({
+            source: file.name,
+            line: lineAt(row),
+            number,
+            timeMs: isKnown ? msOf(time) : undefined,
+          });
+        }
+        progress?.add({ bytes: text.length, lines: bounds.count, total });
+        yield lines;
+      }
+      file.done(reader);
+    } finally {
+      reader.close();
+    }
+  }
+}
+
+/** Builds a query for all lines of a window, oldest first. */
+export function buildUnlimitedQuery(text: string, { start, end }: Partial<Window>): UserQuery {
+  return {
+    text,
+    start,
+    end,
+    at: undefined,
+    step: undefined,
+    interval: 0n,
+    limit: Number.POSITIVE_INFINITY,
+    batch: 1000,
+    direction: "forward",
+    categorize: true,
+    around: undefined,
+    explain: undefined,
+  };
+}
+
+export function hasBucketFlag(flags: Flags): boolean {
+  return (flags.text("store") ?? flags.text("config.file")) !== undefined;
+}
+
+export type QueryRunner = (query: UserQuery) => Promise<QueryResponse>;
+
+/** Opens the bucket or server that the flags name. */
+export async function openRemote(flags: Flags): Promise<QueryRunner> {
+  if (hasBucketFlag(flags))
+    return await (await import("../query/bucket.ts")).openBucketForQueries(flags);
+  const quiet: Flags = { ...flags, on: (name) => name === "quiet" || flags.on(name) };
+  return (query) => queryServer(query, quiet);
+}
+
+export async function* readQueryLines(
+  runQuery: QueryRunner,
+  query: UserQuery,
+  onWarning: (text: string) => void,
+  progress?: Progress,
+): Batches {
+  const response = isMetric(query.text) ? undefined : await runQuery(query);
+  if (response?.kind !== "lines")
+    throw new UsageError("a summary needs a log query, not a metric query");
+  for await (const entries of response.lines) {
+    const lines = entries
+      .filter(({ isPrinted }) => !isPrinted)
+      .map(({ labels, metadata = [], line, time }) => ({
+        source: printLabels(labels.filter(([name]) => labelValue(metadata, name) === "")).slice(
+          0,
+          500,
+        ),
+        line,
+        timeMs: msOf(time),
+        level:
+          levelByName(labelValue(labels, "level")) ??
+          levelByName(labelValue(labels, DETECTED_LEVEL)),
+      }));
+    progress?.add({
+      bytes: lines.reduce((sum, { line }) => sum + line.length, 0),
+      lines: lines.length,
+      total: 0,
+    });
+    yield lines;
+  }
+  for (const warning of new Set(response.diagnostics.warnings)) onWarning(warning);
+}

@@ -1,0 +1,231 @@
+/** `lokits summary`: what went wrong in a log, on one screen. */
+import { existsSync, fstatSync } from "node:fs";
+import { type ArgsDef, defineCommand } from "citty";
+import {
+  CLIENT_ARGS,
+  CLIENT_ENVIRONMENT,
+  CLIENT_REPEATABLE,
+  GLOBAL_ARGS,
+} from "../../client/client-flags.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
+import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
+import { print, wantsColour } from "../../terminal/output.ts";
+import { Progress } from "../../terminal/progress.ts";
+import {
+  defaultToLastHour,
+  parseDuration,
+  parseTime,
+  parseWindow,
+  type Window,
+} from "../../terminal/time-flags.ts";
+import { resolveTimezone } from "../../terminal/timezone.ts";
+import { warn } from "../../terminal/warn.ts";
+import type { InputFile } from "../query/input-file.ts";
+import { openFiles } from "../query/input-files.ts";
+import { STORE_ARGS, TIME_FIELD_ARG, TIME_FORMAT_ARG, WINDOW_ARGS } from "../query/query-flags.ts";
+import { guessedTimeRemarks, hasNoTimes } from "../query/timestamp-notes.ts";
+import {
+  buildUnlimitedQuery,
+  hasBucketFlag,
+  openRemote,
+  READ_SIZE_BYTES,
+  readFileLines,
+  readQueryLines,
+} from "./read-lines.ts";
+import { renderJsonLines, renderMarkdown, renderText } from "./render.ts";
+import { summarize } from "./summarize.ts";
+
+const RENDERERS = { default: renderText, markdown: renderMarkdown, jsonl: renderJsonLines };
+const TOP_MAX = 100;
+const NOTES_MAX = 10;
+const PIPED_WIDTH = 200;
+
+const args: ArgsDef = {
+  files: {
+    type: "positional",
+    description:
+      "Files, folders or archives; none for standard input; or a log query for a bucket or server",
+    required: false,
+  },
+  baseline: {
+    type: "string",
+    valueHint: "FILE",
+    description: "Log of a good run to compare with, may be repeated",
+  },
+  "baseline-offset": {
+    type: "string",
+    valueHint: "DURATION",
+    description: "Compare with the same time range so much earlier",
+  },
+  "baseline-from": {
+    type: "string",
+    valueHint: "TIME",
+    description: "Compare with the time range that starts here",
+  },
+  "baseline-to": {
+    type: "string",
+    valueHint: "TIME",
+    description: "End of that range; by default the start of the summarised one",
+  },
+  top: {
+    type: "string",
+    valueHint: "N",
+    description: `Rows of each list, at most ${TOP_MAX}`,
+    default: "5",
+  },
+  output: {
+    type: "enum",
+    alias: "o",
+    options: Object.keys(RENDERERS),
+    default: "default",
+    description: "Output format",
+  },
+  ...WINDOW_ARGS,
+  ...STORE_ARGS,
+  ...CLIENT_ARGS,
+  "time-format": TIME_FORMAT_ARG,
+  "timestamp-field": TIME_FIELD_ARG,
+  timezone: GLOBAL_ARGS["timezone"]!,
+  quiet: { type: "boolean", alias: "q", description: "No progress on stderr" },
+};
+
+export const command = defineCommand({
+  meta: {
+    name: "summary",
+    description: `Show what went wrong in a log
+
+Examples:
+  lokits summary build.log
+  gh run view --log | lokits summary --baseline good.log
+  lokits summary build.log -o markdown >> "$GITHUB_STEP_SUMMARY"
+  lokits summary '{app="shop"}' --since 15m --baseline-offset 1d`,
+  },
+  args,
+  run: ({ rawArgs }) =>
+    run(
+      parseFlags(rawArgs, {
+        args,
+        repeatable: ["baseline", ...CLIENT_REPEATABLE],
+        environment: CLIENT_ENVIRONMENT,
+      }),
+    ),
+});
+
+async function run(flags: Flags): Promise<number> {
+  const render = RENDERERS[flags.text("output") as keyof typeof RENDERERS];
+  const top = flags.count("top", 1)!;
+  if (top > TOP_MAX) throw new UsageError(`--top is ${top}, the limit is ${TOP_MAX}`);
+  const query = parseQueryArgument(flags);
+  const zone = resolveTimezone(flags);
+  const now = runtime.clock.now();
+  const requested = parseWindow(flags, now);
+  const window =
+    query === undefined || hasBucketFlag(flags) ? requested : defaultToLastHour(requested, now);
+  const earlier = parseBaselineWindow(flags, window, now);
+  const progress = new Progress("summary", { quiet: flags.on("quiet") });
+  const notes: string[] = [];
+  const note = (text: string) => {
+    warn(text);
+    notes.push(text);
+  };
+  let isIncomplete = false;
+  const open = async (patterns: readonly string[]): Promise<readonly InputFile[]> => {
+    const { inputs, unread } = await openFiles(patterns, {
+      labels: [],
+      zone: zone.name,
+      layout: flags.text("time-format"),
+      field: flags.text("timestamp-field"),
+      pieceBytes: READ_SIZE_BYTES,
+      onTrouble: note,
+      onRemark: warn,
+    });
+    isIncomplete ||= unread > 0;
+    return inputs;
+  };
+  const texts = query === undefined ? await open(flags.positionals) : [];
+  const runQuery = query === undefined ? undefined : await openRemote(flags);
+  const read = (range: Window) =>
+    runQuery === undefined
+      ? readFileLines(texts, range, progress)
+      : readQueryLines(runQuery, buildUnlimitedQuery(query!, range), note, progress);
+  // Both windows read the same input, so a pipe must be buffered.
+  if (earlier !== undefined) for (const text of texts) await text.keep();
+  const baseline = flags.given("baseline")
+    ? readFileLines(await open(flags.list("baseline")), {}, progress)
+    : earlier && read(earlier);
+  const summary = await summarize(read(window), baseline, earlier?.scale).finally(() =>
+    progress.done(),
+  );
+
+  const hasWindow = (window.start ?? window.end) !== undefined;
+  if (hasWindow || ["time-format", "timestamp-field"].some(flags.given))
+    for (const { name } of texts.filter(hasNoTimes))
+      note(`${name}: no time was found in the lines, so all of them were read`);
+  guessedTimeRemarks(texts, zone.name, {
+    isZoneGiven: flags.given("timezone") || !hasWindow,
+  }).forEach(warn);
+  if (notes.length > NOTES_MAX) notes.push(`and ${notes.splice(NOTES_MAX).length} more, on stderr`);
+  const width = Math.max(80, process.stdout.columns ?? PIPED_WIDTH);
+  await print(
+    render(
+      { ...summary, notes: [...summary.notes, ...notes] },
+      { top, zone, width, colour: wantsColour() },
+    ),
+  );
+  return isIncomplete || texts.some(({ isDamaged }) => isDamaged) ? 1 : 0;
+}
+
+/** Returns undefined if the input is files or standard input. */
+function parseQueryArgument(flags: Flags): string | undefined {
+  const [first, second] = flags.positionals;
+  if (
+    first !== undefined &&
+    /\{\s*(\w+\s*[=!]|\})/.test(expandAngleSelectors(first)) &&
+    !existsSync(first)
+  ) {
+    if (second !== undefined)
+      throw new UsageError(
+        "either a query or files; to filter files, pipe lokits query -o raw into summary",
+      );
+    if (!flags.given("baseline"))
+      for (const name of ["time-format", "timestamp-field"].filter(flags.given))
+        warn(`--${name} has no effect on a query`);
+    return expandAngleSelectors(first);
+  }
+  if (flags.given("addr") || hasBucketFlag(flags))
+    throw new UsageError('a bucket or server needs a query, such as {app="shop"}');
+  if (first === undefined && fstatSync(0).isCharacterDevice())
+    throw new UsageError("name files or a query, or pipe lines in");
+  return undefined;
+}
+
+function parseBaselineWindow(
+  flags: Flags,
+  { start, end }: Window,
+  now: bigint,
+): (Window & { scale: number }) | undefined {
+  const [offset, from, to] = ["baseline-offset", "baseline-from", "baseline-to"].map(flags.text);
+  if (["baseline", "baseline-offset", "baseline-from"].filter(flags.given).length > 1)
+    throw new UsageError("only one of --baseline, --baseline-offset and --baseline-from");
+  if (to !== undefined && from === undefined)
+    throw new UsageError("--baseline-to needs --baseline-from");
+  if (offset === undefined && from === undefined) return undefined;
+  if (start === undefined) throw new UsageError("an earlier time range needs --since or --from");
+  const length = (end ?? now) - start;
+  const timeContext = { zone: resolveTimezone(flags), now, isPast: true };
+  const first =
+    offset === undefined
+      ? parseTime("baseline-from", from!, timeContext)
+      : start - parseDuration("baseline-offset", offset);
+  const last =
+    offset !== undefined
+      ? first + length
+      : to === undefined
+        ? start
+        : parseTime("baseline-to", to, timeContext);
+  if (last <= first) throw new UsageError("the baseline ends before it starts");
+  if (last > start && first < start + length)
+    throw new UsageError("the baseline overlaps the summarised range, which ends at --to or now");
+  return { start: first, end: last, scale: Number(length) / Number(last - first) };
+}

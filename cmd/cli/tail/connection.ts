@@ -1,0 +1,119 @@
+/** One WebSocket connection of `tail`, and why it ended. */
+
+import type { Client } from "../../client/client.ts";
+import { describeConnectionError, excerpt } from "../../client/response.ts";
+import { fetchWithTransport, openWebSocket } from "../../platform/network.ts";
+
+export const NORMAL = 1000;
+/** Sent on a graceful shutdown, so a reconnect may soon succeed. */
+export const GOING_AWAY = 1001;
+export const ABNORMAL = 1006;
+
+/** The timeout of the HTTP request that diagnoses a failed connection. */
+const DIAGNOSE_TIMEOUT_MS = 5000;
+/** The timeout of the closing handshake. */
+const CLOSE_TIMEOUT_MS = 1000;
+
+export interface CloseInfo {
+  readonly code: number;
+  readonly reason: string;
+  /** False when there never was a connection. */
+  readonly opened: boolean;
+}
+
+export interface TailListener {
+  readonly signal: AbortSignal;
+  /** Completes before the first frame is delivered. */
+  readonly onOpen: () => Promise<void>;
+  /** Called for one frame at a time. An error ends the connection and is rethrown. */
+  readonly onFrame: (text: string) => Promise<void>;
+}
+
+export function webSocketBase({ base }: Client): string {
+  return base.replace(/^http/, "ws");
+}
+
+export async function listen(
+  client: Client,
+  target: string,
+  { signal, onOpen, onFrame }: TailListener,
+): Promise<CloseInfo> {
+  const options = { headers: client.headers, ...client.transport };
+  const socket = await openWebSocket(webSocketBase(client) + target, options);
+  return await new Promise((resolve, reject) => {
+    let opened = false;
+    let queue = Promise.resolve();
+    let closeTimer: ReturnType<typeof setTimeout> | undefined;
+    const onStop = () => {
+      socket.close(NORMAL);
+      const closeInfo = { code: NORMAL, reason: "", opened };
+      closeTimer = setTimeout(() => resolve(closeInfo), opened ? CLOSE_TIMEOUT_MS : 0);
+    };
+    if (signal.aborted) onStop();
+    signal.addEventListener("abort", onStop, { once: true });
+    const enqueue = (work: () => Promise<void>) => {
+      queue = queue.then(work);
+      queue.catch((error) => {
+        socket.close(NORMAL);
+        reject(error);
+      });
+    };
+    socket.onopen = () => {
+      opened = true;
+      enqueue(onOpen);
+    };
+    socket.onmessage = ({ data }) => enqueue(() => onFrame(String(data)));
+    socket.onclose = ({ code, reason }) => {
+      signal.removeEventListener("abort", onStop);
+      clearTimeout(closeTimer);
+      void queue.then(() => resolve({ code, reason, opened }), reject);
+    };
+  });
+}
+
+/** The names of RFC 6455 as Go's library prints them. */
+const CODES: Readonly<Record<number, string>> = {
+  1000: "normal",
+  1001: "going away",
+  1002: "protocol error",
+  1003: "unsupported data",
+  1005: "no status",
+  1006: "abnormal closure",
+  1007: "invalid payload data",
+  1008: "policy violation",
+  1009: "message too big",
+  1010: "mandatory extension missing",
+  1011: "internal server error",
+  1015: "TLS handshake error",
+};
+
+/** `close 1011 (internal server error): the reason`. */
+export function formatClose({ code, reason }: CloseInfo): string {
+  const name = CODES[code] === undefined ? "" : ` (${CODES[code]})`;
+  return `close ${code}${name}${reason === "" ? "" : `: ${reason}`}`;
+}
+
+/** Repeats the request over plain HTTP, because the WebSocket API does not expose why it failed. */
+export async function diagnoseConnection(client: Client, target: string): Promise<string> {
+  try {
+    const signal = AbortSignal.timeout(DIAGNOSE_TIMEOUT_MS);
+    const request = { headers: client.headers, ...client.transport, signal };
+    const response = await fetchWithTransport(client.base + target, request);
+    const text = excerpt(await response.text());
+    return `${client.base} answers ${response.status} and no WebSocket${text === "" ? "" : `: ${text}`}`;
+  } catch (error) {
+    return `no connection to ${client.base}: ${describeConnectionError(error)}`;
+  }
+}
+
+/** Sleeps, and returns early on abort. */
+export async function sleep(ms: number, signal: AbortSignal): Promise<void> {
+  await new Promise<void>((resolve) => {
+    const timer = setTimeout(resolve, ms);
+    const wake = () => {
+      clearTimeout(timer);
+      resolve();
+    };
+    signal.addEventListener("abort", wake, { once: true });
+  });
+}

@@ -1,0 +1,139 @@
+/**
+ * Prints tailed lines and remembers recent ones, so that a reconnect can fill the gap without
+ * duplicates.
+ */
+import { labelsOf, printLabels } from "../../../core/lib/labels/labels.ts";
+import { Shown } from "../../../core/model/shown.ts";
+import { NS_PER_SECOND } from "../../../core/model/time.ts";
+import { parseResponseLabels } from "../../client/query-result.ts";
+import { excerpt } from "../../client/response.ts";
+import { runtime } from "../../platform/runtime.ts";
+import type { Flags } from "../../terminal/flags.ts";
+import { LineFormat } from "../../terminal/line-format.ts";
+import { getWriter, Output, type OutputEntry } from "../../terminal/output.ts";
+import { logToStderr } from "../../terminal/stderr-log.ts";
+import { defaultToLastHour, parseWindow } from "../../terminal/time-flags.ts";
+import { labelFilterNotes, lineOptions } from "../query/query-flags.ts";
+
+/** The number of recent lines kept for deduplication. */
+const RECENT_MAX = 20_000;
+/** Senders batch lines, so a line may arrive this long after newer ones. */
+const LATE_NS = 10n * NS_PER_SECOND;
+
+interface Frame {
+  readonly streams?:
+    | readonly {
+        stream: Record<string, string>;
+        values: readonly (readonly [string, string])[];
+      }[]
+    | null;
+  readonly dropped_entries?:
+    | readonly { timestamp: string; labels: Record<string, string> }[]
+    | null;
+  readonly dropped_more?: number;
+}
+
+interface Recent {
+  readonly time: bigint;
+  readonly key: string;
+}
+
+export class TailPrinter {
+  readonly #output: Output;
+  readonly #format: LineFormat;
+  readonly #pendingNotes: string[];
+  /** The timestamp of the newest line, or initially the start of the requested range. */
+  #start: bigint;
+  /** Recent lines in print order. */
+  #recent: Recent[] = [];
+  /** Printed lines that this connection may send again. */
+  #duplicates = new Shown();
+  /** The time from which lines may be missing. */
+  #gapStart: bigint | undefined;
+
+  constructor(flags: Flags) {
+    const options = lineOptions(flags);
+    this.#output = new Output(getWriter(options.mode));
+    this.#format = new LineFormat({ ...options, commonLabels: true });
+    const now = runtime.clock.now();
+    this.#start = defaultToLastHour(
+      { start: parseWindow(flags, now).start, end: undefined },
+      now,
+    ).start;
+    this.#pendingNotes = flags.on("quiet") ? [] : labelFilterNotes(options);
+  }
+
+  get start(): string {
+    return String(this.#start);
+  }
+
+  /**
+   * Fills the gap after a reconnect. `linesFrom` fetches the lines since a timestamp, oldest first.
+   */
+  async catchUp(
+    linesFrom: (start: bigint) => Promise<AsyncIterable<readonly OutputEntry[]>>,
+  ): Promise<void> {
+    this.#gapStart ??= this.#findGapStart();
+    this.#duplicates = this.#collectPrinted();
+    for await (const entries of await linesFrom(this.#gapStart)) {
+      for (const entry of entries) await this.#printEntry(entry);
+      await this.#output.flush();
+    }
+    this.#gapStart = undefined;
+  }
+
+  /** Prepares for the frames of a new connection, which begin with past lines. */
+  resume(): void {
+    this.#duplicates = this.#collectPrinted();
+  }
+
+  async show(text: string): Promise<void> {
+    const frame = parseFrame(text);
+    for (const note of this.#pendingNotes.splice(0)) logToStderr(note);
+    for (const { stream, values } of frame.streams ?? []) {
+      const labels = parseResponseLabels(stream);
+      for (const [time, line] of values)
+        await this.#printEntry({ time: BigInt(time), labels, line });
+    }
+    await this.#output.flush();
+    reportDropped(frame);
+  }
+
+  async #printEntry(entry: OutputEntry): Promise<void> {
+    const key = `${entry.time} ${printLabels(entry.labels)} ${entry.line}`;
+    if (this.#duplicates.takes(key)) return;
+    if (entry.time > this.#start) this.#start = entry.time;
+    this.#recent.push({ time: entry.time, key });
+    if (this.#recent.length >= 2 * RECENT_MAX) this.#recent = this.#recent.slice(-RECENT_MAX);
+    for (const text of this.#format.print([entry], [])) await this.#output.line(text);
+  }
+
+  #collectPrinted(): Shown {
+    const shown = new Shown();
+    for (const { key } of this.#recent) shown.add(key);
+    return shown;
+  }
+
+  /** Lines before the returned timestamp were already printed or precede the requested range. */
+  #findGapStart(): bigint {
+    const first = this.#recent.reduce((min, { time }) => (time < min ? time : min), this.#start);
+    const late = this.#start - LATE_NS;
+    return this.#recent.length > 0 && late > first ? late : first;
+  }
+}
+
+function parseFrame(text: string): Frame {
+  try {
+    return JSON.parse(text) as Frame;
+  } catch {
+    throw new Error(`a frame of the tail is no JSON: ${excerpt(text)}`);
+  }
+}
+
+function reportDropped({ dropped_entries: dropped, dropped_more: more = 0 }: Frame): void {
+  if ((dropped ?? []).length + more === 0) return;
+  console.error(`Server dropped following entries due to slow client`);
+  for (const { timestamp, labels } of dropped ?? [])
+    console.error(`${timestamp} ${printLabels(labelsOf(labels))}`);
+  if (more > 0) console.error(`and ${more} more`);
+}

@@ -1,0 +1,167 @@
+/**
+ * `lokits tail`: follows a query over WebSocket, reconnects after failures and reports dropped
+ * lines.
+ */
+
+import { type ArgsDef, defineCommand } from "citty";
+import { NS_PER_SECOND } from "../../../core/model/time.ts";
+import { Client, withParams } from "../../client/client.ts";
+import { CLIENT_ARGS, CLIENT_ENVIRONMENT, CLIENT_REPEATABLE } from "../../client/client-flags.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { onStop } from "../../platform/stop-signals.ts";
+import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
+import { type Flags, parseFlags, rejectExtraArgs, UsageError } from "../../terminal/flags.ts";
+import { logToStderr } from "../../terminal/stderr-log.ts";
+import { LINE_ARGS, LINE_REPEATABLE } from "../query/query-flags.ts";
+import { fetchLines } from "../query/server.ts";
+import { withSyntaxHint } from "../query/syntax-hints.ts";
+import {
+  ABNORMAL,
+  diagnoseConnection,
+  formatClose,
+  GOING_AWAY,
+  listen,
+  NORMAL,
+  sleep,
+  webSocketBase,
+} from "./connection.ts";
+import { TailPrinter } from "./tail-printer.ts";
+
+const args: ArgsDef = {
+  query: { type: "positional", description: "Log query to follow", required: true },
+  ...CLIENT_ARGS,
+  limit: {
+    type: "string",
+    valueHint: "N",
+    description: "Number of earlier lines to print first",
+    default: "30",
+  },
+  since: {
+    type: "string",
+    description: "Maximum age of those lines",
+    default: "1h",
+    valueHint: "DURATION",
+  },
+  from: { type: "string", description: "Begin with lines since this time", valueHint: "TIME" },
+  "delay-for": {
+    type: "string",
+    valueHint: "N",
+    description: "Seconds that lines are held back for slow senders, 0 to 5",
+    default: "0",
+  },
+  ...LINE_ARGS,
+};
+
+export const command = defineCommand({
+  meta: {
+    name: "tail",
+    description: `Follow a query on a server
+
+Examples:
+  lokits tail '{app="shop"} |= "error"'
+  lokits tail '{namespace="shop"}' --addr http://loki:3100 --output jsonl`,
+  },
+  args,
+  run: ({ rawArgs }) => tail(rawArgs),
+});
+
+const PATH = "/loki/api/v1/tail";
+
+/** Maximum consecutive reconnects. */
+const RECONNECTS_MAX = 5;
+
+async function tail(rawArgs: readonly string[]): Promise<number> {
+  const flags = parseFlags(rawArgs, {
+    args,
+    repeatable: [...LINE_REPEATABLE, ...CLIENT_REPEATABLE],
+    environment: CLIENT_ENVIRONMENT,
+  });
+  const [query] = flags.positionals;
+  if (query === undefined) throw new UsageError("a query is wanted");
+  rejectExtraArgs(flags, args);
+  return await follow(flags, query).catch((error) => {
+    throw withSyntaxHint(error, query);
+  });
+}
+
+/** Prints lines until Ctrl-C and returns the exit code. `query --tail` uses this too. */
+export async function follow(flags: Flags, query: string): Promise<number> {
+  if (flags.on("stdin")) throw new UsageError("--stdin is not supported here, only by query");
+  const printer = new TailPrinter(flags);
+  const params = {
+    query: expandAngleSelectors(query),
+    limit: flags.text("limit")!,
+    delay_for: flags.text("delay-for")!,
+  };
+  const stop = new AbortController();
+  onStop(["SIGINT"], () => stop.abort());
+  const client = new Client(flags);
+  let everOpen = false;
+  for (let failures = 0; ; ) {
+    const target = withParams(PATH, new URLSearchParams({ ...params, start: printer.start }));
+    if (failures === 0 && !flags.on("quiet")) logToStderr(webSocketBase(client) + target);
+    const closed = await listen(client, target, {
+      signal: stop.signal,
+      onOpen: async () => {
+        if (everOpen && (await catchUp(client, params.query, printer))) failures = 0;
+      },
+      onFrame: async (text) => {
+        failures = 0;
+        await printer.show(text);
+      },
+    });
+    if (closed.code === NORMAL || stop.signal.aborted) return 0;
+    everOpen ||= closed.opened;
+    if (closed.code !== ABNORMAL && closed.code !== GOING_AWAY) {
+      throw new Error(`Error reading stream: websocket: ${formatClose(closed)}`);
+    }
+    // The first connection is retried only as often as --retries allows.
+    const tries = everOpen ? RECONNECTS_MAX : client.retries;
+    const reason = closed.opened ? formatClose(closed) : await diagnoseConnection(client, target);
+    if (failures++ >= tries) {
+      throw new Error(
+        everOpen
+          ? `no connection after ${RECONNECTS_MAX} tries: ${reason}`
+          : `Tailing logs failed: ${reason}`,
+      );
+    }
+    console.error(`Remote websocket connection closed unexpectedly (${reason}). Connecting again.`);
+    await sleep(Math.min(1000 * failures, 10_000), stop.signal);
+    if (stop.signal.aborted) return 0;
+  }
+}
+
+/**
+ * Queries the lines missed while disconnected, since a new tail replays only a few. Returns whether
+ * the query succeeded.
+ */
+async function catchUp(client: Client, text: string, printer: TailPrinter): Promise<boolean> {
+  const userQuery = {
+    text,
+    at: undefined,
+    step: undefined,
+    interval: 0n,
+    around: undefined,
+    explain: undefined,
+    limit: Number.POSITIVE_INFINITY,
+    batch: BATCH,
+    direction: "forward" as const,
+  };
+  try {
+    await printer.catchUp(async (start) => {
+      // The server's clock may be ahead of ours.
+      const end = runtime.clock.now() + 60n * NS_PER_SECOND;
+      return (await fetchLines(client, { ...userQuery, start, end }, true)).lines;
+    });
+    return true;
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    console.error(`Lines that came meanwhile may be missing: ${reason}`);
+    return false;
+  } finally {
+    printer.resume();
+  }
+}
+
+/** Lines per request; Loki's default limit is 5000. */
+const BATCH = 1000;

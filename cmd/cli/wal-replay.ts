@@ -1,0 +1,130 @@
+/** `lokits wal-replay DIR`: prints what a WAL holds, checks it, or stores it in a bucket. */
+import { existsSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { type ArgsDef, defineCommand } from "citty";
+import { DiskLogDisk } from "../../adapters/disk/log-disk.ts";
+import { Flusher } from "../../core/ingest/ingester/flush.ts";
+import { Ingester } from "../../core/ingest/ingester/ingester.ts";
+import { Recovery } from "../../core/ingest/ingester/recover.ts";
+import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
+import { WalLines } from "../../core/ingest/ingester/wal-lines.ts";
+import { UNMETERED } from "../../core/ports/meter.ts";
+import type { Damage } from "../../core/storage/wal/damage.ts";
+import { replay } from "../../core/storage/wal/replay.ts";
+import { stderrJournal } from "../platform/journal.ts";
+import { runtime } from "../platform/runtime.ts";
+import { writableBuckets } from "../stores/bucket.ts";
+import { COMMAND_LIMITS } from "../stores/command-limits.ts";
+import { parseFlags, UsageError } from "../terminal/flags.ts";
+import { LineFormat } from "../terminal/line-format.ts";
+import { Output } from "../terminal/output.ts";
+import { LINE_ARGS, LINE_REPEATABLE, lineOptions } from "./query/query-flags.ts";
+
+const args: ArgsDef = {
+  dir: { type: "positional", description: "Folder of the WAL", required: true },
+  verify: {
+    type: "boolean",
+    description: "Only verify; print the location of any damage and exit with 1",
+  },
+  store: { type: "string", description: "Bucket to store the lines in", valueHint: "BUCKET" },
+  "config.file": {
+    type: "string",
+    description: "Loki's configuration, for the schema of --store",
+    valueHint: "FILE",
+  },
+  "org-id": { type: "string", description: "Only this tenant's lines", valueHint: "ID" },
+  ...LINE_ARGS,
+};
+
+export const command = defineCommand({
+  meta: {
+    name: "wal-replay",
+    description: `Print, verify or store a lokits or Loki write-ahead log
+
+Examples:
+  lokits wal-replay /var/loki/wal --output jsonl
+  lokits wal-replay /var/loki/wal --verify
+  lokits wal-replay /var/loki/wal --store file:///srv/loki`,
+  },
+  args,
+  run: ({ rawArgs }) => walReplay(rawArgs),
+});
+
+async function walReplay(rawArgs: readonly string[]): Promise<number> {
+  const flags = parseFlags(rawArgs, { args, repeatable: LINE_REPEATABLE });
+  const [dir] = flags.positionals;
+  if (dir === undefined) throw new UsageError("the folder of a WAL is wanted");
+  if (flags.on("stdin")) console.error("warning: --stdin has no effect on wal-replay");
+  const disk = new DiskLogDisk(dir);
+  const names = existsSync(dir) ? readdirSync(dir) : [];
+  if (!names.some((name) => /^(checkpoint\.)?\d+$/.test(name))) {
+    const hint = names.includes("wal") ? `: did you mean ${join(dir, "wal")}?` : "";
+    throw new Error(`${dir} holds no WAL${hint}`);
+  }
+  const damages: Damage[] = [];
+  const onDamage = (damage: Damage) => {
+    damages.push(damage);
+    console.error(`damage: ${damage.segment} at ${damage.offset}: ${damage.kind}: ${damage.what}`);
+  };
+
+  const store = flags.text("store");
+  if (store !== undefined) {
+    await storeWal(disk, { store, config: flags.text("config.file"), onDamage });
+    return damages.length > 0 ? 1 : 0;
+  }
+  const output = new Output();
+  const format = new LineFormat({ ...lineOptions(flags), commonLabels: true });
+  const tenant = flags.text("org-id");
+  const lines = new WalLines(runtime.codecs);
+  const verify = flags.on("verify");
+  let count = 0;
+  const report = await replay(
+    disk,
+    async (record) => {
+      for await (const entry of lines.of(record)) {
+        if (tenant !== undefined && entry.tenant !== tenant) continue;
+        count++;
+        if (verify) continue;
+        for (const text of format.print([entry], [])) await output.line(text);
+      }
+    },
+    { onDamage },
+  );
+  await output.flush();
+  console.error(
+    `${count} lines in ${report.records} records of ${report.segments} segments, ${report.bytes} bytes; ` +
+      `${report.corrupt} damaged records, ${report.torn} torn tails, ${report.holes} holes`,
+  );
+  return verify && damages.length > 0 ? 1 : 0;
+}
+
+async function storeWal(
+  disk: DiskLogDisk,
+  {
+    store,
+    config,
+    onDamage,
+  }: { store: string; config: string | undefined; onDamage: (damage: Damage) => void },
+): Promise<void> {
+  const journal = stderrJournal("warn");
+  const { buckets, schema } = await writableBuckets({ store, config, journal });
+  const { clock, codecs } = runtime;
+  const settings = {
+    ...DEFAULT_INGESTER,
+    wal: { ...DEFAULT_INGESTER.wal, replayMemoryCeiling: 256 << 20 },
+  };
+  const ingester = new Ingester({
+    settings,
+    schema,
+    limits: COMMAND_LIMITS,
+    codecs,
+    clock,
+    journal,
+    meter: UNMETERED,
+  });
+  const flusher = new Flusher(ingester, buckets);
+  const recovery = new Recovery(ingester, flusher);
+  await replay(disk, (record) => recovery.visit(record), { onDamage });
+  await flusher.sweep({ force: true });
+  console.error(`${recovery.done().entries} lines stored in ${store}`);
+}

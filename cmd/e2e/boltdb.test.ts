@@ -1,0 +1,140 @@
+/** Tests boltdb-shipper as a past period before TSDB, and as the active index. */
+import assert from "node:assert/strict";
+import { readdir, readFile, writeFile } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { test } from "node:test";
+import { gunzipSync } from "node:zlib";
+import { bbolt, WITHOUT_BBOLT } from "../../scripts/integration/bbolt.ts";
+import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
+
+const PAST = resolve(import.meta.dirname, "../../fixtures/serving/boltdb-past-period/config.yaml");
+const EXTRA_CONFIG = `
+limits_config: {reject_old_samples: false, max_query_length: 0}
+ingester: {wal: {flush_on_shutdown: true}}
+`;
+/** The first configuration ends with a TSDB period; the second omits it. */
+const MIXED_CONFIG = await readFile(PAST, "utf8");
+const BOLT_CONFIG = MIXED_CONFIG.replace(/^.*from: 2024.*\n?/m, "").trimEnd();
+
+const NS = 1_000_000n;
+const OLD_MS = Date.UTC(2023, 5, 1, 23, 59);
+
+/** Files of index tables below the folder of chunks. */
+async function indexFiles(cwd: string): Promise<string[]> {
+  const folder = join(cwd, "scratch/chunks/index");
+  const files = await readdir(folder, { recursive: true, withFileTypes: true });
+  return files
+    .filter((file) => file.isFile())
+    .map((file) => join(file.parentPath, file.name).slice(folder.length + 1))
+    .sort();
+}
+
+async function queryLines(url: string, start: string, end: string): Promise<string[]> {
+  const query = new URLSearchParams({ query: '{app=~".+"}', start, end });
+  const response = await fetch(`${url}/loki/api/v1/query_range?${query}`);
+  const { data } = (await response.json()) as {
+    data: { result: { values: [string, string][] }[] };
+  };
+  return data.result.flatMap(({ values }) => values.map(([, line]) => line)).sort();
+}
+
+test("an active boltdb-shipper index supports writes, restarts, compaction and retention, and logs a migration hint", async () => {
+  await inFolder(async (cwd) => {
+    await writeFile(join(cwd, "today.yaml"), BOLT_CONFIG + EXTRA_CONFIG);
+    const nowMs = Date.now();
+    const [start, end] = [String(nowMs - 3_600_000), String(nowMs + 60_000)].map(
+      (ms) => `${ms}000000`,
+    );
+    for (const line of ["first", "second"]) {
+      const server = await startServer(["-config.file=today.yaml"], { cwd });
+      assert.equal(server.log().split("to move on add this period").length, 2);
+      await pushLines(server.url, { app: line, team: 'a"b' }, [[BigInt(nowMs) * NS, line]]);
+      await server.stop();
+    }
+    const files = await indexFiles(cwd);
+    assert.equal(files.length, 2);
+    for (const file of files) assert.match(file, /^index_\d{5}\/.+-\d{19}-\d{10}\.gz$/);
+    const compacted = await lokits(["compact", "--config.file", "today.yaml"], { cwd });
+    assert.equal(compacted.code, 0, compacted.stderr);
+    assert.match((await indexFiles(cwd)).join(), /^index_\d{5}\/fake\/compactor-\d{10}\.gz$/);
+
+    const server = await startServer(["-config.file=today.yaml"], { cwd });
+    assert.deepEqual(await queryLines(server.url, start!, end!), ["first", "second"]);
+    const values = await fetch(`${server.url}/loki/api/v1/label/team/values?start=${start}`);
+    assert.deepEqual(((await values.json()) as { data: string[] }).data, ['a"b']);
+    await server.stop();
+
+    const retention = `
+compactor: {retention_enabled: true, retention_confirm: true, delete_request_store: filesystem}
+limits_config: {retention_stream: [{selector: '{app="first"}', priority: 1, period: 24h}]}`;
+    await pushOld(cwd);
+    await writeFile(join(cwd, "keep.yaml"), BOLT_CONFIG + retention);
+    const expired = await lokits(["compact", "--config.file", "keep.yaml"], { cwd });
+    assert.equal(expired.code, 0, expired.stderr);
+    assert.match(expired.stdout, /1 chunks went/);
+    const found = await lokits(
+      [
+        "query",
+        '{app=~".+"}',
+        "--store",
+        `file://${cwd}/scratch/chunks`,
+        "--limit",
+        "0",
+        "--output",
+        "raw",
+      ],
+      { cwd },
+    );
+    assert.deepEqual(found.stdout.trim().split("\n").sort(), ["first", "old second", "second"]);
+  });
+});
+
+/** Pushes old lines on both sides of midnight. */
+async function pushOld(cwd: string): Promise<void> {
+  const server = await startServer(["-config.file=today.yaml"], { cwd });
+  await pushLines(server.url, { app: "first" }, [
+    [BigInt(OLD_MS) * NS, "old first"],
+    [BigInt(OLD_MS + 120_000) * NS, "after midnight"],
+  ]);
+  await pushLines(server.url, { app: "second" }, [[BigInt(OLD_MS) * NS, "old second"]]);
+  await server.stop();
+}
+
+test("queries span boltdb-shipper and TSDB periods, with or without a configuration", async () => {
+  await inFolder(async (cwd) => {
+    await writeFile(join(cwd, "past.yaml"), MIXED_CONFIG + EXTRA_CONFIG);
+    const server = await startServer(["-config.file=past.yaml"], { cwd });
+    assert.ok(!/cannot be read|to move on/.test(server.log()));
+    const borderMs = Date.UTC(2024, 0, 1);
+    await pushLines(server.url, { app: "a" }, [
+      [BigInt(borderMs - 60_000) * NS, "before"],
+      [BigInt(borderMs + 60_000) * NS, "after"],
+    ]);
+    await server.stop();
+    const files = await indexFiles(cwd);
+    assert.match(files.join(" "), /^index_19722\/\S+-\d{10}\.gz index_19723\/\S+\.tsdb\.gz$/);
+    const restarted = await startServer(["-config.file=past.yaml"], { cwd });
+    const time = ["2023-12-31T00:00:00Z", "2024-01-02T00:00:00Z"] as const;
+    assert.deepEqual(await queryLines(restarted.url, ...time), ["after", "before"]);
+    await restarted.stop();
+    const args = ["--store", `file://${cwd}/scratch/chunks`, "--limit", "0", "--output", "raw"];
+    const found = await lokits(["query", '{app="a"}', ...args], { cwd });
+    assert.equal(found.stdout, "after\nbefore\n");
+  });
+});
+
+test("bbolt finds nothing wrong with the index files of a server", {
+  skip: WITHOUT_BBOLT,
+}, async () => {
+  await inFolder(async (cwd) => {
+    await writeFile(join(cwd, "today.yaml"), BOLT_CONFIG + EXTRA_CONFIG);
+    await pushOld(cwd);
+    const files = await indexFiles(cwd);
+    assert.equal(files.length, 2);
+    for (const file of files) {
+      const compressed = await readFile(join(cwd, "scratch/chunks/index", file));
+      await writeFile(join(cwd, "index.db"), gunzipSync(compressed));
+      assert.equal(bbolt("check", join(cwd, "index.db")), "OK\n");
+    }
+  });
+});

@@ -1,0 +1,152 @@
+/** Delete requests for lines that are still in an ingester's memory or WAL. */
+import assert from "node:assert/strict";
+import { readdir, readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { test } from "node:test";
+import { DiskObjectStore } from "../../adapters/disk/object-store.ts";
+import { until } from "../../adapters/runtime/bun/testing/until.ts";
+import { SINGLE_TENANT } from "../../core/model/tenant.ts";
+import { nsOf } from "../../core/model/time.ts";
+import { SILENT } from "../../core/ports/journal.ts";
+import { Metrics } from "../../core/server/telemetry/metrics.ts";
+import { BucketDeleteRequests } from "../../core/storage/deletes/bucket-home.ts";
+import { runtime } from "../platform/runtime.ts";
+import { cacheGeneration, openDeletesElsewhere } from "../server/compactor/deletes-elsewhere.ts";
+import { commandBarrier } from "../server/compactor/flush-barrier.ts";
+import { type AppSettings, loadSettings } from "../server/config.ts";
+import { inFolder, pushLines, startServer } from "../testing/process.ts";
+
+const LOGGED_MS = Date.now() - 600_000;
+
+/** Without a working directory the server reads requests from the bucket, where the test can add one that is due. */
+async function setUp(cwd: string) {
+  await writeFile(
+    `${cwd}/loki.yaml`,
+    `
+auth_enabled: false
+server: {http_listen_address: 127.0.0.1}
+common:
+  path_prefix: ${cwd}
+  ring: {kvstore: {store: inmemory}}
+  storage: {filesystem: {chunks_directory: ${cwd}/chunks, rules_directory: ${cwd}/rules}}
+ingester: {chunk_encoding: none}
+pattern_ingester: {enabled: true}
+query_range: {cache_results: true}
+schema_config:
+  configs: [{from: 2020-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: index_, period: 24h}}]
+compactor: {working_directory: "", retention_enabled: true, delete_request_store: filesystem, delete_request_cancel_period: 1s, retention_delete_delay: 0s}
+`,
+  );
+  const args = [`-config.file=${cwd}/loki.yaml`];
+  const objects = new DiskObjectStore(`${cwd}/chunks`);
+  const requests = new BucketDeleteRequests({ objects, clock: runtime.clock, journal: SILENT });
+  const request = (id: string, app: string) =>
+    requests.add([
+      {
+        tenant: SINGLE_TENANT,
+        id,
+        part: 0,
+        query: `{app="${app}"} |= "password"`,
+        startMs: LOGGED_MS,
+        endMs: LOGGED_MS + 1000,
+        createdMs: LOGGED_MS + 1000,
+        status: "received",
+      },
+    ]);
+  return { args, requests, request, settings: (await loadSettings(args)) as AppSettings };
+}
+
+function push(url: string, app: string): Promise<void> {
+  const line = (at: number) =>
+    at < 50 ? "this one stays" : "login with the password swordfish failed";
+  return pushLines(
+    url,
+    { app },
+    Array.from({ length: 100 }, (_, at) => [nsOf(LOGGED_MS + at), line(at)]),
+  );
+}
+
+async function isOnDisk(folder: string, word: string): Promise<boolean> {
+  for (const name of await readdir(folder, { recursive: true })) {
+    if ((await readFile(join(folder, name)).catch(() => "")).includes(word)) return true;
+  }
+  return false;
+}
+
+test("deleting unflushed lines removes them from chunks, WAL and patterns", async () => {
+  await inFolder(async (cwd) => {
+    const { args, requests, request, settings } = await setUp(cwd);
+    const first = await startServer(args, { cwd });
+    await push(first.url, "wal").finally(() => first.stop("SIGKILL"));
+    await request("00000001", "wal");
+    await request("00000002", "other");
+    const ready = await commandBarrier(settings, SILENT)(await requests.list());
+    assert.deepEqual(
+      ready.map(({ id }) => id),
+      ["00000002"],
+    );
+    // Simulate a compactor on another machine, which cannot see this WAL.
+    await requests.process(SINGLE_TENANT, "00000001", 0, {
+      processedMs: Date.now(),
+      linesMatched: 0,
+      linesRemoved: 0,
+      chunksRemoved: 0,
+      chunksRewritten: 0,
+    });
+
+    const server = await startServer([...args, "-compactor.compaction-interval=200ms"], { cwd });
+    try {
+      const patterns = async (app: string) =>
+        (await fetch(`${server.url}/loki/api/v1/patterns?query={app="${app}"}`)).text();
+      await push(server.url, "memory");
+      assert.match(await patterns("memory"), /swordfish/);
+      await request("00000003", "memory");
+      await until("all are processed", async () =>
+        (await requests.list()).every(({ receipt }) => receipt),
+      );
+      assert.deepEqual(
+        (await requests.list()).map(({ receipt }) => receipt?.linesRemoved).sort(),
+        [0, 0, 50, 50],
+      );
+      assert.doesNotMatch(await patterns("memory"), /swordfish/);
+      assert.match(await patterns("memory"), /this one stays/);
+      await until(
+        "the sweep is done",
+        async () => !(await isOnDisk(cwd, "swordfish").catch(() => true)),
+      );
+
+      await push(server.url, "pending");
+      await fetch(
+        `${server.url}/loki/api/v1/delete?query={app="pending"}&start=${Math.floor(LOGGED_MS / 1000)}`,
+        { method: "POST" },
+      );
+      assert.match(await patterns("pending"), /"data":\[\]/);
+    } finally {
+      await server.stop();
+    }
+  });
+});
+
+test("without a compactor address, frontend and querier agree on a cache generation that follows requests", async () => {
+  await inFolder(async (cwd) => {
+    const { request, settings } = await setUp(cwd);
+    const metrics = new Metrics();
+    const telemetry = {
+      journal: SILENT,
+      metrics,
+      meter: metrics,
+      signal: new AbortController().signal,
+    };
+    const seen = new Set<string>();
+    for (const id of ["00000001", "00000002", "00000003"]) {
+      const frontend = await (await cacheGeneration(settings, telemetry))!([SINGLE_TENANT]);
+      assert.equal(
+        await (await openDeletesElsewhere(settings, telemetry)).generation?.([SINGLE_TENANT]),
+        frontend,
+      );
+      seen.add(frontend);
+      await request(id, "a");
+    }
+    assert.equal(seen.size, 3);
+  });
+});

@@ -1,0 +1,187 @@
+/** A running server against what no client library would send: raw requests, huge headers, hostile names. */
+import assert from "node:assert/strict";
+import { mkdir, readdir, writeFile } from "node:fs/promises";
+import { connect } from "node:net";
+import { join } from "node:path";
+import { test } from "node:test";
+import { until } from "../../adapters/runtime/bun/testing/until.ts";
+import { inFolder, type RunningServer, startServer } from "../testing/process.ts";
+
+const SECRET = "sesame";
+
+const CONFIG = `
+auth_enabled: true
+common:
+  path_prefix: ./data
+  storage:
+    filesystem:
+      chunks_directory: ./data/chunks
+      rules_directory: ./data/rules
+  replication_factor: 1
+  ring:
+    kvstore:
+      store: inmemory
+schema_config:
+  configs:
+    - from: 2020-01-01
+      store: tsdb
+      object_store: filesystem
+      schema: v13
+      index: {prefix: index_, period: 24h}
+`;
+
+/**
+ * Runs a server in a subfolder of `outer`, so that files escaping its data root can be detected.
+ */
+async function withNestedServer(
+  run: (server: RunningServer, outer: string) => Promise<void>,
+): Promise<void> {
+  await inFolder(async (outer) => {
+    const inner = join(outer, "a", "b");
+    await mkdir(inner, { recursive: true });
+    await writeFile(join(inner, "loki.yaml"), CONFIG);
+    const server = await startServer(["-config.file=loki.yaml"], { cwd: inner });
+    try {
+      await push(server, "victim", SECRET);
+      await run(server, outer);
+    } finally {
+      await server.stop();
+    }
+  });
+}
+
+function push({ url }: RunningServer, tenant: string, line: string): Promise<Response> {
+  const values = [[String(BigInt(Date.now()) * 1_000_000n), line]];
+  return fetch(`${url}/loki/api/v1/push`, {
+    method: "POST",
+    headers: { "Content-Type": "application/json", "X-Scope-OrgID": tenant },
+    body: JSON.stringify({ streams: [{ stream: { app: line }, values }] }),
+  });
+}
+
+/** Sends raw bytes and returns the response, or "" if the server closes without one. */
+async function sendRaw({ url }: RunningServer, head: string | Buffer): Promise<string> {
+  const { hostname, port } = new URL(url);
+  return await new Promise((resolve, reject) => {
+    let text = "";
+    const socket = connect(Number(port), hostname, () => socket.write(head));
+    socket.setTimeout(10_000, () => reject(new Error(`no answer to ${String(head).slice(0, 80)}`)));
+    socket.on("data", (bytes) => {
+      text += bytes.toString("latin1");
+    });
+    socket.on("close", () => resolve(text));
+    // A request that is rejected before it is fully read ends with a reset.
+    socket.on("error", () => resolve(text));
+  });
+}
+
+function buildGet(path: string, ...headers: string[]): string {
+  return [`GET ${path} HTTP/1.1`, "Host: x", "Connection: close", ...headers, "", ""].join("\r\n");
+}
+
+const LABELS = "/loki/api/v1/label/app/values";
+
+async function listFiles(folder: string): Promise<string[]> {
+  const items = await readdir(folder, { recursive: true, withFileTypes: true });
+  return items.filter((item) => item.isFile()).map((item) => join(item.parentPath, item.name));
+}
+
+test("malformed headers and paths cannot read another tenant's lines", async () => {
+  await withNestedServer(async (server) => {
+    assert.match(
+      await sendRaw(server, buildGet(LABELS, "X-Scope-OrgID: victim")),
+      new RegExp(SECRET),
+    );
+    const headers = [
+      ["X-Scope-OrgID: attacker", "X-Scope-OrgID: victim"],
+      ["X-Scope-OrgID: victim", "X-Scope-OrgID: attacker"],
+      ["x-scope-orgid: attacker", "X-SCOPE-ORGID: victim"],
+      ["X-Scope-OrgID : victim"],
+      [" X-Scope-OrgID: victim"],
+      ["X-Scope-OrgID: attacker", " victim"],
+      ["X-Scope-OrgID:\x00victim"],
+      ["X-Scope-OrgID: victim\x00"],
+      ["X-Scope-OrgID: \xef\xbd\x96ictim"],
+      ["X-Scope-OrgID: vi\xd1\x81tim"],
+      ["X-Scope-OrgID: victim\x0bx"],
+      ["X-Scope-OrgID: a\r\rX-Scope-OrgID: victim"],
+      ["X-Scope-OrgID: =?utf-8?q?victim?="],
+      ["X_Scope_OrgID: victim"],
+    ];
+    for (const lines of headers) {
+      const response = await sendRaw(server, Buffer.from(buildGet(LABELS, ...lines), "latin1"));
+      assert.ok(!response.includes(SECRET), `${JSON.stringify(lines)}: ${response.slice(0, 300)}`);
+    }
+    const smuggled = `${buildGet(LABELS, "X-Scope-OrgID: attacker", "Content-Length: 0", "Transfer-Encoding: chunked")}0\r\n\r\n`;
+    assert.ok(!(await sendRaw(server, smuggled)).includes(SECRET));
+    const paths = [
+      "/loki/api/v1/../../victim/labels",
+      "/loki/api/v1/label/..%2f..%2fvictim/values",
+      "/loki/api/v1/label/%2e%2e%2f%2e%2e%2fvictim/values",
+      "/loki/api/v1/label/%252e%252e%252fvictim/values",
+      "//victim/loki/api/v1/labels",
+      "http://victim/loki/api/v1/label/app/values",
+      "/loki/api/v1/label/app\\..\\victim/values",
+    ];
+    for (const path of paths) {
+      const response = await sendRaw(server, buildGet(path, "X-Scope-OrgID: attacker"));
+      assert.ok(!response.includes(SECRET), `${path}: ${response.slice(0, 300)}`);
+    }
+  });
+});
+
+test("hostile tenant names write nothing outside the data root", async () => {
+  await withNestedServer(async (server, outer) => {
+    for (const tenant of [
+      "..",
+      "../..",
+      "a/../../b",
+      "..\\..",
+      "%2e%2e%2f",
+      "....//",
+      "/etc",
+      "C:\\x",
+      "~root",
+    ]) {
+      const { status } = await push(server, tenant, "evil");
+      assert.ok(status === 204 || status === 400, `${tenant}: ${status}`);
+    }
+    await fetch(`${server.url}/flush`, { method: "POST" });
+    const stored = async () =>
+      (await listFiles(outer)).filter((path) => path.includes(join("data", "chunks")));
+    await until("two files are flushed", async () => (await stored()).length >= 2);
+    const inside = [join(outer, "a", "b", "data"), join(outer, "a", "b", "loki.yaml")];
+    for (const path of await listFiles(outer)) {
+      assert.ok(
+        inside.some((prefix) => path.startsWith(prefix)),
+        path,
+      );
+    }
+  });
+});
+
+test("oversized headers and URLs are rejected, and the server keeps running", async () => {
+  await withNestedServer(async (server) => {
+    const megabyte = "x".repeat(1 << 20);
+    const large = await sendRaw(server, buildGet(LABELS, `X-Scope-OrgID: ${megabyte}`));
+    assert.ok(large === "" || / (400|413|431) /.test(large.slice(0, 40)), large.slice(0, 100));
+    const other = await sendRaw(
+      server,
+      buildGet(LABELS, "X-Scope-OrgID: victim", `Cookie: ${megabyte}`),
+    );
+    assert.ok(other === "" || / (200|400|413|431) /.test(other.slice(0, 40)), other.slice(0, 100));
+    const long = await sendRaw(
+      server,
+      buildGet(`${LABELS}?query=${megabyte}`, "X-Scope-OrgID: victim"),
+    );
+    assert.ok(long === "" || / (400|414|431) /.test(long.slice(0, 40)), long.slice(0, 100));
+    const many = Array.from({ length: 10_000 }, (_, index) => `X-H${index}: 1`);
+    const crowded = await sendRaw(server, buildGet(LABELS, ...many));
+    assert.ok(
+      crowded === "" || / (400|401|413|431) /.test(crowded.slice(0, 40)),
+      crowded.slice(0, 100),
+    );
+    const fine = await sendRaw(server, buildGet(LABELS, "X-Scope-OrgID: victim"));
+    assert.match(fine, new RegExp(SECRET));
+  });
+});

@@ -1,0 +1,258 @@
+/** Authentication on every port of real processes, and the quorum of a member that restarts alone. */
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { networkInterfaces, tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, test } from "node:test";
+import { GrpcDialer } from "../../adapters/cluster/grpc/dialer.ts";
+import { openTcpTransport } from "../../adapters/cluster/memberlist/tcp.ts";
+import { until } from "../../adapters/runtime/bun/testing/until.ts";
+import { Envelope } from "../../core/cluster/memberlist/envelope.ts";
+import { fetchMemberState } from "../../core/cluster/memberlist/fetch-state.ts";
+import { callUnary as call } from "../../core/cluster/rpc/call.ts";
+import { ClusterSecret, MEMBER_HEADER } from "../../core/cluster/rpc/cluster-secret.ts";
+import { HTTP } from "../../core/cluster/rpc/methods.ts";
+import { freePorts } from "../../scripts/integration/free-port.ts";
+import { readFirstTailFrame, sendPush, sendQuery, sendRequest } from "../testing/auth-server.ts";
+import { memberSettings, mergeSettings, type Settings } from "../testing/member-settings.ts";
+import { flush, lokits, type RunningServer, startServer } from "../testing/process.ts";
+
+const secret = "s".repeat(32);
+const GRANTS = {
+  ops: { read: ["*"], write: ["*"], admin: ["*"] },
+  reader: { read: ["shop"] },
+  other: { read: ["bank"] },
+};
+const tokens = Object.entries(GRANTS).map(([name, grants]) => ({
+  sha256: createHash("sha256").update(name).digest("hex"),
+  ...grants,
+}));
+const AUTH = { auth_enabled: true, auth: { tokens } };
+const credentials = (name: string) => ({ authorization: `Bearer ${name}`, tenant: "shop" });
+const LABELS = "/loki/api/v1/labels";
+const PRIVILEGED = ["GET /config", "POST /loki/api/v1/delete", "POST /ingester/shutdown"];
+
+let folder: string;
+let port: number;
+const running: RunningServer[] = [];
+
+beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), "lokits-members-"));
+  port = await freePorts(10);
+});
+afterEach(async () => {
+  const alive = running.splice(0).filter(({ child }) => child.exitCode === null && !child.killed);
+  await Promise.all(alive.map((server) => server.stop("SIGKILL")));
+  rmSync(folder, { recursive: true, force: true });
+});
+
+async function start(...args: string[]): Promise<RunningServer> {
+  const server = await startServer(args, { cwd: folder });
+  running.push(server);
+  return server;
+}
+
+/** The first of `roles` has HTTP, gRPC and gossip on `port` and the two after it. */
+function startMember(
+  name: string,
+  roles: string[],
+  ...settings: Settings[]
+): Promise<RunningServer> {
+  const placeOf = (role: string) => ({ host: "127.0.0.1", port: port + 5 * roles.indexOf(role) });
+  const file = join(folder, `${name}.yaml`);
+  mkdirSync(join(folder, "store"), { recursive: true });
+  writeFileSync(
+    file,
+    JSON.stringify(
+      settings.reduce(mergeSettings, memberSettings(name, { folder, roles, placeOf })),
+    ),
+  );
+  return start(`-config.file=${file}`, `-server.http-listen-port=${placeOf(name).port}`);
+}
+
+async function requestOverGrpc(
+  request: string,
+  { headers = {}, key = "", host = "127.0.0.1" } = {},
+): Promise<number> {
+  const [method = "", url = ""] = request.split(" ");
+  const peer = new GrpcDialer({ receiveBytesMax: 1 << 20, sendBytesMax: 1 << 20 }).connect(
+    `${host}:${port + 1}`,
+  );
+  const metadata =
+    key === "" ? {} : { [MEMBER_HEADER]: new ClusterSecret(key, { nowMs: Date.now }).token() };
+  const sent = Object.entries({ "X-Scope-OrgID": "shop", ...headers }).map(([key, value]) => ({
+    key,
+    values: [value],
+  }));
+  return (
+    await call(peer, HTTP.handle, { method, url, headers: sent }, { metadata }).finally(() =>
+      peer.close(),
+    )
+  ).code;
+}
+
+async function assertClosed(): Promise<void> {
+  await assert.rejects(requestOverGrpc(`GET ${LABELS}`), /Unauthenticated/);
+  await assert.rejects(
+    requestOverGrpc(`GET ${LABELS}`, { key: "w".repeat(32) }),
+    /Unauthenticated/,
+  );
+  const transport = await openTcpTransport({
+    hosts: [],
+    port: 0,
+    dialTimeoutMs: 60_000,
+    writeTimeoutMs: 60_000,
+  });
+  const plain = { envelope: new Envelope({ label: "" }), compress: true };
+  await assert.rejects(
+    fetchMemberState(transport, `127.0.0.1:${port + 2}`, plain),
+    /does not answer/,
+  );
+}
+
+test("a single process rejects all callers on its member ports, over IPv4 and IPv6", async () => {
+  const { url, log } = await startMember("all", ["all"], AUTH, {
+    server: { grpc_listen_address: "" },
+  });
+  await assertClosed();
+  if (
+    Object.values(networkInterfaces())
+      .flat()
+      .some((nic) => nic?.address === "::1")
+  )
+    await assert.rejects(requestOverGrpc(`GET ${LABELS}`, { host: "[::1]" }), /Unauthenticated/);
+  assert.equal((await sendPush(url, "kept", credentials("ops"))).status, 204);
+  assert.match(await readFirstTailFrame(url, credentials("reader")), /kept/);
+  assert.doesNotMatch(log(), /without authentication/);
+  for (const path of ["/ring", "/memberlist"]) {
+    const { headers } = await fetch(url + path, { headers: credentials("ops") });
+    assert.match(headers.get("content-security-policy")!, /frame-ancestors 'none'/);
+  }
+});
+
+test("with a secret, -target=all works for a frontend, and members may only read", async () => {
+  const roles = ["all", "query-frontend"];
+  const settings = {
+    cluster_auth: { secret },
+    frontend: { tail_proxy_url: `http://127.0.0.1:${port}` },
+  };
+  const [all, frontend] = await Promise.all(
+    roles.map((name) => startMember(name, roles, AUTH, settings)),
+  );
+  await sendPush(all!.url, "queued", credentials("ops"));
+  assert.match((await sendQuery(frontend!.url, credentials("reader"))).text, /queued/);
+  assert.match(await readFirstTailFrame(frontend!.url, credentials("reader")), /queued/);
+  await assertClosed();
+  assert.equal(await requestOverGrpc(`GET ${LABELS}`, { key: secret }), 200);
+  for (const request of PRIVILEGED)
+    assert.equal(await requestOverGrpc(request, { key: secret }), 401);
+  assert.doesNotMatch(
+    (await sendRequest(`${all!.url}/config`, credentials("ops"))).text,
+    new RegExp(secret),
+  );
+  const ring = await lokits(["ring", `--join=127.0.0.1:${port + 2}`], {
+    env: { LOKITS_CLUSTER_AUTH_SECRET: secret },
+  });
+  assert.match(ring.stdout, /all +ACTIVE/);
+});
+
+test("a cluster without a secret runs with a warning, and a member that restarts alone waits for a quorum", async () => {
+  const roles = ["all-0", "all-1"];
+  const both = await Promise.all(
+    roles.map((name) =>
+      startMember(name, roles, AUTH, {
+        ruler: {
+          evaluation: { mode: "remote", query_frontend: { address: `127.0.0.1:${port + 1}` } },
+        },
+      }),
+    ),
+  );
+  const { url, log } = both[0]!;
+  assert.match(log(), new RegExp(`gRPC 127.0.0.1:${port + 1}, gossip .* cluster_auth.secret`));
+  await until(
+    "both are active",
+    async () =>
+      (await sendRequest(`${url}/ring`, credentials("ops"))).text.split("ACTIVE").length === 3,
+  );
+  await until(
+    "a push is replicated",
+    async () => (await sendPush(url, "replicated", credentials("ops"))).status === 204,
+  );
+  const query = "POST /loki/api/v1/query?query=vector(1)";
+  const ruler = { headers: { "X-Query-Tags": "source=ruler" } };
+  for (const request of PRIVILEGED) assert.equal(await requestOverGrpc(request, ruler), 401);
+  assert.equal(await requestOverGrpc(query), 401);
+  assert.equal(await requestOverGrpc(query, ruler), 200);
+  assert.equal(await requestOverGrpc(query, { headers: credentials("other") }), 403);
+  assert.equal(await requestOverGrpc("GET /config", { headers: credentials("ops") }), 200);
+  assert.equal(
+    await requestOverGrpc("GET /config", {
+      headers: { ...credentials("ops"), "X-Real-IP": "192.0.2.1" },
+    }),
+    403,
+  );
+
+  await Promise.all(both.map((server) => server.stop("SIGKILL")));
+  const zoned = {
+    ingester: { lifecycler: { availability_zone: "a", ring: { zone_awareness_enabled: true } } },
+  };
+  const alone = await startMember("all-0", roles, AUTH, zoned);
+  for (const { status, text } of [
+    await sendPush(url, "lost", credentials("ops")),
+    await sendQuery(url, credentials("ops")),
+    await sendRequest(url + LABELS, credentials("ops")),
+  ]) {
+    assert.equal(status, 503);
+    assert.match(text, /at least 2 live replicas required.*could only find 1/);
+  }
+  await alone.stop("SIGKILL");
+  await startMember("all-0", roles, AUTH, { common: { replication_factor: 1 } });
+  assert.equal((await sendPush(url, "scaled down", credentials("ops"))).status, 204);
+  assert.match((await sendQuery(url, credentials("ops"))).text, /scaled down.*replicated/);
+});
+
+test("a gateway authenticates for a default server, which rejects foreign host names", async () => {
+  const server = await start("-auth.no-auth-tenant=acme");
+  const roles = ["distributor", "querier", "query_frontend", "ruler", "compactor"];
+  const gateway = Object.fromEntries(roles.map((role) => [`${role}_url`, server.url]));
+  const { url } = await startMember("gateway", ["gateway"], AUTH, { gateway });
+  const callers = [
+    {},
+    credentials("wrong"),
+    credentials("other"),
+    credentials("reader"),
+    credentials("ops"),
+  ];
+  const statuses = (run: (caller: object) => Promise<{ status: number }>) =>
+    Promise.all(callers.map(async (caller) => (await run(caller)).status));
+  assert.deepEqual(
+    await statuses((caller) => sendPush(url, "card", caller)),
+    [401, 401, 403, 403, 204],
+  );
+  assert.deepEqual(await statuses((caller) => sendQuery(url, caller)), [401, 401, 403, 200, 200]);
+  assert.equal(await readFirstTailFrame(url, credentials("other")), "closed");
+  assert.match(await readFirstTailFrame(url, credentials("reader")), /card/);
+  for (const path of ["v1/%70ush", "v1//push", "v1%2Fpush", "v1/delete", "v1/%72ules/query"])
+    assert.equal(
+      (await sendRequest(`${url}/loki/api/${path}`, { ...credentials("reader"), method: "POST" }))
+        .status,
+      403,
+      path,
+    );
+  assert.equal((await sendRequest(`${url}/ready`)).status, 200);
+
+  for (const [Host, status] of [
+    ["other.example", 403],
+    ["localhost", 200],
+    ["host.docker.internal", 200],
+  ] as const)
+    assert.equal(
+      (await sendRequest(server.url + LABELS, { headers: { Host } })).status,
+      status,
+      Host,
+    );
+  const chunks = join(folder, "lokits-data/chunks");
+  await flush(server.url, chunks);
+  assert.ok(readdirSync(chunks).includes("acme"));
+});

@@ -1,0 +1,66 @@
+/** Replays OTLP pushes recorded against real Loki, each under its recorded limits. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { loadConfig } from "../../core/config/load.ts";
+import type { Limits } from "../../core/model/limits.ts";
+import { limitsFrom } from "../../core/server/settings/tenant-limits.ts";
+import { PUSH_DIFFERENCES } from "../../fixtures/api/push-differences.ts";
+import { differenceOfPush, type PushRecord } from "../../fixtures/api/pushed.ts";
+import { readRecords } from "../../fixtures/api/records.ts";
+import { Served } from "../../fixtures/http/served.ts";
+
+/** The limits of the servers that were recorded. */
+const RECORDED_LIMITS = {
+  allow_structured_metadata: true,
+  reject_old_samples: false,
+  max_query_length: 0,
+  discover_log_levels: true,
+  ingestion_rate_mb: 100,
+  ingestion_burst_size_mb: 100,
+  discover_service_name: [
+    ...["service", "app", "application", "app_name", "name", "app_kubernetes_io_name"],
+    ...["container", "container_name", "k8s_container_name", "component", "workload", "job"],
+    "k8s_job_name",
+  ],
+};
+
+const SCHEMA = {
+  configs: [
+    {
+      from: "1970-01-01",
+      store: "tsdb",
+      object_store: "filesystem",
+      schema: "v13",
+      index: { prefix: "index_", period: "24h" },
+    },
+  ],
+};
+
+async function loadLimits(overrides: PushRecord["limits"]): Promise<Limits> {
+  const limits = { ...RECORDED_LIMITS, ...overrides };
+  const text = JSON.stringify({ schema_config: SCHEMA, limits_config: limits });
+  const loaded = await loadConfig({
+    args: ["-config.file=recorded.yaml"],
+    env: {},
+    readFile: async () => text,
+  });
+  return limitsFrom(loaded.config);
+}
+
+test("push responses and stored lines match Loki's, except for the listed differences", async () => {
+  const records = readRecords<PushRecord>("otlp");
+  const tenants: Record<string, Limits> = {};
+  for (const [index, { limits }] of records.entries())
+    tenants[`t${index}`] = await loadLimits(limits);
+  const served = await new Served({ tenants, http: { authEnabled: true } }).start();
+  const unexpected: string[] = [];
+  const differing = new Set<string>();
+  for (const [index, record] of records.entries()) {
+    const difference = await differenceOfPush(served, `t${index}`, record);
+    if (difference === undefined) continue;
+    differing.add(record.name);
+    if (!(record.name in PUSH_DIFFERENCES)) unexpected.push(`${record.name}: ${difference}`);
+  }
+  assert.deepEqual(unexpected, []);
+  assert.deepEqual([...differing].sort(), Object.keys(PUSH_DIFFERENCES).sort());
+});

@@ -1,0 +1,289 @@
+/**
+ * Fills every secret setting with random text and checks that none leaks into a page, log, metric,
+ * response or error.
+ */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { test } from "node:test";
+import fc from "fast-check";
+import { stringify } from "yaml";
+import { until } from "../../adapters/runtime/bun/testing/until.ts";
+import { ConfigError } from "../../core/config/config-error.ts";
+import { KEYS, type Key, keysIn, treeOf } from "../../core/config/keys.ts";
+import { loadConfig } from "../../core/config/load.ts";
+import type { Row } from "../../core/config/row.ts";
+import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
+
+const SEED = 20_260_101;
+const BASE = `auth_enabled: false
+common: {path_prefix: ./data, replication_factor: 1, instance_addr: 127.0.0.1}
+ingester: {lifecycler: {ring: {kvstore: {store: inmemory}}}}
+storage_config: {filesystem: {directory: ./data/chunks}}
+schema_config:
+  configs: [{from: 2023-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: i_, period: 24h}}]
+`;
+
+type Tree = { [name: string]: unknown };
+
+function setPath(root: Tree, path: string, value: unknown): void {
+  const names = path.split(".");
+  let block = root;
+  for (const name of names.slice(0, -1)) block = (block[name] ??= {}) as Tree;
+  block[names.at(-1)!] = value;
+}
+
+/** Formats that some secrets need in order to pass validation. */
+const SECRET_FORMATS: Readonly<Record<string, (secret: string) => unknown>> = {
+  password_hash: (secret) => `$argon2id$v=19$m=65536,t=2,p=1$${secret}$${secret}`,
+  sha256: (secret) => Buffer.from(secret.padEnd(32)).toString("hex").slice(0, 64),
+};
+
+/** Builds a configuration with `next()` in every secret, and returns those secrets too. */
+function buildSecretConfig(next: () => string): { root: Tree; secrets: string[] } {
+  const root: Tree = {};
+  const secrets: string[] = [];
+  const keep = (text: string) => {
+    secrets.push(text);
+    return text;
+  };
+  const secretValue = ({ path, type }: Pick<Key, "path" | "type">): unknown => {
+    // The path of a webhook is its secret.
+    if (type === "secret" && path.endsWith("_url")) return `https://localhost/${keep(next())}`;
+    if (type === "secret") {
+      const shape = SECRET_FORMATS[path.split(".").at(-1)!] ?? ((text: string) => text);
+      return keep(String(shape(next())));
+    }
+    if (type === "url") return `https://user:${keep(next())}@localhost/x`;
+    // Tokens appear in URLs as the user name and as a query parameter.
+    if (type === "string" && path.endsWith("_url")) {
+      return `https://${keep(encodeURIComponent(next()))}@localhost/x?token=${keep(encodeURIComponent(next()))}`;
+    }
+    return undefined;
+  };
+  const buildItem = (rows: readonly Row[]): Tree => {
+    const item: Tree = {};
+    for (const key of keysIn(treeOf(rows))) {
+      const value = secretValue(key);
+      if (value !== undefined) setPath(item, key.path, value);
+    }
+    return item;
+  };
+  for (const key of KEYS.values()) {
+    // The listener would try to load the value as its TLS key.
+    if (key.path.includes("http_tls_config")) continue;
+    // `common.storage` allows only one store.
+    if (/^common\.storage\.(?!s3\.)/.test(key.path)) continue;
+    const { path, type } = key;
+    const value = secretValue(key);
+    if (value !== undefined) setPath(root, path, value);
+    else if (typeof type === "object" && "map" in type) {
+      const item = buildItem(type.map);
+      if (Object.keys(item).length > 0) setPath(root, path, { [`of ${path}`]: item });
+    }
+  }
+  const grants = { read: ["*"] };
+  setPath(root, "auth.users", [
+    { name: "u", password_hash: keep(String(SECRET_FORMATS["password_hash"]!(next()))), ...grants },
+  ]);
+  setPath(root, "auth.tokens", [
+    { sha256: keep(String(SECRET_FORMATS["sha256"]!(next()))), ...grants },
+  ]);
+  setPath(root, "auth.jwt.issuer", "https://issuer.example");
+  setPath(root, "auth.jwt.audience", ["a"]);
+  setPath(root, "ruler.remote_write.clients", {
+    one: { url: `http://u:${keep(next())}@h/`, basic_auth: { password: keep(next()) } },
+  });
+  setPath(root, "storage_config.azure", { account_key: keep(next()) });
+  setPath(root, "storage_config.swift", { password: keep(next()) });
+  setPath(root, "storage_config.gcs", { service_account: keep(next()) });
+  setPath(root, "kafka_config", { sasl_password: keep(next()) });
+  setPath(root, "chunk_store_config.chunk_cache_config.redis", { password: keep(next()) });
+  return { root, secrets };
+}
+
+/** Checks each secret verbatim, URL-encoded, in base64 and as a 12-character substring. */
+function assertHidden(text: string, secrets: readonly string[], where: string): void {
+  for (const secret of secrets) {
+    for (const shown of [secret, encodeURIComponent(secret), btoa(secret), secret.slice(2, 14)]) {
+      assert.ok(
+        !text.includes(shown),
+        `${where} shows ${shown}: ${text.slice(Math.max(0, text.indexOf(shown) - 200), text.indexOf(shown) + 60)}`,
+      );
+    }
+  }
+}
+
+const SECRET = fc.stringMatching(/^[A-Za-z0-9*&!%@`|>#?:,{}[\]"'-][A-Za-z0-9+/=*&%]{16,24}$/);
+
+test("printed configurations and errors redact secrets", async () => {
+  await fc.assert(
+    fc.asyncProperty(
+      fc.infiniteStream(SECRET),
+      fc.constantFrom("", "servr: {a: 1}\n", "server: {log_level: loud}\n", "target: [1]\n"),
+      fc.constantFrom("quoted", "raw"),
+      async (stream, wrong, form) => {
+        const { root, secrets } = buildSecretConfig(() => stream.next().value);
+        let text = BASE + wrong;
+        // Merge instead of concatenating, because both have some of the same blocks.
+        text = stringify(merge(parseBase(text), root), { lineWidth: 0 });
+        // Unquoted, many secrets are invalid YAML or another type. Those errors must not leak them
+        // either.
+        if (form === "raw") text = text.replace(/: "([^"\\]*)"$/gm, ": $1");
+        try {
+          const loaded = await loadConfig({
+            args: ["-config.file=c", ...(wrong === "" ? [] : ["-verify-config"])],
+            readFile: async () => text,
+            env: {},
+          });
+          for (const mode of ["all", "diff", "defaults"] as const) {
+            assertHidden(loaded.text(mode), secrets, mode);
+          }
+          assertHidden(loaded.warnings.join("\n"), secrets, "a warning");
+          assert.equal(wrong, "");
+        } catch (error) {
+          if (!(error instanceof ConfigError)) throw error;
+          const shown = [error.message, ...error.problems.map(({ text }) => text)].join("\n");
+          assertHidden(shown, secrets, `an error of ${form} ${wrong}`);
+        }
+      },
+    ),
+    { seed: SEED, numRuns: 40 },
+  );
+});
+
+test("a running server leaks no secret in pages, logs or error responses", async () => {
+  const texts = fc.sample(fc.stringMatching(/^[A-Za-z0-9]{24}$/), { seed: SEED, numRuns: 300 });
+  const { root, secrets } = buildSecretConfig(() => texts.pop()!);
+  await inFolder(async (cwd) => {
+    const file = join(cwd, "c.yaml");
+    await Bun.write(file, stringify(merge(parseBase(BASE), root), { lineWidth: 0 }));
+    const flags = ["-print-config-stderr", "-log-config-reverse-order", "-log.level=debug"];
+    const args = [`-config.file=${file}`, "-server.http-listen-address=127.0.0.1", ...flags];
+    const verified = await lokits(["serve", ...args, "-verify-config"], { cwd });
+    assert.equal(verified.code, 0, verified.stderr);
+    assertHidden(verified.stderr + verified.stdout, secrets, "-verify-config");
+
+    const server = await startServer([...args, "-auth.open-paths=/ready,/metrics,/config"], {
+      cwd,
+    });
+    const presented = secrets.slice(0, 2);
+    const paths = [
+      ...[
+        "/config",
+        "/config?mode=diff",
+        "/config?mode=defaults",
+        "/metrics",
+        "/services",
+        "/ready",
+      ],
+      ...[
+        "/ring",
+        "/memberlist",
+        "/log_level",
+        "/loki/api/v1/labels",
+        "/loki/api/v1/push",
+        "/none",
+      ],
+      ...["/config/tenant/v1/limits", "/loki/api/v1/drilldown-limits", "/loki/api/v1/rules"],
+    ];
+    for (const path of paths) {
+      for (const method of ["GET", "POST"]) {
+        for (const authorization of [
+          undefined,
+          ...presented.flatMap((text) => [`Bearer ${text}`, `Basic ${btoa(`u:${text}`)}`]),
+        ]) {
+          const headers = authorization === undefined ? {} : { Authorization: authorization };
+          const response = await fetch(server.url + path, { method, headers });
+          const shown = [...response.headers].join() + (await response.text());
+          assertHidden(shown, secrets, `${method} ${path}`);
+        }
+      }
+    }
+    const metrics = await (await fetch(`${server.url}/metrics`)).text();
+    assertHidden(metrics, secrets, "/metrics");
+    await server.stop();
+    assert.match(server.log(), /sign-in refused/);
+    assertHidden(server.log(), secrets, "the log");
+  });
+});
+
+function parseBase(text: string): Tree {
+  return Bun.YAML.parse(text) as Tree;
+}
+
+/** Deep-merges `right` over `left`. */
+function merge(left: Tree, right: Tree): Tree {
+  const out = { ...left };
+  for (const [name, value] of Object.entries(right)) {
+    const existing = out[name];
+    const both = [existing, value].every(
+      (side) => typeof side === "object" && side !== null && !Array.isArray(side),
+    );
+    out[name] = both ? merge(existing as Tree, value as Tree) : value;
+  }
+  return out;
+}
+
+test("errors from an unreachable store do not leak the secrets in its URL", async () => {
+  const texts = fc.sample(fc.stringMatching(/^[A-Za-z0-9]{24}$/), { seed: SEED + 1, numRuns: 20 });
+  const [key, secret, token, signature, requestToken, proxy, flag] = texts as [
+    string,
+    string,
+    string,
+    string,
+    string,
+    string,
+    string,
+  ];
+  const secrets = [secret, token, signature, requestToken, proxy, flag];
+  await inFolder(async (cwd) => {
+    const file = join(cwd, "c.yaml");
+    const base = parseBase(BASE.replace("object_store: filesystem", "object_store: s3"));
+    const overrides = {
+      storage_config: {
+        aws: {
+          s3: `s3://${key}:${secret}@127.0.0.1:1/bucket`,
+          s3forcepathstyle: true,
+          insecure: true,
+          backoff_config: { max_retries: 1, max_period: "10ms" },
+        },
+      },
+      frontend: { downstream_url: `http://${token}@127.0.0.1:1/?sig=${signature}` },
+      analytics: { proxy_url: `http://user:${proxy}@127.0.0.1:1` },
+    };
+    await Bun.write(file, stringify(merge(base, overrides), { lineWidth: 0 }));
+    const flags = ["-print-config-stderr", "-log.level=debug", "-log.format=json"];
+    const byFlag = ["-ruler.storage.s3.secret-access-key", flag];
+    const server = await startServer([`-config.file=${file}`, ...flags, ...byFlag], { cwd });
+    await pushLines(server.url, { a: "b" }, [[BigInt(Date.now()) * 1_000_000n, "x"]]);
+    await fetch(`${server.url}/flush`, { method: "POST" });
+    const params = `access_token=${requestToken}&X-Amz-Signature=${requestToken}&api_key=${requestToken}`;
+    for (const path of [
+      ...["/config", "/config?mode=diff", "/metrics", "/services", "/ready", "/ring"],
+      ...["/debug/pprof/", "/debug/pprof/cmdline", "/debug/pprof/heap?debug=1"],
+      `/loki/api/v1/query_range?query={a="b"}&${params}`,
+      `/loki/api/v1/labels?${params}`,
+      `/loki/api/v1/series?match[]={a="b"}&${params}`,
+      `/loki/api/v1/index/stats?query={a="b"}&${params}`,
+      `/loki/api/v1/tail?query={a&${params}`,
+      `/none?${params}`,
+    ]) {
+      const headers = {
+        Authorization: `Bearer ${requestToken}`,
+        "Proxy-Authorization": `Basic ${requestToken}`,
+      };
+      const response = await fetch(server.url + path, { headers });
+      assertHidden([...response.headers].join() + (await response.text()), secrets, path);
+    }
+    // Both the store query and the flush fail and are logged.
+    const failed = () =>
+      server
+        .log()
+        .split("\n")
+        .some((line) => /"level":"(warn|error)"/.test(line) && /127\.0\.0\.1/.test(line));
+    await until("a failure is in the log", failed);
+    assert.match(server.log(), /access_token=\*{8}/);
+    await server.stop("SIGKILL");
+    assertHidden(server.log(), secrets, "the log");
+  });
+});

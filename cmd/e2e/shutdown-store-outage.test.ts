@@ -1,0 +1,78 @@
+/**
+ * Tests that shutdown during a store outage finishes in time, logs it and loses no acknowledged
+ * line.
+ */
+import assert from "node:assert/strict";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { test } from "node:test";
+import { until } from "../../adapters/runtime/bun/testing/until.ts";
+import { startFaultyProxy } from "../../scripts/integration/faulty-proxy.ts";
+import { startS3rver } from "../../scripts/integration/s3rver.ts";
+import { bucketConfig } from "../testing/bucket-config.ts";
+import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
+
+const NO_FAULTS = { slowDown: 0, silence: 0, reset: 0, flip: 0 };
+
+/** Starts a server, injects the store fault and waits until a flush is in progress. */
+async function withStalledFlush(
+  kind: "slowDown" | "silence",
+  flags: readonly string[],
+  run: (fixture: {
+    stop: () => Promise<{ code: number; log: string }>;
+    linesAfterwards: () => Promise<string>;
+  }) => Promise<void>,
+): Promise<void> {
+  const s3 = await startS3rver();
+  await s3.makeBucket("logs");
+  const faults = { ...NO_FAULTS };
+  const proxy = await startFaultyProxy(s3.endpoint, faults, 1);
+  try {
+    await inFolder(async (cwd) => {
+      await writeFile(join(cwd, "config.yaml"), bucketConfig(cwd, proxy.endpoint));
+      const args = ["-config.file=config.yaml", ...flags];
+      const server = await startServer(args, { cwd });
+      await pushLines(server.url, { app: "a" }, [[BigInt(Date.now()) * 1_000_000n, "kept"]]);
+      faults[kind] = 1;
+      const before = proxy.requests.length;
+      fetch(`${server.url}/flush`, { method: "POST" }).catch(() => {});
+      await until("the flush is under way", () => proxy.requests.length > before);
+      await run({
+        stop: async () => ({ code: await server.stop(), log: server.log() }),
+        linesAfterwards: async () => {
+          faults[kind] = 0;
+          const next = await startServer(args, { cwd });
+          const query = ["query", '{app="a"}', "--addr", next.url, "-o", "raw"];
+          const { stdout } = await lokits(query);
+          await next.stop();
+          return stdout;
+        },
+      });
+    });
+  } finally {
+    await proxy.close();
+    await s3.close();
+  }
+}
+
+for (const kind of ["silence", "slowDown"] as const) {
+  test(`a ${kind} store fault does not block shutdown, and the WAL keeps every line`, async () => {
+    await withStalledFlush(kind, [], async ({ stop, linesAfterwards }) => {
+      const { code, log } = await stop();
+      assert.match(log, /level=warn .*msg="calls to the store are ended/);
+      assert.match(log, /msg="lokits stopped"/);
+      assert.equal(code, 0);
+      assert.equal(await linesAfterwards(), "kept\n");
+    });
+  });
+}
+
+test("a hanging flush on shutdown times out, is logged and exits with 1", async () => {
+  const flags = ["-ingester.flush-on-shutdown=true", "-server.graceful-shutdown-timeout=2s"];
+  await withStalledFlush("silence", flags, async ({ stop, linesAfterwards }) => {
+    const { code, log } = await stop();
+    assert.match(log, /level=error .*msg="lokits stopped, and not all .*the store did not answer/);
+    assert.equal(code, 1);
+    assert.equal(await linesAfterwards(), "kept\n");
+  });
+});

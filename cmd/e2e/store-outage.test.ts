@@ -1,0 +1,143 @@
+/** Tests a server during and after an object store outage. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { test } from "node:test";
+import { until } from "../../adapters/runtime/bun/testing/until.ts";
+import { failure, MockS3 } from "../../scripts/integration/mock-s3.ts";
+import { bucketConfig } from "../testing/bucket-config.ts";
+import { inFolder, pushLines, type RunningServer, startServer } from "../testing/process.ts";
+
+interface QueryOutcome {
+  readonly status: number;
+  readonly lines: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+/** Runs a server on an empty bucket, with `fault` active from the start. */
+async function withMockS3Server(
+  run: (server: RunningServer, s3: MockS3) => Promise<void>,
+  { fault = () => undefined }: { fault?: MockS3["fault"] } = {},
+): Promise<void> {
+  const s3 = await new MockS3("mock").listen();
+  s3.fault = fault;
+  await s3.makeBucket("logs");
+  try {
+    await inFolder(async (cwd) => {
+      const config = bucketConfig(cwd, s3.endpoint, "resync_interval: 1s, ");
+      await Bun.write(join(cwd, "config.yaml"), config);
+      const server = await startServer(["-config.file=config.yaml"], { cwd });
+      try {
+        await run(server, s3);
+      } finally {
+        s3.fault = () => undefined;
+        await server.stop();
+      }
+    });
+  } finally {
+    await s3.close();
+  }
+}
+
+async function queryApp(server: RunningServer, app: string): Promise<QueryOutcome> {
+  const query = new URLSearchParams({ query: `{app="${app}"}`, direction: "forward" });
+  const response = await fetch(`${server.url}/loki/api/v1/query_range?${query}`);
+  if (response.status !== 200) {
+    return { status: response.status, lines: [], warnings: [await response.text()] };
+  }
+  const { data, warnings = [] } = (await response.json()) as {
+    data: { result: { values: [string, string][] }[] };
+    warnings?: string[];
+  };
+  const lines = data.result.flatMap(({ values }) => values.map(([, line]) => line));
+  return { status: 200, lines, warnings };
+}
+
+const push = (server: RunningServer, app: string, line: string) =>
+  pushLines(server.url, { app }, [[BigInt(Date.now()) * 1_000_000n, line]]);
+
+const faulty = (fault: MockS3["fault"]) => ({
+  go: (s3: MockS3): unknown => Object.assign(s3, { fault }),
+  come: (s3: MockS3): unknown => Object.assign(s3, { fault: () => undefined }),
+});
+const OUTAGES: Readonly<Record<string, ReturnType<typeof faulty>>> = {
+  "refuses connections": { go: (s3) => s3.close(), come: (s3) => s3.listen() },
+  hangs: faulty(() => "silence"),
+  "answers after eight seconds": faulty(async () => void (await Bun.sleep(8000))),
+  "says 503": faulty(() => failure(503, "SlowDown")),
+  breaks: faulty(() => failure(500, "InternalError")),
+};
+
+for (const [what, { go, come }] of Object.entries(OUTAGES)) {
+  test(`while the bucket ${what}, pushes and cached queries work, and all data is there after recovery`, async () => {
+    await withMockS3Server(async (server, s3) => {
+      await push(server, "stored", "one");
+      await push(server, "unread", "none yet");
+      await fetch(`${server.url}/flush`, { method: "POST" });
+      await until("the index is stored", async () =>
+        [...s3.buckets.get("logs")!.keys()].some((key) => key.startsWith("index/")),
+      );
+      assert.deepEqual(await queryApp(server, "stored"), {
+        status: 200,
+        lines: ["one"],
+        warnings: [],
+      });
+
+      await go(s3);
+      await push(server, "fresh", "two");
+      // A listing is fresh for one second here, and is served for another while it is refreshed.
+      await Bun.sleep(2500);
+      const fresh = await queryApp(server, "fresh");
+      assert.deepEqual([fresh.status, fresh.lines], [200, ["two"]], String(fresh.warnings));
+      assert.match(
+        fresh.warnings.join(),
+        /^the index is as it was less than a minute ago: the object store does not answer since 20/,
+      );
+      const labels = await fetch(`${server.url}/loki/api/v1/label/app/values`);
+      assert.deepEqual(((await labels.json()) as { data: unknown }).data, [
+        "fresh",
+        "stored",
+        "unread",
+      ]);
+      // What an earlier query fetched is still in memory.
+      assert.deepEqual((await queryApp(server, "stored")).lines, ["one"]);
+      const unread = await queryApp(server, "unread");
+      assert.deepEqual([unread.status, unread.lines], [200, []]);
+      assert.match(unread.warnings.join(), /does not answer/);
+      await push(server, "fresh", "three");
+      assert.deepEqual((await queryApp(server, "fresh")).lines, ["two", "three"]);
+
+      await come(s3);
+      await until(
+        "the bucket is back",
+        async () => (await queryApp(server, "unread")).lines.length > 0,
+      );
+      assert.deepEqual(await queryApp(server, "stored"), {
+        status: 200,
+        lines: ["one"],
+        warnings: [],
+      });
+      const back = { status: 200, lines: ["two", "three"], warnings: [] };
+      assert.deepEqual(await queryApp(server, "fresh"), back);
+    });
+  });
+}
+
+test("queries fail while the bucket is unavailable from the start, and recover with it", async () => {
+  const run = async (server: RunningServer, s3: MockS3) => {
+    await push(server, "fresh", "one");
+    const first = await queryApp(server, "fresh");
+    assert.ok(first.status >= 500, String(first.status));
+    assert.match(first.warnings.join(), /the object store does not answer since 20.*Z: /);
+    s3.fault = () => undefined;
+    await until(
+      "the bucket is there",
+      async () => (await queryApp(server, "fresh")).status === 200,
+    );
+    assert.deepEqual(await queryApp(server, "fresh"), {
+      status: 200,
+      lines: ["one"],
+      warnings: [],
+    });
+  };
+  await withMockS3Server(run, { fault: () => "silence" });
+});

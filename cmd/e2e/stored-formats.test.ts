@@ -1,0 +1,136 @@
+/**
+ * Tests that data stored by earlier releases (fixtures/stored) opens completely and gives the
+ * recorded results.
+ */
+import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
+import { cp, readdir, readFile, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { test } from "node:test";
+import { answersOf, deletesOf } from "../../fixtures/stored/answers.ts";
+import { type StoredPlace, settingsOf } from "../../fixtures/stored/settings.ts";
+import { startMoto } from "../../scripts/integration/moto.ts";
+import { TEST_KEYS } from "../../scripts/integration/s3-service.ts";
+import { openS3 } from "../stores/s3.ts";
+import { inFolder, lokits, type RunningServer, startServer } from "../testing/process.ts";
+
+const STORED = join(import.meta.dirname, "../../fixtures/stored");
+const FORMATS = (await readdir(STORED)).filter((name) => /^format-\d+$/.test(name));
+
+process.env["AWS_ACCESS_KEY_ID"] = TEST_KEYS.accessKeyId;
+process.env["AWS_SECRET_ACCESS_KEY"] = TEST_KEYS.secretAccessKey;
+
+/** Keeps the server's compactor idle, so that the test controls compaction. */
+const IDLE = "compaction_interval: 100h";
+
+for (const format of FORMATS) {
+  test(`a folder of ${format} gives the recorded results`, async () => {
+    await inFolder(async (folder) => {
+      await cp(join(STORED, format, "folder"), folder, { recursive: true });
+      await assertCompatible({ folder }, await readExpected(`${format}/folder.json`));
+    });
+  });
+
+  test(`a bucket of ${format} gives the recorded results`, async (t) => {
+    const s3 = await startMoto();
+    if (s3 === undefined) {
+      t.skip("moto (PyPI) is not installed");
+      return;
+    }
+    await s3.makeBucket("stored");
+    const { objects } = await openS3(`s3://stored?endpoint=${s3.endpoint}&region=us-east-1`);
+    const bucket = join(STORED, format, "bucket");
+    for (const item of await readdir(bucket, { recursive: true, withFileTypes: true })) {
+      if (!item.isFile()) continue;
+      const path = join(item.parentPath, item.name);
+      const key = path.slice(bucket.length + 1).replaceAll("%3A", ":");
+      await objects.put(key, await readFile(path));
+    }
+    const expected = await readExpected(`${format}/bucket.json`);
+    await inFolder(async (folder) => {
+      await cp(join(STORED, format, "bucket-folder"), folder, { recursive: true });
+      await assertCompatible({ folder, endpoint: s3.endpoint }, expected);
+    });
+    // A new node knows from the bucket alone what was deleted.
+    await inFolder(async (folder) => {
+      await withServer({ folder, endpoint: s3.endpoint }, async ({ url }) => {
+        assert.deepEqual(await answersOf(url), expected.answers);
+      });
+    });
+    await s3.close();
+  });
+}
+
+/**
+ * Checks the results after startup, a flush, a compaction with deletes, and unconfirmed shorter
+ * retention.
+ */
+async function assertCompatible(location: StoredPlace, expected: Expected): Promise<void> {
+  await withServer(location, async ({ url }) => {
+    assert.deepEqual(await deletesOf(url), expected.deletes);
+    assert.deepEqual(await answersOf(url), expected.answers);
+    const metrics = await (await fetch(`${url}/metrics`)).text();
+    assert.match(metrics, /^lokits_segments_damaged_total 0$/m);
+    if (expected.hasSegments)
+      assert.match(metrics, /^lokits_segment_lookups_total\{result="covered"\} [1-9]/m);
+    await flushAndWait(url);
+    assert.deepEqual(await answersOf(url), expected.answers);
+  });
+  const file = await writeConfig(location);
+  // A delete request is processed only when the replaced chunks are swept.
+  const sweeping = settingsOf(location, "retention_delete_delay: 0s");
+  await writeFile(file, sweeping);
+  const compacted = await lokits(["compact", "--config.file", file]);
+  assert.equal(compacted.code, 0, compacted.stderr);
+  assert.match(compacted.stdout, /delete request/);
+  // The last applied retention rules are stored, so shortening them needs confirmation.
+  await writeFile(file, sweeping.replace("876000h", "24h"));
+  const shorter = await lokits(["compact", "--config.file", file]);
+  assert.match(shorter.stdout + shorter.stderr, /--confirm/);
+  const verified = await lokits(["compact", "verify", "--config.file", file]);
+  assert.equal(verified.code, 0, verified.stdout);
+  await withServer(location, async ({ url }) => {
+    assert.deepEqual(await answersOf(url), expected.answers);
+    assert.doesNotMatch(JSON.stringify(await deletesOf(url)), /"received"/);
+  });
+}
+
+interface Expected {
+  /** Stored index segments must be used: a fallback to the chunks would give the same answers. */
+  readonly hasSegments: boolean;
+  readonly deletes: unknown;
+  readonly answers: unknown;
+}
+
+async function readExpected(name: string): Promise<Expected> {
+  const hasSegments = existsSync(join(STORED, dirname(name), "bucket/lokits/segments"));
+  return { ...JSON.parse(await readFile(join(STORED, name), "utf8")), hasSegments };
+}
+
+async function writeConfig(location: StoredPlace): Promise<string> {
+  const file = join(location.folder, "config.yaml");
+  await writeFile(file, settingsOf(location, IDLE));
+  return file;
+}
+
+async function withServer(
+  location: StoredPlace,
+  use: (server: RunningServer) => Promise<void>,
+): Promise<void> {
+  const file = await writeConfig(location);
+  const server = await startServer([`-config.file=${file}`], { cwd: location.folder });
+  try {
+    await use(server);
+  } finally {
+    await server.stop();
+  }
+}
+
+/** Flushes and waits until every chunk is stored and indexed. */
+async function flushAndWait(url: string): Promise<void> {
+  await fetch(`${url}/flush`, { method: "POST" });
+  const hasChunks = async () =>
+    /^loki_ingester_memory_chunks [1-9]/m.test(await (await fetch(`${url}/metrics`)).text());
+  for (let tries = 0; tries < 600 && (await hasChunks()); tries++) await Bun.sleep(50);
+  assert.equal(await hasChunks(), false);
+}

@@ -1,0 +1,303 @@
+/**
+ * End-to-end tests of TLS: tenant permissions by client certificate, and reloading of certificates.
+ */
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { copyFileSync, cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { connect } from "node:tls";
+import {
+  hasOpenssl,
+  TestCertificates,
+  WITHOUT_OPENSSL,
+} from "../../adapters/runtime/bun/testing/certificates.ts";
+import { until } from "../../adapters/runtime/bun/testing/until.ts";
+import { freePorts } from "../../scripts/integration/free-port.ts";
+import {
+  basic,
+  bearer,
+  readFirstTailFrame,
+  sendPush,
+  sendQuery,
+  sendRequest,
+  withServer,
+} from "../testing/auth-server.ts";
+import type { RunningServer } from "../testing/process.ts";
+
+const PASSWORD = "correct horse";
+const TLS = (mode: string, more = "") =>
+  `http_listen_address: 127.0.0.1, http_tls_config: {cert_file: server.pem, key_file: server.key, client_ca_file: ca.pem, client_auth_type: ${mode}}${more}`;
+
+const source = mkdtempSync(join(tmpdir(), "lokits-tls-"));
+after(() => rmSync(source, { recursive: true, force: true }));
+if (hasOpenssl) {
+  const certificates = new TestCertificates(source);
+  for (const name of ["ca", "foreign"]) certificates.authority(name);
+  for (const name of ["server", "server2", "anna", "bert", "carl", "root"])
+    certificates.issue(name, "ca");
+  certificates.issue("mallory", "foreign", { subject: "/CN=anna" });
+  certificates.issue("late", "ca", { subject: "/CN=anna", days: -1 });
+}
+const copyAll = (cwd: string) => cpSync(source, cwd, { recursive: true });
+
+interface Fixture {
+  readonly server: RunningServer;
+  readonly cwd: string;
+  readonly certificates: TestCertificates;
+  /** Returns client TLS options with the named certificate, or with none. */
+  readonly clientTls: (name?: string) => object;
+}
+
+async function withTlsServer(
+  {
+    mode = "RequireAndVerifyClientCert",
+    more = "",
+    auth,
+  }: { mode?: string; more?: string; auth: string },
+  run: (fixture: Fixture) => Promise<void>,
+): Promise<void> {
+  await withServer(
+    { server: TLS(mode, more), more: auth, prepare: copyAll },
+    async (server, cwd) => {
+      const certificates = new TestCertificates(cwd);
+      const clientTls = (name?: string) => ({
+        ca: certificates.text("ca.pem"),
+        ...(name === undefined ? {} : certificates.pair(name)),
+      });
+      await run({ server, cwd, certificates, clientTls });
+    },
+  );
+}
+
+const tlsTest = (name: string, run: () => Promise<void>) =>
+  test(name, { skip: WITHOUT_OPENSSL }, run);
+
+const hashPassword = (password: string) =>
+  Bun.password.hash(password, { algorithm: "bcrypt", cost: 4 });
+
+tlsTest("each certificate reads and writes its own tenant, and a third none", async () => {
+  const auth = `querier: {multi_tenant_queries_enabled: true}
+auth:
+  users: [{name: dora, password_hash: '${await hashPassword(PASSWORD)}', read: [one]}]
+  certificates:
+    - {name: anna, common_name: anna, read: [one], write: [one]}
+    - {name: bert, alt_name: 'URI:spiffe://x/bert', read: [two, three], write: [two], default_tenant: two}
+    - {name: root, common_name: root, admin: ['*']}
+`;
+  await withTlsServer({ auth }, async ({ server: { url, log }, clientTls, certificates }) => {
+    const [anna, bert, carl] = [
+      { tls: clientTls("anna") },
+      { tls: clientTls("bert") },
+      { tls: clientTls("carl") },
+    ];
+    assert.equal((await sendPush(url, "line of anna", anna)).status, 204);
+    assert.equal((await sendPush(url, "line of bert", bert)).status, 204);
+    assert.match((await sendQuery(url, anna)).text, /line of anna/);
+    assert.match((await sendQuery(url, bert)).text, /line of bert/);
+    for (const [client, foreign] of [
+      [anna, "two"],
+      [bert, "one"],
+      [anna, "one|two"],
+      [bert, "two|one"],
+    ] as const) {
+      const response = await sendQuery(url, { ...client, tenant: foreign });
+      assert.equal(response.status, 403, foreign);
+      assert.equal(response.text, "these credentials may not read the tenant of this request\n");
+      assert.equal((await sendPush(url, "x", { ...client, tenant: foreign })).status, 403);
+    }
+    assert.match((await sendQuery(url, { ...bert, tenant: "two|three" })).text, /line of bert/);
+    assert.equal((await sendPush(url, "x", { ...bert, tenant: "three" })).status, 403);
+
+    for (const pending of [
+      sendQuery(url, carl),
+      sendPush(url, "x", carl),
+      sendQuery(url, { ...carl, tenant: "one" }),
+    ]) {
+      const { status, text } = await pending;
+      assert.equal(status, 403);
+      assert.equal(
+        text,
+        "the client certificate of this connection is none of those that auth.certificates lists\n",
+      );
+    }
+    await until("the refusal to be told", () =>
+      /sign-in refused.*kind=certificate common_name=carl sha256=[\da-f]{64}/.test(log()),
+    );
+    for (const name of ["mallory", "late"]) {
+      await assert.rejects(
+        sendQuery(url, { tls: { ...clientTls(name), ca: certificates.text("ca.pem") } }),
+        name,
+      );
+    }
+    await assert.rejects(sendQuery(url, { tls: clientTls() }));
+    await until("the handshake to be told", () => log().includes("TLS handshake refused"));
+    assert.match(
+      log(),
+      /level=warn .*msg="TLS handshake refused" peer=127.0.0.1 why="unable to verify the first/,
+    );
+    const { text: metrics } = await sendRequest(`${url}/metrics`, anna);
+    for (const code of ["UNABLE_TO_VERIFY_LEAF_SIGNATURE", "CERT_HAS_EXPIRED"]) {
+      assert.match(metrics, new RegExp(`lokits_tls_handshake_failures_total{code="${code}"} 1`));
+    }
+
+    const dora = basic("dora", PASSWORD);
+    assert.match((await sendQuery(url, { ...carl, authorization: dora })).text, /line of anna/);
+    assert.equal(
+      (await sendQuery(url, { ...anna, authorization: basic("dora", "x") })).status,
+      401,
+    );
+
+    assert.match(await readFirstTailFrame(url, anna), /line of anna/);
+    assert.equal(await readFirstTailFrame(url, { ...anna, tenant: "two" }), "closed");
+    assert.equal(await readFirstTailFrame(url, carl), "closed");
+
+    assert.equal((await sendRequest(`${url}/metrics`, carl)).status, 200);
+    const flush = { method: "POST" };
+    assert.equal((await sendRequest(`${url}/flush`, { ...flush, ...anna })).status, 403);
+    assert.equal(
+      (await sendRequest(`${url}/flush`, { ...flush, tls: clientTls("root") })).status,
+      204,
+    );
+  });
+});
+
+tlsTest("where a certificate is not required, who has none signs in by another way", async () => {
+  const auth = `auth:
+  users: [{name: dora, password_hash: '${await hashPassword(PASSWORD)}', read: [one]}]
+  certificates: [{common_name: anna, read: [one], write: [one]}]
+`;
+  await withTlsServer(
+    { mode: "VerifyClientCertIfGiven", auth },
+    async ({ server: { url }, clientTls }) => {
+      assert.equal((await sendPush(url, "line of anna", { tls: clientTls("anna") })).status, 204);
+      const authorization = basic("dora", PASSWORD);
+      assert.match(
+        (await sendQuery(url, { tls: clientTls(), authorization })).text,
+        /line of anna/,
+      );
+      assert.equal((await sendQuery(url, { tls: clientTls() })).status, 401);
+      await assert.rejects(sendQuery(url, { tls: clientTls("mallory") }));
+    },
+  );
+});
+
+tlsTest(
+  "any certificate of the authority may be enough, and one that is listed has its own tenants",
+  async () => {
+    const auth = `auth:
+  certificates: [{common_name: anna, read: [one]}]
+  client_certificate: {read: [two]}
+`;
+    await withTlsServer({ auth }, async ({ server: { url }, clientTls }) => {
+      assert.equal((await sendQuery(url, { tls: clientTls("carl") })).status, 200);
+      assert.equal((await sendQuery(url, { tls: clientTls("carl"), tenant: "one" })).status, 403);
+      assert.equal((await sendQuery(url, { tls: clientTls("anna"), tenant: "one" })).status, 200);
+      assert.equal((await sendQuery(url, { tls: clientTls("anna"), tenant: "two" })).status, 403);
+    });
+  },
+);
+
+tlsTest(
+  "without sign-in the listener speaks TLS and nothing else, and only as it is told to",
+  async () => {
+    const more = ", tls_min_version: VersionTLS13";
+    await withTlsServer(
+      { mode: "NoClientCert", more, auth: "auth_enabled: false\n" },
+      async ({ server: { url }, clientTls, certificates }) => {
+        assert.match(url, /^https:/);
+        assert.equal((await sendQuery(url, { tls: clientTls() })).status, 200);
+        await assert.rejects(sendQuery(url));
+        await assert.rejects(sendQuery(url.replace("https", "http")));
+        // The error must come from the server, not from openssl itself.
+        const line = ["s_client", "-connect", new URL(url).host, "-tls1_2", "-brief"];
+        assert.throws(() => certificates.openssl(...line), /protocol version|tlsv1 alert/);
+      },
+    );
+  },
+);
+
+/** Returns the common name of the server's certificate. */
+async function fetchCommonName(url: string): Promise<unknown> {
+  const { hostname: host, port } = new URL(url);
+  const socket = connect({ host, port: Number(port), rejectUnauthorized: false });
+  await new Promise((resolve) => socket.once("secureConnect", resolve));
+  const name = socket.getPeerCertificate().subject.CN;
+  socket.destroy();
+  return name;
+}
+
+tlsTest(
+  "files are read again while it runs, and one that is of no use keeps what was there",
+  async () => {
+    const token = (text: string) => text.repeat(20);
+    const auth = `auth:
+  users: [{name: dora, password_hash_file: dora.hash, read: [one]}]
+  tokens: [{token_file: agent.token, write: [one]}]
+`;
+    const prepare = async (cwd: string) => {
+      copyAll(cwd);
+      writeFileSync(join(cwd, "dora.hash"), await hashPassword("first"));
+      writeFileSync(join(cwd, "agent.token"), token("a"));
+    };
+    const server = `${TLS("NoClientCert")}, files_reload_period: 50ms`;
+    await withServer({ server, more: auth, prepare }, async ({ url, log }, cwd) => {
+      const tls = { ca: new TestCertificates(cwd).text("ca.pem") };
+      const copy = (from: string, to: string) => copyFileSync(join(cwd, from), join(cwd, to));
+      const byPassword = async (password: string) =>
+        (await sendQuery(url, { tls, authorization: basic("dora", password) })).status;
+      const byToken = async (text: string) =>
+        (await sendPush(url, "x", { tls, authorization: bearer(text) })).status;
+      const gauge = async (files: string) => {
+        const { text } = await sendRequest(`${url}/metrics`, { tls });
+        return new RegExp(`lokits_files_last_reload_successful{files="${files}"} (\\d)`).exec(
+          text,
+        )?.[1];
+      };
+      assert.deepEqual([await byPassword("first"), await byToken(token("a"))], [200, 204]);
+      assert.deepEqual([await gauge("tls"), await gauge("sign-in")], ["1", "1"]);
+
+      copy("server2.pem", "server.pem");
+      await until("the half of a pair is told", () => log().includes("files not reloaded"));
+      assert.equal(await fetchCommonName(url), "server");
+      assert.equal(await gauge("tls"), "0");
+      copy("server2.key", "server.key");
+      await until(
+        "the new certificate is shown",
+        async () => (await fetchCommonName(url)) === "server2",
+      );
+      assert.equal(await gauge("tls"), "1");
+
+      writeFileSync(join(cwd, "agent.token"), token("b"));
+      await until("the new token is taken", async () => (await byToken(token("b"))) === 204);
+      assert.equal(await byToken(token("a")), 401);
+
+      writeFileSync(join(cwd, "dora.hash"), await hashPassword("second"));
+      await until("the new password is taken", async () => (await byPassword("second")) === 200);
+      assert.equal(await byPassword("first"), 401);
+
+      writeFileSync(join(cwd, "dora.hash"), "hunter2");
+      await until("the bad hash is told", async () => (await gauge("sign-in")) === "0");
+      assert.equal(await byPassword("second"), 200);
+      writeFileSync(join(cwd, "dora.hash"), await hashPassword("third"));
+      await until("the third password is taken", async () => (await byPassword("third")) === 200);
+      rmSync(join(cwd, "agent.token"));
+      await until("the missing file is told", () => /not reloaded.*ENOENT/.test(log()));
+      assert.equal(await byToken(token("b")), 204);
+      const digest = createHash("sha256").update(token("b")).digest("hex");
+      assert.doesNotMatch(log(), new RegExp(`hunter2|${token("a")}|${token("b")}|${digest}|\\$2b`));
+    });
+  },
+);
+
+tlsTest("internal_server answers probes over TLS without a client certificate", async () => {
+  const port = await freePorts(1);
+  const auth = `internal_server: {enable: true, http_listen_port: ${port}, http_tls_config: {cert_file: server.pem, key_file: server.key}}\n`;
+  await withTlsServer({ auth }, async ({ server, clientTls }) => {
+    const status = async (url: string) => (await fetch(url, { tls: clientTls() })).status;
+    assert.equal(await status(`https://127.0.0.1:${port}/ready`), 200);
+    assert.equal(await status(`https://127.0.0.1:${port}/loki/api/v1/labels`), 404);
+    await assert.rejects(status(`${server.url}/ready`));
+  });
+});

@@ -1,0 +1,128 @@
+/** Which credentials a command uses, and by which route. Every service is a mock on the loopback address. */
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { isolateAwsEnvironment } from "../../scripts/integration/aws-environment.ts";
+import { freePort } from "../../scripts/integration/free-port.ts";
+import { startTokenServer, stsResponse } from "../../scripts/integration/token-server.ts";
+import { inFolder, lokits } from "../testing/process.ts";
+
+after(isolateAwsEnvironment());
+
+const denied = () => new Response("denied", { status: 403 });
+const profile = (name: string, id: string) =>
+  `[${name}]\naws_access_key_id=${id}\naws_secret_access_key=s\n`;
+
+/** Hides the credentials, the proxy exceptions and the Azure CLI of whoever runs the tests. */
+function listLabels(store: string, home: string, env: Record<string, string>) {
+  const hidden = Object.keys(process.env).filter((name) =>
+    /^(AZURE|GOOGLE|IDENTITY|STORAGE)_|_proxy$/i.test(name),
+  );
+  const blank = Object.fromEntries(hidden.map((name) => [name, ""]));
+  return lokits(["labels", "--store", store], {
+    env: { ...blank, HOME: home, PATH: home, ...env },
+  });
+}
+
+test("AWS: variables come before web identity, and that before profiles", () =>
+  inFolder(async (home) => {
+    const file = join(home, "credentials");
+    writeFileSync(file, profile("default", "DEFAULT") + profile("work", "PROFILE"));
+    await using sts = await startTokenServer(({ fields }) =>
+      stsResponse(fields["Action"]!, "ROLE"),
+    );
+    const role = {
+      AWS_WEB_IDENTITY_TOKEN_FILE: file,
+      AWS_ROLE_ARN: "arn:aws:iam::1:role/r",
+      AWS_ENDPOINT_URL_STS: sts.url,
+    };
+    for (const [expected, env] of [
+      [
+        "VARIABLE",
+        { AWS_ACCESS_KEY_ID: "VARIABLE", AWS_SECRET_ACCESS_KEY: "s", AWS_PROFILE: "work" },
+      ],
+      ["VARIABLE", { AWS_ACCESS_KEY: "VARIABLE", AWS_SECRET_KEY: "s", ...role }],
+      ["ROLE", role],
+      ["PROFILE", { AWS_DEFAULT_PROFILE: "work" }],
+    ] as const) {
+      await using s3 = await startTokenServer(denied);
+      await listLabels(`s3://logs?region=us-east-1&endpoint=${s3.url}`, home, {
+        AWS_SHARED_CREDENTIALS_FILE: file,
+        ...env,
+      });
+      assert.match(String(s3.requests[0]?.headers["authorization"]), new RegExp(`=${expected}/`));
+    }
+  }));
+
+for (const client of ["auto", "sdk"])
+  test(`AWS, client ${client}: the credentials file is read again after ExpiredToken`, () =>
+    inFolder(async (home) => {
+      const file = join(home, "credentials");
+      writeFileSync(file, profile("default", "OLD"));
+      await using s3 = await startTokenServer(({ headers }) => {
+        if (String(headers["authorization"]).includes("=NEW/")) return denied();
+        writeFileSync(file, profile("default", "NEW"));
+        return new Response("<Error><Code>ExpiredToken</Code></Error>", { status: 400 });
+      });
+      await listLabels(`s3://logs?region=us-east-1&endpoint=${s3.url}`, home, {
+        AWS_SHARED_CREDENTIALS_FILE: file,
+        LOKITS_S3_CLIENT: client,
+      });
+      assert.match(String(s3.requests.at(-1)?.headers["authorization"]), /=NEW\//);
+    }));
+
+function cloudEnvironment(metadata: string, bucket: string) {
+  return {
+    GCE_METADATA_HOST: new URL(metadata).host,
+    AZURE_POD_IDENTITY_AUTHORITY_HOST: metadata,
+    AZURE_STORAGE_CONNECTION_STRING: `AccountName=a;BlobEndpoint=${bucket}/a`,
+  };
+}
+
+test("GCS and Azure: metadata services and this machine bypass the proxy", () =>
+  inFolder(async (home) => {
+    await using proxy = await startTokenServer(denied);
+    await using metadata = await startTokenServer(() => ({ access_token: "machine" }));
+    await using bucket = await startTokenServer(denied);
+    const env = {
+      ...cloudEnvironment(metadata.url, bucket.url),
+      http_proxy: proxy.url,
+      no_proxy: ".internal",
+    };
+    for (const store of [`gs://logs?endpoint=${bucket.url}`, "azure://logs"]) {
+      const { stderr } = await listLabels(store, home, env);
+      assert.equal(
+        bucket.requests.splice(0)[0]?.headers["authorization"],
+        "Bearer machine",
+        stderr,
+      );
+    }
+    assert.deepEqual(proxy.requests, []);
+  }));
+
+test("outside the cloud, the error names the ways to sign in, and az login is one", () =>
+  inFolder(async (home) => {
+    using silent = Bun.serve({
+      port: 0,
+      hostname: "127.0.0.1",
+      fetch: () => new Promise<Response>(() => {}),
+    });
+    await using bucket = await startTokenServer(denied);
+    const azure = await listLabels(
+      "azure://logs",
+      home,
+      cloudEnvironment(silent.url.href, bucket.url),
+    );
+    assert.match(azure.stderr, /az login.*AZURE_STORAGE_KEY/);
+    const env = cloudEnvironment(`http://127.0.0.1:${await freePort()}`, bucket.url);
+    const google = await listLabels(`gs://logs?endpoint=${bucket.url}`, home, env);
+    assert.match(google.stderr, /gcloud auth.*GOOGLE_APPLICATION_CREDENTIALS/);
+    const script = `#!/bin/sh\nprintf '{"accessToken":"%s","expires_on":9999999999}' "$*"\n`;
+    writeFileSync(join(home, "az"), script, { mode: 0o755 });
+    await listLabels("azure://logs", home, env);
+    assert.equal(
+      bucket.requests[0]?.headers["authorization"],
+      "Bearer account get-access-token --output json --resource https://storage.azure.com/",
+    );
+  }));

@@ -1,0 +1,83 @@
+/** Resolves AWS and Azure credentials for object stores and remote write. */
+
+import { readFile } from "node:fs/promises";
+import { azureTokens, type TokenIdentity } from "../../adapters/objstore/azure/credentials.ts";
+import type { AwsIdentity } from "../../adapters/objstore/s3-sdk/credentials.ts";
+import { TOKEN_TIMEOUT_MS, type TokenSource } from "../../adapters/objstore/token.ts";
+import { systemClock as clock } from "../../adapters/runtime/bun/clock.ts";
+import type { Transport } from "../../core/lib/net/transport.ts";
+import {
+  type AwsCredentials,
+  staticCredentials,
+} from "../../core/storage/objstore/s3-credentials.ts";
+import type { StaticKeys } from "../../core/storage/objstore/s3-url.ts";
+import { trustSystemAuthorities } from "./ca-certificates.ts";
+import { fetchWithTransport, systemFetch } from "./network.ts";
+import { resolveProxy } from "./proxy.ts";
+
+type Env = Readonly<Record<string, string | undefined>>;
+
+/** `tls` applies to STS. The SDK is loaded only when static keys are not enough. */
+export async function awsCredentials(
+  identity: AwsIdentity,
+  env: Env,
+  tls: Transport["tls"] = {},
+): Promise<AwsCredentials> {
+  const keys = identity.keys ?? (identity.profile ? undefined : readEnvironmentKeys(env));
+  if (keys !== undefined && !identity.roleArn) return staticCredentials(keys);
+  const { chainCredentials } = await import("../../adapters/objstore/s3-sdk/credentials.ts");
+  const sts =
+    identity.stsEndpoint ||
+    env["AWS_ENDPOINT_URL_STS"] ||
+    env["AWS_ENDPOINT_URL"] ||
+    `https://sts.${identity.region}.amazonaws.com`;
+  await trustSystemAuthorities(sts);
+  const proxy = resolveProxy(new URL(sts), env);
+  return chainCredentials({ ...identity, keys }, { tls, ...(proxy && { proxy }) }, clock);
+}
+
+/** As in the Go SDK, these come first, even with AWS_PROFILE. */
+function readEnvironmentKeys(env: Env): StaticKeys | undefined {
+  const id = env["AWS_ACCESS_KEY_ID"] || env["AWS_ACCESS_KEY"];
+  const secret = env["AWS_SECRET_ACCESS_KEY"] || env["AWS_SECRET_KEY"];
+  const token = env["AWS_SESSION_TOKEN"];
+  if (!id || !secret) return undefined;
+  return { accessKeyId: id, secretAccessKey: secret, ...(token && { sessionToken: token }) };
+}
+
+/** Throws BadRequest. */
+export function azureCredentials(
+  identity: TokenIdentity,
+  env: Env,
+  resource?: string,
+): TokenSource {
+  const host = env["AZURE_POD_IDENTITY_AUTHORITY_HOST"] || "http://169.254.169.254";
+  const deps = {
+    clock,
+    env,
+    fetch: systemFetch,
+    metadataFetch: fetchWithTransport,
+    runCli: (args: readonly string[]) => runAzureCli(args, env),
+    readFile: (path: string) => readFile(path, "utf8"),
+    metadataUrl: host.replace(/\/$/, ""),
+  };
+  return azureTokens(identity, deps, resource);
+}
+
+async function runAzureCli(args: readonly string[], env: Env): Promise<string> {
+  const { execFile } = await import("node:child_process");
+  // On Windows az is a batch file, and the shell would look for it in the current directory first.
+  const windows = process.platform === "win32" && { shell: true, cwd: env["SystemRoot"] };
+  return await new Promise((resolve, reject) => {
+    execFile(
+      "az",
+      args,
+      { env, timeout: TOKEN_TIMEOUT_MS, ...windows },
+      (error, stdout, stderr) => {
+        if (error === null) resolve(stdout);
+        else if (error.code === "ENOENT") reject(new Error("not installed"));
+        else reject(new Error(stderr.trim().split("\n")[0] || error.message));
+      },
+    );
+  });
+}

@@ -1,0 +1,168 @@
+/**
+ * An HTTP client configured by Prometheus' `http_config`: authentication, TLS and proxy. Secret
+ * files are reread for each request.
+ */
+
+import { readFileSync } from "node:fs";
+import { unescape as decoded } from "node:querystring";
+import { TOKEN_TIMEOUT_MS, tokenOf } from "../../adapters/objstore/token.ts";
+import { systemClock } from "../../adapters/runtime/bun/clock.ts";
+import { asString } from "../../core/agent/config/values.ts";
+import { decodeTextFile } from "../../core/config/decode-text-file.ts";
+import type { Item } from "../../core/config/value.ts";
+import { unlessAborted } from "../../core/lib/concurrency/unless-aborted.ts";
+import type { Transport } from "../../core/lib/net/transport.ts";
+import { type Issued, Renewed } from "../../core/storage/objstore/renewed.ts";
+import { fetchWithTransport } from "./network.ts";
+import { resolveProxy } from "./proxy.ts";
+
+/** Returns the setting `key`, or else the content of the file named by `<key>_file`. */
+export function readSecret(settings: Item, key: string): string {
+  const [inline, file] = [asString(settings[key]), asString(settings[`${key}_file`])];
+  return inline !== "" || file === "" ? inline : decodeTextFile(file, readFileSync(file)).trim();
+}
+
+function encodeBasicAuth(user: string, password: string): string {
+  return `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}`;
+}
+
+export class HttpClient {
+  readonly #http: Item;
+  readonly #prefix: string;
+  readonly #token = new Renewed(systemClock, () => this.#issueToken());
+  /** Whether the token service wants the secret in the form and not in the header. */
+  #isSecretInForm = false;
+
+  /**
+   * `prefix` is prepended to setting keys, such as `oauth2.` for the token endpoint. Throws if a
+   * file is missing.
+   */
+  constructor(http: Item, prefix = "") {
+    this.#http = http;
+    this.#prefix = prefix;
+    const { cert, key } = this.tls();
+    if ((cert === undefined) !== (key === undefined))
+      throw new Error("tls_config needs both cert_file and key_file");
+    const authKeys = ["basic_auth.username", "basic_auth.username_file", "authorization.type"];
+    const isBasic = authKeys.slice(0, 2).some((key) => this.#text(key) !== "");
+    const isBearer = this.#secret("bearer_token") !== "" || this.#text("authorization.type") !== "";
+    const isOauth = this.#text("oauth2.client_id") !== "";
+    if ([isBasic, isBearer, isOauth].filter(Boolean).length > 1) {
+      throw new Error(
+        "at most one of basic_auth, authorization, bearer_token & oauth2 must be configured",
+      );
+    }
+  }
+
+  /** Rejects on a network error. The caller must follow redirects. */
+  async fetch(address: string, init: RequestInit): Promise<Response> {
+    const parsed = new URL(address);
+    const urlAuth = parsed.username
+      ? encodeBasicAuth(decoded(parsed.username), decoded(parsed.password))
+      : undefined;
+    [parsed.username, parsed.password] = ["", ""];
+    const url = parsed.href;
+    const authorization = (await this.authorization(init.signal ?? null)) ?? urlAuth;
+    const headers = new Headers(init.headers);
+    if (authorization !== undefined) headers.set("Authorization", authorization);
+    const request = { redirect: "manual" as const, ...init, ...this.#transport(url), headers };
+    const response = await fetchWithTransport(url, request);
+    if (response.status === 401 && authorization !== undefined) this.#token.expired(authorization);
+    return response;
+  }
+
+  tls() {
+    return {
+      ...this.#pem("ca", "tls_config.ca"),
+      ...this.#pem("cert", "tls_config.cert"),
+      ...this.#pem("key", "tls_config.key"),
+      ...(this.#http[`${this.#prefix}tls_config.insecure_skip_verify`] === true && {
+        rejectUnauthorized: false,
+      }),
+      ...(this.#text("tls_config.server_name") !== "" && {
+        serverName: this.#text("tls_config.server_name"),
+      }),
+    };
+  }
+
+  #transport(url: string): Transport {
+    const [tls, proxyUrl, noProxy] = [this.tls(), this.#text("proxy_url"), this.#text("no_proxy")];
+    const usesEnvironment = this.#http[`${this.#prefix}proxy_from_environment`] === true;
+    const proxyEnv = usesEnvironment
+      ? process.env
+      : { HTTP_PROXY: proxyUrl, HTTPS_PROXY: proxyUrl, NO_PROXY: noProxy };
+    const proxy =
+      proxyUrl !== "" && noProxy === "" ? proxyUrl : resolveProxy(new URL(url), proxyEnv);
+    return {
+      ...(Object.keys(tls).length > 0 && { tls }),
+      ...(proxy !== undefined && { proxy }),
+    };
+  }
+
+  async authorization(signal: AbortSignal | null): Promise<string | undefined> {
+    const user = this.#secret("basic_auth.username");
+    if (user !== "") return encodeBasicAuth(user, this.#secret("basic_auth.password"));
+    const credentials = this.#secret("authorization.credentials");
+    if (credentials !== "") return `${this.#text("authorization.type") || "Bearer"} ${credentials}`;
+    const bearer = this.#secret("bearer_token");
+    if (bearer !== "") return `Bearer ${bearer}`;
+    if (this.#text("oauth2.client_id") === "") return undefined;
+    const token = await (signal ? unlessAborted(signal, this.#token.get()) : this.#token.get());
+    signal?.throwIfAborted();
+    return token;
+  }
+
+  /**
+   * Runs the client credentials grant (RFC 6749 §4.4). Tries the secret in the header and in the
+   * form, starting with whichever worked last.
+   */
+  async #issueToken(): Promise<Issued<string>> {
+    let response = await this.#requestToken(this.#isSecretInForm);
+    if (!response.ok) {
+      await response.body?.cancel();
+      response = await this.#requestToken(!this.#isSecretInForm);
+      if (response.ok) this.#isSecretInForm = !this.#isSecretInForm;
+    }
+    if (!response.ok)
+      throw new Error(
+        `oauth2: cannot fetch token: ${response.status} from ${this.#text("oauth2.token_url")}`,
+      );
+    const { token, lifeMs } = tokenOf((await response.json()) as Record<string, unknown>);
+    return { value: `Bearer ${token}`, lifeMs };
+  }
+
+  async #requestToken(isSecretInForm: boolean): Promise<Response> {
+    const id = this.#text("oauth2.client_id");
+    const secret = this.#secret("oauth2.client_secret");
+    const url = this.#text("oauth2.token_url");
+    const scopes = this.#http["oauth2.scopes"];
+    const endpointParams = this.#http["oauth2.endpoint_params"];
+    const form = new URLSearchParams({
+      grant_type: "client_credentials",
+      ...(Array.isArray(scopes) && { scope: scopes.join(" ") }),
+      ...(typeof endpointParams === "object" && (endpointParams as Record<string, string>)),
+      ...(isSecretInForm && { client_id: id, client_secret: secret }),
+    });
+    return await new HttpClient(this.#http, "oauth2.").fetch(url, {
+      method: "POST",
+      body: form,
+      signal: AbortSignal.timeout(TOKEN_TIMEOUT_MS),
+      headers: isSecretInForm
+        ? {}
+        : { Authorization: encodeBasicAuth(encodeURIComponent(id), encodeURIComponent(secret)) },
+    });
+  }
+
+  #pem(name: "ca" | "cert" | "key", key: string): Partial<Record<typeof name, string>> {
+    const text = this.#secret(key);
+    return text === "" ? {} : { [name]: text };
+  }
+
+  #secret(key: string): string {
+    return readSecret(this.#http, this.#prefix + key);
+  }
+
+  #text(key: string): string {
+    return asString(this.#http[this.#prefix + key]);
+  }
+}

@@ -1,0 +1,32 @@
+/** The memory of this process, and its limit: its control group's, its address space's or the machine's memory. */
+
+import { totalmem } from "node:os";
+import { collectGarbage } from "../../adapters/runtime/bun/garbage.ts";
+import type { ProcessMemory } from "../../core/ports/process-memory.ts";
+import { cgroupMemory, readIfPresent } from "./cgroup.ts";
+
+/** Bytes: the least of what the control group, `ulimit -v` and the machine allow. */
+export function memoryLimit(
+  readText: (path: string) => string | undefined = readIfPresent,
+): number {
+  return Math.min(totalmem(), addressSpaceLeft(readText), cgroupMemory(readText));
+}
+
+/** As the process was at its start: what `ulimit -v` bounds is mostly addresses that no memory lies behind. */
+export function processMemory(): ProcessMemory {
+  return {
+    limit: memoryLimit(),
+    used: () => process.memoryUsage.rss(),
+    collect: collectGarbage,
+  };
+}
+
+/** What the process has, and what `ulimit -v` lets it have beside the addresses that it took already. */
+function addressSpaceLeft(readText: (path: string) => string | undefined): number {
+  const bytes = /^Max address space +(\d+)/m.exec(readText("/proc/self/limits") ?? "")?.[1];
+  if (bytes === undefined) return Number.POSITIVE_INFINITY;
+  const status = readText("/proc/self/status") ?? "";
+  const kib = (name: string) => Number(new RegExp(`^${name}:\\s+(\\d+)`, "m").exec(status)?.[1]);
+  const left = Number(bytes) - 1024 * (kib("VmSize") - kib("VmRSS"));
+  return left > 0 ? left : Number.POSITIVE_INFINITY;
+}

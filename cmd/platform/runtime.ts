@@ -1,0 +1,26 @@
+/** What this runtime gives: clock, codecs, byte search, chance. The binary runs on Bun; core does not care. */
+import { bunSearch } from "../../adapters/runtime/bun/byte-search.ts";
+import { systemClock } from "../../adapters/runtime/bun/clock.ts";
+import { bunCodecs } from "../../adapters/runtime/bun/codecs.ts";
+import { systemRandom } from "../../adapters/runtime/bun/random.ts";
+import type { ByteSearch } from "../../core/ports/byte-search.ts";
+import type { Clock, Random } from "../../core/ports/clock.ts";
+import type { Codecs } from "../../core/ports/codecs.ts";
+import type { TaskWorkers } from "../../core/query/engine/exchange/tasks.ts";
+import { queryWorkers } from "./workers.ts";
+
+export interface Runtime {
+  readonly clock: Clock;
+  readonly codecs: Codecs;
+  readonly search: ByteSearch;
+  readonly random: Random;
+  readonly workers: TaskWorkers;
+}
+
+const tools = { clock: systemClock, codecs: bunCodecs, search: bunSearch };
+
+export const runtime: Runtime = {
+  ...tools,
+  random: systemRandom,
+  workers: queryWorkers(tools),
+};

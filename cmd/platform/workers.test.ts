@@ -1,0 +1,93 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { Threads } from "../../adapters/runtime/bun/threads.ts";
+import { labelsOf } from "../../core/lib/labels/labels.ts";
+import { inlineExchange } from "../../core/query/engine/exchange/run-task.ts";
+import { sharedTask } from "../../core/query/engine/exchange/shared-task.ts";
+import type { TaskWorkers } from "../../core/query/engine/exchange/tasks.ts";
+import {
+  ask,
+  EPOCH,
+  MEMORY,
+  querierOf,
+  SECOND,
+} from "../../core/server/routes/testing/kept-lines.ts";
+import { Random } from "../../core/sim/random.ts";
+import { program } from "../testing/process.ts";
+import { runtime } from "./runtime.ts";
+import { startOnDemand } from "./workers.ts";
+
+const QUERIES = [
+  '{app="x"} |= "level=warn"',
+  '{app="x"} | logfmt | v > 80 | trace="t1"',
+  'sum by (level, trace) (count_over_time({app="x"} | logfmt [15s]))',
+  'quantile_over_time(0.9, {app="x"} | logfmt | unwrap v [30s]) by (level)',
+  'last_over_time({app="x"} | logfmt | unwrap v [10s]) by (level)',
+];
+
+/** Each task claims this size, so that small inputs reach the threshold. */
+const TASK_BYTES = 2 << 20;
+
+test("threads that start in the middle of a query do not change its result", async () => {
+  const threads: TaskWorkers = new Threads({
+    program: fileURLToPath(new URL("../thread.ts", import.meta.url)),
+    width: 2,
+    sentAs: sharedTask,
+  });
+  for (let seed = 1; seed <= 30; seed++) {
+    const random = new Random(seed);
+    const entries = Array.from({ length: 200 }, (_, n) => ({
+      labels: labelsOf({ app: "x", pod: `${random.int(0, 7)}` }),
+      time: EPOCH + BigInt(random.int(0, 60)) * SECOND,
+      line: `n=${n} v=${random.int(-9, 99)} level=${random.pick(["info", "warn", "error"])}`,
+      metadata: labelsOf({ trace: random.pick(["", "t0", "t1"]) }),
+    }));
+    const tasks = { here: 0, threads: 0 };
+    const counted = (where: keyof typeof tasks, workers: TaskWorkers): TaskWorkers => ({
+      width: workers.width,
+      run: (task, signal) => {
+        tasks[where]++;
+        return workers.run(task, signal);
+      },
+    });
+    const localTasks = random.int(1, 4);
+    const { width, run } = startOnDemand(
+      counted("here", inlineExchange(runtime)).run,
+      counted("threads", threads),
+      localTasks * TASK_BYTES,
+    );
+    const flushed = random.int(0, 10);
+    const cut = { ...MEMORY, blockSize: 150, targetSize: 400, flushed, twice: random.chance(0.5) };
+    const querier = await querierOf(entries, cut, 300, () => ({
+      width,
+      run: (task, signal) => run({ ...task, lineBytes: TASK_BYTES }, signal),
+    }));
+    const query = QUERIES[seed % QUERIES.length]!;
+    const options = { direction: random.pick(["forward", "backward"] as const) };
+    const expected = await ask(await querierOf(entries, MEMORY), query, options);
+    assert.deepEqual(await ask(querier, query, options), expected, `seed ${seed}`);
+    assert.equal(tasks.here, localTasks, `seed ${seed}`);
+    assert.ok(tasks.threads > 0, `seed ${seed}`);
+  }
+});
+
+test("LOKITS_THREAD_START_BYTES must be a whole number, or blank", () => {
+  const [command, ...args] = program();
+  const run = (value: string) =>
+    spawnSync(command!, [...args, "fmt"], {
+      input: '{a="b"}',
+      encoding: "utf8",
+      env: { ...process.env, LOKITS_THREAD_START_BYTES: value },
+    });
+  for (const value of ["32MB", "-1"]) {
+    const { status, stderr } = run(value);
+    assert.match(
+      stderr,
+      /^lokits: invalid value for the variable LOKITS_THREAD_START_BYTES: .*\n$/,
+    );
+    assert.equal(status, 2);
+  }
+  for (const value of ["", "0"]) assert.equal(run(value).status, 0);
+});

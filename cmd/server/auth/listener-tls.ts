@@ -1,0 +1,43 @@
+/** The TLS settings of an HTTP listener. */
+import type { FrontTls } from "../../../adapters/runtime/bun/tls-front.ts";
+import type { Config } from "../../../core/config/config.ts";
+import { type ListenerBlock, tlsCiphers, tlsVersionMin } from "../../../core/config/tls.ts";
+import type { ReadText } from "../../../core/server/auth/reload.ts";
+
+export function speaksTls(config: Pick<Config, "text">, block: ListenerBlock = "server"): boolean {
+  return ["cert", "cert_file"].some(
+    (name) => config.text(`${block}.http_tls_config.${name}`) !== "",
+  );
+}
+
+/** For who has to mend it. */
+export function tlsKeys(config: Config, block: ListenerBlock = "server"): string {
+  const files = ["cert_file", "key_file", "client_ca_file"].flatMap((name) => {
+    const file = config.text(`${block}.http_tls_config.${name}`);
+    return file === "" ? [] : [`${name} ${file}`];
+  });
+  return files.length === 0
+    ? `${block}.http_tls_config`
+    : `${block}.http_tls_config (${files.join(", ")})`;
+}
+
+export async function readTls(
+  config: Pick<Config, "text">,
+  read: ReadText,
+  block: ListenerBlock = "server",
+): Promise<FrontTls> {
+  const text = async (name: string) => {
+    const file = config.text(`${block}.http_tls_config.${name}_file`);
+    return file === "" ? config.text(`${block}.http_tls_config.${name}`) : await read(file);
+  };
+  const mode = config.text(`${block}.http_tls_config.client_auth_type`);
+  const areRequired = mode === "RequireAndVerifyClientCert";
+  const areTaken = areRequired || mode === "VerifyClientCertIfGiven";
+  return {
+    cert: await text("cert"),
+    key: await text("key"),
+    clients: areTaken ? { authority: await text("client_ca"), areRequired } : undefined,
+    versionMin: tlsVersionMin(config.text(`${block}.tls_min_version`)) ?? "TLSv1.2",
+    ciphers: tlsCiphers(config.text(`${block}.tls_cipher_suites`))?.join(":"),
+  };
+}

@@ -1,0 +1,108 @@
+/** The ports on which a configuration serves unauthenticated callers. */
+
+import type { Config } from "../../../core/config/config.ts";
+import { rolesOf } from "../../../core/config/targets.ts";
+import { hasClusterSecret, signsIn } from "../../../core/config/validate-auth.ts";
+import { isLoopback } from "../../../core/lib/net/addresses.ts";
+import { RING_KEYS, type RingName } from "../../../core/ports/ring.ts";
+import { ringHome } from "../../../core/server/settings/ring-settings.ts";
+import { joinHost } from "../cluster/member-address.ts";
+import { sharesRings } from "../cluster/rings.ts";
+import { bindHosts, includesPeer, resolveSeeds } from "../cluster/seeds.ts";
+import { closedWhileSingle, hasGossipMtls, hasGrpcMtls } from "./cluster-auth.ts";
+
+export interface OpenPort {
+  readonly protocol: "HTTP" | "gRPC" | "gossip";
+  /** `host:port` of the listener. */
+  readonly address: string;
+  /** Whether only this machine can connect. */
+  readonly isLoopback: boolean;
+  /** The setting that closes the port. */
+  readonly fix: string;
+}
+
+/** Includes the ports of a process that cannot be shown to be single, such as one whose seeds do not resolve here. */
+export async function unauthenticatedPorts(config: Config): Promise<OpenPort[]> {
+  const members = (await isSingle(config)) ? [] : openMemberPorts(config);
+  const clientAuth = config.text("server.http_tls_config.client_auth_type");
+  if (signsIn(config) || clientAuth === "RequireAndVerifyClientCert") return members;
+  const http = listener(
+    config.text("server.http_listen_address"),
+    config.number("server.http_listen_port"),
+  );
+  return [
+    { protocol: "HTTP", ...http, fix: "add an auth block with users, tokens, jwt or certificates" },
+    ...members,
+  ];
+}
+
+/** For start and `-verify-config`. A configuration that asks for no authentication gets no warning. */
+export async function openPortWarnings(config: Config): Promise<string[]> {
+  if (!signsIn(config) && !hasClusterSecret(config)) return [];
+  const warning = memberPortsWarning(config);
+  if (warning === undefined) return [];
+  if (await isSingle(config)) return closedSeedWarnings(config);
+  return [closedWhileSingle(config) ? `once this process has peers, ${warning}` : warning];
+}
+
+/** Replication suggests that this is the seed of a cluster, whose other members would be locked out. */
+function closedSeedWarnings(config: Config): string[] {
+  const factor = config.number("ingester.lifecycler.ring.replication_factor");
+  if (factor <= 1) return [];
+  return [
+    `replication_factor is ${factor}, but with an auth block and no other member in memberlist.join_members this is a single process: it refuses peers and serves alone. ` +
+      "For a cluster, list another member in memberlist.join_members, set cluster_auth.secret on every member, or set cluster_auth.mode: open. " +
+      "For a single process, set replication_factor: 1",
+  ];
+}
+
+export function memberPortsWarning(config: Config): string | undefined {
+  const ports = openMemberPorts(config);
+  if (ports.length === 0) return undefined;
+  const names = ports.map(({ protocol, address }) => `${protocol} ${address}`).join(", ");
+  return `these ports serve callers without authentication, which exposes the logs of all tenants: ${names}; ${ports[0]!.fix}`;
+}
+
+async function isSingle(config: Config): Promise<boolean> {
+  if (!closedWhileSingle(config) || ringHome(config, "ingester")?.store !== "memberlist")
+    return false;
+  const { addresses, failures } = await resolveSeeds(config);
+  return failures.length === 0 && !(await includesPeer(config, addresses));
+}
+
+function openMemberPorts(config: Config): OpenPort[] {
+  const targets = config
+    .text("target")
+    .split(",")
+    .map((name) => name.trim());
+  const hasSecret = hasClusterSecret(config);
+  if (targets.includes("gateway") || (hasSecret && config.text("cluster_auth.mode") === "enforce"))
+    return [];
+  const fix = hasSecret
+    ? "set cluster_auth.mode to enforce once every member runs with send"
+    : "set cluster_auth.secret or cluster_auth.secret_file on every member (see cluster_auth.mode for a rolling restart), or use mutual TLS";
+  const ports: OpenPort[] = [];
+  const isShared = sharesRings(config);
+  if ((isShared || !rolesOf(targets).includes("distributor")) && !hasGrpcMtls(config)) {
+    const grpc = listener(
+      config.text("server.grpc_listen_address"),
+      config.number("server.grpc_listen_port"),
+    );
+    ports.push({ protocol: "gRPC", ...grpc, fix });
+  }
+  const rings = Object.keys(RING_KEYS) as RingName[];
+  const gossips = isShared && rings.some((name) => ringHome(config, name)?.store === "memberlist");
+  if (gossips && !hasGossipMtls(config)) {
+    const port = config.number("memberlist.bind_port");
+    for (const host of bindHosts(config))
+      ports.push({ protocol: "gossip", ...listener(host, port), fix });
+  }
+  return ports;
+}
+
+function listener(host: string, port: number) {
+  return {
+    address: joinHost(host || "0.0.0.0", port),
+    isLoopback: host === "localhost" || isLoopback(host),
+  };
+}

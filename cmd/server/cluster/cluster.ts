@@ -1,0 +1,161 @@
+/** What this process has of a cluster: gossip, rings, its places in them, and calls to other processes. */
+
+import { recordRingMetrics } from "../../../core/cluster/ring/metrics.ts";
+import { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
+import type { Role } from "../../../core/config/targets.ts";
+import { Bug } from "../../../core/model/errors.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
+import type { RingName } from "../../../core/ports/ring.ts";
+import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
+import type { Route } from "../../../core/server/http/route.ts";
+import { memberlistRoutes } from "../../../core/server/routes/memberlist-routes.ts";
+import { usesSchedulerRing } from "../../../core/server/settings/queue-config.ts";
+import { isWhole } from "../../../core/server/settings/ring-settings.ts";
+import type { Metrics } from "../../../core/server/telemetry/metrics.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { closedWhileSingle, clusterAuth } from "../auth/cluster-auth.ts";
+import { memberPortsWarning } from "../auth/open-ports.ts";
+import type { AppSettings } from "../config.ts";
+import type { Gossip } from "./gossip.ts";
+import { grpcDialer, serveGrpc } from "./grpc.ts";
+import { PeerHistory } from "./peer-history.ts";
+import { openRings, type Rings, sharesRings } from "./rings.ts";
+
+export interface Cluster {
+  readonly rings: Rings;
+  /** Ingesters and pattern ingesters by their addresses. */
+  readonly peers: PeerPool;
+  readonly routes: readonly Route[];
+  /** Undefined where nobody else can know of this process. */
+  serve(handlers: RpcHandlers): Promise<RpcListener | undefined>;
+  close(): Promise<void>;
+}
+
+interface ClusterTold {
+  readonly journal: Journal;
+  readonly meter: Metrics;
+  readonly roles: readonly Role[];
+  readonly signal: AbortSignal;
+}
+
+const NO_CALLS: RpcDialer = {
+  connect: (address) => {
+    throw new Bug(`a process that is alone calls ${address}`);
+  },
+};
+
+export async function openCluster(settings: AppSettings, told: ClusterTold): Promise<Cluster> {
+  const { config } = settings.loaded;
+  const { journal, roles } = told;
+  const isShared = roles.length > 0 && sharesRings(config);
+  const auth = await clusterAuth(config);
+  const peersFound = () => {
+    const warning = auth.peersFound() && memberPortsWarning(config);
+    if (warning) journal.log("warn", `this process has peers, so ${warning}`);
+  };
+  const folder = settings.ingester.wal.enabled
+    ? settings.walDir
+    : settings.dataDir || settings.walDir;
+  const history =
+    isShared && roles.includes("ingester") ? new PeerHistory(folder, journal) : undefined;
+  const mayStartAlone = isWhole(roles) && history?.hadPeers === false;
+  const stores = isShared
+    ? await (await import("./ring-stores.ts")).openRingStores(
+        config,
+        { ...told, peersFound },
+        mayStartAlone,
+      )
+    : undefined;
+  const gossip = stores?.gossip;
+  const rings = openRings(config, stores?.store, journal, history);
+  history?.watch(
+    rings.ring("ingester"),
+    rings.place("ingester").id,
+    rings.config("ingester").lookup.replicationFactor,
+  );
+  if (stores !== undefined && closedWhileSingle(config)) {
+    watchForPeers(rings, peersFound);
+    if (auth.requiresToken())
+      journal.log(
+        "info",
+        "single process with an auth block: other members need cluster_auth.secret, or cluster_auth.mode: open, to join it",
+      );
+  }
+  // The ingester joins by itself, when it has read its log.
+  const places = placesOf(settings, roles).map((name) => rings.place(name));
+  await Promise.all(places.map((place) => place.join()));
+  const called: RingName[] = config.bool("pattern_ingester.enabled")
+    ? ["ingester", "pattern-ingester"]
+    : ["ingester"];
+  const addresses = () =>
+    called.flatMap((name) => rings.ring(name).instances()).map(({ address }) => address);
+  // A ring in Consul or etcd is followed from its first read, which finds it empty.
+  for (const name of called) rings.members(name);
+  const peers = new PeerPool({
+    dialer: isShared ? await grpcDialer(config, "ingester_client.grpc_client_config") : NO_CALLS,
+    clock: runtime.clock,
+    checkMs: config.bool("ingester_client.pool_config.health_check_ingesters")
+      ? config.ms("ingester_client.pool_config.client_cleanup_period")
+      : 0,
+    checkTimeoutMs: config.ms("ingester_client.pool_config.remote_timeout"),
+    wanted: () => new Set(addresses()),
+  });
+  // Pushes and queries that are under way at a stop still need them.
+  const ending = new AbortController();
+  void peers.run(ending.signal);
+  if (isShared) told.meter.onPrint((meter) => gaugeCluster(meter, rings, gossip));
+  return {
+    ...{ rings, peers },
+    routes: gossip === undefined ? [] : memberlistRoutes(gossip, runtime.clock),
+    serve: async (handlers) =>
+      isShared || !roles.includes("distributor")
+        ? await serveGrpc(config, handlers, told)
+        : undefined,
+    close: async () => {
+      ending.abort();
+      await Promise.all(places.map((place) => place.leave()));
+      await stores?.close();
+    },
+  };
+}
+
+/** Unauthenticated callers cannot enter a closed ring, so a peer in it came through Consul, etcd or mutual TLS. */
+function watchForPeers(rings: Rings, found: () => void): void {
+  const ring = rings.ring("ingester");
+  const check = () => {
+    if (ring.instances().some(({ id }) => id !== rings.place("ingester").id)) found();
+  };
+  ring.watch(check);
+  check();
+}
+
+function gaugeCluster(meter: Meter, rings: Rings, gossip: Gossip | undefined): void {
+  if (gossip !== undefined) {
+    meter.gauge("loki_memberlist_client_cluster_members_count", gossip.member.nodes().length);
+    meter.gauge("loki_memberlist_client_cluster_node_health_score", gossip.member.healthScore);
+    meter.gauge("loki_memberlist_client_kv_store_count", gossip.store.keys().length);
+  }
+  const nowMs = runtime.clock.nowMs();
+  for (const name of new Set<RingName>(["ingester", ...rings.places().keys()])) {
+    const { heartbeatTimeoutMs } = rings.config(name).lookup;
+    recordRingMetrics(meter, name, rings.members(name), { nowMs, heartbeatTimeoutMs });
+  }
+}
+
+/** The rings that a process joins, but for the ingesters'. Others call it for the work of each. */
+export function placesOf({ loaded: { config } }: AppSettings, roles: readonly Role[]): RingName[] {
+  const isGlobal = config.text("limits_config.ingestion_rate_strategy") === "global";
+  return [
+    ...(roles.includes("distributor") && isGlobal ? (["distributor"] as const) : []),
+    ...(roles.includes("compactor") ? (["compactor"] as const) : []),
+    ...((isWhole(roles) && config.bool("query_scheduler.use_scheduler_ring")) ||
+    (roles.includes("query-scheduler") && usesSchedulerRing(config))
+      ? (["query-scheduler"] as const)
+      : []),
+    ...((isWhole(roles) || roles.includes("index-gateway")) &&
+    config.text("index_gateway.mode") === "ring"
+      ? (["index-gateway"] as const)
+      : []),
+  ];
+}

@@ -1,0 +1,176 @@
+/** `memberlist`: this process as a member of the cluster, and what all members know. */
+
+import { hostname, networkInterfaces } from "node:os";
+import { openTcpTransport } from "../../../adapters/cluster/memberlist/tcp.ts";
+import { Envelope } from "../../../core/cluster/memberlist/envelope.ts";
+import {
+  type JoinDeps,
+  joinOnce,
+  joinWithRetry,
+  rejoinPeriodically,
+} from "../../../core/cluster/memberlist/join.ts";
+import { KeyValueStore } from "../../../core/cluster/memberlist/key-value-store.ts";
+import { GossipMember } from "../../../core/cluster/memberlist/member.ts";
+import { normalizePeerAddress } from "../../../core/cluster/memberlist/peer-address.ts";
+import { DSKIT_GOSSIP, type GossipSettings } from "../../../core/cluster/memberlist/settings.ts";
+import { GossipRingStore, ringCodec } from "../../../core/cluster/ring/gossip-store.ts";
+import type { Config } from "../../../core/config/config.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
+import type { RingStore } from "../../../core/ports/ring.ts";
+import { withKeysInError } from "../../platform/error-keys.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { clusterAuth } from "../auth/cluster-auth.ts";
+import { advertisable, joinHost } from "./member-address.ts";
+import { readMemberTls } from "./member-tls.ts";
+import { includesPeer, resolveSeeds } from "./seeds.ts";
+import { wildcardHost } from "./wildcard-host.ts";
+
+export interface Gossip {
+  readonly member: GossipMember;
+  readonly store: KeyValueStore;
+  readonly rings: RingStore;
+  /** Tells the others that this member goes, and closes. */
+  close(): Promise<void>;
+}
+
+export interface GossipTold {
+  readonly journal: Journal;
+  readonly meter: Meter;
+  /** Ends the search for others. */
+  readonly signal: AbortSignal;
+  /** Called whenever `join_members` resolves to another process, before it is contacted. */
+  readonly peersFound?: () => void;
+}
+
+/** Loki's members speak these versions of memberlist, and none of anything built on it. */
+const VERSIONS = [1, 5, 2, 0, 0, 0] as const;
+
+export async function openGossip(config: Config, told: GossipTold): Promise<Gossip> {
+  const { clock, random } = runtime;
+  const { journal, meter } = told;
+  const ms = (key: string) => config.ms(`memberlist.${key}`);
+  const codec = ringCodec(clock, ms("left_ingesters_timeout"));
+  const store = new KeyValueStore([codec], journal);
+  const auth = await clusterAuth(config);
+  const transport = await withKeysInError("memberlist.bind_addr, bind_port", () =>
+    openTransport(config),
+  );
+  const member = new GossipMember({
+    self: {
+      name: nodeName(config),
+      address: normalizePeerAddress(transport.address),
+      ...{ meta: new Uint8Array(), versions: VERSIONS },
+    },
+    settings: gossipSettings(config),
+    envelope: new Envelope({
+      ...auth.gossip,
+      label: config.text("memberlist.cluster_label"),
+      anyLabel: config.bool("memberlist.cluster_label_verification_disabled"),
+    }),
+    compress: config.bool("memberlist.compression_enabled"),
+    streamTimeoutMs: ms("stream_timeout"),
+    ...{ transport, application: store, clock, random, journal, meter },
+  });
+  store.setBroadcaster((broadcast) => member.broadcast(broadcast));
+  await join(config, member, { ...told, own: normalizePeerAddress(transport.address) });
+  return {
+    ...{ member, store, rings: new GossipRingStore(store, codec, clock) },
+    close: async () => {
+      await member.flushBroadcasts(ms("broadcast_timeout_for_local_updates_on_shutdown"));
+      await member.leave(ms("leave_timeout"));
+      await member.stop();
+    },
+  };
+}
+
+function gossipSettings(config: Config): GossipSettings {
+  const ms = (key: string) => config.ms(`memberlist.${key}`);
+  return {
+    ...DSKIT_GOSSIP,
+    gossipIntervalMs: ms("gossip_interval"),
+    gossipNodes: config.number("memberlist.gossip_nodes"),
+    gossipToDeadMs: ms("gossip_to_dead_nodes_time"),
+    deadReclaimMs: ms("dead_node_reclaim_time"),
+    retransmitFactor: config.number("memberlist.retransmit_factor"),
+    syncIntervalMs: ms("pull_push_interval"),
+  };
+}
+
+/** A process that is started again is another member: the old one may still count as alive. */
+function nodeName(config: Config): string {
+  const name = config.text("memberlist.node_name") || hostname();
+  if (!config.bool("memberlist.randomize_node_name")) return name;
+  const digits = runtime.random
+    .int(0, 2 ** 32)
+    .toString(16)
+    .padStart(8, "0");
+  return `${name}-${digits}`;
+}
+
+async function openTransport(config: Config) {
+  const hosts = config.list("memberlist.bind_addr");
+  const advertised = config.text("memberlist.advertise_addr");
+  const transport = await openTcpTransport({
+    hosts: hosts.length > 0 ? hosts : [await wildcardHost()],
+    port: config.number("memberlist.bind_port"),
+    dialTimeoutMs: config.ms("memberlist.packet_dial_timeout"),
+    writeTimeoutMs: config.ms("memberlist.packet_write_timeout"),
+    tls: await readMemberTls(config),
+  });
+  const bound = Number(transport.address.slice(transport.address.lastIndexOf(":") + 1));
+  // An address is often given for all that a process listens for; the port is this listener's unless it is given too.
+  const isPortGiven = !config.isDefault("memberlist.advertise_port");
+  const port = isPortGiven ? config.number("memberlist.advertise_port") : bound;
+  if (advertised !== "") transport.address = joinHost(advertised, port);
+  else if (/^(0\.0\.0\.0|\[::\]):/.test(transport.address))
+    transport.address = joinHost(privateAddress(), bound);
+  return transport;
+}
+
+/** The first address of this machine in a private network, else any, else its own. */
+function privateAddress(): string {
+  const all = advertisable(
+    Object.values(networkInterfaces())
+      .flatMap((addresses) => addresses ?? [])
+      .filter(({ internal, address }) => !internal && !address.startsWith("fe80:")),
+  );
+  return all.find((address) => PRIVATE.test(address)) ?? all[0] ?? "127.0.0.1";
+}
+
+const PRIVATE =
+  /^(10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.)/;
+
+async function join(
+  config: Config,
+  member: GossipMember,
+  { journal, signal, own, peersFound }: GossipTold & { readonly own: string },
+): Promise<void> {
+  const seeds = config.list("memberlist.join_members");
+  if (seeds.length === 0) return;
+  const parts: JoinDeps = {
+    find: async () => {
+      const { addresses, failures } = await resolveSeeds(config);
+      if (addresses.length === 0 && failures.length > 0) throw failures[0];
+      if (await includesPeer(config, addresses)) peersFound?.();
+      return addresses.filter((address) => address !== own);
+    },
+    join: (addresses) => member.join(addresses),
+    isMember: (address) => member.hasAliveMember(address),
+    settings: {
+      pauseMinMs: config.ms("memberlist.min_join_backoff"),
+      pauseMaxMs: config.ms("memberlist.max_join_backoff"),
+      triesMax: config.number("memberlist.max_join_retries"),
+      rejoinMs: config.ms("memberlist.rejoin_interval"),
+    },
+    ...{ clock: runtime.clock, journal, signal },
+  };
+  const isNeeded = config.bool("memberlist.abort_if_cluster_join_fails");
+  void rejoinPeriodically(parts);
+  if ((await joinOnce(parts)) > 0) return;
+  const { promise, reject } = Promise.withResolvers<void>();
+  const found = joinWithRetry(parts, reject);
+  // Where the cluster is needed for a start, the start waits for it.
+  if (isNeeded) await Promise.race([found, promise]);
+  else promise.catch(() => {});
+}

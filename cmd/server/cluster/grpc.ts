@@ -1,0 +1,115 @@
+/** gRPC as the configuration wants it: what this process serves to other roles, and how it calls them. */
+
+import { readFile } from "node:fs/promises";
+import type { Authenticate } from "../../../adapters/cluster/grpc/server.ts";
+import { handleUnary } from "../../../core/cluster/rpc/call.ts";
+import { MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
+import { HEALTH } from "../../../core/cluster/rpc/methods.ts";
+import type { Config } from "../../../core/config/config.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
+import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
+import { Throttle } from "../../../core/server/auth/throttle.ts";
+import { trustSystemAuthorities } from "../../platform/ca-certificates.ts";
+import { withKeysInError } from "../../platform/error-keys.ts";
+import { meteredHandlers } from "../../platform/request-metrics.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { clusterAuth, hasGrpcMtls } from "../auth/cluster-auth.ts";
+import { wildcardHost } from "./wildcard-host.ts";
+
+/** Whoever asks for the health of a process that answers hears that it serves. */
+const SERVING = handleUnary(HEALTH.check, async () => ({ status: 1 }));
+
+interface Telemetry {
+  readonly journal: Journal;
+  readonly meter: Meter;
+}
+
+export async function serveGrpc(
+  config: Config,
+  handlers: RpcHandlers,
+  telemetry: Telemetry,
+): Promise<RpcListener> {
+  const number = (key: string) => config.number(`server.${key}`);
+  const { listenGrpc } = await import("../../../adapters/cluster/grpc/server.ts");
+  const tls = await serverTls(config);
+  const hostname = config.text("server.grpc_listen_address") || (await wildcardHost());
+  const authenticate = await memberCheck(config, telemetry);
+  return await withKeysInError("server.grpc_listen_port", () =>
+    listenGrpc(meteredHandlers({ ...SERVING, ...handlers }, telemetry.meter), {
+      hostname,
+      port: number("grpc_listen_port"),
+      receiveBytesMax: number("grpc_server_max_recv_msg_size"),
+      sendBytesMax: number("grpc_server_max_send_msg_size"),
+      concurrentStreamsMax: number("grpc_server_max_concurrent_streams"),
+      tls,
+      authenticate,
+    }),
+  );
+}
+
+async function memberCheck(config: Config, { journal, meter }: Telemetry): Promise<Authenticate> {
+  const auth = await clusterAuth(config);
+  const logged = new Throttle({ failuresMax: 1, windowMs: 60_000 }, runtime.clock);
+  return (metadata, peer) => {
+    const token = metadata[MEMBER_HEADER];
+    if (!auth.requiresToken() || auth.verify(token)) return undefined;
+    const why =
+      token === undefined
+        ? "this port serves cluster members only: they need the same cluster_auth.secret"
+        : "invalid member token: cluster_auth.secret differs, or the clocks do by over 10 minutes";
+    meter.count("lokits_auth_failures_total", 1, { kind: "member" });
+    if (logged.recordFailure(peer) === 1) journal.log("warn", "gRPC call refused", { peer, why });
+    return why;
+  };
+}
+
+export async function serverTls(config: Config) {
+  const block = "server.grpc_tls_config";
+  const read = async (name: string) => {
+    const file = config.text(`${block}.${name}_file`);
+    const text = config.text(`${block}.${name}`);
+    if (file !== "") return readFile(file);
+    return text === "" ? undefined : new TextEncoder().encode(text);
+  };
+  const [cert, key, ca] = await Promise.all(["cert", "key", "client_ca"].map(read));
+  const isRequired = hasGrpcMtls(config);
+  // Half of the settings must not leave the port open to everybody.
+  if (isRequired && ca === undefined)
+    throw new Error(`${block}: client_auth_type needs client_ca_file`);
+  if ((isRequired || cert || key) && !(cert && key))
+    throw new Error(`${block} needs both cert_file and key_file`);
+  const clientCa = isRequired ? ca : undefined;
+  return cert === undefined || key === undefined ? undefined : { cert, key, clientCa };
+}
+
+/** `client` is the block of a client's settings, such as `ingester_client.grpc_client_config`. */
+export async function grpcDialer(config: Config, client: string): Promise<RpcDialer> {
+  const text = (key: string) => config.text(`${client}.${key}`);
+  // A process that is alone does not load gRPC.
+  const { GrpcDialer } = await import("../../../adapters/cluster/grpc/dialer.ts");
+  return new GrpcDialer({
+    receiveBytesMax: config.number(`${client}.max_recv_msg_size`),
+    sendBytesMax: config.number(`${client}.max_send_msg_size`),
+    compression: text("grpc_compression") === "gzip" ? "gzip" : "none",
+    tls: await clientTls(config, client),
+    headers: (await clusterAuth(config)).headers,
+  });
+}
+
+/** Undefined where the block does not ask for TLS. */
+export async function clientTls(config: Config, client: string) {
+  if (!config.bool(`${client}.tls_enabled`)) return undefined;
+  if (config.text(`${client}.tls_ca_path`) === "") await trustSystemAuthorities();
+  const read = async (key: string) => {
+    const file = config.text(`${client}.${key}`);
+    return file === "" ? undefined : await readFile(file);
+  };
+  const [ca, cert, key] = await Promise.all(
+    ["tls_ca_path", "tls_cert_path", "tls_key_path"].map(read),
+  );
+  return {
+    ...{ ca, cert, key, serverName: config.text(`${client}.tls_server_name`) || undefined },
+    skipVerify: config.bool(`${client}.tls_insecure_skip_verify`),
+  };
+}

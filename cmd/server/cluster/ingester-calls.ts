@@ -1,0 +1,118 @@
+/** The ingester of this process as other processes call it, and those of others as this one reads them. */
+
+import { hashesSampleLabels } from "../../../core/config/compatibility.ts";
+import type { Config } from "../../../core/config/config.ts";
+import type { Schema } from "../../../core/model/schema.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { LogSource } from "../../../core/ports/log-source.ts";
+import type { RpcHandlers } from "../../../core/ports/rpc.ts";
+import { PLAN_VERSION } from "../../../core/query/engine/plan/message.ts";
+import type { QueryMemory } from "../../../core/query/engine/runtime/query-memory.ts";
+import type { Follow } from "../../../core/query/engine/tail.ts";
+import { followIngesters } from "../../../core/query/remote/follow-ingesters.ts";
+import { IngestersSource } from "../../../core/query/remote/ingesters-source.ts";
+import { serveIngester } from "../../../core/server/grpc/ingester-server/service.ts";
+import type { ReadFrom } from "../../../core/server/settings/querier-sources.ts";
+import { withNamedChunks } from "../../../core/storage/store/chunks/named-chunks.ts";
+import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
+import { runtime } from "../../platform/runtime.ts";
+import type { AppSettings } from "../config.ts";
+import type { IngesterParts } from "../ingest/ingester.ts";
+import type { Cluster } from "./cluster.ts";
+
+export function ingesterCalls(
+  { ingester, source, uploaded, buckets, journal }: IngesterParts,
+  { limits, schema, target, loaded: { config } }: AppSettings,
+  memory: QueryMemory,
+): RpcHandlers {
+  const { search, clock, codecs, workers } = runtime;
+  const snapshots = { release: PLAN_VERSION, codecs, workers, memory };
+  const readsStore =
+    target.includes("all") || config.ms("ingester.query_store_max_look_back_period") !== 0;
+  const store = readsStore ? buckets.source : undefined;
+  const hashesLabels = sampleHashChoice(config, journal);
+  return serveIngester(
+    ingester,
+    { source, store, schema, limits, search, clock, uploaded, hashesLabels },
+    snapshots,
+  );
+}
+
+/** A plan shows that the caller is Loki 3, but not which release. */
+function sampleHashChoice(config: Config, journal: Journal): (hasPlan: boolean) => boolean {
+  const configured = hashesSampleLabels(config);
+  if (configured !== undefined) return () => configured;
+  let hasWarned = false;
+  return (hasPlan) => {
+    if (hasPlan && !hasWarned) {
+      hasWarned = true;
+      journal.log(
+        "warn",
+        "a Loki 3 querier is assumed to be 3.6 or later; 3.0 to 3.5 would count lines twice",
+        {
+          hint: "name the release, for example -compatibility=3.5",
+        },
+      );
+    }
+    return hasPlan;
+  };
+}
+
+interface StoredLines {
+  readonly buckets: Buckets;
+  readonly index: LogSource;
+  readonly schema: Schema;
+  /** `querier.query_ingesters_within`. */
+  readonly withinMs: number;
+}
+
+/**
+ * A standalone process reads its own memory without a call. `index` is what the store's index
+ * says, here or at index gateways.
+ */
+export function sourcesOf(
+  memory: IngesterParts | undefined,
+  { rings, peers }: Cluster,
+  { buckets, index, withinMs, schema }: StoredLines,
+): ReadFrom {
+  const store = index;
+  const ring = rings.ring("ingester");
+  const all = new IngestersSource({
+    ring,
+    peers,
+    schema,
+    clock: runtime.clock,
+    release: PLAN_VERSION,
+    withinMs,
+  });
+  const named = withNamedChunks({ buckets, index, names: (select) => all.chunkNames(select) });
+  if (memory === undefined) return { ingester: all, store, named };
+  const own = memory.source;
+  if (!rings.isShared) return { ingester: own, store, named: store };
+  const isAlone = () => rings.history?.isStandalone;
+  return {
+    ingester: either(() => (isAlone() ? own : all)),
+    store,
+    named: either(() => (isAlone() ? store : named)),
+  };
+}
+
+/** The source that is right at the moment of a question. */
+function either(now: () => LogSource): LogSource {
+  return {
+    streams: (select) => now().streams(select),
+    labelNames: (select) => now().labelNames(select),
+    labelValues: (select, name) => now().labelValues(select, name),
+    series: (select) => now().series(select),
+    volume: (select) => now().volume(select),
+  };
+}
+
+/** Lines as they come in, here or at every ingester of the ring. */
+export function follow(memory: IngesterParts | undefined, { rings, peers }: Cluster): Follow {
+  if (memory !== undefined && !rings.isShared) {
+    const { tailers } = memory.ingester;
+    return (tenant, matchers) => tailers.follow(tenant, matchers);
+  }
+  return followIngesters({ ring: rings.ring("ingester"), peers, clock: runtime.clock });
+}

@@ -1,0 +1,38 @@
+/** Certificates for conversations between members of memberlist, shown by both sides. */
+
+import { readFile } from "node:fs/promises";
+import type { TcpTransportOptions } from "../../../adapters/cluster/memberlist/tcp.ts";
+import type { Config } from "../../../core/config/config.ts";
+import { tlsCiphers, tlsVersionMin } from "../../../core/config/tls.ts";
+import { trustSystemAuthorities } from "../../platform/ca-certificates.ts";
+
+export async function readMemberTls(config: Config): Promise<TcpTransportOptions["tls"]> {
+  if (!config.bool("memberlist.tls_enabled")) return undefined;
+  const text = (key: string) => config.text(`memberlist.${key}`);
+  const file = async (key: string) => {
+    const path = text(key);
+    return path === "" ? undefined : await readFile(path, "utf8");
+  };
+  const [cert, key, ca] = await Promise.all(
+    ["tls_cert_path", "tls_key_path", "tls_ca_path"].map(file),
+  );
+  if (ca === undefined) await trustSystemAuthorities();
+  const versions = { minVersion: tlsVersionMin(text("tls_min_version")) ?? "TLSv1.2" } as const;
+  const ciphers = tlsCiphers(text("tls_cipher_suites"))?.join(":");
+  const both = {
+    ...versions,
+    ...(cert !== undefined && { cert }),
+    ...(key !== undefined && { key }),
+    ...(ca !== undefined && { ca }),
+    ...(ciphers !== undefined && { ciphers }),
+  };
+  const servername = text("tls_server_name");
+  return {
+    server: { ...both, requestCert: ca !== undefined, rejectUnauthorized: ca !== undefined },
+    client: {
+      ...both,
+      rejectUnauthorized: !config.bool("memberlist.tls_insecure_skip_verify"),
+      ...(servername !== "" && { servername }),
+    },
+  };
+}

@@ -1,0 +1,71 @@
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { test } from "node:test";
+import { Config } from "../../../core/config/config.ts";
+import { SILENT } from "../../../core/ports/journal.ts";
+import { Metrics } from "../../../core/server/telemetry/metrics.ts";
+import { startTokenServer } from "../../../scripts/integration/token-server.ts";
+import { inFolder } from "../../testing/process.ts";
+import { openKeyValue, openRingStores } from "./ring-stores.ts";
+
+const BLOCK = "common.ring.kvstore";
+
+async function read(host: string, token = "") {
+  const config = new Config([
+    new Map([
+      [`${BLOCK}.consul.host`, host],
+      [`${BLOCK}.consul.acl_token`, token],
+    ]),
+  ]);
+  return await (await openKeyValue(config, BLOCK, new AbortController().signal, "consul")).get("k");
+}
+
+test("Consul's token is that of the setting, the file variable or the variable, in this order", () =>
+  inFolder(async (folder) => {
+    await using consul = await startTokenServer(() => []);
+    writeFileSync(`${folder}/token`, "file\n");
+    try {
+      process.env["CONSUL_HTTP_TOKEN"] = "variable";
+      await read(consul.url);
+      process.env["CONSUL_HTTP_TOKEN_FILE"] = `${folder}/token`;
+      await read(consul.url);
+      await read(consul.url, "setting");
+    } finally {
+      delete process.env["CONSUL_HTTP_TOKEN"];
+      delete process.env["CONSUL_HTTP_TOKEN_FILE"];
+    }
+    assert.deepEqual(
+      consul.requests.map(({ headers }) => headers["x-consul-token"]),
+      ["variable", "file", "setting"],
+    );
+  }));
+
+test("Consul is read without a leader, and a proxy's 404 is no empty ring", async () => {
+  await using consul = await startTokenServer(({ path }) =>
+    path.endsWith("?stale")
+      ? [{ Value: "", ModifyIndex: 7 }]
+      : new Response("No cluster leader", { status: 500 }),
+  );
+  assert.equal((await read(consul.url)).version, 7n);
+  await using proxy = await startTokenServer(() => new Response("page not found", { status: 404 }));
+  await assert.rejects(read(proxy.url), /404 page not found/);
+});
+
+test("requests to Consul are timed", async () => {
+  await using consul = await startTokenServer(() => []);
+  const config = new Config([
+    new Map([["ingester.lifecycler.ring.kvstore.consul.host", consul.url]]),
+  ]);
+  const meter = new Metrics();
+  const stores = await openRingStores(config, {
+    meter,
+    journal: SILENT,
+    signal: AbortSignal.abort(),
+    peersFound() {},
+  });
+  await stores.close();
+  assert.match(
+    meter.print(),
+    /^loki_consul_request_duration_seconds_count.*"Get",status_code="200"\} 1$/m,
+  );
+});

@@ -1,0 +1,152 @@
+/** The optional workloads of Loki's charts. */
+import assert from "node:assert/strict";
+import { writeFile } from "node:fs/promises";
+import { test } from "node:test";
+import { until } from "../../../adapters/runtime/bun/testing/until.ts";
+import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
+import { nsOf } from "../../../core/model/time.ts";
+import { remoteFlush } from "../../../core/server/grpc/compactor/flush-barrier.ts";
+import { inProcessCluster } from "../../testing/in-process-cluster.ts";
+import { pushLines } from "../../testing/process.ts";
+import { startProblems } from "../start-files.ts";
+
+const LOGGED_MS = Date.now() - 120_000;
+const text = async (url: string) => (await fetch(url)).text();
+
+function shows(url: string, like: RegExp) {
+  return until(`${url} shows ${like}`, async () => like.test(await text(url)));
+}
+
+/** Lines counted, by the first word of their pattern. */
+async function patternCounts(url: string): Promise<Record<string, number>> {
+  const answer = await text(
+    `${url}/loki/api/v1/patterns?query=${encodeURIComponent('{app=~".+"}')}&step=60`,
+  );
+  const data: { pattern: string; samples: [number, number][] }[] = JSON.parse(answer).data;
+  return Object.fromEntries(
+    data.map(({ pattern, samples }) => [
+      pattern.split(" ")[0],
+      samples.reduce((sum, [, count]) => sum + count, 0),
+    ]),
+  );
+}
+
+test("a frontend's patterns count each line once, with and without a pattern ingester, and honour deletes", async () => {
+  const roles = [
+    "write-0",
+    "write-1",
+    "querier",
+    "query-frontend",
+    "compactor",
+    "pattern-ingester",
+  ];
+  await using cluster = await inProcessCluster(roles, {
+    pattern_ingester: { enabled: true },
+    common: { replication_factor: 3 },
+  });
+  const write = await cluster.start("write-0");
+  const compactor = await cluster.start("compactor");
+  const range = `start=${Math.floor(LOGGED_MS / 1000) - 1}&end=${Math.floor(LOGGED_MS / 1000) + 5}`;
+  const deleted = await fetch(`${compactor}/loki/api/v1/delete?query={app="secret"}&${range}`, {
+    method: "POST",
+  });
+  assert.equal(deleted.status, 204);
+  const frontend = await cluster.start("query-frontend");
+  const members = [write, await cluster.start("write-1"), await cluster.start("querier")];
+  for (const url of members)
+    await shows(`${url}/metrics`, /ring_members\{name="ingester",state="ACTIVE"\} 2/);
+  await shows(`${frontend}/ready`, /^ready/);
+  let time = nsOf(LOGGED_MS);
+  const push = (app: string, line: string) =>
+    pushLines(
+      write,
+      { app },
+      Array.from({ length: 40 }, (_, at) => [time++, `${line} ${at}`]),
+    );
+  const pushBoth = async () => {
+    await push("secret", "password of the admin is now");
+    await push("web", "served request number");
+  };
+
+  await pushBoth();
+  assert.deepEqual(await patternCounts(frontend), { served: 40 });
+
+  const patternIngester = await cluster.start("pattern-ingester");
+  for (const url of members) await shows(`${url}/pattern/ring`, /ACTIVE/);
+  await pushBoth();
+  await shows(`${patternIngester}/metrics`, /_count.*Pattern\/Push",status_code="success".* 2\n/);
+  assert.deepEqual(await patternCounts(frontend), { served: 80 });
+
+  await remoteFlush(cluster.dial("pattern-ingester"))([
+    {
+      tenant: SINGLE_TENANT,
+      id: "1",
+      part: 0,
+      query: '{app="web"}',
+      startMs: 0,
+      endMs: Date.now(),
+      createdMs: 0,
+      status: "received",
+    },
+  ]);
+  assert.deepEqual(await patternCounts(frontend), { served: 40 });
+});
+
+test("overrides-exporter follows the runtime file", async () => {
+  await using cluster = await inProcessCluster(["overrides-exporter"]);
+  const file = `${cluster.folder}/runtime.yaml`;
+  await writeFile(file, "overrides: {a: {ingestion_rate_mb: 10, ingestion_burst_size_mb: 6}}");
+  const url = `${await cluster.start("overrides-exporter", { runtime_config: { file, period: "50ms" } })}/metrics`;
+  const overrides = async () => (await text(url)).match(/^loki_overrides\{.*/gm);
+  assert.match(await text(url), /^loki_overrides_defaults\{limit_name="ingestion_rate_mb"\} 4$/m);
+  assert.deepEqual(await overrides(), [
+    'loki_overrides{limit_name="ingestion_rate_mb",user="a"} 10',
+  ]);
+  await writeFile(file, "overrides: {b: {query_timeout: 2s}}");
+  await shows(url, /user="b"/);
+  assert.deepEqual(
+    (await overrides())?.map((line) => Number(line.split(" ")[1])),
+    [2e9],
+  );
+});
+
+test("an unneeded target says so and becomes ready, alone or beside others", async () => {
+  await using cluster = await inProcessCluster(["member"]);
+  for (const target of ["bloom-gateway", "table-manager", "distributor,ui"]) {
+    const settings = await cluster.load("member", { target });
+    assert.ok(
+      settings.warnings.some((line) =>
+        line.startsWith(`-target=${target.split(",").at(-1)} is not needed`),
+      ),
+    );
+    await shows(`${await cluster.start("member", { target })}/ready`, /^ready/);
+    await cluster.stop("member");
+  }
+});
+
+test("-verify-config and a start agree", async () => {
+  await using cluster = await inProcessCluster(["member"]);
+  const noFolder = { ingester: { wal: { dir: `${cluster.folder}/member.yaml/wal` } } };
+  for (const [starts, own] of [
+    [false, { target: "querier,ingest-limits" }],
+    [false, { target: "gateway,querier" }],
+    [false, { target: "ruler" }],
+    [false, { target: "querier", memberlist: { join_members: [] } }],
+    [
+      false,
+      {
+        target: "query-scheduler",
+        server: { grpc_tls_config: { cert_file: import.meta.filename } },
+      },
+    ],
+    [false, { target: "ingester", ...noFolder }],
+    [true, { target: "distributor,ui", ...noFolder }],
+  ] as const) {
+    const { wrong } = await startProblems(await cluster.load("member", own));
+    const hasStarted = await cluster.start("member", own).then(
+      () => true,
+      () => false,
+    );
+    assert.deepEqual([wrong.length === 0, hasStarted], [starts, starts], own.target);
+  }
+});

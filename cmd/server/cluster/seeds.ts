@@ -1,0 +1,60 @@
+/** Resolves `memberlist.join_members`, and recognizes this process among the results. */
+import { networkInterfaces } from "node:os";
+import { systemResolver } from "../../../adapters/cluster/dns/resolver.ts";
+import type { Config } from "../../../core/config/config.ts";
+import { isLoopback, parseAddress } from "../../../core/lib/net/addresses.ts";
+import { findMembers } from "../../../core/lib/net/members.ts";
+
+const DEFAULT_PORT = 7946;
+
+const resolve = (seed: string) => findMembers(seed, systemResolver, DEFAULT_PORT);
+
+/** Each entry resolves or fails by itself. */
+export async function resolveSeeds(
+  config: Config,
+): Promise<{ addresses: string[]; failures: unknown[] }> {
+  const found = await Promise.allSettled(config.list("memberlist.join_members").map(resolve));
+  return {
+    addresses: [
+      ...new Set(found.flatMap((each) => (each.status === "fulfilled" ? each.value : []))),
+    ],
+    failures: found.flatMap((each) => (each.status === "rejected" ? [each.reason] : [])),
+  };
+}
+
+export function bindHosts(config: Config): readonly string[] {
+  const hosts = config.list("memberlist.bind_addr");
+  return hosts.length > 0 ? hosts : ["0.0.0.0"];
+}
+
+/** Whether any resolved seed is another process. `dnssrvnoa+` leaves host names, which need a second lookup. */
+export async function includesPeer(config: Config, seeds: readonly string[]): Promise<boolean> {
+  for (const seed of seeds) {
+    const addresses = await resolve(seed).catch(() => []);
+    if (addresses.length > 0 && !addresses.some((address) => isOwnAddress(config, address)))
+      return true;
+  }
+  return false;
+}
+
+function isOwnAddress(config: Config, address: string): boolean {
+  const colon = address.lastIndexOf(":");
+  const host = address.slice(0, colon);
+  const port = Number(address.slice(colon + 1));
+  const bytes = parseAddress(host)?.join();
+  const isHost = (other: string) => bytes !== undefined && parseAddress(other)?.join() === bytes;
+  const bindPort = config.number("memberlist.bind_port");
+  const advertisedPort = config.isDefault("memberlist.advertise_port")
+    ? bindPort
+    : config.number("memberlist.advertise_port");
+  if (port === advertisedPort && isHost(config.text("memberlist.advertise_addr"))) return true;
+  if (port !== bindPort) return false;
+  return bindHosts(config).some((bound) => {
+    // `localhost` resolves to both, whichever of them is bound.
+    const localhost = ["localhost", "127.0.0.1", "::1"];
+    if (localhost.includes(bound)) return localhost.some(isHost);
+    if (bound !== "0.0.0.0" && bound !== "::") return isHost(bound);
+    const local = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
+    return isHost(bound) || isLoopback(host) || local.some((each) => isHost(each.address));
+  });
+}

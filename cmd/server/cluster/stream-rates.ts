@@ -1,0 +1,24 @@
+/** Starts the distributor's store of stream rates, which it asks of the ingesters. */
+import type { Config } from "../../../core/config/config.ts";
+import { RateStore } from "../../../core/ingest/distributor/rate-store.ts";
+import type { Clock } from "../../../core/ports/clock.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
+import type { StreamRateSource } from "../../../core/ports/stream-rates.ts";
+
+/** It asks until the signal is aborted. */
+export function startRateStore(
+  sources: () => readonly StreamRateSource[],
+  parts: { config: Config; clock: Clock; meter: Meter; journal: Journal; signal: AbortSignal },
+): RateStore {
+  const { config, clock, meter, journal, signal } = parts;
+  const store = new RateStore({
+    sources,
+    clock,
+    meter,
+    journal,
+    intervalMs: config.ms("distributor.rate_store.stream_rate_update_interval"),
+  });
+  void store.run(signal);
+  return store;
+}

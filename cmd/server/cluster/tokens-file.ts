@@ -1,0 +1,40 @@
+/** Tokens on disk, as Loki writes them: `{"tokens":[1,2,3]}`. A file that cannot be read gives new ones. */
+import { mkdir, open, readFile, rename } from "node:fs/promises";
+import { dirname } from "node:path";
+import { syncFolder } from "../../../adapters/disk/files.ts";
+import type { TokensFile } from "../../../core/cluster/ring/lifecycler.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+
+export function tokensFile(path: string, journal: Journal): TokensFile {
+  return {
+    read: async () => {
+      const text = await readFile(path, "utf8").catch((error) => {
+        if (error.code !== "ENOENT") journal.log("warn", "tokens not read", { path, err: error });
+        return "{}";
+      });
+      return tokensOf(text);
+    },
+    write: async (tokens) => {
+      const next = `${path}.tmp`;
+      await mkdir(dirname(path), { recursive: true });
+      const file = await open(next, "w");
+      await file
+        .writeFile(JSON.stringify({ tokens }))
+        .then(() => file.sync())
+        .finally(() => file.close());
+      await rename(next, path);
+      await syncFolder(dirname(path));
+    },
+  };
+}
+
+function tokensOf(text: string): readonly number[] {
+  try {
+    const { tokens = [] } = JSON.parse(text) as { tokens?: unknown[] };
+    return tokens.filter(
+      (token): token is number => Number.isInteger(token) && (token as number) < 2 ** 32,
+    );
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,32 @@
+/** Applies the delete requests in a bucket when it is read without a server. */
+
+import type { Tenant } from "../../../core/model/tenant.ts";
+import type { LogSource } from "../../../core/ports/log-source.ts";
+import { UNMETERED } from "../../../core/ports/meter.ts";
+import { ActiveDeletes } from "../../../core/storage/deletes/active.ts";
+import { BucketDeleteRequests, byAge } from "../../../core/storage/deletes/bucket-home.ts";
+import { FilteredSource } from "../../../core/storage/deletes/filtered-source.ts";
+import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
+import { stderrJournal } from "../../platform/journal.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
+
+export function withoutDeletedLines(buckets: Buckets): LogSource {
+  const { clock, search } = runtime;
+  const journal = stderrJournal("warn");
+  const stores = new Set(buckets.all.map(({ objects }) => objects));
+  const homes = Array.from(
+    stores,
+    (objects) => new BucketDeleteRequests({ objects, clock, journal }),
+  );
+  const list = async (tenant?: Tenant) => {
+    const lists = await Promise.all(homes.map((home) => home.list(tenant)));
+    return lists.flat().sort(byAge);
+  };
+  const unread = () => homes.flatMap((home) => home.unread());
+  const parts = { requests: { list, unread }, limits: COMMAND_LIMITS, meter: UNMETERED };
+  return new FilteredSource(
+    buckets.source,
+    new ActiveDeletes({ ...parts, clock, journal, search }),
+  );
+}

@@ -1,0 +1,268 @@
+/**
+ * Delete requests of a server: in SQLite under the compactor's folder with their copy in the bucket,
+ * or in the bucket alone when there is no folder. Only when retention is on, as in Loki.
+ */
+
+import { mkdir, rename } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import type { SqliteDeleteRequests } from "../../../adapters/sqlite/delete-requests.ts";
+import type { Config } from "../../../core/config/config.ts";
+import { UnknownVersion } from "../../../core/lib/bytes/own-json.ts";
+import { grouped } from "../../../core/lib/text/grouped.ts";
+import type { DeleteRequest } from "../../../core/model/delete-request.ts";
+import { BadRequest, Corrupt } from "../../../core/model/errors.ts";
+import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { LogSource } from "../../../core/ports/log-source.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
+import type { GenerationOf } from "../../../core/query/frontend/generation.ts";
+import type { Route } from "../../../core/server/http/route.ts";
+import { deleteRoutes } from "../../../core/server/routes/delete-routes.ts";
+import type { Metrics } from "../../../core/server/telemetry/metrics.ts";
+import { ActiveDeletes } from "../../../core/storage/deletes/active.ts";
+import {
+  appliedRequests,
+  BucketDeleteRequests,
+} from "../../../core/storage/deletes/bucket-home.ts";
+import {
+  type DeleteFilters,
+  FilteredSource,
+} from "../../../core/storage/deletes/filtered-source.ts";
+import { MirroredDeleteRequests } from "../../../core/storage/deletes/mirrored-home.ts";
+import { failFastStore } from "../../../core/storage/store/objects/fail-fast.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { openNamed } from "../../stores/named-store.ts";
+import type { OpenedStore } from "../../stores/opened-store.ts";
+import type { AppSettings } from "../config.ts";
+import { importLokiDeletes, type RequestSources, readLokiDeleteRequests } from "./loki-deletes.ts";
+import { importLokiMarkers } from "./loki-markers.ts";
+
+export interface Deletes {
+  /** What queriers tell frontends. Absent where frontends ask the compactor of this very process. */
+  readonly generation?: GenerationOf;
+  /** Absent when retention is off. */
+  readonly filters?: DeleteFilters & { readonly generation: GenerationOf };
+  readonly isActive?: ActiveDeletes["isActive"];
+  /** For the compactor; undefined when retention is off. */
+  readonly requests: DeleteRequests | undefined;
+  readonly routes: readonly Route[];
+  /** The source without the lines that requests take. */
+  through(source: LogSource): LogSource;
+  close(): Promise<void>;
+}
+
+/** The start waits so long for the first import. The pauses between later ones grow from this to the period. */
+const IMPORT_WAIT_MS = 10_000;
+const IMPORT_PERIOD_MS = 300_000;
+
+const NO_DELETES: Deletes = {
+  requests: undefined,
+  routes: [],
+  through: (source) => source,
+  close: async () => {},
+};
+
+export async function openDeletes(
+  settings: AppSettings,
+  { journal, metrics }: { readonly journal: Journal; readonly metrics: Metrics },
+): Promise<Deletes> {
+  const { config } = settings.loaded;
+  if (!config.bool("compactor.retention_enabled")) return NO_DELETES;
+  const { clock } = runtime;
+  const { limits } = settings;
+  const requests = await openHome(settings, journal);
+  const active = activeDeletes(settings, requests, { journal, meter: metrics });
+  metrics.onPrint((meter) => gauge(meter, active));
+  const closing = new AbortController();
+  const importOnce = async () => {
+    if (await importFromLoki(settings, requests, journal)) active.changed();
+  };
+  await followLoki(importOnce, journal, closing.signal);
+  const routes = deleteRoutes({
+    requests,
+    active: (tenant) => active.listOf(tenant),
+    changed: () => active.changed(),
+    intervalMaxMs: config.ms("compactor.delete_max_interval"),
+    cancelPeriodMs: config.ms("compactor.delete_request_cancel_period"),
+    services: { limits, clock, journal, metrics },
+    settings: settings.http,
+  });
+  return {
+    requests,
+    routes,
+    filters: active,
+    isActive: active.isActive,
+    ...(!namesCompactor(config) && { generation: (tenants) => active.generation(tenants) }),
+    through: (source) => new FilteredSource(source, active),
+    close: () => {
+      closing.abort();
+      return requests.close();
+    },
+  };
+}
+
+export function namesCompactor(config: Config): boolean {
+  return (
+    config.text("common.compactor_grpc_address") !== "" ||
+    config.text("common.compactor_address") !== ""
+  );
+}
+
+export function activeDeletes(
+  { limits, ingester }: AppSettings,
+  requests: DeleteRequests,
+  { journal, meter }: { readonly journal: Journal; readonly meter: Meter },
+): ActiveDeletes {
+  const { clock, search } = runtime;
+  const retainMs = ingester.chunkRetainPeriodMs;
+  return new ActiveDeletes({ requests, limits, clock, journal, meter, search, retainMs });
+}
+
+async function openHome(settings: AppSettings, journal: Journal): Promise<DeleteRequests> {
+  const { clock } = runtime;
+  const bucket = await bucketRequests(settings, journal);
+  const folder = settings.loaded.config.text("compactor.working_directory");
+  if (folder === "") return bucket;
+  const path = join(folder, "deletion", "delete_requests", "delete_requests.sqlite");
+  await mkdir(dirname(path), { recursive: true });
+  const local = await openFile(path, journal);
+  if (local === undefined) return bucket;
+  const pending = local.foreign().filter(({ status }) => status === "received");
+  for (const [, parts] of grouped(pending, ({ id }) => id)) {
+    // Loki's own requests come along; one that is there already was brought before a crash.
+    await bucket.add(parts).catch((error) => {
+      if (!(error instanceof BadRequest)) throw error;
+    });
+  }
+  local.adopt();
+  return new MirroredDeleteRequests({ local, bucket, clock, journal });
+}
+
+/** Those in the bucket, for a process that has no folder with the server's. */
+export async function bucketRequests(
+  settings: AppSettings,
+  journal: Journal,
+): Promise<BucketDeleteRequests> {
+  const { objects } = await deleteRequestStore(settings);
+  // Who asks for a delete is told when the bucket is away, and the compactor comes again.
+  return new BucketDeleteRequests({
+    objects: failFastStore(objects),
+    clock: runtime.clock,
+    journal,
+  });
+}
+
+/** The bucket has all of it: a damaged file is put aside, and one of a later release is left to that, undefined. */
+async function openFile(path: string, journal: Journal): Promise<SqliteDeleteRequests | undefined> {
+  const { clock } = runtime;
+  // Loaded only here: a server without retention starts without it.
+  const { SqliteDeleteRequests } = await import("../../../adapters/sqlite/delete-requests.ts");
+  try {
+    return new SqliteDeleteRequests(path, { clock });
+  } catch (error) {
+    if (error instanceof UnknownVersion) {
+      journal.log(
+        "warn",
+        "delete requests are kept in the bucket alone, their file is left alone",
+        {
+          file: path,
+          err: error.message,
+        },
+      );
+      return undefined;
+    }
+    if (!(error instanceof Corrupt)) throw error;
+    const aside = `${path}.damaged-${clock.nowMs()}`;
+    journal.log("error", "reloading delete requests from the bucket", {
+      err: error.message,
+      aside,
+    });
+    for (const suffix of ["", "-wal", "-shm"]) {
+      await rename(path + suffix, aside + suffix).catch(() => undefined);
+    }
+    return new SqliteDeleteRequests(path, { clock });
+  }
+}
+
+/** The store that the configuration names for requests; that of the newest period when it names none. */
+export async function deleteRequestStore({
+  loaded,
+  schema,
+  storage,
+}: AppSettings): Promise<OpenedStore> {
+  const name = loaded.config.text("compactor.delete_request_store");
+  if (name !== "") return await openNamed(loaded.config, name);
+  const newest = schema.at(-1);
+  const own = newest && storage.stores.find(({ periods }) => periods?.has(newest));
+  return own ?? storage.stores[0]!;
+}
+
+/** The requests that lokits or Loki has applied to a bucket, also if deletes are disabled by now. */
+export async function appliedDeletes(
+  settings: RequestSources,
+  journal: Journal,
+): Promise<DeleteRequest[]> {
+  const { config } = settings.loaded;
+  const stores = new Set(settings.storage.stores.map(({ objects }) => objects));
+  const name = config.text("compactor.delete_request_store");
+  if (name !== "") stores.add((await openNamed(config, name)).objects);
+  const own: DeleteRequest[][] = [];
+  for (const objects of stores)
+    own.push(
+      await appliedRequests(new BucketDeleteRequests({ objects, clock: runtime.clock, journal })),
+    );
+  const ofLoki = (await readLokiDeleteRequests(settings, [...stores].at(-1)!)) ?? [];
+  return [...own.flat(), ...ofLoki.filter(({ status }) => status === "processed")];
+}
+
+/** Takes over what Loki's compactor had pending. True if delete requests changed. */
+export async function importFromLoki(
+  settings: AppSettings,
+  requests: DeleteRequests,
+  journal: Journal,
+): Promise<boolean> {
+  const objects = failFastStore((await deleteRequestStore(settings)).objects);
+  try {
+    return await importLokiDeletes(settings, objects, requests, journal);
+  } finally {
+    await importLokiMarkers(settings, journal);
+  }
+}
+
+/** Imports now and then again: in a rolling update Loki's compactor uploads its requests after ours has started. */
+async function followLoki(
+  importOnce: () => Promise<void>,
+  journal: Journal,
+  signal: AbortSignal,
+): Promise<void> {
+  const { clock } = runtime;
+  const attempt = () =>
+    importOnce().catch((err) => {
+      if (!signal.aborted)
+        journal.log("error", "failed to import pending deletes from Loki", { err });
+    });
+  const first = attempt();
+  void first.then(async () => {
+    for (
+      let waitMs = IMPORT_WAIT_MS;
+      !signal.aborted;
+      waitMs = Math.min(2 * waitMs, IMPORT_PERIOD_MS)
+    ) {
+      await clock.sleep(waitMs, signal);
+      if (!signal.aborted) await attempt();
+    }
+  });
+  await Promise.race([first, clock.sleep(IMPORT_WAIT_MS, signal)]);
+}
+
+function gauge(meter: Meter, active: ActiveDeletes): void {
+  const pending = active.pending();
+  const oldest = pending.reduce((least, { createdMs }) => Math.min(least, createdMs), Infinity);
+  const ageMs = Math.max(0, runtime.clock.nowMs() - oldest);
+  const wishes = new Set(pending.map(({ tenant, id }) => `${tenant}/${id}`));
+  meter.gauge("loki_compactor_pending_delete_requests_count", wishes.size);
+  meter.gauge(
+    "loki_compactor_oldest_pending_delete_request_age_seconds",
+    wishes.size === 0 ? 0 : ageMs / 1000,
+  );
+}

@@ -1,0 +1,117 @@
+/** How a server, and `lokits compact` without one, make sure that the lines of delete requests are in the store. */
+import { DiskLogDisk } from "../../../adapters/disk/log-disk.ts";
+import { WalLines } from "../../../core/ingest/ingester/wal-lines.ts";
+import type { DeleteRequest } from "../../../core/model/delete-request.ts";
+import type { Tenant } from "../../../core/model/tenant.ts";
+import type { Codecs } from "../../../core/ports/codecs.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { LogDisk } from "../../../core/ports/log-disk.ts";
+import {
+  type FlushForDeletes,
+  flushBarrier,
+  remoteFlush,
+} from "../../../core/server/grpc/compactor/flush-barrier.ts";
+import type { FlushBarrier } from "../../../core/storage/compactor/delete-run.ts";
+import { filtersByTenant } from "../../../core/storage/deletes/filter.ts";
+import { replay } from "../../../core/storage/wal/replay.ts";
+import { runtime } from "../../platform/runtime.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { sharesRings } from "../cluster/rings.ts";
+import type { CheckedSettings } from "../config.ts";
+import type { IngesterParts } from "../ingest/ingester.ts";
+
+export function localFlush({
+  life,
+  patterns,
+  journal,
+}: Pick<IngesterParts, "life" | "patterns" | "journal">): FlushForDeletes {
+  return async (requests) => {
+    const filters = filtersByTenant(requests);
+    for (const [tenant, filter] of filters) patterns?.forget(tenant, filter);
+    try {
+      await life.flushSelected(
+        ({ tenant, stream, minTime, maxTime }) =>
+          filters.get(tenant)?.of(stream.labels, minTime, maxTime) !== undefined,
+      );
+      return true;
+    } catch (err) {
+      journal.log("error", "failed to flush for delete requests", { err });
+      return false;
+    }
+  };
+}
+
+export function serverBarrier(
+  settings: CheckedSettings,
+  { rings, peers }: Cluster,
+  memory: IngesterParts | undefined,
+  journal: Journal,
+): FlushBarrier {
+  const ingesters = () => {
+    const all = new Map<string, FlushForDeletes>();
+    if (memory !== undefined) all.set(memory.place().id, localFlush(memory));
+    for (const { id, address } of rings.ring("ingester").instances()) {
+      if (!all.has(id)) all.set(id, remoteFlush(peers.at(address)));
+    }
+    // Pattern ingesters must forget the lines too, but their word alone does not say that lines are stored.
+    if (all.size > 0 && settings.loaded.config.bool("pattern_ingester.enabled")) {
+      for (const { id, address } of rings.ring("pattern-ingester").instances())
+        all.set(`pattern ingester ${id}`, remoteFlush(peers.at(address)));
+    }
+    return all;
+  };
+  return flushBarrier({
+    ingesters,
+    flushDelayMs: flushDelayMs(settings),
+    clock: runtime.clock,
+    journal,
+  });
+}
+
+/** A command cannot ask ingesters. It reads the WAL of a single server on this machine, and otherwise goes by time. */
+export function commandBarrier(settings: CheckedSettings, journal: Journal): FlushBarrier {
+  const { loaded, ingester, schema, walDir } = settings;
+  const byTime = flushBarrier({
+    ingesters: () => new Map(),
+    flushDelayMs: flushDelayMs(settings),
+    clock: runtime.clock,
+    journal,
+  });
+  if (sharesRings(loaded.config) || !ingester.wal.enabled) return byTime;
+  return async (requests) => {
+    const disk = new DiskLogDisk(walDir);
+    const isLocal = schema.at(-1)?.objectStore === "filesystem" || (await disk.list("")).length > 0;
+    if (!isLocal) return await byTime(requests);
+    const waiting = await selectingWal(requests, disk, runtime.codecs);
+    if (waiting.size > 0) {
+      journal.log("warn", "delete requests wait for unflushed lines in the WAL", {
+        requests: [...new Set(Array.from(waiting, ({ id }) => id))].join(","),
+        hint: "the server flushes them when it runs",
+      });
+    }
+    return requests.filter((request) => !waiting.has(request));
+  };
+}
+
+export async function selectingWal(
+  requests: readonly DeleteRequest[],
+  disk: LogDisk,
+  codecs: Codecs,
+): Promise<Set<DeleteRequest>> {
+  const filters = filtersByTenant(requests);
+  const lines = new WalLines(codecs);
+  const selecting = new Set<DeleteRequest>();
+  await replay(disk, async (record) => {
+    const filter = filters.get(record.tenant as Tenant);
+    if (filter === undefined) return;
+    for await (const { stream, time } of lines.of(record)) {
+      for (const request of filter.of(stream, time, time)?.requests ?? []) selecting.add(request);
+    }
+  });
+  return selecting;
+}
+
+export function flushDelayMs({ ingester }: Pick<CheckedSettings, "ingester">): number {
+  const { maxChunkAgeMs, chunkIdlePeriodMs, flushCheckPeriodMs, indexUploadPeriodMs } = ingester;
+  return maxChunkAgeMs + chunkIdlePeriodMs + flushCheckPeriodMs + 2 * indexUploadPeriodMs;
+}

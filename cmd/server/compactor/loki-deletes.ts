@@ -1,0 +1,137 @@
+/** Imports the delete requests that Loki's compactor had pending. Loki's own files are only read. */
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { undefinedOn } from "../../../adapters/disk/files.ts";
+import { grouped } from "../../../core/lib/text/grouped.ts";
+import type { DeleteRequest } from "../../../core/model/delete-request.ts";
+import { BadRequest } from "../../../core/model/errors.ts";
+import { literalTenant } from "../../../core/model/tenant.ts";
+import { ENCODINGS } from "../../../core/ports/codecs.ts";
+import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { ObjectStore } from "../../../core/ports/object-store.ts";
+import { decodeLokiRequests } from "../../../core/storage/compactor/loki-files.ts";
+import { OWN } from "../../../core/storage/compactor/places.ts";
+import { withKeysInError } from "../../platform/error-keys.ts";
+import { runtime } from "../../platform/runtime.ts";
+import type { AppSettings } from "../config.ts";
+
+/** Has an empty object `<tenant>/<id>` for each imported request. */
+const IMPORTED = `${OWN}deletes-from-loki/`;
+const FILE_BYTES_MAX = 256 << 20;
+
+export interface RequestSources extends Pick<AppSettings, "loaded"> {
+  readonly storage: Pick<AppSettings["storage"], "stores">;
+}
+
+/** Pending and processed requests; undefined where Loki left no store. `objects` is the delete request store. */
+export async function readLokiDeleteRequests(
+  { loaded: { config }, storage }: RequestSources,
+  objects: ObjectStore,
+): Promise<DeleteRequest[] | undefined> {
+  const prefixes = new Set([
+    config.text("compactor.delete_request_store_key_prefix"),
+    config.text("compactor.shared_store_key_prefix"),
+    ...storage.stores.map(({ indexPrefix }) => indexPrefix),
+  ]);
+  const stores = new Set([
+    objects,
+    ...storage.stores.map((store) => store.indexObjects ?? store.objects),
+  ]);
+  const read = async (name: string, decode: typeof decodeLokiRequests) => {
+    for (const store of stores) {
+      for (const prefix of prefixes) {
+        const key = `${prefix}delete_requests/${name}.gz`;
+        const stored = await store.get(key, { impatient: true });
+        if (stored === undefined) continue;
+        return await withKeysInError(key, async () =>
+          decode(
+            await runtime.codecs.decompress(ENCODINGS.gzip, stored, { sizeMax: FILE_BYTES_MAX }),
+          ),
+        );
+      }
+    }
+    return undefined;
+  };
+  const workingDir = config.text("compactor.working_directory");
+  const sqlite = await read("delete_requests.sqlite", (file) => decodeSqlite(file, workingDir));
+  // After Loki's move to SQLite the BoltDB file is stale: it may have requests that were cancelled since.
+  if (sqlite && config.text("compactor.delete_request_store_db_type") === "sqlite") return sqlite;
+  const bolt = (await read("delete_requests", decodeLokiRequests)) ?? (await readLocal(workingDir));
+  if (sqlite === undefined || bolt === undefined) return sqlite ?? bolt;
+  const known = new Set(sqlite.map(requestName));
+  return [...sqlite, ...bolt.filter((request) => !known.has(requestName(request)))];
+}
+
+/** Safe to repeat: nothing is imported twice, and what was cancelled in Loki since is cancelled here too. True if anything changed. */
+export async function importLokiDeletes(
+  settings: AppSettings,
+  objects: ObjectStore,
+  requests: DeleteRequests,
+  journal: Journal,
+): Promise<boolean> {
+  const found = await readLokiDeleteRequests(settings, objects);
+  if (found === undefined) return false;
+  const byName = grouped(found, requestName);
+  const known = new Set((await requests.list()).map(requestName));
+  let changed = false;
+  for (const [name, parts] of byName) {
+    const pending = parts.filter(({ status }) => status === "received");
+    if (pending.length === 0 || known.has(name)) continue;
+    await objects.put(IMPORTED + name, new Uint8Array());
+    try {
+      await requests.add(pending);
+      changed = true;
+      journal.log("info", "imported a pending delete request from Loki", { request: name });
+    } catch (error) {
+      // Cancelled here, or just imported by another process.
+      if (!(error instanceof BadRequest)) throw error;
+    }
+  }
+  for await (const { key } of objects.list(IMPORTED)) {
+    const name = key.slice(IMPORTED.length);
+    if (byName.has(name)) continue;
+    const [tenant = "", id = ""] = name.split("/");
+    if (await requests.cancel(literalTenant(tenant), id)) {
+      changed = true;
+      journal.log("warn", "cancelled an imported delete request that Loki no longer has", {
+        request: name,
+      });
+    }
+    await objects.delete(key);
+  }
+  return changed;
+}
+
+function requestName({ tenant, id }: DeleteRequest): string {
+  return `${tenant}/${id}`;
+}
+
+async function readLocal(workingDir: string): Promise<DeleteRequest[] | undefined> {
+  if (workingDir === "") return undefined;
+  const path = join(workingDir, "deletion/delete_requests/delete_requests");
+  const file = await undefinedOn(["ENOENT"], readFile(path));
+  return file && (await withKeysInError(path, () => decodeLokiRequests(file)));
+}
+
+async function decodeSqlite(file: Uint8Array, workingDir: string): Promise<DeleteRequest[]> {
+  const { SqliteDeleteRequests } = await import("../../../adapters/sqlite/delete-requests.ts");
+  // In a container the temporary directory is often read-only.
+  const folder = await mkdtemp(join(tmpdir(), "lokits-deletes-")).catch(() =>
+    mkdtemp(join(workingDir, "import-")),
+  );
+  try {
+    const path = join(folder, "copy.sqlite");
+    await writeFile(path, file);
+    const database = new SqliteDeleteRequests(path, { clock: runtime.clock });
+    try {
+      // A file that both programs have used has requests of both.
+      return [...database.foreign(), ...(await database.list())];
+    } finally {
+      await database.close();
+    }
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}

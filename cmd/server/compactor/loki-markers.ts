@@ -1,0 +1,60 @@
+/**
+ * Turns Loki's retention marker files into our marks. They name chunks that Loki has taken out of the index and
+ * not yet deleted. The marks keep their time, and the sweep checks them against the index like any others.
+ */
+
+import { join } from "node:path";
+import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
+import { grouped } from "../../../core/lib/text/grouped.ts";
+import { Corrupt } from "../../../core/model/errors.ts";
+import { periodAt } from "../../../core/model/schema.ts";
+import { msOf } from "../../../core/model/time.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { ObjectStore } from "../../../core/ports/object-store.ts";
+import type { ChunkName } from "../../../core/storage/chunk/keys.ts";
+import { decodeLokiMarkers } from "../../../core/storage/compactor/loki-files.ts";
+import { Marker } from "../../../core/storage/compactor/marks.ts";
+import { runtime } from "../../platform/runtime.ts";
+import type { AppSettings } from "../config.ts";
+
+/** Named by its time in Unix nanoseconds. */
+const MARKER_FILE = /(?:^|\/)(\d{19})$/;
+
+export async function importLokiMarkers(
+  { loaded: { config }, storage }: AppSettings,
+  journal: Journal,
+): Promise<void> {
+  const workingDir = config.text("compactor.working_directory");
+  const bucketPrefix = config.text("compactor.deletion_marker_object_store_prefix");
+  if (workingDir !== "") await importFrom(new DiskObjectStore(join(workingDir, "retention")), "");
+  if (bucketPrefix !== "")
+    for (const { objects } of storage.stores) await importFrom(objects, bucketPrefix);
+
+  async function importFrom(source: ObjectStore, prefix: string): Promise<void> {
+    for await (const { key } of source.list(prefix)) {
+      const time = MARKER_FILE.exec(key)?.[1];
+      const file = time && (await source.get(key));
+      if (!file) continue;
+      try {
+        const chunks = await decodeLokiMarkers(file);
+        for (const [store, own] of grouped(chunks, chunkStore)) {
+          await new Marker({ ...runtime, store }).mark(own, msOf(BigInt(time)));
+        }
+        await source.delete(key);
+        journal.log("info", "imported retention marks from Loki", {
+          file: key,
+          chunks: chunks.length,
+        });
+      } catch (err) {
+        if (!(err instanceof Corrupt)) throw err;
+        journal.log("error", "Loki's marker file is damaged, its chunks stay", { file: key, err });
+      }
+    }
+  }
+
+  function chunkStore({ fromMs }: ChunkName): ObjectStore {
+    const period = storage.schema && periodAt(storage.schema, fromMs);
+    const own = period && storage.stores.find(({ periods }) => periods?.has(period));
+    return (own ?? storage.stores[0]!).objects;
+  }
+}

@@ -1,0 +1,106 @@
+/** After a WAL replay, files again the delete requests that were processed without this ingester. */
+import { readdir, stat } from "node:fs/promises";
+import { join } from "node:path";
+import { undefinedOn } from "../../../adapters/disk/files.ts";
+import type { Ingester } from "../../../core/ingest/ingester/ingester.ts";
+import type { IngesterLife } from "../../../core/ingest/ingester/lifecycle.ts";
+import { unindexedChunks } from "../../../core/ingest/ingester/unindexed-chunks.ts";
+import type { DeleteRequest } from "../../../core/model/delete-request.ts";
+import { BadRequest } from "../../../core/model/errors.ts";
+import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
+import { type ReplayedRange, repeatedRequests } from "../../../core/storage/deletes/missed.ts";
+import { sharesRings } from "../cluster/rings.ts";
+import type { AppSettings } from "../config.ts";
+import { bucketRequests } from "./deletes.ts";
+
+const RETRY_MS = 10_000;
+/** The start does not wait longer than this for the store. */
+const START_WAIT_MS = 3000;
+
+export interface MissedDeletesOptions {
+  readonly life: IngesterLife;
+  readonly ingester: Ingester;
+  readonly openRequests: () => Promise<DeleteRequests>;
+  /** When the previous process last wrote to the WAL. */
+  readonly writtenMs: number;
+  readonly cancelPeriodMs: number;
+  readonly isClustered: boolean;
+  readonly signal: AbortSignal;
+}
+
+/** Replays the WAL and starts the ingester. */
+export async function startWithMissedDeletes(
+  settings: AppSettings,
+  { life, ingester }: Pick<MissedDeletesOptions, "life" | "ingester">,
+  signal: AbortSignal,
+): Promise<void> {
+  const { config } = settings.loaded;
+  if (!config.bool("compactor.retention_enabled")) return await life.start();
+  await startAndRepeatDeletes({
+    life,
+    ingester,
+    signal,
+    openRequests: () => bucketRequests(settings, ingester.parts.journal),
+    writtenMs: await lastWriteMs(settings.walDir),
+    cancelPeriodMs: config.ms("compactor.delete_request_cancel_period"),
+    isClustered: sharesRings(config),
+  });
+}
+
+export async function startAndRepeatDeletes(options: MissedDeletesOptions): Promise<void> {
+  const { life, ingester, signal } = options;
+  const { clock, journal } = ingester.parts;
+  await life.start();
+  const replayed = Array.from(unindexedChunks(ingester), ({ tenant, stream, minTime, maxTime }) => {
+    return { tenant, labels: stream.labels, minTime, maxTime };
+  });
+  if (replayed.length === 0) return;
+  const repeat = async () => {
+    while (!signal.aborted) {
+      try {
+        return await repeatMissed(options, replayed);
+      } catch (err) {
+        journal.log("warn", "replayed lines are not yet checked against delete requests", { err });
+        await clock.sleep(RETRY_MS, signal);
+      }
+    }
+  };
+  await Promise.race([repeat(), clock.sleep(START_WAIT_MS, signal)]);
+}
+
+async function repeatMissed(
+  { ingester, openRequests, writtenMs, cancelPeriodMs, isClustered }: MissedDeletesOptions,
+  replayed: readonly ReplayedRange[],
+): Promise<void> {
+  const { clock, journal, limits } = ingester.parts;
+  const dueMs = clock.nowMs() - cancelPeriodMs;
+  const isMissed = ({ tenant, status, receipt, createdMs }: DeleteRequest) => {
+    if (status === "processed" || receipt) return (receipt?.processedMs ?? 0) > writtenMs;
+    // The compactor of another process may be in the middle of it.
+    const isRemoved = limits.of(tenant).deletionMode === "filter-and-delete";
+    return isClustered && isRemoved && createdMs < dueMs;
+  };
+  const requests = await openRequests();
+  const missed = [...(await requests.rewritten()), ...(await requests.list())].filter(isMissed);
+  for (const request of repeatedRequests(missed, replayed, writtenMs)) {
+    await requests.add([request]).catch((error) => {
+      // Added by an earlier attempt.
+      if (!(error instanceof BadRequest)) throw error;
+    });
+    journal.log("info", "delete request repeated for lines replayed from the WAL", {
+      user: request.tenant,
+      id: request.id,
+    });
+  }
+}
+
+/** The newest modification time of a segment with content. */
+async function lastWriteMs(walDir: string): Promise<number> {
+  let latestMs = 0;
+  for (const name of (await undefinedOn(["ENOENT"], readdir(walDir, { recursive: true }))) ?? []) {
+    if (!/\d{8}$/.test(name)) continue;
+    const { size, mtimeMs } = await stat(join(walDir, name));
+    if (size > 0) latestMs = Math.max(latestMs, Math.floor(mtimeMs));
+  }
+  return latestMs;
+}

@@ -1,0 +1,253 @@
+/** Turns a loaded configuration into the settings of this program's parts. */
+
+import type { Config } from "../../core/config/config.ts";
+import { type LoadedConfig, loadConfig } from "../../core/config/load.ts";
+import type { PrintMode } from "../../core/config/print.ts";
+import { flagsPage } from "../../core/config/reference.ts";
+import { targetWarnings } from "../../core/config/targets.ts";
+import { unsupportedProblems } from "../../core/config/unused.ts";
+import { DEFAULT_INGESTER, type IngesterSettings } from "../../core/ingest/ingester/settings.ts";
+import type { Schema } from "../../core/model/schema.ts";
+import { ENCODINGS, type EncodingName } from "../../core/ports/codecs.ts";
+import type { Level } from "../../core/ports/journal.ts";
+import { httpSettings, type ListenerSettings } from "../../core/server/settings/http-settings.ts";
+import { storeProblem } from "../../core/server/settings/ring-settings.ts";
+import { moveAdvice, schemaOf, unreadOf } from "../../core/server/settings/schema-config.ts";
+import { limitsFrom, TenantLimits } from "../../core/server/settings/tenant-limits.ts";
+import { LISTING_MS } from "../../core/storage/store/index/listings.ts";
+import { describeUnread } from "../../core/storage/store/index/unread-periods.ts";
+import { withKeysInError } from "../platform/error-keys.ts";
+import { stderrJournal } from "../platform/journal.ts";
+import { memoryLimit } from "../platform/memory.ts";
+import { runtime } from "../platform/runtime.ts";
+import { readTextFile } from "../platform/text-file.ts";
+import { BUILD, formatVersion } from "../platform/version.ts";
+import { type ConfiguredStore, openConfigured } from "../stores/store-config.ts";
+import { openPortWarnings } from "./auth/open-ports.ts";
+import { sharesRings } from "./cluster/rings.ts";
+import { isNewFolder } from "./data-folder.ts";
+import { abandonedChunks, locateData } from "./data-location.ts";
+import { checkRuler } from "./ruler/ruler-check.ts";
+
+/** Everything but the store, which is opened only when the program is to run. */
+export interface CheckedSettings {
+  readonly loaded: LoadedConfig;
+  readonly warnings: readonly string[];
+  readonly target: readonly string[];
+  /** True when the built-in configuration applies: there is no file, or it has no schema. */
+  readonly zeroConfig: boolean;
+  /** True when such a start begins the folder of its data, or began it with the newer defaults. */
+  readonly isNewFolder: boolean;
+  /** The folder that holds everything, for messages; "" when the file names none. */
+  readonly dataDir: string;
+  readonly walDir: string;
+  readonly http: ListenerSettings;
+  readonly ingester: IngesterSettings;
+  readonly schema: Schema;
+  readonly limits: TenantLimits;
+  /** How often the overrides of tenants are to be read again. */
+  readonly limitsReloadMs: number;
+  readonly logLevel: Level;
+  readonly logFormat: "logfmt" | "json";
+  /** This member's name when the configuration gives it one. */
+  readonly instanceId: string | undefined;
+  /** Time between SIGTERM and the stop, in which /ready says no. */
+  readonly shutdownDelayMs: number;
+  /** How long requests under way may take at the stop. */
+  readonly gracefulStopMs: number;
+  readonly printConfig: (mode: PrintMode) => string;
+}
+
+/** Of a run that starts no server: `-verify-config`, `-list-targets` and `-health`. */
+export interface VerifiedSettings extends CheckedSettings {
+  readonly verifyOnly: true;
+}
+
+export interface AppSettings extends CheckedSettings {
+  readonly verifyOnly: false;
+  readonly storage: ConfiguredStore;
+}
+
+/** From the command line of `lokits serve`. Throws ConfigError. */
+export async function loadSettings(
+  args: readonly string[],
+): Promise<AppSettings | VerifiedSettings> {
+  answerAtOnce(args);
+  let isNew = false;
+  const loaded = await loadConfig({
+    args,
+    readFile: readTextFile,
+    env: process.env,
+    nowMs: Date.now(),
+    folder: ".",
+    isNew: async (folder) => {
+      isNew = await isNewFolder(folder);
+      return isNew;
+    },
+    locate: locateData,
+    check: (config) => [...limitProblems(config), ...unsupportedProblems(config)],
+  });
+  const checked = checkedSettings(loaded);
+  const warnings = [
+    ...checked.warnings,
+    ...(await checkRuler(loaded.config, { isVerifying: loaded.verify })),
+    ...(loaded.health === undefined ? await openPortWarnings(loaded.config) : []),
+    ...(await abandonedChunks(loaded)),
+  ];
+  const settings = { ...checked, warnings, isNewFolder: isNew };
+  if (loaded.print) process.stderr.write(`${heading()}${loaded.text("all")}`);
+  if (loaded.logReversed) logReversed(loaded.text("all"));
+  if (loaded.verify || loaded.listTargets || loaded.health !== undefined)
+    return { ...settings, verifyOnly: true };
+  await readOverrides(settings);
+  return await appSettings(settings);
+}
+
+/** The limits of single tenants, for the first time. */
+export async function readOverrides({ limits, loaded }: CheckedSettings): Promise<void> {
+  const file = loaded.config.text("runtime_config.file");
+  const key = file === "" ? "limits_config.per_tenant_override_config" : "runtime_config.file";
+  await withKeysInError(key, () => limits.reload());
+}
+
+/** Opens the store. */
+export async function appSettings(settings: CheckedSettings): Promise<AppSettings> {
+  return { ...settings, verifyOnly: false, storage: await openConfigured(settings.loaded.config) };
+}
+
+/** Stores of the schema that lokits has no client of their own for. */
+function doorsOf(config: Config): readonly string[] {
+  const names = config
+    .items("schema_config.configs")
+    .map((period) => String(period["object_store"]));
+  return ["bos", "cos", "alibabacloud"].filter((name) => names.includes(name));
+}
+
+export function checkedSettings(loaded: LoadedConfig): CheckedSettings {
+  const { config } = loaded;
+  const id = config.text("ingester.lifecycler.id");
+  // One that has no end is written to, and refused.
+  const over = unreadOf(config).filter(({ endMs }) => Number.isFinite(endMs));
+  const advice = moveAdvice(config, runtime.clock.nowMs());
+  const isStoreSet = loaded.isSet("ingester.lifecycler.ring.kvstore.store");
+  const store = isStoreSet ? storeProblem(config) : undefined;
+  const target = loaded.target.split(",").map((name) => name.trim());
+  return {
+    loaded,
+    warnings: [
+      ...loaded.warnings,
+      ...targetWarnings(target),
+      ...(target.includes("pattern-ingester") && !config.bool("pattern_ingester.enabled")
+        ? ["-target=pattern-ingester has no effect without pattern_ingester.enabled"]
+        : []),
+      ...(store === undefined ? [] : [store]),
+      ...over.map(
+        (period) => `${describeUnread(period)}; \`lokits compact rebuild\` makes one that can`,
+      ),
+      ...(advice === undefined ? [] : [advice]),
+      ...doorsOf(config).map(
+        (name) =>
+          `the object store ${name} is asked by its S3 API; storage_config.aws can say the same`,
+      ),
+    ],
+    target,
+    zeroConfig: loaded.isDefaultServer,
+    isNewFolder: false,
+    dataDir: config.text("common.path_prefix"),
+    walDir: config.text("ingester.wal.dir"),
+    http: httpSettings(loaded, memoryLimit()),
+    ingester: ingesterSettings(loaded),
+    schema: schemaOf(config),
+    limits: new TenantLimits(loaded, readTextFile),
+    limitsReloadMs: config.ms(
+      config.text("runtime_config.file") === ""
+        ? "limits_config.per_tenant_override_period"
+        : "runtime_config.period",
+    ),
+    logLevel: config.text("server.log_level") as Level,
+    logFormat: config.text("server.log_format") as "logfmt" | "json",
+    instanceId: id === "" ? undefined : id,
+    shutdownDelayMs: config.ms("shutdown_delay"),
+    gracefulStopMs: config.ms("server.graceful_shutdown_timeout"),
+    printConfig: loaded.text,
+  };
+}
+
+/** Selectors and times in limits: the parts that read them lie above core/config. */
+function limitProblems(config: Config): readonly string[] {
+  try {
+    limitsFrom(config);
+    return [];
+  } catch (error) {
+    return [`invalid limits config: ${error instanceof Error ? error.message : String(error)}`];
+  }
+}
+
+/** `-version` and `-help` go before everything, as in Loki: what else the line says is not looked at. */
+function answerAtOnce(args: readonly string[]): void {
+  const asked = (...names: string[]) => names.some((name) => args.includes(name));
+  if (asked("-version", "--version")) {
+    console.log(formatVersion());
+    process.exit(0);
+  }
+  if (asked("-help", "--help", "-h")) {
+    console.log(flagsPage());
+    process.exit(2);
+  }
+}
+
+/** Last line first, so that a viewer that shows the newest line on top shows the file as it reads. */
+function logReversed(text: string): void {
+  const journal = stderrJournal();
+  for (const line of text.trimEnd().split("\n").reverse()) journal.log("info", line);
+}
+
+function heading(): string {
+  return `---\n# Loki Config\n# (version=${BUILD.version}, branch=${BUILD.branch}, revision=${BUILD.revision})\n`;
+}
+
+function ingesterSettings(loaded: LoadedConfig): IngesterSettings {
+  const { config } = loaded;
+  const ms = (key: string) => config.ms(`ingester.${key}`);
+  const number = (key: string) => config.number(`ingester.${key}`);
+  return {
+    ...DEFAULT_INGESTER,
+    chunkIdlePeriodMs: ms("chunk_idle_period"),
+    maxChunkAgeMs: ms("max_chunk_age"),
+    acceptLateLines: config.bool("ingester.accept_late_lines"),
+    chunkTargetSize: number("chunk_target_size"),
+    chunkBlockSize: number("chunk_block_size"),
+    chunkRetainPeriodMs: ms("chunk_retain_period"),
+    chunkEncoding: encodingOf(config.text("ingester.chunk_encoding")),
+    flushCheckPeriodMs: ms("flush_check_period"),
+    concurrentFlushes: number("concurrent_flushes"),
+    maxReturnedStreamErrors: number("max_returned_stream_errors"),
+    maxDroppedStreams: number("max_dropped_streams"),
+    indexSeenMs: sharesRings(config) ? 2 * LISTING_MS + INDEX_READ_MS : 0,
+    wal: {
+      enabled: config.bool("ingester.wal.enabled"),
+      checkpointDurationMs: ms("wal.checkpoint_duration"),
+      flushOnShutdown: config.bool("ingester.wal.flush_on_shutdown"),
+      replayMemoryCeiling: loaded.isSet("ingester.wal.replay_memory_ceiling")
+        ? number("wal.replay_memory_ceiling")
+        : defaultCeiling(config),
+      diskFullThreshold: number("wal.disk_full_threshold"),
+      sync: config.text("ingester.wal.sync") as IngesterSettings["wal"]["sync"],
+    },
+  };
+}
+
+/** Others may use a listing for twice its time, and then have to read the files that are new. */
+const INDEX_READ_MS = 10_000;
+
+/** Loki's 4 GB, or what leaves a smaller machine room for the work beside the replay. */
+function defaultCeiling(config: Config): number {
+  const most = config.bytes("ingester.wal.replay_memory_ceiling");
+  return Math.min(most, Math.floor((memoryLimit() * 3) / 8));
+}
+
+/** Loki takes the names in any letter case. */
+function encodingOf(name: string): EncodingName {
+  const names = Object.keys(ENCODINGS) as EncodingName[];
+  return names.find((known) => known.toLowerCase() === name.toLowerCase()) ?? "gzip";
+}

@@ -1,0 +1,76 @@
+/** The distributor's way to the ingesters: the one in this process, or those that the ring names. */
+
+import { callUnary } from "../../../core/cluster/rpc/call.ts";
+import { HEALTH } from "../../../core/cluster/rpc/methods.ts";
+import type { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
+import { remotePusher } from "../../../core/ingest/distributor/push-client.ts";
+import { remoteRates } from "../../../core/ingest/distributor/rates-client.ts";
+import { RingPusher } from "../../../core/ingest/distributor/ring-pusher.ts";
+import type { Ingester } from "../../../core/ingest/ingester/ingester.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
+import type { Pusher } from "../../../core/ports/pusher.ts";
+import type { StreamRateSource } from "../../../core/ports/stream-rates.ts";
+import { teePatterns } from "../../../core/server/grpc/patterns/tee.ts";
+import { runtime } from "../../platform/runtime.ts";
+import type { Rings } from "../cluster/rings.ts";
+import type { AppSettings } from "../config.ts";
+import { meteredPusher } from "../telemetry/metrics.ts";
+
+export interface DistributorParts {
+  /** That of this process, if it has one. */
+  readonly ingester: Ingester | undefined;
+  readonly rings: Rings;
+  readonly peers: PeerPool;
+  readonly meter: Meter;
+}
+
+export interface WayToIngesters {
+  readonly pusher: Pusher;
+  readonly rates: () => readonly StreamRateSource[];
+  /** How many distributors share the rates of tenants. */
+  readonly distributors: () => number;
+}
+
+export function openWay(settings: AppSettings, parts: DistributorParts): WayToIngesters {
+  const { ingester, rings, peers, meter } = parts;
+  const local = ingester && meteredPusher(ingester, meter);
+  if (!rings.isShared && ingester !== undefined)
+    return { pusher: local!, rates: () => [ingester.rates], distributors: () => 1 };
+
+  const { config } = settings.loaded;
+  const ring = rings.ring("ingester");
+  const own = ingester && rings.place("ingester");
+  const timeoutMs = config.ms("ingester_client.remote_timeout");
+  const replicated = new RingPusher({
+    ...{ ring, clock: runtime.clock, meter, retryMs: timeoutMs },
+    pusherAt: ({ id, address }) =>
+      local !== undefined && id === own?.id ? local : remotePusher(peers.at(address), timeoutMs),
+  });
+  // A connection takes its time: it is there before the first push wants it.
+  const greet = () => {
+    peers.removeStale();
+    for (const { address } of ring.healthy("write"))
+      void callUnary(peers.at(address), HEALTH.check, {}, { timeoutMs }).catch(() => {});
+  };
+  ring.watch(greet);
+  greet();
+  const ratesMs = config.ms("distributor.rate_store.ingester_request_timeout");
+  const distributors = rings.ring("distributor");
+  const pusher: Pusher = {
+    // A monolith that nobody has joined yet keeps each line once rather than none.
+    push: (tenant, streams) =>
+      local !== undefined && rings.history?.isStandalone
+        ? local.push(tenant, streams)
+        : replicated.push(tenant, streams),
+  };
+  return {
+    pusher: config.bool("pattern_ingester.enabled")
+      ? teePatterns(pusher, { ring: rings.ring("pattern-ingester"), peers, meter, timeoutMs })
+      : pusher,
+    rates: () =>
+      settings.limits.someShardStreams
+        ? ring.healthy("read").map(({ address }) => remoteRates(peers.at(address), ratesMs))
+        : [],
+    distributors: () => Math.max(1, distributors.healthy("reporting").length),
+  };
+}

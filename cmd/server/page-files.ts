@@ -1,0 +1,31 @@
+/** The page's files: in the bundle and the executable as they were built with it, from sources built when first asked for. */
+import type { Config } from "../../core/config/config.ts";
+import type { Journal } from "../../core/ports/journal.ts";
+import type { PageSource } from "../../core/server/http/services.ts";
+import type { PageFiles } from "../ui/build.ts";
+
+export function pageOf(config: Config, journal: Journal): PageSource {
+  let files: Promise<PageFiles> | undefined;
+  const load = () => {
+    files ??= loadFiles().catch((error) => {
+      // Logs are taken and queries answered without it.
+      journal.log("error", "the web UI could not be built", { err: error });
+      return {};
+    });
+    return files;
+  };
+  const queries = config.items("page.queries");
+  return {
+    queries: queries.map((item) => ({ name: String(item["name"]), query: String(item["query"]) })),
+    grafanaUrl: config.text("page.grafana_url"),
+    askAboveBytes: config.bytes("page.ask_above"),
+    file: async (name) => {
+      const all = await load();
+      return Object.hasOwn(all, name) ? all[name] : undefined;
+    },
+  };
+}
+
+async function loadFiles(): Promise<PageFiles> {
+  return await (await import("./built-page.ts")).builtPage();
+}

@@ -1,0 +1,89 @@
+/** Patterns, when `pattern_ingester.enabled` is set: where this process keeps them, serves them and gets them. */
+
+import { PatternStore } from "../../../core/analysis/patterns/pattern-store.ts";
+import type { Config } from "../../../core/config/config.ts";
+import type { Role } from "../../../core/config/targets.ts";
+import type { PatternSource } from "../../../core/ports/patterns.ts";
+import type { Ring } from "../../../core/ports/ring.ts";
+import type { RpcHandlers } from "../../../core/ports/rpc.ts";
+import { serveFlush } from "../../../core/server/grpc/compactor/flush-barrier.ts";
+import { clusterPatterns } from "../../../core/server/grpc/patterns/cluster-patterns.ts";
+import {
+  serveIngesterPatterns,
+  servePatternIngester,
+} from "../../../core/server/grpc/patterns/service.ts";
+import type { Part } from "../../../core/server/lifecycle/part.ts";
+import { filtersByTenant } from "../../../core/storage/deletes/filter.ts";
+import { runtime } from "../../platform/runtime.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { Deletes } from "../compactor/deletes.ts";
+
+export class Patterns {
+  readonly store: PatternStore;
+  readonly #roles: readonly Role[];
+  readonly #cluster: () => Cluster;
+  #ring: Ring | undefined;
+
+  constructor(config: Config, roles: readonly Role[], cluster: () => Cluster) {
+    const at = (key: string) => `pattern_ingester.${key}`;
+    const settings = {
+      clustersMax: config.number(at("max_clusters")),
+      lineBytesMax: config.number(at("max_allowed_line_length")),
+      retainMs: config.ms(at("retain_for")),
+      bytesMax: config.bytes(at("max_memory")),
+    };
+    this.store = new PatternStore(settings, runtime.clock);
+    this.#roles = roles;
+    this.#cluster = cluster;
+  }
+
+  hasPatternIngesters(): boolean {
+    const { rings } = this.#cluster();
+    this.#ring ??= rings.ring("pattern-ingester");
+    return rings.isShared && this.#ring.healthy("write").length > 0;
+  }
+
+  /** What the HTTP API answers from. `queued` is that of a frontend in this process. */
+  source(queued: PatternSource | undefined): PatternSource {
+    const { rings, peers } = this.#cluster();
+    if (!this.#roles.includes("querier")) return queued ?? this.store;
+    const members = clusterPatterns({
+      ingesters: rings.ring("ingester"),
+      patternIngesters: rings.ring("pattern-ingester"),
+      peers,
+      clock: runtime.clock,
+    });
+    const isAlone = () =>
+      !rings.isShared || (rings.history?.isStandalone && !this.hasPatternIngesters());
+    return { patterns: (...request) => (isAlone() ? this.store : members).patterns(...request) };
+  }
+
+  handlers(): RpcHandlers {
+    if (this.#roles.includes("ingester")) return serveIngesterPatterns(this.store, runtime.clock);
+    if (!this.#roles.includes("pattern-ingester")) return {};
+    return {
+      ...servePatternIngester(this.store, runtime.clock),
+      ...serveFlush(async (requests) => {
+        for (const [tenant, filter] of filtersByTenant(requests)) this.store.forget(tenant, filter);
+        return true;
+      }),
+    };
+  }
+
+  part(deletes: { readonly it: Deletes }): Part {
+    const name = "pattern-ingester";
+    const hideDeleted = () => this.store.hideDeleted(deletes.it.filters);
+    if (this.#roles.includes("ingester")) return { name, needs: ["deletes"], start: hideDeleted };
+    if (!this.#roles.includes(name)) return { name, needs: [] };
+    const place = () => this.#cluster().rings.place(name);
+    return {
+      name,
+      needs: ["deletes", "grpc"],
+      start: async () => {
+        hideDeleted();
+        await place().join();
+      },
+      stop: () => place().leave(),
+    };
+  }
+}

@@ -1,0 +1,154 @@
+/** The ruler over this machine's adapters. */
+import { join } from "node:path";
+import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
+import { PeerPool, POOL_CHECKS } from "../../../core/cluster/rpc/peer-pool.ts";
+import { releaseOf } from "../../../core/config/compatibility.ts";
+import type { Config } from "../../../core/config/config.ts";
+import type { Tenant } from "../../../core/model/tenant.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
+import type { QueryService } from "../../../core/ports/query-service.ts";
+import type { RuleApi } from "../../../core/ports/rules.ts";
+import { createRuleApi } from "../../../core/ruler/api.ts";
+import type { RunQuery } from "../../../core/ruler/evaluation/queries.ts";
+import { buildRulesResponse, collectStatus } from "../../../core/ruler/peer-status.ts";
+import { createRemoteQuerier } from "../../../core/ruler/remote-queries.ts";
+import { Ruler, type RulerDeps } from "../../../core/ruler/ruler.ts";
+import {
+  createTenantSettingsLookup,
+  rulerSettings,
+  type TenantRulerSettings,
+} from "../../../core/ruler/settings.ts";
+import { BucketRuleStore } from "../../../core/ruler/store/bucket.ts";
+import { FolderRuleStore } from "../../../core/ruler/store/folder.ts";
+import { addressLookup } from "../../platform/names.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { grpcDialer } from "../cluster/grpc.ts";
+import type { Rings } from "../cluster/rings.ts";
+import type { AppSettings } from "../config.ts";
+import type { RulePlace } from "./rule-place.ts";
+import { rulerNetwork } from "./ruler-network.ts";
+
+export interface RulerWorld {
+  /** Undefined where a frontend is asked. */
+  readonly querier: QueryService | undefined;
+  readonly deletes?: RulerDeps["deletes"];
+  readonly rings: Rings;
+  readonly journal: Journal;
+  readonly meter: Meter;
+  /** Ends queries and connections. */
+  readonly signal: AbortSignal;
+}
+
+export interface RunningRuler {
+  readonly ruler: Ruler;
+  readonly api: RuleApi;
+  answer(
+    tenant: Tenant,
+    asked: Parameters<typeof buildRulesResponse>[2],
+  ): ReturnType<typeof buildRulesResponse>;
+}
+
+export async function makeRuler(
+  { loaded, limits, storage }: AppSettings,
+  place: RulePlace,
+  world: RulerWorld,
+): Promise<RunningRuler> {
+  const { config } = loaded;
+  const { journal, rings } = world;
+  const store =
+    "files" in place ? new FolderRuleStore(place.files, place) : new BucketRuleStore(place.objects);
+  const tenantOf = createTenantSettingsLookup(loaded, {
+    overridesOf: (tenant) => limits.overrides.limits.get(tenant),
+    journal,
+  });
+  const member = rings.places().get("ruler");
+  const sharding = member && {
+    ring: rings.ring("ruler"),
+    self: member.id,
+    isByRule: config.text("ruler.sharding_algo") === "by-rule",
+    sizeOf: (tenant: Tenant) => tenantOf(tenant).shardSize,
+    peers: await poolOf(config, "ruler.ruler_client", world),
+  };
+  const prefix = loaded.isSet("ruler.wal.dir") ? "" : config.text("common.path_prefix");
+  const ruler = new Ruler({
+    ...{ ...rulerNetwork(), store, getTenantSettings: tenantOf, sharding, journal },
+    deletes: world.deletes,
+    settings: rulerSettings(config),
+    meter: releaseOf(config) === "3" ? world.meter : withOlderNames(world.meter),
+    runQuery: await queriesOf(config, tenantOf, world),
+    objects: storage.stores.at(-1)!.objects,
+    disk: new DiskObjectStore(join(prefix, config.text("ruler.wal.dir"), "lokits")),
+  });
+  const status = async (tenant: Tenant, signal: AbortSignal) => {
+    const groups = ruler.status(tenant);
+    return sharding === undefined
+      ? { groups, warnings: [] }
+      : await collectStatus(tenant, groups, { ...sharding, signal });
+  };
+  return {
+    ruler,
+    api: createRuleApi({
+      store,
+      getTenantSettings: tenantOf,
+      status,
+      changed: () => ruler.changed(),
+    }),
+    answer: (tenant, asked) => buildRulesResponse(tenant, ruler.status(tenant), asked),
+  };
+}
+
+async function queriesOf(
+  config: Config,
+  tenantOf: (tenant: Tenant) => TenantRulerSettings,
+  world: RulerWorld,
+): Promise<RunQuery> {
+  const { querier, journal, signal } = world;
+  const ask: ReturnType<typeof createRemoteQuerier> =
+    querier !== undefined
+      ? // A signal of its own makes each evaluation a separate job for the scheduler.
+        (tenant, request) => querier.prepare([tenant], request).run(AbortSignal.any([signal]))
+      : createRemoteQuerier({
+          ...{
+            getTenantSettings: tenantOf,
+            signal,
+            peers: await poolOf(config, "ruler.evaluation.query_frontend", world),
+          },
+          frontends: addressLookup(config.text("ruler.evaluation.query_frontend.address"), journal),
+        });
+  const tellsStats = config.bool("ruler.query_stats_enabled");
+  return async (user, request) => {
+    const { query } = request;
+    const { result, warnings, stats } = await ask(user, request);
+    if (warnings.length > 0)
+      journal.log("warn", "a rule's answer is not whole", { user, query, warning: warnings[0] });
+    if (tellsStats)
+      journal.log("info", "query stats", {
+        component: "ruler",
+        user,
+        query,
+        seconds: stats.execMs / 1000,
+      });
+    return result;
+  };
+}
+
+async function poolOf(config: Config, client: string, { signal }: RulerWorld): Promise<PeerPool> {
+  const peers = new PeerPool({
+    dialer: await grpcDialer(config, client),
+    clock: runtime.clock,
+    ...POOL_CHECKS,
+  });
+  void peers.run(signal);
+  return peers;
+}
+
+/** Dashboards for Loki 2.9 know all but those of remote write as `cortex_…`. */
+function withOlderNames(meter: Meter): Meter {
+  const older = (name: string) => name.replace(/^loki_(?!ruler_wal)/, "cortex_");
+  return {
+    count: (name, ...rest) => meter.count(older(name), ...rest),
+    gauge: (name, ...rest) => meter.gauge(older(name), ...rest),
+    observe: (name, ...rest) => meter.observe(older(name), ...rest),
+  };
+}

@@ -1,0 +1,88 @@
+/** The checks of `-verify-config` beside the configuration itself: files, folders and stores that a start needs. */
+
+import { readFile } from "node:fs/promises";
+import { assertTls } from "../../adapters/runtime/bun/tls-front.ts";
+import type { Config } from "../../core/config/config.ts";
+import type { Role } from "../../core/config/targets.ts";
+import { enabledListeners, type ListenerBlock } from "../../core/config/tls.ts";
+import { signsIn } from "../../core/config/validate-auth.ts";
+import { SILENT } from "../../core/ports/journal.ts";
+import { ringHome } from "../../core/server/settings/ring-settings.ts";
+import { withKeysInError } from "../platform/error-keys.ts";
+import { runtime } from "../platform/runtime.ts";
+import { openNamed } from "../stores/named-store.ts";
+import { openConfigured } from "../stores/store-config.ts";
+import { clusterAuth } from "./auth/cluster-auth.ts";
+import { readTls, speaksTls, tlsKeys } from "./auth/listener-tls.ts";
+import { SignInFiles } from "./auth/sign-in.ts";
+import { clientTls, serverTls } from "./cluster/grpc.ts";
+import { readMemberTls } from "./cluster/member-tls.ts";
+import { sharesRings } from "./cluster/rings.ts";
+import { startedRoles } from "./cluster/roles.ts";
+import { type CheckedSettings, readOverrides } from "./config.ts";
+import { checkFolders } from "./start-folders.ts";
+
+/** Each in the words of the start that would fail. */
+export interface StartProblems {
+  readonly wrong: readonly string[];
+  /**
+   * What is not here, and may be where the server runs: files of another machine. Loki's own check
+   * does not look at them.
+   */
+  readonly missing: readonly string[];
+}
+
+export async function startProblems(settings: CheckedSettings): Promise<StartProblems> {
+  const { config } = settings.loaded;
+  const [wrong, missing]: [string[], string[]] = [[], []];
+  let roles: readonly Role[] = [];
+  for (const check of [
+    async () => {
+      roles = startedRoles(settings);
+    },
+    () => openConfigured(config),
+    () => checkDeleteStore(config),
+    () => checkFolders(settings, roles),
+    () => checkMemberTls(config, roles),
+    () => readOverrides(settings),
+    ...enabledListeners(config).map((block) => () => checkTls(config, block)),
+    () => signIn(config),
+    () => clusterAuth(config),
+  ]) {
+    await check().catch((error) => {
+      (error.cause?.code === "ENOENT" ? missing : wrong).push(error.message);
+    });
+  }
+  return { wrong, missing };
+}
+
+/** Opened by its name when retention is on, whatever the schema says. */
+async function checkDeleteStore(config: Config): Promise<void> {
+  const name = config.text("compactor.delete_request_store");
+  if (config.bool("compactor.retention_enabled") && name !== "") await openNamed(config, name);
+}
+
+async function checkMemberTls(config: Config, roles: readonly Role[]): Promise<void> {
+  if (roles.length === 0 || !sharesRings(config)) return;
+  const client = "ingester_client.grpc_client_config";
+  await withKeysInError(client, () => clientTls(config, client));
+  if (ringHome(config, "ingester")?.store === "memberlist")
+    await withKeysInError("memberlist", () => readMemberTls(config));
+  if (roles.every((role) => role === "distributor")) return;
+  await withKeysInError("server.grpc_tls_config", () => serverTls(config));
+}
+
+async function checkTls(config: Config, block: ListenerBlock): Promise<void> {
+  if (!speaksTls(config, block)) return;
+  await withKeysInError(tlsKeys(config, block), async () =>
+    assertTls(await readTls(config, readText, block)),
+  );
+}
+
+async function signIn(config: Config): Promise<void> {
+  if (!signsIn(config)) return;
+  const files = new SignInFiles(config, { clock: runtime.clock, journal: SILENT });
+  await withKeysInError("auth", () => files.settings(readText));
+}
+
+const readText = (path: string) => readFile(path, "utf8");

@@ -1,0 +1,87 @@
+/** The `active_index_directory` of both shippers: what Loki left there, and what is kept there for Loki. */
+import { resolve } from "node:path";
+import { promisify } from "node:util";
+import { gunzip } from "node:zlib";
+import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
+import type { Config } from "../../../core/config/config.ts";
+import { Unavailable } from "../../../core/model/errors.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { ObjectStore } from "../../../core/ports/object-store.ts";
+import { takeBoltLeftovers, takeLeftovers } from "../../../core/storage/store/index/leftovers.ts";
+import {
+  expireCopies,
+  keepCopy,
+  recallCopies,
+} from "../../../core/storage/store/index/local-copies.ts";
+import type { UploadedChunks } from "../../../core/storage/store/index/uploaded-chunks.ts";
+import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
+import { parseFileName } from "../../../core/storage/tsdb/table.ts";
+import { runtime } from "../../platform/runtime.ts";
+
+const EXPIRY_PERIOD_MS = 60_000;
+
+export class ActiveIndex {
+  readonly #tsdb: ObjectStore | undefined;
+  readonly #bolt: ObjectStore | undefined;
+  readonly #journal: Journal;
+
+  constructor(config: Config, journal: Journal) {
+    const open = (shipper: string) => {
+      const path = config.text(`storage_config.${shipper}.active_index_directory`);
+      return path === "" ? undefined : new DiskObjectStore(resolve(path));
+    };
+    this.#tsdb = open("tsdb_shipper");
+    this.#bolt = open("boltdb_shipper");
+    this.#journal = journal;
+  }
+
+  /** What cannot be uploaded now is there at the next start. */
+  async takeLeftovers(buckets: Buckets): Promise<void> {
+    const journal = this.#journal;
+    try {
+      if (this.#tsdb) await takeLeftovers({ folder: this.#tsdb, buckets, journal });
+      if (this.#bolt)
+        await takeBoltLeftovers({ folder: this.#bolt, buckets, journal }, runtime.codecs);
+    } catch (error) {
+      if (!(error instanceof Unavailable)) throw error;
+      journal.log("error", "the index that an earlier Loki left waits", { err: error });
+    }
+  }
+
+  /** Writes an uploaded file where Loki's ingester would have it. */
+  async keep(table: string, name: string, gzipped: Uint8Array): Promise<void> {
+    const file = parseFileName(name);
+    const isTsdb = name.endsWith(".tsdb");
+    const folder = isTsdb ? this.#tsdb : this.#bolt;
+    if (folder === undefined || file === undefined || file.kind === "compacted") return;
+    const key = isTsdb
+      ? `multitenant/${table}/${name}`
+      : `${table}/${Math.floor(file.timeMs / 1000)}`;
+    try {
+      await keepCopy(folder, key, await promisify(gunzip)(gzipped), runtime.clock);
+    } catch (err) {
+      this.#journal.log("warn", "failed to keep a local copy of an index file", { file: key, err });
+    }
+  }
+
+  async recall(uploaded: UploadedChunks): Promise<void> {
+    try {
+      if (this.#tsdb) await recallCopies(this.#tsdb, uploaded, runtime.codecs);
+      if (this.#bolt) await recallCopies(this.#bolt, uploaded, runtime.codecs);
+    } catch (err) {
+      this.#journal.log("warn", "failed to read local copies of index files", { err });
+    }
+  }
+
+  async expireUntil(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      try {
+        if (this.#tsdb) await expireCopies(this.#tsdb, runtime.clock);
+        if (this.#bolt) await expireCopies(this.#bolt, runtime.clock);
+      } catch (err) {
+        this.#journal.log("warn", "failed to remove local copies of index files", { err });
+      }
+      await runtime.clock.sleep(EXPIRY_PERIOD_MS, signal);
+    }
+  }
+}

@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { test } from "node:test";
+import {
+  TestCertificates,
+  WITHOUT_OPENSSL,
+} from "../../../adapters/runtime/bun/testing/certificates.ts";
+import { Config } from "../../../core/config/config.ts";
+import { SILENT } from "../../../core/ports/journal.ts";
+import { Metrics } from "../../../core/server/telemetry/metrics.ts";
+import { startMemcached } from "../../../scripts/integration/daemon.ts";
+import { freePort } from "../../../scripts/integration/free-port.ts";
+import { eventually } from "../../testing/external-programs.ts";
+import { inFolder } from "../../testing/process.ts";
+import { openCache } from "./caches.ts";
+
+const BLOCK = "chunk_store_config.chunk_cache_config";
+const skip =
+  WITHOUT_OPENSSL || (spawnSync("memcached", ["-V"]).status !== 0 && "memcached is not installed");
+
+test("a memcached that requires TLS and a client certificate is used", { skip }, () =>
+  inFolder(async (folder) => {
+    const certificates = new TestCertificates(folder);
+    certificates.authority("ca");
+    certificates.issue("both", "ca");
+    const files = {
+      tls_ca_path: `${folder}/ca.pem`,
+      tls_cert_path: `${folder}/both.pem`,
+      tls_key_path: `${folder}/both.key`,
+    };
+    const ssl = `ssl_chain_cert=${files.tls_cert_path},ssl_key=${files.tls_key_path},ssl_ca_cert=${files.tls_ca_path},ssl_verify_mode=2`;
+    const server = await startMemcached(`127.0.0.1:${await freePort()}`, ["-Z", "-o", ssl]);
+    const client = {
+      ...files,
+      addresses: server.address,
+      tls_enabled: true,
+      timeout: 60_000_000_000n,
+    };
+    const config = new Config([
+      new Map(
+        Object.entries(client).map(([key, value]) => [`${BLOCK}.memcached_client.${key}`, value]),
+      ),
+    ]);
+    const stop = new AbortController();
+    const meter = new Metrics();
+    try {
+      const cache = openCache(config, BLOCK, {
+        journal: SILENT,
+        meter,
+        signal: stop.signal,
+      });
+      await eventually(async () => {
+        await cache.put("key", Uint8Array.of(7));
+        assert.equal((await cache.get(["key"]))[0]?.[0], 7);
+      });
+      assert.match(
+        meter.print(),
+        /^loki_memcache_request_duration_seconds_count\{method="Memcache.Put"/m,
+      );
+    } finally {
+      stop.abort();
+      await server.stop();
+    }
+  }),
+);

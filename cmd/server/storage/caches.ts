@@ -1,0 +1,173 @@
+/** A cache as Loki's blocks describe it: memcached, or memory of this process. */
+import { readFileSync } from "node:fs";
+import type { ConnectionOptions } from "node:tls";
+import { MemcachedCache } from "../../../adapters/memcached/cache.ts";
+import type { Config } from "../../../core/config/config.ts";
+import { MemoryCache } from "../../../core/lib/cache/cache.ts";
+import { EmbeddedCache } from "../../../core/lib/cache/embedded-cache.ts";
+import type { Cache } from "../../../core/ports/cache.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
+import { cachedObjects } from "../../../core/storage/store/objects/cached-objects.ts";
+import { trustSystemAuthorities } from "../../platform/ca-certificates.ts";
+import { memoryLimit } from "../../platform/memory.ts";
+import { addressLookup } from "../../platform/names.ts";
+import { meteredMemcached } from "../../platform/request-metrics.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { type ConfiguredStore, throughCalls } from "../../stores/store-config.ts";
+
+export const MEMCACHED_PORT = 11211;
+/** Bytes that may wait for one server. */
+const WAITING_BYTES_MAX = 32 << 20;
+/** memcached takes more seconds than these for a date. */
+const EXPIRATION_MAX = 30 * 86_400;
+/** Servers that were not found are looked for again so soon. */
+const MISSING_MS = 5000;
+
+const DEFAULT_BUDGET_MAX = 512 << 20;
+const REGION_SIZES = ["chunk_cache_bytes", "skip_cache_bytes", "tsdb_shipper.open_files_bytes"];
+const RESULTS_CACHES = [
+  "results_cache",
+  "index_stats_results_cache",
+  "volume_results_cache",
+  "series_results_cache",
+  "label_results_cache",
+];
+
+const memoryCaches = new WeakMap<Config, MemoryCache>();
+
+/** The one in-process cache of the server that has this configuration. */
+export function memoryCache(config: Config): MemoryCache {
+  let cache = memoryCaches.get(config);
+  if (cache === undefined) {
+    const budget = config.bytes("storage_config.memory_cache_bytes") || defaultBudget(config);
+    memoryCaches.set(config, (cache = new MemoryCache(budget)));
+  }
+  return cache;
+}
+
+/** A region size that is set explicitly is granted in full. */
+function defaultBudget(config: Config): number {
+  let bytes = Math.min(DEFAULT_BUDGET_MAX, Math.floor(memoryLimit() / 4));
+  for (const name of REGION_SIZES) {
+    const key = `storage_config.${name}`;
+    if (!config.isDefault(key)) bytes += config.bytes(key);
+  }
+  for (const name of RESULTS_CACHES) {
+    const key = `query_range.${name}.cache.embedded_cache.max_size_mb`;
+    if (!config.isDefault(key)) bytes += config.number(key) * 2 ** 20;
+  }
+  return bytes;
+}
+
+export interface CacheTold {
+  readonly journal: Journal;
+  readonly meter: Meter;
+  /** Ends connections. */
+  readonly signal: AbortSignal;
+}
+
+/** Stores behind the memcached servers of the configuration. A process has chunks and index files in its memory anyway. */
+export function behindCaches(
+  config: Config,
+  storage: ConfiguredStore,
+  told: CacheTold & { readonly compacts: boolean },
+): ConfiguredStore {
+  const shared = (block: string) =>
+    serverNames(config, block) === "" ? undefined : openCache(config, block, told);
+  const chunks = shared("chunk_store_config.chunk_cache_config");
+  const written = shared("chunk_store_config.write_dedupe_cache_config");
+  // A compactor has to see which files are gone.
+  const index = told.compacts ? undefined : shared("storage_config.index_queries_cache_config");
+  if (!chunks && !written && !index) return storage;
+  const caches = { chunks, written, index, meter: told.meter };
+  return throughCalls(storage, { through: (objects) => cachedObjects(objects, caches) });
+}
+
+/** `block` is such as `query_range.results_cache.cache`, and is its name in metrics. */
+export function openCache(config: Config, block: string, told: CacheTold): Cache {
+  const cache = cacheOf(config, block, told);
+  const count = (metric: string, keys: number) => told.meter.count(metric, keys, { name: block });
+  return {
+    put: (key, value) => cache.put(key, value),
+    get: async (keys) => {
+      const found = await cache.get(keys);
+      count("loki_cache_fetched_keys", keys.length);
+      count("loki_cache_hits", found.filter((value) => value !== undefined).length);
+      return found;
+    },
+  };
+}
+
+function cacheOf(config: Config, block: string, { journal, meter, signal }: CacheTold): Cache {
+  const client = `${block}.memcached_client`;
+  const number = (key: string) => config.number(`${client}.${key}`);
+  const ms = (key: string) => config.ms(`${client}.${key}`);
+  const names = serverNames(config, block);
+  if (names === "") {
+    const megabytes = config.number(`${block}.embedded_cache.max_size_mb`);
+    const ttlMs = config.ms(`${block}.embedded_cache.ttl`);
+    return new EmbeddedCache({
+      memory: memoryCache(config),
+      bytesMax: megabytes * 2 ** 20,
+      ttlMs,
+      clock: runtime.clock,
+    });
+  }
+  let servers: readonly string[] = [];
+  const tls = memcachedTls(config, block);
+  const lookup = addressLookup(names, journal, MEMCACHED_PORT);
+  const look = async () => {
+    if (tls !== undefined) await trustSystemAuthorities();
+    for (let failures = 0; !signal.aborted; ) {
+      try {
+        servers = await lookup();
+        failures = 0;
+      } catch (err) {
+        if (failures++ === 0) journal.log("warn", "memcached not found", { names, err });
+      }
+      await runtime.clock.sleep(failures > 0 ? MISSING_MS : ms("update_interval"), signal);
+    }
+  };
+  void look();
+  const keptMs =
+    config.ms(`${block}.memcached.expiration`) || config.ms(`${block}.default_validity`);
+  const cache = new MemcachedCache({
+    servers: () => servers,
+    tls,
+    expirationSeconds: Math.min(EXPIRATION_MAX, Math.ceil(keptMs / 1000)),
+    timeoutMs: ms("timeout"),
+    itemBytesMax: number("max_item_size"),
+    batchKeys: Math.max(1, config.number(`${block}.memcached.batch_size`)),
+    failuresMax: Math.max(1, number("circuit_breaker_consecutive_failures")),
+    pauseMs: ms("circuit_breaker_timeout"),
+    waitingBytesMax: WAITING_BYTES_MAX,
+  });
+  signal.addEventListener("abort", () => cache.close(), { once: true });
+  return meteredMemcached(cache, block, meter);
+}
+
+/** Addresses, or the service of a host. */
+export function serverNames(config: Config, block: string): string {
+  const [addresses, host, service] = ["addresses", "host", "service"].map((key) =>
+    config.text(`${block}.memcached_client.${key}`),
+  );
+  return addresses || (host === "" ? "" : `dnssrv+_${service}._tcp.${host}`);
+}
+
+/** Throws when a file cannot be read. */
+export function memcachedTls(config: Config, block: string): ConnectionOptions | undefined {
+  const client = `${block}.memcached_client`;
+  if (!config.bool(`${client}.tls_enabled`)) return undefined;
+  const read = (key: string) => {
+    const path = config.text(`${client}.${key}`);
+    return path === "" ? undefined : readFileSync(path);
+  };
+  return {
+    ca: read("tls_ca_path"),
+    cert: read("tls_cert_path"),
+    key: read("tls_key_path"),
+    servername: config.text(`${client}.tls_server_name`) || undefined,
+    rejectUnauthorized: !config.bool(`${client}.tls_insecure_skip_verify`),
+  };
+}

@@ -1,0 +1,16 @@
+/** Makes the folder of chunks at the start: a server that cannot store lines would only say so hours later. */
+import { constants } from "node:fs";
+import { access, mkdir } from "node:fs/promises";
+import type { Config } from "../../../core/config/config.ts";
+import type { Schema } from "../../../core/model/schema.ts";
+import { withKeysInError } from "../../platform/error-keys.ts";
+
+/** Throws, naming the key, when the schema has such chunks and their folder cannot be made or written to. */
+export async function makeChunkFolder(config: Config, schema: Schema): Promise<void> {
+  if (schema.every(({ objectStore }) => objectStore !== "filesystem")) return;
+  const folder = config.text("storage_config.filesystem.directory");
+  await withKeysInError(`storage_config.filesystem.directory ${folder}`, async () => {
+    await mkdir(folder, { recursive: true });
+    await access(folder, constants.W_OK);
+  });
+}

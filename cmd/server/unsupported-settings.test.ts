@@ -1,0 +1,59 @@
+/** Settings that would do harm if they were ignored either work or stop the start. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { freePorts } from "../../scripts/integration/free-port.ts";
+import { inProcessCluster } from "../testing/in-process-cluster.ts";
+import { loadSettings } from "./config.ts";
+
+test("unsupported settings stop the start by name, unless they are off", async () => {
+  await using cluster = await inProcessCluster(["all"]);
+  for (const [block, key, on, off] of [
+    ["server", "proxy_protocol_enabled", true, false],
+    ["querier", "per_request_limits_enabled", true, false],
+    ["limits_config", "policy_override_limits", { noisy: { max_streams_per_user: 1 } }, {}],
+  ] as const) {
+    await assert.rejects(
+      cluster.load("all", { [block]: { [key]: on } }),
+      new RegExp(`${block}.${key} is not supported`),
+    );
+    await cluster.load("all", { [block]: { [key]: off } });
+  }
+});
+
+test("internal_server serves /ready and nothing else, until the server stops", async () => {
+  await using cluster = await inProcessCluster(["query-scheduler"]);
+  const port = await freePorts(1);
+  const internal = { enable: true, http_listen_port: port };
+  await assert.rejects(
+    cluster.load("query-scheduler", {
+      internal_server: { ...internal, http_tls_config: { key_file: "key" } },
+    }),
+    /internal_server.http_tls_config has no cert_file/,
+  );
+  await cluster.start("query-scheduler", {
+    server: { http_path_prefix: "/logs" },
+    internal_server: internal,
+  });
+  const get = async (path: string) => (await fetch(`http://127.0.0.1:${port}${path}`)).text();
+  assert.equal(await get("/ready"), "ready\n");
+  for (const path of ["/config", "/logs/config"]) assert.match(await get(path), /only \/ready/);
+  await cluster.stop("query-scheduler");
+  await assert.rejects(get("/ready"));
+});
+
+test("-verify-config fails when no rule would be evaluated, although the server would start", async () => {
+  await using cluster = await inProcessCluster(["all"]);
+  const storage = { type: "local", local: { directory: `${cluster.folder}/store` } };
+  const verify = async (ruler: object, ...flags: string[]) => {
+    const { loaded } = await cluster.load("all", { ruler });
+    return () => loadSettings([`-config.file=${loaded.file}`, "-verify-config", ...flags]);
+  };
+  const alertmanager_url = "http://127.0.0.1:9093";
+  await assert.rejects(
+    await verify({ storage, alertmanager_url: "alertmanager:9093" }),
+    /alertmanager_url/,
+  );
+  await assert.rejects(await verify({ alertmanager_url }), /ruler.storage/);
+  await assert.doesNotReject(await verify({ alertmanager_url }, "-target=write"));
+  await assert.doesNotReject(await verify({ storage, alertmanager_url }));
+});

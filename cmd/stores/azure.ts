@@ -1,0 +1,84 @@
+/**
+ * Containers of Azure Blob Storage: by an address on the command line, `azure://container/prefix?account=name`, or by the
+ * block of a configuration. Of an address the environment says who asks: AZURE_STORAGE_KEY, AZURE_STORAGE_CONNECTION_STRING,
+ * or the identity of the machine or workload.
+ */
+import { makeAzureStore } from "../../adapters/objstore/azure/object-store.ts";
+import { NO_TOKEN } from "../../adapters/objstore/token.ts";
+import {
+  type AzureOptions,
+  readAzureSettings,
+} from "../../core/storage/objstore/azure-settings.ts";
+import { bucketView } from "../../core/storage/store/objects/delimited.ts";
+import { azureCredentials } from "../platform/cloud-identity.ts";
+import { bucketAddress } from "./bucket-address.ts";
+import type { ReadKey, RemoteOpener, Told } from "./remote-opener.ts";
+import { remoteWorld } from "./remote-world.ts";
+
+type Env = Readonly<Record<string, string | undefined>>;
+
+export const AZURE: RemoteOpener = {
+  byAddress: async (address) => {
+    const { bucket, prefix, parameters } = bucketAddress(address, ["account", "chunk_delimiter"]);
+    const env = process.env;
+    const [key, connection] = [env["AZURE_STORAGE_KEY"], env["AZURE_STORAGE_CONNECTION_STRING"]];
+    const { objects: store, chunkDelimiter } = await openAzure(
+      {
+        container_name: bucket,
+        account_name: parameters.get("account") ?? env["AZURE_STORAGE_ACCOUNT"] ?? "",
+        account_key: key ?? "",
+        connection_string: connection ?? "",
+        use_default_credentials: true,
+        chunk_delimiter: parameters.get("chunk_delimiter") ?? "",
+      },
+      env,
+    );
+    const objects = bucketView(store, prefix, chunkDelimiter);
+    const name = `azure://${bucket}/${prefix}`;
+    return { objects, form: "plain", name, remote: name };
+  },
+  bySettings: async (read, told) => {
+    const options = optionsOf(read);
+    const opened = await openAzure(options, process.env, told);
+    return { ...opened, remote: `azure://${options.account_name}/${options.container_name}/` };
+  },
+};
+
+function optionsOf(read: ReadKey): AzureOptions {
+  const text = (key: string) => String(read(key) ?? "");
+  const flag = (key: string) => read(key) === true;
+  const ms = (key: string) => Number(read(key) ?? 0n) / 1e6;
+  return {
+    environment: text("environment"),
+    account_name: text("account_name"),
+    account_key: text("account_key"),
+    connection_string: text("connection_string"),
+    container_name: text("container_name"),
+    endpoint_suffix: text("endpoint_suffix"),
+    active_directory_endpoint: text("active_directory_endpoint"),
+    use_managed_identity: flag("use_managed_identity"),
+    use_default_credentials: flag("use_default_credentials"),
+    use_federated_token: flag("use_federated_token"),
+    user_assigned_id: text("user_assigned_id"),
+    use_service_principal: flag("use_service_principal"),
+    client_id: text("client_id"),
+    client_secret: text("client_secret"),
+    tenant_id: text("tenant_id"),
+    chunk_delimiter: text("chunk_delimiter"),
+    request_timeout: ms("request_timeout"),
+    max_retries: Number(read("max_retries") ?? 0),
+    min_retry_delay: ms("min_retry_delay"),
+    max_retry_delay: ms("max_retry_delay"),
+  };
+}
+
+async function openAzure(options: AzureOptions, env: Env, told: Told = {}) {
+  const settings = readAzureSettings(options);
+  const { identity, chunkDelimiter } = settings;
+  const tokens =
+    identity.kind === "key" || identity.kind === "sas" ? NO_TOKEN : azureCredentials(identity, env);
+  return {
+    objects: makeAzureStore(settings, { ...remoteWorld("azure_blob", told), tokens }),
+    chunkDelimiter,
+  };
+}

@@ -1,0 +1,16 @@
+/** The limits of commands that read a bucket or files without a server. */
+
+import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
+import type { Limits, LimitsOf } from "../../core/model/limits.ts";
+
+/** The user's own machine and time: only memory and the number of points are bounded. */
+const LIMITS: Limits = {
+  ...DEFAULT_LIMITS,
+  maxEntriesLimitPerQuery: 0,
+  maxQueryLengthMs: 0,
+  maxQuerySeries: 0,
+  maxChunksPerQuery: 0,
+  queryTimeoutMs: 0,
+};
+
+export const COMMAND_LIMITS: LimitsOf = { of: () => LIMITS };

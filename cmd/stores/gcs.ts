@@ -1,0 +1,86 @@
+/**
+ * Buckets of Google Cloud Storage: by an address on the command line, `gs://bucket/prefix`, or by the block of a
+ * configuration. Who asks is found as Google's own clients do.
+ */
+
+import { readFile } from "node:fs/promises";
+import { homedir } from "node:os";
+import { join } from "node:path";
+import type { ObjectStore } from "../../core/ports/object-store.ts";
+import {
+  credentialsOf,
+  type GcsOptions,
+  readGcsSettings,
+} from "../../core/storage/objstore/gcs-settings.ts";
+import { prefixedStore } from "../../core/storage/store/objects/prefixed.ts";
+import { fetchWithTransport } from "../platform/network.ts";
+import { bucketAddress } from "./bucket-address.ts";
+import type { RemoteOpener, Told } from "./remote-opener.ts";
+import { remoteWorld } from "./remote-world.ts";
+
+type Env = Readonly<Record<string, string | undefined>>;
+
+export const GCS: RemoteOpener = {
+  byAddress: async (address) => {
+    const { bucket, prefix, parameters } = bucketAddress(address, ["endpoint"]);
+    const options = { bucket_name: bucket, endpoint: parameters.get("endpoint") ?? "" };
+    const store = await openGcs(options, process.env);
+    const objects = prefixedStore(store, prefix);
+    const name = `gs://${bucket}/${prefix}`;
+    return { objects, form: "plain", name, remote: name };
+  },
+  bySettings: async (read, told) => {
+    const text = (key: string) => String(read(key) ?? "");
+    const options = {
+      bucket_name: text("bucket_name"),
+      endpoint: text("endpoint"),
+      service_account: text("service_account"),
+      request_timeout: Number(read("request_timeout") ?? 0n) / 1e6,
+    };
+    const objects = await openGcs(options, process.env, told);
+    return { objects, remote: `gs://${options.bucket_name}/` };
+  },
+};
+
+async function openGcs(options: GcsOptions, env: Env, told: Told = {}): Promise<ObjectStore> {
+  const emulator = env["STORAGE_EMULATOR_HOST"];
+  const settings = readGcsSettings(
+    emulator ? { ...options, endpoint: withScheme(emulator) } : options,
+  );
+  const { makeGcsStore } = await import("../../adapters/objstore/gcs/object-store.ts");
+  const { tokensOf } = await import("../../adapters/objstore/gcs/credentials.ts");
+  const { NO_TOKEN } = await import("../../adapters/objstore/token.ts");
+  const around = remoteWorld("gcs", told);
+  const host = env["GCE_METADATA_HOST"] || "metadata.google.internal";
+  const world = {
+    clock: around.clock,
+    fetch: around.fetch,
+    metadataFetch: fetchWithTransport,
+    probesMetadata: Boolean(env["GCE_METADATA_HOST"]) || !(await isGoogleMachine()),
+    readFile: (path: string) => readFile(path, "utf8"),
+    metadataUrl: `http://${host}`,
+  };
+  const tokens = emulator
+    ? NO_TOKEN
+    : tokensOf(settings.credentials ?? (await foundCredentials(env)), world);
+  return makeGcsStore(settings, { ...around, tokens });
+}
+
+/** There the metadata server is worth retries: on GKE it needs a few seconds after a pod starts. */
+async function isGoogleMachine(): Promise<boolean> {
+  const product = await readFile("/sys/class/dmi/id/product_name", "utf8").catch(() => "");
+  return product.startsWith("Google");
+}
+
+function withScheme(host: string): string {
+  return /^https?:/.test(host) ? host : `http://${host}`;
+}
+
+/** The file that the environment names, or that gcloud left; undefined when the machine itself is who asks. */
+async function foundCredentials(env: Env): Promise<Readonly<Record<string, unknown>> | undefined> {
+  const named = env["GOOGLE_APPLICATION_CREDENTIALS"];
+  if (named) return credentialsOf(await readFile(named, "utf8"));
+  const place = join(homedir(), ".config/gcloud/application_default_credentials.json");
+  const text = await readFile(place, "utf8").catch(() => undefined);
+  return text === undefined ? undefined : credentialsOf(text);
+}

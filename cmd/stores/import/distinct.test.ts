@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import type { Entry } from "../../../core/model/block.ts";
+import { DistinctEntries } from "./distinct.ts";
+import { entryAt, rowsOf } from "./rows.ts";
+import { LineSorter, type SortedWriter } from "./sort.ts";
+
+const START = 1_700_000_000_000_000_000n;
+
+const inputs = fc.record({
+  rows: fc.array(fc.tuple(fc.nat(1), fc.nat(20), fc.constantFrom("a", "b", "")), {
+    minLength: 200,
+    maxLength: 400,
+  }),
+  precision: fc.constantFrom(1n, 1_000_000_000n),
+  heldBytes: fc.constantFrom(600, 1 << 20),
+  pageKeys: fc.constantFrom(1, 5, 1000),
+  isStrict: fc.boolean(),
+  /** A slow pipe is sorted in several parts. */
+  partRows: fc.constantFrom(70, 1000),
+});
+
+test("every line becomes an entry of its own, in any order and however little is in memory", () =>
+  fc.assert(
+    fc.asyncProperty(inputs, async ({ rows, precision, pageKeys, partRows, ...options }) => {
+      const stored = new Map<string, string>();
+      const describe = (stream: unknown, { time, line }: Entry) =>
+        `${stream} ${time / 1000n} ${line}`;
+      const writer: SortedWriter = {
+        write: async ({ labels }, block) => {
+          assert.deepEqual(block.times, block.times.toSorted());
+          for (let row = 0; row < block.rows; row++) {
+            const entry = entryAt(block, row);
+            stored.set(`${labels} ${entry.time} ${entry.line}`, describe(labels[0]![1], entry));
+          }
+        },
+        flush: async () => {},
+        close: async () => {},
+      };
+      const distinct = new DistinctEntries({ comparesMetadata: false, pageKeys });
+      const expected: string[] = [];
+      for (let first = 0; first < rows.length; first += partRows) {
+        const sorter = new LineSorter(writer, { ...options, distinct });
+        for (const [stream, tick, line] of rows.slice(first, first + partRows)) {
+          const entry = { time: START + BigInt(tick) * precision, line, metadata: [] };
+          expected.push(describe(stream, entry));
+          await sorter.add([["app", String(stream)]], rowsOf([entry]));
+        }
+        await sorter.close();
+      }
+      distinct.close();
+      assert.deepEqual([...stored.values()].sort(), expected.sort());
+    }),
+    { seed: 1, numRuns: 60 },
+  ));
+
+test("entries keep their timestamp unless they repeat", () => {
+  const rows = rowsOf([
+    { time: 5n, line: "a", metadata: [] },
+    { time: 5n, line: "b", metadata: [] },
+    { time: 5n, line: "b", metadata: [["pod", "1"]] },
+    { time: 9n, line: "b", metadata: [] },
+  ]);
+  const times = (comparesMetadata: boolean) => [
+    ...new DistinctEntries({ comparesMetadata }).separate([["app", "a"]], rows).times,
+  ];
+  assert.deepEqual(times(true), [5n, 5n, 5n, 9n]);
+  assert.deepEqual(times(false), [5n, 5n, 6n, 9n]);
+});

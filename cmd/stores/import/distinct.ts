@@ -1,0 +1,229 @@
+/**
+ * Storage treats entries with equal timestamp and text as one entry that was sent twice. In an imported log they are
+ * separate lines, so each repeat moves to the next free nanosecond. The result depends only on the input: importing
+ * the same files again adds nothing.
+ *
+ * A stream arrives in sorted passes, and a later pass may repeat any earlier entry. So a 53-bit key of every entry is
+ * kept, in pages by time range. A key collision moves a line needlessly, but never loses one.
+ */
+import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { crc32c } from "../../../core/lib/bytes/crc32c.ts";
+import { lanesOf } from "../../../core/lib/bytes/lanes.ts";
+import { utf8 } from "../../../core/lib/bytes/text.ts";
+import { labelsKey } from "../../../core/lib/labels/labels.ts";
+import type { Block } from "../../../core/model/block.ts";
+import type { Labels } from "../../../core/model/labels.ts";
+import { getRowPairs, pairsToStrings } from "../../../core/storage/chunk/entry-equality.ts";
+
+const PAGE_KEYS = 8192;
+// The following limits are in full pages.
+/** Keys of all streams that are not in a page yet. */
+const OPEN_PAGES_MAX = 32;
+/** Further pages go to a temporary file. */
+const MEMORY_PAGES_MAX = 128;
+/** Entries with one timestamp before it advances anyway. This bounds the pages that a lookup searches. */
+const TIED_PAGES_MAX = 8;
+
+export interface DistinctOptions {
+  /** Whether metadata distinguishes entries. It must not where the destination may drop it. */
+  readonly comparesMetadata: boolean;
+  readonly pageKeys?: number;
+}
+
+export class DistinctEntries {
+  readonly #comparesMetadata: boolean;
+  readonly #pageKeys: number;
+  readonly #store: KeyStore;
+  readonly #streams = new Map<string, StreamHistory>();
+  #openKeys = 0;
+
+  constructor({ comparesMetadata, pageKeys = PAGE_KEYS }: DistinctOptions) {
+    this.#comparesMetadata = comparesMetadata;
+    this.#pageKeys = pageKeys;
+    this.#store = new KeyStore(MEMORY_PAGES_MAX * pageKeys);
+  }
+
+  /** Returns the sorted rows in the same order, with timestamps that make each entry unique in its stream. */
+  separate(labels: Labels, block: Block): Block {
+    const name = labelsKey(labels);
+    const history = this.#streams.get(name) ?? new StreamHistory(this.#store, this.#pageKeys);
+    this.#streams.set(name, history);
+    this.#openKeys -= history.openKeys;
+    const times = new BigInt64Array(block.rows);
+    for (let row = 0; row < block.rows; row++)
+      times[row] = history.place(block.times[row]!, this.#hash(block, row));
+    history.unload();
+    this.#openKeys += history.openKeys;
+    if (this.#openKeys > OPEN_PAGES_MAX * this.#pageKeys) {
+      for (const stream of this.#streams.values()) stream.seal();
+      this.#openKeys = 0;
+    }
+    return { ...block, times };
+  }
+
+  close(): void {
+    this.#store.close();
+  }
+
+  #hash({ text, starts, ends, metadata }: Block, row: number): number {
+    const hash = crc32c(text, starts[row]!, ends[row]!);
+    if (!this.#comparesMetadata || metadata === undefined) return hash;
+    const bytes = utf8(pairsToStrings(getRowPairs(metadata, row)).join("\0"));
+    return bytes.length === 0 ? hash : crc32c(bytes, 0, bytes.length, ~hash >>> 0);
+  }
+}
+
+interface Page {
+  readonly minTime: bigint;
+  readonly maxTime: bigint;
+  /** Returns the sorted keys. */
+  readonly read: () => Float64Array;
+  loaded?: Float64Array | undefined;
+}
+
+class StreamHistory {
+  readonly #store: KeyStore;
+  readonly #pageKeys: number;
+  readonly #pages: Page[] = [];
+  /** Pages that contain the current timestamp. */
+  #current: Page[] = [];
+  /** Pages that this pass has not reached, the earliest last. */
+  #upcoming: Page[] = [];
+  #open: { keys: Set<number>; minTime: bigint; maxTime: bigint } | undefined;
+  #lastInput: bigint | undefined;
+  #lastPlaced = 0n;
+  #ties = 0;
+
+  constructor(store: KeyStore, pageKeys: number) {
+    this.#store = store;
+    this.#pageKeys = pageKeys;
+  }
+
+  get openKeys(): number {
+    return this.#open?.keys.size ?? 0;
+  }
+
+  /** Records an entry at its first free timestamp, and not before the previous entry of the pass. */
+  place(input: bigint, hash: number): bigint {
+    let time = input;
+    if (this.#lastInput === undefined || input < this.#lastInput) this.#beginPass(input);
+    else if (input <= this.#lastPlaced)
+      time = this.#lastPlaced + (this.#ties < TIED_PAGES_MAX * this.#pageKeys ? 0n : 1n);
+    let key = keyOf(time, hash);
+    while (this.#has(time, key)) key = keyOf(++time, hash);
+    this.#ties = time === this.#lastPlaced ? this.#ties + 1 : 1;
+    this.#lastInput = input;
+    this.#lastPlaced = time;
+    const open = (this.#open ??= { keys: new Set(), minTime: time, maxTime: time });
+    open.keys.add(key);
+    if (time < open.minTime) open.minTime = time;
+    if (time > open.maxTime) open.maxTime = time;
+    if (open.keys.size >= this.#pageKeys) this.seal();
+    return time;
+  }
+
+  seal(): void {
+    if (this.#open === undefined) return;
+    const { keys, minTime, maxTime } = this.#open;
+    const page = { minTime, maxTime, read: this.#store.add(Float64Array.from(keys).sort()) };
+    this.#pages.push(page);
+    this.#current.push(page);
+    this.#open = undefined;
+  }
+
+  unload(): void {
+    for (const page of this.#current) page.loaded = undefined;
+  }
+
+  #beginPass(time: bigint): void {
+    this.#current = [];
+    this.#upcoming = this.#pages
+      .filter(({ maxTime }) => maxTime >= time)
+      .sort((a, b) => Number(b.minTime - a.minTime));
+  }
+
+  /** Within a pass, `time` never decreases. */
+  #has(time: bigint, key: number): boolean {
+    if (this.#open?.keys.has(key)) return true;
+    const upcoming = this.#upcoming;
+    while (upcoming.length > 0 && upcoming.at(-1)!.minTime <= time)
+      this.#current.push(upcoming.pop()!);
+    for (let index = this.#current.length - 1; index >= 0; index--) {
+      const page = this.#current[index]!;
+      if (page.maxTime < time) {
+        page.loaded = undefined;
+        this.#current.splice(index, 1);
+      } else if (contains((page.loaded ??= page.read()), key)) return true;
+    }
+    return false;
+  }
+}
+
+const TIME = new BigInt64Array(1);
+const TIME_HALVES = lanesOf(TIME);
+
+/** The timestamp modulo 2^53 (104 days), masked with bits of the hash. */
+function keyOf(time: bigint, hash: number): number {
+  TIME[0] = time;
+  const high = (TIME_HALVES[1]! ^ (Math.imul(hash, 0x9e3779b1) >>> 11)) & 0x1fffff;
+  return high * 2 ** 32 + ((TIME_HALVES[0]! ^ hash) >>> 0);
+}
+
+function contains(sorted: Float64Array, key: number): boolean {
+  let low = 0;
+  let high = sorted.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (sorted[middle]! < key) low = middle + 1;
+    else high = middle;
+  }
+  return sorted[low] === key;
+}
+
+/** Holds pages in memory up to a limit, and the rest in a temporary file. */
+class KeyStore {
+  #freeKeys: number;
+  #descriptor: number | undefined;
+  #size = 0;
+
+  constructor(memoryKeys: number) {
+    this.#freeKeys = memoryKeys;
+  }
+
+  add(keys: Float64Array): Page["read"] {
+    if (keys.length > this.#freeKeys) return this.#spill(keys);
+    this.#freeKeys -= keys.length;
+    return () => keys;
+  }
+
+  close(): void {
+    if (this.#descriptor !== undefined) closeSync(this.#descriptor);
+    this.#descriptor = undefined;
+  }
+
+  #spill({ buffer, byteLength }: Float64Array): Page["read"] {
+    const descriptor = (this.#descriptor ??= openUnnamedFile());
+    const position = this.#size;
+    writeFileSync(descriptor, new Uint8Array(buffer));
+    this.#size += byteLength;
+    return () => {
+      const bytes = new Uint8Array(byteLength);
+      readSync(descriptor, bytes, 0, byteLength, position);
+      return new Float64Array(bytes.buffer);
+    };
+  }
+}
+
+/** Without a name, the file cannot outlive a killed process. */
+function openUnnamedFile(): number {
+  const directory = mkdtempSync(join(tmpdir(), "lokits-keys-"));
+  const descriptor = openSync(join(directory, "keys"), "a+");
+  try {
+    rmSync(directory, { recursive: true });
+  } catch {
+    // Some file systems cannot remove an open file, which is no reason to fail the import.
+  }
+  return descriptor;
+}

@@ -1,0 +1,197 @@
+/** Makes entries of the lines of a log: what time they carry, which stream they belong to. */
+
+import { fieldOf } from "../../../core/analysis/logfile/field-text.ts";
+import { unwrap } from "../../../core/analysis/logfile/unwrap.ts";
+import { UTC } from "../../../core/lib/go/zone.ts";
+import { labelsOf, labelValue, printLabels } from "../../../core/lib/labels/labels.ts";
+import type { Entry } from "../../../core/model/block.ts";
+import type { Labels } from "../../../core/model/labels.ts";
+import { nsOf } from "../../../core/model/time.ts";
+import { parseTime } from "../../terminal/time-flags.ts";
+import type { ReadTime } from "./timestamps.ts";
+
+export interface Batch {
+  readonly streams: readonly { readonly labels: Labels; readonly entries: readonly Entry[] }[];
+}
+
+/** Lines with the times that the log has for them. */
+export interface TimedLines {
+  readonly lines: readonly string[];
+  /** Nanoseconds. A line without a time has that of the line before. */
+  readonly times: BigInt64Array;
+  /** 1 for a line with a time of its own. */
+  readonly own: Uint8Array;
+  /** What the wrappers of each line say: job, step, container. */
+  readonly metadata: readonly Labels[];
+}
+
+export interface LineReaderOptions {
+  readonly labels: Labels;
+  /** For JSON lines that bring no stream labels. */
+  readonly defaultLabels?: Labels;
+  /** Lines are JSON objects that bring labels and time themselves. */
+  readonly fromJson: boolean;
+  /** When the text was last changed: the time of lines that show none. */
+  readonly modifiedMs: number;
+  /** The field that has the time, and how it is read. */
+  readonly time?: TimeField;
+}
+
+export interface TimeField {
+  /** Undefined for the one that JSON lines have anyway. */
+  readonly field: string | undefined;
+  readonly read: ReadTime;
+}
+
+interface JsonLine {
+  readonly labels?: Record<string, string>;
+  /** Names those of `labels` that are not part of the stream. */
+  readonly structuredMetadata?: Record<string, string>;
+  readonly line?: string;
+  readonly timestamp?: string | number;
+  readonly ts?: string | number;
+}
+
+export class LineReader {
+  readonly #options: LineReaderOptions;
+  readonly #repeats = new Repeats();
+  #last: bigint;
+  #isFirst = true;
+  /** Lines whose time could not be read, and the first of them. */
+  untimed = 0;
+  firstUntimed = "";
+  /** Those of them that come before the first line with a time, so that there was only the text's own. */
+  untimedAhead = 0;
+  /** Whether any line had its time in the field. */
+  hasTimed = false;
+
+  constructor(options: LineReaderOptions) {
+    this.#options = options;
+    this.#last = nsOf(Math.floor(options.modifiedMs));
+  }
+
+  read({ lines, times, own, metadata }: TimedLines): Batch {
+    const streams = new Map<string, { labels: Labels; entries: Entry[] }>();
+    for (const [row, line] of lines.entries()) {
+      if (line === "" && this.#options.fromJson) continue;
+      const { labels, entry } = this.#options.fromJson
+        ? this.#jsonLine(line)
+        : this.#plainLine(line, times[row]!, own[row] === 1, metadata[row]!);
+      const key = printLabels(labels);
+      let stream = streams.get(key);
+      if (stream === undefined) streams.set(key, (stream = { labels, entries: [] }));
+      stream.entries.push(entry);
+    }
+    return { streams: [...streams.values()] };
+  }
+
+  #plainLine(
+    line: string,
+    time: bigint,
+    isOwn: boolean,
+    found: Labels,
+  ): { labels: Labels; entry: Entry } {
+    this.#last = this.#timeOf(line, time, isOwn);
+    this.#isFirst = false;
+    const { labels } = this.#options;
+    const metadata =
+      found.length === 0
+        ? found
+        : labelsOf(found.filter(([name]) => labelValue(labels, name) === ""));
+    return { labels, entry: { time: this.#last, line, metadata } };
+  }
+
+  #timeOf(line: string, time: bigint, isOwn: boolean): bigint {
+    const { time: wanted } = this.#options;
+    if (wanted?.field === undefined) {
+      this.hasTimed ||= isOwn;
+      if (isOwn) return this.#repeats.apart(time, line);
+      // A title stands ahead of the first time; whoever goes on from a line stays right behind it.
+      const before = this.#isFirst ? time - AHEAD_NS : this.#last;
+      return GOES_ON.test(line) ? before + 1n : this.#untimed(line, before);
+    }
+    const text = fieldOf(line, wanted.field) ?? fieldOf(unwrap(line).message, wanted.field);
+    const found = text === undefined ? undefined : wanted.read(text);
+    if (found !== undefined) this.hasTimed = true;
+    // A blank line has nothing to say.
+    return found ?? (line.trim() === "" ? this.#last + 1n : this.#untimed(line, this.#last));
+  }
+
+  /** As promtail has it: a nanosecond after the line before. */
+  #untimed(line: string, before: bigint): bigint {
+    if (this.untimed++ === 0) this.firstUntimed = line;
+    if (!this.hasTimed) this.untimedAhead++;
+    return before + 1n;
+  }
+
+  #jsonLine(text: string): { labels: Labels; entry: Entry } {
+    let json: JsonLine;
+    try {
+      json = (JSON.parse(text) ?? {}) as JsonLine;
+    } catch (error) {
+      throw new Error(`this is no JSON object: ${text.slice(0, 80)}`, { cause: error });
+    }
+    const { time } = this.#options;
+    const stamp =
+      time?.field === undefined ? (json.timestamp ?? json.ts) : fieldOf(text, time.field);
+    if (typeof json.line !== "string" || stamp === undefined) {
+      const wanted = time?.field ?? "timestamp";
+      throw new Error(`an object with "line" and "${wanted}" is wanted, not ${text.slice(0, 80)}`);
+    }
+    const found =
+      time === undefined ? parseTime("timestamp", String(stamp), NEAR) : time.read(String(stamp));
+    if (found !== undefined) this.hasTimed = true;
+    this.#last = found ?? this.#untimed(text, this.#last);
+    const { labels: overrides, defaultLabels = overrides } = this.#options;
+    const stream = labelMap(json.labels, text);
+    const metadata = labelMap(json.structuredMetadata, text);
+    for (const name of metadata.keys()) stream.delete(name);
+    for (const [name, value] of stream.size === 0 ? defaultLabels : overrides)
+      stream.set(name, value);
+    const labels = labelsOf(stream);
+    if (labels.length === 0)
+      throw new Error(`a line has no labels, add a --label: ${text.slice(0, 80)}`);
+    return { labels, entry: { time: this.#last, line: json.line, metadata: labelsOf(metadata) } };
+  }
+}
+
+function labelMap(object: unknown, line: string): Map<string, string> {
+  const pairs = Object.entries(object ?? {});
+  const isObject = typeof (object ?? {}) === "object" && !Array.isArray(object);
+  if (!isObject || pairs.some(([, value]) => typeof value !== "string"))
+    throw new Error(`labels and metadata must be objects of strings: ${line.slice(0, 80)}`);
+  return new Map(pairs as [string, string][]);
+}
+
+/** What query prints names its zone. */
+const NEAR = { zone: UTC, now: 0n, isPast: false };
+
+/** Blank, or indented as a stack trace is. */
+const GOES_ON = /^(\s|\}|$)/;
+/** Room for what stands ahead of the first time. */
+const AHEAD_NS = 1_000_000n;
+/** Lines of one moment that are remembered. */
+const REPEATS_MAX = 10_000;
+
+/**
+ * Moves a repeat within a run of equal timestamps one nanosecond later. Doing so before the sort lets its continuation
+ * lines move with it. All other repeats are separated after the sort, by DistinctEntries.
+ */
+class Repeats {
+  #moment: bigint | undefined;
+  #time = 0n;
+  #lines = new Set<string>();
+
+  apart(moment: bigint, line: string): bigint {
+    if (moment !== this.#moment) {
+      this.#moment = moment;
+      this.#time = moment;
+      this.#lines = new Set();
+    } else if (this.#lines.has(line) || this.#lines.size >= REPEATS_MAX) {
+      this.#time += 1n;
+      this.#lines = new Set();
+    }
+    this.#lines.add(line);
+    return this.#time;
+  }
+}

@@ -1,0 +1,73 @@
+/** Blocks of entries cut into parts, and made from entries. */
+
+import { fromUtf8, utf8 } from "../../../core/lib/bytes/text.ts";
+import { ByteWriter } from "../../../core/lib/bytes/writer.ts";
+import type { Block, Entry } from "../../../core/model/block.ts";
+import type { Label } from "../../../core/model/labels.ts";
+import { MetadataBuilder } from "../../../core/model/metadata-builder.ts";
+import { concatenate } from "../../../core/storage/chunk/merge.ts";
+import { copyRows, sortedByTime } from "../../../core/storage/chunk/sort.ts";
+
+/** Entries as columns. */
+export function rowsOf(entries: readonly Entry[]): Block {
+  const text = new ByteWriter(entries.reduce((size, { line }) => size + line.length, 1));
+  const times = new BigInt64Array(entries.length);
+  const [starts, ends] = [new Uint32Array(entries.length), new Uint32Array(entries.length)];
+  entries.forEach(({ time, line }, row) => {
+    times[row] = time;
+    starts[row] = text.size;
+    text.raw(utf8(line));
+    ends[row] = text.size;
+  });
+  const block = { rows: entries.length, times, text: text.take(), starts, ends };
+  if (entries.every(({ metadata }) => metadata.length === 0)) return block;
+  const column = new MetadataBuilder();
+  for (const { metadata } of entries) {
+    for (const [name, value] of metadata) column.add(name, value);
+    column.endRow();
+  }
+  return { ...block, metadata: column.build() };
+}
+
+export function entryAt({ times, text, starts, ends, metadata }: Block, row: number): Entry {
+  const labels: Label[] = [];
+  if (metadata !== undefined) {
+    const { symbols, firsts, pairs } = metadata;
+    for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++)
+      labels.push([symbols[pairs[2 * pair]!]!, symbols[pairs[2 * pair + 1]!]!]);
+  }
+  return {
+    time: times[row]!,
+    line: fromUtf8(text, starts[row]!, ends[row]!),
+    metadata: labels,
+  };
+}
+
+/** The rows of [first, end), in bytes of their own: what is left of the block can go. */
+export function sliceRows(block: Block, first: number, end: number): Block {
+  if (first === 0 && end === block.rows) return block;
+  const rows = end - first;
+  if (block.metadata !== undefined)
+    return copyRows(
+      block,
+      Uint32Array.from({ length: rows }, (_, row) => first + row),
+    );
+  let size = 0;
+  for (let row = first; row < end; row++) size += block.ends[row]! - block.starts[row]!;
+  const text = new Uint8Array(size);
+  const [starts, ends] = [new Uint32Array(rows), new Uint32Array(rows)];
+  let at = 0;
+  for (let row = 0; row < rows; row++) {
+    const [from, to] = [block.starts[first + row]!, block.ends[first + row]!];
+    text.set(block.text.subarray(from, to), at);
+    starts[row] = at;
+    at += to - from;
+    ends[row] = at;
+  }
+  return { rows, times: block.times.slice(first, end), text, starts, ends };
+}
+
+/** All rows of the blocks in time order. The sort is stable and keeps duplicates. */
+export function sortRows(blocks: readonly Block[]): Block {
+  return sortedByTime(blocks.length === 1 ? blocks[0]! : concatenate(blocks));
+}

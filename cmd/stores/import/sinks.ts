@@ -1,0 +1,127 @@
+/** Where `ingest` puts entries: a server's push API, or chunks of a bucket written here and now. */
+
+import { labelsKey, labelsOf } from "../../../core/lib/labels/labels.ts";
+import type { Block, Entry } from "../../../core/model/block.ts";
+import type { Labels } from "../../../core/model/labels.ts";
+import { chunkFormatOf, periodAt } from "../../../core/model/schema.ts";
+import { literalTenant, SINGLE_TENANT } from "../../../core/model/tenant.ts";
+import { msOf } from "../../../core/model/time.ts";
+import { stderrJournal } from "../../platform/journal.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { writableBuckets } from "../bucket.ts";
+import { ChunkWriter, type ChunkWriterParts } from "./chunks.ts";
+import type { DistinctEntries } from "./distinct.ts";
+import type { Batch } from "./lines.ts";
+import { LineSorter } from "./sort.ts";
+
+export interface Sink {
+  /** Resolves when the entries are acknowledged, or held by whoever `close` makes write them. */
+  send(batch: Batch): Promise<void>;
+  /** Delivers what is held, where lines are expected to show up while the input is still open. */
+  flush?(): Promise<void>;
+  close(): Promise<void>;
+  /** After a failure saves what can be saved, and says what became of the lines that were taken. */
+  abandon(): Promise<string>;
+}
+
+/** For a destination without structured metadata: warns once, and drops it or keeps it as stream labels. */
+export class MetadataFallback {
+  isUsed = false;
+  readonly #keeps: boolean;
+
+  /** That of an export is kept; what was derived from the lines is still in their text. */
+  constructor({ isExport }: { isExport: boolean }) {
+    this.#keeps = isExport;
+  }
+
+  apply({ streams }: Batch, isNeeded: (entry: Entry) => boolean = () => true): Batch {
+    const moves = (entry: Entry) => entry.metadata.length > 0 && isNeeded(entry);
+    if (!streams.some(({ entries }) => entries.some(moves))) return { streams };
+    if (!this.isUsed)
+      console.error(
+        `warning: the destination does not store structured metadata, so ${this.#keeps ? "it becomes stream labels" : "labels found in the lines are left out"}`,
+      );
+    this.isUsed = true;
+    const regrouped = new Map<string, { labels: Labels; entries: Entry[] }>();
+    for (const stream of streams) {
+      for (const entry of stream.entries) {
+        const isMoved = moves(entry);
+        const labels =
+          isMoved && this.#keeps
+            ? labelsOf(new Map([...entry.metadata, ...stream.labels]))
+            : stream.labels;
+        const key = labelsKey(labels);
+        if (!regrouped.has(key)) regrouped.set(key, { labels, entries: [] });
+        regrouped.get(key)!.entries.push(isMoved ? { ...entry, metadata: [] } : entry);
+      }
+    }
+    return { streams: [...regrouped.values()] };
+  }
+}
+
+export class StoreSink implements Sink {
+  readonly #sorter: LineSorter;
+  readonly #chunks: ChunkWriter;
+  readonly #parts: ChunkWriterParts;
+  readonly #store: string;
+  readonly #fallback: MetadataFallback;
+
+  static async open(place: {
+    store: string;
+    config: string | undefined;
+    tenant: string | undefined;
+    isExport?: boolean;
+    distinct?: DistinctEntries;
+  }): Promise<StoreSink> {
+    const journal = stderrJournal("warn");
+    const { buckets, schema } = await writableBuckets({ ...place, journal });
+    const tenant = place.tenant === undefined ? SINGLE_TENANT : literalTenant(place.tenant);
+    const { codecs } = runtime;
+    return new StoreSink(
+      { sink: buckets, schema, codecs, tenant },
+      place.store,
+      place.isExport,
+      place.distinct,
+    );
+  }
+
+  private constructor(
+    parts: ChunkWriterParts,
+    store: string,
+    isExport = false,
+    distinct?: DistinctEntries,
+  ) {
+    this.#fallback = new MetadataFallback({ isExport });
+    this.#parts = parts;
+    this.#chunks = new ChunkWriter(parts);
+    this.#sorter = new LineSorter(this.#chunks, { distinct });
+    this.#store = store;
+  }
+
+  /** For another tenant of the same bucket. */
+  of(tenant: string): StoreSink {
+    return new StoreSink({ ...this.#parts, tenant: literalTenant(tenant) }, this.#store);
+  }
+
+  /** The rows are the sink's from now on. */
+  add(labels: Labels, rows: Block): Promise<void> {
+    return this.#sorter.add(labels, rows);
+  }
+
+  send(batch: Batch): Promise<void> {
+    const lacksMetadata = ({ time }: Entry) =>
+      chunkFormatOf(periodAt(this.#parts.schema, msOf(time))) < 4;
+    return this.#sorter.send(this.#fallback.apply(batch, lacksMetadata));
+  }
+
+  close(): Promise<void> {
+    return this.#sorter.close();
+  }
+
+  async abandon(): Promise<string> {
+    const { chunks, isIndexed } = await this.#chunks.salvage();
+    if (chunks === 0) return "no chunk is left without an index";
+    if (isIndexed) return `the ${chunks} chunks that were stored before are in the index`;
+    return `${chunks} chunks are stored that no index names: lokits compact rebuild --replace --store ${this.#store} takes them up`;
+  }
+}

@@ -1,0 +1,42 @@
+/**
+ * Reads a line's time from one of its fields: `--timestamp-field` and `--timestamp-format`. Lines are
+ * JSON objects or logfmt; formats have the names that promtail gives them, or are Go
+ * layouts such as `2006-01-02 15:04:05.000`.
+ */
+
+import {
+  FORMAT_NAMES,
+  numberAhead,
+  type ReadAhead,
+  timeReader,
+} from "../../../core/analysis/logfile/time-format.ts";
+import { parseRfc3339 } from "../../../core/lib/go/rfc3339.ts";
+import { UTC } from "../../../core/lib/go/zone.ts";
+import { UsageError } from "../../terminal/flags.ts";
+
+/** Reads a text as a moment in Unix nanoseconds; undefined when it is none. */
+export type ReadTime = (text: string) => bigint | undefined;
+
+/** Without a format: RFC 3339, or a number whose digits tell the unit. */
+export function timeFormat(name: string | undefined, nearMs: number, zone = UTC): ReadTime {
+  if (name === undefined) return guessTime;
+  const read = timeReader(name, { zone, nearMs });
+  if (read === undefined) {
+    throw new UsageError(
+      `--timestamp-format is "${name}", want a layout such as 2006-01-02 15:04:05 or one of ${FORMAT_NAMES.join(", ")}`,
+    );
+  }
+  return (text) => whole(read(text));
+}
+
+function whole(found: ReturnType<ReadAhead>): bigint | undefined {
+  return found?.rest === "" ? found.ns : undefined;
+}
+
+function guessTime(text: string): bigint | undefined {
+  const digits = /^-?(\d+)(\.\d+)?$/.exec(text)?.[1]?.length;
+  if (digits === undefined) return parseRfc3339(text.replace(/^(\S+) (?=\S)/, "$1T"));
+  if (digits <= 11) return whole(numberAhead(text, 9));
+  if (digits <= 14) return whole(numberAhead(text, 6));
+  return whole(numberAhead(text, digits <= 17 ? 3 : 0));
+}

@@ -1,0 +1,71 @@
+/** A store by its name in a schema: `filesystem`, `s3`, `aws`, or one of `storage_config.named_stores`. */
+import type { Config } from "../../core/config/config.ts";
+import type { Item } from "../../core/config/value.ts";
+import { BadRequest } from "../../core/model/errors.ts";
+import { OBJECT_STORES } from "../../core/model/object-stores.ts";
+import { bucketView } from "../../core/storage/store/objects/delimited.ts";
+import type { OpenedStore } from "./opened-store.ts";
+import type { Told } from "./remote-opener.ts";
+import { REMOTE_TYPES, type RemoteType } from "./remote-types.ts";
+import { openStore } from "./store.ts";
+
+const FOLDER = "filesystem";
+
+/** Why a store cannot be opened whatever its settings are, in Loki's words where it has them. */
+export function namedProblem(config: Config, name: string): string | undefined {
+  const isHere = name === FOLDER || namedOf(config, FOLDER, name) !== undefined;
+  if (isHere || remoteTypeOf(config, name) !== undefined) return undefined;
+  if (OBJECT_STORES.includes(name))
+    return `not implemented: ${name} store, whose S3 API is asked as object_store: s3 with storage_config.aws`;
+  return `Unrecognized storage client ${name}, choose one of: ${OBJECT_STORES.join(", ")}`;
+}
+
+/** The type of a store by the type's own name, or by that of one below `named_stores`. */
+function remoteTypeOf(config: Config, name: string): RemoteType | undefined {
+  return REMOTE_TYPES.find(
+    ({ names, block }) => names.includes(name) || namedOf(config, block, name) !== undefined,
+  );
+}
+
+function namedOf(config: Config, kind: string, name: string): Item | undefined {
+  const named = config.value(`storage_config.named_stores.${kind}`) as Item | undefined;
+  return named?.[name] as Item | undefined;
+}
+
+/** Throws BadRequest. */
+export async function openNamed(
+  config: Config,
+  name: string,
+  told: Told = {},
+): Promise<OpenedStore> {
+  const problem = namedProblem(config, name);
+  if (problem !== undefined) throw new BadRequest(problem);
+  const trimmed = config.text("storage_config.object_prefix").replace(/^\/+|\/+$/g, "");
+  const prefix = trimmed === "" ? "" : `${trimmed}/`;
+  const ownFolder = namedOf(config, FOLDER, name)?.["directory"];
+  const type = ownFolder === undefined ? remoteTypeOf(config, name) : undefined;
+  if (type !== undefined) {
+    const named = namedOf(config, type.block, name);
+    const read = (key: string) =>
+      named === undefined ? config.value(`storage_config.${type.block}.${key}`) : named[key];
+    const {
+      objects: bucket,
+      remote,
+      chunkDelimiter,
+    } = await (await type.load()).bySettings(read, told);
+    const objects = bucketView(bucket, prefix, chunkDelimiter);
+    return { objects, form: "plain", name, ...(remote && { remote: remote + prefix }) };
+  }
+  const folder = String(ownFolder ?? config.text("storage_config.filesystem.directory"));
+  if (folder === "") {
+    throw new BadRequest(
+      "the object store filesystem has no folder: set storage_config.filesystem.directory",
+    );
+  }
+  if (prefix !== "") {
+    throw new BadRequest(
+      `not implemented yet: object_prefix in a folder, only in a bucket; ${name} has ${prefix}`,
+    );
+  }
+  return await openStore(folder);
+}

@@ -1,0 +1,60 @@
+/**
+ * Addresses of S3's buckets on the command line.
+ *
+ *     s3://bucket/prefix?region=eu-west-1
+ *     s3://bucket?endpoint=http://127.0.0.1:9000&region=us-east-1
+ *     s3://KEY:SECRET@region/bucket     Loki's forms (core/storage/objstore/s3-url.ts)
+ *     inmemory:///bucket
+ */
+import type { S3Options } from "../../core/storage/objstore/s3-settings.ts";
+import { UsageError } from "../terminal/flags.ts";
+
+export interface S3Address {
+  readonly options: S3Options;
+  /** "" or ending in "/". */
+  readonly prefix: string;
+  /** For messages: without keys. */
+  readonly name: string;
+}
+
+/** What may stand after the "?" of an address. */
+const PARAMETERS: Readonly<Record<string, (value: string) => S3Options>> = {
+  region: (region) => ({ region }),
+  endpoint: (endpoint) => ({ endpoint }),
+  s3forcepathstyle: (value) => ({ s3forcepathstyle: isTrue(value) }),
+  insecure: (value) => ({ insecure: isTrue(value) }),
+  sse: (type) => ({ sse: { type } }),
+  storage_class: (value) => ({ storage_class: value }),
+  chunk_delimiter: (value) => ({ chunk_delimiter: value }),
+};
+
+export function readS3Address(address: string): S3Address {
+  if (/^inmemory:/i.test(address)) {
+    return { options: { s3: address.toLowerCase() }, prefix: "", name: "inmemory" };
+  }
+  // Loki's forms have keys before an "@". What has nothing there is a bucket's name forgotten.
+  if (/^s3:\/\/[^?]*@/i.test(address)) {
+    return { options: { s3: address }, prefix: "", name: address.replace(/\/\/.*@/, "//") };
+  }
+  const [, bucket = "", path = "", query = ""] =
+    address.match(/^s3:\/\/([^/?]+)\/?([^?]*)\??(.*)$/i) ?? [];
+  if (bucket === "") throw new UsageError("--store names no bucket, want s3://bucket/prefix");
+  const parameters = new URLSearchParams(query);
+  // Whoever serves S3 elsewhere seldom has names for buckets.
+  let options: S3Options = { bucketnames: bucket, s3forcepathstyle: parameters.has("endpoint") };
+  for (const [name, value] of parameters) {
+    const read = PARAMETERS[name];
+    if (read === undefined) {
+      const known = Object.keys(PARAMETERS).join(", ");
+      throw new UsageError(`--store has the parameter "${name}", want one of: ${known}`);
+    }
+    options = { ...options, ...read(value) };
+  }
+  const names = path.split("/").filter((name) => name !== "");
+  const prefix = names.map((name) => `${name}/`).join("");
+  return { options, prefix, name: `s3://${bucket}/${prefix}` };
+}
+
+function isTrue(value: string): boolean {
+  return value === "true" || value === "1" || value === "";
+}

@@ -1,0 +1,148 @@
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { promisify } from "node:util";
+import {
+  TestCertificates,
+  WITHOUT_OPENSSL,
+} from "../../adapters/runtime/bun/testing/certificates.ts";
+import { bucketOf } from "../../core/storage/objstore/bucket-of.ts";
+import { readS3Settings, type S3Options } from "../../core/storage/objstore/s3-settings.ts";
+import { openConfigured } from "../../scripts/integration/configured-store.ts";
+import { MockS3 } from "../../scripts/integration/mock-s3.ts";
+import { openS3Options } from "./s3.ts";
+import { needsSdk } from "./s3-client.ts";
+
+const BASE = {
+  bucketnames: "logs",
+  region: "eu-west-1",
+  access_key_id: "id",
+  secret_access_key: "s",
+};
+const folder = mkdtempSync(join(tmpdir(), "lokits-s3-client-"));
+const service = await new MockS3("mock").listen();
+const { endpoint } = service;
+after(async () => {
+  await service.close();
+  rmSync(folder, { recursive: true });
+});
+
+test("the SDK is used for the endpoints that only it knows", () => {
+  const files = { AWS_CONFIG_FILE: "/dev/null", AWS_SHARED_CREDENTIALS_FILE: "/dev/null" };
+  const isSdk = (options: S3Options, env = {}) =>
+    needsSdk(readS3Settings({ ...BASE, ...options }), { ...files, ...env });
+  assert.ok(!isSdk({}) && !isSdk({ endpoint, region: "any" }));
+  for (const bucketnames of [
+    "arn:aws:s3:eu-west-1:1:accesspoint/a",
+    "a--euw1-az1--x-s3",
+    "Old_Name",
+  ])
+    assert.ok(isSdk({ bucketnames }), bucketnames);
+  assert.ok(isSdk({ region: "eusc-de-east-1" }));
+  assert.ok(isSdk({}, { AWS_USE_FIPS_ENDPOINT: "true" }));
+  writeFileSync(join(folder, "config"), `[default]\nendpoint_url = ${endpoint}\n`);
+  assert.ok(isSdk({}, { AWS_CONFIG_FILE: join(folder, "config") }));
+  assert.throws(() => isSdk({}, { LOKITS_S3_CLIENT: "skd" }), /want auto or sdk/);
+});
+
+test("128 requests are in flight at once", async () => {
+  const store = await openS3Options({ ...BASE, endpoint }, {});
+  const { promise, resolve } = Promise.withResolvers<void>();
+  let arrived = 0;
+  service.fault = async () => {
+    if (++arrived === 128) resolve();
+    await promise;
+    return { status: 200, body: "x" };
+  };
+  await Promise.all(Array.from({ length: 128 }, (_, index) => store.get(`k${index}`)));
+  service.fault = () => undefined;
+  assert.equal(arrived, 128);
+});
+
+test("prefixes and chunk_delimiter give Loki's names, in the bucket that the name with colons selects", async () => {
+  const buckets = ["one", "two", "three"];
+  for (const bucket of buckets) await service.makeBucket(bucket);
+  const aws = { ...BASE, endpoint, bucketnames: buckets.join(), chunk_delimiter: "-" };
+  const store = await openConfigured("s3", { aws, object_prefix: "/loki" });
+  for (let index = 0; index < 10; index++) {
+    const key = `fake/c3a8d9ab${"/:"[index % 2]}18b:18c:${index}`;
+    await store.put(key, new Uint8Array(1));
+    const { bucket, key: stored } = service.asked.at(-1)!;
+    assert.deepEqual(
+      [bucket, stored],
+      [bucketOf(`loki/${key}`, buckets), `loki/${key.replaceAll(":", "-")}`],
+    );
+  }
+  const s3 = {
+    endpoint,
+    bucket_name: "one",
+    region: "r",
+    access_key_id: "id",
+    secret_access_key: "s",
+  };
+  const thanos = await openConfigured("s3", {
+    use_thanos_objstore: true,
+    object_store: { s3, storage_prefix: "loki-prod" },
+  });
+  await thanos.get("a");
+  assert.equal(service.asked.at(-1)!.key, "loki-prod/a");
+});
+
+test("both clients honour private authorities and client certificates", {
+  skip: WITHOUT_OPENSSL,
+}, async () => {
+  const certificates = new TestCertificates(folder);
+  certificates.authority("ca");
+  for (const name of ["server", "client"]) certificates.issue(name, "ca");
+  await using server = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    tls: {
+      ...certificates.pair("server"),
+      ca: certificates.text("ca.pem"),
+      requestCert: true,
+      rejectUnauthorized: true,
+    },
+    fetch: () => new Response("abc"),
+  });
+  const ca = { ca_file: join(folder, "ca.pem") };
+  const client = { cert_file: join(folder, "client.pem"), key_file: join(folder, "client.key") };
+  const options = {
+    ...BASE,
+    endpoint: `https://127.0.0.1:${server.port}`,
+    backoff_config: { max_retries: 1 },
+  };
+  for (const LOKITS_S3_CLIENT of ["auto", "sdk"]) {
+    const get = async (http_config: object) =>
+      (await (await openS3Options({ ...options, http_config }, { LOKITS_S3_CLIENT })).get("a"))
+        ?.length;
+    assert.equal(await get({ ...ca, ...client, server_name: "localhost" }), 3);
+    assert.equal(await get({ ...client, insecure_skip_verify: true }), 3);
+    await assert.rejects(get(ca));
+    await assert.rejects(get(client), /UNABLE_TO_VERIFY|SELF_SIGNED/);
+    await assert.rejects(get({ ...ca, ...client, server_name: "other" }), /ALTNAME/);
+  }
+
+  // A folder as a pod mounts it, without hash links. Authorities are read once by a process.
+  const mounted = join(folder, "mounted");
+  mkdirSync(mounted);
+  copyFileSync(ca.ca_file, join(mounted, "company.crt"));
+  writeFileSync(
+    join(mounted, "broken.crt"),
+    "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n",
+  );
+  const script = `
+    const { openS3Options } = await import("./s3.ts");
+    for (const LOKITS_S3_CLIENT of ["auto", "sdk"]) {
+      const store = await openS3Options(${JSON.stringify({ ...options, http_config: client })}, { LOKITS_S3_CLIENT });
+      console.log((await store.get("a")).length);
+    }`;
+  const where = { cwd: import.meta.dirname, env: { SSL_CERT_DIR: `/nowhere:${mounted}` } };
+  assert.equal(
+    (await promisify(execFile)(process.execPath, ["-e", script], where)).stdout,
+    "3\n3\n",
+  );
+});

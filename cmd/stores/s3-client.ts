@@ -1,0 +1,115 @@
+/** Chooses and connects the S3 client: the fast one on `fetch` where it is known to do the same, otherwise the AWS SDK. */
+
+import { readFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
+import { urlOf } from "../../adapters/objstore/s3/address.ts";
+import { makeFetchS3Store } from "../../adapters/objstore/s3/object-store.ts";
+import type { Transport } from "../../core/lib/net/transport.ts";
+import { BadRequest } from "../../core/model/errors.ts";
+import type { ObjectStore } from "../../core/ports/object-store.ts";
+import type { HttpClientSettings, S3Settings } from "../../core/storage/objstore/s3-settings.ts";
+import { trustSystemAuthorities } from "../platform/ca-certificates.ts";
+import { awsCredentials } from "../platform/cloud-identity.ts";
+import { pooledFetch } from "../platform/network.ts";
+import { resolveProxy } from "../platform/proxy.ts";
+import type { Told } from "./remote-opener.ts";
+import { remoteWorld } from "./remote-world.ts";
+
+type Env = Readonly<Record<string, string | undefined>>;
+
+const loadSdk = () => import("../../adapters/objstore/s3-sdk/object-store.ts");
+
+export async function connectS3(given: S3Settings, env: Env, told: Told): Promise<ObjectStore> {
+  const region = given.region ?? (await findRegion(given, env)) ?? "us-east-1";
+  const settings = { ...given, region };
+  const { keys, stsEndpoint, http, buckets } = settings;
+  const pathStyle = settings.pathStyle || !HOST_NAME.test(buckets[0]!);
+  const url = urlOf({ ...settings, pathStyle }, region, { bucket: buckets[0]!, key: "" }, {});
+  const tls = readTls(http);
+  const proxy = resolveProxy(url, env);
+  const ca = tls.ca ?? (await trustSystemAuthorities(url.href));
+  const { serverName: _, ...stsTls } = tls;
+  const credentials = await awsCredentials({ region, keys, stsEndpoint }, env, stsTls);
+  const world = { ...remoteWorld("s3", told), credentials };
+  if (needsSdk(settings, env)) {
+    const transport = { tls, ...(proxy && { proxy }) };
+    return (await loadSdk()).makeS3Store(settings, { ...world, transport });
+  }
+  const transport = {
+    ...(url.protocol === "https:" && { tls: { ...tls, ...(ca && { ca }) } }),
+    ...(proxy && { proxy }),
+  };
+  return makeFetchS3Store(settings, { ...world, fetch: pooledFetch(transport, http.idleMs) });
+}
+
+const HOST_NAME = /^[a-z0-9][a-z0-9.-]+[a-z0-9]$/;
+/** Regions whose endpoint is `s3.REGION.amazonaws.com`. */
+const PLAIN_REGION = /^(us-gov|[a-z]{2})-[a-z]+-\d+$/;
+/** ARNs, directory buckets and Outposts have endpoints and signatures of their own. */
+const SPECIAL_BUCKET = /^arn:|--(x|xa|op)-s3$/;
+const ENDPOINT_VARIABLES = [
+  "AWS_ENDPOINT_URL",
+  "AWS_ENDPOINT_URL_S3",
+  "AWS_USE_FIPS_ENDPOINT",
+  "AWS_USE_DUALSTACK_ENDPOINT",
+];
+
+/** Throws BadRequest. */
+export function needsSdk(
+  { buckets, pathStyle, endpoint, region = "" }: S3Settings,
+  env: Env,
+): boolean {
+  const choice = env["LOKITS_S3_CLIENT"] || "auto";
+  if (choice !== "auto" && choice !== "sdk")
+    throw new BadRequest(`LOKITS_S3_CLIENT is "${choice}", want auto or sdk`);
+  if (choice === "sdk" || globalThis.Bun?.FetchSession === undefined) return true;
+  if (buckets.some((name) => SPECIAL_BUCKET.test(name) || !(pathStyle || HOST_NAME.test(name))))
+    return true;
+  if (endpoint !== undefined) return false;
+  return (
+    !PLAIN_REGION.test(region) ||
+    ENDPOINT_VARIABLES.some((name) => env[name]) ||
+    /endpoint_url|use_(fips|dualstack)_endpoint/.test(readProfiles(env))
+  );
+}
+
+/** The SDK looks in the profiles and then asks the EC2 instance, whose region means nothing to another service. */
+async function findRegion({ endpoint }: S3Settings, env: Env): Promise<string | undefined> {
+  const isAws = endpoint === undefined || endpoint.includes(".amazonaws.com");
+  return isAws || readProfiles(env).includes("region")
+    ? await (await loadSdk()).ownRegion()
+    : undefined;
+}
+
+function readProfiles(env: Env): string {
+  const paths = [
+    env["AWS_CONFIG_FILE"] || "~/.aws/config",
+    env["AWS_SHARED_CREDENTIALS_FILE"] || "~/.aws/credentials",
+  ];
+  const read = (path: string) => {
+    try {
+      return readFileSync(path.startsWith("~/") ? join(homedir(), path.slice(2)) : path, "utf8");
+    } catch {
+      return "";
+    }
+  };
+  return paths.map(read).join("\n");
+}
+
+function readTls({
+  verify,
+  caFile,
+  clientCertificate,
+  serverName,
+}: HttpClientSettings): NonNullable<Transport["tls"]> {
+  return {
+    ...(!verify && { rejectUnauthorized: false }),
+    ...(caFile && { ca: readFileSync(caFile, "utf8") }),
+    ...(clientCertificate && {
+      cert: readFileSync(clientCertificate.certFile, "utf8"),
+      key: readFileSync(clientCertificate.keyFile, "utf8"),
+    }),
+    ...(serverName && { serverName }),
+  };
+}

@@ -1,0 +1,113 @@
+/** Buckets of S3: by an address on the command line, or by the block of a configuration. */
+import type { ObjectStore } from "../../core/ports/object-store.ts";
+import { MemoryObjectStore } from "../../core/sim/store.ts";
+import {
+  chunkDelimiter,
+  readS3Settings,
+  type S3Options,
+  type S3Settings,
+} from "../../core/storage/objstore/s3-settings.ts";
+import { bucketView } from "../../core/storage/store/objects/delimited.ts";
+import type { OpenedStore } from "./opened-store.ts";
+import type { ReadKey, RemoteOpener, Told } from "./remote-opener.ts";
+import { readS3Address } from "./s3-address.ts";
+import { connectS3 } from "./s3-client.ts";
+
+export type Env = Readonly<Record<string, string | undefined>>;
+
+export const S3: RemoteOpener = {
+  byAddress: openS3,
+  bySettings: async (read, told) => {
+    const options = optionsOf(read);
+    return {
+      objects: await openS3Options(options, process.env, told),
+      remote: remoteOf(options),
+      chunkDelimiter: chunkDelimiter(options),
+    };
+  },
+};
+
+export async function openS3(address: string, env: Env = process.env): Promise<OpenedStore> {
+  const { options, prefix, name } = readS3Address(address);
+  const store = await openS3Options(options, env);
+  const objects = bucketView(store, prefix, chunkDelimiter(options));
+  const remote = remoteOf(options, env);
+  return { objects, form: "plain", name, ...(remote && { remote: remote + prefix }) };
+}
+
+/** Throws BadRequest in Loki's words for settings that cannot be. */
+export async function openS3Options(
+  options: S3Options,
+  env: Env = process.env,
+  told: Told = {},
+): Promise<ObjectStore> {
+  if (options.s3?.startsWith("inmemory:")) return new MemoryObjectStore();
+  return await connectS3(settingsOf(options, env), env, told);
+}
+
+function settingsOf(options: S3Options, env: Env): S3Settings {
+  const endpoint = options.endpoint || env["AWS_ENDPOINT_URL_S3"] || env["AWS_ENDPOINT_URL"];
+  const isOwn = options.endpoint || options.s3 || endpoint === undefined;
+  return readS3Settings(
+    isOwn ? options : { ...options, endpoint },
+    env["AWS_REGION"] || env["AWS_DEFAULT_REGION"],
+  );
+}
+
+/**
+ * Service and buckets, to tell one bucket from another: `s3://127.0.0.1:9000/logs/`. Amazon's names are
+ * the same in all regions. Undefined for a store in memory, of which no two are the same.
+ */
+export function remoteOf(options: S3Options, env: Env = process.env): string | undefined {
+  if (options.s3?.startsWith("inmemory:")) return undefined;
+  const { endpoint, buckets } = settingsOf(options, env);
+  const host = endpoint === undefined ? "" : new URL(endpoint).host;
+  return `s3://${host.endsWith("amazonaws.com") ? "" : host}/${buckets.join(",")}/`;
+}
+
+/** Loki tries a read so often unless told otherwise; what nobody told is ours to choose. */
+const LOKI_TRIES = 5;
+
+/** The options that a block's keys give, such as `http_config.timeout`. */
+export function optionsOf(read: ReadKey): S3Options {
+  const text = (key: string) => String(read(key) ?? "");
+  const flag = (key: string) => read(key) === true;
+  const ms = (key: string) => Number(read(key) ?? 0n) / 1e6;
+  const tries = Number(read("backoff_config.max_retries") ?? LOKI_TRIES);
+  return {
+    s3: text("s3"),
+    bucketnames: text("bucketnames"),
+    endpoint: text("endpoint"),
+    region: text("region"),
+    access_key_id: text("access_key_id"),
+    secret_access_key: text("secret_access_key"),
+    session_token: text("session_token"),
+    s3forcepathstyle: flag("s3forcepathstyle"),
+    insecure: flag("insecure"),
+    sse_encryption: flag("sse_encryption"),
+    sse: {
+      type: text("sse.type"),
+      kms_key_id: text("sse.kms_key_id"),
+      kms_encryption_context: text("sse.kms_encryption_context"),
+    },
+    signature_version: text("signature_version"),
+    storage_class: text("storage_class"),
+    chunk_delimiter: text("chunk_delimiter"),
+    sts_endpoint: text("sts_endpoint"),
+    http_config: {
+      timeout: ms("http_config.timeout"),
+      idle_conn_timeout: ms("http_config.idle_conn_timeout"),
+      response_header_timeout: ms("http_config.response_header_timeout"),
+      insecure_skip_verify: flag("http_config.insecure_skip_verify"),
+      ca_file: text("http_config.ca_file"),
+      cert_file: text("http_config.cert_file"),
+      key_file: text("http_config.key_file"),
+      server_name: text("http_config.server_name"),
+    },
+    backoff_config: {
+      min_period: ms("backoff_config.min_period"),
+      max_period: ms("backoff_config.max_period"),
+      ...(tries !== LOKI_TRIES && { max_retries: tries }),
+    },
+  };
+}

@@ -1,0 +1,197 @@
+/**
+ * Parses subcommand flags. node:util tokenizes the command line, and this file checks it against
+ * the citty definitions: unknown flags are rejected and repeated ones collected. Errors use
+ * logcli's wording, which scripts rely on.
+ */
+import { parseArgs } from "node:util";
+import type { ArgsDef } from "citty";
+import { nearest } from "../../core/lib/text/nearest.ts";
+
+/** An invalid command line. The exit code is 2. */
+export class UsageError extends Error {
+  override readonly name = "UsageError";
+}
+
+export interface Flags {
+  /** The text of an option, or of its environment variable; undefined when neither is set. */
+  text(name: string): string | undefined;
+  /** Every value of an option that may be repeated. */
+  list(name: string): readonly string[];
+  on(name: string): boolean;
+  /** Whether the flag appears on the command line itself. */
+  given(name: string): boolean;
+  /** Parses an integer of at least `min`. */
+  count(name: string, min?: number): number | undefined;
+  readonly positionals: readonly string[];
+}
+
+/** The citty definitions, the repeatable flags, and each flag's environment variable. */
+export interface FlagsOptions {
+  readonly args: ArgsDef;
+  readonly repeatable?: readonly string[];
+  readonly environment?: Readonly<Record<string, string>>;
+}
+
+export function parseFlags(
+  rawArgs: readonly string[],
+  { args, repeatable = [], environment = {} }: FlagsOptions,
+): Flags {
+  const { values, lists, positionals } = parse(
+    resolveAliases(rawArgs, args),
+    toParserOptions(args),
+  );
+  const text = (name: string): string | undefined => {
+    const value = values.get(name) ?? (environment[name] && process.env[environment[name]]);
+    const chosen = typeof value === "string" && value !== "" ? value : undefined;
+    checkChoice(name, chosen, args[name]);
+    return chosen ?? getDefault(args[name]);
+  };
+  return {
+    text,
+    list: (name) => (repeatable.includes(name) ? (lists.get(name) ?? []) : []),
+    on: (name) => {
+      const value = values.get(name);
+      return typeof value === "boolean" ? value : readBooleanVariable(environment[name]);
+    },
+    given: (name) => values.has(name),
+    count: (name, min = 0) => {
+      const value = text(name);
+      if (value === undefined) return undefined;
+      const number = Number(value);
+      if (!Number.isInteger(number) || number < min) {
+        throw new UsageError(`--${name} is "${value}", want a whole number of at least ${min}`);
+      }
+      return number;
+    },
+    positionals,
+  };
+}
+
+/**
+ * Throws UsageError for extra arguments, because ignoring them would run a different query than
+ * intended.
+ */
+export function rejectExtraArgs({ positionals }: Flags, args: ArgsDef): void {
+  const expected = Object.values(args).filter(({ type }) => type === "positional").length;
+  if (positionals.length > expected) throw new UsageError(`unexpected ${positionals[expected]}`);
+}
+
+/** Replaces long aliases with their canonical flag names. */
+function resolveAliases(rawArgs: readonly string[], args: ArgsDef): string[] {
+  const names = new Map<string, string>();
+  for (const [name, def] of Object.entries(args)) {
+    const aliases = "alias" in def ? [def.alias ?? []].flat() : [];
+    for (const alias of aliases) if (alias.length > 1) names.set(`--${alias}`, `--${name}`);
+  }
+  const end = rawArgs.indexOf("--");
+  return rawArgs.map((arg, index) => {
+    if (end >= 0 && index >= end) return arg;
+    const equalsIndex = arg.indexOf("=");
+    const name = equalsIndex < 0 ? arg : arg.slice(0, equalsIndex);
+    return (names.get(name) ?? name) + (equalsIndex < 0 ? "" : arg.slice(equalsIndex));
+  });
+}
+
+type Options = Record<string, { type: "string" | "boolean"; short?: string }>;
+
+function toParserOptions(args: ArgsDef): Options {
+  const options: Options = {};
+  for (const [name, { type, ...def }] of Object.entries(args)) {
+    if (type === "positional") continue;
+    const alias =
+      "alias" in def ? [def.alias ?? []].flat().find((text) => text.length === 1) : undefined;
+    options[name] = {
+      type: type === "boolean" ? "boolean" : "string",
+      ...(alias !== undefined && { short: alias }),
+    };
+  }
+  return options;
+}
+
+/** Matches a relative time such as `-3h`, which is a value and not a flag. */
+const RELATIVE_TIME = /^-\d+(ms|[smhdwy])/;
+
+interface Parsed {
+  /** The last value of each flag. */
+  readonly values: ReadonlyMap<string, string | boolean>;
+  readonly lists: ReadonlyMap<string, readonly string[]>;
+  readonly positionals: readonly string[];
+}
+
+function parse(rawArgs: readonly string[], options: Options): Parsed {
+  const args = [...rawArgs];
+  const { tokens, positionals } = parseArgs({
+    args,
+    options,
+    tokens: true,
+    strict: false,
+    allowPositionals: true,
+  });
+  const values = new Map<string, string | boolean>();
+  const lists = new Map<string, string[]>();
+  for (const token of tokens) {
+    if (token.kind !== "option") continue;
+    const { name, rawName, value, inlineValue } = token;
+    const option = options[name];
+    if (option === undefined || (!rawName.startsWith("--") && option.short !== rawName.slice(1))) {
+      const positive = name.replace(/^no-/, "");
+      if (options[positive]?.type !== "boolean" || positive === name || value !== undefined)
+        throw unknownFlagError(rawName, options);
+      values.set(positive, false);
+    } else if (option.type === "boolean") {
+      if (value !== undefined && value !== "true" && value !== "false")
+        throw new UsageError(`flag '${rawName}' is "${value}", want true or false`);
+      values.set(name, value !== "false");
+    } else {
+      // A value that looks like a flag counts as one, unless it is attached with "=".
+      const isFlag =
+        inlineValue === false && /^-./.test(value ?? "") && !RELATIVE_TIME.test(value!);
+      if (value === undefined || isFlag)
+        throw new UsageError(`expected argument for flag '${rawName}'`);
+      values.set(name, value);
+      lists.set(name, [...(lists.get(name) ?? []), value]);
+    }
+  }
+  return { values, lists, positionals };
+}
+
+function unknownFlagError(rawName: string, options: Options): UsageError {
+  if (!rawName.startsWith("--")) return new UsageError(`unknown short flag '${rawName}'`);
+  const suggestion = nearest(rawName.slice(2), Object.keys(options));
+  const hint = suggestion === undefined ? "" : `, did you mean --${suggestion}`;
+  return new UsageError(`unknown long flag '${rawName}'${hint}`);
+}
+
+const TRUE = ["1", "t", "true", "yes"];
+const FALSE = ["", "0", "f", "false", "no"];
+
+/** Throws UsageError for a non-boolean value: a typo must not toggle certificate verification. */
+function readBooleanVariable(variable: string | undefined): boolean {
+  if (variable === undefined) return false;
+  const text = process.env[variable] ?? "";
+  const value = text.toLowerCase();
+  if (!TRUE.includes(value) && !FALSE.includes(value))
+    throw new UsageError(`${variable} is "${text}", want true or false`);
+  return TRUE.includes(value);
+}
+
+function checkChoice(
+  name: string,
+  value: string | undefined,
+  def: ArgsDef[string] | undefined,
+): void {
+  if (value === undefined || def?.type !== "enum" || def.options === undefined) return;
+  // An enum with a value hint accepts other values too; the caller validates them.
+  if (def.valueHint !== undefined) return;
+  if (!def.options.includes(value)) {
+    throw new UsageError(
+      `--${name}: enum value must be one of ${def.options.join(",")}, got '${value}'`,
+    );
+  }
+}
+
+function getDefault(def: ArgsDef[string] | undefined): string | undefined {
+  return def !== undefined && "default" in def && typeof def.default === "string"
+    ? def.default
+    : undefined;
+}

@@ -1,0 +1,33 @@
+/** Formats log lines as GitHub Actions annotations: `::error file=app.log,line=12::the line`. */
+
+import { stripColours } from "../../core/analysis/logfile/unwrap.ts";
+import { labelValue } from "../../core/lib/labels/labels.ts";
+import { DETECTED_LEVEL } from "../../core/model/levels.ts";
+import type { OutputEntry } from "./output.ts";
+
+/** Maps log levels to workflow commands. Any other level is a notice. */
+const COMMANDS: Readonly<Record<string, string>> = {
+  ...{ critical: "error", fatal: "error", error: "error", warn: "warning" },
+};
+
+export function formatAnnotation({ labels, line, number }: OutputEntry): string {
+  const level = labelValue(labels, DETECTED_LEVEL) || labelValue(labels, "level");
+  const command = COMMANDS[level.toLowerCase()] ?? "notice";
+  const file = labelValue(labels, "filename");
+  const properties = [
+    ...(file === "" ? [] : [`file=${percentEncode(file, PROPERTY)}`]),
+    ...(number === undefined ? [] : [`line=${number}`]),
+  ];
+  const prefix = properties.length === 0 ? command : `${command} ${properties.join(",")}`;
+  return `::${prefix}::${percentEncode(stripColours(line), MESSAGE)}`;
+}
+
+const MESSAGE = /[%\r\n]/g;
+const PROPERTY = /[%\r\n:,]/g;
+
+function percentEncode(text: string, pattern: RegExp): string {
+  return text.replace(
+    pattern,
+    (character) => `%${character.charCodeAt(0).toString(16).toUpperCase().padStart(2, "0")}`,
+  );
+}

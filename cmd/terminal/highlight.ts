@@ -1,0 +1,64 @@
+/** Highlights a query's matches in a line and colours the line by level. */
+import { labelValue } from "../../core/lib/labels/labels.ts";
+import { compileRegex, type Regex } from "../../core/lib/regex/regex.ts";
+import type { LogExpr } from "../../core/logql/syntax/ast.ts";
+import { DETECTED_LEVEL } from "../../core/model/levels.ts";
+import type { OutputEntry } from "./output.ts";
+
+/** Longer lines are printed as they are: a terminal shows little of them. */
+const LINE_MAX = 10_000;
+
+const [RED, YELLOW, GREY] = [31, 33, 90];
+const COLOURS: Readonly<Record<string, number>> = {
+  ...{ critical: RED, fatal: RED, error: RED, warn: YELLOW, warning: YELLOW },
+  ...{ debug: GREY, trace: GREY },
+};
+
+export class Highlighter {
+  readonly #patterns: readonly Regex[];
+
+  /** `patterns` are the regular expressions to highlight. */
+  constructor(patterns: readonly string[]) {
+    this.#patterns = patterns.map((pattern) => compileRegex(pattern));
+  }
+
+  /** Adds ANSI colours to the line, unless it already contains escape sequences. */
+  paint({ line, labels, match }: OutputEntry): string {
+    if (line.length > LINE_MAX || line.includes("\x1b")) return line;
+    const marked = match === false ? line : this.#highlightMatches(line);
+    const level = labelValue(labels, DETECTED_LEVEL) || labelValue(labels, "level");
+    const colour = COLOURS[level.toLowerCase()];
+    return colour === undefined ? marked : `\x1b[${colour}m${marked}\x1b[39m`;
+  }
+
+  #highlightMatches(line: string): string {
+    const matches = this.#patterns
+      .flatMap((pattern) => [...pattern.matchAll(line)])
+      .filter(({ start, end }) => end > start)
+      .sort((a, b) => a.start - b.start);
+    let [out, offset] = ["", 0];
+    for (const { start, end } of matches) {
+      if (end <= offset) continue;
+      const from = Math.max(start, offset);
+      out += `${line.slice(offset, from)}\x1b[1;7m${line.slice(from, end)}\x1b[22;27m`;
+      offset = end;
+    }
+    return out + line.slice(offset);
+  }
+}
+
+/** Returns a regular expression for each positive line filter of the query. */
+export function getHighlightPatterns({ stages }: LogExpr): string[] {
+  return stages.flatMap((stage) => {
+    if (stage.kind !== "line-filter" || stage.ip) return [];
+    const texts = [stage.match, ...stage.or.map(({ match }) => match)].filter(
+      (text) => text !== "" && text.isWellFormed(),
+    );
+    if (stage.op === "|~") return texts;
+    return stage.op === "|=" ? texts.map(literalPattern) : [];
+  });
+}
+
+export function literalPattern(text: string): string {
+  return text.replace(/[\\^$.|?*+()[\]{}]/g, "\\$&");
+}

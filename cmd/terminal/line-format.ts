@@ -1,0 +1,156 @@
+/**
+ * Formats log lines for printing. In the default mode, labels common to a batch are printed once
+ * and the rest are padded to one width. Machine-readable modes never depend on the other lines of
+ * the batch.
+ */
+
+import { escapeHtmlInJson } from "../../core/lib/go/json-text.ts";
+import { trimSpace } from "../../core/lib/go/space.ts";
+import { formatTime } from "../../core/lib/go/time-layout.ts";
+import type { Zone } from "../../core/lib/go/zone.ts";
+import { streamToken } from "../../core/lib/labels/fingerprint.ts";
+import { printLabels } from "../../core/lib/labels/labels.ts";
+import type { Labels } from "../../core/model/labels.ts";
+import { printNanos } from "../../core/model/time.ts";
+import { formatAnnotation } from "./github-annotation.ts";
+import { formatGrepLine } from "./grep-line.ts";
+import type { Highlighter } from "./highlight.ts";
+import type { OutputEntry, OutputMode } from "./output.ts";
+import { formatPrettyLine } from "./pretty-line.ts";
+
+export interface LineOptions {
+  readonly mode: OutputMode;
+  readonly noLabels: boolean;
+  /** Print labels that all lines of a batch share with each of them. */
+  readonly commonLabels: boolean;
+  /** `exclude` lists labels to omit. If `include` is not empty, only its labels are printed. */
+  readonly exclude: readonly string[];
+  readonly include: readonly string[];
+  /** Minimum width of the label column. */
+  readonly labelsLength: number;
+  readonly colour: "none" | "plain" | "by labels";
+  readonly zone: Zone;
+  /** Lines come from several files, so each shows its file name. */
+  readonly several?: boolean;
+  /** Highlights matches when colour is enabled. */
+  readonly highlighter?: Highlighter | undefined;
+  readonly timestamps: TimestampFormat;
+}
+
+/** Go's layouts by logcli's names. */
+export const TIMESTAMP_FORMATS = {
+  rfc3339: "2006-01-02T15:04:05Z07:00",
+  rfc3339nano: "2006-01-02T15:04:05.999999999Z07:00",
+  rfc822z: "02 Jan 06 15:04 -0700",
+  rfc1123z: "Mon, 02 Jan 2006 15:04:05 -0700",
+  stampmicro: "Jan _2 15:04:05.000000",
+  stampmilli: "Jan _2 15:04:05.000",
+  stampnano: "Jan _2 15:04:05.000000000",
+  unixdate: "Mon Jan _2 15:04:05 MST 2006",
+} as const;
+
+export type TimestampFormat = keyof typeof TIMESTAMP_FORMATS;
+
+export class LineFormat {
+  readonly #options: LineOptions;
+
+  constructor(options: LineOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the labels to print once for the batch; empty if every line prints its own. */
+  common(entries: readonly OutputEntry[]): Labels {
+    const { mode, noLabels, commonLabels, include } = this.#options;
+    const [first] = entries;
+    if (mode !== "default" || noLabels || commonLabels || first === undefined) return [];
+    let common = first.labels.filter(([name]) => !include.includes(name));
+    let last = first.labels;
+    for (const { labels } of entries) {
+      if (labels === last) continue;
+      last = labels;
+      common = common.filter(([name, value]) =>
+        labels.some((label) => label[0] === name && label[1] === value),
+      );
+    }
+    return common;
+  }
+
+  /** The lines of a batch as text, without newlines at their ends. */
+  print(entries: readonly OutputEntry[], common: Labels): string[] {
+    if (this.#options.mode !== "default")
+      return entries.map((entry) => this.#formatOtherMode(entry));
+    const shared = new Set(common.map(([name]) => name));
+    const texts = new Map<Labels, string>();
+    for (const { labels } of entries) {
+      if (!texts.has(labels)) texts.set(labels, printLabels(this.#visibleLabels(labels, shared)));
+    }
+    let width = this.#options.labelsLength;
+    for (const text of texts.values()) width = Math.max(width, text.length);
+    return entries.map((entry) =>
+      this.#formatDefault(entry, texts.get(entry.labels)!.padEnd(width)),
+    );
+  }
+
+  #visibleLabels(labels: Labels, common: ReadonlySet<string>): Labels {
+    const { include, exclude } = this.#options;
+    return labels.filter(([name]) => {
+      if (common.has(name) || exclude.includes(name)) return false;
+      return include.length === 0 || include.includes(name);
+    });
+  }
+
+  #formatDefault(entry: OutputEntry, labels: string): string {
+    const { time, line, match } = entry;
+    const { noLabels, colour, timestamps, zone, highlighter } = this.#options;
+    const stamp = formatTime(time, TIMESTAMP_FORMATS[timestamps], zone);
+    const text = trimSpace(line);
+    if (colour === "none") return noLabels ? `${stamp} ${text}` : `${stamp} ${labels} ${text}`;
+    const set = noLabels ? "" : `${paint(pickLabelColour(labels, colour), labels)} `;
+    if (match === false)
+      return paint(DIM, noLabels ? `${stamp} ${text}` : `${stamp} ${labels} ${text}`);
+    const shown = highlighter?.paint({ ...entry, line: text }) ?? text;
+    return `${paint(BLUE, stamp)} ${set}${shown}`;
+  }
+
+  #formatOtherMode(source: OutputEntry): string {
+    const { mode, noLabels } = this.#options;
+    const { time, labels, line, group, match, number } = source;
+    if (mode === "lines") return formatGrepLine(source, this.#options);
+    if (mode === "pretty") {
+      const { timestamps, zone } = this.#options;
+      return formatPrettyLine(
+        source,
+        formatTime(time, TIMESTAMP_FORMATS[timestamps], zone),
+        this.#options,
+      );
+    }
+    if (mode === "github") return formatAnnotation(source);
+    if (mode === "raw") return line.endsWith("\n") ? line.slice(0, -1) : line;
+    const metadata = noLabels ? [] : this.#visibleLabels(source.metadata ?? [], NO_NAMES);
+    const entry = {
+      ...(noLabels ? {} : { labels: Object.fromEntries(this.#visibleLabels(labels, NO_NAMES)) }),
+      line: line.toWellFormed(),
+      ...(number === undefined ? {} : { number }),
+      ...(metadata.length === 0 ? {} : { structuredMetadata: Object.fromEntries(metadata) }),
+      timestamp: printNanos(time),
+      ...(group === undefined ? {} : { group, match: match === true }),
+    };
+    return escapeHtmlInJson(JSON.stringify(entry));
+  }
+}
+
+const NO_NAMES: ReadonlySet<string> = new Set();
+
+const [DIM, BLUE, RED] = [2, 34, 31];
+/** Bright and plain cyan, green, magenta, yellow and red. */
+const LABEL_COLOURS = [96, 36, 92, 32, 95, 35, 93, 33, 91, 31];
+
+function paint(code: number, text: string): string {
+  return `\x1b[${code}m${text}\x1b[0m`;
+}
+
+function pickLabelColour(labels: string, kind: LineOptions["colour"]): number {
+  if (kind !== "by labels") return RED;
+  // The colour is chosen by FNV-1, which the ring's token function implements.
+  return LABEL_COLOURS[streamToken("", labels.trimEnd()) % LABEL_COLOURS.length]!;
+}

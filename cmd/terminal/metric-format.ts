@@ -1,0 +1,56 @@
+/** Formats the results of metric queries: as logcli does, or as JSON lines. */
+import { formatFloat } from "../../core/lib/go/float.ts";
+import { escapeHtmlInJson } from "../../core/lib/go/json-text.ts";
+import type { Labels } from "../../core/model/labels.ts";
+import type { MatrixResult, QueryResult, VectorResult } from "../../core/model/result.ts";
+
+export type MetricResult = Exclude<QueryResult, { kind: "streams" }>;
+
+/** Formats the result as logcli does: indented JSON without a trailing newline. */
+export function formatMetricJson(result: MetricResult): string {
+  return escapeHtmlInJson(JSON.stringify(toResponseJson(result), null, 2));
+}
+
+function toResponseJson(result: MetricResult): unknown {
+  const metric = (labels: Labels) => Object.fromEntries(labels);
+  const point = (timeMs: number, value: number) => [timeMs / 1000, formatFloat(value)];
+  switch (result.kind) {
+    case "scalar":
+      return point(result.timeMs, result.value);
+    case "vector":
+      return result.samples.map(({ labels, timeMs, value }) => {
+        return { metric: metric(labels), value: point(timeMs, value) };
+      });
+    case "matrix":
+      return result.series.map(({ labels, times, values }) => {
+        const points = times.map((time, index) => point(time, values[index]!));
+        return { metric: metric(labels), values: points };
+      });
+  }
+}
+
+/** Yields one JSON line for each series or sample. */
+export function* formatMetricLines(result: MetricResult): Generator<string> {
+  if (result.kind === "scalar") {
+    yield JSON.stringify({
+      timestamp: result.timeMs / 1000,
+      value: formatFloat(result.value),
+    });
+  } else yield* metricLines(result);
+}
+
+function* metricLines(result: MatrixResult | VectorResult): Generator<string> {
+  if (result.kind === "vector") {
+    for (const { labels, timeMs, value } of result.samples) {
+      yield JSON.stringify({
+        metric: Object.fromEntries(labels),
+        value: [timeMs / 1000, formatFloat(value)],
+      });
+    }
+    return;
+  }
+  for (const { labels, times, values } of result.series) {
+    const points = times.map((time, index) => [time / 1000, formatFloat(values[index]!)]);
+    yield JSON.stringify({ metric: Object.fromEntries(labels), values: points });
+  }
+}

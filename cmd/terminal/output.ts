@@ -1,0 +1,101 @@
+/** Buffers data for stdout. Diagnostics go to stderr instead. */
+import { rawBytes } from "../../core/lib/bytes/raw-text.ts";
+import type { Labels } from "../../core/model/labels.ts";
+import { escapeForTerminal } from "../platform/terminal-escape.ts";
+
+/** `lines` is grep's format, and `github` prints GitHub Actions annotations. */
+export type OutputMode = "default" | "raw" | "jsonl" | "lines" | "github" | "pretty";
+
+export interface OutputEntry {
+  readonly time: bigint;
+  readonly labels: Labels;
+  readonly line: string;
+  /** The subset of `labels` that is structured metadata, if the source reports it. */
+  readonly metadata?: Labels;
+  /** Set only with context lines. Entries of one group are consecutive in their stream. */
+  readonly group?: number;
+  /** False for a line of context. */
+  readonly match?: boolean;
+  /** The 1-based line number in the file, if requested. */
+  readonly number?: number;
+  /**
+   * The previous page printed this entry. Here it only affects the common labels and the label
+   * width.
+   */
+  readonly isPrinted?: true;
+}
+
+/** Colour is enabled on a colour terminal, or as FORCE_COLOR specifies. */
+export function wantsColour(): boolean {
+  const { NO_COLOR, FORCE_COLOR, TERM } = process.env;
+  if (FORCE_COLOR !== undefined && FORCE_COLOR !== "") return FORCE_COLOR !== "0";
+  return process.stdout.isTTY === true && NO_COLOR === undefined && TERM !== "dumb";
+}
+
+/** Buffers text and writes it in large batches, with backpressure. */
+export class Output {
+  #pending: string[] = [];
+  #size = 0;
+  readonly #write: (text: string) => Promise<void>;
+
+  constructor(write: (text: string) => Promise<void> = writeStdout) {
+    this.#write = write;
+  }
+
+  async line(text: string): Promise<void> {
+    await this.text(`${text}\n`);
+  }
+
+  async text(text: string): Promise<void> {
+    this.#pending.push(text);
+    this.#size += text.length;
+    if (this.#size > 1 << 16) await this.flush();
+  }
+
+  async flush(): Promise<void> {
+    const text = this.#pending.join("");
+    this.#pending = [];
+    this.#size = 0;
+    if (text !== "") await this.#write(text);
+  }
+}
+
+/** Writes lines to stdout; fails when they cannot be written, as when a disk is full. */
+export async function print(lines: Iterable<string>): Promise<void> {
+  const output = new Output();
+  for (const line of lines) await output.line(line);
+  await output.flush();
+}
+
+/**
+ * The exit code when the reader closes the pipe. A CI check that has printed a match must still
+ * fail.
+ */
+export const closedPipe = { exitCode: 0 };
+
+let hasErrorListener = false;
+
+/** Raw output is not escaped, even on a terminal. */
+export function getWriter(mode: OutputMode): (text: string) => Promise<void> {
+  return mode === "raw" ? writeUnescaped : writeStdout;
+}
+
+export async function writeStdout(text: string): Promise<void> {
+  await writeUnescaped(process.stdout.isTTY === true ? escapeForTerminal(text) : text);
+}
+
+async function writeUnescaped(text: string): Promise<void> {
+  // A failed write is reported to its callback and also as an event, which would crash the process.
+  if (!hasErrorListener) process.stdout.on("error", () => {});
+  hasErrorListener = true;
+  await new Promise<void>((resolve, reject) => {
+    // Lines from files may contain invalid UTF-8, which is written unchanged.
+    process.stdout.write(text.isWellFormed() ? text : rawBytes(text), (error) => {
+      // A reader that closes the pipe early (head, less) is not a failure.
+      if (error && (error as NodeJS.ErrnoException).code === "EPIPE")
+        process.exit(closedPipe.exitCode);
+      else if (error) reject(new Error(`stdout cannot be written: ${error.message}`));
+      else resolve();
+    });
+  });
+}

@@ -1,0 +1,78 @@
+/** Draws a progress line on stderr if it is a terminal. */
+import { runtime } from "../platform/runtime.ts";
+
+const REDRAW_MS = 200;
+/** The remaining time is not estimated before this much has elapsed. */
+const ESTIMATE_AFTER_MS = 2000;
+
+export interface ProgressOptions {
+  readonly quiet: boolean;
+  /** The unit of the count; `lines` by default. */
+  readonly unit?: string;
+  /** False where the work is not measured in bytes. */
+  readonly showsRate?: boolean;
+}
+
+export class Progress {
+  readonly #title: string;
+  readonly #unit: string;
+  readonly #isVisible: boolean;
+  readonly #showsRate: boolean;
+  readonly #startMs = runtime.clock.ticksMs();
+  #drawnMs = 0;
+  #bytes = 0;
+  #lines = 0;
+  #total = 0;
+
+  constructor(title: string, { quiet, unit = "lines", showsRate = true }: ProgressOptions) {
+    this.#showsRate = showsRate;
+    this.#title = title;
+    this.#unit = unit;
+    this.#isVisible = !quiet && process.stderr.isTTY === true;
+  }
+
+  /**
+   * `lines` is the count in `unit`. `total` is the current estimate of all bytes, or 0 if unknown.
+   */
+  add({ bytes, lines, total }: { bytes: number; lines: number; total: number }): void {
+    this.#bytes += bytes;
+    this.#lines += lines;
+    if (total > 0) this.#total = total;
+    const now = runtime.clock.ticksMs();
+    if (!this.#isVisible || now - this.#drawnMs < REDRAW_MS) return;
+    this.#drawnMs = now;
+    process.stderr.write(`\r\x1b[K${this.text(now - this.#startMs)}`);
+  }
+
+  /** Formats the progress line. */
+  text(elapsedMs: number): string {
+    const rate = this.#bytes / Math.max(elapsedMs / 1000, 0.001);
+    const share = this.#total > 0 ? ` ${drawBar(this.#bytes / this.#total)}` : "";
+    const left =
+      elapsedMs < ESTIMATE_AFTER_MS || this.#total <= this.#bytes || rate === 0
+        ? ""
+        : `, ${formatDuration((this.#total - this.#bytes) / rate)} left`;
+    const speed = this.#showsRate ? `, ${(rate / 1e6).toFixed(1)} MB/s` : "";
+    const count = `${this.#lines} ${this.#unit}${speed}`;
+    return `${this.#title}${share} ${count}${left}`;
+  }
+
+  done(): void {
+    if (this.#isVisible) process.stderr.write("\r\x1b[K");
+  }
+}
+
+const BAR_WIDTH = 24;
+
+function drawBar(share: number): string {
+  const full = Math.round(Math.min(1, share) * BAR_WIDTH);
+  return `[${"#".repeat(full)}${"-".repeat(BAR_WIDTH - full)}]`;
+}
+
+/** `1h02m`, `3m04s`, `5s` */
+function formatDuration(seconds: number): string {
+  const whole = Math.ceil(seconds);
+  const pad = (number: number) => String(number).padStart(2, "0");
+  if (whole >= 3600) return `${Math.floor(whole / 3600)}h${pad(Math.floor(whole / 60) % 60)}m`;
+  return whole >= 60 ? `${Math.floor(whole / 60)}m${pad(whole % 60)}s` : `${whole}s`;
+}

@@ -1,0 +1,62 @@
+/** Times on the command line: `--from`, `--to`, `--since`. */
+
+import {
+  parseTimeExpression,
+  type TimeContext,
+} from "../../core/analysis/logfile/time-expression.ts";
+import { parseGoDuration, parsePromDuration } from "../../core/lib/go/duration.ts";
+import { type Flags, UsageError } from "./flags.ts";
+import { resolveTimezone } from "./timezone.ts";
+
+export interface Window {
+  /** Undefined when the user set no bound. */
+  readonly start: bigint | undefined;
+  readonly end: bigint | undefined;
+}
+
+export function parseWindow(flags: Flags, now: bigint): Window {
+  const to = flags.text("to");
+  const from = flags.text("from");
+  const since = flags.text("since");
+  const context = { zone: resolveTimezone(flags), now, isPast: true };
+  const end = to === undefined ? undefined : parseTime("to", to, { ...context, isPast: false });
+  if (from !== undefined) return { start: parseTime("from", from, context), end };
+  if (since !== undefined) {
+    const through = end ?? now;
+    return { start: through - parseDuration("since", since), end: through };
+  }
+  return { start: undefined, end };
+}
+
+const HOUR = 3_600_000_000_000n;
+
+/** The bounds of a query without --from and --to: the last hour up to now. */
+export function defaultToLastHour(
+  { start, end }: Window,
+  now: bigint,
+): { start: bigint; end: bigint } {
+  const through = end ?? now;
+  return { start: start ?? through - HOUR, end: through };
+}
+
+/** Parses the value of a time flag. Throws UsageError if it is invalid. */
+export function parseTime(name: string, text: string, context: TimeContext): bigint {
+  const time = parseTimeExpression(text, context);
+  if (time !== undefined) return time;
+  const noDay = /^\d{4}-\d\d-\d\d/.test(text) ? " (there is no such day or time)" : "";
+  throw new UsageError(
+    `--${name} is "${text}"${noDay}, want a time such as 14:00, yesterday, 2h ago, 2026-11-23T06:00:00Z or a Unix timestamp`,
+  );
+}
+
+/** Parses a Go or Prometheus duration (`90s`, `1h30m`, `7d`) into nanoseconds. */
+export function parseDuration(name: string, text: string): bigint {
+  for (const parse of [parsePromDuration, parseGoDuration]) {
+    try {
+      return parse(text);
+    } catch {
+      // Try the next syntax.
+    }
+  }
+  throw new UsageError(`--${name} is "${text}", want a duration such as 90s, 1h30m or 7d`);
+}

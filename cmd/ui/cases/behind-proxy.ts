@@ -1,0 +1,124 @@
+/**
+ * Browser test of a typical deployment: authentication, two tenants, nginx configured as in the
+ * manual, a path prefix, and plain HTTP.
+ */
+import assert from "node:assert/strict";
+import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { freePort } from "../../../scripts/integration/free-port.ts";
+import { eventually, withBackgroundProcess } from "../../testing/external-programs.ts";
+import { inFolder } from "../../testing/process.ts";
+import { checkAccessibility } from "../testing/accessibility.ts";
+import { PLAIN_HOST } from "../testing/browser.ts";
+import { pageTest } from "../testing/fixture.ts";
+import { createStream, push, startPageServer } from "../testing/server.ts";
+
+const PASSWORD = "open sésame";
+const TOKEN = "0123456789abcdef0123456789abcdef";
+
+async function withNginx(
+  use: (proxyUrl: string, serverUrl: string) => Promise<void>,
+): Promise<void> {
+  await inFolder(async (folder) => {
+    await writeFile(join(folder, "token"), TOKEN);
+    const server = await startPageServer(`
+querier: {multi_tenant_queries_enabled: true}
+auth:
+  users: [{name: ann, password_hash: "${await Bun.password.hash(PASSWORD, { algorithm: "bcrypt", cost: 10 })}", read: [shop, bank], admin: [shop]}]
+  tokens: [{name: shipper, token_file: ${folder}/token, read: ["*"], write: ["*"]}]
+`);
+    try {
+      const manual = await readFile(new URL("../../../docs/web-ui.md", import.meta.url), "utf8");
+      const location = /```nginx\n([^`]+)/
+        .exec(manual)![1]!
+        .replace("http://127.0.0.1:3100", server.url);
+      const port = await freePort();
+      const folders = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(
+        (name) => `${name}_temp_path ${name};`,
+      );
+      await writeFile(
+        join(folder, "nginx.conf"),
+        `daemon off; master_process off; pid pid; events {}
+        http { access_log off; ${folders.join(" ")} server { listen 127.0.0.1:${port}; ${location} } }`,
+      );
+      await withBackgroundProcess(
+        "nginx",
+        ["-p", folder, "-c", "nginx.conf", "-e", "stderr"],
+        async () => {
+          await eventually(() => fetch(`http://127.0.0.1:${port}/logs/ready`));
+          await use(`http://${PLAIN_HOST}:${port}/logs/`, server.url);
+        },
+      );
+    } finally {
+      await server.stop();
+    }
+  });
+}
+
+pageTest(
+  "behind nginx, signed in, with two tenants: search, live, share, delete and undo",
+  ({ page, user }) =>
+    withNginx(async (proxyUrl, serverUrl) => {
+      const pushLine = (tenant: string, line: string) =>
+        push(serverUrl, [createStream({ app: "till" }, [line])], {
+          "X-Scope-OrgID": tenant,
+          Authorization: `Bearer ${TOKEN}`,
+        });
+      const expectLines = (...lines: string[]) =>
+        eventually(async () =>
+          assert.deepEqual(await page.locator("#lines .text").allTextContents(), lines),
+        );
+      await pushLine("shop", "tea sold");
+      await pushLine("bank", "loan given");
+      await user.visit(proxyUrl);
+      assert.equal(await page.evaluate(() => isSecureContext), false);
+      await user.fill("Name", "ann");
+      await user.fill("Password", "wrong", "Enter");
+      await user.waitForText("Name or password is wrong");
+      await checkAccessibility(page, "sign-in");
+      await user.activate(/^Stay signed in/);
+      await user.fill("Password", PASSWORD, "Enter");
+      await user.activate("till");
+      await expectLines("tea sold");
+
+      await user.activate("Live");
+      await user.waitForText("Following");
+      await pushLine("bank", "loan paid");
+      await pushLine("shop", "cake sold");
+      await expectLines("tea sold", "cake sold");
+
+      await user.activate("Share");
+      await user.activate("Copy link");
+      await user.waitForText("link copied");
+      await user.pressKeys("Escape", "f", "Control+v");
+      const link = await page.locator("#find").inputValue();
+      assert.ok(link.startsWith(`${proxyUrl}#tenant=shop&q=`), link);
+      await user.visit(link);
+      await expectLines("cake sold", "tea sold");
+
+      for (const name of ["Deletes", "New delete"]) await user.activate(name);
+      await user.fill("Lines of this query", '{app="till"} |= "tea"');
+      for (const name of ["Delete 1 line", "Search"]) await user.activate(name);
+      await expectLines("cake sold");
+      for (const name of ["Deletes", "Undo"]) await user.activate(name);
+      await user.waitForText("Nothing has been deleted");
+      await user.activate("ann · shop");
+      await checkAccessibility(page, "tenants");
+      await user.activate("bank");
+      await user.waitForText("you need the right admin");
+      await user.activate("Search");
+      await expectLines("loan paid", "loan given");
+      for (const name of ["ann · bank", "All together"]) await user.activate(name);
+      await expectLines("cake sold", "loan paid", "loan given", "tea sold");
+      await user.pressKeys("j", "c");
+      await user.waitForText("tea sold", "dialog");
+      await user.pressKeys("Escape");
+
+      for (const name of [/^ann/, "Sign out", "Token"]) await user.activate(name);
+      await user.fill("Token", TOKEN, "Enter");
+      await user.fill("Tenant, or several as a|b", "bank", "Enter");
+      await user.activate("till");
+      await expectLines("loan paid", "loan given");
+    }),
+  { needs: ["nginx"], ownTab: true, expected: /status of 401/ },
+);

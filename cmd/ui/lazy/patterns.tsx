@@ -1,0 +1,67 @@
+/** The sidebar list of log patterns, each with include and exclude filters. */
+import { quote } from "../../../core/lib/go/quote.ts";
+import { setQuery } from "../state/actions.ts";
+import { loadPatterns } from "../state/patterns.ts";
+import { withStage } from "../state/query-edit.ts";
+import { activeSearch, sample } from "../state/search.ts";
+import { abbreviate } from "../text/escape.ts";
+import { formatPercent, pluralize } from "../text/format-number.ts";
+import { Button } from "../view/controls.tsx";
+import { useAsync } from "../view/use-async.ts";
+import { AsyncContent, Sparkline } from "./components.tsx";
+
+const PATTERNS_SHOWN = 50;
+
+export function Patterns() {
+  const { value: request } = activeSearch;
+  const result = useAsync(
+    async (signal) => request && (await loadPatterns(request, sample.value, signal)),
+    [sample.value],
+  );
+  const filter = (operator: string, pattern: string) =>
+    request && setQuery(withStage(request.query, `${operator} ${quote(pattern)}`));
+  return (
+    <AsyncContent result={result}>
+      {(found) =>
+        found && (
+          <>
+            {found.patterns.slice(0, PATTERNS_SHOWN).map(({ pattern, share, counts }) => (
+              <div class="pattern" role="group" aria-label={abbreviate(pattern, 80)} key={pattern}>
+                <code>
+                  {abbreviate(pattern)
+                    .split(/(<_>)/)
+                    .map((piece, index) =>
+                      index % 2 ? (
+                        <span class="q-word" key={index}>
+                          {piece}
+                        </span>
+                      ) : (
+                        piece
+                      ),
+                    )}
+                </code>
+                <div class="row">
+                  <b>{formatPercent(share)}</b>
+                  <Sparkline counts={counts} />
+                  <Button kind="link end" onClick={() => filter("|>", pattern)}>
+                    Only these
+                  </Button>
+                  <Button kind="link" onClick={() => filter("!>", pattern)}>
+                    Hide
+                  </Button>
+                </div>
+              </div>
+            ))}
+            <small>
+              {pluralize(found.patterns.length, "pattern")} in{" "}
+              {found.fromServer
+                ? "the lines that the server has seen lately"
+                : pluralize(sample.value.length, "loaded line")}
+              .
+            </small>
+          </>
+        )
+      }
+    </AsyncContent>
+  );
+}

@@ -1,0 +1,73 @@
+/** An expanded row of the overview: the service's most frequent errors and warnings, or its last lines. */
+import { quote } from "../../../core/lib/go/quote.ts";
+import { compareWindow } from "../state/comparison.ts";
+import { fetchLines } from "../state/fetch-lines.ts";
+import { withLevels } from "../state/level-filter.ts";
+import { incidentBounds, type Overview, type Service } from "../state/overview.ts";
+import { searchUrl } from "../state/view.ts";
+import { abbreviate } from "../text/escape.ts";
+import { formatCount, pluralize } from "../text/format-number.ts";
+import { useAsync } from "../view/use-async.ts";
+import { AsyncContent, LineExcerpt } from "./components.tsx";
+
+const SHOWN = 4;
+
+interface Props {
+  readonly service: Service;
+  readonly overview: Overview;
+}
+
+export function ServiceMessages(props: Props) {
+  const { incident, errors, warnings } = props.service;
+  const hasProblems = incident?.kind !== "silence" && [...errors, ...warnings].some(Boolean);
+  return (
+    <div class="messages">{hasProblems ? <Problems {...props} /> : <LastLines {...props} />}</div>
+  );
+}
+
+function LastLines({ service, overview: { start, end } }: Props) {
+  const result = useAsync(
+    (signal) => fetchLines({ query: service.selector, start, end, limit: SHOWN }, signal),
+    [service],
+  );
+  return <AsyncContent result={result}>{(lines) => <LineExcerpt lines={lines} />}</AsyncContent>;
+}
+
+function Problems({ service, overview }: Props) {
+  const { selector, incident, errors } = service;
+  // Warnings may announce an incident; without one they would only crowd out the errors.
+  const hasWarnings = incident !== undefined || !errors.some(Boolean);
+  const query = withLevels(selector, hasWarnings ? ["error", "warn"] : ["error"]);
+  const window = incident
+    ? incidentBounds(overview, { ...incident, from: incident.from - 1 })
+    : overview;
+  const result = useAsync((signal) => compareWindow(query, window, window, signal), [service]);
+  return (
+    <AsyncContent result={result}>
+      {({ here, patterns }) => (
+        <>
+          {patterns
+            .patterns()
+            .filter(({ count }) => count > 0)
+            .slice(0, SHOWN)
+            .map(({ pattern, example, level, count }) => (
+              <a
+                class={`message ${level}`}
+                key={level + pattern}
+                href={searchUrl(`${query} |> ${quote(pattern)}`)}
+              >
+                <b>
+                  {formatCount(count)}× {level}
+                </b>
+                <code>{abbreviate(example.split("\n", 1)[0]!, 400)}</code>
+              </a>
+            ))}
+          <small>
+            The most frequent messages in a sample of {pluralize(here.length, "line")}.{" "}
+            <a href={searchUrl(query)}>All errors{hasWarnings && " and warnings"}</a>
+          </small>
+        </>
+      )}
+    </AsyncContent>
+  );
+}

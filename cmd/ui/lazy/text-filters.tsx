@@ -1,0 +1,29 @@
+/** Filters for a piece of a line's text: a selection, or an identifier. */
+import { quote } from "../../../core/lib/go/quote.ts";
+import { addStage } from "../state/actions.ts";
+import { findEverywhere } from "../state/find-everywhere.ts";
+import { abbreviate } from "../text/escape.ts";
+import { Button } from "../view/controls.tsx";
+
+export function TextFilters({ text, kind = "" }: { text: string; kind?: string }) {
+  return (
+    // Pressing a button must not clear the selection before the click.
+    <div
+      class={`row ${kind}`}
+      role="group"
+      aria-label={`Filter by ${abbreviate(text, 60)}`}
+      onMouseDown={(event) => event.preventDefault()}
+    >
+      <code>{abbreviate(text, 60)}</code>
+      <Button kind="link" onClick={() => addStage(`|= ${quote(text)}`)}>
+        Include
+      </Button>
+      <Button kind="link" onClick={() => addStage(`!= ${quote(text)}`)}>
+        Exclude
+      </Button>
+      <Button kind="link" onClick={() => findEverywhere(text)}>
+        Find in all streams
+      </Button>
+    </div>
+  );
+}

@@ -1,0 +1,182 @@
+/** Dialogs of the volume chart: compare a selection with the rest, and show the bars as a table. */
+
+import type { ComponentChildren } from "preact";
+import { quote } from "../../../core/lib/go/quote.ts";
+import { addStage, zoom } from "../state/actions.ts";
+import { compareWindow } from "../state/comparison.ts";
+import { findDifferences } from "../state/field-differences.ts";
+import { activeSearch } from "../state/search.ts";
+import { selectedBounds, volume } from "../state/volume.ts";
+import { abbreviate } from "../text/escape.ts";
+import { formatBytes, formatCount, formatPercent, pluralize } from "../text/format-number.ts";
+import { displayRange, displayTime } from "../text/time-zone.ts";
+import { chartLayers } from "../view/bar-geometry.ts";
+import { Button, FilterButton } from "../view/controls.tsx";
+import { useAsync } from "../view/use-async.ts";
+import { AsyncContent, Meter, Table } from "./components.tsx";
+import { Dialog } from "./dialog.tsx";
+
+const FIELDS_SHOWN = 20;
+const PATTERNS_SHOWN = 8;
+
+interface Row {
+  readonly kind: string;
+  readonly text: string;
+  readonly here: number;
+  readonly elsewhere: number;
+  readonly filters: ComponentChildren;
+}
+
+export function DifferenceDialog() {
+  const result = useAsync(compare, []);
+  return (
+    <Dialog title="What is different here?" kind="broad">
+      <AsyncContent result={result}>
+        {({ chosen: selected, here, elsewhere, patterns, fields }) => (
+          <>
+            <p class="soft">
+              A sample of {pluralize(here, "line")} of {displayRange(selected)}, compared with{" "}
+              {pluralize(elsewhere, "line")} of the rest.
+            </p>
+            {here && elsewhere ? (
+              <>
+                <Differences title="Pattern" rows={patterns} />
+                <Differences title="Field value" rows={fields} />
+              </>
+            ) : (
+              <p>A comparison needs lines inside the selection and outside.</p>
+            )}
+          </>
+        )}
+      </AsyncContent>
+    </Dialog>
+  );
+}
+
+function Differences({ title, rows }: { title: string; rows: readonly Row[] }) {
+  if (rows.length === 0) return <p>No {title.toLowerCase()} differs by more than chance.</p>;
+  const largest = Math.max(...rows.flatMap(({ here, elsewhere }) => [here, elsewhere]));
+  return (
+    <Table
+      name={`${title}s`}
+      kind="differences"
+      headers={[title, "_Shares", "#Here", "#Elsewhere", "_Filters"]}
+    >
+      {rows.map(({ kind, text, here, elsewhere, filters }, index) => (
+        <tr key={index}>
+          <td>
+            <code>
+              <span class="soft">{kind}</span> {abbreviate(text, 300)}
+            </code>
+          </td>
+          <td class="share">
+            <Meter share={here / largest} />
+            <Meter share={elsewhere / largest} kind="other" />
+          </td>
+          <td class="number" data-label="here">
+            <b>{formatPercent(here)}</b>
+          </td>
+          <td class="number soft" data-label="elsewhere">
+            {formatPercent(elsewhere)}
+          </td>
+          <td class="number">{filters}</td>
+        </tr>
+      ))}
+    </Table>
+  );
+}
+
+async function compare(signal: AbortSignal) {
+  const request = activeSearch.value!;
+  const selected = selectedBounds.value!;
+  const { here, elsewhere, patterns } = await compareWindow(
+    request.query,
+    request,
+    selected,
+    signal,
+  );
+  const scale = here.length / elsewhere.length;
+  const changes = patterns
+    .changes(scale)
+    // A rare line in only one sample is noise, but a new error or warning is worth showing.
+    .filter(
+      ({ count, baselineCount, level }) =>
+        count >= 5 ||
+        baselineCount * scale >= 10 ||
+        (count > 0 && ["error", "warn"].includes(level)),
+    )
+    .map(
+      ({ change, pattern, count, baselineCount }): Row => ({
+        kind: change,
+        text: pattern,
+        here: count / here.length,
+        elsewhere: baselineCount / elsewhere.length,
+        filters: (
+          <>
+            <Button
+              icon="equal"
+              name="Only this pattern"
+              onClick={() => addStage(`|> ${quote(pattern)}`)}
+            />
+            <Button
+              icon="equalNot"
+              name="Without this pattern"
+              onClick={() => addStage(`!> ${quote(pattern)}`)}
+            />
+          </>
+        ),
+      }),
+    );
+  return {
+    chosen: selected,
+    here: here.length,
+    elsewhere: elsewhere.length,
+    patterns: changes
+      .sort((a, b) => b.here - b.elsewhere - (a.here - a.elsewhere))
+      .slice(0, PATTERNS_SHOWN),
+    fields: findDifferences(here, elsewhere)
+      .slice(0, FIELDS_SHOWN)
+      .map(
+        (field): Row => ({
+          ...field,
+          kind: field.name,
+          text: field.value,
+          filters: (
+            <>
+              <FilterButton field={field} />
+              <FilterButton field={field} without />
+            </>
+          ),
+        }),
+      ),
+  };
+}
+
+export function CountsDialog() {
+  const { bars = [], state } = volume.value ?? {};
+  const layers = volume.value ? chartLayers(volume.value) : [];
+  const headers = state === "bytes" ? ["bytes"] : layers.map(({ name }) => abbreviate(name, 24));
+  return (
+    <Dialog title="Lines over time">
+      <Table name="Bars" headers={["From", ...headers.map((head) => `#${head}`)]}>
+        {bars.map((bar, index) => (
+          <tr key={index}>
+            <td>
+              <Button kind="link" onClick={() => zoom(bar)}>
+                {displayTime(bar.start)}
+              </Button>
+            </td>
+            {(state === "bytes"
+              ? [formatBytes(bar.bytes)]
+              : layers.map(({ counts }) => formatCount(counts[index]!))
+            ).map((text, column) => (
+              <td class="number" key={column}>
+                {text}
+              </td>
+            ))}
+          </tr>
+        ))}
+      </Table>
+    </Dialog>
+  );
+}

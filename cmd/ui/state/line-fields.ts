@@ -1,0 +1,69 @@
+/** Extracts the fields of a line, with the names that LogQL's parsers would give them. */
+import { isJson, pairsOf } from "../../../core/analysis/logfile/line-fields.ts";
+import { joinNames, sanitizeName } from "../../../core/logql/stages/sanitize.ts";
+import type { Line } from "./line.ts";
+
+/** Where a field comes from, which says how a query filters for it; `both` is JSON in some lines and logfmt in others. */
+export type Origin = "stream" | "metadata" | "parsed" | "json" | "logfmt" | "both";
+
+export interface Field {
+  readonly name: string;
+  readonly value: string;
+  readonly origin: Origin;
+}
+
+/** Longer lines are not parsed automatically. */
+export const PARSED_LENGTH_MAX = 50_000;
+const FIELDS_MAX = 200;
+
+/** Returns stream labels first. */
+export function extractFields(line: Line): readonly Field[] {
+  const { stream, metadata, parsed } = line.labels;
+  const labelFields = [
+    ...labelsToFields(stream, "stream"),
+    ...labelsToFields(metadata, "metadata"),
+    ...labelsToFields(parsed, "parsed"),
+  ];
+  const labelNames = new Set(labelFields.map(({ name }) => name));
+  return [...labelFields, ...parseFields(line.text).filter(({ name }) => !labelNames.has(name))];
+}
+
+function labelsToFields(set: Readonly<Record<string, string>>, origin: Origin): Field[] {
+  return Object.entries(set)
+    .filter(([name]) => !name.startsWith("__"))
+    .map(([name, value]) => ({ name, value, origin }));
+}
+
+export function parseFields(text: string): readonly Field[] {
+  if (text.length > PARSED_LENGTH_MAX) return [];
+  if (isJson(text)) return parseJsonFields(text);
+  const pairs = [...new Map(pairsOf(text))].slice(0, FIELDS_MAX);
+  return pairs.map(([name, value]) => ({ name: sanitizeName(name), value, origin: "logfmt" }));
+}
+
+/**
+ * Keeps the source text of numbers that would print differently (long ids, `1.50`): filters compare
+ * that text.
+ */
+export function parseJsonLossless(text: string): unknown {
+  if (!/[:,[]\s*-?(\d{16}|\d+[.eE])/.test(text)) return JSON.parse(text);
+  return JSON.parse(text, (_, value: unknown, context?: { source?: string }) =>
+    typeof value === "number" ? (context?.source ?? value) : value,
+  );
+}
+
+function parseJsonFields(text: string): readonly Field[] {
+  const fields: Field[] = [];
+  const walk = (value: unknown, name: string): void => {
+    if (fields.length >= FIELDS_MAX || value === null || Array.isArray(value)) return;
+    if (typeof value === "object") {
+      for (const [key, inner] of Object.entries(value)) walk(inner, joinNames(name, key));
+    } else if (name !== "") fields.push({ name, value: String(value), origin: "json" });
+  };
+  try {
+    walk(parseJsonLossless(text), "");
+  } catch {
+    return [];
+  }
+  return fields;
+}

@@ -1,0 +1,67 @@
+/** Summarizes the fields of the loaded lines, with the frequency of each value. */
+import {
+  type FieldType,
+  inferFieldType,
+  mergeFieldTypes,
+} from "../../../core/analysis/patterns/field-type.ts";
+import type { Line } from "./line.ts";
+import { extractFields, type Field } from "./line-fields.ts";
+
+export interface FieldSummary {
+  readonly name: string;
+  readonly origin: Field["origin"];
+  readonly type: FieldType;
+  /** The number of lines that have the field. */
+  readonly count: number;
+  /** Most frequent first. */
+  readonly values: readonly (readonly [value: string, count: number])[];
+}
+
+/** The limit on distinct values tracked per field. Further values only add to its count. */
+const VALUES_MAX = 1000;
+
+interface FieldCounts {
+  origin: Field["origin"];
+  type: FieldType | undefined;
+  count: number;
+  readonly values: Map<string, number>;
+}
+
+/** Orders stream labels first and single-valued fields last, each group by name. */
+export function summarizeFields(lines: readonly Line[]): readonly FieldSummary[] {
+  const fields = new Map<string, FieldCounts>();
+  for (const line of lines) {
+    for (const { name, value, origin } of extractFields(line)) {
+      let field = fields.get(name);
+      if (field === undefined) {
+        field = { origin, type: undefined, count: 0, values: new Map() };
+        fields.set(name, field);
+      }
+      field.origin = mergeOrigins(field.origin, origin);
+      field.count++;
+      const valueCount = field.values.get(value);
+      if (valueCount === undefined) field.type = mergeFieldTypes(field.type, inferFieldType(value));
+      if (valueCount !== undefined || field.values.size < VALUES_MAX) {
+        field.values.set(value, (valueCount ?? 0) + 1);
+      }
+    }
+  }
+  const rank = ({ origin, values }: FieldCounts) =>
+    values.size === 1 ? 2 : origin === "stream" ? 0 : 1;
+  return [...fields]
+    .sort(([a, left], [b, right]) => rank(left) - rank(right) || (a < b ? -1 : 1))
+    .map(([name, { origin, type, count, values }]) => ({
+      ...{ name, origin, type: type ?? "string", count },
+      values: [...values].sort(([, a], [, b]) => b - a),
+    }));
+}
+
+/**
+ * Returns the origin to filter by when lines differ. A filter after a parser also sees stream
+ * labels.
+ */
+function mergeOrigins(a: Field["origin"], b: Field["origin"]): Field["origin"] {
+  if (a === b) return a;
+  const inText = [a, b].filter((item) => item === "json" || item === "logfmt" || item === "both");
+  return inText.length === 2 ? "both" : (inText[0] ?? "metadata");
+}

@@ -1,0 +1,79 @@
+/**
+ * Loads log patterns from the server if it detects them, or else runs the same algorithm on the
+ * loaded lines.
+ */
+import type { Cluster } from "../../../core/analysis/patterns/cluster.ts";
+import { Drain } from "../../../core/analysis/patterns/drain.ts";
+import { Tokens } from "../../../core/analysis/patterns/tokens.ts";
+import { fetchData } from "./api.ts";
+import { type Line, lineTimeMs } from "./line.ts";
+import { PARSED_LENGTH_MAX } from "./line-fields.ts";
+import { extractSelector } from "./query-edit.ts";
+import type { SearchRequest } from "./search.ts";
+import { settingToEnable } from "./session.ts";
+
+export interface Pattern {
+  readonly pattern: string;
+  readonly share: number;
+  /** Lines over time. */
+  readonly counts: readonly number[];
+}
+
+interface PatternSamples {
+  readonly pattern: string;
+  readonly samples: readonly (readonly [time: number, count: number])[];
+}
+
+const STEPS = 20;
+
+export async function loadPatterns(
+  { query, start, end, kind }: SearchRequest,
+  lines: readonly Line[],
+  signal: AbortSignal,
+): Promise<{ fromServer: boolean; patterns: Pattern[] }> {
+  // The server has patterns only for whole streams, not for filtered lines.
+  const usesServer =
+    kind === "lines" &&
+    settingToEnable("patterns") === undefined &&
+    query === extractSelector(query);
+  const serverPatterns = usesServer
+    ? await fetchData<PatternSamples[]>("patterns", { query, start, end }, signal)
+    : [];
+  return {
+    fromServer: serverPatterns.length > 0,
+    patterns: aggregatePatterns(serverPatterns.length > 0 ? serverPatterns : detectPatterns(lines)),
+  };
+}
+
+function detectPatterns(lines: readonly Line[]): PatternSamples[] {
+  const [drain, tokens, encoder] = [new Drain({ bucketsMax: 1 }), new Tokens(), new TextEncoder()];
+  const assignments: [Cluster, Line][] = [];
+  for (const line of lines) {
+    if (line.isMark || line.text === "" || line.text.length > PARSED_LENGTH_MAX) continue;
+    const text = encoder.encode(line.text);
+    tokens.read(text, 0, text.length);
+    assignments.push([drain.add(tokens, text, { start: 0, end: text.length }).cluster, line]);
+  }
+  return assignments.map(([{ pattern }, line]) => ({ pattern, samples: [[lineTimeMs(line), 1]] }));
+}
+
+function aggregatePatterns(found: readonly PatternSamples[]): Pattern[] {
+  let [first, last, total] = [Infinity, -Infinity, 0];
+  for (const [time, count] of found.flatMap(({ samples }) => samples)) {
+    [first, last, total] = [Math.min(first, time), Math.max(last, time), total + count];
+  }
+  const patterns = new Map<string, { pattern: string; share: number; counts: number[] }>();
+  for (const { pattern, samples } of found) {
+    const sum = patterns.get(pattern) ?? {
+      pattern,
+      share: 0,
+      counts: Array<number>(STEPS).fill(0),
+    };
+    patterns.set(pattern, sum);
+    for (const [time, count] of samples) {
+      sum.share += count / total;
+      sum.counts[Math.floor((STEPS * (time - first)) / (last - first + 1))]! += count;
+    }
+  }
+  return [...patterns.values()].sort((a, b) => b.share - a.share);
+}

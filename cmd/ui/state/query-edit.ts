@@ -1,0 +1,202 @@
+/** Edits the text of a query, such as adding a filter, and preserves the rest as typed. */
+
+import { quote } from "../../../core/lib/go/quote.ts";
+import { lex } from "../../../core/logql/syntax/lexer.ts";
+import {
+  END,
+  IDENTIFIER,
+  RANGE,
+  RESERVED,
+  TOKEN_NAMES,
+  type Token,
+} from "../../../core/logql/syntax/tokens.ts";
+import { DETECTED_LEVEL } from "../../../core/model/levels.ts";
+import { ALL_LABEL } from "../../../core/model/matcher.ts";
+import type { Field } from "./line-fields.ts";
+
+interface Pipeline {
+  readonly tokens: readonly Token[];
+  /** Token indexes: the braces of the first selector, and the first token after its stages. */
+  readonly open: number;
+  readonly close: number;
+  readonly end: number;
+}
+
+const tokenName = (token: Token | undefined) => TOKEN_NAMES[token?.kind ?? END]!;
+
+/** Adds a filter for the field's value, negated with `without`. */
+export function withFilter(
+  query: string,
+  { name, value, origin }: Field,
+  { without = false } = {},
+): string {
+  const pipeline = findPipeline(query);
+  if (pipeline === undefined) return query;
+  const operator = without ? "!=" : "=";
+  const filter = `${name}${operator}${quote(value)}`;
+  if (origin === "stream") return withMatcher(query, pipeline, { name, filter, without });
+  const parsed = withParser(query, { name, origin });
+  return withStage(parsed.query, `| ${parsed.label}${operator}${quote(value)}`);
+}
+
+/** Adds a filter for any of the values. */
+export function withAnyValue(
+  query: string,
+  field: Omit<Field, "value">,
+  values: readonly string[],
+): string {
+  const { name, origin } = field;
+  const pipeline = findPipeline(query);
+  if (pipeline && origin === "stream") {
+    const filter = `${name}=~${quote(values.map(escapeRegex).join("|"))}`;
+    return withMatcher(query, pipeline, { name, filter, without: false });
+  }
+  const parsed = withParser(query, field);
+  return withStage(
+    parsed.query,
+    `| ${values.map((value) => `${parsed.label}=${quote(value)}`).join(" or ")}`,
+  );
+}
+
+export function escapeRegex(text: string): string {
+  return text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+}
+
+export const DROP_ERRORS = "| drop __error__, __error_details__";
+
+/**
+ * Adds the stages that extract the field, and returns its label. A keyword such as `offset` gets
+ * another label name.
+ */
+export function withParser(
+  query: string,
+  { name, origin }: Omit<Field, "value">,
+): { query: string; label: string } {
+  const pipeline = findPipeline(query);
+  if (!pipeline || origin === "stream" || name === DETECTED_LEVEL) return { query, label: name };
+  const isReserved = RESERVED.has(name.toLowerCase());
+  const label = isReserved ? `${name}_` : name;
+  // Add both parsers: other lines may have the field in the other format.
+  for (const parser of ["json", "logfmt"]) {
+    if (!hasStage(pipeline, parser)) query = withStage(query, `| ${parser}`);
+  }
+  return {
+    query: isReserved ? withStage(query, `| label_format ${label}="{{.${name}}}"`) : query,
+    label,
+  };
+}
+
+/** Builds a metric query that counts lines by the values of a field. */
+export function buildCountQuery(lines: string, field: Omit<Field, "value">, range: string): string {
+  const { query, label } = withParser(lines, field);
+  // Lines that a parser cannot read would end a count with an error.
+  const errorFree = query === extractSelector(query) ? query : withStage(query, DROP_ERRORS);
+  return `sum by (${label}) (count_over_time(${errorFree} [${range}]))`;
+}
+
+/** Adds the stage if the query lacks it, and removes it otherwise. */
+export function toggleStage(query: string, stage: string): string {
+  return query.includes(` ${stage}`) ? query.replace(` ${stage}`, "") : withStage(query, stage);
+}
+
+/** Appends a stage, such as `|= "timeout"`, to the pipeline. */
+export function withStage(query: string, stage: string): string {
+  const pipeline = findPipeline(query);
+  if (pipeline === undefined) return query;
+  // After `| drop name`, `!= "x"` would be read as a condition on that name.
+  const isAmbiguous =
+    stage.startsWith("!") && pipeline.tokens[pipeline.end - 1]!.kind === IDENTIFIER;
+  return insert(query, pipeline, `${isAmbiguous ? ' |= ""' : ""} ${stage}`);
+}
+
+export function withoutStages(query: string): string {
+  return extractSelector(query) ?? query;
+}
+
+/** `{app="shop"}`: the first selector, as it is written. */
+export function extractSelector(query: string): string | undefined {
+  const pipeline = findPipeline(query);
+  if (pipeline === undefined) return undefined;
+  const { tokens, open, close } = pipeline;
+  return query.slice(tokens[open]!.offset, tokens[close]!.offset + 1);
+}
+
+/** Returns the selector and its stages, also from a metric query. */
+export function extractLogQuery(query: string): string | undefined {
+  const pipeline = findPipeline(query);
+  if (pipeline === undefined) return undefined;
+  const { tokens, open, end } = pipeline;
+  return textBefore(query, tokens[end]!.offset).slice(tokens[open]!.offset);
+}
+
+/** Formats a selector that matches all of these labels. */
+export function formatSelector(labels: Readonly<Record<string, string>>): string {
+  const matchers = Object.entries(labels).map(([name, value]) => `${name}=${quote(value)}`);
+  return `{${matchers.join(", ")}}`;
+}
+
+function findPipeline(query: string): Pipeline | undefined {
+  const { tokens } = lex(query);
+  const open = tokens.findIndex((token) => tokenName(token) === "{");
+  const close = tokens.findIndex((token, index) => index > open && tokenName(token) === "}");
+  if (open < 0 || close < 0) return undefined;
+  let depth = 0;
+  let end = close + 1;
+  for (; end < tokens.length; end++) {
+    const token = tokens[end]!;
+    const name = tokenName(token);
+    if (token.kind === END || token.kind === RANGE || name === "offset") break;
+    if (name === "|" && tokenName(tokens[end + 1]) === "unwrap") break;
+    if (name === "(") depth++;
+    if (name === ")" && --depth < 0) break;
+  }
+  return end < tokens.length ? { tokens, open, close, end } : undefined;
+}
+
+function withMatcher(
+  query: string,
+  { tokens, open, close }: Pipeline,
+  { name, filter, without }: { name: string; filter: string; without: boolean },
+): string {
+  for (let index = open + 1; index < close && !without; index++) {
+    const [token, operator, , next] = tokens.slice(index, index + 4);
+    // Replace an existing positive matcher on this label, or the match-all matcher.
+    if (
+      !token ||
+      ![name, ALL_LABEL].includes(token.text) ||
+      !["=", "=~"].includes(tokenName(operator))
+    )
+      continue;
+    const until = tokenName(next) === "," || tokenName(next) === "}" ? next!.offset : undefined;
+    if (until !== undefined) return query.slice(0, token.offset) + filter + query.slice(until);
+  }
+  const at = tokens[close]!.offset;
+  const before = textBefore(query, at);
+  const comma = close === open + 1 || before.endsWith(",") ? "" : ", ";
+  if (tokens.slice(open, close).some(({ offset }) => query.startsWith(filter, offset)))
+    return query;
+  return before + comma + filter + query.slice(at);
+}
+
+function hasStage({ tokens, close, end }: Pipeline, stage: string): boolean {
+  // A parser that names its fields finds no others.
+  return tokens
+    .slice(close, end)
+    .some((token, at, all) => tokenName(token) === stage && all[at + 1]?.kind !== IDENTIFIER);
+}
+
+function insert(query: string, { tokens, end }: Pipeline, text: string): string {
+  const before = textBefore(query, tokens[end]!.offset);
+  if (before.endsWith(text.trim())) return query;
+  const after = query.slice(tokens[end]!.offset);
+  return before + text + (/^[|[\w]/.test(after) ? " " : "") + after;
+}
+
+/**
+ * Returns the text before an offset, with a newline if a trailing comment would swallow appended
+ * text.
+ */
+function textBefore(query: string, at: number): string {
+  const before = query.slice(0, at).trimEnd();
+  return lex(`${before} x`).tokens.length > lex(before).tokens.length ? before : `${before}\n`;
+}

@@ -1,0 +1,135 @@
+/** Syntax highlighting and error checking for the query box, using the server's lexer. */
+
+import { nearest } from "../../../core/lib/text/nearest.ts";
+import { lex } from "../../../core/logql/syntax/lexer.ts";
+import { MessageTable } from "../../../core/logql/syntax/message-table.ts";
+import { OUR_TABLE } from "../../../core/logql/syntax/messages.gen.ts";
+import {
+  BYTES,
+  DURATION,
+  END,
+  IDENTIFIER,
+  NUMBER,
+  RANGE,
+  STRING,
+  TOKEN_NAMES,
+  type Token,
+} from "../../../core/logql/syntax/tokens.ts";
+import { maskVariables } from "./query-variables.ts";
+
+export type HighlightKind = "plain" | "name" | "string" | "number" | "word" | "sign" | "wrong";
+
+export interface HighlightSpan {
+  readonly text: string;
+  readonly kind: HighlightKind;
+}
+
+export interface QueryCheck {
+  readonly pieces: readonly HighlightSpan[];
+  readonly tokens: readonly Token[];
+  /** The syntax error with the expected tokens; "" if the query is valid. */
+  readonly problem: string;
+  /** The character offset of the error. */
+  readonly problemAt: number;
+  /** The tokens that would be valid at the error. */
+  readonly expected: readonly string[];
+}
+
+export const parserTable = new MessageTable(OUR_TABLE);
+const NUMBERS = [NUMBER, DURATION, BYTES, RANGE];
+
+export function checkQuery(text: string): QueryCheck {
+  const { tokens, error } = lex(maskVariables(text));
+  const stop = parserTable.run(tokens);
+  const badToken = stop === undefined ? undefined : tokens[stop.index];
+  const problemAt = badToken?.offset ?? error?.offset ?? -1;
+  const expected =
+    stop === undefined
+      ? []
+      : parserTable
+          .following(tokens.slice(0, stop.index))
+          .filter((kind) => kind !== END)
+          .map(describeToken);
+  const problem =
+    badToken !== undefined
+      ? (suggestSpelling(tokens, stop!.index) ?? formatSyntaxError(badToken, expected))
+      : error === undefined
+        ? ""
+        : error.reason;
+  return { pieces: highlight(text, { tokens, problemAt }), tokens, problem, problemAt, expected };
+}
+
+/** A mistyped stage reads as a label name, so the parser stops one token later. */
+function suggestSpelling(tokens: readonly Token[], stop: number): string | undefined {
+  for (const at of [stop - 1, stop]) {
+    const token = tokens[at];
+    if (token?.kind !== IDENTIFIER) continue;
+    const keywords = parserTable
+      .following(tokens.slice(0, at))
+      .map(describeToken)
+      .filter((word) => /^\w+$/.test(word));
+    const meant = nearest(token.text, keywords);
+    if (meant && meant !== token.text) return `unknown word ${token.text}: did you mean ${meant}?`;
+  }
+  return undefined;
+}
+
+function formatSyntaxError({ kind, text }: Token, expected: readonly string[]): string {
+  const what = kind === END ? "the query ends too early" : `unexpected ${text}`;
+  const listed =
+    expected.length > EXPECTED_LISTED_MAX
+      ? [...expected.slice(0, EXPECTED_LISTED_MAX), "…"]
+      : expected;
+  return expected.length === 0
+    ? what
+    : `${what}, expecting ${listed.join(expected.length > 2 ? " · " : " or ")}`;
+}
+
+const EXPECTED_LISTED_MAX = 7;
+const TOKEN_DESCRIPTIONS: Readonly<Record<number, string>> = {
+  [STRING]: 'a "text"',
+  [IDENTIFIER]: "a name",
+  [NUMBER]: "a number",
+  [DURATION]: "a duration",
+  [BYTES]: "a size",
+  [RANGE]: "a range such as [5m]",
+};
+
+function describeToken(kind: number): string {
+  return TOKEN_DESCRIPTIONS[kind] ?? TOKEN_NAMES[kind]!.toLowerCase();
+}
+
+/** Splits the text into highlighted tokens and the whitespace and comments between them. */
+function highlight(
+  text: string,
+  { tokens, problemAt }: { tokens: readonly Token[]; problemAt: number },
+): readonly HighlightSpan[] {
+  const pieces: HighlightSpan[] = [];
+  let at = 0;
+  const push = (end: number, kind: HighlightKind) => {
+    if (end > at) pieces.push({ text: text.slice(at, end), kind });
+    at = Math.max(at, end);
+  };
+  for (const [index, { kind, offset }] of tokens.entries()) {
+    push(offset, "plain");
+    const next = tokens[index + 1]?.offset ?? text.length;
+    if (kind === END) break;
+    const written = /^(?:"(?:[^"\\]|\\.)*"|`[^`]*`|[^#]*)/.exec(text.slice(offset, next))![0];
+    const end = offset + written.trimEnd().length;
+    push(end, offset === problemAt ? "wrong" : highlightKind(kind));
+  }
+  push(text.length, problemAt >= at && problemAt < text.length ? "wrong" : "plain");
+  return pieces;
+}
+
+function highlightKind(kind: number): HighlightKind {
+  if (kind === STRING) return "string";
+  if (kind === IDENTIFIER) return "name";
+  if (NUMBERS.includes(kind)) return "number";
+  return /^\w/.test(TOKEN_NAMES[kind]!) ? "word" : "sign";
+}
+
+export function isLogQuery(text: string): boolean {
+  const first = lex(text).tokens.find(({ kind }) => TOKEN_NAMES[kind] !== "(");
+  return first !== undefined && TOKEN_NAMES[first.kind] === "{";
+}

@@ -1,0 +1,72 @@
+/** Builds completion suggestions: LogQL keywords, and names and values from the logs. */
+import { quote } from "../../../core/lib/go/quote.ts";
+import { fetchData, postJson } from "./api.ts";
+import { type CompletionContext, getCompletionContext } from "./completion.ts";
+import { summarizeFields } from "./loaded-fields.ts";
+import { extractSelector } from "./query-edit.ts";
+import { activeSearch, sample } from "./search.ts";
+import { nowNs, resolveRange } from "./time-range.ts";
+import { view } from "./view.ts";
+
+export interface Suggestions extends CompletionContext {
+  readonly items: readonly { readonly text: string; readonly kind: string }[];
+}
+
+const SUGGESTIONS_MAX = 50;
+const CACHE_TTL_MS = 30_000;
+/** Caches the last lookup, so that typing one word sends one request. */
+let last: { key: string; untilMs: number; found: Promise<readonly string[]> } | undefined;
+
+export async function offersAt(text: string, caret: number): Promise<Suggestions> {
+  const context = getCompletionContext(text, caret);
+  const { wanted } = context;
+  const streams = wanted?.of === "fields" ? extractSelector(text) : undefined;
+  const key = JSON.stringify([wanted, streams, view.value.tenant, view.value.range]);
+  if (last?.key !== key || last.untilMs < Date.now()) {
+    // A partly typed query is often invalid, so errors are ignored.
+    last = {
+      key,
+      untilMs: Date.now() + CACHE_TTL_MS,
+      found: lookUp(wanted, streams).catch(() => []),
+    };
+  }
+  const kind = wanted?.name ? "value" : wanted?.of === "labels" ? "label" : "field";
+  const prefix = context.begun.toLowerCase();
+  const matchIndex = (word: string) => word.toLowerCase().indexOf(prefix);
+  const found = (await last.found)
+    .filter((word) => matchIndex(word) >= 0)
+    .sort((a, b) => matchIndex(a) - matchIndex(b));
+  const items = [
+    ...context.words
+      .filter((word) => matchIndex(word) === 0)
+      .map((text) => ({ text, kind: "LogQL" })),
+    ...found
+      .slice(0, SUGGESTIONS_MAX)
+      .map((word) => ({ text: wanted?.name ? quote(word) : word, kind })),
+  ];
+  return { ...context, items: items.filter((item) => item.text !== context.begun) };
+}
+
+async function lookUp(
+  wanted: CompletionContext["wanted"],
+  streams: string | undefined,
+): Promise<readonly string[]> {
+  if (wanted === undefined) return [];
+  const { of, name, selector } = wanted;
+  const bounds = resolveRange(view.value.range, nowNs());
+  if (of === "labels" || streams === undefined) {
+    const path = name ? `label/${encodeURIComponent(name)}/values` : "labels";
+    return (await fetchData<string[] | undefined>(path, { ...bounds, query: selector })) ?? [];
+  }
+  if (sample.value.length > 0 && streams === extractSelector(activeSearch.value?.query ?? "")) {
+    const fields = summarizeFields(sample.value);
+    if (name === undefined) return fields.map((field) => field.name);
+    return fields.find((field) => field.name === name)?.values.map(([value]) => value) ?? [];
+  }
+  const path = name ? `detected_field/${encodeURIComponent(name)}/values` : "detected_fields";
+  const { values, fields = [] } = await postJson<{
+    values?: string[];
+    fields?: { label: string }[];
+  }>(`loki/api/v1/${path}`, { ...bounds, query: streams });
+  return values ?? fields.map(({ label }) => label);
+}

@@ -1,0 +1,54 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { UTC } from "../../../core/lib/go/zone.ts";
+import { formatRange, LAST_HOUR, parseRange, secondsToNs } from "./time-range.ts";
+import { formatFragment, parseFragment } from "./url-fragment.ts";
+
+const timeContext = { zone: UTC, now: secondsToNs(Date.UTC(2026, 11, 18, 16) / 1000) };
+
+test("parseRange() accepts typed, pasted and displayed times", () => {
+  for (const [typed, shown] of [
+    ["14:05", "14:00 – 14:10"],
+    ["17:05", "2026-12-17 17:00 – 17:10"],
+    ["now-6h", "Last 6 hours"],
+    ["now-6h to now", "Last 6 hours"],
+    ["now-6h to now-1h", "10:00 – 15:00"],
+    ["[Mon Dec 05 19:15:00 2005]", "2005-12-05 19:10 – 19:20"],
+    ["Mon Dec  5 19:15:00 UTC 2005", "2005-12-05 19:10 – 19:20"],
+    ["Mon, 05 Dec 2005 19:15:00 GMT", "2005-12-05 19:10 – 19:20"],
+    ["3d", "Last 3 days"],
+    ["-15m", "Last 15 minutes"],
+    ["1h30m", "Last 1h30m"],
+    ["yesterday", "2026-12-17 00:00 – 2026-12-18 00:00"],
+    ["13:00 to 14:30", "13:00 – 14:30"],
+    ["13:00 to now", "13:00 – now"],
+    ["2026-12-18T15:05:00+01:00", "14:00 – 14:10"],
+    ["2026-12-18 14:05:00,000", "14:00 – 14:10"],
+    ["[18/Dec/2026:14:05:00 +0000]", "14:00 – 14:10"],
+    ["2026/12/18 14:05:00", "14:00 – 14:10"],
+    ["Dec 18 14:05:00", "14:00 – 14:10"],
+    ["1797602700", "14:00 – 14:10"],
+  ] as const) {
+    const range = parseRange(typed, timeContext);
+    assert.equal(range && formatRange(range, timeContext), shown, typed);
+    assert.deepEqual(parseRange(shown, timeContext), range, shown);
+  }
+  for (const typed of ["soon", "25:00", "0m", "today to yesterday", "15"])
+    assert.equal(parseRange(typed, timeContext), undefined, typed);
+});
+
+test("a view survives a round trip through the URL fragment", () => {
+  const view = {
+    ...parseFragment(""),
+    query: '{a=~".+"} |= "100% & #1"',
+    tenant: "a|b",
+    columns: [{ name: "msg", width: 40 }],
+    line: "12-9f",
+  };
+  assert.deepEqual(parseFragment(formatFragment(view)), view);
+});
+
+test("invalid fragment parameters fall back to their defaults", () => {
+  const { range, tenant, screen } = parseFragment("#from=&to=now&tenant=a;rm&screen=x&cols=%25");
+  assert.deepEqual([range, tenant, screen], [LAST_HOUR, "", "overview"]);
+});

@@ -1,0 +1,187 @@
+/** Converts time ranges between their URL form, typed text, and nanoseconds. */
+
+import {
+  parseTimeExpression,
+  type TimeContext,
+} from "../../../core/analysis/logfile/time-expression.ts";
+import { parsePromDuration } from "../../../core/lib/go/duration.ts";
+import type { Zone } from "../../../core/lib/go/zone.ts";
+import { formatDateTime } from "../text/format-time.ts";
+
+/** Each bound is `now`, `now-1h` or nanoseconds. */
+export interface TimeRange {
+  readonly from: string;
+  readonly to: string;
+}
+
+export interface Bounds {
+  readonly start: bigint;
+  readonly end: bigint;
+}
+
+export const LAST_HOUR: TimeRange = { from: "now-1h", to: "now" };
+
+/** The presets of the range picker. */
+export const RANGE_PRESETS: readonly string[] = [
+  ...["5m", "15m", "1h", "3h", "12h", "24h", "3d", "7d", "30d"],
+  ...["today", "yesterday"],
+];
+
+const MINUTE = 60_000_000_000n;
+const DAY = 1440n * MINUTE;
+/** The margin on each side of a single timestamp. */
+const TIMESTAMP_MARGIN = 5n * MINUTE;
+
+/** Returns undefined if the text is not a time or range. */
+export function parseRange(
+  text: string,
+  { zone, now }: { zone: Zone; now: bigint },
+): TimeRange | undefined {
+  const words = normalizeLogTimestamp(text.trim().toLowerCase())
+    .replace(/\bnow ?- ?(?=\d)/g, "-")
+    .replace(/^(-\w+) to now$/, "$1");
+  const relative = /^(?:last |-)?(\d+) ?([a-z]+)$/.exec(words);
+  if (relative !== null)
+    return relativeRange(`${relative[1]}${UNITS[relative[2]!] ?? relative[2]}`);
+  if (/^(last |-)?(\d+[smhdw])+$/.test(words)) return relativeRange(words.replace(/^\D+/, ""));
+  // A small number is not meant as Unix seconds.
+  if (/^-?\d{1,8}$/.test(words)) return undefined;
+  const timeContext: TimeContext = { zone, now, isPast: true };
+  const [first = "", second] = words.split(/ (?:to|until|-|–) |(?<=\d) ?– ?(?=\d)/);
+  const start = parseTimeExpression(first, timeContext);
+  if (start === undefined) return undefined;
+  if (second !== undefined) return parseRangeEnd(start, second, timeContext);
+  const isDay = !/:|^\d{10,}$|ago|^now/.test(first);
+  if (isDay) return toTimeRange({ start, end: start + DAY });
+  return toTimeRange({ start: start - TIMESTAMP_MARGIN, end: start + TIMESTAMP_MARGIN });
+}
+
+/**
+ * Normalizes `[18/dec/2026:14:05:02 +0000]`, `[mon dec 05 19:15:57 2005]` and `mon, 05 dec 2005
+ * 19:15:57 gmt`.
+ */
+function normalizeLogTimestamp(text: string): string {
+  return text
+    .replace(/^["[]|["\]]$/g, "")
+    .replace(/^(\d\d)\/([a-z]{3})\/(\d{4}):/, "$2 $1 $3 ")
+    .replace(/^(?:mon|tue|wed|thu|fri|sat|sun),? (?=[a-z]{3} +\d|\d+ [a-z]{3} )/, "")
+    .replace(/^(\d\d?) ([a-z]{3}) (\d{4})/, "$2 $1 $3")
+    .replace(/^([a-z]{3} +\d\d?) (\d\d:\S+(?: \S+)?) (\d{4})$/, "$1 $3 $2");
+}
+
+const UNITS: Readonly<Record<string, string>> = {
+  ...{ sec: "s", second: "s", seconds: "s", min: "m", minute: "m", minutes: "m" },
+  ...{ hour: "h", hours: "h", day: "d", days: "d", week: "w", weeks: "w" },
+};
+
+function relativeRange(duration: string): TimeRange | undefined {
+  try {
+    return parsePromDuration(duration) > 0n ? { from: `now-${duration}`, to: "now" } : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** In `13:00 to 14:30`, the end is on the day of the start or on the next day. */
+function parseRangeEnd(
+  start: bigint,
+  text: string,
+  timeContext: TimeContext,
+): TimeRange | undefined {
+  if (text === "now") return { from: String(start), to: "now" };
+  const isClock = /^\d{1,2}:\d\d/.test(text);
+  const end = parseTimeExpression(
+    text,
+    isClock ? { ...timeContext, now: start, isPast: false } : timeContext,
+  );
+  if (end === undefined) return undefined;
+  if (end > start) return toTimeRange({ start, end });
+  return isClock ? toTimeRange({ start, end: end + DAY }) : undefined;
+}
+
+export function toTimeRange({ start, end }: Bounds): TimeRange {
+  return { from: String(start), to: String(end) };
+}
+
+/** Throws for malformed bounds; those from the URL are validated beforehand with `isRange`. */
+export function resolveRange({ from, to }: TimeRange, now: bigint): Bounds {
+  return { start: resolveBound(from, now), end: resolveBound(to, now) };
+}
+
+export function isRange({ from, to }: TimeRange, now = nowNs()): boolean {
+  if (![from, to].every((bound) => /^(\d{1,19}$|now)/.test(bound))) return false;
+  try {
+    return resolveBound(from, now) < resolveBound(to, now);
+  } catch {
+    return false;
+  }
+}
+
+function resolveBound(text: string, now: bigint): bigint {
+  if (text === "now") return now;
+  if (text.startsWith("now-")) return now - parsePromDuration(text.slice(4));
+  return BigInt(text);
+}
+
+const UNIT_NAMES: readonly (readonly [suffix: string, one: string])[] = [
+  ["s", "second"],
+  ["m", "minute"],
+  ["h", "hour"],
+  ["d", "day"],
+  ["w", "week"],
+];
+
+/** `Last 1 hour`, `13:00 – 14:30`, `2026-12-18 13:00 – 14:30`. */
+export function formatRange(
+  timeRange: TimeRange,
+  timeContext: { zone: Zone; now: bigint },
+): string {
+  const relative = /^now-(\d+)([smhdw])$/.exec(timeRange.from);
+  if (timeRange.to === "now" && relative !== null) {
+    const name = UNIT_NAMES.find(([suffix]) => suffix === relative[2])![1];
+    return `Last ${relative[1]} ${name}${relative[1] === "1" ? "" : "s"}`;
+  }
+  if (timeRange.to === "now" && timeRange.from.startsWith("now-"))
+    return `Last ${timeRange.from.slice(4)}`;
+  const { start, end } = resolveRange(timeRange, timeContext.now);
+  const first = formatDateTime(start, timeContext);
+  if (timeRange.to === "now") return `${first} – now`;
+  // Do not repeat the date.
+  return `${first} – ${formatDateTime(end, { zone: timeContext.zone, now: first.includes(" ") ? start : timeContext.now })}`;
+}
+
+/** Shifts the range by `steps` times its length. */
+export function shiftRange(timeRange: TimeRange, steps: number, now: bigint): TimeRange {
+  const { start, end } = resolveRange(timeRange, now);
+  const length = (end - start) * BigInt(steps);
+  return toTimeRange({ start: start + length, end: end + length });
+}
+
+const STEP_SECONDS = [
+  1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800, 21_600, 43_200,
+];
+
+/** Returns the smallest round step that gives at most `stepsMax` steps. */
+export function stepSeconds({ start, end }: Bounds, stepsMax: number): number {
+  const minimum = Number(end - start) / 1e9 / stepsMax;
+  return STEP_SECONDS.find((step) => step >= minimum) ?? 86_400 * Math.ceil(minimum / 86_400);
+}
+
+const CHOSEN_STEPS_MAX = 1500;
+
+/** The steps that the user can choose for a range, in seconds. */
+export function allowedSteps({ start, end }: Bounds): number[] {
+  const seconds = Number(end - start) / 1e9;
+  return [...STEP_SECONDS, 86_400].filter(
+    (step) => step <= seconds && seconds / step <= CHOSEN_STEPS_MAX,
+  );
+}
+
+export function nowNs(): bigint {
+  return secondsToNs(Date.now() / 1000);
+}
+
+/** Rounds to the millisecond. */
+export function secondsToNs(seconds: number): bigint {
+  return BigInt(Math.round(seconds * 1000)) * 1_000_000n;
+}

@@ -1,8 +1,0 @@
-/** The HTTP server of the runtime that this process is on. */
-import { listen as listenOnBun } from "../../adapters/bun/serve.ts";
-import type { Listening, ListenOptions } from "../../core/ports/http-server.ts";
-
-export async function listen(options: ListenOptions): Promise<Listening> {
-  if ("Bun" in globalThis) return listenOnBun(options);
-  return await (await import("../../adapters/node/serve.ts")).listen(options);
-}

@@ -1,0 +1,196 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { utf8 } from "../../lib/bytes/text.ts";
+import { Random } from "../../sim/random.ts";
+import { LEVEL_FORMS, STEP_MARKERS, TIME_FORMS, WRAPPERS } from "./formats.ts";
+import { type ClockRules, LineClock } from "./line-clock.ts";
+import { stepsAfter } from "./line-labels.ts";
+import { LineBounds } from "./line-pieces.ts";
+import { messageLevel } from "./message-level.ts";
+import { unwrap } from "./unwrap.ts";
+
+const SAMPLE_TIME = "2024-05-14T09:30:07";
+
+/** Reads a log in pieces, as a query does that keeps only some lines. */
+function read(
+  lines: readonly string[],
+  rules: Partial<ClockRules> = {},
+  { pieceLines = lines.length, keeps = (_: number): boolean => true } = {},
+) {
+  const clock = LineClock.of({ zone: "UTC", near: Date.parse("2024-11-01") / 1000, ...rules });
+  const found: { time: string; labels: string }[] = [];
+  for (let first = 0; first < lines.length; first += pieceLines) {
+    const text = utf8(`${lines.slice(first, first + pieceLines).join("\n")}\n`);
+    const all = new LineBounds();
+    const kept = new LineBounds();
+    all.split(text);
+    if (!clock.isKnown) clock.learn(text, all);
+    clock.labels.probe(text);
+    for (let row = 0; row < all.count; row++)
+      if (keeps(first + row)) kept.add(text, all.starts[row]!, all.ends[row]!);
+    const times = new BigInt64Array(kept.count);
+    const copy = new LineClock(structuredClone(clock.state));
+    copy.fill(text, kept, times);
+    copy.labels.read(text, kept, ({ labels }, row) => {
+      const time = new Date(Number(times[row]! / 1_000_000n)).toISOString().slice(0, 19);
+      found.push({ time, labels: labels.map((label) => label.join("=")).join(" ") });
+    });
+    clock.pass(text);
+  }
+  return { found, times: found.map(({ time }) => time), guesses: [...clock.guesses] };
+}
+
+test("every row of the format tables reads its sample", () => {
+  for (const { name, sample } of [...WRAPPERS, ...TIME_FORMS])
+    assert.deepEqual(read([sample]).times, [SAMPLE_TIME], name);
+  for (const { name, sample, groups } of WRAPPERS) {
+    const { message, labels } = unwrap(sample);
+    assert.equal(message, "ready", name);
+    assert.deepEqual(
+      labels.map(([label]) => label),
+      groups.filter((group) => group !== "time"),
+      name,
+    );
+  }
+  for (const { name, sample } of LEVEL_FORMS)
+    assert.equal(messageLevel(sample[0]), sample[1], name);
+  for (const { name, sample, action } of STEP_MARKERS)
+    assert.equal(
+      stepsAfter(["a", "b", "c"], sample).length,
+      { next: 1, close: 2, open: 4 }[action],
+      name,
+    );
+});
+
+test("zones are read, and names after a time are not part of it", () => {
+  for (const line of [
+    "May 14 09:30:07 pmx1 sshd",
+    "May 14 09:30:07 pm.example.com sshd",
+    "May 14 09:30:07 2031af9c01de sshd",
+    "May 14 09:30:07 EST-web sshd",
+    "2024-05-14 09:30:07 PM2 log",
+    "2024-05-14 09:30:07 -03 degrees",
+    "2024-05-14  9:30:07 0 [Note]",
+    "2024-05-14 11:30:07.123 CEST [12]",
+    "2024-05-14 06:30:07.123 -03 [12]",
+    "2024-05-14 17:30:07 UTC+8 x",
+    "2024-05-14 06:00:07 GMT-3:30",
+    "[ERROR]\t2024-05-14T09:30:07.123Z\tx",
+    "[Nest] 12  - 05/14/2024, 9:30:07 AM   ERROR x",
+    '{"timeUnixNano":"1715679007000000000"}',
+    "Tue May 14 05:30:07 EDT 2024",
+    "Tue May 14 2024 11:30:07 GMT+0200 (CEST)",
+    "[14-May-2024 11:30:07 Europe/Berlin] PHP",
+    "\ufeff2024-05-14 09:30:07 x",
+    '{"time":0.031,"timestamp":"2024-05-14T09:30:07Z"}',
+    'web-1  | {"ts":1715679007.25}',
+    "[pod/a/b] time=3ms ts=2024-05-14T09:30:07Z",
+  ])
+    assert.deepEqual(read([line]).times, [SAMPLE_TIME], line);
+  assert.deepEqual(read(["2024-05-14 09:30:07 IST x"]).guesses, ["abbreviation"]);
+  assert.deepEqual(read(["a 12 2024_05_14 09.30.07 x"], { layout: "2006_01_02 15.04.05" }).times, [
+    SAMPLE_TIME,
+  ]);
+  assert.deepEqual(read(['db-1  | {"at":{"s":1715679007}}'], { field: "at.s" }).times, [
+    SAMPLE_TIME,
+  ]);
+});
+
+test("other lines settle the order of day and month, but do not forbid a second form", () => {
+  const days = read(["01/04/2024 9:30:07 AM a", "13/04/2024 9:30:07 AM b"]);
+  assert.deepEqual([days.times[0], days.guesses], ["2024-04-01T09:30:07", []]);
+  assert.deepEqual(read(["01/04/2024 9:30:07 AM a"]).guesses, ["day-order"]);
+  const notices = new Array<string>(30).fill("2024/05/14 09:00:00 [notice] start");
+  for (const line of [
+    '::1 - - [14/May/2024:09:30:07 +0000] "GET /"',
+    "I0514 09:30:07.1 x",
+    '{"ts":1715679007}',
+  ])
+    assert.equal(read([...notices, line]).times.at(-1), SAMPLE_TIME, line);
+});
+
+test("fields decide the level, inside any wrapper and with colours anywhere", () => {
+  const random = new Random(7);
+  const levels = {
+    '{"msg":"cannot load user info","level":"error"}': "error",
+    '{"error":null,"level":"WRN"}': "warn",
+    'msg="no debug symbols" level=error': "error",
+    "production.ERROR: x": "error",
+    "[proxy:error] x": "error",
+    "[crit] x": "critical",
+    '{"@mt":"no user info","@l":"Error"}': "error",
+    '{"@message":"no user info","@level":"warn"}': "warn",
+    '{"severity":"ALERT"}': "critical",
+    'msg="set \\"x\\" level=info now" level=error': "error",
+    'time=1 level=ERROR+2 msg="no info"': "error",
+    'lvl=eror msg="no info"': "error",
+    "ERRO[0003] no info": "error",
+    'May 14 09:30:07 web1 shop[1]: {"msg":"no info","level":"error"}': "error",
+    "[09:30:07,123: ERROR/MainProcess] x": "error",
+    "<warn>  no info": "warn",
+    "sent ALERT <error>0</error> to error/": "",
+    '{"msg":"no info","id":1,"level":"error"},': "error",
+    "SEVERE x": "error",
+    "error  | x": "error",
+    "a severe case of log.error(x)": "",
+  };
+  for (const [message, level] of Object.entries(levels)) {
+    for (const { sample } of WRAPPERS) {
+      const line = [...sample.replace("ready", message)]
+        .map((char) => (random.int(0, 9) === 0 ? `\x1b[1;31m${char}` : char))
+        .join("");
+      assert.equal(messageLevel(unwrap(line).message), level, line);
+    }
+    assert.equal(
+      messageLevel(unwrap(JSON.stringify({ log: `${message}\n`, stream: "stdout" })).message),
+      level,
+    );
+  }
+});
+
+test("a leading level field gives the level that parsing the whole line gives", () => {
+  const random = new Random(3);
+  const names = ["level", "level", "lvl", "severity", "ts", "msg", "xlevel"];
+  const values = ["info", "ERROR", "wrn", "other", "", "a level=debug b", 'a" level=fatal "'];
+  for (let round = 0; round < 2000; round++) {
+    const fields = Array.from(
+      { length: random.int(1, 4) },
+      () => [random.pick(names), random.pick(values)] as const,
+    );
+    const json = `{${fields.map(([name, value]) => `"${name}":${JSON.stringify(value)}`).join()}}`;
+    const logfmt = fields
+      .map(([name, value]) => `${name}=${value.includes(" ") ? JSON.stringify(value) : value}`)
+      .join(" ");
+    // A leading space keeps a line off the fast path.
+    for (const line of [json, logfmt])
+      assert.equal(messageLevel(line), messageLevel(` ${line}`), line);
+  }
+});
+
+test("steps and a repeated hour do not depend on pieces or on skipped lines", () => {
+  const lines = [
+    "2024-10-27 01:50:00 a",
+    "[Pipeline] { (Build)",
+    "2024-10-27 02:20:00 é",
+    "2024-10-27 02:50:00 b",
+    "[Pipeline] { (Test)",
+    "2024-10-27 02:10:00 c",
+    "[Pipeline] // stage",
+    "2024-10-27 02:55:00 d",
+  ];
+  const rules = { zone: "Europe/Berlin" };
+  const { found } = read(lines, rules);
+  assert.deepEqual(
+    [3, 5, 7].map((row) => `${found[row]!.time.slice(11)} ${found[row]!.labels}`),
+    ["00:50:00 step=Build", "01:10:00 step=Test", "01:55:00 step=Build"],
+  );
+  const random = new Random(11);
+  for (let round = 0; round < 60; round++) {
+    const mask = random.int(1, 255);
+    const keeps = (row: number) => ((mask >> row) & 1) === 1;
+    assert.deepEqual(
+      read(lines, rules, { keeps, pieceLines: random.int(1, 8) }).found,
+      found.filter((_, row) => keeps(row)),
+    );
+  }
+});

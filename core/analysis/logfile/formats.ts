@@ -1,0 +1,379 @@
+/**
+ * The log formats that the line reader knows beyond plain dates and level words. To add one, add a row: the tests check
+ * each row against its sample. The time of every sample is 2024-05-14T09:30:07Z.
+ */
+import { LEVEL_NAMES } from "../../model/levels.ts";
+
+/** A prefix that a CI system or container runtime puts before the output of a program. */
+export interface Wrapper {
+  readonly name: string;
+  /** Matched at the start of the line. Must also be valid RE2, and bounded in length. */
+  readonly prefix: string;
+  /** Text that every such line has, for a prefix that is slow to rule out. */
+  readonly hint?: string;
+  /** What each capture group holds: `time`, or the name of a label. */
+  readonly groups: readonly string[];
+  /** Its message is `ready`. */
+  readonly sample: string;
+}
+
+const TIME = String.raw`(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:?\d\d))`;
+
+/** From the outside in: a line may have several. */
+export const WRAPPERS: readonly Wrapper[] = [
+  {
+    name: "gh run view --log",
+    hint: "\t",
+    prefix: String.raw`([^\t]{1,200})\t([^\t]{1,300})\t${"\ufeff"}?${TIME}(?: |$)`,
+    groups: ["job", "step", "time"],
+    sample: "build\tRun tests\t2024-05-14T09:30:07.1234567Z ready",
+  },
+  {
+    name: "kubectl logs --prefix",
+    prefix: String.raw`\[pod/([\w.-]{1,253})/([\w.-]{1,63})\] `,
+    groups: ["pod", "container"],
+    sample: "[pod/web-7d9c/app] 2024-05-14T09:30:07Z ready",
+  },
+  // The replica number tells a container from the first column of a table.
+  {
+    name: "docker compose logs",
+    prefix: String.raw`([a-zA-Z][\w.-]{0,62}[-_]\d{1,3}) {1,64}\|(?: |$)`,
+    groups: ["container"],
+    sample: "web-1  | 2024-05-14T09:30:07Z ready",
+  },
+  // Without a number, the padding does.
+  {
+    name: "docker compose logs, named container",
+    prefix: String.raw`([a-z][\w.-]{1,62}) {2,64}\| `,
+    groups: ["container"],
+    sample: "postgres  | 2024-05-14T09:30:07Z ready",
+  },
+  {
+    name: "docker service logs",
+    prefix: String.raw`([\w-]{1,63}\.\d{1,5})\.[a-z\d]{12,25}@[\w.-]{1,253} {1,64}\| `,
+    groups: ["container"],
+    sample: "web.1.k3x9q0a7b2mz@node1    | 2024-05-14T09:30:07Z ready",
+  },
+  {
+    name: "pm2 logs",
+    prefix: String.raw`\d{1,3}\|([a-zA-Z][\w.-]{0,62}) {1,64}\| `,
+    groups: ["container"],
+    sample: "0|api      | 2024-05-14T09:30:07Z ready",
+  },
+  {
+    name: "docker build",
+    prefix: String.raw`#\d{1,4} \d{1,6}\.\d{1,3} `,
+    groups: [],
+    sample: "#7 0.512 2024-05-14T09:30:07Z ready",
+  },
+  {
+    name: "Buildkite",
+    prefix: String.raw`\x1b_bk;t=(\d{13})\x07`,
+    groups: ["time"],
+    sample: "\x1b_bk;t=1715679007000\x07ready",
+  },
+  {
+    name: "CRI",
+    prefix: `${TIME} (stdout|stderr) [FP](?: |$)`,
+    groups: ["time", "stream"],
+    sample: "2024-05-14T09:30:07.123456789Z stderr F ready",
+  },
+  {
+    name: "GitLab timestamps",
+    prefix: String.raw`${TIME} [\da-f]{2}[OE][ +]`,
+    groups: ["time"],
+    sample: "2024-05-14T09:30:07.123456Z 00O ready",
+  },
+  {
+    name: "Jenkins timestamper",
+    prefix: String.raw`\[${TIME}\](?: |$)`,
+    groups: ["time"],
+    sample: "[2024-05-14T09:30:07.123Z] ready",
+  },
+  {
+    name: "GitHub Actions, --timestamps",
+    prefix: `${TIME}(?: |$)`,
+    groups: ["time"],
+    sample: "2024-05-14T09:30:07.1234567Z ready",
+  },
+];
+
+/** What syslog and journalctl put before a message, for RegExp and RE2. It is skipped only to parse JSON. */
+export const SYSLOG_HEADER = String.raw`(?:[A-Z][a-z]{2} [ \d]\d [\d:.]{8,15} )?[\w.-]{1,253} [\w./-]{1,64}\[\d{1,10}\]: `;
+
+/** A line that begins or ends a step of a CI job. */
+export interface StepMarker {
+  readonly name: string;
+  /** Text that every such line has, to find logs with steps quickly. */
+  readonly hint: string;
+  /** The first group is the name of the step. */
+  readonly pattern: RegExp;
+  /** `next` ends the step before it; steps that `open` and `close` may nest. */
+  readonly action: "next" | "open" | "close";
+  readonly sample: string;
+}
+
+export const STEP_MARKERS: readonly StepMarker[] = [
+  {
+    name: "GitHub Actions",
+    hint: "##[group]",
+    pattern: /^##\[group\](Run .{1,200})/g,
+    action: "next",
+    sample: "##[group]Run npm test",
+  },
+  {
+    name: "GitHub Actions cleanup",
+    hint: "Post job cleanup.",
+    pattern: /^(Post job cleanup)\.$/g,
+    action: "next",
+    sample: "Post job cleanup.",
+  },
+  {
+    name: "Azure Pipelines",
+    hint: "##[section]",
+    pattern: /^##\[section\]Starting: (.{1,200})/g,
+    action: "next",
+    sample: "##[section]Starting: Build",
+  },
+  {
+    name: "GitLab section end",
+    hint: "section_end:",
+    pattern: /section_end:\d{10}:/g,
+    action: "close",
+    sample: "section_end:1715679007:build\r",
+  },
+  {
+    name: "GitLab section",
+    hint: "section_start:",
+    pattern: /section_start:\d{10}:([\w.-]{1,200})/g,
+    action: "open",
+    sample: "section_start:1715679007:build\rBuilding",
+  },
+  {
+    name: "Jenkins stage",
+    hint: "[Pipeline] ",
+    pattern: /^\[Pipeline\] \{ \((?!Branch: )(.{1,200})\)$/g,
+    action: "open",
+    sample: "[Pipeline] { (Build)",
+  },
+  {
+    name: "Jenkins stage end",
+    hint: "[Pipeline] ",
+    pattern: /^\[Pipeline\] \/\/ stage$/g,
+    action: "close",
+    sample: "[Pipeline] // stage",
+  },
+];
+
+/** A time that is not at the start of the message, or not in a usual form. */
+export interface TimeForm {
+  readonly name: string;
+  readonly pattern: RegExp;
+  /** Rewrites the match into a usual form; without it the first group is the time. */
+  readonly time?: (match: RegExpExecArray) => string;
+  readonly sample: string;
+}
+
+export const TIME_FORMS: readonly TimeForm[] = [
+  {
+    name: "GitLab section",
+    pattern: /^section_(?:start|end):(\d{10}):/,
+    sample: "section_start:1715679007:build",
+  },
+  {
+    name: "Gin",
+    pattern: /^\[GIN\] (\S{10}) - (\S{8})/,
+    time: ([, date, time]) => `${date} ${time}`,
+    sample: "[GIN] 2024/05/14 - 09:30:07 | 200",
+  },
+  {
+    name: "tags in brackets",
+    pattern:
+      /^(?:\[ ?[a-zA-Z][\w .:/-]{0,40}\][ \t:-]{0,3}){1,3}\[?((?:\d{1,4}[-/.]|[A-Z][a-z]{2} ).{8,60})/,
+    sample: "[INFO] 2024-05-14 09:30:07 ready",
+  },
+  {
+    name: "level and thread, as in Cassandra",
+    pattern: /^(?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL) {1,2}\[[^\]]{1,100}\] (\d{4}-.{14,40})/,
+    sample: "ERROR [main] 2024-05-14 09:30:07,123 Gossiper.java:1 - x",
+  },
+  {
+    name: "logrus on a terminal",
+    pattern: /^(?:TRAC|DEBU|INFO|WARN|ERRO|FATA|PANI)\[(\d{4}-[^\]]{14,40})\]/,
+    sample: "ERRO[2024-05-14T09:30:07Z] x",
+  },
+  {
+    name: "process id, as in NATS and NestJS",
+    pattern: /^(?:\[\d{1,10}\]|\[Nest\] \d{1,10} {1,8}-) (\d{1,4}[-/.].{12,40})/,
+    sample: "[12] 2024/05/14 09:30:07.123456 [ERR] x",
+  },
+  {
+    name: "glog with a year, CockroachDB",
+    pattern: /^[IWEF](?:20)?(\d\d)(\d\d)(\d\d) (\d\d:\d\d:\d\d\.\d{6}) /,
+    time: ([, year, month, day, time]) => `20${year}-${month}-${day} ${time}`,
+    sample: "E20240514 09:30:07.123456 12 server.cc:1] x",
+  },
+  {
+    name: "AWS load balancer",
+    pattern: /^(?:https?|h2|grpcs|wss?) (\S{20,30}) app\//,
+    sample: "https 2024-05-14T09:30:07.186641Z app/shop/50dc 10.0.0.1:2817",
+  },
+  {
+    name: "Ruby",
+    pattern: /^[DIWEFA], \[(\S{19,40})/,
+    sample: "E, [2024-05-14T09:30:07.123456 #12] ERROR -- : x",
+  },
+  {
+    name: "Redis",
+    pattern: /^\d{1,10}:[MSCX] (.{20,24})/,
+    sample: "1:M 14 May 2024 09:30:07.123 * Ready",
+  },
+  {
+    name: "Spark",
+    pattern: /^(\d\d\/\d\d\/\d\d \S{8,12}) (?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL) /,
+    time: ([, time]) => `20${time}`,
+    sample: "24/05/14 09:30:07 INFO Executor: x",
+  },
+  {
+    name: "HDFS",
+    pattern: /^(\d{6}) (\d{6}) \d{1,10} [A-Z]{4,5} /,
+    time: ([, date, time]) => `20${date}T${time}`,
+    sample: "240514 093007 148 INFO dfs.DataNode: x",
+  },
+  {
+    name: "logcat",
+    pattern: /^(\d\d)-(\d\d) (\d\d:\d\d:\d\d\.\d{3}) /,
+    time: ([, month, day, time]) => `I${month}${day} ${time}`,
+    sample: "05-14 09:30:07.123  12  34 E Shop: x",
+  },
+  {
+    name: "auditd",
+    pattern: /^(?:node=\S{1,253} )?type=\S{1,64} msg=audit\((\d{10}\.\d{3})/,
+    sample: "type=LOGIN msg=audit(1715679007.123:45): pid=12",
+  },
+  {
+    name: "MongoDB",
+    pattern: /^\{"t":\{"\$date":"([^"]{19,40})"/,
+    sample: '{"t":{"$date":"2024-05-14T09:30:07.123+00:00"},"s":"I"}',
+  },
+  {
+    name: "log4j2 JSON",
+    pattern: /^\{.*?"instant": ?\{"epochSecond": ?(\d{10}), ?"nanoOfSecond": ?(\d{1,9})/,
+    time: ([, seconds, nanos]) => `${seconds}.${nanos!.padStart(9, "0")}`,
+    sample: '{"instant":{"epochSecond":1715679007,"nanoOfSecond":5}}',
+  },
+  {
+    name: "zap with an exponent",
+    pattern: /^(?:\{.*?"(?:ts|time|timestamp)": ?)?(\d)\.(\d{1,18})[eE]\+?0?9\b/,
+    time: ([, first, rest]) => first + rest!.padEnd(18, "0"),
+    sample: '{"ts":1.7156790071234e+09}',
+  },
+];
+
+/** A level that a format writes as a code, or by its own convention. */
+export interface LevelForm {
+  readonly name: string;
+  /** The first group is the code. Anchored at the start, unless `isJson`. */
+  readonly pattern: RegExp;
+  readonly isJson?: true;
+  readonly level: (code: string) => string | undefined;
+  readonly sample: readonly [line: string, level: string];
+}
+
+const LETTERS: Readonly<Record<string, string>> = {
+  V: "trace",
+  D: "debug",
+  I: "info",
+  W: "warn",
+  E: "error",
+  F: "fatal",
+};
+const SYSLOG = ["fatal", "critical", "critical", "error", "warn", "info", "info", "debug"];
+const PINO = [undefined, "trace", "debug", "info", "warn", "error", "fatal"];
+const byLetter = (code: string) => LETTERS[code];
+const byPriority = (code: string) => SYSLOG[Number(code) % 8];
+
+const LEVEL_CELL = [...LEVEL_NAMES.keys()]
+  .flatMap((name) => [name, name.toUpperCase(), name[0]!.toUpperCase() + name.slice(1)])
+  .join("|");
+
+export const LEVEL_FORMS: readonly LevelForm[] = [
+  {
+    name: "pino, bunyan",
+    isJson: true,
+    pattern: /"level": ?([1-6])0[,}]/,
+    level: (code) => PINO[Number(code)],
+    sample: ['{"level":50,"msg":"no info"}', "error"],
+  },
+  {
+    name: "journald",
+    isJson: true,
+    pattern: /"PRIORITY" ?: ?"([0-7])"/,
+    level: byPriority,
+    sample: ['{"PRIORITY":"4","MESSAGE":"x"}', "warn"],
+  },
+  {
+    name: "MongoDB",
+    isJson: true,
+    pattern: /^\{"t":\{[^}]{1,60}\},"s":"([DIWEF])/,
+    level: byLetter,
+    sample: ['{"t":{"$date":"x"},"s":"W"}', "warn"],
+  },
+  {
+    name: "GELF",
+    isJson: true,
+    pattern: /^(?=.*"short_message").*?"level": ?([0-7])[,}]/,
+    level: byPriority,
+    sample: ['{"short_message":"no info","level":3}', "error"],
+  },
+  {
+    name: ".NET console",
+    pattern: /^(?:\d[\d :.+TZ-]{7,34})?(fail|crit): [\w.+`]{1,200}\[\d/,
+    level: (code) => (code === "fail" ? "error" : "critical"),
+    sample: ["fail: Microsoft.AspNetCore.Server.Kestrel[13]", "error"],
+  },
+  {
+    name: "CSV that begins with the time: a cell that is only a level",
+    pattern: new RegExp(
+      String.raw`^"?\d[\d :./TZ+-]{9,34}"?[,;\t](?!\d{3}\W)(?:(?:"[^"]*(?:""[^"]*)*"|[^",;\t]*)[,;\t]){0,20}?"?(${LEVEL_CELL})"?(?:[,;\t]|$)`,
+    ),
+    level: (code) => LEVEL_NAMES.get(code.toLowerCase()),
+    sample: ['2024-05-14 09:30:07,"no ""user"",info,here",Error', "error"],
+  },
+  {
+    name: "Telegraf",
+    pattern: /^([DIWE])! /,
+    level: byLetter,
+    sample: ["E! [agent] no info", "error"],
+  },
+  {
+    name: "nginx alert",
+    pattern: /^\S{10} \S{8} \[(alert)\]/,
+    level: () => "critical",
+    sample: ["2024/05/14 09:30:07 [alert] 1#1: worker process 7 exited", "critical"],
+  },
+  {
+    name: "klog",
+    pattern: /^([IWEF])\d{4,8} \d\d:/,
+    level: byLetter,
+    sample: ["E0514 09:30:07.123456 1 a.go:12] no info", "error"],
+  },
+  {
+    name: "logcat",
+    pattern: /^\d\d-\d\d \S{12}(?: {1,6}\d{1,7}){0,2} ([VDIWEF])[ /]/,
+    level: byLetter,
+    sample: ["05-14 09:30:07.123  12  34 W Shop: x", "warn"],
+  },
+  {
+    name: "syslog priority",
+    pattern: /^<(\d{1,3})>/,
+    level: (code) => (Number(code) % 8 <= 4 ? byPriority(code) : undefined),
+    sample: ["<11>May 14 09:30:07 web1 x", "error"],
+  },
+  {
+    name: "Go panic",
+    pattern: /^(panic): /,
+    level: () => "fatal",
+    sample: ["panic: boom", "fatal"],
+  },
+];

@@ -1,0 +1,130 @@
+/** The labels that the lines of a log give themselves: level, job, step, container. */
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import type { MetadataColumn } from "../../model/block.ts";
+import { DETECTED_LEVEL } from "../../model/levels.ts";
+import { MetadataBuilder } from "../../model/metadata-builder.ts";
+import { STEP_MARKERS, WRAPPERS } from "./formats.ts";
+import { type Rows, rowTexts } from "./line-pieces.ts";
+import { messageLevel } from "./message-level.ts";
+import { JSON_PREFIX, type Unwrapped, unwrap } from "./unwrap.ts";
+
+export const LINE_LABELS: readonly string[] = [
+  DETECTED_LEVEL,
+  ...new Set(WRAPPERS.flatMap(({ groups }) => groups.filter((name) => name !== "time"))),
+];
+
+/** Plain data, so that another thread can label a piece from the middle of a log. */
+export interface LabelState {
+  /** Bytes that were searched for step markers. */
+  readonly probed: number;
+  readonly hasSteps: boolean;
+  /** The steps that are open where the current piece begins, the innermost last. */
+  readonly steps: readonly string[];
+}
+
+/** A log without a step marker in so many bytes is not a CI log, and lines that a filter skips need no look. */
+const PROBE_BYTES = 1 << 20;
+const NESTING_MAX = 16;
+const HINTS = [...new Set(STEP_MARKERS.map(({ hint }) => hint))];
+const ANY_HINT = new RegExp(HINTS.map((hint) => hint.replace(/[[\].]/g, "\\$&")).join("|"));
+
+export class LineLabels {
+  state: LabelState;
+
+  constructor(state: LabelState = { probed: 0, hasSteps: false, steps: [] }) {
+    this.state = state;
+  }
+
+  /** To be called with each piece before its rows are read. */
+  probe(text: Uint8Array): void {
+    const { probed, hasSteps, steps } = this.state;
+    if (hasSteps || probed >= PROBE_BYTES) return;
+    const head = fromUtf8(text, 0, Math.min(text.length, PROBE_BYTES - probed));
+    this.state = {
+      steps,
+      probed: probed + text.length,
+      hasSteps: HINTS.some((hint) => head.includes(hint)),
+    };
+  }
+
+  /** To be called with each piece before the next comes. */
+  pass(text: Uint8Array): void {
+    if (this.state.hasSteps)
+      this.state = { ...this.state, steps: stepsAfter(this.state.steps, fromUtf8(text)) };
+  }
+
+  /** Unwraps rows of the current piece, which ascend in the text. */
+  read(text: Uint8Array, rows: Rows, visit: (line: Unwrapped, row: number) => void): void {
+    const lineAt = rowTexts(text, rows);
+    let { steps } = this.state;
+    let seen = 0;
+    for (let row = 0; row < rows.count; row++) {
+      const line = lineAt(row);
+      if (this.state.hasSteps) {
+        const start = rows.starts[row]!;
+        if (start > seen + 2) steps = stepsAfter(steps, fromUtf8(text, seen, start));
+        steps = stepsAfter(steps, line);
+        seen = rows.ends[row]!;
+      }
+      visit(withStep(unwrap(line), steps), row);
+    }
+  }
+
+  column(text: Uint8Array, rows: Rows): MetadataColumn {
+    const column = new MetadataBuilder();
+    this.read(text, rows, ({ message, labels }) => {
+      const level = messageLevel(message);
+      if (level !== "") column.add(DETECTED_LEVEL, level);
+      for (const [name, value] of labels) column.add(name, value);
+      column.endRow();
+    });
+    return column.build();
+  }
+}
+
+/** A step that the line's prefix names wins over markers. */
+export function withStep(line: Unwrapped, steps: readonly string[]): Unwrapped {
+  if (steps.length === 0 || line.labels.some(([name]) => name === "step")) return line;
+  return { ...line, labels: [...line.labels, ["step", steps.at(-1)!]] };
+}
+
+/** The steps that are open after some lines. */
+export function stepsAfter(open: readonly string[], lines: string): readonly string[] {
+  if (!ANY_HINT.test(lines)) return open;
+  let steps = open;
+  for (const line of lines.split("\n")) {
+    if (!ANY_HINT.test(line)) continue;
+    const message = unwrap(line).message.trimEnd();
+    // GitLab ends one section and starts the next on the same line.
+    const markers = STEP_MARKERS.flatMap(({ pattern, action }) =>
+      Array.from(message.matchAll(pattern), (match) => ({ match, action })),
+    );
+    for (const { match, action } of markers.sort((a, b) => a.match.index - b.match.index)) {
+      if (action === "close") steps = steps.slice(0, -1);
+      else steps = action === "next" ? [match[1]!] : [...steps.slice(-NESTING_MAX), match[1]!];
+    }
+  }
+  return steps;
+}
+
+/** What the start of a log shows of colours and wrappers. */
+export interface Wrapping {
+  readonly hasColours: boolean;
+  readonly hasPrefixes: boolean;
+  readonly labels: ReadonlySet<string>;
+}
+
+const PREFIXED = new RegExp(JSON_PREFIX);
+const SAMPLE_BYTES = 1 << 14;
+
+export function sampleWrapping(head: Uint8Array): Wrapping {
+  const sample = fromUtf8(head, 0, Math.min(head.length, SAMPLE_BYTES));
+  const lines = sample.split("\n").map(unwrap);
+  const labels = new Set(lines.flatMap((line) => line.labels.map(([name]) => name)));
+  const hasPrefixes =
+    labels.size > 0 ||
+    lines.some(({ time }) => time !== undefined) ||
+    sample.split("\n").some((line) => PREFIXED.test(line) && line.includes("{"));
+  if (ANY_HINT.test(sample)) labels.add("step");
+  return { hasColours: head.includes(0x1b), hasPrefixes, labels };
+}

@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { loadZone } from "../../lib/go/zone.ts";
+import { parseTimeExpression } from "./time-expression.ts";
+
+/** A Tuesday in Berlin, an hour ahead of Greenwich, 10:30 there. */
+const NOW = BigInt(Date.parse("2026-12-22T09:30:00Z")) * 1_000_000n;
+const context = { zone: loadZone("Europe/Berlin")!, now: NOW, isPast: true };
+
+function parse(text: string): string | undefined {
+  const time = parseTimeExpression(text, context);
+  return time === undefined
+    ? undefined
+    : new Date(Number(time / 1_000_000n)).toISOString().replace(".000Z", "Z");
+}
+
+test("parseTimeExpression() parses relative and absolute times in the output time zone", () => {
+  const check = (text: string, want: string) => assert.equal(parse(text), want, text);
+  check("now", "2026-12-22T09:30:00Z");
+  check("9:15", "2026-12-22T08:15:00Z");
+  check("14:00", "2026-12-21T13:00:00Z");
+  check("2:05 pm", "2026-12-21T13:05:00Z");
+  check("today", "2026-12-21T23:00:00Z");
+  check("yesterday", "2026-12-20T23:00:00Z");
+  check("Yesterday 9:30:15", "2026-12-21T08:30:15Z");
+  check("monday", "2026-12-20T23:00:00Z");
+  check("tue 08:00", "2026-12-22T07:00:00Z");
+  check("wednesday", "2026-12-15T23:00:00Z");
+  check("-3h", "2026-12-22T06:30:00Z");
+  check("2h ago", "2026-12-22T07:30:00Z");
+  check("2 hours ago", "2026-12-22T07:30:00Z");
+  check("1h 30 min ago", "2026-12-22T08:00:00Z");
+  check("2 days ago", "2026-12-20T09:30:00Z");
+  check("2026-12-18", "2026-12-17T23:00:00Z");
+  check("2026-12-18 14:00", "2026-12-18T13:00:00Z");
+  check("2026-07-18 14:00", "2026-07-18T12:00:00Z");
+  check("2026-12-18T14:00:01.5", "2026-12-18T13:00:01.500Z");
+  check("2026-12-18T14:00:00Z", "2026-12-18T14:00:00Z");
+  check("2026-12-18 14:00 UTC", "2026-12-18T14:00:00Z");
+  check("2026-12-18T14:00:00-05:30", "2026-12-18T19:30:00Z");
+  check("18.12.2026 14:00", "2026-12-18T13:00:00Z");
+  check("Dec 18 14:00", "2026-12-18T13:00:00Z");
+  check("Dec 24", "2025-12-23T23:00:00Z");
+  for (const unix of ["1797850800", "1797850800000", "1797850800000000", "1797850800000000000"])
+    check(unix, "2026-12-21T11:00:00Z");
+});
+
+test("parseTimeExpression() rejects invalid dates and unknown words", () => {
+  for (const text of [
+    ...["2026-02-30", "2026-13-01", "2026-02-30T00:00:00Z", "25:00", "12:60", "13:00 pm", "soon"],
+    ...[
+      "",
+      "ago",
+      "3 ago",
+      "3x ago",
+      "2026-12",
+      "12/11/2026",
+      "Feb 30",
+      "2026-12-18T",
+      "yesterday x",
+    ],
+  ]) {
+    assert.equal(parse(text), undefined, text);
+  }
+});

@@ -1,0 +1,302 @@
+/** Reads times in a log without making strings: the time of day behind a date with its zone, and Unix times. `date-text.ts` has the dates. */
+import { isDigit, isLetter } from "../../lib/bytes/ascii.ts";
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { fromWallClock } from "../../lib/go/civil.ts";
+import { loadZone, type Zone } from "../../lib/go/zone.ts";
+import { DAY_SECONDS } from "./calendar.ts";
+
+/** What the text of a time left open. */
+export type TimeGuess = "zone" | "abbreviation" | "year" | "day-order" | "repeated-hour";
+
+export class TimeText {
+  readonly guesses = new Set<TimeGuess>();
+  /** Where the clock is set back and shows this time again, how much later that is; else 0. */
+  repeatSeconds = 0;
+  /** What was read last: Unix seconds, the nanoseconds beyond them, and where it ended. */
+  seconds = 0;
+  nanos = 0;
+  end = 0;
+
+  protected text: Uint8Array = new Uint8Array(0);
+  protected stop = 0;
+  /** What the clock of the last date showed, as seconds at Greenwich. */
+  protected wall = 0;
+  readonly #zone: Zone;
+  /** The wall clock's last quarter of an hour that was turned into a moment, and the way there. */
+  #quarter = Number.NaN;
+  #offset = 0;
+  #repeat = 0;
+
+  /** `zone` holds where a time names none. */
+  constructor(zone: Zone) {
+    this.#zone = zone;
+  }
+
+  /** Seconds of the day of `3:00:01.123 PM`, or −1; leaves the fraction in `nanos`. */
+  protected time(at: number): number {
+    const text = this.text;
+    const count = this.digits(at);
+    if (count < 1 || count > 2 || !isColon(text[at + count])) return -1;
+    let hour = this.number(at, count);
+    const minute = this.two(at + count + 1);
+    let end = at + count + 3;
+    let second = 0;
+    if (isColon(text[end])) {
+      second = this.two(end + 1);
+      end += 3;
+    }
+    if (hour > 23 || minute < 0 || minute > 59 || second < 0 || second > 60 || end > this.stop)
+      return -1;
+    this.nanos = 0;
+    if ((text[end] === DOT || text[end] === COMMA) && isDigit(text[end + 1]!)) {
+      end = this.fraction(end + 1);
+    }
+    const half = text[end] === SPACE ? text[end + 1]! | 0x20 : 0;
+    if ((half === A || half === P) && (text[end + 2]! | 0x20) === M && this.endsWord(end + 3)) {
+      if (hour <= 12) hour = (hour % 12) + (half === P ? 12 : 0);
+      end += 3;
+    }
+    this.end = end;
+    return 3600 * hour + 60 * minute + second;
+  }
+
+  /** Whether a word ends here: `PM` is half of a day, `PM2` and `pm.example.com` are names. */
+  protected endsWord(at: number): boolean {
+    if (at >= this.stop) return at === this.stop;
+    const next = this.text[at] === DOT ? at + 1 : at;
+    return next === this.stop || !isWord(this.text[next]!);
+  }
+
+  protected hasHalves(at: number): boolean {
+    const { end, nanos } = this;
+    const found = this.time(at + 1) >= 0 && (this.text[this.end - 1]! | 0x20) === M;
+    this.end = end;
+    this.nanos = nanos;
+    return found;
+  }
+
+  /** Reads the digits behind a point; gives where they end. */
+  protected fraction(at: number): number {
+    let nanos = 0;
+    let end = at;
+    for (let unit = 100_000_000; end < this.stop && isDigit(this.text[end]!); end++) {
+      nanos += unit * (this.text[end]! - ZERO);
+      unit = Math.floor(unit / 10);
+    }
+    this.nanos = nanos;
+    return end;
+  }
+
+  /** The moment of a time on a day since 1970, in the zone that stands at `at`. */
+  protected onDay(days: number, time: number, at: number): true {
+    return this.finishAt(DAY_SECONDS * days + time, at);
+  }
+
+  /** The same of what the clock showed, as seconds at Greenwich. */
+  protected finishAt(wall: number, at: number): true {
+    this.end = at;
+    this.wall = wall;
+    this.repeatSeconds = 0;
+    const offset = at < this.stop ? this.#offsetAt(at) : undefined;
+    this.seconds = offset === undefined ? this.#fromWall(wall) : wall - offset;
+    return true;
+  }
+
+  /** Seconds east of Greenwich of `Z`, `+02:00`, ` +0200`, ` UTC`; undefined when no zone is named. */
+  #offsetAt(at: number): number | undefined {
+    const text = this.text;
+    if (text[at] === ZULU && !isLetter(text[at + 1]!)) {
+      this.end = at + 1;
+      return 0;
+    }
+    const from = text[at] === SPACE ? at + 1 : at;
+    const sign = text[from];
+    if (sign === PLUS || sign === DASH) {
+      const hours = this.two(from + 1);
+      const gap = isColon(text[from + 3]) ? 1 : 0;
+      const minutes = this.two(from + 3 + gap);
+      if (hours < 0 || hours > 14 || (gap === 1 && minutes < 0)) return undefined;
+      // `03:00:01 -0400` is a zone, `03:00:01 -42 items` and `03:00:01 - started` are not.
+      if (minutes < 0 && (from === at ? isDigit(text[from + 3]!) : !this.#endsField(from + 3)))
+        return undefined;
+      this.end = minutes < 0 ? from + 3 : from + 5 + gap;
+      return (sign === DASH ? -1 : 1) * (3600 * hours + 60 * Math.max(minutes, 0));
+    }
+    return isCapital(sign!) ? this.#namedOffset(from) : undefined;
+  }
+
+  /** What follows PostgreSQL's `-03`. */
+  #endsField(at: number): boolean {
+    const next = this.text[at] === SPACE ? at + 1 : at;
+    return next >= this.stop || '[]",'.includes(String.fromCharCode(this.text[next]!));
+  }
+
+  /** Of `CEST`, `GMT+0200` or `Europe/Berlin`. */
+  #namedOffset(from: number): number | undefined {
+    const text = this.text;
+    let end = from;
+    let key = 0;
+    for (; end < this.stop && isLetter(text[end]!); end++) key = (key << 7) | text[end]!;
+    if (text[end] === SLASH) return this.#regionOffset(from);
+    const hours = end - from <= 4 ? ZONE_HOURS.get(key) : undefined;
+    if (hours === undefined) return undefined;
+    const shifted =
+      hours === 0 && (text[end] === PLUS || text[end] === DASH)
+        ? (this.#offsetAt(end) ?? this.#shortOffset(end))
+        : undefined;
+    if (shifted !== undefined || !this.endsWord(end)) return shifted;
+    this.end = end;
+    if (hours !== null) return 3600 * hours;
+    this.guesses.add("abbreviation");
+    return undefined;
+  }
+
+  /** The offset of `UTC+8` or `GMT+5:30`, whose hours have one digit. */
+  #shortOffset(sign: number): number | undefined {
+    const text = this.text;
+    const minutes = text[sign + 2] === 0x3a ? this.two(sign + 3) : -1;
+    const end = sign + (minutes < 0 ? 2 : 5);
+    if (!isDigit(text[sign + 1]!) || !this.endsWord(end)) return undefined;
+    this.end = end;
+    const seconds = 3600 * (text[sign + 1]! - 0x30) + 60 * Math.max(minutes, 0);
+    return text[sign] === DASH ? -seconds : seconds;
+  }
+
+  #regionOffset(from: number): number | undefined {
+    const name = REGION.exec(fromUtf8(this.text, from, Math.min(this.stop, from + 40)))?.[0];
+    const zone = name === undefined ? undefined : loadZone(name);
+    if (zone === undefined) return undefined;
+    this.end = from + name!.length;
+    return this.wall - fromWallClock(this.wall, zone);
+  }
+
+  /** Of a time that the clock shows twice, the first. */
+  #fromWall(wall: number): number {
+    const quarter = Math.floor(wall / 900);
+    if (quarter !== this.#quarter) {
+      const offsetAt = (seconds: number) => this.#zone.at(seconds).seconds;
+      const before = offsetAt(wall - DAY_SECONDS);
+      const after = offsetAt(wall + DAY_SECONDS);
+      const isRepeated =
+        before > after && offsetAt(wall - before) === before && offsetAt(wall - after) === after;
+      this.#quarter = quarter;
+      this.#offset = isRepeated ? before : wall - fromWallClock(wall, this.#zone);
+      this.#repeat = isRepeated ? before - after : 0;
+      if (this.#offset !== 0) this.guesses.add("zone");
+      if (isRepeated) this.guesses.add("repeated-hour");
+    }
+    this.repeatSeconds = this.#repeat;
+    return wall - this.#offset;
+  }
+
+  /** Digits tell the unit: of seconds there are ten, of milliseconds thirteen, and so on. */
+  protected unixTime(at: number, count: number): boolean {
+    const places = EPOCH_PLACES.get(count);
+    if (places === undefined) return false;
+    this.repeatSeconds = 0;
+    this.seconds = this.number(at, 10);
+    this.nanos = 0;
+    this.end = at + count;
+    if (places > 0) this.nanos = this.number(at + 10, places) * 10 ** (9 - places);
+    else if (this.text[this.end] === DOT && isDigit(this.text[this.end + 1]!))
+      this.end = this.fraction(this.end + 1);
+    // A longer word that begins with digits is a name of something.
+    return this.end >= this.stop || !isWord(this.text[this.end]!);
+  }
+
+  protected digits(at: number): number {
+    let end = at;
+    while (end < this.stop && isDigit(this.text[end]!)) end++;
+    return end - at;
+  }
+
+  protected number(at: number, size: number): number {
+    let number = 0;
+    for (let index = at; index < at + size; index++)
+      number = 10 * number + this.text[index]! - ZERO;
+    return number;
+  }
+
+  /** Two digits, or −1. */
+  protected two(at: number): number {
+    const [tens, ones] = [this.text[at]!, this.text[at + 1]!];
+    if (at + 2 > this.stop || !isDigit(tens) || !isDigit(ones)) return -1;
+    return 10 * (tens - ZERO) + ones - ZERO;
+  }
+}
+
+const [ZERO, A, M, P] = [0x30, 0x61, 0x6d, 0x70];
+const [SPACE, PLUS, COMMA, DASH, DOT, ZULU] = [0x20, 0x2b, 0x2c, 0x2d, 0x2e, 0x5a];
+const SLASH = 0x2f;
+
+const REGION =
+  /^(?:Africa|America|Antarctica|Asia|Atlantic|Australia|Europe|Indian|Pacific|Etc|US)\/[\w/+-]+/;
+
+/** Hours east of Greenwich; null where several zones share the abbreviation. */
+const ABBREVIATIONS = {
+  UTC: 0,
+  GMT: 0,
+  WET: 0,
+  WEST: 1,
+  CET: 1,
+  CEST: 2,
+  EET: 2,
+  EEST: 3,
+  MSK: 3,
+  SAST: 2,
+  HKT: 8,
+  SGT: 8,
+  AWST: 8,
+  JST: 9,
+  KST: 9,
+  ACST: 9.5,
+  ACDT: 10.5,
+  AEST: 10,
+  AEDT: 11,
+  NZST: 12,
+  NZDT: 13,
+  BRT: -3,
+  ADT: -3,
+  EDT: -4,
+  EST: -5,
+  CDT: -5,
+  MDT: -6,
+  MST: -7,
+  PDT: -7,
+  PST: -8,
+  AKDT: -8,
+  AKST: -9,
+  HST: -10,
+  AST: null,
+  BST: null,
+  CST: null,
+  GST: null,
+  IST: null,
+};
+/** By the letters as one number, so that the word after each time needs no string. */
+const ZONE_HOURS = new Map(
+  Object.entries(ABBREVIATIONS).map(([name, hours]) => [
+    [...name].reduce((key, letter) => (key << 7) | letter.charCodeAt(0), 0),
+    hours,
+  ]),
+);
+
+function isCapital(byte: number): boolean {
+  return byte >= 0x41 && byte <= 0x5a;
+}
+
+/** Digits of a number of seconds, and how many of them are less than a second. */
+const EPOCH_PLACES: ReadonlyMap<number, number> = new Map([
+  [10, 0],
+  [13, 3],
+  [16, 6],
+  [19, 9],
+]);
+
+function isWord(byte: number): boolean {
+  return isDigit(byte) || isLetter(byte) || byte === 0x5f || byte === DASH || byte === DOT;
+}
+
+export function isColon(byte: number | undefined): boolean {
+  return byte === 0x3a;
+}

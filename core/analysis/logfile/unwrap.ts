@@ -1,0 +1,88 @@
+/** Takes colours and the prefixes of CI systems and container runtimes off a line. */
+import type { Label } from "../../model/labels.ts";
+import { LEVEL_WORDS } from "../../model/levels.ts";
+import { SYSLOG_HEADER, WRAPPERS } from "./formats.ts";
+
+export interface Unwrapped {
+  /** What the program printed. */
+  readonly message: string;
+  /** Of the outermost wrapper that has one. */
+  readonly time: string | undefined;
+  readonly labels: readonly Label[];
+}
+
+/** A colour or cursor sequence, for RegExp and RE2. */
+export const ESCAPE_SEQUENCE = String.raw`\x1b\[[0-9;:?]*[a-zA-Z]`;
+const ESCAPES = new RegExp(
+  String.raw`${ESCAPE_SEQUENCE}|\x1b\][^\x07\x1b]*(?:\x07|\x1b\\)|\x1b\(B`,
+  "g",
+);
+/** Jenkins stores links in its raw logs as concealed text. */
+const JENKINS_NOTE = /\x1b\[8mha:[^\x1b]*/g;
+
+/** Any one wrapper, for RegExp and RE2. */
+const WRAPPER_PREFIX = `(?:${WRAPPERS.map(({ prefix }) => prefix).join("|")})`;
+/** All that may precede the JSON of a line, for RegExp and RE2. */
+export const JSON_PREFIX = `^(?:${WRAPPER_PREFIX}|${SYSLOG_HEADER})+`;
+const PREFIXES = WRAPPERS.map(({ prefix, groups, hint }) => ({
+  groups,
+  hint,
+  pattern: new RegExp(`^${prefix}`),
+}));
+const UNHINTED = new RegExp(
+  PREFIXES.flatMap(({ pattern, hint }) => (hint === undefined ? pattern.source : [])).join("|"),
+);
+const NESTING_MAX = 4;
+const NO_LABELS: readonly Label[] = [];
+
+export function stripColours(line: string): string {
+  return line.includes("\x1b") ? line.replace(JENKINS_NOTE, "").replace(ESCAPES, "") : line;
+}
+
+export function unwrap(line: string): Unwrapped {
+  let message = stripColours(dockerMessage(line) ?? line);
+  if (message.charCodeAt(0) === 0xfeff) message = message.slice(1);
+  let time: string | undefined;
+  let labels = NO_LABELS;
+  for (let depth = 0; depth < NESTING_MAX; depth++) {
+    const wrapper = findWrapper(message);
+    if (wrapper === undefined) break;
+    const { pattern, groups } = wrapper;
+    const match = pattern.exec(message)!;
+    // `error  | text` is a column with a level, not a container.
+    if (
+      (groups[0] === "container" || groups[0] === "job") &&
+      LEVEL_WORDS.has(match[1]!.toLowerCase())
+    )
+      break;
+    for (let index = 0; index < groups.length; index++) {
+      const name = groups[index]!;
+      const value = match[index + 1]!;
+      if (name === "time") time ??= value;
+      // gh prints this placeholder when it cannot tell the step; the markers in the text still do.
+      else if (value !== "UNKNOWN STEP" && !labels.some((label) => label[0] === name))
+        labels = [...labels, [name, value]];
+    }
+    message = message.slice(match[0].length);
+  }
+  return { message, time, labels };
+}
+
+function findWrapper(line: string): (typeof PREFIXES)[number] | undefined {
+  const hasUnhinted = UNHINTED.test(line);
+  for (const row of PREFIXES)
+    if ((row.hint === undefined ? hasUnhinted : line.includes(row.hint)) && row.pattern.test(line))
+      return row;
+  return undefined;
+}
+
+/** Of a line of Docker's json-file driver. Its time is an ordinary JSON field. */
+function dockerMessage(line: string): string | undefined {
+  if (!line.startsWith('{"log":"')) return undefined;
+  try {
+    const { log, stream } = JSON.parse(line) as Record<string, unknown>;
+    return typeof log === "string" && typeof stream === "string" ? log.trimEnd() : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,135 @@
+/** A group of similar lines and their pattern, which has `<_>` where they differ. */
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import type { BucketCounts } from "./bucket-counts.ts";
+import type { Tokens } from "./tokens.ts";
+
+const WILDCARD = "<_>";
+
+/** The offsets of a line in its buffer. */
+export interface LineBounds {
+  readonly start: number;
+  readonly end: number;
+}
+
+export class Cluster {
+  readonly counts: BucketCounts;
+  /** The estimated memory in bytes, excluding the counts. */
+  readonly size: number;
+  /** The first line, up to the last token that was read. */
+  readonly #text: Uint8Array;
+  readonly #starts: Int32Array;
+  readonly #ends: Int32Array;
+  readonly #hashes: Int32Array;
+  /** 1 for each token in which the lines differ. */
+  readonly #variable: Uint8Array;
+  readonly #open: boolean;
+  #pattern: string | undefined;
+
+  constructor(tokens: Tokens, text: Uint8Array, { start, end }: LineBounds, counts: BucketCounts) {
+    const { count, isTruncated } = tokens;
+    this.counts = counts;
+    this.#text = text.slice(start, isTruncated ? tokens.ends[count - 1]! : end);
+    this.#starts = tokens.starts.slice(0, count).map((at) => at - start);
+    this.#ends = tokens.ends.slice(0, count).map((at) => at - start);
+    this.#hashes = tokens.hashes.slice(0, count);
+    this.#variable = tokens.masked.slice(0, count);
+    this.#open = isTruncated;
+    for (let index = 0; index < count; index++) {
+      // A pattern is a string, so a token with invalid UTF-8 must be a wildcard.
+      if (!this.#isValidUtf8(index)) this.#variable[index] = 1;
+    }
+    this.size = this.#text.length + 13 * count + 400;
+  }
+
+  /** The line that all words of the pattern come from; undefined if only its beginning is kept. */
+  get firstLine(): Uint8Array | undefined {
+    return this.#open ? undefined : this.#text;
+  }
+
+  /**
+   * Returns the fraction of a line's words that equal this cluster's, or 1 if the pattern already
+   * matches the line. Tokens that are variable on both sides are ignored.
+   */
+  similarity({ count, masked, ignored, hashes }: Tokens): number {
+    const clusterHashes = this.#hashes;
+    if (count !== clusterHashes.length) return -1;
+    const variable = this.#variable;
+    let counted = 0;
+    let equal = 0;
+    let matches = true;
+    for (let index = 0; index < count; index++) {
+      if (ignored[index] === 1) continue;
+      if (variable[index] === 0) {
+        counted++;
+        if (clusterHashes[index] === hashes[index]) equal++;
+        else matches = false;
+      } else if (masked[index] === 0) counted++;
+    }
+    return counted === 0 || (matches && equal > 0) ? 1 : equal / counted;
+  }
+
+  /** Adds a line. Each token in which it differs becomes a wildcard. */
+  join(tokens: Tokens, text: Uint8Array): void {
+    for (let index = 0; index < tokens.count; index++) {
+      if (this.#variable[index] === 1 || this.#isSameToken(tokens, text, index)) continue;
+      this.#variable[index] = 1;
+      this.#pattern = undefined;
+    }
+  }
+
+  /** The pattern in the syntax of the `|>` filter. */
+  get pattern(): string {
+    this.#pattern ??= this.#format();
+    return this.#pattern;
+  }
+
+  #format(): string {
+    let pattern = "";
+    let at = 0;
+    for (let index = 0; index < this.#starts.length; index++) {
+      if (this.#variable[index] === 0) continue;
+      pattern += fromUtf8(this.#text, at, this.#starts[index]!) + WILDCARD;
+      at = this.#ends[index]!;
+    }
+    pattern += fromUtf8(this.#text, at, this.#text.length);
+    return this.#open && !pattern.endsWith(WILDCARD) ? pattern + WILDCARD : pattern;
+  }
+
+  #isValidUtf8(index: number): boolean {
+    const [start, end] = [this.#starts[index]!, this.#ends[index]!];
+    for (let at = start; at < end; at++) {
+      if (this.#text[at]! >= 0x80) return !fromUtf8(this.#text, start, end).includes("\ufffd");
+    }
+    return true;
+  }
+
+  #isSameToken(tokens: Tokens, text: Uint8Array, index: number): boolean {
+    if (this.#hashes[index] !== tokens.hashes[index]) return false;
+    const start = this.#starts[index]!;
+    const size = this.#ends[index]! - start;
+    const from = tokens.starts[index]!;
+    if (tokens.ends[index]! - from !== size) return false;
+    for (let at = 0; at < size; at++) if (this.#text[start + at] !== text[from + at]) return false;
+    return true;
+  }
+
+  /** Compares the separators around the tokens, because different shapes may have the same hash. */
+  isSameShape(tokens: Tokens, text: Uint8Array, { start, end }: LineBounds): boolean {
+    if (tokens.count !== this.#hashes.length || tokens.isTruncated !== this.#open) return false;
+    let own = 0;
+    let other = start;
+    for (let index = 0; index < tokens.count; index++) {
+      const gap = this.#starts[index]! - own;
+      if (tokens.starts[index]! - other !== gap) return false;
+      for (let at = 0; at < gap; at++) if (this.#text[own + at] !== text[other + at]) return false;
+      own = this.#ends[index]!;
+      other = tokens.ends[index]!;
+    }
+    if (this.#open) return true;
+    if (this.#text.length - own !== end - other) return false;
+    for (; own < this.#text.length; own++, other++) {
+      if (this.#text[own] !== text[other]) return false;
+    }
+    return true;
+  }
+}

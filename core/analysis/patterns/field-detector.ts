@@ -1,0 +1,167 @@
+/**
+ * Detects the fields of a query result: structured metadata, labels from the query's own stages,
+ * and those that `json` or `logfmt` would extract. It runs the real stages, so a filter on a
+ * detected field matches the lines in which it was detected.
+ */
+import { utf8 } from "../../lib/bytes/text.ts";
+import type { Pacer } from "../../lib/concurrency/pacer.ts";
+import { ERROR } from "../../logql/stages/error-labels.ts";
+import { compilePipeline, type Pipeline } from "../../logql/stages/pipeline.ts";
+import type { Stage } from "../../logql/syntax/ast-stages.ts";
+import type { Block, StreamId } from "../../model/block.ts";
+import type { Labels } from "../../model/labels.ts";
+import type { ResultEntry, ResultStream } from "../../model/result.ts";
+import type { ByteSearch } from "../../ports/byte-search.ts";
+import { type FieldType, inferFieldType, mergeFieldTypes } from "./field-type.ts";
+import { findJsonPaths } from "./json-paths.ts";
+
+export interface DetectedField {
+  readonly label: string;
+  type: FieldType | undefined;
+  readonly values: Set<string>;
+  /** Undefined for structured metadata. */
+  readonly parsers: Set<Parser> | undefined;
+  /** The keys that lead to it in a JSON line. */
+  jsonPath: readonly string[] | undefined;
+}
+
+export interface DetectorOptions {
+  readonly search: ByteSearch;
+  /** Fields beyond this limit are ignored. */
+  readonly fieldsMax: number;
+  readonly pacer: Pacer;
+}
+
+type Parser = "json" | "logfmt";
+
+interface ParsedLine {
+  readonly parser: Parser;
+  readonly values: Map<string, string>;
+}
+
+export class FieldDetector {
+  readonly fields = new Map<string, DetectedField>();
+  readonly #options: DetectorOptions;
+  readonly #json: Pipeline;
+  readonly #logfmt: Pipeline;
+  /** Stand-in streams by their label names: a parser only checks which names are in use. */
+  readonly #streams = new Map<string, StreamId>();
+  #paths: { readonly line: string; readonly paths: ReturnType<typeof findJsonPaths> } | undefined;
+
+  constructor(options: DetectorOptions) {
+    this.#options = options;
+    this.#json = compileParser({ kind: "json", extractions: [] }, options);
+    this.#logfmt = compileParser(
+      { kind: "logfmt", strict: false, keepEmpty: false, extractions: [] },
+      options,
+    );
+  }
+
+  async add(streams: readonly ResultStream[]): Promise<void> {
+    for (const { labels, entries } of streams) {
+      for (const entry of entries) {
+        // Check for each entry, since one line may have ten thousand fields.
+        await this.#options.pacer.step();
+        this.#addEntry(labels, entry);
+      }
+    }
+  }
+
+  #addEntry(labels: Labels, { line, metadata = [], parsed = [] }: ResultEntry): void {
+    for (const [name, value] of metadata) if (value !== "") this.#record(name, value, undefined);
+    const extracted = new Map(parsed);
+    const { parser, values } = this.#parse(
+      line,
+      labels.filter(([name]) => !extracted.has(name)),
+    );
+    // Labels from the query's own stages are attributed to the parser that fits the line.
+    for (const [name, value] of extracted) {
+      // A stage also makes an empty label for a field that the line lacks.
+      if (value !== "" || values.has(name)) this.#record(name, value, parser, line);
+    }
+    for (const [name, value] of values)
+      if (!extracted.has(name)) this.#record(name, value, parser, line);
+  }
+
+  #record(name: string, value: string, parser: Parser | undefined, line = ""): void {
+    if (name.startsWith("__error")) return;
+    let field = this.fields.get(name);
+    if (field === undefined) {
+      if (this.fields.size >= this.#options.fieldsMax) return;
+      field = {
+        label: name,
+        type: undefined,
+        values: new Set(),
+        parsers: parser === undefined ? undefined : new Set(),
+        jsonPath: undefined,
+      };
+      this.fields.set(name, field);
+    }
+    if (parser !== undefined) field.parsers?.add(parser);
+    if (field.jsonPath === undefined && parser === "json") {
+      field.jsonPath = this.#getJsonPaths(line).get(name.replace(/_extracted$/, ""));
+    }
+    if (field.values.has(value)) return;
+    field.values.add(value);
+    if (value !== "") field.type = mergeFieldTypes(field.type, inferFieldType(value));
+  }
+
+  /** Parses the line as JSON if it is a complete object, and otherwise as logfmt. */
+  #parse(line: string, labels: Labels): ParsedLine {
+    const json = /^\s*\{/.test(line) ? this.#runParser(this.#json, line, labels) : undefined;
+    if (json !== undefined) return { parser: "json", values: json };
+    const logfmt = line.includes("=") ? this.#runParser(this.#logfmt, line, labels) : undefined;
+    const values = new Map([...(logfmt ?? [])].filter(([name]) => isKey(name, line)));
+    return { parser: "logfmt", values };
+  }
+
+  #runParser(pipeline: Pipeline, line: string, labels: Labels): Map<string, string> | undefined {
+    const survivors = pipeline
+      .forStream(this.#getStream(labels))
+      .run(createBlock(line), { first: 0, end: 1 });
+    if (survivors.count === 0) return undefined;
+    const { parsed } = survivors.labelsOf(0);
+    return parsed.some(([name]) => name === ERROR) ? undefined : new Map(parsed);
+  }
+
+  /** Caches the paths of the last line, whose fields are recorded consecutively. */
+  #getJsonPaths(line: string): ReturnType<typeof findJsonPaths> {
+    if (this.#paths?.line !== line) this.#paths = { line, paths: findJsonPaths(line) };
+    return this.#paths.paths;
+  }
+
+  #getStream(labels: Labels): StreamId {
+    const key = labels.map(([name]) => name).join(",");
+    let stream = this.#streams.get(key);
+    if (stream === undefined) {
+      stream = { labels: labels.map(([name]) => [name, "x"] as const), fingerprint: 0n };
+      this.#streams.set(key, stream);
+    }
+    return stream;
+  }
+}
+
+function compileParser(stage: Stage, { search }: DetectorOptions): Pipeline {
+  return compilePipeline(
+    { kind: "log", matchers: [], stages: [stage] },
+    { search, categorize: true },
+  );
+}
+
+/**
+ * Rejects accidental keys such as `_a_b` from `/a?b=c`, but accepts `__quota` from `--quota=5%`.
+ */
+function isKey(name: string, line: string): boolean {
+  return !name.startsWith("_") || new RegExp(`${name.replaceAll("_", "[-._]")}=`).test(line);
+}
+
+function createBlock(line: string): Block {
+  const text = utf8(line);
+  return {
+    rows: 1,
+    times: new BigInt64Array(1),
+    text,
+    starts: new Uint32Array(1),
+    ends: Uint32Array.of(text.length),
+  };
+}

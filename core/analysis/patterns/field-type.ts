@@ -1,0 +1,39 @@
+/** Infers the type of a field from its values, so that Grafana can offer comparisons and units. */
+import { parseByteSize, printByteSize } from "../../lib/go/bytes-size.ts";
+import { goDurationSeconds } from "../../lib/go/duration.ts";
+import { parseGoFloat } from "../../lib/go/float.ts";
+
+export type FieldType = "string" | "int" | "float" | "boolean" | "duration" | "bytes";
+
+const INTEGER = /^[+-]?\d{1,19}$/;
+const BOOLEAN = /^(?:true|false)$/i;
+/** Excludes `inf` and `nan`, which Go parses as floats but which are usually words. */
+const HAS_DIGIT = /\d/;
+/** Longer values are always strings. */
+const CHARS_MAX = 64;
+
+/** The narrowest type that a text fits: a size and a duration need a unit, or they are numbers. */
+export function inferFieldType(text: string): FieldType {
+  if (BOOLEAN.test(text)) return "boolean";
+  if (text.length > CHARS_MAX || !HAS_DIGIT.test(text)) return "string";
+  if (INTEGER.test(text)) return "int";
+  if (parseGoFloat(text) !== undefined) return "float";
+  if (goDurationSeconds(text) !== undefined) return "duration";
+  return parseByteSize(text) === undefined ? "string" : "bytes";
+}
+
+/** Formats sizes in one notation, as Loki does: `1KB` becomes `1.0kB`. */
+export function normalizeFieldValue(text: string): string {
+  const isSize = text.endsWith("B") && inferFieldType(text) === "bytes";
+  return isSize ? printByteSize(parseByteSize(text)!) : text;
+}
+
+/** The type that values of both types fit. */
+export function mergeFieldTypes(a: FieldType | undefined, b: FieldType): FieldType {
+  if (a === undefined || a === b) return b;
+  return isNumber(a) && isNumber(b) ? "float" : "string";
+}
+
+function isNumber(type: FieldType): boolean {
+  return type === "int" || type === "float";
+}

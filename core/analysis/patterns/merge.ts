@@ -1,0 +1,169 @@
+/**
+ * Merges the patterns of many streams into one result, the most frequent first. A stream with few
+ * lines has overly specific patterns, so the patterns themselves are clustered again. Lines with
+ * optional fields get separate patterns; a pattern that matches another then absorbs it:
+ *
+ *     took=<_> trace=<_>     absorbs     took=<_> err="<_> <_>" trace=<_>
+ */
+import { compareText, utf8 } from "../../lib/bytes/text.ts";
+import { PatternFilter } from "../../logql/stages/pattern-filter.ts";
+import type { PatternRequest, PatternSeries } from "../../ports/patterns.ts";
+import { BUCKET_MS } from "./bucket-counts.ts";
+import type { Cluster } from "./cluster.ts";
+import { Drain } from "./drain.ts";
+import { Tokens } from "./tokens.ts";
+
+export interface LevelCluster {
+  readonly level: string;
+  readonly cluster: Cluster;
+}
+
+/** Only this many of a level's most frequent patterns can absorb others. */
+const ABSORBERS_MAX = 40;
+
+type StepTimes = Pick<PatternRequest, "startMs" | "endMs" | "stepMs">;
+
+/** The line counts of one pattern, by the start of each step. */
+export interface PatternSum {
+  readonly pattern: string;
+  readonly level: string;
+  readonly steps: Map<number, number>;
+  total: number;
+}
+
+/** Skips clusters that have no lines within the bounds. */
+export function* sumClusters(
+  clusters: Iterable<LevelCluster>,
+  bounds: StepTimes,
+): Generator<PatternSum> {
+  for (const { level, cluster } of clusters) {
+    const steps = new Map<number, number>();
+    const total = cluster.counts.sum(bounds, steps);
+    if (total > 0) yield { level, pattern: cluster.pattern, steps, total };
+  }
+}
+
+export function mergePatterns(found: Iterable<PatternSum>, stepMs: number): PatternSeries[] {
+  const groups = new PatternGroups();
+  for (const sum of found) addTo(groups.get(sum.level, sum.pattern), sum);
+  const sums = new Map<string, PatternSum>();
+  for (const { level, pattern, ...counts } of groups.all()) {
+    const key = `${level} ${pattern}`;
+    const existing = sums.get(key);
+    if (existing === undefined) sums.set(key, { level, pattern, ...counts });
+    else addTo(existing, counts);
+  }
+  return absorbNarrowPatterns([...sums.values()])
+    .sort(compareSums)
+    .map((sum) => toSeries(sum, stepMs));
+}
+
+type Total = Pick<PatternSum, "steps" | "total">;
+
+/** Clusters patterns as if they were lines, treating a wildcard like any other value. */
+class PatternGroups {
+  readonly #tokens = new Tokens();
+  readonly #drains = new Map<string, Drain>();
+  /** Caches the group of each pattern, since many streams have the same patterns. */
+  readonly #cache = new Map<string, Total>();
+  readonly #groups = new Map<Cluster, Total & { readonly level: string }>();
+  readonly #open: PatternSum[] = [];
+
+  get(level: string, pattern: string): Total {
+    const key = `${level} ${pattern}`;
+    let total = this.#cache.get(key);
+    if (total === undefined) this.#cache.set(key, (total = this.#findGroup(level, pattern)));
+    return total;
+  }
+
+  #findGroup(level: string, pattern: string): Total {
+    const empty = { level, steps: new Map<number, number>(), total: 0 };
+    if (OPEN_ENDED.test(pattern)) {
+      const sum = { ...empty, pattern };
+      this.#open.push(sum);
+      return sum;
+    }
+    const cluster = this.#cluster(level, pattern);
+    const existing = this.#groups.get(cluster) ?? empty;
+    this.#groups.set(cluster, existing);
+    return existing;
+  }
+
+  *all(): Generator<PatternSum> {
+    yield* this.#open;
+    for (const [{ pattern }, total] of this.#groups)
+      yield { ...total, pattern: simplifyPattern(pattern) };
+  }
+
+  #cluster(level: string, pattern: string): Cluster {
+    let drain = this.#drains.get(level);
+    if (drain === undefined) this.#drains.set(level, (drain = new Drain({ bucketsMax: 1 })));
+    const text = utf8(pattern);
+    this.#tokens.read(text, 0, text.length);
+    return drain.add(this.#tokens, text, { start: 0, end: text.length }).cluster;
+  }
+}
+
+/** Matches a pattern whose last wildcard stands for the rest of the line instead of a value. */
+const OPEN_ENDED = /[^\s=,:;"'()[\]{}|]<_>$/;
+
+/**
+ * Collapses wildcards that only punctuation separates (`<_>:<_>.<_>` to `<_>`), and unifies quoted
+ * and unquoted JSON values (`"id":"<_>"` to `"id":<_>`).
+ */
+function simplifyPattern(pattern: string): string {
+  const simplified = pattern
+    .replace(/<_>(?:[:,.;|+/]+<_>)+/g, "<_>")
+    .replace(/":"<_>"(?=[,}])/g, '":<_>');
+  // Keep the original if the collapsed wildcard would end too early to match it.
+  return simplified === pattern || matches(simplified, pattern) ? simplified : pattern;
+}
+
+/** Merges each pattern into the most frequent pattern of its level that matches it. */
+function absorbNarrowPatterns(sums: readonly PatternSum[]): PatternSum[] {
+  const kept: PatternSum[] = [];
+  const absorbers = new Map<
+    string,
+    { readonly sum: PatternSum; readonly filter: PatternFilter }[]
+  >();
+  for (const sum of [...sums].sort(compareSums)) {
+    let others = absorbers.get(sum.level);
+    if (others === undefined) absorbers.set(sum.level, (others = []));
+    const text = utf8(sum.pattern);
+    const wider = others.find(({ filter }) => filter.test(text, 0, text.length));
+    if (wider !== undefined) {
+      addTo(wider.sum, sum);
+      continue;
+    }
+    kept.push(sum);
+    if (others.length < ABSORBERS_MAX) others.push({ sum, filter: new PatternFilter(sum.pattern) });
+  }
+  return kept;
+}
+
+function matches(pattern: string, line: string): boolean {
+  const text = utf8(line);
+  return new PatternFilter(pattern).test(text, 0, text.length);
+}
+
+function addTo(sum: Total, { steps, total }: Total): void {
+  sum.total += total;
+  for (const [time, count] of steps) sum.steps.set(time, (sum.steps.get(time) ?? 0) + count);
+}
+
+function compareSums(a: PatternSum, b: PatternSum): number {
+  return b.total - a.total || compareText(a.pattern, b.pattern);
+}
+
+/**
+ * As in Loki, empty steps between the first and last line are zero, except at the smallest step.
+ */
+function toSeries({ pattern, level, steps }: PatternSum, stepMs: number): PatternSeries {
+  const times = [...steps.keys()].sort((a, b) => a - b);
+  if (stepMs > BUCKET_MS) {
+    const [first, last] = [times[0]!, times.at(-1)!];
+    times.length = 0;
+    for (let time = first; time <= last; time += stepMs) times.push(time);
+  }
+  return { pattern, level, times, counts: times.map((time) => steps.get(time) ?? 0) };
+}

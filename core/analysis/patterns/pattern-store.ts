@@ -1,0 +1,267 @@
+/**
+ * Holds the recent patterns of all tenants within a memory limit. The ingester passes it the lines
+ * that it accepts. Patterns are kept by stream and level, so that a query can select streams.
+ * Nothing is persisted across restarts.
+ */
+
+import { lanesOf } from "../../lib/bytes/lanes.ts";
+import { compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
+import type { Block, StreamId } from "../../model/block.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import { nsOf } from "../../model/time.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { PatternRequest, PatternSeries, PatternSource } from "../../ports/patterns.ts";
+import type { DeleteFilter } from "../../storage/deletes/filter.ts";
+import type { DeleteFilters } from "../../storage/deletes/filtered-source.ts";
+import { BUCKET_MS } from "./bucket-counts.ts";
+import type { Cluster } from "./cluster.ts";
+import { Drain } from "./drain.ts";
+import { type LevelCluster, mergePatterns, type PatternSum, sumClusters } from "./merge.ts";
+import { LevelReader } from "./row-level.ts";
+import { Tokens } from "./tokens.ts";
+
+export interface PatternSettings {
+  /** `pattern_ingester.max_clusters`: the limit on patterns per stream. */
+  readonly clustersMax: number;
+  /** `pattern_ingester.max_allowed_line_length`: lines with more bytes are ignored. */
+  readonly lineBytesMax: number;
+  /** `pattern_ingester.retain_for`. */
+  readonly retainMs: number;
+  /** Bytes for the patterns of all tenants together. */
+  readonly bytesMax: number;
+}
+
+export const DEFAULT_PATTERNS: PatternSettings = {
+  clustersMax: 300,
+  lineBytesMax: 3000,
+  retainMs: 3 * 3_600_000,
+  bytesMax: 128 << 20,
+};
+
+/** The fraction of clusters that remains after an eviction. */
+const RETAINED_RATIO = 0.75;
+/** The estimated overhead of a stream, excluding its clusters. */
+const STREAM_BYTES = 1000;
+
+interface StreamPatterns {
+  readonly stream: StreamId;
+  readonly byLevel: Map<string, Drain>;
+  clusters: number;
+}
+
+interface StreamSums {
+  readonly stream: StreamId;
+  /** Computed lazily; it can be iterated only once. */
+  readonly sums: Iterable<PatternSum>;
+}
+
+export class PatternStore implements PatternSource {
+  readonly #settings: PatternSettings;
+  readonly #clock: Clock;
+  readonly #tenants = new Map<Tenant, Map<StreamId, StreamPatterns>>();
+  readonly #tokens = new Tokens();
+  readonly #levels = new LevelReader();
+  #bytes = 0;
+  #sweptMs = 0;
+  #deletes: DeleteFilters | undefined;
+
+  constructor(settings: PatternSettings, clock: Clock) {
+    this.#settings = settings;
+    this.#clock = clock;
+  }
+
+  /** The estimated memory in use. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /**
+   * Adds the accepted rows of a push; undefined means all rows. It retains no reference to their
+   * bytes.
+   */
+  observe(tenant: Tenant, stream: StreamId, rows: Block, accepted: Uint32Array | undefined): void {
+    const { lineBytesMax } = this.#settings;
+    const { text, starts, ends } = rows;
+    const state = this.#getOrCreateStream(tenant, stream);
+    const lanes = lanesOf(rows.times);
+    const tokens = this.#tokens;
+    this.#levels.start(rows, stream.labels);
+    const count = accepted?.length ?? rows.rows;
+    for (let index = 0; index < count; index++) {
+      const row = accepted?.[index] ?? index;
+      const start = starts[row]!;
+      const end = ends[row]!;
+      if (end === start || end - start > lineBytesMax) continue;
+      tokens.read(text, start, end);
+      const level = this.#levels.read(row, tokens.level);
+      const { cluster, isNew } = getOrCreateDrain(state, level, this.#bucketsMax).add(
+        tokens,
+        text,
+        {
+          start,
+          end,
+        },
+      );
+      const before = cluster.counts.bytes;
+      cluster.counts.add(bucketAt(lanes, row));
+      this.#bytes += cluster.counts.bytes - (isNew ? 0 : before);
+      if (!isNew) continue;
+      this.#bytes += cluster.size;
+      if (++state.clusters > this.#settings.clustersMax)
+        this.#shrink([state], state.clusters * RETAINED_RATIO);
+    }
+    this.#evict();
+  }
+
+  async patterns(tenant: Tenant, request: PatternRequest): Promise<readonly PatternSeries[]> {
+    const streams = await this.byStream(tenant, request);
+    function* all() {
+      for (const { sums } of streams) yield* sums;
+    }
+    return mergePatterns(all(), Math.max(BUCKET_MS, request.stepMs));
+  }
+
+  /**
+   * Returns unmerged counts, so that a querier can drop replicas. A stream that was evicted and
+   * recreated appears twice.
+   */
+  async byStream(tenant: Tenant, request: PatternRequest): Promise<StreamSums[]> {
+    const matchers = request.matchers.map(compileMatcher);
+    const stepMs = Math.max(BUCKET_MS, request.stepMs);
+    const filter = await this.#deletes?.of(tenant);
+    return [...(this.#tenants.get(tenant)?.values() ?? [])]
+      .filter(({ stream }) => matchesAll(matchers, stream.labels))
+      .map((state) => ({
+        stream: state.stream,
+        sums: sumClusters(visibleClusters(state, filter), { ...request, stepMs }),
+      }));
+  }
+
+  /** From now on, results omit patterns that may quote lines of active delete requests. */
+  hideDeleted(deletes: DeleteFilters | undefined): void {
+    this.#deletes = deletes;
+  }
+
+  /** Permanently removes the patterns that may quote deleted lines. */
+  forget(tenant: Tenant, filter: DeleteFilter): void {
+    for (const state of this.#tenants.get(tenant)?.values() ?? []) {
+      this.#remove([state], (cluster) => mayQuoteDeleted(cluster, state.stream, filter));
+    }
+    this.#dropEmpty();
+  }
+
+  get #bucketsMax(): number {
+    return Math.max(1, Math.ceil(this.#settings.retainMs / BUCKET_MS));
+  }
+
+  #getOrCreateStream(tenant: Tenant, stream: StreamId): StreamPatterns {
+    let streams = this.#tenants.get(tenant);
+    if (streams === undefined) this.#tenants.set(tenant, (streams = new Map()));
+    let state = streams.get(stream);
+    if (state === undefined) {
+      streams.set(stream, (state = { stream, byLevel: new Map(), clusters: 0 }));
+      this.#bytes += STREAM_BYTES;
+    }
+    return state;
+  }
+
+  /**
+   * Periodically expires old clusters, and evicts the least recent ones when over the memory limit.
+   */
+  #evict(): void {
+    const nowMs = this.#clock.nowMs();
+    if (nowMs - this.#sweptMs > this.#settings.retainMs / 16) {
+      this.#sweptMs = nowMs;
+      const oldest = Math.floor((nowMs - this.#settings.retainMs) / BUCKET_MS);
+      this.#remove(this.#all(), ({ counts }) => counts.last < oldest);
+      this.#dropEmpty();
+    }
+    if (this.#bytes <= this.#settings.bytesMax) return;
+    const all = [...this.#all()];
+    const clusters = all.reduce((sum, state) => sum + state.clusters, 0);
+    this.#shrink(all, clusters * RETAINED_RATIO);
+    this.#dropEmpty();
+  }
+
+  *#all(): Generator<StreamPatterns> {
+    for (const streams of this.#tenants.values()) yield* streams.values();
+  }
+
+  /** Keeps about `target` clusters: those with the most recent lines. */
+  #shrink(streams: readonly StreamPatterns[], target: number): void {
+    const lastBuckets: number[] = [];
+    for (const { byLevel } of streams) {
+      for (const drain of byLevel.values()) {
+        for (const { counts } of drain.clusters()) lastBuckets.push(counts.last);
+      }
+    }
+    lastBuckets.sort((a, b) => b - a);
+    let remaining = Math.floor(target);
+    const cutoff = lastBuckets[remaining] ?? 0;
+    remaining -= lastBuckets.indexOf(cutoff);
+    // Among the clusters tied at the cutoff bucket, keep as many as fit.
+    this.#remove(
+      streams,
+      ({ counts }) => counts.last < cutoff || (counts.last === cutoff && remaining-- <= 0),
+    );
+  }
+
+  #remove(streams: Iterable<StreamPatterns>, shouldRemove: (cluster: Cluster) => boolean): void {
+    for (const state of streams) {
+      state.clusters = 0;
+      for (const [level, drain] of state.byLevel) {
+        drain.remove((cluster) => {
+          const removed = shouldRemove(cluster);
+          if (removed) this.#bytes -= cluster.size + cluster.counts.bytes;
+          return removed;
+        });
+        state.clusters += drain.count;
+        if (drain.count === 0) state.byLevel.delete(level);
+      }
+    }
+  }
+
+  #dropEmpty(): void {
+    for (const [tenant, streams] of this.#tenants) {
+      for (const [stream, { clusters }] of streams) {
+        if (clusters > 0) continue;
+        streams.delete(stream);
+        this.#bytes -= STREAM_BYTES;
+      }
+      if (streams.size === 0) this.#tenants.delete(tenant);
+    }
+  }
+}
+
+function* visibleClusters(
+  { stream, byLevel }: StreamPatterns,
+  filter: DeleteFilter | undefined,
+): Generator<LevelCluster> {
+  for (const [level, drain] of byLevel) {
+    for (const cluster of drain.clusters()) {
+      if (!filter || !mayQuoteDeleted(cluster, stream, filter)) yield { level, cluster };
+    }
+  }
+}
+
+function mayQuoteDeleted(
+  { counts, firstLine }: Cluster,
+  stream: StreamId,
+  filter: DeleteFilter,
+): boolean {
+  const from = nsOf(counts.first * BUCKET_MS);
+  const deletes = filter.of(stream.labels, from, nsOf((counts.last + 1) * BUCKET_MS));
+  return deletes !== undefined && (firstLine === undefined || deletes.mayMatch(firstLine));
+}
+
+function getOrCreateDrain({ byLevel }: StreamPatterns, level: string, bucketsMax: number): Drain {
+  let drain = byLevel.get(level);
+  if (drain === undefined) byLevel.set(level, (drain = new Drain({ bucketsMax })));
+  return drain;
+}
+
+/** Returns the bucket number of a row. A double is precise enough for ten-second buckets. */
+function bucketAt(lanes: Uint32Array, row: number): number {
+  const ns = (lanes[2 * row + 1]! | 0) * 2 ** 32 + lanes[2 * row]!;
+  return Math.floor(ns / (BUCKET_MS * 1e6));
+}

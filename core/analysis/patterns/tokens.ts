@@ -1,0 +1,235 @@
+/**
+ * Splits a line into tokens at whitespace and punctuation. The separators, together with the tokens
+ * that are keys, form the line's *shape*. Only lines of the same shape share a pattern:
+ *
+ *     took 15ms, user="ann lee"      tokens  took 15ms user "ann lee"
+ *                                    shape   T " " T ", " user '="' T '"'
+ *
+ * This guarantees that a pattern matches its lines. The text after a `<_>` starts with a separator
+ * that the token does not contain, so `|>`, which takes the first match and never backtracks, stops
+ * exactly at the end of the token.
+ */
+
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import { matchesAt } from "../../logql/stages/find-bytes.ts";
+import { LEVEL_WORDS } from "../../model/levels.ts";
+
+/** The limit on tokens per line. The pattern of a longer line ends in a wildcard. */
+const TOKENS_MAX = 64;
+
+/** Byte classes; all other bytes are 0. */
+const [SEPARATOR, DIGIT, GREATER] = [1, 2, 3];
+const KINDS = new Uint8Array(256);
+for (const byte of utf8(" \t\n\r\v\f=,:;\"'()[]{}|")) KINDS[byte] = SEPARATOR;
+for (const byte of utf8("0123456789")) KINDS[byte] = DIGIT;
+for (const byte of utf8(">")) KINDS[byte] = GREATER;
+
+const [MINUS, PLUS, DOT] = [0x2d, 0x2b, 0x2e];
+const [NEWLINE, SPACE, QUOTE, SLASH] = [0x0a, 0x20, 0x22, 0x2f];
+const [COLON, EQUALS, BACKSLASH] = [0x3a, 0x3d, 0x5c];
+/** The separators before an unquoted JSON value, without and with a space. */
+const JSON_VALUE = (QUOTE << 8) | COLON;
+const JSON_VALUE_SPACED = (JSON_VALUE << 8) | SPACE;
+/** A multi-line entry is represented by its first line if that has at least this many tokens. */
+const HEAD_TOKENS_MIN = 4;
+/** FNV-1a, 32 bits. */
+const FNV_BASIS = 0x811c9dc5 | 0;
+const FNV_PRIME = 0x01000193;
+/** A token of at least this many bytes that contains a digit is an id. */
+const ID_BYTES = 16;
+
+/** Levels by the hash of the words that name them, in lower case, in upper case, and with a capital. */
+const LEVELS = new Map<number, { readonly word: Uint8Array; readonly level: string }>();
+for (const [lower, level] of LEVEL_WORDS) {
+  const capital = lower[0]!.toUpperCase() + lower.slice(1);
+  for (const text of [lower, capital, lower.toUpperCase()]) {
+    const word = utf8(text);
+    LEVELS.set(hashBytes(word, 0, word.length), { word, level });
+  }
+}
+/** A prefilter on the low bits of the hash, which quickly rules out most tokens. */
+const MAYBE_LEVEL = new Uint8Array(1024);
+for (const hash of LEVELS.keys()) MAYBE_LEVEL[hash & 1023] = 1;
+
+/** Hashes of the keys whose value is the message of the line. */
+const MESSAGE_KEYS = new Set(
+  [
+    "msg",
+    "message",
+    "event",
+    "err",
+    "error",
+    "reason",
+    "text",
+    "body",
+    "log",
+    "_entry",
+    "MESSAGE",
+  ].map((word) => {
+    const bytes = utf8(word);
+    return hashBytes(bytes, 0, bytes.length);
+  }),
+);
+
+const MAYBE_MESSAGE_KEY = new Uint8Array(1024);
+for (const hash of MESSAGE_KEYS) MAYBE_MESSAGE_KEY[hash & 1023] = 1;
+
+/** A reusable tokenizer. Its results are valid until the next `read`. */
+export class Tokens {
+  count = 0;
+  readonly starts = new Int32Array(TOKENS_MAX);
+  readonly ends = new Int32Array(TOKENS_MAX);
+  readonly hashes = new Int32Array(TOKENS_MAX);
+  /** 1 for a token that is always variable: a number, an id or a time. */
+  readonly masked = new Uint8Array(TOKENS_MAX);
+  /**
+   * 1 for keys, and for values that do not identify the kind of line: `user=ann`, `"user":"ann"`.
+   */
+  readonly ignored = new Uint8Array(TOKENS_MAX);
+  /** The hash of the separators and keys, in order. */
+  shape = 0;
+  /** True if the line continues after the last token that was read. */
+  isTruncated = false;
+  /** The first word in it that names a level. */
+  level: string | undefined;
+
+  read(text: Uint8Array, start: number, end: number): void {
+    const { starts, ends, hashes, masked, ignored } = this;
+    let count = 0;
+    let shape = FNV_BASIS;
+    /** The shape up to the end of the last token, used if the line is not read to its end. */
+    let closed = shape;
+    this.level = undefined;
+    /** The last four separators since the previous token, packed into one number. */
+    let gap = 0;
+    let at = start;
+    while (at < end) {
+      const byte = text[at]!;
+      if (KINDS[byte] === SEPARATOR) {
+        // Ignore what follows a substantial first line; it is usually a stack trace.
+        if (byte === NEWLINE && count >= HEAD_TOKENS_MIN && at + 1 < end) break;
+        shape = Math.imul(shape ^ byte, FNV_PRIME);
+        gap = (gap << 8) | byte;
+        at++;
+        continue;
+      }
+      if (count === TOKENS_MAX) break;
+      shape = Math.imul(shape ^ 0x100, FNV_PRIME);
+      const from = at;
+      let hash = FNV_BASIS;
+      let digits = 0;
+      let hasCapture = false;
+      const isQuoted = (gap & 0xff) === QUOTE;
+      const quoted =
+        isQuoted && opensQuotedValue(gap) && !this.#isMessageKey(count - 1)
+          ? endOfQuoted(text, from, end)
+          : from;
+      for (; at < end; at++) {
+        const next = text[at]!;
+        const kind = KINDS[next]!;
+        if (kind !== 0) {
+          if (kind === DIGIT) digits++;
+          else if (kind === GREATER) hasCapture = true;
+          else if (at >= quoted) break;
+        }
+        hash = Math.imul(hash ^ next, FNV_PRIME);
+      }
+      starts[count] = from;
+      ends[count] = at;
+      hashes[count] = hash;
+      const isMasked =
+        // An unquoted JSON value is a number, `null` or a boolean.
+        (gap & 0xffff) === JSON_VALUE ||
+        (gap & 0xffffff) === JSON_VALUE_SPACED ||
+        (digits > 0 && isNumberOrId(text, from, { size: at - from, digits })) ||
+        (hasCapture && looksLikeCapture(text, from, at));
+      masked[count] = isMasked ? 1 : 0;
+      const isKey = text[at] === EQUALS || (text[at] === QUOTE && text[at + 1] === COLON);
+      if (isKey && !isMasked) shape = Math.imul(shape ^ hash, FNV_PRIME);
+      const isIgnored =
+        isKey ||
+        // The whole value of a key (`=ann`), or a single quoted word.
+        (((gap & 0xff) === EQUALS || (isQuoted && text[at] === QUOTE)) &&
+          !this.#isMessageKey(count - 1)) ||
+        isPathOrPlaceholder(text, from, at);
+      ignored[count++] = isIgnored ? 1 : 0;
+      closed = shape;
+      gap = 0;
+      if (digits === 0 && MAYBE_LEVEL[hash & 1023] === 1 && this.level === undefined) {
+        this.level = levelAt(text, { from, end: at, hash });
+      }
+    }
+    this.isTruncated = at < end;
+    this.count = count;
+    this.shape = this.isTruncated ? closed : shape;
+  }
+
+  #isMessageKey(index: number): boolean {
+    if (index < 0) return false;
+    const hash = this.hashes[index]!;
+    return MAYBE_MESSAGE_KEY[hash & 1023] === 1 && MESSAGE_KEYS.has(hash);
+  }
+}
+
+/** Whether a quote follows the sign between key and value, as in `key="`, `"key":"` and `"key": "`. */
+function opensQuotedValue(gap: number): boolean {
+  const before = ((gap >> 8) & 0xff) === SPACE ? gap >> 16 : gap >> 8;
+  return (before & 0xff) === COLON || (before & 0xff) === EQUALS;
+}
+
+/**
+ * Returns the end of a quoted value, which is one token even with spaces (`"São Paulo"`), or else
+ * `from`.
+ */
+function endOfQuoted(text: Uint8Array, from: number, end: number): number {
+  for (let at = from; at < end; at++) {
+    if (text[at] === QUOTE) return at;
+    // An escaped quote would end the wildcard too early.
+    if (text[at] === BACKSLASH) return from;
+  }
+  return from;
+}
+
+/** Matches a path, a source location (`main.go:12`) or a dash. */
+function isPathOrPlaceholder(text: Uint8Array, from: number, end: number): boolean {
+  const first = text[from]!;
+  if (first === SLASH || (first === MINUS && end - from === 1)) return true;
+  return text[end] === COLON && KINDS[text[end + 1]!] === DIGIT;
+}
+
+/** Begins or ends with a number, or is an id: many digits, or long with one. */
+function isNumberOrId(
+  text: Uint8Array,
+  from: number,
+  { size, digits }: { size: number; digits: number },
+): boolean {
+  const first = text[from]!;
+  if (KINDS[first] === DIGIT) return true;
+  const isSigned = first === MINUS || first === PLUS || first === DOT;
+  if (isSigned && KINDS[text[from + 1]!] === DIGIT) return true;
+  if (2 * digits >= size || size >= ID_BYTES) return true;
+  // A name with a numeric suffix is variable: `user17` and `exec-4`, but not `HTTP/2`.
+  let at = from + size;
+  while (KINDS[text[at - 1]!] === DIGIT) at--;
+  return from + size - at === digits && text[at - 1] !== SLASH;
+}
+
+/** `<b>` in a pattern would be a capture, so such a token is never a part of one. */
+function looksLikeCapture(text: Uint8Array, from: number, end: number): boolean {
+  return /<[a-zA-Z_][a-zA-Z0-9_]*>/.test(fromUtf8(text, from, end));
+}
+
+function levelAt(
+  text: Uint8Array,
+  { from, end, hash }: { from: number; end: number; hash: number },
+): string | undefined {
+  const known = LEVELS.get(hash);
+  if (known === undefined || known.word.length !== end - from) return undefined;
+  return matchesAt(text, known.word, from) ? known.level : undefined;
+}
+
+function hashBytes(bytes: Uint8Array, from: number, end: number): number {
+  let hash = FNV_BASIS;
+  for (let at = from; at < end; at++) hash = Math.imul(hash ^ bytes[at]!, FNV_PRIME);
+  return hash;
+}

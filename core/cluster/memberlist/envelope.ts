@@ -1,0 +1,140 @@
+/**
+ * Adds and verifies the cluster label and encryption, which keep foreign members out.
+ *
+ * packet: F4 size label | encrypted payload
+ * stream: F4 size label | 0A size u32 encrypted payload
+ */
+
+import { utf8 } from "../../lib/bytes/text.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { BadRequest, Corrupt } from "../../model/errors.ts";
+import type { Keyring } from "./keyring.ts";
+import { ENCRYPTION_SIZE } from "./keyring.ts";
+import { MESSAGE_BYTES_MAX } from "./limits.ts";
+import { TYPE } from "./messages.ts";
+import { IncompleteInput } from "./msgpack.ts";
+
+export interface EnvelopeSettings {
+  /** `memberlist.cluster_label`; "" is none. */
+  readonly label: string;
+  /**
+   * `memberlist.cluster_label_verification_disabled`: accepts any label while a new one is rolled
+   * out.
+   */
+  readonly anyLabel?: boolean;
+  readonly keyring?: Keyring | undefined;
+  /** Read for each message; `enforce` by default. */
+  readonly mode?: () => EncryptionMode;
+}
+
+/**
+ * The steps for enabling encryption in a running cluster; each interoperates with the previous one.
+ * `accept` sends plaintext and reads both forms, `send` encrypts and reads both, and `enforce`
+ * rejects plaintext.
+ */
+export type EncryptionMode = "accept" | "send" | "enforce";
+
+const UNAUTHENTICATED = "members need the same cluster_auth.secret";
+
+const LABEL_SIZE_MAX = 255;
+
+export class Envelope {
+  readonly #label: Uint8Array;
+  readonly #anyLabel: boolean;
+  readonly #keyring: Keyring | undefined;
+  readonly #mode: () => EncryptionMode;
+  /** The bytes added to each packet. */
+  readonly overheadBytes: number;
+  /** The label header that precedes each message. */
+  readonly header: Uint8Array;
+
+  constructor({ label, anyLabel = false, keyring, mode = () => "enforce" }: EnvelopeSettings) {
+    this.#mode = mode;
+    this.#label = utf8(label);
+    if (this.#label.length > LABEL_SIZE_MAX)
+      throw new BadRequest(
+        `cluster label has ${this.#label.length} bytes, at most ${LABEL_SIZE_MAX}`,
+      );
+    this.#anyLabel = anyLabel;
+    this.#keyring = keyring;
+    this.header =
+      this.#label.length === 0
+        ? this.#label
+        : Uint8Array.of(TYPE.label, this.#label.length, ...this.#label);
+    this.overheadBytes = this.header.length + (keyring === undefined ? 0 : ENCRYPTION_SIZE);
+  }
+
+  async wrapPacket(payload: Uint8Array): Promise<Uint8Array> {
+    const ciphertext =
+      this.#mode() === "accept" ? undefined : await this.#keyring?.encrypt(payload, this.#label);
+    return concatBytes(this.header, ciphertext ?? payload);
+  }
+
+  /** Throws Corrupt for a wrong label or key. */
+  async unwrapPacket(bytes: Uint8Array): Promise<Uint8Array> {
+    const payload = this.#stripLabel(bytes);
+    if (this.#keyring === undefined) return payload;
+    // Nothing marks a packet as encrypted, so try to decrypt it.
+    return await this.#keyring.decrypt(payload, this.#label).catch((error: Error) => {
+      if (this.#mode() === "enforce") throw new Corrupt(`${error.message}: ${UNAUTHENTICATED}`);
+      return payload;
+    });
+  }
+
+  /** A response carries no label, since the request on that stream had one. */
+  async wrapStream(message: Uint8Array, isResponse = false): Promise<Uint8Array> {
+    const header = isResponse ? NO_BYTES : this.header;
+    if (this.#keyring === undefined || this.#mode() === "accept")
+      return concatBytes(header, message);
+    const sizeHeader = new ByteWriter(8);
+    sizeHeader.u8(TYPE.encrypt);
+    sizeHeader.u32(message.length + ENCRYPTION_SIZE);
+    const additionalData = concatBytes(sizeHeader.view(), this.#label);
+    return concatBytes(
+      header,
+      sizeHeader.view(),
+      await this.#keyring.encrypt(message, additionalData),
+    );
+  }
+
+  /** Throws IncompleteInput if more bytes are needed. */
+  async unwrapStream(bytes: Uint8Array, isResponse = false): Promise<Uint8Array> {
+    const rest = isResponse ? bytes : this.#stripLabel(bytes);
+    if (this.#keyring === undefined) {
+      if (rest[0] === TYPE.encrypt)
+        throw new Corrupt(`message is encrypted and there is no key: ${UNAUTHENTICATED}`);
+      return rest;
+    }
+    if (rest.length < 5) throw new IncompleteInput(bytes.length - rest.length + 5);
+    if (rest[0] !== TYPE.encrypt) {
+      if (this.#mode() !== "enforce") return rest;
+      throw new Corrupt(`message is not encrypted: ${UNAUTHENTICATED}`);
+    }
+    const size = new DataView(rest.buffer, rest.byteOffset).getUint32(1);
+    if (size > MESSAGE_BYTES_MAX)
+      throw new Corrupt(`message of ${size} bytes, at most ${MESSAGE_BYTES_MAX}`);
+    if (rest.length < 5 + size) throw new IncompleteInput(bytes.length - rest.length + 5 + size);
+    const additionalData = concatBytes(rest.subarray(0, 5), this.#label);
+    return this.#keyring.decrypt(rest.subarray(5, 5 + size), additionalData);
+  }
+
+  /** Verifies the label and returns the bytes after it. */
+  #stripLabel(bytes: Uint8Array): Uint8Array {
+    const size = bytes[0] === TYPE.label ? 2 + (bytes[1] ?? 0) : 0;
+    if (bytes.length < size || (bytes[0] === TYPE.label && bytes.length < 2))
+      throw new IncompleteInput(size + 1);
+    const labelMatches =
+      size === this.header.length && this.header.every((byte, index) => byte === bytes[index]);
+    if (!labelMatches && !this.#anyLabel)
+      throw new Corrupt("message of a cluster with another label");
+    return bytes.subarray(size);
+  }
+}
+
+const NO_BYTES = new Uint8Array();
+
+function concatBytes(...parts: readonly Uint8Array[]): Uint8Array {
+  const out = new ByteWriter(parts.reduce((sum, { length }) => sum + length, 0));
+  for (const part of parts) out.raw(part);
+  return out.take();
+}

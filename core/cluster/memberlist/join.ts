@@ -1,0 +1,89 @@
+/**
+ * Joins the cluster through its seed addresses, with exponential backoff. A member that reaches no
+ * seed runs alone and keeps trying, so a cluster that starts in pieces merges by itself.
+ */
+import { Unavailable } from "../../model/errors.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Journal } from "../../ports/journal.ts";
+
+export interface JoinSettings {
+  readonly pauseMinMs: number;
+  readonly pauseMaxMs: number;
+  /** The number of attempts after which failure is reported. */
+  readonly triesMax: number;
+  /**
+   * The interval for rejoining all seeds. With 0, only seeds that are not members are contacted.
+   */
+  readonly rejoinMs: number;
+}
+
+export interface JoinDeps {
+  /** Resolves the seed addresses, which may include this member's own. */
+  readonly find: () => Promise<readonly string[]>;
+  /** Does a push/pull with each address, and returns how many were reached. */
+  readonly join: (addresses: readonly string[]) => Promise<number>;
+  /** Whether a live member has this address. */
+  readonly isMember: (address: string) => boolean;
+  readonly settings: JoinSettings;
+  readonly clock: Clock;
+  readonly journal: Journal;
+  readonly signal: AbortSignal;
+}
+
+/** Returns how many seeds were reached. */
+export async function joinOnce({ find, join, journal, clock }: JoinDeps): Promise<number> {
+  const startMs = clock.ticksMs();
+  const addresses = await find().catch((err) => {
+    journal.log("warn", "memberlist members not found", { err });
+    return [];
+  });
+  const reached = await join(addresses);
+  if (reached > 0) {
+    const elapsed = `${Math.round(clock.ticksMs() - startMs)}ms`;
+    const fields = { reached_nodes: reached, elapsed_time: elapsed };
+    journal.log("info", "joining memberlist cluster succeeded", fields);
+  }
+  return reached;
+}
+
+/**
+ * Retries until a seed is reached or the signal aborts. Calls `onExhausted` after `triesMax`
+ * failures, and then continues.
+ */
+export async function joinWithRetry(
+  deps: JoinDeps,
+  onExhausted: (error: Unavailable) => void,
+): Promise<void> {
+  const { settings, clock, signal, journal } = deps;
+  let backoffMs = settings.pauseMinMs;
+  for (let tries = 1; ; tries++) {
+    await clock.sleep(backoffMs, signal);
+    if (signal.aborted) return;
+    if ((await joinOnce(deps)) > 0) break;
+    if (tries === settings.triesMax) {
+      const error = new Unavailable(`no memberlist member reached in ${tries} tries`);
+      journal.log("warn", "joining memberlist cluster failed, going on alone", { err: error });
+      onExhausted(error);
+    }
+    backoffMs = Math.min(settings.pauseMaxMs, backoffMs * 2);
+  }
+}
+
+const SEED_CHECK_MS = 15_000;
+
+/**
+ * After a partition of minutes, members have forgotten each other and gossip cannot reunite them.
+ * This contacts the seeds that are not members until the signal aborts.
+ */
+export async function rejoinPeriodically(deps: JoinDeps): Promise<void> {
+  const { settings, clock, signal, find, join, isMember } = deps;
+  const rejoinMs = settings.rejoinMs > 0 ? settings.rejoinMs : Number.POSITIVE_INFINITY;
+  for (let lastMs = clock.ticksMs(); ; ) {
+    await clock.sleep(Math.min(SEED_CHECK_MS, rejoinMs), signal);
+    if (signal.aborted) return;
+    const isDue = clock.ticksMs() - lastMs >= rejoinMs;
+    if (isDue) lastMs = clock.ticksMs();
+    const seeds = await find().catch(() => []);
+    await join(seeds.filter((address) => isDue || !isMember(address)));
+  }
+}

@@ -1,0 +1,171 @@
+/**
+ * A replicated key-value store on top of gossip. Each change is broadcast as a delta, and a member
+ * that learns something new rebroadcasts it. There is no coordination: each value's codec merges
+ * concurrent changes.
+ */
+
+import { crc32 } from "../../lib/bytes/crc32.ts";
+import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { ProtoReader, ProtoWriter } from "../../lib/bytes/proto.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { Bug } from "../../model/errors.ts";
+import type { Journal } from "../../ports/journal.ts";
+import type { Broadcast } from "./broadcasts.ts";
+import { TYPE } from "./messages.ts";
+import type { GossipApplication } from "./state.ts";
+
+/** Encodes and merges one type of value. */
+export interface GossipCodec<T> {
+  /** Loki's name for the codec, such as `ringDesc`. */
+  readonly id: string;
+  decode(bytes: Uint8Array): T;
+  encode(value: T): Uint8Array;
+  /**
+   * Returns the merged value and the delta, which is undefined if nothing changed. The result must
+   * not depend on the order of changes.
+   */
+  merge(current: T | undefined, incoming: T): { readonly value: T; readonly change: T | undefined };
+  /** Names the parts of a value. A delta replaces a queued one whose parts it all covers. */
+  listParts(value: T): ReadonlySet<string>;
+}
+
+interface Entry<T = unknown> {
+  readonly codec: GossipCodec<T>;
+  readonly value: T;
+}
+
+/**
+ * Small enough that only one message in millions has a hash collision. The next push/pull repairs
+ * such a loss.
+ */
+const RECENT_HASHES_MAX = 128;
+
+export class KeyValueStore implements GossipApplication {
+  readonly #codecs: ReadonlyMap<string, GossipCodec<unknown>>;
+  readonly #entries = new Map<string, Entry>();
+  readonly #watchers = new Set<(key: string) => void>();
+  readonly #journal: Journal;
+  readonly #recentHashes = new Set<number>();
+  #broadcast: (broadcast: Broadcast) => void = () => {};
+
+  // biome-ignore lint/suspicious/noExplicitAny: each codec has a type of its own, and only meets its own values.
+  constructor(codecs: readonly GossipCodec<any>[], journal: Journal) {
+    this.#codecs = new Map(codecs.map((codec) => [codec.id, codec]));
+    this.#journal = journal;
+  }
+
+  /** Sets the function that broadcasts changes. */
+  setBroadcaster(broadcast: (broadcast: Broadcast) => void): void {
+    this.#broadcast = broadcast;
+  }
+
+  keys(): readonly string[] {
+    return [...this.#entries.keys()];
+  }
+
+  /** Returns the codec ID for the status page, or undefined for an unknown key. */
+  getCodecId(key: string): string | undefined {
+    return this.#entries.get(key)?.codec.id;
+  }
+
+  read<T>(key: string, codec: GossipCodec<T>): T | undefined {
+    const entry = this.#entries.get(key);
+    if (entry === undefined) return undefined;
+    if (entry.codec.id !== codec.id)
+      throw new Bug(`${key} holds ${entry.codec.id}, not ${codec.id}`);
+    return entry.value as T;
+  }
+
+  /** Merges and broadcasts a local change. Returns whether the value changed. */
+  put<T>(key: string, codec: GossipCodec<T>, change: T): boolean {
+    return this.#merge(key, codec as GossipCodec<unknown>, change);
+  }
+
+  /** Calls back with the key of each changed value. Returns an unsubscribe function. */
+  watch(changed: (key: string) => void): () => void {
+    this.#watchers.add(changed);
+    return () => this.#watchers.delete(changed);
+  }
+
+  /** Each change arrives from several members, so recent duplicates are skipped. */
+  handleMessage(payload: Uint8Array): void {
+    const hash = crc32(payload);
+    if (this.#recentHashes.has(hash)) return;
+    if (this.#recentHashes.size >= RECENT_HASHES_MAX) this.#recentHashes.clear();
+    this.#recentHashes.add(hash);
+    this.#mergePair(payload);
+  }
+
+  localState(): Uint8Array {
+    const out = new ByteWriter();
+    for (const [key, { codec, value }] of this.#entries) {
+      const pair = encodePair(key, codec.id, codec.encode(value));
+      out.u32(pair.length);
+      out.raw(pair);
+    }
+    return out.take();
+  }
+
+  merge(state: Uint8Array): void {
+    const from = new ByteCursor(state);
+    while (from.left > 0) this.#mergePair(from.take(from.u32()));
+  }
+
+  /** Ignores values with an unknown codec. */
+  #mergePair(bytes: Uint8Array): void {
+    try {
+      const { key, value, codec: id } = decodePair(bytes);
+      const codec = this.#codecs.get(id);
+      if (codec === undefined || key === "") return;
+      this.#merge(key, codec, codec.decode(value), bytes);
+    } catch (err) {
+      this.#journal.log("warn", "memberlist value not understood", { err });
+    }
+  }
+
+  #merge(
+    key: string,
+    codec: GossipCodec<unknown>,
+    incoming: unknown,
+    received?: Uint8Array,
+  ): boolean {
+    const current = this.#entries.get(key);
+    if (current !== undefined && current.codec !== codec) return false;
+    const { value, change } = codec.merge(current?.value, incoming);
+    if (change === undefined) return false;
+    this.#entries.set(key, { codec, value });
+    const parts = codec.listParts(change);
+    // Fast path: a message that is entirely new is rebroadcast unchanged.
+    const isAllNew = received !== undefined && parts.size === codec.listParts(incoming).size;
+    const pair = isAllNew ? received : encodePair(key, codec.id, codec.encode(change));
+    const bytes = new Uint8Array(1 + pair.length);
+    bytes[0] = TYPE.user;
+    bytes.set(pair, 1);
+    this.#broadcast({ subject: key, parts, bytes });
+    for (const changed of [...this.#watchers]) changed(key);
+    return true;
+  }
+}
+
+export interface KeyValuePair {
+  readonly key: string;
+  /** The value as encoded by its codec. */
+  readonly value: Uint8Array;
+  readonly codec: string;
+}
+
+export function encodePair(key: string, codec: string, value: Uint8Array): Uint8Array {
+  return new ProtoWriter().string(1, key).bytes(2, value).string(3, codec).take();
+}
+
+export function decodePair(bytes: Uint8Array): KeyValuePair {
+  let [key, codec, value] = ["", "", new Uint8Array() as Uint8Array];
+  const field = new ProtoReader(bytes);
+  while (field.next()) {
+    if (field.number === 1) key = field.string();
+    else if (field.number === 2) value = field.bytes();
+    else if (field.number === 3) codec = field.string();
+    else field.skip();
+  }
+  return { key, codec, value };
+}

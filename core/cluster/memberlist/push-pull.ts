@@ -1,0 +1,74 @@
+/**
+ * Encodes the push/pull message, in which two members exchange their full state: a header, the
+ * member list and the application state.
+ */
+
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { Corrupt } from "../../model/errors.ts";
+import { MESSAGE_BYTES_MAX } from "./limits.ts";
+import { bytesOrNil, decodeVersions, TYPE, type Versions } from "./messages.ts";
+import { IncompleteInput, pack, Unpacker } from "./msgpack.ts";
+import { formatPeerAddress, type PeerAddress, splitPeerAddress } from "./peer-address.ts";
+
+/** The index is the wire value. */
+export const NODE_STATES = ["alive", "suspect", "dead", "left"] as const;
+
+export interface NodeInfo {
+  readonly name: string;
+  readonly address: PeerAddress;
+  readonly meta: Uint8Array;
+  readonly incarnation: number;
+  readonly state: (typeof NODE_STATES)[number];
+  readonly versions: Versions;
+}
+
+export interface PushPull {
+  /** Whether the initiator is joining the cluster. */
+  readonly join: boolean;
+  readonly nodes: readonly NodeInfo[];
+  readonly userState: Uint8Array;
+}
+
+const NODES_MAX = 100_000;
+
+export function encodePushPull({ join, nodes, userState }: PushPull): Uint8Array<ArrayBuffer> {
+  const out = new ByteWriter(1024 + userState.length);
+  out.u8(TYPE.pushPull);
+  pack(out, { Nodes: nodes.length, UserStateLen: userState.length, Join: join });
+  for (const { name, address, meta, incarnation, state, versions } of nodes) {
+    const { ip, port } = splitPeerAddress(address);
+    pack(out, {
+      ...{ Name: name, Addr: ip, Port: port, Meta: bytesOrNil(meta), Incarnation: incarnation },
+      ...{ State: NODE_STATES.indexOf(state), Vsn: Uint8Array.from(versions) },
+    });
+  }
+  out.raw(userState);
+  return out.take();
+}
+
+/** Throws IncompleteInput if more bytes are needed. The result does not reference `bytes`. */
+export function decodePushPull(bytes: Uint8Array): PushPull {
+  const reader = new Unpacker(bytes, 1);
+  const header = reader.map();
+  const [count, size] = [header.number("Nodes"), header.number("UserStateLen")];
+  if (count > NODES_MAX || size > MESSAGE_BYTES_MAX)
+    throw new Corrupt(
+      `a push/pull of ${count} nodes and ${size} bytes is too large, the limits are ${NODES_MAX} and ${MESSAGE_BYTES_MAX}`,
+    );
+  // Report the minimum size early, so that the caller does not parse again before that much has
+  // arrived.
+  if (bytes.length < reader.at + size) throw new IncompleteInput(reader.at + size);
+  const nodes: NodeInfo[] = [];
+  while (nodes.length < count) {
+    const fields = reader.map();
+    const state = NODE_STATES[fields.number("State")];
+    if (state === undefined) throw new Corrupt(`unknown node state ${fields.number("State")}`);
+    nodes.push({
+      ...{ name: fields.text("Name"), meta: fields.bytes("Meta").slice(), state },
+      address: formatPeerAddress(fields.bytes("Addr"), fields.number("Port")),
+      incarnation: fields.number("Incarnation"),
+      versions: decodeVersions(fields),
+    });
+  }
+  return { join: header.bool("Join"), nodes, userState: reader.take(size).slice() };
+}

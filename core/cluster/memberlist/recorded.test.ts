@@ -1,0 +1,51 @@
+/** Decodes and re-encodes every message recorded between two Loki 2.9.1 members. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { extractPacket, recordedConnections } from "../../../fixtures/gossip/capture.ts";
+import { toHex } from "../../lib/bytes/text.ts";
+import { encodeMessage, type GossipMessage, TYPE } from "./messages.ts";
+import {
+  compressMessage,
+  decodePacket,
+  decompressMessage,
+  encodeCompound,
+  encodePackets,
+} from "./packet.ts";
+import { decodePushPull, encodePushPull } from "./push-pull.ts";
+
+const SIZE_MAX = 1 << 20;
+
+test("recorded packets round-trip byte for byte", () => {
+  const counts: Partial<Record<GossipMessage["kind"], number>> = {};
+  for (const connection of recordedConnections()) {
+    const packet = extractPacket(connection);
+    if (packet === undefined) continue;
+    const messages = decodePacket(packet);
+    for (const { kind } of messages) counts[kind] = (counts[kind] ?? 0) + 1;
+    assert.deepEqual(decodePacket(encodeCompound(messages.map(encodeMessage))), messages);
+
+    const crc = packet[0] === TYPE.crc;
+    const inner = crc ? packet.subarray(5) : packet;
+    const plain = inner[0] === TYPE.compress ? decompressMessage(inner, SIZE_MAX) : inner;
+    const [reencoded] = encodePackets([plain], { compress: true, crc });
+    assert.equal(toHex(reencoded!), toHex(packet), `at ${connection.atMs} ms`);
+    if (messages.length === 1) assert.equal(toHex(encodeMessage(messages[0]!)), toHex(plain));
+  }
+  assert.deepEqual(counts, { ack: 4, alive: 16, dead: 4, ping: 4, user: 332 });
+});
+
+test("recorded push/pulls round-trip byte for byte", () => {
+  let count = 0;
+  for (const { client, server, atMs } of recordedConnections()) {
+    if (client[0] !== 2) continue;
+    for (const bytes of [client.subarray(1), server]) {
+      if (bytes.length === 0) continue;
+      const plain = decompressMessage(bytes, SIZE_MAX);
+      assert.equal(toHex(compressMessage(plain)), toHex(bytes));
+      const reencoded = encodePushPull(decodePushPull(plain));
+      assert.equal(toHex(reencoded), toHex(plain), `at ${atMs} ms`);
+      count++;
+    }
+  }
+  assert.equal(count, 8);
+});

@@ -1,0 +1,88 @@
+/** Handles a member's TCP streams, mainly push/pull exchanges of full state in either direction. */
+import { BadRequest } from "../../model/errors.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { GossipStream, GossipTransport } from "../../ports/gossip-transport.ts";
+import type { Journal } from "../../ports/journal.ts";
+import { type PeerAddress, toDialAddress } from "./peer-address.ts";
+import type { GossipApplication, GossipEvent, GossipNode } from "./state.ts";
+import { readMessage, type StreamMessage, type StreamOptions, writeMessage } from "./stream.ts";
+
+interface StreamExchangeDeps extends StreamOptions {
+  readonly self: { readonly name: string };
+  readonly streamTimeoutMs: number;
+  readonly transport: GossipTransport;
+  readonly application: GossipApplication;
+  readonly clock: Clock;
+  readonly journal: Journal;
+  readonly nodes: () => readonly GossipNode[];
+  readonly onEvent: (event: GossipEvent) => void;
+}
+
+/** The limit on concurrent incoming streams. */
+const STREAMS_MAX = 128;
+
+export class StreamExchange {
+  readonly #deps: StreamExchangeDeps;
+  #streams = 0;
+
+  constructor(deps: StreamExchangeDeps) {
+    this.#deps = deps;
+  }
+
+  #buildPushPull(join: boolean): StreamMessage {
+    const userState = this.#deps.application.localState();
+    return { kind: "pushPull", state: { join, nodes: this.#deps.nodes(), userState } };
+  }
+
+  async pushPull(to: PeerAddress, join: boolean): Promise<void> {
+    const stream = await this.#deps.transport.dial(toDialAddress(to));
+    await this.#withTimeout(stream, async () => {
+      await writeMessage(stream, this.#buildPushPull(join), this.#deps);
+      const response = await readMessage(stream, this.#deps, true);
+      if (response.kind === "error") throw new BadRequest(`${to} says: ${response.text}`);
+      this.#mergeRemoteState(response, to);
+    });
+  }
+
+  #mergeRemoteState(message: StreamMessage, from: string): void {
+    if (message.kind !== "pushPull") throw new BadRequest(`${from} answers with ${message.kind}`);
+    const { nodes, userState } = message.state;
+    this.#deps.onEvent({ kind: "told", nodes });
+    if (userState.length > 0) this.#deps.application.merge(userState);
+  }
+
+  async handleIncoming(stream: GossipStream): Promise<void> {
+    const { application, journal } = this.#deps;
+    if (this.#streams >= STREAMS_MAX) {
+      stream.close();
+      return;
+    }
+    this.#streams++;
+    await this.#withTimeout(stream, async () => {
+      const message = await readMessage(stream, this.#deps);
+      if (message.kind === "pushPull") {
+        await writeMessage(stream, this.#buildPushPull(message.state.join), this.#deps, true);
+        this.#mergeRemoteState(message, stream.from);
+      } else if (message.kind === "ping") {
+        const ack = { kind: "ack", seq: message.seq } as const;
+        if (message.node === "" || message.node === this.#deps.self.name)
+          await writeMessage(stream, ack, this.#deps, true);
+      } else if (message.kind === "user") application.handleMessage(message.payload);
+    }).catch((err) =>
+      journal.log("warn", "memberlist conversation failed", { from: stream.from, err }),
+    );
+    this.#streams--;
+  }
+
+  /** Closes the stream when the work ends or times out. */
+  async #withTimeout(stream: GossipStream, work: () => Promise<void>): Promise<void> {
+    const { clock, streamTimeoutMs } = this.#deps;
+    const done = new AbortController();
+    void clock.sleep(streamTimeoutMs, done.signal).then(() => stream.close());
+    try {
+      await work();
+    } finally {
+      done.abort();
+    }
+  }
+}

@@ -1,0 +1,80 @@
+/** Reads and writes messages on a TCP stream between two members. */
+
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { Corrupt, Unavailable } from "../../model/errors.ts";
+import type { GossipStream } from "../../ports/gossip-transport.ts";
+import type { Envelope } from "./envelope.ts";
+import { MESSAGE_BYTES_MAX } from "./limits.ts";
+import { decodeMessage, encodeMessage, type GossipMessage, TYPE } from "./messages.ts";
+import { IncompleteInput, Unpacker } from "./msgpack.ts";
+import { compressMessage, decompressMessage } from "./packet.ts";
+import { decodePushPull, encodePushPull, type PushPull } from "./push-pull.ts";
+
+export type StreamMessage = { readonly kind: "pushPull"; readonly state: PushPull } | GossipMessage;
+
+export interface StreamOptions {
+  readonly envelope: Envelope;
+  readonly compress: boolean;
+}
+
+export async function writeMessage(
+  stream: GossipStream,
+  message: StreamMessage,
+  { envelope, compress }: StreamOptions,
+  isResponse = false,
+): Promise<void> {
+  const plain =
+    message.kind === "pushPull" ? encodePushPull(message.state) : encodeMessage(message);
+  await stream.write(
+    await envelope.wrapStream(compress ? compressMessage(plain) : plain, isResponse),
+  );
+}
+
+/** Reads until a message is complete. */
+export async function readMessage(
+  stream: GossipStream,
+  { envelope }: StreamOptions,
+  isResponse = false,
+): Promise<StreamMessage> {
+  const buffer = new ByteWriter(4096);
+  let neededBytes = 1;
+  for (;;) {
+    while (buffer.size < neededBytes) {
+      const chunk = await stream.read();
+      if (chunk === undefined) throw new Unavailable(`${stream.from} broke off a conversation`);
+      buffer.raw(chunk);
+    }
+    try {
+      return decodeStream(await envelope.unwrapStream(buffer.view(), isResponse));
+    } catch (error) {
+      if (!(error instanceof IncompleteInput)) throw error;
+      neededBytes = Math.max(buffer.size + 1, error.size);
+      if (neededBytes > MESSAGE_BYTES_MAX)
+        throw new Corrupt(`${stream.from} says more than ${MESSAGE_BYTES_MAX} bytes`);
+    }
+  }
+}
+
+function decodeStream(bytes: Uint8Array): StreamMessage {
+  if (bytes[0] !== TYPE.compress) return decodePlain(bytes);
+  const plain = decompressMessage(bytes, MESSAGE_BYTES_MAX);
+  try {
+    return decodePlain(plain);
+  } catch (error) {
+    // More input cannot complete it, and each try would decompress it again.
+    throw error instanceof IncompleteInput ? new Corrupt(error.message) : error;
+  }
+}
+
+function decodePlain(bytes: Uint8Array): StreamMessage {
+  if (bytes[0] === TYPE.pushPull) return { kind: "pushPull", state: decodePushPull(bytes) };
+  // On a stream, a user message has a length header. In a packet it has none.
+  if (bytes[0] === TYPE.user) {
+    const reader = new Unpacker(bytes, 1);
+    return { kind: "user", payload: reader.take(reader.map().number("UserMsgLen")).slice() };
+  }
+  const message = decodeMessage(bytes);
+  if (message === undefined)
+    throw new Corrupt(`unknown message type ${bytes[0]} in a conversation`);
+  return message;
+}

@@ -1,0 +1,31 @@
+/** Encodes a ring as a stored value: its protobuf in one snappy block, for every kind of store. */
+import { ProtoWriter } from "../../lib/bytes/proto.ts";
+import { snappyDecodeBlock, snappyEncodeBlock } from "../../lib/compress/snappy.ts";
+import type { RingInstance, RingMembers } from "../../ports/ring.ts";
+import { decodeDesc, encodeDesc, type InstanceDesc, type RingDesc } from "./desc.ts";
+
+const RING_SIZE_MAX = 20 * 1024 * 1024;
+
+export function encodeRing(desc: RingDesc): Uint8Array {
+  return snappyEncodeBlock(encodeDesc(desc));
+}
+
+export function decodeRing(bytes: Uint8Array): RingDesc {
+  return bytes.length === 0 ? new Map() : decodeDesc(snappyDecodeBlock(bytes, RING_SIZE_MAX));
+}
+
+/** Omits tombstones. */
+export function toMembers(desc: RingDesc): RingMembers {
+  const members = new Map<string, RingInstance>();
+  for (const [id, instance] of desc) if (isPresent(instance)) members.set(id, instance);
+  return members;
+}
+
+function isPresent(instance: InstanceDesc): instance is InstanceDesc & RingInstance {
+  return instance.state !== "LEFT";
+}
+
+/** Loki 3.x also stores the ID in the entry. Fields written by another member are preserved. */
+export function toInstanceDesc(instance: RingInstance): InstanceDesc {
+  return { unknownFields: new ProtoWriter().string(9, instance.id).take(), ...instance };
+}

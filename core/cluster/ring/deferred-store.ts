@@ -1,0 +1,67 @@
+/**
+ * A ring store for a single process whose Consul or etcd is down at startup. Each ring stays in
+ * memory until the server responds. The local entries are then written there, and the server's ring
+ * is used.
+ */
+import type { Clock } from "../../ports/clock.ts";
+import type { RingMembers, RingStore } from "../../ports/ring.ts";
+import { MemoryRingStore } from "./memory-store.ts";
+
+const RETRY_MS = 1000;
+
+export class DeferredRingStore implements RingStore {
+  readonly #server: RingStore;
+  readonly #clock: Clock;
+  readonly #signal: AbortSignal;
+  readonly #local = new MemoryRingStore();
+  readonly #current = new Map<string, RingStore>();
+
+  constructor(server: RingStore, clock: Clock, signal: AbortSignal) {
+    this.#server = server;
+    this.#clock = clock;
+    this.#signal = signal;
+  }
+
+  read(key: string): RingMembers {
+    return this.#store(key).read(key);
+  }
+
+  update(key: string, change: Parameters<RingStore["update"]>[1]): Promise<void> {
+    return this.#store(key).update(key, change);
+  }
+
+  watch(key: string, changed: () => void): () => void {
+    this.#store(key);
+    return this.#local.watch(key, changed);
+  }
+
+  #store(key: string): RingStore {
+    if (!this.#current.has(key)) {
+      this.#current.set(key, this.#local);
+      void this.#connect(key);
+    }
+    return this.#current.get(key)!;
+  }
+
+  async #connect(key: string): Promise<void> {
+    do {
+      await this.#clock.sleep(RETRY_MS, this.#signal);
+      if (this.#signal.aborted) return;
+    } while (!(await this.#publish(key)));
+    this.#current.set(key, this.#server);
+    const notify = () => void this.#local.update(key, () => this.#server.read(key));
+    this.#server.watch(key, notify);
+    notify();
+  }
+
+  /** Returns whether the server now has the current local entries. */
+  async #publish(key: string): Promise<boolean> {
+    const local = this.#local.read(key);
+    return await this.#server
+      .update(key, (members) => (local.size === 0 ? undefined : new Map([...members, ...local])))
+      .then(
+        () => local === this.#local.read(key),
+        () => false,
+      );
+  }
+}

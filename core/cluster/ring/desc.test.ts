@@ -1,0 +1,123 @@
+/** Tests the ring encoding against Loki's bytes, and the merging of rings. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { extractPacket, recordedConnections } from "../../../fixtures/gossip/capture.ts";
+import { fromHex, toHex } from "../../lib/bytes/text.ts";
+import { SILENT } from "../../ports/journal.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { Random } from "../../sim/random.ts";
+import { decodePair, encodePair, KeyValueStore } from "../memberlist/key-value-store.ts";
+import { decodePacket, decompressMessage } from "../memberlist/packet.ts";
+import { decodePushPull } from "../memberlist/push-pull.ts";
+import { decodeDesc, encodeDesc, type InstanceDesc, type RingDesc } from "./desc.ts";
+import { GossipRingStore, ringCodec } from "./gossip-store.ts";
+import { mergeRings } from "./merge.ts";
+
+const instance: InstanceDesc = {
+  ...{ id: "ingester-0", address: "10.0.0.1:9095", zone: "z1", state: "ACTIVE" },
+  ...{ tokens: [1, 300, 4_294_967_295] },
+  ...{ heartbeatSeconds: 1_700_000_000, registeredSeconds: 1_699_999_999 },
+};
+const PLAIN =
+  "0a370a0a696e6765737465722d3012290a0d31302e302e302e313a393039351080e2cfaa06320801ac02ffffffff0f3a027a3140ffe1cfaa06";
+const LEFT = "0a250a0a696e6765737465722d3012170a0d31302e302e302e313a393039351081e2cfaa061804";
+
+test("encodeDesc() and decodeDesc() agree with Loki", () => {
+  const desc: RingDesc = new Map([["ingester-0", instance]]);
+  assert.equal(toHex(encodeDesc(desc)), PLAIN);
+  assert.deepEqual(decodeDesc(fromHex(PLAIN)), desc);
+  const left = decodeDesc(fromHex(LEFT));
+  assert.equal(left.get("ingester-0")!.state, "LEFT");
+  assert.equal(toHex(encodeDesc(left)), LEFT);
+  const codec = ringCodec(new SimClock(), 0);
+  assert.deepEqual(codec.decode(codec.encode(desc)), desc);
+});
+
+test("unknown fields from newer members are preserved", () => {
+  const unknownFields = fromHex("4a0a696e6765737465722d30500558016204080110026a0178");
+  const desc: RingDesc = new Map([
+    ["a", { ...instance, id: "a", unknownFields, isReadOnly: true }],
+  ]);
+  assert.deepEqual(decodeDesc(encodeDesc(desc)), desc);
+});
+
+test("replaying recorded gossip reproduces the cluster's ring", () => {
+  const clock = new SimClock(BigInt(Date.parse("2026-11-23T07:19:46Z")) * 1_000_000n);
+  const codec = ringCodec(clock, 300_000);
+  const store = new KeyValueStore([codec], SILENT);
+  const rings = new GossipRingStore(store, codec, clock);
+  const loadExpected = (name: string) => {
+    const path = new URL(`../../../fixtures/gossip/${name}.json`, import.meta.url);
+    const { shards } = JSON.parse(readFileSync(path, "utf8"));
+    return new Map(
+      shards.map(({ id, state, address, tokens }: InstanceDesc) => [
+        id,
+        { state, address, tokens },
+      ]),
+    );
+  };
+  const currentRing = () =>
+    new Map(
+      [...rings.read("collectors/ring")].map(([id, { state, address, tokens }]) => [
+        id,
+        { state, address, tokens },
+      ]),
+    );
+  let sawBoth = false;
+  for (const connection of recordedConnections()) {
+    const packet = extractPacket(connection);
+    const payloads = packet === undefined ? [] : decodePacket(packet);
+    for (const message of payloads) {
+      if (message.kind !== "user") continue;
+      const { key, codec: id, value } = decodePair(message.payload);
+      assert.equal(toHex(encodePair(key, id, value)), toHex(message.payload));
+      if (id === "ringDesc")
+        assert.deepEqual(codec.decode(codec.encode(codec.decode(value))), codec.decode(value));
+      store.handleMessage(message.payload);
+    }
+    if (connection.client[0] === 2 && connection.server.length > 0) {
+      const { userState } = decodePushPull(decompressMessage(connection.server, 1 << 20));
+      store.merge(userState);
+    }
+    if (currentRing().size === 2 && currentRing().get("node-b")?.state === "ACTIVE") {
+      sawBoth = true;
+      assert.deepEqual(currentRing(), loadExpected("ring-both"));
+    }
+  }
+  assert.ok(sawBoth);
+  assert.deepEqual(store.keys().includes("collectors/ring"), true);
+});
+
+test("mergeRings() gives the same ring for any order of changes", () => {
+  for (let seed = 1; seed <= 200; seed++) {
+    const random = new Random(seed);
+    const changes = Array.from({ length: 8 }, (): RingDesc => {
+      const id = random.pick(["a", "b", "c"]);
+      const state = random.pick(["ACTIVE", "LEAVING", "PENDING", "LEFT"] as const);
+      const heartbeatSeconds = random.int(1, 1000);
+      const tokens = state === "LEFT" ? [] : [random.int(0, 4), random.int(4, 8)];
+      return new Map([[id, { ...instance, id, state, heartbeatSeconds, tokens }]]);
+    });
+    const mergeAll = (order: readonly RingDesc[]) =>
+      order.reduce((ring, change) => mergeRings(ring, change, 0).value, new Map() as RingDesc);
+    const states = (ring: RingDesc) =>
+      [...ring.values()]
+        .map(({ id, state, heartbeatSeconds }) => `${id} ${state} ${heartbeatSeconds}`)
+        .sort();
+    const [one, other] = [mergeAll(changes), mergeAll(changes.toReversed())];
+    assert.deepEqual(states(one), states(other), `seed ${seed}`);
+    const tokens = [...one.values()].flatMap((member) => member.tokens);
+    assert.equal(new Set(tokens).size, tokens.length, `seed ${seed}: a token of two`);
+  }
+});
+
+test("a tombstone is kept for a while and then removed", () => {
+  const left: RingDesc = new Map([["a", { ...instance, id: "a", state: "LEFT", tokens: [] }]]);
+  const seconds = instance.heartbeatSeconds;
+  const merged = mergeRings(new Map([["a", { ...instance, id: "a" }]]), left, seconds - 300);
+  assert.equal(merged.value.get("a")!.state, "LEFT");
+  const older: RingDesc = new Map([["a", { ...instance, id: "a", heartbeatSeconds: seconds - 5 }]]);
+  assert.equal(mergeRings(merged.value, older, seconds - 300).change.size, 0);
+  assert.equal(mergeRings(merged.value, older, seconds + 1).value.size, 0);
+});

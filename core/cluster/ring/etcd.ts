@@ -1,0 +1,79 @@
+/** A minimal etcd v3 client: three gRPC methods over the existing RPC port. */
+import { Unavailable } from "../../model/errors.ts";
+import type { KeyValue } from "../../ports/key-value.ts";
+import type { RpcPeer } from "../../ports/rpc.ts";
+import { message, repeated } from "../rpc/message.ts";
+import { bool, bytes, int64, string, uint } from "../rpc/scalars.ts";
+
+export interface EtcdOptions {
+  /** Members of one etcd cluster. */
+  readonly peers: readonly RpcPeer[];
+  /** The username, or "" without authentication. */
+  readonly name: string;
+  readonly password: string;
+  readonly timeoutMs: number;
+}
+
+const PAIR = message({ key: [1, string], value: [2, bytes] });
+const RANGE_RESPONSE = message({
+  kvs: [2, repeated(message({ version: [3, int64], bytes: [5, bytes] }))],
+});
+/** Compares the revision of a key's last change. */
+const MOD = 2;
+const COMPARE = message({ target: [2, uint], key: [3, string], version: [6, int64] });
+const TXN = message({ compare: [1, COMPARE], success: [2, message({ put: [2, PAIR] })] });
+const TXN_RESPONSE = message({ succeeded: [2, bool] });
+const AUTH_REQUEST = message({ name: [1, string], password: [2, string] });
+const AUTH_RESPONSE = message({ token: [2, string] });
+
+export function etcdKeyValue({ peers, name, password, timeoutMs }: EtcdOptions): KeyValue {
+  let peerIndex = 0;
+  let metadata: { readonly token?: string } | undefined;
+
+  const authenticate = async (peer: RpcPeer) => {
+    try {
+      const user = AUTH_REQUEST.encode({ name, password });
+      return AUTH_RESPONSE.decode(
+        await peer.unary("/etcdserverpb.Auth/Authenticate", user, { timeoutMs }),
+      );
+    } catch (error) {
+      // Clients are given credentials before authentication is enabled.
+      if ((error as Error).message.includes("authentication is not enabled")) return {};
+      throw error;
+    }
+  };
+
+  /**
+   * Tries the last working member, then the others, then the first again, since its token may have
+   * expired.
+   */
+  const call = async (method: string, request: Uint8Array): Promise<Uint8Array> => {
+    const reasons = new Set<string>();
+    for (let tries = 0; ; tries++) {
+      const peer = peers[peerIndex]!;
+      try {
+        if (name !== "") metadata ??= await authenticate(peer);
+        return await peer.unary(`/etcdserverpb.KV/${method}`, request, {
+          timeoutMs,
+          metadata: { ...metadata },
+        });
+      } catch (cause) {
+        reasons.add((cause as Error).message);
+        metadata = undefined;
+        peerIndex = (peerIndex + 1) % peers.length;
+        if (tries === peers.length)
+          throw new Unavailable(`etcd: ${[...reasons].join("; ")}`, { cause });
+      }
+    }
+  };
+  return {
+    get: async (key) => {
+      const [found] = RANGE_RESPONSE.decode(await call("Range", PAIR.encode({ key }))).kvs;
+      return found ?? { bytes: new Uint8Array(), version: 0n };
+    },
+    swap: async (key, { bytes: value, version }) => {
+      const change = { compare: { target: MOD, key, version }, success: { put: { key, value } } };
+      return TXN_RESPONSE.decode(await call("Txn", TXN.encode(change))).succeeded;
+    },
+  };
+}

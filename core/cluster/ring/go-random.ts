@@ -1,0 +1,47 @@
+/**
+ * Reproduces Go's seeded `math/rand`, so that shuffle sharding matches Loki's. It is an additive
+ * generator with lags 607 and 273. The state is a BigUint64Array, so sums wrap at 64 bits.
+ */
+import { fromBase64 } from "../../lib/bytes/text.ts";
+import { RANDOM_STATE } from "./random-state.gen.ts";
+
+const LENGTH = 607;
+const TAP = 273;
+const MODULUS = 2 ** 31 - 1;
+
+/** The next of x(n+1) = 48271 x(n) modulo 2^31 - 1. */
+export function nextSeed(seed: number): number {
+  return (48_271 * seed) % MODULUS;
+}
+
+export class GoRandom {
+  readonly #state: BigUint64Array;
+  #tap = 0;
+  #feed = LENGTH - TAP;
+
+  constructor(seed: bigint) {
+    this.#state = new BigUint64Array(fromBase64(RANDOM_STATE)!.buffer);
+    const rest = Number(seed % BigInt(MODULUS));
+    let x = (rest < 0 ? rest + MODULUS : rest) || 89_482_311;
+    for (let round = 0; round < 20; round++) x = nextSeed(x);
+    for (let at = 0; at < LENGTH; at++) {
+      let mixed = 0n;
+      for (const shift of [40n, 20n, 0n]) {
+        x = nextSeed(x);
+        mixed ^= BigInt(x) << shift;
+      }
+      this.#state[at] = this.#state[at]! ^ BigInt.asUintN(64, mixed);
+    }
+  }
+
+  uint64(): bigint {
+    this.#tap = (this.#tap + LENGTH - 1) % LENGTH;
+    this.#feed = (this.#feed + LENGTH - 1) % LENGTH;
+    this.#state[this.#feed] = this.#state[this.#feed]! + this.#state[this.#tap]!;
+    return this.#state[this.#feed]!;
+  }
+
+  uint32(): number {
+    return Number(BigInt.asUintN(63, this.uint64()) >> 31n);
+  }
+}

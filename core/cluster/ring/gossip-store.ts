@@ -1,0 +1,76 @@
+/** The ring store for `store: memberlist`, compatible with Loki's members. */
+
+import type { Clock } from "../../ports/clock.ts";
+import type { RingMembers, RingStore } from "../../ports/ring.ts";
+import type { GossipCodec, KeyValueStore } from "../memberlist/key-value-store.ts";
+import { decodeRing, encodeRing, toInstanceDesc, toMembers } from "./codec.ts";
+import type { InstanceDesc, RingDesc } from "./desc.ts";
+import { Listeners } from "./listeners.ts";
+import { mergeRings } from "./merge.ts";
+
+/** `leftTimeoutMs` is how long tombstones are kept. */
+export function ringCodec(clock: Clock, leftTimeoutMs: number): GossipCodec<RingDesc> {
+  return {
+    id: "ringDesc",
+    decode: decodeRing,
+    encode: encodeRing,
+    merge: (current = new Map(), incoming) => {
+      const forgetSeconds = Math.floor((clock.nowMs() - leftTimeoutMs) / 1000);
+      const { value, change } = mergeRings(current, incoming, forgetSeconds);
+      return { value, change: change.size === 0 ? undefined : change };
+    },
+    listParts: (desc) => new Set(desc.keys()),
+  };
+}
+
+export class GossipRingStore implements RingStore {
+  readonly #store: KeyValueStore;
+  readonly #codec: GossipCodec<RingDesc>;
+  readonly #clock: Clock;
+  readonly #listeners = new Listeners();
+  readonly #cache = new Map<string, { readonly desc: RingDesc; readonly members: RingMembers }>();
+
+  constructor(store: KeyValueStore, codec: GossipCodec<RingDesc>, clock: Clock) {
+    this.#store = store;
+    this.#codec = codec;
+    this.#clock = clock;
+    store.watch((key) => this.#listeners.notify(key));
+  }
+
+  read(key: string): RingMembers {
+    const desc = this.#store.read(key, this.#codec) ?? EMPTY_RING;
+    const cached = this.#cache.get(key);
+    if (cached?.desc === desc) return cached.members;
+    const members = toMembers(desc);
+    this.#cache.set(key, { desc, members });
+    return members;
+  }
+
+  async update(key: string, change: (members: RingMembers) => RingMembers | undefined) {
+    const before = this.read(key);
+    const after = change(before);
+    if (after === undefined) return;
+    const delta = new Map<string, InstanceDesc>();
+    for (const [id, instance] of after) {
+      if (instance === before.get(id)) continue;
+      // A returning instance must be newer than its tombstone, whichever clock wrote that.
+      const last = this.#store.read(key, this.#codec)?.get(id);
+      const leftSeconds = last?.state === "LEFT" ? last.heartbeatSeconds : -1;
+      const heartbeatSeconds = Math.max(instance.heartbeatSeconds, leftSeconds + 1);
+      delta.set(id, toInstanceDesc({ ...instance, heartbeatSeconds }));
+    }
+    const nowSeconds = Math.floor(this.#clock.nowMs() / 1000);
+    for (const [id, instance] of before) {
+      if (after.has(id)) continue;
+      const heartbeatSeconds = Math.max(nowSeconds, instance.heartbeatSeconds);
+      delta.set(id, { ...instance, state: "LEFT", tokens: [], heartbeatSeconds });
+    }
+    this.#store.put(key, this.#codec, delta);
+  }
+
+  watch(key: string, changed: () => void): () => void {
+    return this.#listeners.add(key, changed);
+  }
+}
+
+const EMPTY_RING: RingDesc = new Map();

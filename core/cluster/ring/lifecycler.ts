@@ -1,0 +1,236 @@
+/**
+ * Manages this process's ring membership: joins with tokens, sends heartbeats and leaves.
+ *
+ * absent → PENDING → (JOINING →) ACTIVE → LEAVING → absent
+ *
+ * JOINING is used only to observe token conflicts. After a crash, the process reuses the tokens of
+ * its existing entry.
+ */
+import type { Clock, Random } from "../../ports/clock.ts";
+import type { Journal } from "../../ports/journal.ts";
+import type {
+  InstanceState,
+  RingInstance,
+  RingMembers,
+  RingPlace,
+  RingSelf,
+  RingStore,
+} from "../../ports/ring.ts";
+import { generateTokens } from "./token-generator.ts";
+
+export interface LifecyclerSettings {
+  readonly tokenCount: number;
+  readonly heartbeatPeriodMs: number;
+  /** The delay before claiming tokens. */
+  readonly joinAfterMs: number;
+  /** How long to watch for token conflicts; 0 disables it. */
+  readonly observePeriodMs: number;
+  /** Whether to remove the entry on leaving. Otherwise it stays as LEAVING, with its tokens. */
+  readonly unregisters: boolean;
+  /** Other instances are removed after this long without a heartbeat; undefined for never. */
+  readonly forgetAfterMs: number | undefined;
+}
+
+export const DEFAULT_LIFECYCLER: LifecyclerSettings = {
+  tokenCount: 1,
+  heartbeatPeriodMs: 5000,
+  joinAfterMs: 0,
+  observePeriodMs: 0,
+  unregisters: true,
+  forgetAfterMs: undefined,
+};
+
+/** Persists tokens across restarts that remove the ring entry. */
+export interface TokensFile {
+  read(): Promise<readonly number[]>;
+  write(tokens: readonly number[]): Promise<void>;
+}
+
+export interface LifecyclerDeps {
+  readonly store: RingStore;
+  /** The ring's key in the store, including the prefix. */
+  readonly key: string;
+  readonly self: RingSelf;
+  readonly settings: LifecyclerSettings;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly journal: Journal;
+  readonly tokensFile?: TokensFile | undefined;
+}
+
+export class Lifecycler implements RingPlace {
+  readonly #deps: LifecyclerDeps;
+  readonly #controller = new AbortController();
+  #heartbeatLoop: Promise<void> = Promise.resolve();
+  #state: InstanceState = "PENDING";
+  #tokens: readonly number[] = [];
+  /** Heartbeats that found another address in our entry. */
+  #overwritten = 0;
+
+  constructor(deps: LifecyclerDeps) {
+    this.#deps = deps;
+  }
+
+  get id(): string {
+    return this.#deps.self.id;
+  }
+
+  get instance(): RingInstance | undefined {
+    const { store, key, self } = this.#deps;
+    return store.read(key).get(self.id);
+  }
+
+  /** Resolves when the instance is ACTIVE, or if `leave` is called first. */
+  async join(): Promise<void> {
+    const { settings, clock, journal, key, tokensFile } = this.#deps;
+    const stored = (await tokensFile?.read()) ?? [];
+    await this.#register(stored);
+    this.#heartbeatLoop = this.#runHeartbeats();
+    const { signal } = this.#controller;
+    if (this.#state === "PENDING") {
+      await clock.sleep(settings.joinAfterMs, signal);
+      if (signal.aborted) return;
+      journal.log(
+        settings.joinAfterMs > 0 ? "info" : "debug",
+        "auto-joining cluster after timeout",
+        { ring: key },
+      );
+      await this.#claimTokens(settings.observePeriodMs > 0 ? "JOINING" : "ACTIVE");
+    }
+    while (this.#state === "JOINING") {
+      await clock.sleep(settings.observePeriodMs, signal);
+      if (signal.aborted) return;
+      const before = this.#tokens;
+      await this.#claimTokens("JOINING");
+      if (before.every((token) => this.#tokens.includes(token))) await this.changeState("ACTIVE");
+    }
+    await tokensFile?.write(this.#tokens);
+  }
+
+  /** Does nothing after `leave`. */
+  async changeState(state: InstanceState): Promise<void> {
+    if (this.#controller.signal.aborted) return;
+    this.#state = state;
+    await this.#put((members) => this.#buildEntry(members));
+  }
+
+  /**
+   * Safe to call repeatedly or before joining. Without `keepsTokens`, the next process gets new
+   * tokens.
+   */
+  async leave({ keepsTokens = true } = {}): Promise<void> {
+    const { store, key, self, settings, tokensFile } = this.#deps;
+    this.#controller.abort();
+    await this.#heartbeatLoop;
+    if (!keepsTokens) await tokensFile?.write([]);
+    if (!settings.unregisters && keepsTokens) return;
+    await store.update(key, (members) => removeMembers(members, [self.id]));
+  }
+
+  /** Reuses the entry or tokens of an earlier process. */
+  #register(stored: readonly number[]): Promise<void> {
+    const { settings } = this.#deps;
+    return this.#put((members) => {
+      const previous = members.get(this.#deps.self.id);
+      const kept = previous?.state === "JOINING" ? [] : (previous?.tokens ?? stored);
+      const canResume =
+        kept.length > 0 && (previous !== undefined || kept.length >= settings.tokenCount);
+      this.#state = canResume ? "ACTIVE" : "PENDING";
+      this.#tokens = canResume ? this.#pickTokens(members, kept) : [];
+      return this.#buildEntry(members, this.#tokens);
+    });
+  }
+
+  #claimTokens(state: InstanceState): Promise<void> {
+    this.#state = state;
+    return this.#put((members) => {
+      this.#tokens = this.#pickTokens(members, this.#ownTokens(members));
+      return this.#buildEntry(members, this.#tokens);
+    });
+  }
+
+  #pickTokens(members: RingMembers, kept: readonly number[]): readonly number[] {
+    const { self, settings, random } = this.#deps;
+    return generateTokens(self.id, members, { kept, count: settings.tokenCount, random });
+  }
+
+  async #runHeartbeats(): Promise<void> {
+    const { clock, settings, journal } = this.#deps;
+    const { signal } = this.#controller;
+    if (settings.heartbeatPeriodMs <= 0) return;
+    for (;;) {
+      await clock.sleep(settings.heartbeatPeriodMs, signal);
+      if (signal.aborted) return;
+      this.#checkDuplicateId();
+      // Keep trying after a failure, so that the instance is healthy again once the store recovers.
+      await this.#put((members) => this.#buildEntry(members)).catch((err) =>
+        journal.log("warn", "no heartbeat written", { ring: this.#deps.key, err }),
+      );
+    }
+  }
+
+  /**
+   * Two processes with the same ID look like one member. This happens on a shared machine, where
+   * the ID is the host name.
+   */
+  #checkDuplicateId(): void {
+    const { self, journal, key } = this.#deps;
+    const other = this.instance?.address ?? self.address;
+    // A single mismatch may be the previous process's last heartbeat.
+    if (other === self.address || ++this.#overwritten !== 2) return;
+    const text = "another process is in the ring under the same id: give each its own";
+    journal.log("warn", text, { ring: key, id: self.id, other });
+  }
+
+  async #put(entry: (members: RingMembers) => RingInstance): Promise<void> {
+    const { store, key } = this.#deps;
+    await store.update(key, (members) => {
+      const instance = entry(members);
+      const next = new Map(this.#forgetUnhealthy(members)).set(instance.id, instance);
+      return next;
+    });
+  }
+
+  /**
+   * Prefers the ring's tokens, in which conflicts are resolved. Uses the local ones if the entry
+   * was removed.
+   */
+  #ownTokens(members: RingMembers): readonly number[] {
+    return members.get(this.#deps.self.id)?.tokens ?? this.#tokens;
+  }
+
+  /** Entries are ordered only by their heartbeat second, so every update must increase it. */
+  #buildEntry(members: RingMembers, tokens = this.#ownTokens(members)): RingInstance {
+    const { self, clock } = this.#deps;
+    const before = members.get(self.id);
+    const nowSeconds = Math.floor(clock.nowMs() / 1000);
+    return {
+      ...self,
+      state: this.#state,
+      tokens,
+      heartbeatSeconds: Math.max(nowSeconds, (before?.heartbeatSeconds ?? 0) + 1),
+      registeredSeconds: before?.registeredSeconds || nowSeconds,
+    };
+  }
+
+  #forgetUnhealthy(members: RingMembers): RingMembers {
+    const { settings, clock, self, journal, key } = this.#deps;
+    if (settings.forgetAfterMs === undefined) return members;
+    const sinceMs = clock.nowMs() - settings.forgetAfterMs;
+    const unhealthy = [...members.values()].filter(
+      ({ id, heartbeatSeconds }) => id !== self.id && heartbeatSeconds * 1000 < sinceMs,
+    );
+    for (const { id } of unhealthy)
+      journal.log("warn", "forgetting a silent instance", { ring: key, instance: id });
+    return unhealthy.length === 0
+      ? members
+      : removeMembers(
+          members,
+          unhealthy.map(({ id }) => id),
+        );
+  }
+}
+
+export function removeMembers(members: RingMembers, ids: readonly string[]): RingMembers {
+  return new Map([...members].filter(([id]) => !ids.includes(id)));
+}

@@ -1,0 +1,62 @@
+/** The sorted tokens of a ring with their owners, for looking up the instances of a key. */
+import type { RingInstance } from "../../ports/ring.ts";
+
+export class TokenTable {
+  readonly instances: readonly RingInstance[];
+  readonly zoneCount: number;
+  readonly #tokens: Uint32Array;
+  /** For each token, its owner's index in `instances`. */
+  readonly #owners: Uint32Array;
+
+  /** If the tokens are unchanged since `previous`, its sorted arrays are reused. */
+  constructor(instances: readonly RingInstance[], previous?: TokenTable) {
+    this.instances = instances;
+    this.zoneCount = new Set(instances.map(({ zone }) => zone)).size;
+    if (previous !== undefined && sameTokens(instances, previous.instances)) {
+      this.#tokens = previous.#tokens;
+      this.#owners = previous.#owners;
+      return;
+    }
+    const size = instances.reduce((sum, { tokens }) => sum + tokens.length, 0);
+    // Pack token and owner (21 bits) into one number, so that a numeric sort orders both.
+    const packed = new Float64Array(size);
+    let at = 0;
+    for (const [owner, { tokens }] of instances.entries()) {
+      for (const token of tokens) packed[at++] = token * OWNERS_MAX + owner;
+    }
+    packed.sort();
+    this.#tokens = Uint32Array.from(packed, (value) => Math.floor(value / OWNERS_MAX));
+    this.#owners = Uint32Array.from(packed, (value) => value % OWNERS_MAX);
+  }
+
+  /**
+   * Yields the owner of each token clockwise from a key, for one lap. A token equal to the key
+   * comes last.
+   */
+  *from(key: number): Generator<number> {
+    const count = this.#tokens.length;
+    const first = this.#upperBound(key);
+    for (let step = 0; step < count; step++) yield this.#owners[(first + step) % count]!;
+  }
+
+  /** Returns the index of the first token greater than the key. */
+  #upperBound(key: number): number {
+    let [low, high] = [0, this.#tokens.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.#tokens[middle]! > key) high = middle;
+      else low = middle + 1;
+    }
+    return low;
+  }
+}
+
+const OWNERS_MAX = 1 << 21;
+
+/** Identity comparison suffices, because stores reuse the array of unchanged tokens. */
+function sameTokens(current: readonly RingInstance[], previous: readonly RingInstance[]): boolean {
+  return (
+    current.length === previous.length &&
+    current.every(({ tokens }, at) => tokens === previous[at]!.tokens)
+  );
+}

@@ -1,0 +1,53 @@
+/** Credentials that cluster members derive from their shared secret. The secret itself is never sent. */
+import { hmac } from "@noble/hashes/hmac.js";
+import { sha256 } from "@noble/hashes/sha2.js";
+import { equalDigests } from "../../lib/bytes/digest.ts";
+import { toHex, utf8 } from "../../lib/bytes/text.ts";
+import type { Clock } from "../../ports/clock.ts";
+
+/** The HTTP header and gRPC metadata key that carries a member's token. */
+export const MEMBER_HEADER = "x-lokits-member";
+
+const SECRET_LENGTH_MIN = 20;
+/** Tokens expire because a call can reach a stranger who has taken over a former member's address. */
+const TOKEN_MINUTES = 10;
+
+export class ClusterSecret {
+  readonly #secrets: readonly string[];
+  readonly #clock: Pick<Clock, "nowMs">;
+
+  /** One secret per line. The first signs and all verify, which allows rotation without downtime. */
+  constructor(text: string, clock: Pick<Clock, "nowMs">) {
+    this.#secrets = text.trim().split(/\s*\n\s*/);
+    this.#clock = clock;
+    if (this.#secrets.some(({ length }) => length < SECRET_LENGTH_MIN)) {
+      throw new Error(
+        `a cluster secret needs at least ${SECRET_LENGTH_MIN} characters; create one with: openssl rand -hex 32`,
+      );
+    }
+  }
+
+  token(): string {
+    return sign(this.#secrets[0]!, this.#minute());
+  }
+
+  verify(token: string | null | undefined): boolean {
+    if (!token) return false;
+    const minute = Number.parseInt(token, 10);
+    if (!(Math.abs(minute - this.#minute()) <= TOKEN_MINUTES)) return false;
+    return this.#secrets.some((secret) => equalDigests(utf8(sign(secret, minute)), utf8(token)));
+  }
+
+  /** AES-256 keys, the encrypting one first. */
+  gossipKeys(): Uint8Array<ArrayBuffer>[] {
+    return this.#secrets.map((secret) => hmac(sha256, secret, "lokits gossip").slice());
+  }
+
+  #minute(): number {
+    return Math.floor(this.#clock.nowMs() / 60_000);
+  }
+}
+
+function sign(secret: string, minute: number): string {
+  return `${minute}.${toHex(hmac(sha256, secret, `lokits member ${minute}`))}`;
+}

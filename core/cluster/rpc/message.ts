@@ -1,0 +1,150 @@
+/**
+ * Defines protobuf messages as field tables, from which the types, decoder and encoder are derived:
+ *
+ * const HEADER = message({ key: [1, string], values: [2, repeated(string)] });
+ * HEADER.encode({ key: "Accept", values: ["*"] });
+ *
+ * As in proto3, zero values are omitted. Fields are written in number order. An absent nested
+ * message decodes to undefined, so messages round-trip.
+ */
+
+import { ProtoReader, ProtoWriter } from "../../lib/bytes/proto.ts";
+import { TooLarge } from "../../model/errors.ts";
+
+/** How a field is read and written. `S` is what may be sent, `T` what is received. */
+export interface FieldCodec<T, S = T> {
+  /** The value of a field that was not sent. */
+  readonly absent: T;
+  /** Returns the field's new value, given its value so far. */
+  read(field: ProtoReader, before: T): T;
+  write(out: ProtoWriter, number: number, value: S): void;
+  /** Whether a field with this value is left out. */
+  isAbsent(value: S): boolean;
+}
+
+export interface MessageCodec<T, S> extends FieldCodec<T | undefined, S | undefined> {
+  encode(value: S): Uint8Array<ArrayBuffer>;
+  /** Throws Corrupt, and TooLarge beyond `messagesMax` nested messages. Fields that it does not know are skipped. */
+  decode(bytes: Uint8Array, messagesMax?: number): T;
+}
+
+type Fields = Readonly<Record<string, readonly [number: number, kind: FieldCodec<unknown>]>>;
+
+type Received<F extends Fields> = {
+  readonly [Name in keyof F]: F[Name][1] extends FieldCodec<infer T, infer _> ? T : never;
+};
+
+type Sent<F extends Fields> = {
+  readonly [Name in keyof F]?: F[Name][1] extends FieldCodec<infer _, infer S> ? S : never;
+};
+
+/** The type that decoding a message returns. */
+export type MessageOf<M> = M extends MessageCodec<infer T, infer _> ? T : never;
+
+/** The type that encoding a message accepts. */
+export type MessageInit<M> = M extends MessageCodec<infer _, infer S> ? S : never;
+
+interface Field {
+  readonly name: string;
+  readonly number: number;
+  readonly kind: FieldCodec<unknown>;
+}
+
+/** The state of the running `decode`. It can be global because decoding is synchronous. */
+const nested = { count: 0, max: Number.POSITIVE_INFINITY };
+
+export function message<F extends Fields>(table: F): MessageCodec<Received<F>, Sent<F>> {
+  const fields: readonly Field[] = Object.entries(table)
+    .map(([name, [number, codec]]) => ({ name, number, kind: codec }))
+    .sort((a, b) => a.number - b.number);
+  const byNumber = new Map(fields.map((field) => [field.number, field]));
+
+  const read = (reader: ProtoReader): Received<F> => {
+    if (++nested.count > nested.max)
+      throw new TooLarge(`request has more than ${nested.max} nested messages`);
+    const decoded: Record<string, unknown> = {};
+    for (const { name, kind: codec } of fields) decoded[name] = codec.absent;
+    while (reader.next()) {
+      const field = byNumber.get(reader.number);
+      if (field === undefined) reader.skip();
+      else decoded[field.name] = field.kind.read(reader, decoded[field.name]);
+    }
+    return decoded as Received<F>;
+  };
+  const writeFields = (out: ProtoWriter, value: Sent<F>): ProtoWriter => {
+    for (const { name, number, kind: codec } of fields) {
+      const sent = value[name];
+      if (sent !== undefined && !codec.isAbsent(sent)) codec.write(out, number, sent);
+    }
+    return out;
+  };
+  return {
+    absent: undefined,
+    read: (field) => read(field.message()),
+    write: (out, number, value) => out.message(number, writeFields(new ProtoWriter(), value ?? {})),
+    isAbsent: (value) => value === undefined,
+    encode: (value) => writeFields(new ProtoWriter(), value).take(),
+    decode: (bytes, messagesMax = Number.POSITIVE_INFINITY) => {
+      nested.count = 0;
+      nested.max = messagesMax;
+      try {
+        return read(new ProtoReader(bytes));
+      } finally {
+        nested.max = Number.POSITIVE_INFINITY;
+      }
+    },
+  };
+}
+
+export function repeated<T, S>(
+  codec: FieldCodec<T | undefined, S>,
+): FieldCodec<readonly T[], readonly S[]> {
+  return {
+    absent: [],
+    read: (field, before) => {
+      const next = codec.read(field, codec.absent) as T;
+      // The first value creates a new array, because `absent` is shared.
+      if (before.length === 0) return [next];
+      (before as T[]).push(next);
+      return before;
+    },
+    write: (out, number, values) => {
+      for (const value of values) codec.write(out, number, value);
+    },
+    isAbsent: (values) => values.length === 0,
+  };
+}
+
+/** A map with string keys. */
+export function mapOf<T, S>(
+  codec: FieldCodec<T, S>,
+): FieldCodec<Readonly<Record<string, T>>, Readonly<Record<string, S>>> {
+  const absent = {};
+  return {
+    absent,
+    read: (field, before) => {
+      const entry = field.message();
+      let [key, value] = ["", codec.absent];
+      while (entry.next()) {
+        if (entry.number === 1) key = entry.string();
+        else if (entry.number === 2) value = codec.read(entry, value);
+        else entry.skip();
+      }
+      // Define an own property, so that a key such as `__proto__` is safe.
+      return Object.defineProperty(before === absent ? {} : before, key, {
+        value,
+        enumerable: true,
+        configurable: true,
+        writable: true,
+      });
+    },
+    write: (out, number, values) => {
+      for (const [key, value] of Object.entries(values)) {
+        const entry = new ProtoWriter().string(1, key);
+        codec.write(entry, 2, value);
+        out.message(number, entry);
+      }
+    },
+    isAbsent: (values) => Object.keys(values).length === 0,
+  };
+}

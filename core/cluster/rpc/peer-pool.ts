@@ -1,0 +1,82 @@
+/**
+ * Keeps one connection per ring member. A peer that fails its health checks is disconnected, so its
+ * calls fail at once instead of waiting for a hung process.
+ */
+import type { Clock } from "../../ports/clock.ts";
+import type { RpcDialer, RpcPeer } from "../../ports/rpc.ts";
+import { callUnary } from "./call.ts";
+import { HEALTH } from "./methods.ts";
+
+export interface PeerPoolDeps {
+  readonly dialer: RpcDialer;
+  readonly clock: Clock;
+  /** Milliseconds between two checks; 0 for none. */
+  readonly checkMs: number;
+  /** The timeout of one health check. */
+  readonly checkTimeoutMs: number;
+  /** Returns the addresses to keep; others are closed. By default, all are kept. */
+  readonly wanted?: () => ReadonlySet<string>;
+}
+
+/** Loki's `ingester_client.pool_config`. */
+export const POOL_CHECKS = { checkMs: 15_000, checkTimeoutMs: 1000 } as const;
+
+export class PeerPool {
+  readonly #deps: PeerPoolDeps;
+  readonly #peers = new Map<string, RpcPeer>();
+
+  constructor(deps: PeerPoolDeps) {
+    this.#deps = deps;
+  }
+
+  /** Returns the connection for an address. Callers must not retain it. */
+  at(address: string): RpcPeer {
+    let peer = this.#peers.get(address);
+    if (peer === undefined) {
+      this.#peers.set(address, (peer = this.#deps.dialer.connect(address)));
+    }
+    return peer;
+  }
+
+  /**
+   * Closes unwanted connections, so that a returning peer is dialled at once and not after a
+   * backoff.
+   */
+  removeStale(): void {
+    const wanted = this.#deps.wanted?.();
+    if (wanted === undefined) return;
+    for (const address of [...this.#peers.keys()]) if (!wanted.has(address)) this.#drop(address);
+  }
+
+  /** Runs periodic health checks until the signal aborts, then closes all connections. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock, checkMs } = this.#deps;
+    while (!signal.aborted) {
+      await clock.sleep(checkMs > 0 ? checkMs : 2 ** 31 - 1, signal);
+      if (!signal.aborted)
+        await Promise.all([...this.#peers.keys()].map((address) => this.#check(address)));
+    }
+    for (const address of [...this.#peers.keys()]) this.#drop(address);
+  }
+
+  async #check(address: string): Promise<void> {
+    const { wanted, checkTimeoutMs: timeoutMs } = this.#deps;
+    if (wanted !== undefined && !wanted().has(address)) return this.#drop(address);
+    const peer = this.at(address);
+    const isServing = async () =>
+      (await callUnary(peer, HEALTH.check, {}, { timeoutMs }).catch(() => UNKNOWN)).status ===
+      SERVING;
+    // Check twice, since one late response may only mean that either side was busy.
+    if ((await isServing()) || (await isServing())) return;
+    // The connection may have been replaced meanwhile.
+    if (this.#peers.get(address) === peer) this.#drop(address);
+  }
+
+  #drop(address: string): void {
+    this.#peers.get(address)?.close();
+    this.#peers.delete(address);
+  }
+}
+
+const UNKNOWN = { status: 0 };
+const SERVING = 1;

@@ -1,0 +1,233 @@
+/**
+ * Reads `logproto.PushRequest` into columns. Lines are not touched: a row has the
+ * offsets of its line in the body. One loop over one array, since this is what promtail and its like
+ * send all day.
+ */
+
+import { TextCache } from "../../lib/bytes/text-cache.ts";
+import { atOnce, endsStep, type Steps } from "../../lib/concurrency/steps.ts";
+import { BadRequest } from "../../model/errors.ts";
+import { type RawStream, RawStreams } from "./raw-stream.ts";
+import { RowsBuilder } from "./rows-builder.ts";
+import { readUsualEntries } from "./usual-entries.ts";
+import { UsualPairs } from "./usual-pairs.ts";
+
+const WIRE_VARINT = 0;
+const WIRE_FIXED64 = 1;
+const WIRE_BYTES = 2;
+const WIRE_GROUP = 3;
+const WIRE_GROUP_END = 4;
+const WIRE_FIXED32 = 5;
+
+/** Field numbers shifted and joined with their wire type: the tags that we read. */
+const TAG = {
+  stream: (1 << 3) | WIRE_BYTES,
+  labels: (1 << 3) | WIRE_BYTES,
+  entry: (2 << 3) | WIRE_BYTES,
+  timestamp: (1 << 3) | WIRE_BYTES,
+  line: (2 << 3) | WIRE_BYTES,
+  metadata: (3 << 3) | WIRE_BYTES,
+  seconds: (1 << 3) | WIRE_VARINT,
+  nanos: (2 << 3) | WIRE_VARINT,
+  name: (1 << 3) | WIRE_BYTES,
+  value: (2 << 3) | WIRE_BYTES,
+} as const;
+
+/** Roughly the bytes of an entry: for a first size of the columns. */
+const ENTRY_BYTES = 128;
+const ROWS_FIRST_MAX = 65_536;
+
+/** Most names and values of metadata are those of the line before. */
+const TEXTS = new TextCache();
+
+/** Throws BadRequest in the words of Go's protobuf. The rows are views of `body`. */
+export function decodeProto(body: Uint8Array): RawStream[] {
+  return atOnce(protoSteps(body));
+}
+
+export function protoSteps(body: Uint8Array): Steps<RawStream[]> {
+  return new PushReader(body).request();
+}
+
+class PushReader {
+  readonly #body: Uint8Array;
+  readonly #rows: RowsBuilder;
+  readonly #pairs: UsualPairs;
+  #at = 0;
+
+  constructor(body: Uint8Array) {
+    this.#body = body;
+    this.#rows = new RowsBuilder(
+      Math.min(ROWS_FIRST_MAX, Math.max(16, Math.ceil(body.length / ENTRY_BYTES))),
+    );
+    this.#pairs = new UsualPairs(body, this.#rows, TEXTS);
+  }
+
+  *request(): Steps<RawStream[]> {
+    const streams = new RawStreams();
+    const end = this.#body.length;
+    while (this.#at < end) {
+      const tag = this.#tag(end);
+      if (tag === TAG.stream) streams.add(yield* this.#stream(this.#span(end)));
+      else this.#skip(tag, end, [1]);
+      yield;
+    }
+    return streams.take();
+  }
+
+  /** Usual entries are no steps: a million take as long as others may wait. */
+  *#stream(end: number): Steps<RawStream> {
+    let labelText = "";
+    this.#pairs.startStream();
+    for (let field = 0; this.#at < end; field++) {
+      if (endsStep(field)) yield;
+      this.#at = readUsualEntries(this.#body, this.#at, end, this.#rows);
+      if (this.#at === end) break;
+      const tag = this.#tag(end);
+      if (tag === TAG.entry) this.#entry(this.#span(end));
+      else if (tag === TAG.labels) labelText = this.#text(end);
+      else this.#skip(tag, end, [1, 2]);
+    }
+    return { labelText, rows: this.#rows.take(this.#body) };
+  }
+
+  #entry(end: number): void {
+    let seconds = 0;
+    let nanos = 0;
+    // An empty line has no field, and must lie between its neighbours all the same.
+    let start = this.#at;
+    let stop = start;
+    while (this.#at < end) {
+      const tag = this.#tag(end);
+      if (tag === TAG.line) {
+        stop = this.#span(end);
+        start = this.#at;
+        this.#at = this.#pairs.read(stop, end);
+      } else if (tag === TAG.timestamp) {
+        const timeEnd = this.#span(end);
+        while (this.#at < timeEnd) {
+          const part = this.#tag(timeEnd);
+          if (part === TAG.seconds) seconds = this.#signed(timeEnd);
+          else if (part === TAG.nanos) nanos = this.#signed(timeEnd);
+          else this.#skip(part, timeEnd, [1, 2]);
+        }
+      } else if (tag === TAG.metadata) this.#metadata(this.#span(end));
+      else this.#skip(tag, end, [1, 2, 3]);
+    }
+    if (nanos < 0 || nanos >= 1e9) {
+      throw new BadRequest(`timestamp: nanos are ${nanos}, not in range [0, 1e9)`);
+    }
+    this.#rows.add(seconds, nanos, start, stop);
+  }
+
+  #metadata(end: number): void {
+    let name = "";
+    let value = "";
+    while (this.#at < end) {
+      const tag = this.#tag(end);
+      if (tag === TAG.name) name = this.#text(end);
+      else if (tag === TAG.value) value = this.#text(end);
+      else this.#skip(tag, end, [1, 2]);
+    }
+    this.#rows.pair(name, value);
+  }
+
+  #tag(end: number): number {
+    const tag = this.#uvarint(end);
+    if (tag < 8) throw new BadRequest(`proto: illegal tag 0 (wire type ${tag})`);
+    return tag;
+  }
+
+  /** Reads a length; gives the offset just past the field, whose first byte is next. */
+  #span(end: number): number {
+    const stop = this.#uvarint(end) + this.#at;
+    if (stop > end) throw new BadRequest("unexpected EOF");
+    return stop;
+  }
+
+  #text(end: number): string {
+    const stop = this.#span(end);
+    const text = TEXTS.read(this.#body, this.#at, stop);
+    this.#at = stop;
+    return text;
+  }
+
+  /** Whole numbers up to 64 bits, as doubles: exact below 2^53, which is all that a time or a length needs. */
+  #uvarint(end: number): number {
+    const body = this.#body;
+    let value = 0;
+    // Fast path: 31 bits, without a double.
+    for (let at = this.#at, shift = 0; at < end; shift += 7) {
+      const byte = body[at++]!;
+      if (shift === 28 && byte > 7) break;
+      value |= (byte & 0x7f) << shift;
+      if (byte >= 0x80) continue;
+      this.#at = at;
+      return value;
+    }
+    return this.#wideUvarint(end);
+  }
+
+  #wideUvarint(end: number): number {
+    const body = this.#body;
+    let at = this.#at;
+    let value = 0;
+    let scale = 1;
+    for (let size = 0; size < 10; size++) {
+      if (at >= end) throw new BadRequest("unexpected EOF");
+      const byte = body[at++]!;
+      value += (byte & 0x7f) * scale;
+      if (byte < 0x80) {
+        this.#at = at;
+        return value;
+      }
+      scale *= 128;
+    }
+    throw new BadRequest("proto: integer overflow");
+  }
+
+  /** A varint in two's complement: a negative value takes all ten bytes. */
+  #signed(end: number): number {
+    const first = this.#at;
+    const value = this.#uvarint(end);
+    if (value < 0x8000_0000_0000_0000) return value;
+    // Negative, so take it apart: ~value is small, and value = -(~value + 1).
+    let inverse = 0;
+    for (let at = first, scale = 1; at < this.#at; at++, scale *= 128) {
+      const bits = ~this.#body[at]! & (at === first + 9 ? 0x01 : 0x7f);
+      inverse += bits * scale;
+    }
+    return -(inverse + 1);
+  }
+
+  /** Skips a field that we do not know; one of `known` numbers comes here when its wire type is wrong. */
+  #skip(tag: number, end: number, known: readonly number[]): void {
+    const [number, wire] = [Math.floor(tag / 8), tag & 7];
+    if (known.includes(number)) {
+      throw new BadRequest(`proto: wrong wireType = ${wire} for field ${number}`);
+    }
+    this.#skipValue(wire, end);
+  }
+
+  #skipValue(wire: number, end: number): void {
+    if (wire === WIRE_VARINT) this.#uvarint(end);
+    else if (wire === WIRE_BYTES) this.#at = this.#span(end);
+    else if (wire === WIRE_FIXED64 || wire === WIRE_FIXED32) {
+      this.#at += wire === WIRE_FIXED64 ? 8 : 4;
+      if (this.#at > end) throw new BadRequest("unexpected EOF");
+    } else if (wire === WIRE_GROUP) this.#skipGroup(end);
+    else if (wire === WIRE_GROUP_END) {
+      throw new BadRequest("proto: wiretype end group for non-group");
+    } else throw new BadRequest(`proto: illegal wireType ${wire}`);
+  }
+
+  /** Groups are older than messages; nobody sends them, and every reader goes past them. */
+  #skipGroup(end: number): void {
+    for (let depth = 1; depth > 0; ) {
+      const wire = this.#tag(end) & 7;
+      if (wire === WIRE_GROUP) depth++;
+      else if (wire === WIRE_GROUP_END) depth--;
+      else this.#skipValue(wire, end);
+    }
+  }
+}

@@ -1,0 +1,172 @@
+/** The members of OpenTelemetry's JSON of logs, in each form that proto3 lets them have. `what` is for the error. */
+
+import { fromBase64 } from "../../lib/bytes/text.ts";
+import type { Steps } from "../../lib/concurrency/steps.ts";
+import type { JsonScanner } from "./json-scan.ts";
+import type { Lanes } from "./otlp-record.ts";
+import { setTime } from "./set-time.ts";
+
+/** Scratch. */
+const TIME = new Uint32Array(2);
+
+export class JsonMembers {
+  readonly #json: JsonScanner;
+
+  constructor(json: JsonScanner) {
+    this.#json = json;
+  }
+
+  /**
+   * An object whose `head` must be read before its `list`, in whichever order they stand: a list that
+   * comes first is skipped and returned to.
+   */
+  *headThenList({ head, readHead, noHead, list, item }: HeadThenList): Steps {
+    const json = this.#json;
+    let hasHead = false;
+    const waiting: number[] = [];
+    for (const key of this.keys(`what has a ${head}`)) {
+      if (key === head) {
+        hasHead = true;
+        readHead();
+      } else if (key !== list) json.skip();
+      else if (hasHead) yield* this.longList(list, item);
+      else {
+        waiting.push(json.at);
+        json.pass();
+      }
+    }
+    if (!hasHead) noHead();
+    const end = json.at;
+    for (const at of waiting) {
+      json.at = at;
+      yield* this.longList(list, item);
+    }
+    json.at = end;
+  }
+
+  /** The names of the members that are not `null`. The caller reads or skips each value. */
+  *keys(what: string): Generator<string> {
+    const json = this.#json;
+    if (json.null()) return;
+    json.enter("{", what);
+    for (let index = 0; json.more("}", index); index++) {
+      const key = this.#key();
+      if (!json.null()) yield key;
+    }
+  }
+
+  /** A list of which each item is a step, or several. */
+  *longList(what: string, item: () => Steps | undefined): Steps {
+    const json = this.#json;
+    if (json.null()) return;
+    json.enter("[", what);
+    for (let index = 0; json.more("]", index); index++) {
+      const steps = item();
+      if (steps) yield* steps;
+      yield;
+    }
+  }
+
+  #key(): string {
+    const name = this.#json.key();
+    return name.includes("_") ? camelCase(name) : name;
+  }
+
+  /** Goes over the members of an object; those that `read` does not know are skipped. `null` stands for none. */
+  object(what: string, read: (key: string) => boolean): void {
+    const json = this.#json;
+    if (json.null()) return;
+    json.enter("{", what);
+    for (let index = 0; json.more("}", index); index++) {
+      const key = this.#key();
+      if (!json.null() && !read(key)) json.skip();
+    }
+  }
+
+  list(what: string, item: () => void): void {
+    const json = this.#json;
+    if (json.null()) return;
+    json.enter("[", what);
+    for (let index = 0; json.more("]", index); index++) item();
+  }
+
+  text(what: string): string {
+    this.#json.string(what);
+    return this.#json.text();
+  }
+
+  id(what: string): string {
+    const id = this.text(what).toLowerCase();
+    if (!/^[0-9a-f]*$/.test(id) || id.length % 2 !== 0)
+      throw this.#notThis(`${what} in hexadecimal`);
+    return /^0*$/.test(id) ? "" : id;
+  }
+
+  bytes(): Uint8Array {
+    const text = this.text("bytes in base64").replaceAll("-", "+").replaceAll("_", "/");
+    const bytes = fromBase64(text);
+    if (bytes === undefined) throw this.#notThis("bytes in base64");
+    return bytes;
+  }
+
+  /** Nanoseconds as a text or as a number. */
+  time(): Lanes {
+    const text = this.#json.scalar("nanoseconds");
+    if (!/^\d{1,20}$/.test(text)) throw this.#notThis("decimal nanoseconds");
+    setTime(TIME, 0, Number(text.slice(0, -9)), Number(text.slice(-9)));
+    return [TIME[0]!, TIME[1]!];
+  }
+
+  integer(): bigint {
+    const text = this.#json.scalar("a whole number");
+    if (!/^-?\d{1,20}$/.test(text)) throw this.#notThis("a whole number");
+    return BigInt.asIntN(64, BigInt(text));
+  }
+
+  number(what: string): number {
+    const text = this.#json.scalar(what);
+    const special = SPECIAL.get(text);
+    if (special !== undefined) return special;
+    const value = Number(text);
+    if (text === "" || Number.isNaN(value)) throw this.#notThis(what);
+    return value;
+  }
+
+  /** A number, or the name of one: `SEVERITY_NUMBER_INFO2` is 10. */
+  severity(): number {
+    const text = this.#json.scalar("a severity's number");
+    const named = SEVERITY.exec(text);
+    if (named === null && !(/^\d{1,10}$/.test(text) && Number(text) <= INT32_MAX))
+      throw this.#notThis("a severity's number");
+    if (named === null) return Number(text);
+    if (named[1] === "UNSPECIFIED") return 0;
+    return 4 * SEVERITIES.indexOf(named[1]!) + Number(named[2] || 1);
+  }
+
+  /** For a value that was read and is not what it must be. */
+  #notThis(wanted: string): Error {
+    this.#json.at = this.#json.start;
+    return this.#json.unexpected(wanted);
+  }
+}
+
+interface HeadThenList {
+  readonly head: string;
+  readonly readHead: () => void;
+  readonly noHead: () => void;
+  readonly list: string;
+  readonly item: () => Steps | undefined;
+}
+
+const SPECIAL: ReadonlyMap<string, number> = new Map([
+  ["NaN", Number.NaN],
+  ["Infinity", Number.POSITIVE_INFINITY],
+  ["-Infinity", Number.NEGATIVE_INFINITY],
+]);
+const INT32_MAX = 0x7fffffff;
+const SEVERITIES = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"];
+const SEVERITY = /^SEVERITY_NUMBER_(UNSPECIFIED|TRACE|DEBUG|INFO|WARN|ERROR|FATAL)([234]?)$/;
+
+function camelCase(name: string): string {
+  return name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
+}

@@ -1,0 +1,174 @@
+/** The fields of OpenTelemetry's protobuf of logs: their numbers, and how a cursor reads them or goes past them. */
+
+import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { WIRE } from "../../lib/bytes/proto.ts";
+import { TextCache } from "../../lib/bytes/text-cache.ts";
+import { Corrupt } from "../../model/errors.ts";
+import { hexId, type Lanes } from "./otlp-record.ts";
+import { HEADS_MAX, RECORDS_MAX } from "./otlp-streams.ts";
+import { tooMany } from "./rows-builder.ts";
+
+/** Field numbers with their wire type, as they stand in the body. */
+export const FIELD = {
+  resourceLogs: 1 * 8 + WIRE.bytes,
+  resource: 1 * 8 + WIRE.bytes,
+  scopeLogs: 2 * 8 + WIRE.bytes,
+  resourceAttribute: 1 * 8 + WIRE.bytes,
+  resourceDropped: 2 * 8 + WIRE.varint,
+  scope: 1 * 8 + WIRE.bytes,
+  record: 2 * 8 + WIRE.bytes,
+  scopeName: 1 * 8 + WIRE.bytes,
+  scopeVersion: 2 * 8 + WIRE.bytes,
+  scopeAttribute: 3 * 8 + WIRE.bytes,
+  scopeDropped: 4 * 8 + WIRE.varint,
+  time: 1 * 8 + WIRE.fixed64,
+  severityNumber: 2 * 8 + WIRE.varint,
+  severityText: 3 * 8 + WIRE.bytes,
+  body: 5 * 8 + WIRE.bytes,
+  attribute: 6 * 8 + WIRE.bytes,
+  dropped: 7 * 8 + WIRE.varint,
+  flags: 8 * 8 + WIRE.fixed32,
+  traceId: 9 * 8 + WIRE.bytes,
+  spanId: 10 * 8 + WIRE.bytes,
+  observed: 11 * 8 + WIRE.fixed64,
+  eventName: 12 * 8 + WIRE.bytes,
+  key: 1 * 8 + WIRE.bytes,
+  value: 2 * 8 + WIRE.bytes,
+  text: 1 * 8 + WIRE.bytes,
+  bool: 2 * 8 + WIRE.varint,
+  int: 3 * 8 + WIRE.varint,
+  double: 4 * 8 + WIRE.fixed64,
+  array: 5 * 8 + WIRE.bytes,
+  map: 6 * 8 + WIRE.bytes,
+  bytes: 7 * 8 + WIRE.bytes,
+  item: 1 * 8 + WIRE.bytes,
+} as const;
+
+type Spans = [start: number, end: number][];
+
+/** `end` is always where the message ends that the cursor is in. All throw Corrupt. */
+export class ProtoFields {
+  readonly cursor: ByteCursor;
+  readonly #body: Uint8Array;
+  readonly #texts = new TextCache();
+
+  constructor(body: Uint8Array) {
+    this.cursor = new ByteCursor(body);
+    this.#body = body;
+  }
+
+  /** Calls `read` at each field, which goes past it. */
+  fields(end: number, read: (tag: number, end: number) => void): void {
+    const cursor = this.cursor;
+    while (cursor.at < end) {
+      read(this.tag(), end);
+      if (cursor.at > end) throw new Corrupt(`field reaches past its message at ${cursor.at}`);
+    }
+  }
+
+  tag(): number {
+    const tag = this.cursor.uvarint();
+    if (tag < 8) throw new Corrupt(`illegal tag 0 at ${this.cursor.at}`);
+    return tag;
+  }
+
+  each(spans: Spans, read: (tag: number, end: number) => void): void {
+    for (const [start, end] of spans) {
+      this.cursor.at = start;
+      this.fields(end, read);
+    }
+  }
+
+  /** Where the fields of two kinds are; goes to the end. */
+  split(end: number, items: "scopes" | "records", ...tags: [number, number]): [Spans, Spans] {
+    const spans: [Spans, Spans] = [[], []];
+    this.fields(end, (tag) => {
+      const index = tags.indexOf(tag);
+      if (index < 0) return this.skip(tag, end);
+      const stop = this.span(end);
+      const { length } = spans[index]!;
+      if (index === 1 && items === "records") {
+        if (length === RECORDS_MAX) throw tooMany("records", RECORDS_MAX);
+      } else if (length === HEADS_MAX) throw tooMany("resources and scopes", HEADS_MAX);
+      spans[index]!.push([this.cursor.at, stop]);
+      this.cursor.at = stop;
+    });
+    return spans;
+  }
+
+  /** Reads a length; gives the offset after the field, whose first byte is next. */
+  span(end: number): number {
+    const size = this.cursor.uvarint();
+    const stop = this.cursor.at + size;
+    if (stop > end) throw new Corrupt("unexpected EOF");
+    return stop;
+  }
+
+  bytes(end: number): Uint8Array {
+    const stop = this.span(end);
+    return this.cursor.take(stop - this.cursor.at);
+  }
+
+  text(end: number): string {
+    const stop = this.span(end);
+    const text = this.#texts.read(this.#body, this.cursor.at, stop);
+    this.cursor.at = stop;
+    return text;
+  }
+
+  id(end: number): string {
+    const stop = this.span(end);
+    const id = hexId(this.#body, this.cursor.at, stop);
+    this.cursor.at = stop;
+    return id;
+  }
+
+  lanes(end: number): Lanes {
+    this.#want(8, end);
+    return [this.cursor.u32le(), this.cursor.u32le()];
+  }
+
+  double(end: number): number {
+    return new Float64Array(Uint32Array.from(this.lanes(end)).buffer)[0]!;
+  }
+
+  #want(size: number, end: number): void {
+    if (this.cursor.at + size > end) throw new Corrupt("unexpected EOF");
+  }
+
+  skip(tag: number, end: number): void {
+    this.#skipValue(tag & 7, end);
+  }
+
+  #skipValue(wire: number, end: number): void {
+    switch (wire) {
+      case WIRE.varint:
+        this.cursor.uvarint64();
+        return;
+      case WIRE.fixed64:
+        this.cursor.skip(8);
+        return;
+      case WIRE.bytes:
+        this.cursor.at = this.span(end);
+        return;
+      case WIRE.fixed32:
+        this.cursor.skip(4);
+        return;
+      case WIRE.group:
+        this.#skipGroup(end);
+        return;
+      default:
+        throw new Corrupt(`illegal wireType ${wire} at ${this.cursor.at}`);
+    }
+  }
+
+  /** Groups are older than messages; nobody sends them, and every reader goes past them. */
+  #skipGroup(end: number): void {
+    for (let depth = 1; depth > 0; ) {
+      const wire = this.cursor.uvarint() & 7;
+      if (wire === WIRE.group) depth++;
+      else if (wire === WIRE.groupEnd) depth--;
+      else this.#skipValue(wire, end);
+    }
+  }
+}

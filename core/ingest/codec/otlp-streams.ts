@@ -1,0 +1,243 @@
+/**
+ * Builds streams of what an OTLP body has: resource, scope, record, in this order. Attributes go where
+ * the tenant's rules send them; lines are copied into one text. Of a name that stands in
+ * several places queries of Loki find the scope's value, else the resource's, else the record's: so here.
+ */
+
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import type { Block } from "../../model/block.ts";
+import type { Labels } from "../../model/labels.ts";
+import { addFields, isSet, type Lanes, type OtlpRecord } from "./otlp-record.ts";
+import type { AttributeRules, OtlpRules } from "./otlp-rules.ts";
+import {
+  flattenOtlp,
+  type OtlpMap,
+  type OtlpValue,
+  printOtlpValue,
+  ValueCount,
+} from "./otlp-value.ts";
+import { checkLabelSize, LabelCount } from "./raw-stream.ts";
+import { PushMetadata, RowsBuilder, STREAMS_MAX, tooMany } from "./rows-builder.ts";
+import { SERVICE_NAME, UNKNOWN_SERVICE } from "./service-name.ts";
+
+/** One stream of a push in OTLP. */
+export interface OtlpStream {
+  readonly labels: Labels;
+  readonly labelText: string;
+  readonly rows: Block;
+  /** Whether the resource says what its service is, wherever the rules send that. */
+  readonly isNamed: boolean;
+}
+
+export interface OtlpScope {
+  readonly name: string;
+  readonly version: string;
+  readonly attributes: OtlpMap;
+  readonly dropped: number;
+}
+
+/** Records, resources and scopes that one push may have: small bodies can hold very many empty ones. */
+export const RECORDS_MAX = 500_000;
+export const HEADS_MAX = 500_000;
+/** Characters of names that attributes in attributes get: each has those of all around it. */
+const NESTED_NAMES_MAX = 1 << 26;
+/** Characters of JSON made of arrays and maps. */
+const PRINTED_MAX = 1 << 25;
+const ROWS_FIRST = 16;
+
+type Pair = readonly [name: string, value: string];
+
+interface Building {
+  readonly labels: Labels;
+  readonly labelText: string;
+  readonly isNamed: boolean;
+  readonly rows: RowsBuilder;
+}
+
+export class OtlpStreams {
+  readonly values = new ValueCount();
+  readonly #labelCount = new LabelCount();
+  readonly #push = new PushMetadata();
+  #printed = 0;
+  readonly #rules: OtlpRules;
+  /** What a record has that tells no time. */
+  readonly #now: Lanes;
+  readonly #text = new ByteWriter(1 << 14);
+  readonly #streams = new Map<string, Building>();
+  #resourceLabels: Pair[] = [];
+  /** By names as they are stored, since thousands of names may come to the same. */
+  #resourceMetadata: ReadonlyMap<string, string> = new Map();
+  #scopeMetadata: ReadonlyMap<string, string> = new Map();
+  /** Both together, once a record has come. */
+  #sharedMetadata: ReadonlyMap<string, string> | undefined;
+  #isNamed = false;
+  /** The streams of this resource by the labels that their records bring, "" for none. */
+  #byOwnLabels = new Map<string, Building>();
+  /** Of the record at hand. */
+  readonly #metadata = new Map<string, string>();
+  readonly #ownLabels = new Map<string, string>();
+  #records = 0;
+  #heads = 0;
+  #nestedNames = 0;
+
+  constructor(rules: OtlpRules, now: bigint) {
+    this.#rules = rules;
+    const [low, high] = new Uint32Array(BigInt64Array.of(now).buffer);
+    this.#now = [low!, high!];
+  }
+
+  resource(attributes: OtlpMap, dropped: number): void {
+    this.#beginHead();
+    const { resource } = this.#rules;
+    const labels = new Map<string, string>();
+    const metadata = new Map(countPair("resource_dropped_attributes_count", dropped));
+    this.#resourceMetadata = metadata;
+    this.#byOwnLabels = new Map();
+    this.#scopeMetadata = new Map();
+    this.#addAttributes(attributes, resource, { labels, metadata });
+    this.#resourceLabels = [...labels];
+    const service = attributes.get("service.name");
+    this.#isNamed = service !== undefined && service !== null && service !== "";
+  }
+
+  scope({ name, version, attributes, dropped }: OtlpScope): void {
+    this.#beginHead();
+    const into = new Map([
+      ...textPair("scope_name", name),
+      ...textPair("scope_version", version),
+      ...countPair("scope_dropped_attributes_count", dropped),
+    ]);
+    this.#addAttributes(attributes, this.#rules.scope, { labels: into, metadata: into });
+    this.#scopeMetadata = into;
+  }
+
+  record(record: OtlpRecord): void {
+    if (this.#records++ === RECORDS_MAX) throw tooMany("records", RECORDS_MAX);
+    const [labels, metadata] = [this.#ownLabels, this.#metadata];
+    labels.clear();
+    metadata.clear();
+    this.#addAttributes(record.attributes, this.#rules.log, { labels, metadata });
+    addFields(record, metadata);
+    const { severityText } = record;
+    if (this.#rules.severityTextAsLabel && severityText !== "") {
+      labels.set("severity_text", severityText);
+    }
+    const { rows } = this.#stream(labels);
+    this.#addPairs(rows);
+
+    const start = this.#text.size;
+    this.#line(record.body);
+    const { time, observed } = record;
+    const lanes = isSet(time) ? time : isSet(observed) ? observed : this.#now;
+    rows.addLanes(lanes[0], lanes[1], start, this.#text.size);
+  }
+
+  take(): OtlpStream[] {
+    const text = this.#text.view();
+    return [...this.#streams.values()].map(({ rows, ...stream }) => ({
+      ...stream,
+      rows: rows.take(text),
+    }));
+  }
+
+  #addPairs(rows: RowsBuilder): void {
+    const own = this.#metadata;
+    const shared = (this.#sharedMetadata ??= new Map([
+      ...this.#resourceMetadata,
+      ...this.#scopeMetadata,
+    ]));
+    let isShadowed = false;
+    for (const name of own.keys()) {
+      const other = shared.get(name);
+      isShadowed ||= other !== undefined;
+      rows.pair(name, other ?? own.get(name)!);
+    }
+    if (!isShadowed) rows.sharedPairs(shared);
+    else for (const [name, text] of shared) if (!own.has(name)) rows.pair(name, text);
+  }
+
+  #beginHead(): void {
+    this.#sharedMetadata = undefined;
+    if (this.#heads++ === HEADS_MAX) throw tooMany("resources and scopes", HEADS_MAX);
+  }
+
+  #addAttributes(
+    attributes: OtlpMap,
+    rules: AttributeRules,
+    { labels, metadata }: { labels: Map<string, string>; metadata: Map<string, string> },
+  ): void {
+    this.values.release();
+    for (const [name, value] of attributes) {
+      const action = rules.of(name);
+      if (action === "drop") continue;
+      this.#flatten(name, value, action === "index_label" ? labels : metadata);
+    }
+  }
+
+  /** An empty value is none: another place may have one under the same name. */
+  #flatten(name: string, value: OtlpValue, into: Map<string, string>): void {
+    flattenOtlp(name, value, (key, inner) => {
+      const text = this.#print(inner);
+      if (key !== name) this.#nestedNames += key.length;
+      if (this.#nestedNames > NESTED_NAMES_MAX) {
+        throw tooMany("characters of names of nested attributes", NESTED_NAMES_MAX);
+      }
+      if (text === "") return;
+      into.set(this.#push.name(key), text);
+    });
+  }
+
+  #print(value: OtlpValue): string {
+    const text = printOtlpValue(value);
+    if (typeof value === "object") this.#printed += text.length;
+    if (this.#printed > PRINTED_MAX) throw tooMany("characters of arrays and maps", PRINTED_MAX);
+    return text;
+  }
+
+  #line(body: OtlpRecord["body"]): void {
+    if (typeof body === "object" && body !== null && "start" in body) {
+      this.#text.slice(body.bytes, body.start, body.end);
+    } else this.#text.text(this.#print(body));
+  }
+
+  #stream(own: ReadonlyMap<string, string>): Building {
+    if (own.size > 0) checkLabelSize(own);
+    const key = own.size === 0 ? "" : JSON.stringify([...own]);
+    const known = this.#byOwnLabels.get(key);
+    if (known !== undefined) return known;
+    const pairs = new Map([...this.#resourceLabels, ...own]);
+    // A stream needs a label, and Loki 3 has this one for whoever gives none.
+    if (pairs.size === 0) {
+      pairs.set(SERVICE_NAME, this.#resourceMetadata.get(SERVICE_NAME) ?? UNKNOWN_SERVICE);
+    }
+    checkLabelSize(pairs);
+    const labels = labelsOf(pairs);
+    const labelText = printLabels(labels);
+    const isNamed = this.#isNamed;
+    // Whether a service name is looked for belongs to what a stream is.
+    const place = `${isNamed} ${labelText}`;
+    let stream = this.#streams.get(place);
+    if (stream === undefined) {
+      if (this.#streams.size === STREAMS_MAX) throw tooMany("streams", STREAMS_MAX);
+      this.#labelCount.add(labelText);
+      stream = {
+        labels,
+        labelText,
+        isNamed,
+        rows: new RowsBuilder(ROWS_FIRST, this.#push),
+      };
+      this.#streams.set(place, stream);
+    }
+    this.#byOwnLabels.set(key, stream);
+    return stream;
+  }
+}
+
+function textPair(name: string, text: string): Pair[] {
+  return text === "" ? [] : [[name, text]];
+}
+
+function countPair(name: string, count: number): Pair[] {
+  return count === 0 ? [] : [[name, String(count)]];
+}

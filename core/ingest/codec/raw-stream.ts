@@ -1,0 +1,52 @@
+/** Streams as a push body has them, before their labels are read. */
+import type { Block } from "../../model/block.ts";
+import { STREAMS_MAX, tooMany } from "./rows-builder.ts";
+
+export interface RawStream {
+  /** Text of the labels as it came, `{app="x"}`. */
+  readonly labelText: string;
+  /** In the order they came. `text` is the body. */
+  readonly rows: Block;
+}
+
+/** Characters of labels in one push: a body of them alone would be a hundred times larger once it is read. */
+const LABEL_CHARS_MAX = 1 << 24;
+const STREAM_LABEL_CHARS_MAX = 1 << 21;
+
+export class LabelCount {
+  #chars = 0;
+
+  add({ length }: string): void {
+    this.#chars += length;
+    if (this.#chars > LABEL_CHARS_MAX) throw tooMany("characters of labels", LABEL_CHARS_MAX);
+    checkStreamLabels(length);
+  }
+}
+
+/** For labels that are yet to be quoted, which takes many times their size. */
+export function checkLabelSize(labels: ReadonlyMap<string, string>): void {
+  let chars = 0;
+  for (const [name, value] of labels) chars += name.length + value.length;
+  checkStreamLabels(chars);
+}
+
+function checkStreamLabels(chars: number): void {
+  if (chars > STREAM_LABEL_CHARS_MAX)
+    throw tooMany("characters of labels in one stream", STREAM_LABEL_CHARS_MAX);
+}
+
+/** The streams of one push. Throws LimitExceeded (413) on what would be too many to hold. */
+export class RawStreams {
+  readonly #streams: RawStream[] = [];
+  readonly #labels = new LabelCount();
+
+  add(stream: RawStream): void {
+    if (this.#streams.length === STREAMS_MAX) throw tooMany("streams", STREAMS_MAX);
+    this.#labels.add(stream.labelText);
+    this.#streams.push(stream);
+  }
+
+  take(): RawStream[] {
+    return this.#streams;
+  }
+}

@@ -1,0 +1,213 @@
+/**
+ * Columns that a decoder fills row by row. All streams of a push share them: each takes its part as
+ * views, so a push of a thousand streams makes no thousand buffers.
+ */
+import { grown } from "../../lib/bytes/copy.ts";
+import { utf8Size } from "../../lib/bytes/text.ts";
+import { metadataName } from "../../lib/labels/metadata-name.ts";
+import type { Block, MetadataColumn } from "../../model/block.ts";
+import { LimitExceeded } from "../../model/errors.ts";
+import { PairList } from "./pair-list.ts";
+import { setLanes, setTime } from "./set-time.ts";
+
+const ROWS_FIRST = 256;
+
+/** Lines of one push, and pairs of metadata of all its lines: a body of empty ones is small and would become large. */
+const ROWS_MAX = 1 << 22;
+const PAIRS_MAX = 1 << 22;
+/** Distinct metadata names and values, counted for each stream. */
+const SYMBOLS_MAX = 1 << 20;
+const NAME_CHARS_MAX = 1 << 18;
+/** Streams of one push, those without lines too: two bytes make one. */
+export const STREAMS_MAX = 100_000;
+
+const CACHED_NAMES_MAX = 10_000;
+
+/** What all builders of one push share. */
+export class PushMetadata {
+  pairs = 0;
+  symbols = 0;
+  readonly #names = new Map<string, string>();
+
+  /** Names are written as labels are, as Loki 3 does: no query could name them otherwise. */
+  name(text: string): string {
+    const known = this.#names.get(text);
+    if (known !== undefined) return known;
+    if (text.length > NAME_CHARS_MAX)
+      throw tooMany("characters in one metadata name", NAME_CHARS_MAX);
+    if (this.#names.size === CACHED_NAMES_MAX) this.#names.clear();
+    const name = metadataName(text);
+    this.#names.set(text, name);
+    return name;
+  }
+}
+
+export class RowsBuilder {
+  #times: BigInt64Array<ArrayBuffer>;
+  /** The same memory as `#times`: low lane, high lane. */
+  #lanes: Uint32Array<ArrayBuffer>;
+  #starts: Uint32Array;
+  #ends: Uint32Array;
+  #rows = 0;
+  #streamRow = 0;
+
+  // Metadata is rare, so its columns are made for those streams only that have some.
+  /** Of the stream that is being filled: whoever takes its rows goes through all its symbols. */
+  #symbols: string[] = [];
+  #symbolSizes: number[] = [];
+  readonly #symbolIndexes = new Map<string, number>();
+  readonly #pairs = new PairList();
+  /** By row of the stream, how many of its pairs are before that row's; up to the last row that has any. */
+  readonly #firsts: number[] = [];
+  #streamPair = 0;
+  /** What `sharedPairs` was given last, and its indexes. */
+  #shared: ReadonlyMap<string, string> | undefined;
+  #sharedSymbols: number[] = [];
+  readonly #push: PushMetadata;
+
+  constructor(rows = ROWS_FIRST, push = new PushMetadata()) {
+    this.#push = push;
+    this.#times = new BigInt64Array(rows);
+    this.#lanes = new Uint32Array(this.#times.buffer);
+    this.#starts = new Uint32Array(rows);
+    this.#ends = new Uint32Array(rows);
+  }
+
+  /** Rows of the stream that is being filled. */
+  get rows(): number {
+    return this.#rows - this.#streamRow;
+  }
+
+  /** Adds a row whose line is `text[start, end)`. `nanos` may be negative or above a second. */
+  add(seconds: number, nanos: number, start: number, end: number): void {
+    const row = this.#next(start, end);
+    setTime(this.#lanes, row, seconds, nanos);
+  }
+
+  /** Adds a row by the lanes of its unsigned nanoseconds; past the end of 63 bits it is their end. */
+  addLanes(low: number, high: number, start: number, end: number): void {
+    const row = this.#next(start, end);
+    const over = high > 0x7fffffff;
+    setLanes(this.#lanes, row, over ? 0xffffffff : low, over ? 0x7fffffff : high);
+  }
+
+  /** Gives metadata to the row that `add` will make next. To queries an empty value is none, so none is kept. */
+  pair(name: string, value: string): void {
+    if (value === "") return;
+    this.symbolPair(this.nameSymbol(name), this.symbol(value));
+  }
+
+  /** The same with the results of `nameSymbol` and `symbol`, which are valid until the stream ends. */
+  symbolPair(name: number, value: number): void {
+    this.#beginPairs(1);
+    this.#pairs.add(name, value);
+  }
+
+  /** The same for pairs that many rows in a row have, in a map that stays as it is. */
+  sharedPairs(shared: ReadonlyMap<string, string>): void {
+    if (shared !== this.#shared) {
+      this.#shared = shared;
+      this.#sharedSymbols = [];
+      for (const [name, value] of shared)
+        if (value !== "") this.#sharedSymbols.push(this.nameSymbol(name), this.symbol(value));
+    }
+    const symbols = this.#sharedSymbols;
+    this.#beginPairs(symbols.length / 2);
+    for (let at = 0; at < symbols.length; at += 2) this.#pairs.add(symbols[at]!, symbols[at + 1]!);
+  }
+
+  /** Ends a stream: its rows so far, over `text`. The next `add` begins another stream. */
+  take(text: Uint8Array): Block {
+    const [first, last] = [this.#streamRow, this.#rows];
+    const metadata = this.#takeMetadata(first, last);
+    this.#streamRow = last;
+    this.#streamPair = this.#pairs.count;
+    this.#forgetSymbols();
+    const rows = last - first;
+    const times = this.#times.subarray(first, last);
+    const starts = this.#starts.subarray(first, last);
+    const ends = this.#ends.subarray(first, last);
+    if (metadata === undefined) return { rows, times, text, starts, ends };
+    return { rows, times, text, starts, ends, metadata };
+  }
+
+  /** Forgets the rows of the stream that is being filled. */
+  drop(): void {
+    this.#rows = this.#streamRow;
+    this.#pairs.count = this.#streamPair;
+    this.#forgetSymbols();
+  }
+
+  #beginPairs(count: number): void {
+    this.#push.pairs += count;
+    if (this.#push.pairs > PAIRS_MAX) throw tooMany("pairs of metadata", PAIRS_MAX);
+    while (this.#firsts.length <= this.rows)
+      this.#firsts.push(this.#pairs.count - this.#streamPair);
+  }
+
+  #forgetSymbols(): void {
+    if (this.#firsts.length === 0) return;
+    this.#firsts.length = 0;
+    this.#shared = undefined;
+    this.#symbols = [];
+    this.#symbolSizes = [];
+    this.#symbolIndexes.clear();
+  }
+
+  #next(start: number, end: number): number {
+    const row = this.#rows;
+    if (row === ROWS_MAX) throw tooMany("lines", ROWS_MAX);
+    if (row === this.#starts.length) this.#grow();
+    this.#starts[row] = start;
+    this.#ends[row] = end;
+    this.#rows = row + 1;
+    return row;
+  }
+
+  #takeMetadata(first: number, last: number): MetadataColumn | undefined {
+    const count = this.#pairs.count - this.#streamPair;
+    if (count === 0) return undefined;
+    const firsts = new Uint32Array(last - first + 1).fill(count);
+    firsts.set(this.#firsts);
+    return {
+      symbols: this.#symbols,
+      symbolSizes: this.#symbolSizes,
+      firsts,
+      pairs: this.#pairs.from(this.#streamPair),
+    };
+  }
+
+  nameSymbol(name: string): number {
+    return this.symbol(this.#push.name(name));
+  }
+
+  symbol(text: string): number {
+    const known = this.#symbolIndexes.get(text);
+    if (known !== undefined) return known;
+    if (this.#push.symbols++ === SYMBOLS_MAX)
+      throw tooMany("distinct metadata names and values", SYMBOLS_MAX);
+    this.#symbolIndexes.set(text, this.#symbols.length);
+    this.#symbolSizes.push(utf8Size(text));
+    return this.#symbols.push(text) - 1;
+  }
+
+  /** Streams taken before keep their views of the smaller columns, which nobody writes to any more. */
+  #grow(): void {
+    const rows = this.#starts.length * 2;
+    const times = new BigInt64Array(rows);
+    times.set(this.#times);
+    this.#times = times;
+    this.#lanes = new Uint32Array(times.buffer);
+    this.#starts = grown(this.#starts, rows);
+    this.#ends = grown(this.#ends, rows);
+  }
+}
+
+/** For what a push may have so many of. */
+export function tooMany(what: string, max: number): LimitExceeded {
+  return new LimitExceeded(
+    `${what} of a push`,
+    `push has more than ${max} ${what}, send it in parts`,
+    { status: 413 },
+  );
+}

@@ -1,0 +1,72 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ProtoWriter } from "../../lib/bytes/proto.ts";
+import { utf8Size } from "../../lib/bytes/text.ts";
+import { BadRequest } from "../../model/errors.ts";
+import { Random } from "../../sim/random.ts";
+import { getRowPairs, pairsToStrings } from "../../storage/chunk/entry-equality.ts";
+import { metadataBytes } from "../../storage/chunk/metadata-bytes.ts";
+import { decodeProto } from "./decode-proto.ts";
+
+const TEXTS = [
+  "",
+  "a",
+  "b",
+  "ab",
+  "a.b",
+  "a_b",
+  "level",
+  "levem",
+  "mevel",
+  "größe",
+  "x".repeat(118),
+  "x".repeat(130),
+];
+/** An unknown field in front of a pair leaves it to the general reader. */
+const UNKNOWN_FIELD = [0x78, 0];
+
+function decode(streams: Uint8Array[][][], prefix: number[]): string[][][] | string {
+  const body = new ProtoWriter();
+  for (const entries of streams) {
+    const stream = new ProtoWriter();
+    for (const pairs of entries) {
+      const entry = new ProtoWriter().string(2, "line");
+      for (const pair of pairs) entry.bytes(3, Uint8Array.of(...prefix, ...pair));
+      stream.message(2, entry);
+    }
+    body.message(1, stream);
+  }
+  try {
+    return decodeProto(body.take()).map(({ rows: { rows, metadata } }) =>
+      Array.from({ length: rows }, (_, row) => {
+        const texts = [...pairsToStrings(getRowPairs(metadata, row))];
+        if (metadata) assert.equal(metadataBytes(metadata, row), utf8Size(texts.join("")));
+        return texts;
+      }),
+    );
+  } catch (error) {
+    if (error instanceof BadRequest) return error.message;
+    throw error;
+  }
+}
+
+test("repeated, similar and damaged pairs are read as the general reader reads them", () => {
+  const random = new Random(4);
+  const list = <T>(max: number, make: () => T) => Array.from({ length: random.int(1, max) }, make);
+  const pick = <T>(items: T[]) => items[random.int(0, items.length)]!;
+  let accepted = 0;
+  for (let round = 0; round < 400; round++) {
+    const texts = list(6, () => pick(TEXTS));
+    const pair = () => {
+      const bytes = new ProtoWriter().string(1, pick(texts)).string(2, pick(texts)).take();
+      return random.int(0, 30) > 0
+        ? bytes
+        : bytes.with(random.int(0, bytes.length), random.int(0, 256));
+    };
+    const streams = list(4, () => list(6, () => list(round % 100 === 0 ? 200 : 5, pair)));
+    const result = decode(streams, []);
+    assert.deepEqual(result, decode(streams, UNKNOWN_FIELD), `round ${round}`);
+    if (typeof result !== "string") accepted++;
+  }
+  assert.ok(accepted > 200 && accepted < 400, `${accepted} were accepted`);
+});

@@ -1,0 +1,88 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ProtoWriter } from "../../lib/bytes/proto.ts";
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import { portableCodecs } from "../../lib/compress/codecs.ts";
+import { snappyEncodeBlock } from "../../lib/compress/snappy.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import type { PushStream } from "../../model/push.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import { SILENT } from "../../ports/journal.ts";
+import { UNMETERED } from "../../ports/meter.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { SlowClock } from "../../sim/slow-clock.ts";
+import { Distributor } from "./distributor.ts";
+
+const LINE_SIZE = 100_000;
+
+/** `push` sends streams of one line each, all of one letter; `given` has the first stream of each push as the pusher got it. */
+function distributing({
+  returnsRows = false,
+  answered = Promise.resolve(),
+  clock = new SimClock(),
+}) {
+  const given: PushStream[] = [];
+  const pusher = {
+    ...(returnsRows && { returnsRows }),
+    push: (_: unknown, streams: readonly PushStream[]) => {
+      given.push(streams[0]!);
+      return answered;
+    },
+  };
+  const distributor = new Distributor({
+    ...{ pusher, clock, codecs: portableCodecs, meter: UNMETERED, journal: SILENT },
+    ...{ limits: { of: () => DEFAULT_LIMITS }, bodyBytesMax: 4 << 20 },
+  });
+  const push = (letter: string, { streams = 1, size = LINE_SIZE } = {}) => {
+    const stamp = new ProtoWriter().int64(1, clock.now() / 1_000_000_000n);
+    const entry = new ProtoWriter().message(1, stamp).string(2, letter.repeat(size));
+    const body = new ProtoWriter();
+    for (let pod = 0; pod < streams; pod++)
+      body.message(1, new ProtoWriter().string(1, `{pod="${pod}"}`).message(2, entry));
+    const bytes = snappyEncodeBlock(body.take());
+    const types = { contentType: "application/x-protobuf", contentEncoding: "" };
+    return distributor.push(SINGLE_TENANT, { bytes, ...types });
+  };
+  const letters = () =>
+    given.map(({ rows: { text, starts } }) => fromUtf8(text, starts[0]!, starts[0]! + 1)).join("");
+  return { push, letters, distributor };
+}
+
+test("the memory of a push is the next one's once it is answered, if nobody looks at its rows any more", async () => {
+  const lettersAfter = async (returnsRows: boolean) => {
+    const { push, letters } = distributing({ returnsRows });
+    await push("a");
+    await push("b");
+    return letters();
+  };
+  assert.notEqual(await lettersAfter(true), "ab");
+  // Replicas may still be on their way.
+  assert.equal(await lettersAfter(false), "ab");
+});
+
+test("a body of JSON is released once it is answered, if nobody looks at its rows any more", {
+  skip: !("transfer" in ArrayBuffer.prototype),
+}, async () => {
+  const leftAfter = async (returnsRows: boolean) => {
+    const clock = new SimClock();
+    const values = [[`${clock.now()}`, "a".repeat(LINE_SIZE)]];
+    const bytes = utf8(JSON.stringify({ streams: [{ stream: { pod: "a" }, values }] }));
+    const body = { bytes, contentType: "application/json", contentEncoding: "" };
+    await distributing({ returnsRows, clock }).distributor.push(SINGLE_TENANT, body);
+    return bytes.length;
+  };
+  assert.equal(await leftAfter(true), 0);
+  assert.ok((await leftAfter(false)) > LINE_SIZE);
+});
+
+test("large pushes are handed on as they came, none waits for another's answer, and small ones pass", async () => {
+  // Every step of work takes longer than a stretch.
+  const clock = new SlowClock(5);
+  const { promise: answered, resolve: answer } = Promise.withResolvers<void>();
+  const { push, letters } = distributing({ clock, answered });
+  const all = [push("a", { streams: 20 }), push("b"), push("c", { size: 10 })];
+  await clock.advance(1);
+  assert.equal(letters(), "cab");
+  answer();
+  await Promise.all(all);
+});

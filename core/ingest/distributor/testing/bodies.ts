@@ -1,0 +1,57 @@
+/** Bodies of pushes made by hand, valid or not, and what reads each kind. */
+
+import { ProtoWriter } from "../../../lib/bytes/proto.ts";
+import { utf8 } from "../../../lib/bytes/text.ts";
+import { atOnce, type Steps } from "../../../lib/concurrency/steps.ts";
+import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
+import { jsonSteps } from "../../codec/decode-json.ts";
+import { decodeProto } from "../../codec/decode-proto.ts";
+import { otlpJsonSteps } from "../../codec/otlp-json.ts";
+import { otlpProtoSteps } from "../../codec/otlp-proto.ts";
+import { otlpRulesOf } from "../../codec/otlp-rules.ts";
+import { OtlpStreams } from "../../codec/otlp-streams.ts";
+
+export const decodeJson = (body: Uint8Array) => atOnce(jsonSteps(body));
+const otlp = (decode: (bytes: Uint8Array, into: OtlpStreams) => Steps) => (bytes: Uint8Array) => {
+  const into = new OtlpStreams(otlpRulesOf(DEFAULT_LIMITS.otlp), 7n);
+  atOnce(decode(bytes, into));
+  return into.take();
+};
+export const DECODERS = {
+  json: decodeJson,
+  proto: decodeProto,
+  "otlp json": otlp(otlpJsonSteps),
+  "otlp proto": otlp(otlpProtoSteps),
+};
+export type Kind = keyof typeof DECODERS;
+
+/** Bytes again and again. */
+export function times(count: number, bytes: Uint8Array | string): Uint8Array {
+  const one = typeof bytes === "string" ? utf8(bytes) : bytes;
+  const all = new Uint8Array(one.length * count);
+  for (let index = 0; index < count; index++) all.set(one, index * one.length);
+  return all;
+}
+
+export function around(before: string, middle: Uint8Array | string, after: string): Uint8Array {
+  const parts = [utf8(before), typeof middle === "string" ? utf8(middle) : middle, utf8(after)];
+  const all = new Uint8Array(parts.reduce((size, { length }) => size + length, 0));
+  let at = 0;
+  for (const part of parts) {
+    all.set(part, at);
+    at += part.length;
+  }
+  return all;
+}
+
+export const message = (field: number, bytes: Uint8Array) =>
+  new ProtoWriter().bytes(field, bytes).take();
+/** A message in a message in a message … */
+export function nested(fields: readonly number[], inner: Uint8Array): Uint8Array {
+  return fields.reduceRight((bytes, field) => message(field, bytes), inner);
+}
+export const records = (record: string) =>
+  `{"resourceLogs":[{"scopeLogs":[{"logRecords":[${record}]}]}]}`;
+export const otlpRecord = (record: Uint8Array) => nested([1, 2, 2], record);
+export const attribute = (key: string, value: Uint8Array) =>
+  message(6, new ProtoWriter().string(1, key).bytes(2, value).take());

@@ -1,0 +1,60 @@
+/**
+ * Takes pushes where no process stays to hold them: each is an object of the bucket when it is answered, and becomes
+ * part of a chunk later (store-pushes.ts).
+ */
+
+import { grouped } from "../../lib/text/grouped.ts";
+import type { DeleteRequest } from "../../model/delete-request.ts";
+import type { PushStream } from "../../model/push.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import type { Clock, Random } from "../../ports/clock.ts";
+import type { Journal } from "../../ports/journal.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
+import type { Pusher } from "../../ports/pusher.ts";
+import type { FlushBarrier } from "../../storage/compactor/delete-run.ts";
+import { stampedKey, stampOf } from "../../storage/compactor/places.ts";
+import { encodePushObject, PUSHES } from "./push-object.ts";
+
+export interface InboxParts {
+  readonly objects: ObjectStore;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+export class Inbox implements Pusher {
+  readonly returnsRows = true;
+  readonly #parts: InboxParts;
+
+  constructor(parts: InboxParts) {
+    this.#parts = parts;
+  }
+
+  async push(tenant: Tenant, streams: readonly PushStream[]): Promise<void> {
+    const { objects, clock, random } = this.#parts;
+    const key = stampedKey(`${PUSHES}${tenant}/`, clock.nowMs(), random);
+    await objects.put(key, encodePushObject(streams));
+  }
+}
+
+/** Holds a delete request back while a push that its tenant made before it is not yet in a chunk. */
+export function inboxBarrier(objects: ObjectStore, journal: Journal): FlushBarrier {
+  return async (requests) => {
+    const ready: DeleteRequest[] = [];
+    for (const [tenant, own] of grouped(requests, (request) => request.tenant)) {
+      const oldest = await oldestPush(objects, `${PUSHES}${tenant}/`);
+      const stored = own.filter(({ createdMs }) => oldest === undefined || createdMs < oldest.atMs);
+      if (stored.length < own.length)
+        journal.log("warn", "delete requests wait for an earlier push", { key: oldest?.key });
+      ready.push(...stored);
+    }
+    return ready;
+  };
+}
+
+async function oldestPush(objects: ObjectStore, folder: string) {
+  for await (const { key } of objects.list(folder)) {
+    const atMs = stampOf(folder, key);
+    if (atMs !== undefined) return { key, atMs };
+  }
+  return undefined;
+}

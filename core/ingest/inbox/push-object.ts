@@ -1,0 +1,55 @@
+/**
+ * A push as an object of the bucket, where it waits to become chunks:
+ *
+ *     lokits/pushes/team-a/1795418191500-5f3a9c0e77d1b2c4
+ *
+ *     magic "LKP1" | CRC-32C of all after it | the streams as logproto.PushRequest, a snappy block
+ */
+import { crc32c } from "../../lib/bytes/crc32c.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { snappyDecodeBlock, snappyEncodeBlock } from "../../lib/compress/snappy.ts";
+import { parseLabels } from "../../lib/labels/parse-labels.ts";
+import { Corrupt } from "../../model/errors.ts";
+import type { PushStream } from "../../model/push.ts";
+import { storedTenant, type Tenant } from "../../model/tenant.ts";
+import { decodeProto } from "../codec/decode-proto.ts";
+import { encodePush } from "../codec/encode-proto.ts";
+
+export const PUSHES = "lokits/pushes/";
+
+/** `LKP1` */
+const MAGIC = 0x4c4b5031;
+const HEAD_SIZE = 8;
+/** More than a push may have. */
+const UNPACKED_MAX = 256 << 20;
+
+export function encodePushObject(streams: readonly PushStream[]): Uint8Array<ArrayBuffer> {
+  const packed = snappyEncodeBlock(encodePush(streams));
+  const out = new ByteWriter(HEAD_SIZE + packed.length);
+  out.u32(MAGIC);
+  out.u32(crc32c(packed));
+  out.raw(packed);
+  return out.take();
+}
+
+/** Throws Corrupt. */
+export function decodePushObject(bytes: Uint8Array): PushStream[] {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  if (bytes.length < HEAD_SIZE || view.getUint32(0) !== MAGIC) {
+    throw new Corrupt("it does not begin as a push that waits");
+  }
+  const packed = bytes.subarray(HEAD_SIZE);
+  if (view.getUint32(4) !== crc32c(packed))
+    throw new Corrupt("its checksum is that of other bytes");
+  return decodeProto(snappyDecodeBlock(packed, UNPACKED_MAX)).map(({ labelText, rows }) => {
+    return { labels: parseLabels(labelText), labelText, rows };
+  });
+}
+
+/** Whose push an object is; undefined for a key that is none of ours. */
+export function tenantOfPush(key: string): Tenant | undefined {
+  const [name, stamp, ...more] = key.slice(PUSHES.length).split("/");
+  return name === undefined || stamp === undefined || more.length > 0
+    ? undefined
+    : storedTenant(name);
+}

@@ -1,0 +1,34 @@
+/**
+ * What streams weigh in memory to the byte, as ingesters tell each other's askers. IngesterSource rounds as the store's
+ * index will, so that nothing changes for users when a chunk moves; Loki's queriers expect the bytes themselves.
+ * With `all` what the store's index has counts too, as long as it is in memory.
+ */
+import { msCeilOf, msOf } from "../../model/time.ts";
+import type { Select, StreamVolume } from "../../ports/log-source.ts";
+import { shareOf } from "../../storage/store/index/weigh.ts";
+import type { Ingester } from "./ingester.ts";
+
+export function exactVolume(
+  ingester: Ingester,
+  { tenant, matchers, from, through }: Select,
+  { all = false } = {},
+): StreamVolume[] {
+  const volumes: StreamVolume[] = [];
+  const [fromMs, throughMs] = [msOf(from), msOf(through)];
+  for (const stream of ingester.find(tenant)?.index.select(matchers) ?? []) {
+    let [chunks, entries, bytes] = [0, 0, 0];
+    for (const { builder, indexed } of stream.chunks) {
+      // The store counts what its index has.
+      if ((indexed && !all) || builder.rows === 0) continue;
+      const { minTime, maxTime } = builder.bounds();
+      if (maxTime < from || minTime >= through) continue;
+      const bounds = { fromMs: msOf(minTime), throughMs: msCeilOf(maxTime) };
+      const share = shareOf(bounds, fromMs, throughMs);
+      chunks++;
+      entries += Math.floor(builder.rows * share);
+      bytes += Math.floor(builder.uncompressedSize * share);
+    }
+    if (chunks > 0) volumes.push({ stream, chunks, entries, bytes });
+  }
+  return volumes;
+}

@@ -1,0 +1,95 @@
+/** The buffer of a head is used again once the queries that saw it are over. Does any of them see what came into it afterwards? */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { blockToRows, rowsToBlock } from "../../../fixtures/chunk/rows.ts";
+import { portableSearch as search } from "../../lib/bytes/search.ts";
+import { BufferLoan, takeBuffer } from "../../lib/bytes/spare.ts";
+import { portableCodecs as codecs } from "../../lib/compress/codecs.ts";
+import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import { SILENT } from "../../ports/journal.ts";
+import type { Select } from "../../ports/log-source.ts";
+import { UNMETERED } from "../../ports/meter.ts";
+import { Querier } from "../../query/engine/service.ts";
+import { EPOCH, elsewhere, SECOND } from "../../server/routes/testing/kept-lines.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { SIM_SCHEMA } from "../../sim/schema.ts";
+import { HeadBlock } from "../../storage/chunk/head.ts";
+import { SymbolTable } from "../../storage/chunk/symbols.ts";
+import { Ingester } from "./ingester.ts";
+import { DEFAULT_INGESTER } from "./settings.ts";
+import { IngesterSource } from "./source.ts";
+
+const LINE_SIZE = 10_000;
+const lineOf = (number: number) => `line ${number} `.padEnd(LINE_SIZE, "x");
+
+/** Writes over all buffers that are spare. */
+function useSpares(): void {
+  for (let size = 32 << 10; size < 400_000; size = Math.ceil(1.1 * size))
+    for (let count = 0; count < 8; count++) takeBuffer(size).fill(0);
+}
+
+/** Six lines are in the head when a query looks. Right after that their block is cut, and its buffer wanted. */
+async function asking(query: string) {
+  const clock = new SimClock(EPOCH + 600n * SECOND);
+  const limits = { of: () => DEFAULT_LIMITS };
+  const ingester = new Ingester({
+    ...{ schema: SIM_SCHEMA, limits, codecs, clock, journal: SILENT, meter: UNMETERED },
+    settings: { ...DEFAULT_INGESTER, chunkEncoding: "snappy", chunkBlockSize: 7 * LINE_SIZE },
+  });
+  ingester.accept();
+  const labels = labelsOf({ app: "a" });
+  const push = (numbers: number[]) => {
+    const rows = rowsToBlock(numbers.map((at) => [EPOCH + BigInt(at) * SECOND, lineOf(at)]));
+    return ingester.push(SINGLE_TENANT, [{ labels, labelText: printLabels(labels), rows }]);
+  };
+  await push([1, 2, 3, 4, 5, 6]);
+  let lent: Uint8Array | undefined;
+  class Overtaken extends IngesterSource {
+    override async streams(select: Select) {
+      const found = await super.streams(select);
+      const [head] = await found[0]!.spans[0]!.open();
+      lent = (await head!.read()).text;
+      await push([7, 8]);
+      useSpares();
+      return found;
+    }
+  }
+  const sources = [new Overtaken(ingester)];
+  const querier = new Querier({ sources, limits, clock, search, workers: elsewhere(clock) });
+  const [start, end] = [EPOCH, EPOCH + 60n * SECOND];
+  const request = { kind: "range", query, start, end, stepMs: 60_000, interval: 0n } as const;
+  const { result } = await querier
+    .prepare([SINGLE_TENANT], { ...request, limit: 100, direction: "forward" })
+    .run(new AbortController().signal);
+  useSpares();
+  return { result, isUsedAgain: lent!.every((byte) => byte === 0) };
+}
+
+for (const query of ['{app="a"}', '{app="a"} |= "line"']) {
+  test(`${query} has the lines of a head that is cut meanwhile`, async () => {
+    const { result, isUsedAgain } = await asking(query);
+    const lines = result.kind === "streams" && result.streams[0]!.entries.map(({ line }) => line);
+    assert.deepEqual(lines, [1, 2, 3, 4, 5, 6].map(lineOf));
+    assert.ok(isUsedAgain);
+  });
+}
+
+test("so has a count", async () => {
+  const { result, isUsedAgain } = await asking('count_over_time({app="a"} |= "line" [1m])');
+  assert.deepEqual(result.kind === "matrix" && result.series[0]!.values, [6]);
+  assert.ok(isUsedAgain);
+});
+
+test("a head that moves to a larger buffer for a line that it has already shows none of the old one", () => {
+  const head = new HeadBlock(4, new SymbolTable());
+  const rows = rowsToBlock([[1n, "x".repeat(60_000)]]);
+  head.append(rows, 0);
+  const loan = new BufferLoan();
+  head.block(loan);
+  assert.equal(head.append(rows, 0), "duplicate");
+  loan.end();
+  useSpares();
+  assert.deepEqual(blockToRows(head.block()), blockToRows(rows));
+});

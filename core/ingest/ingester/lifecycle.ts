@@ -1,0 +1,217 @@
+/**
+ * An ingester's life: replay, then flush and checkpoint on their rhythms until it is told to stop. At
+ * the end the WAL has everything that the store has not.
+ */
+import { Unavailable } from "../../model/errors.ts";
+import type { LogDisk } from "../../ports/log-disk.ts";
+import type { ChunkSink } from "../../storage/store/sink.ts";
+import { replay } from "../../storage/wal/replay.ts";
+import { WalWriter } from "../../storage/wal/writer.ts";
+import { checkpoint } from "./checkpoints.ts";
+import { Flusher, type FlushProgress } from "./flush.ts";
+import type { Ingester } from "./ingester.ts";
+import { meterReplay } from "./meters.ts";
+import { Recovery } from "./recover.ts";
+import { type UnindexedChunk, unindexedChunks } from "./unindexed-chunks.ts";
+import { LOOK_MS, WalRoom } from "./wal-room.ts";
+
+export type IngesterPhase =
+  | { readonly name: "new" | "running" | "stopping" | "stopped" }
+  | { readonly name: "replaying"; readonly done: number; readonly total: number };
+
+export class IngesterLife {
+  readonly flusher: Flusher;
+  /** Resolves when memory has all that an earlier process left in the log. */
+  readonly replayed: Promise<void>;
+  #setReplayed!: () => void;
+  readonly #ingester: Ingester;
+  readonly #disk: LogDisk | undefined;
+  readonly #stop = new AbortController();
+  #wal: WalWriter | undefined;
+  #room: WalRoom | undefined;
+  #loops: Promise<unknown> = Promise.resolve();
+  #phase: IngesterPhase = { name: "new" };
+  #stopped: Promise<void> | undefined;
+  /** One checkpoint at a time. */
+  #checkpointing: Promise<void> = Promise.resolve();
+
+  /** Without a disk there is no WAL: what is in memory goes with the process unless it is flushed. */
+  constructor(ingester: Ingester, sink: ChunkSink, disk: LogDisk | undefined) {
+    this.#ingester = ingester;
+    this.#disk = disk;
+    this.replayed = new Promise((resolve) => {
+      this.#setReplayed = resolve;
+    });
+    this.flusher = new Flusher(ingester, sink, () => this.#forgetIndexed());
+    ingester.refuse("Ingester is starting: the WAL is being replayed");
+  }
+
+  get phase(): IngesterPhase {
+    return this.#phase;
+  }
+
+  /** Replays what an earlier process left. When it resolves, pushes may come. */
+  async start(): Promise<void> {
+    if (this.#disk !== undefined) {
+      await this.#replay(this.#disk);
+      const { clock, journal, meter, settings } = this.#ingester.parts;
+      const { sync } = settings.wal;
+      const full = () => void this.#room?.make();
+      this.#wal = await WalWriter.open(this.#disk, { sync, clock, journal, meter, full });
+      this.#ingester.useWal(this.#wal);
+      this.#room = new WalRoom({
+        ingester: this.#ingester,
+        flusher: this.flusher,
+        disk: this.#disk,
+        wal: this.#wal,
+        checkpoint: () => this.#checkpoint(),
+      });
+    }
+    const { signal } = this.#stop;
+    // What fails is told to the journal, and stays for the next sweep.
+    this.#ingester.whenFull(() => void this.flusher.sweep({ signal }).catch(() => {}));
+    this.#ingester.accept();
+    this.#setReplayed();
+    this.#phase = { name: "running" };
+    const { flushCheckPeriodMs, wal } = this.#ingester.parts.settings;
+    this.#loops = Promise.all([
+      this.#every(flushCheckPeriodMs, () => this.flusher.sweep({ signal: this.#stop.signal })),
+      this.#every(wal.checkpointDurationMs, () => this.#checkpoint()),
+      this.#every(LOOK_MS, async () => this.#room?.look()),
+    ]);
+  }
+
+  /** Stores all that is in memory. Of what takes longer than `waitMs` it says how far it is, and goes on. */
+  async flush(waitMs: number): Promise<FlushProgress | "done"> {
+    const done = new AbortController();
+    const flushed = this.flusher.flush().finally(() => done.abort());
+    // Who has his answer by then hears of a failure from the journal.
+    flushed.catch(() => {});
+    await this.#ingester.parts.clock.sleep(waitMs, done.signal);
+    if (!done.signal.aborted) return this.flusher.progress;
+    await flushed;
+    return "done";
+  }
+
+  /**
+   * Stores and indexes the selected chunks, and takes them out of the WAL so that no replay brings them back.
+   * Rejects unless all of that is done.
+   */
+  async flushSelected(isSelected: (chunk: UnindexedChunk) => boolean): Promise<void> {
+    const phase = this.#phase.name;
+    const selected = [...unindexedChunks(this.#ingester)].filter(isSelected);
+    if (phase === "stopped" && selected.length === 0) return;
+    if (phase !== "running") throw new Unavailable(`the ingester is ${phase}`);
+    for (const { stream, chunk } of selected) {
+      chunk.closed = true;
+      stream.forgetLastLine();
+    }
+    if (selected.length > 0) {
+      await this.flusher.sweep({ signal: this.#stop.signal });
+      await this.flusher.uploadIndex();
+    }
+    const left = selected.filter(({ chunk }) => !chunk.indexed).length;
+    if (left > 0) throw new Unavailable(`${left} chunks could not be flushed`);
+    this.#stop.signal.throwIfAborted();
+    // Also with nothing selected: chunks indexed since the last checkpoint are still in the WAL.
+    await this.#checkpoint();
+  }
+
+  /** Takes no more pushes; with `flush` everything goes to the store first. May be called more than once. */
+  stop(options: { flush: boolean }): Promise<void> {
+    this.#stopped ??= this.#shutDown(options);
+    return this.#stopped;
+  }
+
+  async #shutDown({ flush }: { flush: boolean }): Promise<void> {
+    this.#phase = { name: "stopping" };
+    this.#ingester.refuse("Ingester is shutting down");
+    this.#stop.abort();
+    await this.#loops;
+    try {
+      if (flush || this.#wal === undefined) {
+        await this.flusher.sweep({ force: true });
+        await this.#checkpoint();
+      } else if (await this.flusher.uploadIndex()) {
+        await this.#forgetIndexed();
+      }
+    } finally {
+      await this.#room?.idle;
+      await this.#checkpointing;
+      await this.#wal?.close();
+      this.#phase = { name: "stopped" };
+    }
+  }
+
+  async #replay(disk: LogDisk): Promise<void> {
+    const { journal, meter, clock } = this.#ingester.parts;
+    const startMs = clock.ticksMs();
+    meter.gauge("loki_ingester_wal_replay_active", 1);
+    this.#phase = { name: "replaying", done: 0, total: 0 };
+    const recovery = new Recovery(this.#ingester, this.flusher);
+    const report = await replay(disk, (record) => recovery.visit(record), {
+      onDamage: ({ segment, offset, kind, what }) =>
+        journal.log("warn", "damage in the WAL", { segment, offset, kind, what }),
+      onProgress: (done, total) => {
+        this.#phase = { name: "replaying", done, total };
+      },
+    });
+    const { corrupt, torn, holes, segments, records, bytes } = report;
+    const tookMs = clock.ticksMs() - startMs;
+    meterReplay(meter, this.#ingester, { ...recovery.done(), bytes, corrupt, tookMs });
+    if (report.records === 0 && report.damage.length === 0) return;
+    journal.log("info", "WAL replayed", {
+      segments,
+      records,
+      ...recovery.done(),
+      corrupt,
+      torn,
+      holes,
+    });
+  }
+
+  /**
+   * Takes what the store's index has by now out of the WAL: a replay would bring it back into memory,
+   * where it counts a second time and is stored a second time.
+   */
+  async #forgetIndexed(): Promise<void> {
+    const { journal } = this.#ingester.parts;
+    await this.#checkpoint().catch((error) =>
+      journal.log("warn", "checkpoint failed, the next one makes up for it", { err: error }),
+    );
+  }
+
+  #checkpoint(): Promise<void> {
+    const next = this.#checkpointing.then(() => this.#writeCheckpoint());
+    this.#checkpointing = next.catch(() => {});
+    return next;
+  }
+
+  async #writeCheckpoint(): Promise<void> {
+    if (this.#wal === undefined || this.#disk === undefined) return;
+    const { meter, clock } = this.#ingester.parts;
+    const startMs = clock.ticksMs();
+    meter.count("loki_ingester_checkpoint_creations_total", 1);
+    try {
+      await checkpoint(this.#ingester, this.#wal, this.#disk);
+    } catch (error) {
+      meter.count("loki_ingester_checkpoint_creations_failed_total", 1);
+      throw error;
+    }
+    const seconds = (clock.ticksMs() - startMs) / 1000;
+    meter.observe("loki_ingester_checkpoint_duration_seconds", seconds);
+  }
+
+  async #every(ms: number, work: () => Promise<void>): Promise<void> {
+    const { clock, journal } = this.#ingester.parts;
+    const { signal } = this.#stop;
+    while (!signal.aborted) {
+      await clock.sleep(ms, signal);
+      if (signal.aborted) return;
+      // A disk or store that fails now may be back at the next turn; nothing is let go of until then.
+      await work().catch((error) =>
+        journal.log("error", "ingester task failed", { err: String(error) }),
+      );
+    }
+  }
+}

@@ -1,0 +1,85 @@
+/** Lines of a stream that lie years apart: each is found after a flush, and the index stays small. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Served, START } from "../../../fixtures/http/served.ts";
+import { msOf } from "../../model/time.ts";
+
+test("a clock that is set late costs a few index tables, and no line", async () => {
+  const served = await new Served({
+    limits: { rejectOldSamples: false, maxQueryLengthMs: 0 },
+  }).start();
+  const startS = msOf(START) / 1000;
+  const year = 365 * 86_400;
+  // At once, and one by one; a day before 1970 too.
+  const far = [-startS - 86_400, -startS + 5, -20 * year, -3 * year, 0];
+  const lines = far.map((second): [number, string] => [second, `at ${second}`]);
+  await served.push({ app: "a" }, lines);
+  for (const line of lines) await served.push({ app: "b" }, [line]);
+  await served.push({ app: "c" }, [
+    [-86_400, "yesterday"],
+    [0, "today"],
+  ]);
+  const ask = async () => {
+    const range = { start: String(-2n * 86_400_000_000_000n), limit: "100" };
+    const answer = await served.get("query_range", { query: '{app=~".+"}', ...range });
+    const { data } = (await answer.json()) as { data: { result: { values: string[][] }[] } };
+    return data.result.flatMap(({ values }) => values.map(([, line]) => line!)).sort();
+  };
+  const wanted = [...lines, ...lines]
+    .map(([, line]) => line)
+    .concat("yesterday", "today")
+    .sort();
+  assert.deepEqual(await ask(), wanted);
+  await served.restart();
+  assert.deepEqual(await ask(), wanted);
+  await served.flush();
+  assert.deepEqual(await ask(), wanted);
+  const tables = new Set<string>();
+  let chunks = 0;
+  for await (const { key } of served.objects.list("")) {
+    if (key.startsWith("index/")) tables.add(key.split("/")[1]!);
+    else chunks++;
+  }
+  // A day between two lines is no reason for another chunk.
+  assert.deepEqual([tables.size, chunks], [6, 9]);
+});
+
+test("late lines fill chunks of their day, and a repeated push doubles none", async () => {
+  const served = await new Served({
+    limits: { rejectOldSamples: false, maxQueryLengthMs: 0 },
+    ingester: { acceptLateLines: true },
+  }).start();
+  const lines = Array.from({ length: 600 }, (_, index): [number, string] => [
+    -(index % 3) * 40 * 86_400 - ((index * 137) % 600),
+    `line ${index}`,
+  ]);
+  const expected = lines.toSorted(([a], [b]) => b - a).map(([, line]) => line);
+  const assertFound = async () => {
+    for (const limit of [250, 1000]) {
+      const response = await served.get("query_range", {
+        query: '{app="a"}',
+        start: "1",
+        limit: String(limit),
+      });
+      const { data } = (await response.json()) as { data: { result: { values: string[][] }[] } };
+      assert.deepEqual(
+        data.result[0]!.values.map(([, line]) => line),
+        expected.slice(0, limit),
+      );
+    }
+  };
+  await served.push({ app: "a" }, lines.slice(0, 400));
+  await served.restart();
+  await served.push({ app: "a" }, lines.slice(300));
+  await assertFound();
+  await served.flush();
+  await assertFound();
+  const tables = new Set<string>();
+  let chunks = 0;
+  for await (const { key } of served.objects.list("")) {
+    if (key.startsWith("index/")) tables.add(key.split("/")[1]!);
+    else chunks++;
+  }
+  assert.equal(tables.size, 3);
+  assert.ok(chunks < 20, `${chunks} chunks`);
+});

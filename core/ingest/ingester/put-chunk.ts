@@ -1,0 +1,52 @@
+/** A chunk of memory becomes an object in the store, with turns for others on the way. */
+import { crc32c } from "../../lib/bytes/crc32c.ts";
+import { release } from "../../lib/bytes/release.ts";
+import { Pacer } from "../../lib/concurrency/pacer.ts";
+import type { ChunkRef } from "../../model/chunk-ref.ts";
+import { msCeilOf, msOf } from "../../model/time.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { encodeObject } from "../../storage/chunk/object.ts";
+import { kbOf } from "../../storage/store/index/weigh.ts";
+import type { ChunkSink } from "../../storage/store/sink.ts";
+import type { DueStream } from "./due.ts";
+import type { MemChunk } from "./stream.ts";
+
+export interface ChunkOfStream extends DueStream {
+  readonly chunk: MemChunk;
+}
+
+export interface PutChunk {
+  readonly ref: ChunkRef;
+  readonly bytes: number;
+  readonly encodeMs: number;
+}
+
+export async function putChunk(
+  { instance, stream, chunk }: ChunkOfStream,
+  sink: ChunkSink,
+  clock: Clock,
+): Promise<PutChunk> {
+  const { tenant } = instance;
+  const { fingerprint, labels } = stream;
+  const { builder } = chunk;
+  const startMs = clock.ticksMs();
+  const pacer = new Pacer(clock, undefined, "ingest");
+  const inner = await builder.close(() => pacer.step());
+  await pacer.step();
+  const { minTime, maxTime } = builder.bounds();
+  const [fromMs, throughMs] = [msOf(minTime), msCeilOf(maxTime)];
+  const object = encodeObject({ tenant, fingerprint, fromMs, throughMs, labels, chunk: inner });
+  release(inner);
+  const ref: ChunkRef = {
+    fromMs,
+    throughMs,
+    checksum: crc32c(object),
+    kb: kbOf(builder.uncompressedSize),
+    entries: builder.rows,
+  };
+  const encodeMs = clock.ticksMs() - startMs;
+  await sink.put({ tenant, labels, fingerprint, ref, object });
+  const bytes = object.length;
+  release(object);
+  return { ref, bytes, encodeMs };
+}

@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import type { LogSource } from "../../ports/log-source.ts";
+import { settle } from "../../sim/clock.ts";
+import { ReplayedSource } from "./replayed-source.ts";
+
+const SELECT = { tenant: SINGLE_TENANT, matchers: [], from: 0n, through: 1n };
+
+test("a query waits for the replay, and no longer than whoever asks", async () => {
+  let resolve!: () => void;
+  const replayed = new Promise<void>((done) => (resolve = done));
+  const inner = { labelNames: async () => ["app"] } as Partial<LogSource> as LogSource;
+  const source = new ReplayedSource(inner, replayed);
+  const [patient, impatient] = [new AbortController(), new AbortController()];
+  const answers: string[] = [];
+  const ask = (name: string, signal: AbortSignal) =>
+    source.labelNames({ ...SELECT, signal }).then(
+      (names) => answers.push(`${name}: ${names}`),
+      (error) => answers.push(`${name}: ${error.message}`),
+    );
+  void ask("patient", patient.signal);
+  void ask("impatient", impatient.signal);
+  await settle();
+  assert.deepEqual(answers, []);
+  impatient.abort(new Error("enough"));
+  await settle();
+  assert.deepEqual(answers, ["impatient: enough"]);
+  resolve();
+  await settle();
+  assert.deepEqual(answers, ["impatient: enough", "patient: app"]);
+});

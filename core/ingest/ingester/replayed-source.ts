@@ -1,0 +1,50 @@
+/** What is in memory, once the log of an earlier process has been replayed: before, answers would lack lines without a word. */
+import type { StreamId } from "../../model/block.ts";
+import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
+
+export class ReplayedSource implements LogSource {
+  readonly #source: LogSource;
+  readonly #replayed: Promise<void>;
+
+  constructor(source: LogSource, replayed: Promise<void>) {
+    this.#source = source;
+    this.#replayed = replayed;
+  }
+
+  async streams(select: Select): Promise<StreamSpans[]> {
+    await this.#ready(select);
+    return await this.#source.streams(select);
+  }
+
+  async labelNames(select: Select): Promise<string[]> {
+    await this.#ready(select);
+    return await this.#source.labelNames(select);
+  }
+
+  async labelValues(select: Select, name: string): Promise<string[]> {
+    await this.#ready(select);
+    return await this.#source.labelValues(select, name);
+  }
+
+  async series(select: Select): Promise<StreamId[]> {
+    await this.#ready(select);
+    return await this.#source.series(select);
+  }
+
+  async volume(select: Select): Promise<StreamVolume[]> {
+    await this.#ready(select);
+    return await this.#source.volume(select);
+  }
+
+  /** Whoever asks waits, and no longer than they want to. */
+  async #ready({ signal }: Select): Promise<void> {
+    if (signal === undefined) return await this.#replayed;
+    signal.throwIfAborted();
+    await new Promise<void>((resolve, reject) => {
+      const stop = () => reject(signal.reason);
+      signal.addEventListener("abort", stop, { once: true });
+      const done = () => signal.removeEventListener("abort", stop);
+      void this.#replayed.then(resolve, reject).finally(done);
+    });
+  }
+}

@@ -1,0 +1,122 @@
+/** When stored chunks leave memory, and that nobody who still reads their blocks sees what comes into the buffers afterwards. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { blockToRows, rowsToBlock } from "../../../fixtures/chunk/rows.ts";
+import { portableSearch as search } from "../../lib/bytes/search.ts";
+import { releaseUnwanted, takeSharedCopy } from "../../lib/bytes/spare.ts";
+import { portableCodecs as codecs } from "../../lib/compress/codecs.ts";
+import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import { SINGLE_TENANT as tenant } from "../../model/tenant.ts";
+import type { Codecs } from "../../ports/codecs.ts";
+import { SILENT } from "../../ports/journal.ts";
+import type { Select } from "../../ports/log-source.ts";
+import { UNMETERED } from "../../ports/meter.ts";
+import { Querier } from "../../query/engine/service.ts";
+import { EPOCH, elsewhere, SECOND } from "../../server/routes/testing/kept-lines.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { Random } from "../../sim/random.ts";
+import { SIM_SCHEMA } from "../../sim/schema.ts";
+import { MemoryObjectStore } from "../../sim/store.ts";
+import { Bucket } from "../../storage/store/bucket.ts";
+import { Flusher } from "./flush.ts";
+import { Ingester } from "./ingester.ts";
+import { DEFAULT_INGESTER } from "./settings.ts";
+import { IngesterSource } from "./source.ts";
+
+const random = new Random(14);
+/** Four blocks of three lines, which do not compress. */
+const LINES = Array.from({ length: 12 }, (_, at) =>
+  Array.from({ length: 1000 }, () => random.int(1e9, 2e9)).reduce((a, b) => a + b, `line ${at} `),
+);
+const COUNT = 'sum(count_over_time({app="a"}[1m]))';
+const [START, END] = [EPOCH, EPOCH + 60n * SECOND];
+const IDLE_MS = 1000;
+
+async function given() {
+  // The second call drops the spare buffers of earlier tests.
+  releaseUnwanted();
+  releaseUnwanted();
+  const clock = new SimClock(EPOCH + 600n * SECOND);
+  const limits = { of: () => DEFAULT_LIMITS };
+  const parts = { schema: SIM_SCHEMA, limits, codecs, clock, journal: SILENT };
+  const packed: Uint8Array[] = [];
+  const compress: Codecs["compress"] = async (encoding, bytes) => {
+    const copy = takeSharedCopy(await codecs.compress(encoding, bytes));
+    if (copy.length > 10_000) packed.push(copy);
+    return copy;
+  };
+  const settings = {
+    ...{ ...DEFAULT_INGESTER, chunkEncoding: "snappy" as const, chunkBlockSize: 25_000 },
+    ...{ chunkIdlePeriodMs: IDLE_MS, indexUploadBytes: 1 },
+  };
+  const meter = UNMETERED;
+  const ingester = new Ingester({ ...parts, codecs: { ...codecs, compress }, settings, meter });
+  const bucket = new Bucket({
+    ...{ ...parts, objects: new MemoryObjectStore(), form: "plain", indexPrefix: "index/" },
+    uploader: "a",
+  });
+  const labels = labelsOf({ app: "a" });
+  const rows = rowsToBlock(LINES.map((line, at) => [EPOCH + BigInt(at + 1) * SECOND, line]));
+  await ingester.push(tenant, [{ labels, labelText: printLabels(labels), rows }]);
+  const chunks = () => [...ingester.find(tenant)!.streams()].flatMap((stream) => stream.chunks);
+  await chunks()[0]!.builder.settle();
+  const flusher = new Flusher(ingester, bucket);
+  /** As the next blocks would; gives how many of this chunk's it has written over. */
+  const useSpares = () => {
+    for (const { length } of [...packed, ...packed]) takeSharedCopy(new Uint8Array(length));
+    return packed.filter((bytes) => bytes.subarray(0, 10_000).every((byte) => byte === 0)).length;
+  };
+  const ask = async (query: string, sources = [new IngesterSource(ingester), bucket.source]) => {
+    const querier = new Querier({ sources, limits, clock, search, workers: elsewhere(clock) });
+    const request = { kind: "range", query, start: START, end: END, stepMs: 60_000 } as const;
+    const { result } = await querier
+      .prepare([tenant], { ...request, interval: 0n, limit: 100, direction: "forward" })
+      .run(new AbortController().signal);
+    if (result.kind === "matrix") return result.series[0]!.values;
+    return result.kind === "streams" && result.streams[0]!.entries.map(({ line }) => line);
+  };
+  /** Gives how many chunks memory has afterwards. */
+  const sweep = async (force = false) => {
+    await clock.advance(2 * IDLE_MS);
+    await flusher.sweep({ force });
+    return chunks().length;
+  };
+  return { ingester, useSpares, ask, sweep };
+}
+
+for (const [query, answer] of [
+  ['{app="a"}', LINES],
+  ['{app="a"} |= "line"', LINES],
+  [COUNT, [LINES.length]],
+] as const) {
+  test(`${query} has the lines of a chunk that leaves memory meanwhile`, async () => {
+    const { ingester, useSpares, ask, sweep } = await given();
+    class Overtaken extends IngesterSource {
+      override async streams(select: Select) {
+        const found = await super.streams(select);
+        assert.equal(await sweep(true), 0);
+        // The query has the last block as a head.
+        assert.equal(useSpares(), 1);
+        return found;
+      }
+    }
+    assert.deepEqual(await ask(query, [new Overtaken(ingester)]), answer);
+    assert.equal(useSpares(), 4);
+  });
+}
+
+test("a reader without a loan has the blocks for good", async () => {
+  const { ingester, useSpares, sweep } = await given();
+  const select = { tenant, matchers: [], from: START, through: END };
+  const [found] = await new IngesterSource(ingester).streams(select);
+  await sweep(true);
+  assert.equal(useSpares(), 1);
+  const lines = [];
+  for (const handle of await found!.spans[0]!.open())
+    lines.push(...blockToRows(await handle.read()));
+  assert.deepEqual(
+    lines.map(([, line]) => line),
+    LINES,
+  );
+});

@@ -1,0 +1,39 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { rowsToBlock } from "../../../fixtures/chunk/rows.ts";
+import { fingerprint } from "../../lib/labels/fingerprint.ts";
+import { labelsOf } from "../../lib/labels/labels.ts";
+import type { Block } from "../../model/block.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import { Tailers } from "./tailers.ts";
+
+test("every line is handed out, named as dropped, or counted", () => {
+  const tailers = new Tailers();
+  const tailer = tailers.follow(SINGLE_TENANT, []);
+  const labels = labelsOf({ app: "a" });
+  const stream = { labels, fingerprint: fingerprint(labels) };
+  const offer = (count: number, line: string) => {
+    const rows = rowsToBlock(Array.from({ length: count }, (_, at) => [BigInt(at), line]));
+    tailers.offer(SINGLE_TENANT, stream, rows, undefined);
+  };
+  offer(9, "x".repeat(900_000));
+  for (let push = 0; push < 7; push++) offer(10_000, "x".repeat(900));
+  const { rows, dropped, droppedMore } = tailer.take();
+  const taken = rows.reduce((sum, { block }) => sum + block.rows, 0);
+  assert.deepEqual([taken, dropped.length, droppedMore], [9, 50_000, 20_000]);
+  assert.deepEqual(tailer.take(), { rows: [], dropped: [], droppedMore: 0 });
+});
+
+test("what waits for a slow follower is bounded also where lines are empty", () => {
+  const labels = labelsOf({ app: "a" });
+  const stream = { labels, fingerprint: fingerprint(labels) };
+  const waiting = (rows: Block, pushes: number) => {
+    const tailers = new Tailers();
+    const tailer = tailers.follow(SINGLE_TENANT, []);
+    for (let push = 0; push < pushes; push++) tailers.offer(SINGLE_TENANT, stream, rows, undefined);
+    return tailer.take().rows.length;
+  };
+  const empty = rowsToBlock(Array.from({ length: 100_000 }, (_, at) => [BigInt(at), ""]));
+  assert.equal(waiting(empty, 7), 5);
+  assert.equal(waiting(rowsToBlock([[1n, "", [["dump", "x".repeat(1 << 20)]]]]), 20), 7);
+});

@@ -1,0 +1,128 @@
+/**
+ * CRC-32 Castagnoli, as every checksum of Loki's formats is. Sixteen bytes a turn from sixteen tables
+ * of 256 (slicing). The loop is there twice: as a WebAssembly kernel for what is long, at about
+ * twice the speed, and as plain code for what is short and for runtimes that compile no WebAssembly.
+ */
+
+import { startKernel } from "./kernel.ts";
+import { CRC32C_WASM, FOLD_REACH } from "./kernels.gen.ts";
+
+const POLYNOMIAL = 0x82f63b78;
+const TABLES = makeTables(16);
+
+/** Below this, copying into the kernel costs more than the kernel saves. */
+const KERNEL_SIZE_MIN = 256;
+/** From this size on bytes are folded first (scripts/generate/wasm/crc32c-fold.ts). */
+const FOLD_SIZE_MIN = 3 * FOLD_REACH;
+
+/** CRC-32C of bytes[start, end). `seed` is the CRC of what came before, 0 for nothing. */
+export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {
+  if (end - start < KERNEL_SIZE_MIN) return crc32cPlain(bytes, start, end, seed);
+  if (kernel === undefined) kernel = startCrc() ?? null;
+  if (kernel === null) return crc32cPlain(bytes, start, end, seed);
+  let crc = seed;
+  for (let at = start; at < end; at += WINDOW_SIZE) {
+    const piece = bytes.subarray(at, Math.min(end, at + WINDOW_SIZE));
+    kernel.memory.set(piece, WINDOW);
+    const sum = piece.length < FOLD_SIZE_MIN ? kernel.crc32c : kernel.fold;
+    crc = sum(WINDOW, WINDOW + piece.length, crc);
+  }
+  return crc >>> 0;
+}
+
+/** The same without the kernel. */
+export function crc32cPlain(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {
+  let crc = ~seed;
+  let at = start;
+  const [t0, t1, t2, t3, t4, t5, t6, t7, t8, t9, ta, tb, tc, td, te, tf] =
+    TABLES as unknown as Tables16;
+  for (const last = end - 15; at < last; at += 16) {
+    crc =
+      tf[(bytes[at]! ^ crc) & 255]! ^
+      te[(bytes[at + 1]! ^ (crc >>> 8)) & 255]! ^
+      td[(bytes[at + 2]! ^ (crc >>> 16)) & 255]! ^
+      tc[bytes[at + 3]! ^ (crc >>> 24)]! ^
+      tb[bytes[at + 4]!]! ^
+      ta[bytes[at + 5]!]! ^
+      t9[bytes[at + 6]!]! ^
+      t8[bytes[at + 7]!]! ^
+      t7[bytes[at + 8]!]! ^
+      t6[bytes[at + 9]!]! ^
+      t5[bytes[at + 10]!]! ^
+      t4[bytes[at + 11]!]! ^
+      t3[bytes[at + 12]!]! ^
+      t2[bytes[at + 13]!]! ^
+      t1[bytes[at + 14]!]! ^
+      t0[bytes[at + 15]!]!;
+  }
+  while (at < end) crc = t0[(crc ^ bytes[at++]!) & 255]! ^ (crc >>> 8);
+  return ~crc >>> 0;
+}
+
+/** Bytes that the tables of the kernel function take at the start of its module's memory. */
+export const CRC32C_TABLES_SIZE = 16 * 1024;
+
+/** Puts the tables where the kernel looks for them. */
+export function installCrc32cTables(memory: Uint8Array): void {
+  const words = new Int32Array(memory.buffer, memory.byteOffset, CRC32C_TABLES_SIZE / 4);
+  TABLES.forEach((table, index) => {
+    words.set(table, index * 256);
+  });
+}
+
+interface CrcKernel {
+  readonly memory: Uint8Array;
+  readonly crc32c: (at: number, end: number, crc: number) => number;
+  readonly fold: CrcKernel["crc32c"];
+}
+
+/** Behind the zeros that folding reads. */
+const WINDOW = CRC32C_TABLES_SIZE + 64 * Math.ceil(FOLD_REACH / 64);
+const WINDOW_SIZE = 65_536 - WINDOW;
+
+/** Undefined before the first use, null where there is no WebAssembly. */
+let kernel: CrcKernel | null | undefined;
+
+function startCrc(): CrcKernel | undefined {
+  const started = startKernel(CRC32C_WASM);
+  if (started === undefined) return undefined;
+  const memory = new Uint8Array((started["memory"] as WebAssembly.Memory).buffer);
+  installCrc32cTables(memory);
+  return { ...(started as Omit<CrcKernel, "memory">), memory };
+}
+
+type Table = Int32Array;
+type Tables16 = readonly [
+  Table,
+  Table,
+  Table,
+  Table,
+  Table,
+  Table,
+  Table,
+  Table,
+  Table,
+  Table,
+  Table,
+  Table,
+  Table,
+  Table,
+  Table,
+  Table,
+];
+
+function makeTables(count: number): Table[] {
+  const tables = Array.from({ length: count }, () => new Int32Array(256));
+  for (let index = 0; index < 256; index++) {
+    let crc = index;
+    for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ POLYNOMIAL : crc >>> 1;
+    tables[0]![index] = crc;
+  }
+  for (let table = 1; table < count; table++) {
+    for (let index = 0; index < 256; index++) {
+      const before = tables[table - 1]![index]!;
+      tables[table]![index] = tables[0]![before & 255]! ^ (before >>> 8);
+    }
+  }
+  return tables;
+}

@@ -1,0 +1,197 @@
+/**
+ * The in-process cache: named LRU regions under one byte budget. Each region also has a limit of its
+ * own, so that a scan over chunks cannot evict the index.
+ */
+import { LRUCache } from "lru-cache";
+import type { Meter } from "../../ports/meter.ts";
+import { unlessAborted } from "../concurrency/unless-aborted.ts";
+
+export interface RegionOptions {
+  readonly maxBytes: number;
+  /** Keeps the newest entry even if it exceeds the limit, for values that every query needs. */
+  readonly keepsOversized?: boolean;
+}
+
+/** Totals of all regions with one name. Events are counted since the last report. */
+interface Usage {
+  bytes: number;
+  hits: number;
+  misses: number;
+  evictions: number;
+}
+
+interface Budget {
+  readonly maxBytes: number;
+  bytes: number;
+  /** Only regions with entries, so that an unused region can be garbage collected. */
+  readonly regions: Set<CacheRegion<unknown>>;
+}
+
+export class MemoryCache {
+  readonly #budget: Budget;
+  readonly #usage = new Map<string, Usage>();
+
+  /** Without a budget only the limits of the regions apply. */
+  constructor(maxBytes = Number.POSITIVE_INFINITY) {
+    this.#budget = { maxBytes, bytes: 0, regions: new Set() };
+  }
+
+  /** A new, empty key space. Regions of the same name share their metrics. */
+  region<T>(name: string, options: RegionOptions): CacheRegion<T> {
+    const usage = this.#usage.get(name) ?? { bytes: 0, hits: 0, misses: 0, evictions: 0 };
+    this.#usage.set(name, usage);
+    return new CacheRegion(this.#budget, usage, options);
+  }
+
+  /** Call before metrics are printed: lookups are too frequent to go through the meter. */
+  report(meter: Meter): void {
+    const { maxBytes } = this.#budget;
+    if (Number.isFinite(maxBytes)) meter.gauge("lokits_cache_budget_bytes", maxBytes);
+    for (const [region, usage] of this.#usage) {
+      meter.gauge("lokits_cache_bytes", usage.bytes, { region });
+      meter.count("lokits_cache_hits_total", usage.hits, { region });
+      meter.count("lokits_cache_misses_total", usage.misses, { region });
+      meter.count("lokits_cache_evictions_total", usage.evictions, { region });
+      usage.hits = usage.misses = usage.evictions = 0;
+    }
+  }
+}
+
+export interface Sized<T> {
+  readonly value: T;
+  readonly bytes: number;
+}
+
+interface Load<T> {
+  readonly result: Promise<Sized<T> | undefined>;
+  readonly signal: AbortSignal | undefined;
+}
+
+export class CacheRegion<T> {
+  readonly maxBytes: number;
+  readonly #budget: Budget;
+  readonly #usage: Usage;
+  readonly #keepsOversized: boolean;
+  readonly #loads = new Map<string, Load<T>>();
+  /** Unbounded, because eviction depends on the other regions too. */
+  readonly #entries = new LRUCache<string, Sized<unknown>>({ maxSize: Number.MAX_SAFE_INTEGER });
+  #bytes = 0;
+
+  constructor(budget: Budget, usage: Usage, options: RegionOptions) {
+    this.#budget = budget;
+    this.#usage = usage;
+    this.maxBytes = Math.min(options.maxBytes, budget.maxBytes);
+    this.#keepsOversized = options.keepsOversized ?? false;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  get(key: string): T | undefined {
+    const entry = this.#entries.get(key);
+    if (entry === undefined) this.#usage.misses++;
+    else this.#usage.hits++;
+    return entry?.value as T | undefined;
+  }
+
+  /** Affects neither the eviction order nor the metrics. */
+  peek(key: string): T | undefined {
+    return this.#entries.peek(key)?.value as T | undefined;
+  }
+
+  /** Includes the keys that are being loaded. */
+  keys(): string[] {
+    return [...new Set([...this.#entries.keys(), ...this.#loads.keys()])];
+  }
+
+  /** Also updates the size of a value that has grown. */
+  set(key: string, value: T, bytes: number): void {
+    this.delete(key);
+    if (bytes > this.maxBytes && !this.#keepsOversized) return;
+    while (this.#bytes > 0 && this.#bytes + bytes > this.maxBytes) this.#evict();
+    const budget = this.#budget;
+    // The largest region gives way, so that no region starves.
+    while (budget.bytes > 0 && budget.bytes + bytes > budget.maxBytes) {
+      [...budget.regions].reduce((a, b) => (b.#bytes > a.#bytes ? b : a)).#evict();
+    }
+    const size = Math.max(1, Math.ceil(bytes));
+    this.#entries.set(key, { value, bytes: size }, { size });
+    this.#account(size);
+  }
+
+  /**
+   * Loads and caches a value that `get` has missed. Concurrent callers share one load, which must
+   * reject when the `signal` of its caller aborts; the next caller then takes over. This avoids an
+   * AbortController per load. Failures and undefined results are not cached.
+   */
+  async load(
+    key: string,
+    loader: () => Promise<Sized<T> | undefined>,
+    signal?: AbortSignal,
+  ): Promise<T | undefined> {
+    signal?.throwIfAborted();
+    for (let other = this.#loads.get(key); other !== undefined; other = this.#loads.get(key)) {
+      try {
+        const entry = await (signal ? unlessAborted(signal, other.result) : other.result);
+        signal?.throwIfAborted();
+        return entry?.value;
+      } catch (error) {
+        signal?.throwIfAborted();
+        if (!other.signal?.aborted) throw error;
+      }
+    }
+    const load = { result: loader(), signal };
+    this.#loads.set(key, load);
+    try {
+      const entry = await load.result;
+      if (entry && this.#loads.get(key) === load) this.set(key, entry.value, entry.bytes);
+      return entry?.value;
+    } finally {
+      if (this.#loads.get(key) === load) this.#loads.delete(key);
+    }
+  }
+
+  /** The result of a load in flight is not cached either. */
+  delete(key: string): void {
+    this.#loads.delete(key);
+    const entry = this.#entries.peek(key);
+    if (entry === undefined) return;
+    this.#entries.delete(key);
+    this.#account(-entry.bytes);
+  }
+
+  clear(): void {
+    this.#loads.clear();
+    this.#entries.clear();
+    this.#account(-this.#bytes);
+  }
+
+  #evict(): void {
+    this.#usage.evictions++;
+    this.#account(-this.#entries.pop()!.bytes);
+  }
+
+  #account(bytes: number): void {
+    this.#bytes += bytes;
+    this.#usage.bytes += bytes;
+    this.#budget.bytes += bytes;
+    if (this.#bytes > 0) this.#budget.regions.add(this);
+    else this.#budget.regions.delete(this);
+  }
+}
+
+/** The last results of a pure function. Bounded by count, for values without a known size. */
+export class Memo<T extends object> {
+  readonly #results: LRUCache<string, T>;
+
+  constructor(maxEntries: number) {
+    this.#results = new LRUCache({ max: maxEntries });
+  }
+
+  get(key: string, compute: () => T): T {
+    let result = this.#results.get(key);
+    if (result === undefined) this.#results.set(key, (result = compute()));
+    return result;
+  }
+}

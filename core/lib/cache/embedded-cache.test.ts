@@ -1,0 +1,35 @@
+/** The cache in memory keeps the port's promises, its bound and its time. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { cacheContract } from "../../ports/cache.contract.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { EmbeddedCache } from "./embedded-cache.ts";
+
+function given({ bytesMax = 1 << 20, ttlMs = 0 } = {}) {
+  const clock = new SimClock();
+  return { clock, cache: new EmbeddedCache({ bytesMax, ttlMs, clock }) };
+}
+
+cacheContract("memory", async () => given().cache);
+
+test("what was not asked for longest goes first, and what is too large is not kept", async () => {
+  const { cache } = given({ bytesMax: 3 * 1110 });
+  for (const key of ["a", "b", "c"]) await cache.put(key, new Uint8Array(1000));
+  await cache.get(["a"]);
+  await cache.put("d", new Uint8Array(1000));
+  await cache.put("e", new Uint8Array(5000));
+  const found = await cache.get(["a", "b", "c", "d", "e"]);
+  assert.deepEqual(
+    found.map((value) => value?.length),
+    [1000, undefined, 1000, 1000, undefined],
+  );
+});
+
+test("a value is good for its time", async () => {
+  const { cache, clock } = given({ ttlMs: 1000 });
+  await cache.put("a", new Uint8Array(1));
+  await clock.advance(1000);
+  assert.equal((await cache.get(["a"]))[0]?.length, 1);
+  await clock.advance(1);
+  assert.equal((await cache.get(["a"]))[0], undefined);
+});

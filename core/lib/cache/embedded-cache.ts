@@ -1,0 +1,40 @@
+/** A region of the in-process cache behind the port that memcached also implements. */
+import type { Cache } from "../../ports/cache.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { type CacheRegion, MemoryCache } from "./cache.ts";
+
+export interface EmbeddedCacheOptions {
+  readonly memory?: MemoryCache;
+  readonly bytesMax: number;
+  /** 0 means no expiry. */
+  readonly ttlMs: number;
+  readonly clock: Clock;
+}
+
+const ENTRY_OVERHEAD_BYTES = 100;
+
+export class EmbeddedCache implements Cache {
+  readonly #options: EmbeddedCacheOptions;
+  readonly #region: CacheRegion<{ readonly value: Uint8Array; readonly expiresMs: number }>;
+
+  constructor(options: EmbeddedCacheOptions) {
+    const { memory = new MemoryCache(), bytesMax } = options;
+    this.#options = options;
+    this.#region = memory.region("results", { maxBytes: bytesMax });
+  }
+
+  async get(keys: readonly string[]): Promise<(Uint8Array | undefined)[]> {
+    const nowMs = this.#options.clock.ticksMs();
+    return keys.map((key) => {
+      if ((this.#region.peek(key)?.expiresMs ?? nowMs) < nowMs) this.#region.delete(key);
+      return this.#region.get(key)?.value;
+    });
+  }
+
+  async put(key: string, value: Uint8Array): Promise<void> {
+    const { ttlMs, clock } = this.#options;
+    const expiresMs = ttlMs > 0 ? clock.ticksMs() + ttlMs : Number.POSITIVE_INFINITY;
+    const bytes = value.length + 2 * key.length + ENTRY_OVERHEAD_BYTES;
+    this.#region.set(key, { value: value.slice(), expiresMs }, bytes);
+  }
+}

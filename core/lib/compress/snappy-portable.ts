@@ -1,0 +1,61 @@
+/**
+ * Snappy blocks without WebAssembly, for edge workers and for blocks too large for the kernel. It
+ * uses snappyjs, which is also the reference for testing the kernel. snappyjs trusts its input
+ * (reads past the end give zeros, and the output may fall short), so the elements are validated
+ * first.
+ */
+import { compress, uncompress } from "snappyjs";
+import { Corrupt } from "../../model/errors.ts";
+import { readBlockSize } from "./snappy-size.ts";
+
+/** Encodes a raw block. */
+export function encodePortable(bytes: Uint8Array): Uint8Array {
+  return compress(bytes);
+}
+
+/** Decodes a raw block. Throws Corrupt on damage; the caller has checked the declared size. */
+export function decodePortable(block: Uint8Array): Uint8Array {
+  const { size, at } = readBlockSize(block);
+  if (size === 0 && at === block.length) return new Uint8Array(0);
+  checkElements(block, at, size);
+  return uncompress(block);
+}
+
+/**
+ * Checks that elements stay in the block, copies refer to existing output, and the total is `size`.
+ */
+function checkElements(block: Uint8Array, at: number, size: number): void {
+  let produced = 0;
+  while (at < block.length) {
+    const tag = block[at++]!;
+    const kind = tag & 3;
+    const extra = kind === 0 ? Math.max(0, (tag >>> 2) - 59) : EXTRA_BYTES[kind]!;
+    if (at + extra > block.length) throw corruptElement(at, block.length);
+    const number = littleEndian(block, at, extra);
+    at += extra;
+    if (kind === 0) {
+      const literal = (extra === 0 ? tag >>> 2 : number) + 1;
+      at += literal;
+      produced += literal;
+    } else {
+      const offset = kind === 1 ? ((tag >>> 5) << 8) | number : number;
+      if (offset === 0 || offset > produced) throw corruptElement(at, block.length);
+      produced += kind === 1 ? ((tag >>> 2) & 7) + 4 : (tag >>> 2) + 1;
+    }
+    if (at > block.length || produced > size) throw corruptElement(at, block.length);
+  }
+  if (produced !== size) throw new Corrupt(`snappy block gives ${produced} bytes of ${size}`);
+}
+
+/** Bytes of the offset, by the kind of a copy. */
+const EXTRA_BYTES = [0, 1, 2, 4];
+
+function littleEndian(bytes: Uint8Array, at: number, count: number): number {
+  let value = 0;
+  for (let index = count - 1; index >= 0; index--) value = value * 256 + bytes[at + index]!;
+  return value;
+}
+
+function corruptElement(at: number, size: number): Corrupt {
+  return new Corrupt(`snappy element is damaged near ${at} of ${size} bytes`);
+}

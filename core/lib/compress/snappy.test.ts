@@ -1,0 +1,172 @@
+/**
+ * Compares the WebAssembly kernel with snappyjs: each must read the other's output, and both must
+ * reject the same damage. Also tests the framing.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { uncompress } from "snappyjs";
+import { Corrupt } from "../../model/errors.ts";
+import { Random } from "../../sim/random.ts";
+import { sameBytes } from "../bytes/same.ts";
+import { fromHex, toHex, utf8 } from "../bytes/text.ts";
+import { snappyDecodeBlock, snappyEncodeBlock } from "./snappy.ts";
+import { snappyFrame, snappyUnframe } from "./snappy-frame.ts";
+import { snappyKernel } from "./snappy-kernel.ts";
+import { decodePortable, encodePortable } from "./snappy-portable.ts";
+
+const SIZE_MAX = 1 << 22;
+
+test("snappyKernel() starts on this runtime", () => {
+  assert.ok(snappyKernel(1));
+  assert.equal(snappyKernel(2 ** 31), undefined);
+});
+
+test("the kernel and snappyjs decode each other's blocks", () => {
+  for (const text of sampleInputs()) {
+    const [ours, theirs] = [snappyEncodeBlock(text), encodePortable(text)];
+    for (const block of [ours, theirs]) {
+      assert.deepEqual(snappyDecodeBlock(block, SIZE_MAX), text, `${text.length} bytes`);
+      assert.deepEqual(decodePortable(block), text, `${text.length} bytes`);
+    }
+    if (text.length > 0) assert.deepEqual(new Uint8Array(uncompress(ours)), text);
+  }
+});
+
+test("a block too large for the kernel falls back to snappyjs", () => {
+  const text = new Uint8Array(40_000_000).fill(0x61);
+  const block = snappyEncodeBlock(text);
+  assert.ok(block.length < 2_000_000);
+  assert.equal(Buffer.compare(snappyDecodeBlock(block, 40_000_000), text), 0);
+});
+
+test("both decoders agree on every bit flip and every truncation", () => {
+  const block = snappyEncodeBlock(utf8(`${"a line that repeats; ".repeat(9)}${"x".repeat(200)}`));
+  const damaged = [
+    ...Array.from({ length: 8 * block.length }, (_, bit) =>
+      block.with(bit >> 3, block[bit >> 3]! ^ (1 << (bit & 7))),
+    ),
+    ...Array.from({ length: block.length }, (_, size) => block.slice(0, size)),
+  ];
+  for (const bytes of damaged) {
+    const fast = unlessCorrupt(() => snappyDecodeBlock(bytes, 4096));
+    const plain = unlessCorrupt(() => decodePortableBounded(bytes, 4096));
+    assert.deepEqual(fast, plain);
+  }
+});
+
+test("both decoders agree on damage far from the ends of a long block", () => {
+  const random = new Random(5);
+  const lines = Array.from({ length: 400 }, (_, at) => `n=${at * at} ${"ab".repeat(at % 47)} ok`);
+  const text = utf8(lines.join("\n"));
+  const block = snappyEncodeBlock(text);
+  let accepted = 0;
+  for (let round = 0; round < 2000; round++) {
+    const bytes = block.with(random.int(3, block.length), random.int(0, 256));
+    const fast = unlessCorrupt(() => snappyDecodeBlock(bytes, text.length));
+    const plain = unlessCorrupt(() => decodePortableBounded(bytes, text.length));
+    assert.ok(fast && plain ? sameBytes(fast, plain) : fast === plain, `round ${round}`);
+    if (fast !== undefined) accepted++;
+  }
+  assert.ok(accepted > 200 && accepted < 1800, `${accepted} were still blocks`);
+});
+
+function unlessCorrupt(decode: () => Uint8Array): Uint8Array | undefined {
+  try {
+    return decode();
+  } catch (error) {
+    assert.ok(error instanceof Corrupt, String(error));
+    return undefined;
+  }
+}
+
+test("both decoders read copies of every kind", () => {
+  const check = (hex: string, want: string) => {
+    assert.deepEqual(snappyDecodeBlock(fromHex(hex), 100), utf8(want), hex);
+    assert.deepEqual(decodePortable(fromHex(hex)), utf8(want), hex);
+  };
+  check("00", "");
+  check("09086162630903", "abcabcabc");
+  check("0908616263160300", "abcabcabc");
+  check("09086162631703000000", "abcabcabc");
+  check("0b0061260100", "aaaaaaaaaaa");
+  check("04f00361626364", "abcd");
+  check("04fc0300000061626364", "abcd");
+  const near = Array.from({ length: 16 }, (_, index) => index + 1);
+  for (const offset of near) {
+    const start = "abcdefghijklmnop".slice(0, offset);
+    const hex = [40 + offset, (offset - 1) << 2, ...utf8(start), 0x02 | (39 << 2), offset, 0];
+    check(toHex(Uint8Array.from(hex)), start.repeat(60).slice(0, 40 + offset));
+  }
+});
+
+test("snappyDecodeBlock() throws Corrupt for invalid sizes and offsets", () => {
+  const check = (title: string, hex: string) =>
+    assert.throws(() => snappyDecodeBlock(fromHex(hex), 1 << 20), Corrupt, title);
+  check("no size", "");
+  check("a size without end", "ffffffffff01");
+  check("a size over 32 bits", "ffffffff7f");
+  check("a size over the limit", "8080800100");
+  check("fewer bytes than declared", "050061");
+  check("more bytes than declared", "0108616263");
+  check("a literal past the end", "05106162");
+  check("a literal of 2^32 bytes", "05fcffffffff61");
+  check("a copy from before the start", "0500610105");
+  check("a copy of offset 0", "0500610100");
+  check("a copy without its offset", "05006101");
+});
+
+test("snappyFrame() stores incompressible data, and encodes empty input as no bytes", () => {
+  assert.equal(snappyFrame(new Uint8Array(0)).length, 0);
+  assert.deepEqual(
+    snappyFrame(utf8("\x07traceID\x03abc\x04user\x03bob")),
+    fromHex("ff060000734e61507059011900008d2695fe077472616365494403616263047573657203626f62"),
+  );
+  const frame = snappyFrame(new Uint8Array(1000));
+  assert.equal(frame[10], 0, "compressed");
+  assert.ok(frame.length < 100);
+});
+
+test("snappyUnframe() skips skippable frames and rejects invalid ones", () => {
+  const frame = snappyFrame(utf8("hello"));
+  const identifier = frame.slice(0, 10);
+  const data = frame.slice(10);
+  const bytes = (...parts: Uint8Array[]) => Uint8Array.from(parts.flatMap((part) => [...part]));
+  const expectDecoded = (input: Uint8Array, want: string) =>
+    assert.deepEqual(snappyUnframe(input, 100), utf8(want));
+  expectDecoded(
+    bytes(identifier, fromHex("80020000ffff"), data, fromHex("fe000000"), data),
+    "hellohello",
+  );
+  expectDecoded(bytes(identifier, data, identifier, data), "hellohello");
+  expectDecoded(identifier, "");
+  const expectCorrupt = (title: string, input: Uint8Array) =>
+    assert.throws(() => snappyUnframe(input, 100), Corrupt, title);
+  expectCorrupt("no identifier", data);
+  expectCorrupt("type 02", bytes(identifier, fromHex("02000000")));
+  expectCorrupt("type 7f", bytes(identifier, fromHex("7f000000")));
+  expectCorrupt("identifier damaged", bytes(identifier.with(5, 0x4f), data));
+  expectCorrupt("crc damaged", bytes(identifier, data.with(5, data[5]! ^ 1)));
+  expectCorrupt("text damaged", bytes(identifier, data.with(9, data[9]! ^ 1)));
+  expectCorrupt("too short for a crc", bytes(identifier, fromHex("01030000aabbcc")));
+  expectCorrupt("over 64 KiB in a frame", bytes(identifier, fromHex("0008000000000000818004ff")));
+  assert.throws(() => snappyUnframe(bytes(identifier, data, data), 9), Corrupt);
+});
+
+function decodePortableBounded(bytes: Uint8Array, sizeMax: number): Uint8Array {
+  const text = decodePortable(bytes);
+  if (text.length > sizeMax) throw new Corrupt("over the limit");
+  return text;
+}
+
+/** Inputs around every size threshold of the encoder, from noise to one repeated byte. */
+function sampleInputs(): Uint8Array[] {
+  const sizes = [0, 1, 14, 15, 16, 17, 59, 60, 61, 62, 64, 65, 68, 255, 256, 257, 300, 5000];
+  const large = [65_535, 65_536, 65_537, 131_072, 200_000];
+  return [...sizes, ...large].flatMap((size) =>
+    [1, 2, 5, 13, 97, 251, 65_521].map((period) => {
+      const text = new Uint8Array(size);
+      for (let at = 0; at < size; at++) text[at] = ((at % period) * 2_654_435_761) >>> 13;
+      return text;
+    }),
+  );
+}

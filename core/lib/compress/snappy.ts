@@ -1,0 +1,82 @@
+/**
+ * Snappy's raw blocks, as pushes and remote reads carry them. The framed stream, which chunks use, is
+ * in snappy-frame.ts.
+ */
+import { Corrupt } from "../../model/errors.ts";
+import { INPUT, SLOP, snappyKernel } from "./snappy-kernel.ts";
+import { decodePortable, encodePortable } from "./snappy-portable.ts";
+import { readBlockSize } from "./snappy-size.ts";
+
+/** Blocks are encoded in fragments of this size, so that an offset fits in two bytes. */
+export const FRAGMENT_SIZE = 65_536;
+
+/**
+ * Decodes a raw block. Throws Corrupt on damage, and before allocating if it declares more than
+ * `sizeMax`. `allocate` may be used for the output, and must return at least the requested size.
+ */
+export function snappyDecodeBlock(
+  bytes: Uint8Array,
+  sizeMax: number,
+  allocate?: (size: number) => Uint8Array,
+): Uint8Array {
+  const { size, at } = readBlockSize(bytes);
+  if (size > sizeMax) throw new Corrupt(`snappy block holds ${size} bytes, limit ${sizeMax}`);
+  const kernel = snappyKernel(bytes.length + size + 2 * SLOP);
+  if (kernel === undefined) return decodePortable(bytes);
+
+  const output = INPUT + bytes.length + SLOP;
+  const memory = kernel.reserve(bytes.length + size + 2 * SLOP);
+  memory.set(bytes, INPUT);
+  if (!kernel.decode(INPUT + at, INPUT + bytes.length, output, output + size)) {
+    throw new Corrupt(`snappy block of ${bytes.length} bytes is damaged`);
+  }
+  if (allocate === undefined) return memory.slice(output, output + size);
+  const decoded = allocate(size).subarray(0, size);
+  decoded.set(memory.subarray(output, output + size));
+  return decoded;
+}
+
+/** A reused output buffer: allocating the worst-case size costs a third as much as encoding. */
+let scratch: Uint8Array | undefined;
+const SCRATCH_SIZE = 2 << 20;
+
+/** Encodes a raw block. */
+export function snappyEncodeBlock(bytes: Uint8Array): Uint8Array {
+  const kernel = snappyKernel(FRAGMENT_MEMORY);
+  if (kernel === undefined) return encodePortable(bytes);
+
+  const memory = kernel.reserve(FRAGMENT_MEMORY);
+  const sizeMax = 5 + encodedSizeMax(bytes.length);
+  const out =
+    sizeMax > SCRATCH_SIZE ? new Uint8Array(sizeMax) : (scratch ??= new Uint8Array(SCRATCH_SIZE));
+  let at = writeSize(out, 0, bytes.length);
+  for (let start = 0; start < bytes.length; start += FRAGMENT_SIZE) {
+    const fragment = bytes.subarray(start, start + FRAGMENT_SIZE);
+    memory.set(fragment, INPUT);
+    const end = kernel.encode(INPUT, INPUT + fragment.length, FRAGMENT_OUTPUT);
+    out.set(memory.subarray(FRAGMENT_OUTPUT, end), at);
+    at += end - FRAGMENT_OUTPUT;
+  }
+  return out.slice(0, at);
+}
+
+/** Returns the worst-case encoded size: literals and their tags. */
+export function encodedSizeMax(size: number): number {
+  return 32 + size + Math.ceil(size / 6);
+}
+
+/**
+ * The offset of a fragment's output in the kernel's memory, and the memory that a fragment needs.
+ */
+export const FRAGMENT_OUTPUT = INPUT + FRAGMENT_SIZE + SLOP;
+export const FRAGMENT_MEMORY = FRAGMENT_SIZE + SLOP + encodedSizeMax(FRAGMENT_SIZE) + SLOP;
+
+/** Writes the declared size of a block; gives the offset after it. */
+export function writeSize(out: Uint8Array, at: number, size: number): number {
+  while (size >= 0x80) {
+    out[at++] = (size & 0x7f) | 0x80;
+    size = Math.floor(size / 128);
+  }
+  out[at++] = size;
+  return at;
+}

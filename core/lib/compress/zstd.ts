@@ -1,0 +1,134 @@
+/**
+ * Decodes zstd without runtime support. fzstd is a few kilobytes of JavaScript, which lets an edge
+ * worker read zstd chunks; encoding is left to runtimes that have it. fzstd allocates what headers
+ * declare and ignores checksums, so this file parses, bounds and verifies frames (RFC 8878).
+ *
+ *   magic u32 le | descriptor u8 | (window u8) | (dictionary id) | (content size)
+ *     | blocks | (checksum)
+ *   a block: header u24 le: bit 0 the last one, bits 1-2 the type, then the size | data
+ */
+import { Decompress } from "fzstd";
+import { Corrupt, TooLarge } from "../../model/errors.ts";
+import { ByteCursor } from "../bytes/cursor.ts";
+import { xxhash64 } from "../bytes/xxhash64.ts";
+import { concatBytes } from "./concat.ts";
+
+const MAGIC = 0xfd2fb528;
+const MAGIC_SIZE = 4;
+/** The upper 28 bits of the sixteen magic numbers of skippable frames. */
+const SKIPPABLE = 0x184d2a5;
+
+/**
+ * A window up to this size is accepted even if it exceeds `sizeMax`; 8 MiB is zstd's usual decoder
+ * limit.
+ */
+const WINDOW_SIZE_MAX = 8 * 1024 * 1024;
+
+const RLE_BLOCK = 1;
+const RESERVED_BLOCK = 3;
+
+/** Decodes all frames. Throws Corrupt on damage, and as soon as the output exceeds `sizeMax`. */
+export function zstdDecode(bytes: Uint8Array, sizeMax: number): Uint8Array {
+  const outputs: Uint8Array[] = [];
+  let total = 0;
+  for (const { start, end, declared, checksum } of readZstdFrames(bytes, sizeMax)) {
+    const output = decodeFrame(bytes.subarray(start, end), sizeMax - total);
+    if (declared !== undefined && declared !== output.length) {
+      throw new Corrupt(`zstd frame holds ${output.length} bytes, not ${declared}`);
+    }
+    const sum = checksum === undefined ? undefined : Number(xxhash64(output) & 0xffffffffn);
+    if (sum !== checksum) throw new Corrupt(`zstd checksum is ${sum}, not ${checksum}`);
+    outputs.push(output);
+    total += output.length;
+  }
+  return concatBytes(outputs, total);
+}
+
+export interface ZstdFrame {
+  readonly start: number;
+  readonly end: number;
+  /** The decoded size, if the header declares it. */
+  readonly declared: number | undefined;
+  readonly checksum: number | undefined;
+}
+
+/**
+ * Lists the frames by walking their block headers. It checks that each is complete, has an
+ * acceptable window, and declares at most `sizeMax`.
+ */
+export function readZstdFrames(bytes: Uint8Array, sizeMax: number): ZstdFrame[] {
+  const cursor = new ByteCursor(bytes);
+  const frames: ZstdFrame[] = [];
+  while (cursor.left > 0) {
+    const magic = cursor.u32le();
+    if (magic >>> 4 === SKIPPABLE) cursor.skip(cursor.u32le());
+    else if (magic === MAGIC) frames.push(readFrame(cursor, sizeMax));
+    else throw new Corrupt(`zstd frame magic is ${magic.toString(16)}`);
+  }
+  return frames;
+}
+
+function decodeFrame(frame: Uint8Array, sizeMax: number): Uint8Array {
+  const parts: Uint8Array[] = [];
+  let size = 0;
+  const decoder = new Decompress((part) => {
+    size += part.length;
+    if (size > sizeMax) throw new TooLarge(`zstd frame holds over ${sizeMax} bytes`);
+    parts.push(part);
+  });
+  try {
+    decoder.push(frame, true);
+  } catch (error) {
+    if (error instanceof Corrupt) throw error;
+    throw new Corrupt(`zstd frame of ${frame.length} bytes is damaged`, { cause: error });
+  }
+  return concatBytes(parts, size);
+}
+
+/** Reads a frame from after its magic number to its end. */
+function readFrame(cursor: ByteCursor, sizeMax: number): ZstdFrame {
+  const start = cursor.at - MAGIC_SIZE;
+  const { window, declared, hasChecksum } = readHeader(cursor);
+  if (declared !== undefined && declared > sizeMax) {
+    throw new TooLarge(`zstd frame holds ${declared} bytes, limit ${sizeMax}`);
+  }
+  if (window > Math.max(sizeMax, WINDOW_SIZE_MAX)) {
+    throw new Corrupt(`zstd window is ${window} bytes`);
+  }
+  for (let last = false; !last; ) {
+    const header = cursor.u8() | (cursor.u8() << 8) | (cursor.u8() << 16);
+    const type = (header >>> 1) & 3;
+    if (type === RESERVED_BLOCK) throw new Corrupt(`zstd block type is ${type}`);
+    cursor.skip(type === RLE_BLOCK ? 1 : header >>> 3);
+    last = (header & 1) === 1;
+  }
+  const checksum = hasChecksum ? cursor.u32le() : undefined;
+  return { start, end: cursor.at, declared, checksum };
+}
+
+function readHeader(cursor: ByteCursor): {
+  window: number;
+  declared: number | undefined;
+  hasChecksum: boolean;
+} {
+  const descriptor = cursor.u8();
+  const single = (descriptor & 0x20) !== 0;
+  if (descriptor & 0x08) throw new Corrupt(`zstd frame descriptor is ${descriptor}`);
+  const windowByte = single ? 0 : cursor.u8();
+  const dictionary = littleEndian(cursor, [0, 1, 2, 4][descriptor & 3]!);
+  if (dictionary !== 0) throw new Corrupt(`zstd frame wants dictionary ${dictionary}`);
+  const sizeBytes = [single ? 1 : 0, 2, 4, 8][descriptor >>> 6]!;
+  const size = littleEndian(cursor, sizeBytes) + (sizeBytes === 2 ? 256 : 0);
+  const base = 2 ** (10 + (windowByte >>> 3));
+  return {
+    window: single ? size : base + (base / 8) * (windowByte & 7),
+    declared: sizeBytes === 0 ? undefined : size,
+    hasChecksum: (descriptor & 0x04) !== 0,
+  };
+}
+
+function littleEndian(cursor: ByteCursor, count: number): number {
+  let value = 0;
+  for (let index = 0, scale = 1; index < count; index++, scale *= 256) value += cursor.u8() * scale;
+  return value;
+}

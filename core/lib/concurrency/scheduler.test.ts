@@ -1,0 +1,92 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Job } from "../../ports/clock.ts";
+import {
+  deriveSignal,
+  LoopScheduler,
+  newJob,
+  queryJob,
+  RunQueue,
+  TIME_SLICE_MS,
+} from "./scheduler.ts";
+
+/** Queues one item for each character, and returns them in the order of service. */
+function serve(...jobs: [Job, string][]): string {
+  const queue = new RunQueue<[Job, string]>();
+  for (const [job, items] of jobs) for (const item of items) queue.add(job, [job, item]);
+  let order = "";
+  for (let next = queue.take(); next !== undefined; next = queue.take()) {
+    next[0].serviceMs++;
+    order += next[1];
+  }
+  return order;
+}
+
+const longQuery = (): Job => ({ workClass: "query", serviceMs: 100 });
+
+test("the job with the least service goes first, and items keep their order", () => {
+  assert.equal(serve([longQuery(), "abcd"], [newJob("query"), "1234"]), "123a4bcd");
+  assert.equal(serve([newJob("query"), "abc"], [newJob("query"), "123"]), "a1b2c3");
+});
+
+test("a stream of new jobs leaves an old one every fourth turn", () => {
+  const queue = new RunQueue<string>();
+  const long = longQuery();
+  for (let index = 0; index < 100; index++) queue.add(long, "long");
+  const taken = Array.from({ length: 40 }, (_, index) => {
+    if (index % 4 < 3) queue.add(newJob("query"), "new");
+    return queue.take();
+  });
+  assert.equal(taken.filter((item) => item === "long").length, 10);
+});
+
+test("ingest and background work keep their shares however many queries wait", () => {
+  const queries = Array.from({ length: 50 }, (): [Job, string] => [newJob("query"), "q"]);
+  const order = serve(...queries, [newJob("background"), "bb"], [newJob("ingest"), "iiiii"]);
+  assert.equal(order.slice(0, 14), "iqiqiqibiqqqbq");
+});
+
+test("a removed item is not served, and removing an absent one does nothing", () => {
+  const queue = new RunQueue<string>();
+  const job = newJob("query");
+  const other = newJob("ingest");
+  for (const item of "abc") queue.add(job, item);
+  queue.add(other, "1");
+  for (const item of "bx") queue.remove(job, item);
+  for (const item of "11") queue.remove(other, item);
+  assert.deepEqual([queue.take(), queue.take(), queue.take()], ["a", "c", undefined]);
+});
+
+test("derived signals belong to the job of their query", () => {
+  const { signal } = new AbortController();
+  const scan = new AbortController();
+  const derived = deriveSignal(deriveSignal(signal, scan.signal), new AbortController().signal);
+  assert.equal(queryJob(derived), queryJob(signal));
+  assert.notEqual(queryJob(scan.signal), queryJob(signal));
+  scan.abort();
+  assert.deepEqual([derived.aborted, signal.aborted], [true, false]);
+});
+
+test("each loop iteration grants one whole slice, and an idle scheduler stops", async () => {
+  const callbacks: (() => void)[] = [];
+  let nowMs = 0;
+  const scheduler = new LoopScheduler({
+    ticksMs: () => nowMs,
+    nextIteration: (callback) => callbacks.push(callback),
+  });
+  const job = newJob("query");
+  let resumed = 0;
+  for (let index = 0; index < 3; index++) void scheduler.yield(job).then(() => resumed++);
+  for (let iteration = 1; iteration <= 3; iteration++) {
+    assert.equal(scheduler.isSliceOver(nowMs), false);
+    nowMs += TIME_SLICE_MS;
+    assert.equal(scheduler.isSliceOver(nowMs), true);
+    assert.equal(callbacks.length, 1);
+    callbacks.pop()!();
+    await Promise.resolve();
+    assert.equal(resumed, iteration);
+  }
+  callbacks.pop()!();
+  assert.equal(callbacks.length, 0);
+  assert.equal(job.serviceMs, 3 * TIME_SLICE_MS);
+});

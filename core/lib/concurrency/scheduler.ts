@@ -1,0 +1,166 @@
+/**
+ * The scheduling policy of a process, for the event loop and for worker threads.
+ *
+ * Classes of work take turns in fixed shares. Within a class the job with the least attained
+ * service runs first, so a short query passes long ones without a cost estimate.
+ */
+import type { Job, Scheduler, WorkClass } from "../../ports/clock.ts";
+
+/** How long work may occupy the event loop before it yields. */
+export const TIME_SLICE_MS = 4;
+
+/** The shares under contention. A class with nothing queued is skipped. */
+const CLASS_ROTATION: readonly WorkClass[] = [
+  "ingest",
+  "query",
+  "ingest",
+  "query",
+  "ingest",
+  "query",
+  "ingest",
+  "background",
+];
+
+/** Every fourth turn of a class is round-robin, so a stream of new jobs cannot starve an old one. */
+const ROUND_ROBIN_PERIOD = 4;
+
+const queryJobs = new WeakMap<AbortSignal, Job>();
+
+export function newJob(workClass: WorkClass): Job {
+  return { workClass, serviceMs: 0 };
+}
+
+/** The job of the query that a signal cancels. Without a signal it is a new one. */
+export function queryJob(signal: AbortSignal | undefined): Job {
+  if (signal === undefined) return newJob("query");
+  let job = queryJobs.get(signal);
+  if (job === undefined) queryJobs.set(signal, (job = newJob("query")));
+  return job;
+}
+
+/** Like `AbortSignal.any`, but work under the result is charged to the job of `parent`. */
+export function deriveSignal(parent: AbortSignal, other: AbortSignal): AbortSignal {
+  const signal = AbortSignal.any([parent, other]);
+  queryJobs.set(signal, queryJob(parent));
+  return signal;
+}
+
+interface ClassQueue<T> {
+  /** No list is empty. The job that was served longest ago comes first. */
+  readonly jobs: Map<Job, T[]>;
+  turns: number;
+}
+
+/** Items that wait for one resource. The consumer adds what an item cost to `job.serviceMs`. */
+export class RunQueue<T> {
+  readonly #classes: Record<WorkClass, ClassQueue<T>> = {
+    ingest: { jobs: new Map(), turns: 0 },
+    query: { jobs: new Map(), turns: 0 },
+    background: { jobs: new Map(), turns: 0 },
+  };
+  #rotation = 0;
+  #size = 0;
+
+  get isEmpty(): boolean {
+    return this.#size === 0;
+  }
+
+  /** The items of one job keep their order. */
+  add(job: Job, item: T): void {
+    const { jobs } = this.#classes[job.workClass];
+    const items = jobs.get(job);
+    if (items === undefined) jobs.set(job, [item]);
+    else items.push(item);
+    this.#size++;
+  }
+
+  remove(job: Job, item: T): void {
+    const { jobs } = this.#classes[job.workClass];
+    const items = jobs.get(job) ?? [];
+    const index = items.indexOf(item);
+    if (index < 0) return;
+    items.splice(index, 1);
+    if (items.length === 0) jobs.delete(job);
+    this.#size--;
+  }
+
+  take(): T | undefined {
+    if (this.isEmpty) return undefined;
+    const queue = this.#nextClass();
+    const { jobs } = queue;
+    const isRoundRobin = ++queue.turns % ROUND_ROBIN_PERIOD === 0;
+    const job = isRoundRobin ? jobs.keys().next().value! : leastServed(jobs.keys());
+    const items = jobs.get(job)!;
+    jobs.delete(job);
+    if (items.length > 1) jobs.set(job, items);
+    this.#size--;
+    return items.shift();
+  }
+
+  #nextClass(): ClassQueue<T> {
+    for (;;) {
+      const queue = this.#classes[CLASS_ROTATION[this.#rotation]!];
+      this.#rotation = (this.#rotation + 1) % CLASS_ROTATION.length;
+      if (queue.jobs.size > 0) return queue;
+    }
+  }
+}
+
+function leastServed(jobs: Iterable<Job>): Job {
+  let least: Job | undefined;
+  for (const job of jobs) {
+    if (job.serviceMs === 0) return job;
+    if (least === undefined || job.serviceMs < least.serviceMs) least = job;
+  }
+  return least!;
+}
+
+export interface EventLoop {
+  ticksMs(): number;
+  /** Calls back after due timers and ready sockets have been served. */
+  nextIteration(callback: () => void): void;
+}
+
+/** Grants one time slice per loop iteration, so a socket waits for one slice however many jobs run. */
+export class LoopScheduler implements Scheduler {
+  readonly #loop: EventLoop;
+  readonly #queue = new RunQueue<() => void>();
+  /** Undefined while no paced work has run in this iteration. */
+  #sliceStartMs: number | undefined;
+  #isScheduled = false;
+
+  constructor(loop: EventLoop) {
+    this.#loop = loop;
+  }
+
+  isSliceOver(nowMs: number): boolean {
+    if (this.#sliceStartMs !== undefined) return nowMs - this.#sliceStartMs >= TIME_SLICE_MS;
+    this.#sliceStartMs = nowMs;
+    this.#schedule();
+    return false;
+  }
+
+  yield(job: Job): Promise<void> {
+    return new Promise((resolve) => {
+      this.#queue.add(job, () => {
+        job.serviceMs += TIME_SLICE_MS;
+        resolve();
+      });
+      this.#schedule();
+    });
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#loop.nextIteration(() => {
+      this.#isScheduled = false;
+      this.#sliceStartMs = undefined;
+      const resume = this.#queue.take();
+      if (resume === undefined) return;
+      this.#sliceStartMs = this.#loop.ticksMs();
+      this.#schedule();
+      resume();
+    });
+  }
+}

@@ -1,0 +1,30 @@
+/** Hashes of label sets and of streams on the ring. */
+
+import { type Labels, METRIC_NAME } from "../../model/labels.ts";
+import { fnv1 } from "../bytes/fnv1.ts";
+import { utf8 } from "../bytes/text.ts";
+import { ByteWriter } from "../bytes/writer.ts";
+import { xxhash64 } from "../bytes/xxhash64.ts";
+
+const SEPARATOR = 0xff;
+
+/** One for all: of what each new stream leaves behind, this would be the most. */
+const out = new ByteWriter(1024);
+
+/** XXH64 over `name 0xFF value 0xFF` of each label but `__name__`: the fingerprint of a stream. */
+export function fingerprint(labels: Labels): bigint {
+  out.reset();
+  for (const [name, value] of labels) {
+    if (name === METRIC_NAME) continue;
+    out.text(name);
+    out.u8(SEPARATOR);
+    out.text(value);
+    out.u8(SEPARATOR);
+  }
+  return xxhash64(out.view());
+}
+
+/** FNV-1 of tenant and canonical label text: the token under which a push looks for its ingesters. */
+export function streamToken(tenant: string, labelText: string): number {
+  return fnv1(utf8(tenant + labelText));
+}

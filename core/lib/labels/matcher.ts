@@ -1,0 +1,62 @@
+/** Matchers made into tests of label values. */
+
+import type { Labels } from "../../model/labels.ts";
+import type { Matcher } from "../../model/matcher.ts";
+import { quote } from "../go/quote.ts";
+import { parseRegex } from "../regex/parse.ts";
+import { compileRegex, type Regex } from "../regex/regex.ts";
+import { labelValue } from "./labels.ts";
+
+export interface CompiledMatcher extends Matcher {
+  /** Whether a value passes; "" stands for a label that is not there. */
+  readonly test: (value: string) => boolean;
+  /** True when a stream without the label passes. */
+  readonly matchesEmpty: boolean;
+}
+
+/** Throws BadRequest when the pattern is no RE2. */
+export function compileMatcher(matcher: Matcher): CompiledMatcher {
+  const test = testOf(matcher);
+  return { ...matcher, test, matchesEmpty: test("") };
+}
+
+export function matchesAll(matchers: readonly CompiledMatcher[], labels: Labels): boolean {
+  return matchers.every((matcher) => matcher.test(labelValue(labels, matcher.name)));
+}
+
+/** `{app="x", pod=~"a.*"}` */
+export function printMatchers(matchers: readonly Matcher[]): string {
+  return `{${matchers.map(({ name, op, value }) => `${name}${op}${quote(value)}`).join(", ")}}`;
+}
+
+function testOf({ op, value: wanted }: Matcher): (value: string) => boolean {
+  switch (op) {
+    case "=":
+      return (value) => value === wanted;
+    case "!=":
+      return (value) => value !== wanted;
+    case "=~": {
+      const regex = compileWhole(wanted);
+      return (value) => regex.test(value);
+    }
+    case "!~": {
+      const regex = compileWhole(wanted);
+      return (value) => !regex.test(value);
+    }
+  }
+}
+
+const WORDS = /^[\w|-]*$/;
+const WORDS_CHARS_MAX = 1000;
+
+/** The pattern of a whole value. `a)|(b` is none, though between anchors it looks like one. */
+function compileWhole(pattern: string): Pick<Regex, "test"> {
+  // Fast path: `shop|batch` needs no automaton, which takes longer to build than a small query to run.
+  if (pattern.length <= WORDS_CHARS_MAX && WORDS.test(pattern)) {
+    const words = new Set(pattern.split("|"));
+    return { test: (value) => words.has(value) };
+  }
+  const regex = compileRegex(pattern, { anchored: true });
+  if (pattern.includes(")")) parseRegex(pattern);
+  return regex;
+}

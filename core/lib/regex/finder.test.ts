@@ -1,0 +1,178 @@
+/**
+ * Compares all matches and groups of random patterns with re2js, also with a table so small that
+ * texts split into many segments. Linear time is checked by step counts and by growth over three
+ * doublings.
+ */
+import assert from "node:assert/strict";
+import { cpuUsage } from "node:process";
+import { test } from "node:test";
+import fc from "fast-check";
+import { RE2JS } from "re2js";
+import { rounds } from "../../../fixtures/rounds.ts";
+import { LimitExceeded } from "../../model/errors.ts";
+import { Finder, type Sweep } from "./finder.ts";
+import type { RegexMatch } from "./match.ts";
+import { getGroupNames, parseRegex } from "./parse.ts";
+import { compileRegex } from "./regex.ts";
+
+/** Atoms that overlap in many ways, including loops that can match the empty string. */
+const ATOMS =
+  "a b . [ab] [^a] \\b \\B ^ $ (?m:^) (?m:$) é 😀 (a|b|) (a*) (a|ab)(c|bcd) (?:a|(b))* |".split(
+    " ",
+  );
+const pattern = fc.letrec<{ node: string }>((tie) => ({
+  node: fc.oneof(
+    { maxDepth: 4, withCrossShrink: true },
+    fc.constantFrom(...ATOMS),
+    fc.array(tie("node"), { minLength: 2, maxLength: 3 }).map((parts) => parts.join("")),
+    fc.array(tie("node"), { minLength: 2, maxLength: 3 }).map((parts) => `(${parts.join("|")})`),
+    fc
+      .tuple(tie("node"), fc.constantFrom(..."* + ? *? +? ?? {2} {0,2} {1,3}? {2,}".split(" ")))
+      .map(([part, times]) => `(${part})${times}`),
+  ),
+})).node;
+const text = fc
+  .array(fc.constantFrom("a", "b", "ab", "abcd", "c", "1", " ", "\n", "é", "😀"), {
+    maxLength: 12,
+  })
+  .map((parts) => parts.join(""));
+
+function createFinder(source: string, room?: number): Finder {
+  const node = parseRegex(source);
+  const groups = getGroupNames(node).length;
+  return new Finder(node, { pattern: source, groups, ...(room === undefined ? {} : { room }) });
+}
+
+/** One find after the other, each from the end of the last, or one further when that was empty. */
+function* findAll(sweep: Sweep): Generator<RegexMatch> {
+  for (let from = 0; from <= sweep.text.length; ) {
+    const match = sweep.find(from);
+    if (match === undefined) return;
+    yield match;
+    from = next(sweep.text, from, match);
+  }
+}
+
+function findWithRe2(source: string, input: string): RegexMatch[] {
+  const matcher = RE2JS.compile(source).matcher(input);
+  const matches: RegexMatch[] = [];
+  for (let from = 0; from <= input.length && matcher.find(from); ) {
+    const groups = Array.from({ length: matcher.groupCount() + 1 }, (_, group) => {
+      return matcher.group(group) ?? undefined;
+    });
+    const [start, end] = [matcher.start(), matcher.end()];
+    matches.push({ start, end, groups });
+    from = next(input, from, { end });
+  }
+  return matches;
+}
+
+/** Where the next match may begin: behind the last, or a character further when that was empty. */
+function next(input: string, from: number, { end }: { end: number }): number {
+  return end > from ? end : from + (input.codePointAt(from)! > 0xffff ? 2 : 1);
+}
+
+test("find() gives all matches and groups that re2js gives", () => {
+  const property = fc.property(pattern, fc.array(text, { maxLength: 4 }), (source, texts) => {
+    const finder = createFinder(source);
+    for (const input of [...texts, ""]) {
+      const found = [...findAll(finder.sweep(input))];
+      assert.deepEqual(found, findWithRe2(source, input), `${source} in ${JSON.stringify(input)}`);
+    }
+  });
+  fc.assert(property, { seed: 21, numRuns: rounds(3000) });
+});
+
+test("find() is independent of table capacity and of interleaved searches", () => {
+  const long = fc.array(text, { minLength: 20, maxLength: 60 }).map((parts) => parts.join(""));
+  const property = fc.property(pattern, long, long, (source, left, right) => {
+    const wide = createFinder(source);
+    const narrow = createFinder(source, 1);
+    const both = [narrow.sweep(left), narrow.sweep(right)].map(findAll);
+    const found: RegexMatch[][] = [[], []];
+    for (let open = true; open; ) {
+      open = false;
+      for (const [side, matches] of both.entries()) {
+        const { value, done } = matches.next();
+        if (done !== true) [open] = [found[side]!.push(value) > 0];
+      }
+    }
+    assert.deepEqual(found[0], [...findAll(wide.sweep(left))], source);
+    assert.deepEqual(found[1], [...findAll(wide.sweep(right))], source);
+  });
+  fc.assert(property, { seed: 22, numRuns: rounds(400) });
+});
+
+test("a text with too many states is processed in segments", () => {
+  let bits = 1;
+  let input = "";
+  for (let index = 0; index < 20_000; index++) {
+    bits = (bits * 1103515245 + 12345) % 2147483648;
+    input += (bits >> 16) & 1 ? "a" : "b";
+  }
+  const source = "a[ab]{40}(b)|b";
+  const narrow = [...findAll(createFinder(source, 1 << 12).sweep(input))];
+  assert.deepEqual(narrow, [...findAll(createFinder(source).sweep(input))]);
+  assert.ok(narrow.length > 300);
+});
+
+/** Patterns that scan far beyond each match. In quadratic time each would take hours. */
+const LOOKING_AHEAD: readonly (readonly [pattern: string, text: (size: number) => string])[] = [
+  ["(x+)+y|x", (size) => "x".repeat(size)],
+  ["x*y|x", (size) => "x".repeat(size)],
+  ["(?s)a.*b|a|c", (size) => "ac".repeat(size / 2)],
+  ["(a*)*|b", (size) => "ab".repeat(size / 2)],
+  ["\\S+@|\\S", (size) => "q".repeat(size)],
+  ["(?:a[^!]*!)?a", (size) => "a".repeat(size)],
+  ["x*?(?:x*z)?", (size) => "x".repeat(size)],
+];
+
+test("matchAll() takes linear time for patterns that scan far ahead", () => {
+  for (const [source, make] of LOOKING_AHEAD) {
+    const regex = compileRegex(source);
+    const work = (size: number) => {
+      const input = make(size);
+      return () => {
+        let count = 0;
+        for (const _ of regex.matchAll(input)) count += 1;
+        assert.ok(count >= size / 2, source);
+      };
+    };
+    const [small, large] = [work(20_000), work(160_000)];
+    let [smallMs, largeMs] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
+    // Each of three doublings may cost 2.5 times; quadratic work would take 64 times as long.
+    for (let round = 0; round < 40 && !(round >= 2 && largeMs <= 2.5 ** 3 * smallMs); round++) {
+      smallMs = Math.min(smallMs, measureCpuMs(small));
+      largeMs = Math.min(largeMs, measureCpuMs(large));
+    }
+    assert.ok(largeMs <= 2.5 ** 3 * smallMs, `${source}: ${smallMs} ms, then ${largeMs} ms`);
+  }
+});
+
+/** Uses CPU time, because on a shared machine long work is preempted more often than short work. */
+function measureCpuMs(work: () => void): number {
+  const start = cpuUsage();
+  work();
+  const { user, system } = cpuUsage(start);
+  return (user + system) / 1000;
+}
+
+test("a pattern that creates a state per character exceeds regex_steps", () => {
+  let bits = 1;
+  let input = "";
+  for (let index = 0; index < 200_000; index++) {
+    bits = (bits * 1103515245 + 12345) % 2147483648;
+    input += (bits >> 16) & 1 ? "a" : "b";
+  }
+  const isLimit = (error: unknown) =>
+    error instanceof LimitExceeded &&
+    error.limit === "regex_steps" &&
+    /10000000/.test(error.message);
+  const reverse = createFinder("a[ab]{900}(b)");
+  assert.throws(() => reverse.first(input), isLimit);
+  const forward = compileRegex("[ab]*a[ab]{900}c");
+  assert.throws(() => forward.test(input), isLimit);
+  // The budget is reset for the next text.
+  assert.equal(forward.test("ab"), false);
+  assert.equal(reverse.first("ab"), undefined);
+});

@@ -1,0 +1,35 @@
+/**
+ * Limits the work of a pattern on one text. Most texts revisit a few DFA states, but a pattern can
+ * force a new state per character, each costing as much as the pattern is long.
+ */
+import { LimitExceeded } from "../../model/errors.ts";
+
+/** Instructions visited while building states for one text: about half a second. */
+const STEPS_MAX = 10_000_000;
+
+export class StepBudget {
+  readonly #pattern: string;
+  #steps = 0;
+
+  /** `pattern` is what the error shows. */
+  constructor(pattern: string) {
+    this.#pattern = pattern;
+  }
+
+  /** Must be called before each text. */
+  reset(): void {
+    this.#steps = 0;
+  }
+
+  /** Throws LimitExceeded when the budget is exhausted. */
+  spend(steps: number): void {
+    this.#steps += steps;
+    if (this.#steps <= STEPS_MAX) return;
+    const shown = this.#pattern.length > 100 ? `${this.#pattern.slice(0, 100)}…` : this.#pattern;
+    throw new LimitExceeded(
+      "regex_steps",
+      `the pattern ${shown} takes more than ${STEPS_MAX} steps on one text, the limit regex_steps; ` +
+        "a shorter pattern or smaller counted repetitions take fewer",
+    );
+  }
+}

@@ -1,0 +1,239 @@
+/**
+ * Evaluates pipelines as the engine of Go's text/template does: the same order, the same types of
+ * arguments and, when something fails, the same node and words in the message.
+ */
+
+import { BadRequest, LimitExceeded } from "../../model/errors.ts";
+import { quote } from "../go/quote.ts";
+import { checkCount, checked, constantFor } from "./arguments.ts";
+import { findFunction, isShortCircuit, type ShortCircuit } from "./funcs.ts";
+import type { CallContext, GoFunction, TypeName } from "./functions.ts";
+import { checkSize } from "./limits.ts";
+import { methodFor } from "./methods.ts";
+import {
+  type AnyNode,
+  type ArgNode,
+  type ChainNode,
+  type CommandNode,
+  type FieldNode,
+  type PipeNode,
+  printNode,
+  type VariableNode,
+} from "./nodes.ts";
+import type { Scope } from "./scope.ts";
+import { isObject, isTrue, LabelMap, type Value } from "./values.ts";
+
+/** Stands for the last argument of a command that nothing is piped into. */
+const MISSING = Symbol("missing");
+type Final = Value | typeof MISSING;
+
+export class Evaluator {
+  readonly #at: Scope;
+  readonly #context: CallContext;
+
+  constructor(at: Scope, context: CallContext) {
+    this.#at = at;
+    this.#context = context;
+  }
+
+  pipeline(dot: Value, pipe: PipeNode): Value {
+    this.#at.node = pipe;
+    let value: Final = MISSING;
+    for (const command of pipe.commands) {
+      value = this.#command(dot, command, value) ?? undefined;
+    }
+    const result = value as Value;
+    for (const { names } of pipe.variables) {
+      if (pipe.isAssign) this.#at.assign(names[0]!, result);
+      else this.#at.variables.push({ name: names[0]!, value: result });
+    }
+    return result;
+  }
+
+  #command(dot: Value, command: CommandNode, final: Final): Value {
+    const { args } = command;
+    const first = args[0]!;
+    switch (first.kind) {
+      case "field":
+        return this.#field(dot, first, args, final);
+      case "chain":
+        return this.#chain(dot, first, args, final);
+      case "variable":
+        return this.#variableChain(dot, first, args, final);
+      case "identifier":
+        return this.#function(dot, first.name, first, command, args, final);
+      case "pipe":
+        this.#takesNothing(args, final);
+        return this.pipeline(dot, first);
+    }
+    this.#at.node = first;
+    this.#takesNothing(args, final);
+    if (first.kind === "nil") throw this.#at.error("nil is not a command");
+    if (first.kind === "dot") return dot;
+    return constantFor("any", first, this.#at);
+  }
+
+  #takesNothing(args: readonly ArgNode[], final: Final): void {
+    if (args.length > 1 || final !== MISSING) {
+      throw this.#at.error(`can't give argument to non-function ${printNode(args[0]!)}`);
+    }
+  }
+
+  #field(dot: Value, node: FieldNode, args: readonly ArgNode[], final: Final): Value {
+    this.#at.node = node;
+    return this.#fields(dot, dot, { node, names: node.names }, args, final);
+  }
+
+  #chain(dot: Value, node: ChainNode, args: readonly ArgNode[], final: Final): Value {
+    this.#at.node = node;
+    if (node.base.kind === "nil") {
+      throw this.#at.error(`indirection through explicit nil in ${printNode(node)}`);
+    }
+    const base = this.#arg(dot, "any", node.base);
+    return this.#fields(dot, base, { node, names: node.names }, args, final);
+  }
+
+  #variableChain(dot: Value, node: VariableNode, args: readonly ArgNode[], final: Final): Value {
+    this.#at.node = node;
+    const { value } = this.#at.variable(node.names[0]!);
+    if (node.names.length > 1) {
+      return this.#fields(dot, value, { node, names: node.names.slice(1) }, args, final);
+    }
+    this.#takesNothing(args, final);
+    return value;
+  }
+
+  /** Names one after the other. The last may be a method, and then takes the arguments. */
+  #fields(
+    dot: Value,
+    receiver: Value,
+    { node, names }: { node: AnyNode; names: readonly string[] },
+    args: readonly ArgNode[],
+    final: Final,
+  ): Value {
+    let value = receiver;
+    for (let index = 0; index < names.length - 1; index++) {
+      value = this.#member(dot, value, names[index]!, node, NO_ARGS, MISSING);
+    }
+    return this.#member(dot, value, names[names.length - 1]!, node, args, final);
+  }
+
+  #member(
+    dot: Value,
+    receiver: Value,
+    name: string,
+    node: AnyNode,
+    args: readonly ArgNode[],
+    final: Final,
+  ): Value {
+    if (receiver === undefined) return undefined;
+    if (receiver === null) throw this.#at.error(`nil pointer evaluating interface {}.${name}`);
+    const isMap = receiver instanceof LabelMap || isObject(receiver);
+    if (!isMap)
+      return this.#invoke(dot, methodFor(receiver, name, this.#at), name, node, args, final);
+    if (args.length > 1 || final !== MISSING) {
+      throw this.#at.error(`${name} is not a method but has arguments`);
+    }
+    // A label that is not there is the empty text; another map has nothing there.
+    if (receiver instanceof LabelMap) return receiver.data.get(name) ?? "";
+    return Object.hasOwn(receiver, name) ? receiver[name] : null;
+  }
+
+  #function(
+    dot: Value,
+    name: string,
+    node: ArgNode,
+    command: AnyNode,
+    args: readonly ArgNode[],
+    final: Final,
+  ): Value {
+    this.#at.node = node;
+    if (isShortCircuit(name)) return this.#shortCircuit(dot, name, args, final);
+    const callee = (this.#context.find ?? findFunction)(name);
+    if (callee === undefined) throw this.#at.error(`${quote(name)} is not a defined function`);
+    return this.#invoke(dot, callee, name, command, args, final);
+  }
+
+  /** `and` and `or` return the argument that decides, and look at none behind it. */
+  #shortCircuit(dot: Value, name: ShortCircuit, args: readonly ArgNode[], final: Final): Value {
+    const rest = args.slice(1);
+    if (rest.length === 0 && final === MISSING) {
+      throw this.#at.error(`wrong number of args for ${name}: want at least 1 got 0`);
+    }
+    let value: Value;
+    for (const arg of rest) {
+      value = this.#arg(dot, "value", arg);
+      if (isTrue(value) === (name === "or")) return value;
+    }
+    return final === MISSING ? value : final;
+  }
+
+  #invoke(
+    dot: Value,
+    callee: GoFunction,
+    name: string,
+    node: AnyNode,
+    args: readonly ArgNode[],
+    final: Final,
+  ): Value {
+    const given = Math.max(args.length - 1, 0);
+    checkCount(callee, name, given, final !== MISSING, this.#at);
+    const { params, rest } = callee;
+    const values: Value[] = [];
+    for (let index = 0; index < given; index++) {
+      values.push(this.#arg(dot, params[index] ?? rest!, args[index + 1]!));
+    }
+    if (final !== MISSING) values.push(checked(final, params[given] ?? rest!, this.#at));
+    const { effort } = this.#context;
+    effort.step();
+    for (const value of values) if (typeof value === "string") effort.read(value.length);
+    let result: Value;
+    try {
+      result = callee.run(values, this.#context);
+    } catch (error) {
+      throw this.#failed(error, name, node);
+    }
+    if (typeof result === "string") {
+      checkSize(result.length);
+      effort.step(result.length);
+    }
+    return result;
+  }
+
+  /** What a function throws, with where and by whom; limits and mistakes of ours go on as they are. */
+  #failed(error: unknown, name: string, node: AnyNode): unknown {
+    if (error instanceof LimitExceeded || !(error instanceof BadRequest)) return error;
+    this.#at.node = node;
+    return this.#at.error(`error calling ${name}: ${error.message}`);
+  }
+
+  /** An argument for a parameter. Constants take the parameter's type. */
+  #arg(dot: Value, type: TypeName, node: ArgNode): Value {
+    this.#at.node = node;
+    switch (node.kind) {
+      case "dot":
+        return checked(dot, type, this.#at);
+      case "nil":
+        if (type === "any" || type === "value") return null;
+        throw this.#at.error(`cannot assign nil to ${type}`);
+      case "field":
+        return checked(this.#field(dot, node, NO_ARGS, MISSING), type, this.#at);
+      case "variable":
+        return checked(this.#variableChain(dot, node, NO_ARGS, MISSING), type, this.#at);
+      case "pipe":
+        return checked(this.pipeline(dot, node), type, this.#at);
+      case "identifier":
+        return checked(
+          this.#function(dot, node.name, node, node, NO_ARGS, MISSING),
+          type,
+          this.#at,
+        );
+      case "chain":
+        return checked(this.#chain(dot, node, NO_ARGS, MISSING), type, this.#at);
+      default:
+        return constantFor(type, node, this.#at);
+    }
+  }
+}
+
+const NO_ARGS: readonly ArgNode[] = [];

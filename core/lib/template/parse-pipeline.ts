@@ -1,0 +1,191 @@
+/** Reads what stands within an action of a template: declarations, and commands with `|` between them. */
+
+import { escapeByte } from "../bytes/raw-text.ts";
+import { quote } from "../go/quote.ts";
+import { unquoteString } from "../go/unquote.ts";
+import { joinBytes } from "./byte-text.ts";
+import type { ItemReader } from "./item-reader.ts";
+import type { ItemKind } from "./lex.ts";
+import {
+  type ArgNode,
+  type ChainNode,
+  type CommandNode,
+  type PipeNode,
+  printNode,
+  type VariableNode,
+} from "./nodes.ts";
+import { readNumber } from "./read-number.ts";
+
+/** Parentheses and blocks within each other. Go goes on until memory ends. */
+const NESTING_MAX = 200;
+
+export class PipelineParser {
+  /** Those that may be used here. Whoever ends a block takes away what was declared in it. */
+  variables: string[] = ["$"];
+  readonly #items: ItemReader;
+  readonly #hasFunction: (name: string) => boolean;
+  #nesting = 0;
+
+  constructor(items: ItemReader, hasFunction: (name: string) => boolean) {
+    this.#items = items;
+    this.#hasFunction = hasFunction;
+  }
+
+  /** Counts a parenthesis or a block until `leave`: they share one limit. */
+  enter(): void {
+    if (++this.#nesting > NESTING_MAX) throw this.#items.error("template nests too deeply");
+  }
+
+  leave(): void {
+    this.#nesting -= 1;
+  }
+
+  pipeline(context: string, end: ItemKind): PipeNode {
+    this.enter();
+    const { pos } = this.#items.peekNonSpace();
+    const { variables, isAssign } = this.#declarations(context);
+    const commands: CommandNode[] = [];
+    for (;;) {
+      const start = this.#items.at;
+      const item = this.#items.takeNonSpace();
+      if (item.kind === end) break;
+      if (!OPERANDS.has(item.kind)) throw this.#items.unexpected(item, context);
+      this.#items.at = start;
+      commands.push(this.#command());
+    }
+    this.#checkCommands(commands, context);
+    this.leave();
+    return { kind: "pipe", pos, isAssign, variables, commands };
+  }
+
+  /** `$x :=`, `$x =`, and in a range `$i, $x :=`. */
+  #declarations(context: string): { variables: VariableNode[]; isAssign: boolean } {
+    const variables: VariableNode[] = [];
+    for (;;) {
+      const variable = this.#items.peekNonSpace();
+      if (variable.kind !== "variable") return { variables, isAssign: false };
+      const start = this.#items.at;
+      this.#items.take();
+      const sign = this.#items.peekNonSpace();
+      const isComma = sign.kind === "char" && sign.text === ",";
+      if (sign.kind !== "assign" && sign.kind !== "declare" && !isComma) {
+        this.#items.at = start;
+        return { variables, isAssign: false };
+      }
+      this.#items.takeNonSpace();
+      variables.push({ kind: "variable", pos: variable.pos, names: [variable.text] });
+      this.variables.push(variable.text);
+      if (!isComma) return { variables, isAssign: sign.kind === "assign" };
+      if (context !== "range" || variables.length >= 2) {
+        throw this.#items.error(`too many declarations in ${context}`);
+      }
+      if (!["variable", "rightDelim", "rightParen"].includes(this.#items.peekNonSpace().kind)) {
+        throw this.#items.error("range can only initialize variables");
+      }
+    }
+  }
+
+  #checkCommands(commands: readonly CommandNode[], context: string): void {
+    if (commands.length === 0) throw this.#items.error(`missing value for ${context}`);
+    // Only the first command may be a value: the others get one as their last argument.
+    const index = commands.findIndex(({ args }, at) => at > 0 && VALUES.has(args[0]!.kind));
+    if (index > 0) throw this.#items.error(`non executable command in pipeline stage ${index + 1}`);
+  }
+
+  #command(): CommandNode {
+    const { pos } = this.#items.peekNonSpace();
+    const args: ArgNode[] = [];
+    for (;;) {
+      this.#items.peekNonSpace();
+      const operand = this.#operand();
+      if (operand !== undefined) args.push(operand);
+      const before = this.#items.at;
+      const item = this.#items.take();
+      if (item.kind === "space") continue;
+      if (item.kind === "rightDelim" || item.kind === "rightParen") this.#items.at = before;
+      else if (item.kind !== "pipe") throw this.#items.unexpected(item, "operand");
+      break;
+    }
+    if (args.length === 0) throw this.#items.error("empty command");
+    return { kind: "command", pos, args };
+  }
+
+  /** A term and the fields behind it. */
+  #operand(): ArgNode | undefined {
+    const term = this.#term();
+    if (term === undefined || this.#items.peek().kind !== "field") return term;
+    const { pos } = this.#items.peek();
+    const names: string[] = [];
+    while (this.#items.peek().kind === "field") names.push(this.#items.take().text.slice(1));
+    switch (term.kind) {
+      case "field":
+      case "variable":
+        return { kind: term.kind, pos, names: [...term.names, ...names] };
+      case "bool":
+      case "string":
+      case "number":
+      case "nil":
+      case "dot":
+        throw this.#items.error(`unexpected . after term ${quote(printNode(term))}`);
+      default:
+        return { kind: "chain", pos, base: term, names } satisfies ChainNode;
+    }
+  }
+
+  #term(): ArgNode | undefined {
+    const start = this.#items.at;
+    const item = this.#items.takeNonSpace();
+    const { pos, text } = item;
+    switch (item.kind) {
+      case "identifier":
+        if (!this.#hasFunction(text))
+          throw this.#items.error(`function ${quote(text)} not defined`);
+        return { kind: "identifier", pos, name: text };
+      case "dot":
+      case "nil":
+        return { kind: item.kind, pos };
+      case "variable":
+        if (!this.variables.includes(text)) {
+          throw this.#items.error(`undefined variable ${quote(text)}`);
+        }
+        return { kind: "variable", pos, names: [text] };
+      case "field":
+        return { kind: "field", pos, names: [text.slice(1)] };
+      case "bool":
+        return { kind: "bool", pos, value: text === "true" };
+      case "charConstant":
+      case "number":
+        return readNumber(item, this.#items);
+      case "leftParen":
+        return this.pipeline("parenthesized pipeline", "rightParen");
+      case "string":
+      case "rawString":
+        return { kind: "string", pos, quoted: text, text: this.unquote(text) };
+      default:
+        this.#items.at = start;
+        return undefined;
+    }
+  }
+
+  unquote(literal: string): string {
+    const text = unquoteString(literal, escapeByte);
+    if (text === undefined) throw this.#items.error("invalid syntax");
+    return joinBytes(text);
+  }
+}
+
+const OPERANDS: ReadonlySet<ItemKind> = new Set([
+  "bool",
+  "charConstant",
+  "dot",
+  "field",
+  "identifier",
+  "number",
+  "nil",
+  "rawString",
+  "string",
+  "variable",
+  "leftParen",
+]);
+
+const VALUES: ReadonlySet<ArgNode["kind"]> = new Set(["bool", "dot", "nil", "number", "string"]);

@@ -1,0 +1,225 @@
+/**
+ * Reads a template into its tree, as Go's text/template does: the same grammar, and for a template that
+ * is none the same message.
+ */
+import { quote } from "../go/quote.ts";
+import { ItemReader } from "./item-reader.ts";
+import type { Item } from "./lex.ts";
+import type { BranchNode, Node, PipeNode, TemplateNode } from "./nodes.ts";
+import { PipelineParser } from "./parse-pipeline.ts";
+
+/** The trees of a template and of those it defines, by name. */
+export type Trees = ReadonlyMap<string, readonly Node[]>;
+
+/** `name` is what messages call the template. Throws TemplateError. */
+export function parseTemplate(
+  name: string,
+  text: string,
+  hasFunction: (name: string) => boolean,
+): Trees {
+  return new Parser(name, text, hasFunction).parse();
+}
+
+/** `{{end}}` and `{{else}}` end a list; they are no nodes of the tree. */
+interface Terminator {
+  readonly kind: "end" | "else";
+  readonly pos: number;
+}
+
+class Parser {
+  readonly #name: string;
+  readonly #items: ItemReader;
+  readonly #pipelines: PipelineParser;
+  readonly #trees = new Map<string, readonly Node[]>();
+  #rangeDepth = 0;
+
+  constructor(name: string, text: string, hasFunction: (name: string) => boolean) {
+    this.#name = name;
+    this.#items = new ItemReader(name, text);
+    this.#pipelines = new PipelineParser(this.#items, hasFunction);
+  }
+
+  parse(): Trees {
+    const root: Node[] = [];
+    while (this.#items.peek().kind !== "eof") {
+      const delim = this.#items.at;
+      if (this.#items.peek().kind === "leftDelim") {
+        this.#items.take();
+        if (this.#items.takeNonSpace().kind === "define") {
+          this.#definition();
+          continue;
+        }
+        this.#items.at = delim;
+      }
+      const node = this.#textOrAction();
+      if (isTerminator(node)) throw this.#items.error(`unexpected {{${node.kind}}}`);
+      root.push(node);
+    }
+    this.#add(this.#name, root);
+    return this.#trees;
+  }
+
+  #definition(): void {
+    const context = "define clause";
+    const name = this.#templateName(this.#items.takeNonSpace(), context);
+    this.#items.expect("rightDelim", context);
+    const outer = this.#enterTemplate();
+    const { list, end } = this.#list();
+    this.#leaveTemplate(outer);
+    if (end.kind !== "end") throw this.#items.error(`unexpected {{${end.kind}}} in ${context}`);
+    this.#add(name, list);
+  }
+
+  /** A template sees no variables but its own, and no loop around it. */
+  #enterTemplate() {
+    const outer = { variables: this.#pipelines.variables, rangeDepth: this.#rangeDepth };
+    this.#pipelines.variables = ["$"];
+    this.#rangeDepth = 0;
+    return outer;
+  }
+
+  #leaveTemplate(outer: { variables: string[]; rangeDepth: number }): void {
+    this.#pipelines.variables = outer.variables;
+    this.#rangeDepth = outer.rangeDepth;
+  }
+
+  /** A template of white space only may be defined again. */
+  #add(name: string, list: readonly Node[]): void {
+    const known = this.#trees.get(name);
+    if (known === undefined || isBlank(known)) this.#trees.set(name, list);
+    else if (!isBlank(list)) {
+      throw this.#items.error(`template: multiple definition of template ${quote(name)}`);
+    }
+  }
+
+  #list(): { list: Node[]; end: Terminator } {
+    this.#pipelines.enter();
+    const list: Node[] = [];
+    while (this.#items.peekNonSpace().kind !== "eof") {
+      const node = this.#textOrAction();
+      if (isTerminator(node)) {
+        this.#pipelines.leave();
+        return { list, end: node };
+      }
+      list.push(node);
+    }
+    throw this.#items.error("unexpected EOF");
+  }
+
+  #textOrAction(): Node | Terminator {
+    const item = this.#items.takeNonSpace();
+    if (item.kind === "text") return { kind: "text", pos: item.pos, text: item.text };
+    if (item.kind !== "leftDelim") throw this.#items.unexpected(item, "input");
+    this.#items.actionLine = item.line;
+    const node = this.#action();
+    this.#items.actionLine = 0;
+    return node;
+  }
+
+  #action(): Node | Terminator {
+    const start = this.#items.at;
+    const item = this.#items.takeNonSpace();
+    switch (item.kind) {
+      case "block":
+        return this.#block();
+      case "break":
+      case "continue":
+        return this.#loop(item.kind, item.pos);
+      case "else":
+        return this.#else();
+      case "end":
+        return { kind: "end", pos: this.#items.expect("rightDelim", "end").pos };
+      case "if":
+      case "range":
+      case "with":
+        return this.#branch(item.kind);
+      case "template":
+        return this.#template();
+      default: {
+        this.#items.at = start;
+        const { pos } = this.#items.peekNonSpace();
+        return { kind: "action", pos, pipe: this.#pipelines.pipeline("command", "rightDelim") };
+      }
+    }
+  }
+
+  #loop(kind: "break" | "continue", pos: number): Node {
+    const item = this.#items.takeNonSpace();
+    if (item.kind !== "rightDelim") throw this.#items.unexpected(item, `{{${kind}}}`);
+    if (this.#rangeDepth === 0) throw this.#items.error(`{{${kind}}} outside {{range}}`);
+    return { kind, pos };
+  }
+
+  #else(): Terminator {
+    const item = this.#items.peekNonSpace();
+    // {{else if}}: the if is left for the branch that this else belongs to.
+    if (item.kind === "if") return { kind: "else", pos: item.pos };
+    return { kind: "else", pos: this.#items.expect("rightDelim", "else").pos };
+  }
+
+  #branch(kind: "if" | "range" | "with"): BranchNode {
+    const visible = this.#pipelines.variables.length;
+    const pipe = this.#pipelines.pipeline(kind, "rightDelim");
+    if (kind === "range") this.#rangeDepth += 1;
+    const { list, end } = this.#list();
+    if (kind === "range") this.#rangeDepth -= 1;
+    const elseList = end.kind === "else" ? this.#elseList(kind) : undefined;
+    this.#pipelines.variables.length = visible;
+    return { kind, pos: pipe.pos, pipe, list, elseList };
+  }
+
+  /** `{{else if x}}` is `{{else}}{{if x}}` that shares its {{end}}. */
+  #elseList(kind: BranchNode["kind"]): readonly Node[] {
+    if (kind === "if" && this.#items.peek().kind === "if") {
+      this.#items.take();
+      this.#pipelines.enter();
+      const node = this.#branch("if");
+      this.#pipelines.leave();
+      return [node];
+    }
+    const { list, end } = this.#list();
+    if (end.kind !== "end") throw this.#items.error(`expected end; found {{${end.kind}}}`);
+    return list;
+  }
+
+  #template(): TemplateNode {
+    const context = "template clause";
+    const item = this.#items.takeNonSpace();
+    const name = this.#templateName(item, context);
+    const start = this.#items.at;
+    let pipe: PipeNode | undefined;
+    if (this.#items.takeNonSpace().kind !== "rightDelim") {
+      this.#items.at = start;
+      pipe = this.#pipelines.pipeline(context, "rightDelim");
+    }
+    return { kind: "template", pos: item.pos, name, pipe };
+  }
+
+  /** `{{block "name" pipeline}}…{{end}}`: defines a template and runs it here. */
+  #block(): TemplateNode {
+    const context = "block clause";
+    const item = this.#items.takeNonSpace();
+    const name = this.#templateName(item, context);
+    const pipe = this.#pipelines.pipeline(context, "rightDelim");
+    const outer = this.#enterTemplate();
+    const { list, end } = this.#list();
+    this.#leaveTemplate(outer);
+    if (end.kind !== "end") throw this.#items.error(`unexpected {{${end.kind}}} in ${context}`);
+    this.#add(name, list);
+    return { kind: "template", pos: item.pos, name, pipe };
+  }
+
+  #templateName(item: Item, context: string): string {
+    if (item.kind !== "string" && item.kind !== "rawString")
+      throw this.#items.unexpected(item, context);
+    return this.#pipelines.unquote(item.text);
+  }
+}
+
+function isTerminator(node: Node | Terminator): node is Terminator {
+  return node.kind === "end" || node.kind === "else";
+}
+
+function isBlank(list: readonly Node[]): boolean {
+  return list.every((node) => node.kind === "text" && node.text.trim() === "");
+}

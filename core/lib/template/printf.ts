@@ -1,0 +1,315 @@
+/** Go's fmt.Sprintf and its sisters, over the values of templates. */
+
+import { rawBytes } from "../bytes/raw-text.ts";
+import { quote } from "../go/quote.ts";
+import { checkSize } from "./limits.ts";
+import { floatText, POINT } from "./printf-float.ts";
+import {
+  entriesOf,
+  Int,
+  isArray,
+  isObject,
+  LabelMap,
+  printValue,
+  Time,
+  typeName,
+  type Value,
+} from "./values.ts";
+
+/** Values with a space between two of them that are no strings. */
+export function sprint(args: readonly Value[]): string {
+  let out = "";
+  args.forEach((arg, index) => {
+    const before = args[index - 1];
+    const isSpaced = index > 0 && typeof arg !== "string" && typeof before !== "string";
+    out += (isSpaced ? " " : "") + printValue(arg);
+  });
+  return out;
+}
+
+/** Values with spaces between them and a newline at the end. */
+export function sprintln(args: readonly Value[]): string {
+  return `${args.map(printValue).join(" ")}\n`;
+}
+
+/** What Go takes for a mistake when it comes as an argument, or when another digit follows. */
+const WIDTH_MAX = 1_000_000;
+
+export function sprintf(format: string, args: readonly Value[]): string {
+  return new Formatter(format, args).run();
+}
+
+class Formatter {
+  readonly #format: string;
+  readonly #args: readonly Value[];
+  #at = 0;
+  #next = 0;
+  /** Whether some verb named its argument: then it is no mistake to leave others out. */
+  #reordered = false;
+  #badIndex = false;
+  /** What is wrong with the verb in hand, in fmt's words. */
+  #problem = "";
+
+  constructor(format: string, args: readonly Value[]) {
+    this.#format = format;
+    this.#args = args;
+  }
+
+  run(): string {
+    let out = "";
+    while (this.#at < this.#format.length) {
+      const percent = this.#format.indexOf("%", this.#at);
+      const end = percent < 0 ? this.#format.length : percent;
+      out += this.#format.slice(this.#at, end);
+      this.#at = end + 1;
+      if (percent >= 0) out += this.#verb();
+      checkSize(out.length);
+    }
+    if (this.#reordered || this.#next >= this.#args.length) return out;
+    const extra = this.#args.slice(this.#next).map((arg) => {
+      return arg === undefined || arg === null ? "<nil>" : `${typeName(arg)}=${printValue(arg)}`;
+    });
+    return `${out}%!(EXTRA ${extra.join(", ")})`;
+  }
+
+  #verb(): string {
+    this.#badIndex = false;
+    this.#problem = "";
+    let flags = this.#match(/[-+# 0]*/y);
+    this.#index();
+    let width = this.#number("%!(BADWIDTH)");
+    if (width !== undefined && width < 0) {
+      flags += "-";
+      width = -width;
+    }
+    const precision = this.#precision();
+    this.#index();
+    if (this.#at >= this.#format.length) return `${this.#problem}%!(NOVERB)`;
+    const verb = String.fromCodePoint(this.#format.codePointAt(this.#at)!);
+    this.#at += verb.length;
+    return this.#problem + this.#formatNext(verb, { flags, width, precision });
+  }
+
+  #precision(): number | undefined {
+    if (this.#format[this.#at] !== ".") return undefined;
+    this.#at += 1;
+    this.#index();
+    const precision = this.#number("%!(BADPREC)") ?? 0;
+    if (precision >= 0) return precision;
+    this.#problem += "%!(BADPREC)";
+    return undefined;
+  }
+
+  #formatNext(verb: string, spec: Spec): string {
+    if (verb === "%") return "%";
+    if (this.#badIndex) return `%!${verb}(BADINDEX)`;
+    if (this.#next >= this.#args.length) return `%!${verb}(MISSING)`;
+    // %+v asks for the names of fields, not for signs.
+    const flags = verb === "v" ? spec.flags.replaceAll("+", "") : spec.flags;
+    return formatArg(verb, this.#args[this.#next++], { ...spec, flags });
+  }
+
+  /** `[2]`: the argument to take next. */
+  #index(): void {
+    if (this.#format[this.#at] !== "[") return;
+    this.#reordered = true;
+    const digits = /\[(\d+)\]/y;
+    digits.lastIndex = this.#at;
+    const match = digits.exec(this.#format);
+    const close = this.#format.indexOf("]", this.#at);
+    this.#at = close < 0 ? this.#at + 1 : close + 1;
+    const index = Number(match?.[1] ?? 0);
+    if (index < 1 || index > this.#args.length) this.#badIndex = true;
+    else this.#next = index - 1;
+  }
+
+  /** Digits, or `*` for an argument that is the number. */
+  #number(problem: string): number | undefined {
+    if (this.#format[this.#at] !== "*") {
+      return this.#digits();
+    }
+    this.#at += 1;
+    const arg = this.#args[this.#next++];
+    const value = arg instanceof Int ? Number(arg.value) : Number.NaN;
+    if (Math.abs(value) <= WIDTH_MAX) return value;
+    this.#problem += problem;
+    return undefined;
+  }
+
+  /** A number that grows too large ends the format, as in Go. */
+  #digits(): number | undefined {
+    const digits = this.#match(/\d*/y);
+    if (digits === "") return undefined;
+    if (Number(digits.slice(0, -1)) > WIDTH_MAX) {
+      this.#at = this.#format.length;
+      return undefined;
+    }
+    checkSize(Number(digits));
+    return Number(digits);
+  }
+
+  #match(form: RegExp): string {
+    form.lastIndex = this.#at;
+    const [text] = form.exec(this.#format)!;
+    this.#at += text.length;
+    return text;
+  }
+}
+
+// One value under one verb of Go's fmt.
+
+/** The flags, width and precision between % and the verb. */
+interface Spec {
+  readonly flags: string;
+  readonly width: number | undefined;
+  readonly precision: number | undefined;
+}
+
+function formatArg(verb: string, arg: Value, spec: Spec): string {
+  if (arg === undefined || arg === null) {
+    return verb === "v" || verb === "T" ? pad("<nil>", spec) : `%!${verb}(<nil>)`;
+  }
+  if (verb === "T") return formatString("s", typeName(arg), arg, spec);
+  if (hasOwnText(arg) && "vsxXq".includes(verb))
+    return formatString(verb, printValue(arg), arg, spec);
+  if (typeof arg === "string") return formatString(verb, arg, arg, spec);
+  if (typeof arg === "number") return formatNumber(verb, arg, spec);
+  if (typeof arg === "boolean") {
+    return "tv".includes(verb) ? pad(`${arg}`, spec) : badVerb(verb, arg, spec);
+  }
+  if (arg instanceof Int) return formatInt(verb, arg, spec);
+  return formatParts(verb, arg, spec);
+}
+
+/** Types that have a String method of their own. */
+function hasOwnText(arg: Value): boolean {
+  if (arg instanceof Time) return true;
+  return arg instanceof Int && arg.type.startsWith("time.");
+}
+
+/** Lists and maps print their parts with the same verb. */
+function formatParts(verb: string, arg: Value, spec: Spec): string {
+  let size = 0;
+  const part = (each: Value) => {
+    const text = each === undefined || each === null ? "<nil>" : formatArg(verb, each, spec);
+    checkSize((size += text.length));
+    return text;
+  };
+  if (isArray(arg)) return `[${arg.map(part).join(" ")}]`;
+  if (!(arg instanceof LabelMap) && !isObject(arg)) return badVerb(verb, arg, spec);
+  const entries = arg instanceof LabelMap ? arg.entries() : entriesOf(arg);
+  return `map[${entries.map(([key, each]) => `${part(key)}:${part(each)}`).join(" ")}]`;
+}
+
+/**
+ * The value all the same, as %v gives it with the width and precision of the wrong verb. Its # stays what it is for
+ * numbers, and is none for %v.
+ */
+function badVerb(verb: string, arg: Value, spec: Spec): string {
+  const flags = spec.flags.replaceAll("#", POINT);
+  return `%!${verb}(${typeName(arg)}=${formatArg("v", arg, { ...spec, flags })})`;
+}
+
+function formatString(verb: string, text: string, arg: Value, spec: Spec): string {
+  const { flags, precision } = spec;
+  const cut = precision === undefined ? text : [...text].slice(0, precision).join("");
+  switch (verb) {
+    case "v":
+      return pad(flags.includes("#") ? quoted(cut, flags) : cut, spec);
+    case "s":
+      return pad(cut, spec);
+    case "q":
+      return pad(
+        flags.includes("#") && !cut.includes("`") ? `\`${cut}\`` : quoted(cut, flags),
+        spec,
+      );
+    case "x":
+    case "X": {
+      const bytes = Array.from(rawBytes(text).subarray(0, precision ?? undefined));
+      const pairs = bytes.map((byte) => byte.toString(16).padStart(2, "0"));
+      const prefix = flags.includes("#") && pairs.length > 0 ? "0x" : "";
+      const hex = prefix + pairs.join(flags.includes(" ") ? ` ${prefix}` : "");
+      return pad(verb === "X" ? hex.toUpperCase() : hex, spec);
+    }
+    default:
+      return badVerb(verb, arg, spec);
+  }
+}
+
+/** With `+` all is ASCII. */
+function quoted(text: string, flags: string): string {
+  const whole = quote(text);
+  return flags.includes("+") ? whole.replace(/[^\0-\x7f]/gu, codeEscape) : whole;
+}
+
+function codeEscape(char: string): string {
+  const hex = char.codePointAt(0)!.toString(16);
+  return hex.length > 4 ? `\\U${hex.padStart(8, "0")}` : `\\u${hex.padStart(4, "0")}`;
+}
+
+const BASES: Readonly<Record<string, number>> = { d: 10, v: 10, b: 2, o: 8, O: 8, x: 16, X: 16 };
+const PREFIXES: Readonly<Record<string, string>> = { b: "0b", o: "0", O: "0o", x: "0x", X: "0X" };
+
+function formatInt(verb: string, arg: Int, spec: Spec): string {
+  if (verb === "c" || verb === "q" || verb === "U") return formatRune(verb, arg, spec);
+  const base = BASES[verb];
+  if (base === undefined) return badVerb(verb, arg, spec);
+  const size = arg.value < 0n ? -arg.value : arg.value;
+  if (spec.precision === 0 && size === 0n) return pad("", { ...spec, flags: "" });
+  let digits = size.toString(base).padStart(spec.precision ?? 0, "0");
+  if (verb === "X") digits = digits.toUpperCase();
+  const isMarked = verb === "o" && digits.startsWith("0");
+  const wantsPrefix = verb === "O" || (spec.flags.includes("#") && !isMarked);
+  const prefix = wantsPrefix ? (PREFIXES[verb] ?? "") : "";
+  const sign = signOf(arg.value < 0n, spec.flags);
+  // A precision takes the place of padding with zeros.
+  const zeros = spec.precision === undefined;
+  return padNumber(sign + prefix, digits, spec, zeros);
+}
+
+function formatRune(verb: string, arg: Int, spec: Spec): string {
+  const isRune = arg.value >= 0n && arg.value <= 0x10ffffn;
+  const rune = isRune ? Number(arg.value) : 0xfffd;
+  if (verb === "c") return pad(String.fromCodePoint(rune), spec);
+  if (verb === "U") {
+    const digits = BigInt.asUintN(64, arg.value).toString(16).toUpperCase();
+    const code = `U+${digits.padStart(Math.max(4, spec.precision ?? 0), "0")}`;
+    const char = String.fromCodePoint(rune);
+    const isPrinted = `"\\`.includes(char) || quote(char) === `"${char}"`;
+    const text = spec.flags.includes("#") && isPrinted ? `${code} '${char}'` : code;
+    return pad(text, { ...spec, flags: spec.flags.replaceAll("0", "") });
+  }
+  const inside = quoted(String.fromCodePoint(rune), spec.flags).slice(1, -1);
+  return pad(rune === 0x27 ? "'\\''" : `'${inside === '\\"' ? '"' : inside}'`, spec);
+}
+
+function formatNumber(verb: string, value: number, spec: Spec): string {
+  const size = floatText(verb, Math.abs(value), spec);
+  if (size === undefined) return badVerb(verb, value, spec);
+  const isNegative = value < 0 || Object.is(value, -0);
+  // Infinity shows its sign always, and never has zeros before it.
+  const sign = value === Infinity ? "+" : signOf(isNegative, spec.flags);
+  return padNumber(sign, size, spec, Number.isFinite(value));
+}
+
+function signOf(isNegative: boolean, flags: string): string {
+  if (isNegative) return "-";
+  if (flags.includes("+")) return "+";
+  return flags.includes(" ") ? " " : "";
+}
+
+/** Zeros go between the sign and the digits, spaces around both. */
+function padNumber(sign: string, digits: string, spec: Spec, zeros: boolean): string {
+  const { flags, width = 0 } = spec;
+  const fills = zeros && flags.includes("0") && !flags.includes("-");
+  if (fills) return sign + digits.padStart(width - sign.length, "0");
+  return pad(sign + digits, { ...spec, flags: flags.replaceAll("0", "") });
+}
+
+function pad(text: string, { flags, width }: Spec): string {
+  if (width === undefined) return text;
+  const missing = width - [...text].length;
+  if (missing <= 0) return text;
+  if (flags.includes("-")) return text + " ".repeat(missing);
+  return (flags.includes("0") ? "0" : " ").repeat(missing) + text;
+}

@@ -1,0 +1,79 @@
+/** Sprig's functions with regular expressions. Those that begin with `must` fail where the others do nothing. */
+
+import { GoError } from "../../go/go-error.ts";
+import { quote } from "../../go/quote.ts";
+import type { RegexMatch } from "../../regex/match.ts";
+import type { Regex } from "../../regex/regex.ts";
+import { type CallContext, define, type FunctionTable } from "../functions.ts";
+
+const find = define(["string", "string"], ([pattern, s], context) => {
+  const [match] = matchesOf(must(pattern, context), s, 1, context);
+  return match === undefined ? "" : s.slice(match.start, match.end);
+});
+const findAll = define(["string", "string", "int"], ([pattern, s, { value }], context) =>
+  matchesOf(must(pattern, context), s, Number(value), context).map(({ start, end }) =>
+    s.slice(start, end),
+  ),
+);
+const split = define(["string", "string", "int"], ([pattern, s, { value }], context) =>
+  splitBy(must(pattern, context), s, Number(value), context),
+);
+
+export const SPRIG_REGEX: FunctionTable = {
+  regexMatch: define(["string", "string"], ([pattern, s], context) => {
+    try {
+      return context.regex(pattern).test(s);
+    } catch {
+      return false;
+    }
+  }),
+  mustRegexMatch: define(["string", "string"], ([pattern, s], context) =>
+    context.regex(pattern).test(s),
+  ),
+  regexFind: find,
+  mustRegexFind: find,
+  regexFindAll: findAll,
+  mustRegexFindAll: findAll,
+  regexSplit: split,
+  mustRegexSplit: split,
+  regexQuoteMeta: define(["string"], ([s]) => s.replace(/[\\.+*?()|[\]{}^$]/g, "\\$&")),
+};
+
+/** As regexp.MustCompile says it. */
+function must(pattern: string, context: CallContext): Regex {
+  try {
+    return context.regex(pattern);
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new GoError(`regexp: Compile(${quote(pattern)}): ${reason}`);
+  }
+}
+
+/** The first so many matches, all when the count is negative. */
+function matchesOf(regex: Regex, text: string, count: number, { effort }: CallContext) {
+  const found: RegexMatch[] = [];
+  effort.step(text.length);
+  if (count === 0) return found;
+  for (const match of regex.matchAll(text)) {
+    effort.match();
+    found.push(match);
+    if (found.length === count) break;
+  }
+  return found;
+}
+
+function splitBy(regex: Regex, text: string, count: number, context: CallContext): string[] {
+  if (count === 0) return [];
+  if (regex.source !== "" && text === "") return [""];
+  const parts: string[] = [];
+  let at = 0;
+  let end = 0;
+  for (const match of matchesOf(regex, text, count, context)) {
+    if (count > 0 && parts.length === count - 1) break;
+    end = match.start;
+    if (match.end !== 0) parts.push(text.slice(at, end));
+    at = match.end;
+  }
+  if (end !== text.length) parts.push(text.slice(at));
+  return parts;
+}

@@ -1,0 +1,84 @@
+/** Sprig's functions over values of any type: defaults, types, JSON, numbers. */
+import { GoError } from "../../go/go-error.ts";
+import { escapeHtmlInJson, jsonText } from "../../go/json-text.ts";
+import { formatTime, RFC3339_NANO } from "../../go/time-layout.ts";
+import { toFloat64, toInt64 } from "../cast.ts";
+import { define, defineVariadic, type FunctionTable } from "../functions.ts";
+import { Int, isArray, isObject, isTrue, LabelMap, Time, typeName, type Value } from "../values.ts";
+import { keyOf } from "./lists.ts";
+
+const toJson = define(["any"], ([value]) => jsonOf(value));
+
+export const SPRIG_VALUES: FunctionTable = {
+  empty: define(["any"], ([value]) => !isTrue(value)),
+  coalesce: defineVariadic([], "any", (_, values) => values.find(isTrue)),
+  all: defineVariadic([], "any", (_, values) => values.every(isTrue)),
+  any: defineVariadic([], "any", (_, values) => values.some(isTrue)),
+  ternary: define(["any", "any", "any"], ([yes, no, which]) => {
+    if (typeof which === "boolean") return which ? yes : no;
+    throw new GoError(`wrong type for value; expected bool; got ${typeName(which)}`);
+  }),
+  fail: define(["string"], ([message]) => {
+    throw new GoError(message);
+  }),
+  typeOf: define(["any"], ([value]) => typeOf(value)),
+  typeIs: define(["string", "any"], ([name, value]) => typeOf(value) === name),
+  typeIsLike: define(["string", "any"], ([name, value]) =>
+    [name, `*${name}`].includes(typeOf(value)),
+  ),
+  kindOf: define(["any"], ([value]) => kindOf(value)),
+  kindIs: define(["string", "any"], ([name, value]) => kindOf(value) === name),
+  deepEqual: define(["any", "any"], ([a, b]) => keyOf(a) === keyOf(b)),
+  deepCopy: define(["any"], ([value]) => copyOf(value)),
+  toJson,
+  mustToJson: toJson,
+  toRawJson: define(["any"], ([value]) => JSON.stringify(plainOf(value))),
+  toPrettyJson: define(["any"], ([value]) =>
+    escapeHtmlInJson(JSON.stringify(plainOf(value), undefined, 2)),
+  ),
+  int64: define(["any"], ([value]) => new Int(toInt64(value), "int64")),
+  toDecimal: define(["any"], ([value]) => new Int(octal(value), "int64")),
+  add1: define(["any"], ([value]) => new Int(BigInt.asIntN(64, toInt64(value) + 1n), "int64")),
+  add1f: define(["any"], ([value]) => toFloat64(value) + 1),
+};
+
+function octal(value: Value): bigint {
+  const text = String(value instanceof Int ? value.value : (value ?? ""));
+  return /^[0-7]+$/.test(text) ? BigInt(`0o${text}`) : 0n;
+}
+
+function typeOf(value: Value): string {
+  return value === undefined || value === null ? "<nil>" : typeName(value);
+}
+
+function kindOf(value: Value): string {
+  if (value === undefined || value === null) return "invalid";
+  if (isArray(value)) return "slice";
+  if (value instanceof Time) return "struct";
+  if (isObject(value) || value instanceof LabelMap) return "map";
+  return typeName(value);
+}
+
+function copyOf(value: Value): Value {
+  if (isArray(value)) return value.map(copyOf);
+  if (!isObject(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, copyOf(item)]));
+}
+
+function jsonOf(value: Value): string {
+  return typeof value === "string"
+    ? jsonText(value)
+    : escapeHtmlInJson(JSON.stringify(plainOf(value)));
+}
+
+/** What JSON.stringify prints as encoding/json does, keys in order. */
+function plainOf(value: Value): unknown {
+  if (value === undefined || value === null) return null;
+  if (value instanceof Int) return Number(value.value);
+  if (value instanceof Time) return formatTime(value.ns, RFC3339_NANO, value.zone);
+  if (isArray(value)) return value.map(plainOf);
+  if (value instanceof LabelMap) return Object.fromEntries(value.entries());
+  if (!isObject(value)) return value;
+  const keys = Object.keys(value).sort();
+  return Object.fromEntries(keys.map((key) => [key, plainOf(value[key])]));
+}

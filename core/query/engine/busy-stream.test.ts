@@ -1,0 +1,168 @@
+/** A stream of many lines a millisecond: by the index, each of its chunks touches the next. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { rounds } from "../../../fixtures/rounds.ts";
+import { labelsOf } from "../../lib/labels/labels.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import {
+  ask,
+  EPOCH,
+  isSameMatrix,
+  MEMORY,
+  querierOf,
+  SECOND,
+} from "../../server/routes/testing/kept-lines.ts";
+import { Random } from "../../sim/random.ts";
+import { partitionSpans, scanRanges } from "./exchange/partition.ts";
+import type { Querier } from "./service.ts";
+
+const labels = labelsOf({ app: "x" });
+const STORED = { blockSize: 100, targetSize: 400, flushed: 10, twice: false, skips: true };
+const COUNT = 'sum(count_over_time({app="x"}[10s]))';
+
+function lines(gapNs: () => number) {
+  // They reach over the edge of a window.
+  let time = EPOCH + 5n * SECOND - 9_000_000n;
+  return Array.from({ length: 150 }, (_, index) => {
+    time += BigInt(gapNs());
+    return {
+      labels,
+      metadata: [],
+      time,
+      line: `n=${index} level=${index % 3 === 0 ? "warn" : "info"}`,
+    };
+  });
+}
+
+async function counted(querier: Querier) {
+  const time = EPOCH + 6n * SECOND;
+  const request = { kind: "instant", query: COUNT, time, limit: 1, direction: "forward" } as const;
+  const { result, stats } = await querier
+    .prepare([SINGLE_TENANT], request)
+    .run(new AbortController().signal);
+  return { count: result.kind === "vector" && result.samples[0]?.value, ...stats.scan };
+}
+
+/** Each comes again behind the next, as from a sender that repeats what it is not sure of. */
+function repeated<T>(all: readonly T[]): T[] {
+  return all.flatMap((line, index) => [line, ...all.slice(Math.max(0, index - 1), index)]);
+}
+
+test("chunks that share a millisecond and no moment are counted without their text", async () => {
+  const given = lines(() => 170_000);
+  const { count, chunksRef, blocksRead } = await counted(await querierOf(given, STORED, 1000));
+  assert.deepEqual([count, blocksRead], [150, 0]);
+  assert.ok(chunksRef > 5);
+});
+
+test("lines of one millisecond are counted and weighed by the index as by their text", async () => {
+  const queries = [
+    'count_over_time({app="x"}[5s])',
+    'bytes_over_time({app="x"}[5s])',
+    'sum by (level) (bytes_over_time({app="x"} | logfmt [5s]))',
+    'count_over_time({app="x"} |= "warn" [5s])',
+  ];
+  for (let seed = 1; seed <= rounds(10); seed++) {
+    const random = new Random(seed);
+    const given = lines(() => random.pick([1, 1, 1, 90_000, 200_000, 1e6]));
+    const whole = await querierOf(given, MEMORY);
+    const stored = await querierOf(given, { ...STORED, targetSize: 400 * seed }, 1000);
+    assert.equal((await counted(stored)).blocksRead, 0);
+    for (const query of queries)
+      assert.ok(
+        isSameMatrix(await ask(stored, query), await ask(whole, query)),
+        `${seed}: ${query}`,
+      );
+  }
+});
+
+test("of chunks that overlap at their ends no more than those is read", async () => {
+  const given = repeated(lines(() => 3_000_000));
+  const cut = { ...STORED, targetSize: 1500, asGiven: true };
+  const { count, blocksRead, duplicates } = await counted(await querierOf(given, cut, 1000));
+  const all = await counted(await querierOf(given, { ...cut, skips: false }, 1000));
+  assert.deepEqual([count, duplicates], [150, all.duplicates]);
+  assert.ok(duplicates > 0 && 2 * blocksRead < all.blocksRead, `${blocksRead} blocks`);
+});
+
+test("a stored chunk that memory still has is read there alone", async () => {
+  const given = lines(() => 170_000);
+  for (const skips of [false, true]) {
+    const found = await counted(await querierOf(given, { ...STORED, retained: true, skips }, 1000));
+    assert.deepEqual([found.count, found.headLines, found.chunksDownloaded], [150, 150, 0]);
+  }
+});
+
+test("each line counts once, wherever a run of chunks is cut and whoever else has it", async () => {
+  for (let seed = 1; seed <= rounds(40); seed++) {
+    const random = new Random(seed);
+    const given = lines(() => random.pick([0, 0, 1, 90_000, 600_000, 1e6 * (seed % 4)]));
+    const cut = {
+      ...STORED,
+      flushed: random.int(5, 11),
+      twice: seed % 2 === 0,
+      skips: seed % 3 > 0,
+      asGiven: true,
+    };
+    const [whole, parted] = [
+      await querierOf(given, MEMORY),
+      await querierOf(seed > rounds(20) ? repeated(given) : given, cut, random.int(1, 5000)),
+    ];
+    for (const op of ["sum_over_time", "last_over_time"]) {
+      const query = `${op}({app="x"} | logfmt | unwrap n [5s])`;
+      assert.ok(isSameMatrix(await ask(parted, query), await ask(whole, query)), `${seed}: ${op}`);
+    }
+  }
+});
+
+test("scanRanges() cuts a thousand chunks that touch into ranges of a few, without a gap", () => {
+  const spans = Array.from({ length: 1000 }, (_, age) => {
+    const [low, high] = [BigInt(10 * age), BigInt(10 * age + 10)];
+    return {
+      age,
+      low,
+      high,
+      span: { minTime: low, maxTime: high, bytes: 100, open: async () => [] },
+    };
+  });
+  const ranges = [...scanRanges([{ stream: { labels, fingerprint: 1n }, spans }], 400)];
+  assert.ok(ranges.every((range) => range.spans.length <= 5));
+  assert.ok(
+    ranges.slice(1).every(({ minTime }, index) => minTime === ranges[index]!.maxTime! + 1n),
+  );
+});
+
+test("partitionSpans() reads a slice of ingesters for all streams before the next", () => {
+  const spans = [0n, 10n].map((low, age) => {
+    return {
+      age,
+      low,
+      high: low + 9n,
+      span: { minTime: low, maxTime: low + 9n, bytes: 1, slice: age, open: async () => [] },
+    };
+  });
+  const streams = [1n, 2n].map((fingerprint) => ({ stream: { labels, fingerprint }, spans }));
+  assert.deepEqual(
+    [...partitionSpans(streams, { taskBytes: 400, width: 1 })]
+      .flatMap(({ ranges }) => ranges)
+      .map((range) => range.spans[0]!.low),
+    [0n, 0n, 10n, 10n],
+  );
+});
+
+test("partitionSpans() ends with small parts where several threads share them", () => {
+  const span = { minTime: 0n, maxTime: 9n, bytes: 1, lineBytes: 100, open: async () => [] };
+  const streams = Array.from({ length: 70 }, (_, index) => ({
+    stream: { labels, fingerprint: BigInt(index) },
+    spans: [{ age: 0, low: 0n, high: 9n, span }],
+  }));
+  const sizes = (width: number) => {
+    return Array.from(
+      partitionSpans(streams, { taskBytes: 800, width }),
+      ({ ranges }) => ranges.length,
+    );
+  };
+  assert.deepEqual(sizes(1), [8, 8, 8, 8, 8, 8, 8, 8, 6]);
+  assert.deepEqual(sizes(2), [8, 8, 7, 6, 6, 5, 4, 4, 3, 3, 2, 2, 2, 2, 2, 2, 2, 2]);
+});

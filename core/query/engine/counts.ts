@@ -1,0 +1,268 @@
+/** Runs the plan of an exact count against a query service: as metric queries, or else by scanning the lines. */
+
+import { compareText } from "../../lib/bytes/text.ts";
+import { labelValue } from "../../lib/labels/labels.ts";
+import { parseLogQuery } from "../../logql/syntax/parse.ts";
+import { printExpr } from "../../logql/syntax/print.ts";
+import { BadRequest } from "../../model/errors.ts";
+import type { Labels } from "../../model/labels.ts";
+import { DETECTED_LEVEL } from "../../model/levels.ts";
+import { LEVEL_LABELS, lineLevel, normalizeLevel } from "../../model/line-level.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import { msOf } from "../../model/time.ts";
+import type {
+  CountRequest,
+  CountSeries,
+  Counts,
+  FieldCounts,
+  FieldSource,
+  LineCounts,
+  TopValues,
+} from "../../ports/counts.ts";
+import type {
+  LineEntry,
+  QueryRequest,
+  QueryService,
+  RangeRequest,
+  Warn,
+} from "../../ports/query-service.ts";
+import {
+  type CountQuery,
+  type LineCountsPlan,
+  planCount,
+  TOTAL_LABEL,
+  type TopValuesPlan,
+} from "./plan/counts.ts";
+import { lastStep } from "./plan/steps.ts";
+
+export interface CountContext {
+  readonly service: QueryService;
+  readonly tenants: readonly Tenant[];
+  readonly warn: Warn;
+  readonly signal: AbortSignal;
+}
+
+export const FIELDS_MAX = 1000;
+const TALLY_BYTES_MAX = 128 << 20;
+const TALLY_ENTRY_BYTES = 64;
+
+/**
+ * The errors of `max_query_series` and `max_query_range`, which do not apply to log queries. Through a
+ * query frontend only the message of an error survives.
+ */
+const METRIC_LIMIT = /^(maximum (number )?of series|\[interval\] value exceeds limit)/;
+
+export async function runCount(request: CountRequest, context: CountContext): Promise<Counts> {
+  const { service, tenants, warn, signal } = context;
+  const written = parseLogQuery(request.query);
+  const { log, isGlobal, aggregation } = planCount(written, request);
+  if (isGlobal && service.forwardCount !== undefined)
+    return await service.forwardCount(tenants, request, { warn, signal });
+  try {
+    if (aggregation?.kind === "top_values") return await aggregateValues(aggregation, context);
+    if (aggregation?.kind === "line_counts") return await aggregateLevels(aggregation, context);
+  } catch (error) {
+    if (!(error instanceof BadRequest && METRIC_LIMIT.test(error.message))) throw error;
+  }
+  // `blocked_queries` match the text as it was written.
+  const query = log === written ? request.query : printExpr(log);
+  const scan = lineScan({ ...request, query }, context);
+  switch (request.kind) {
+    case "top_values":
+      return await scanValues(scan, request.field, request.limit);
+    case "line_counts":
+      return await scanLevels(scan, request.by, request.stepMs);
+    case "field_counts":
+      return await scanFields(scan);
+  }
+}
+
+// ---- By metric queries ----
+
+async function aggregateValues(
+  { field, query }: TopValuesPlan,
+  context: CountContext,
+): Promise<TopValues> {
+  const values: { value: string; lines: number }[] = [];
+  const totals = new Map<string, number>();
+  await visitSamples(query, context, (labels, lines) => {
+    const total = labelValue(labels, TOTAL_LABEL);
+    if (total === "") values.push({ value: labelValue(labels, field), lines });
+    else totals.set(total, lines);
+  });
+  return {
+    lines: totals.get("sum") ?? 0,
+    distinct: totals.get("count") ?? 0,
+    values: ranked(values),
+  };
+}
+
+async function aggregateLevels(plan: LineCountsPlan, context: CountContext): Promise<LineCounts> {
+  const { by, stepMs } = plan;
+  const tally = new Tally();
+  let storedLevels = true;
+  for (const query of plan.stored) {
+    await visitSamples(query, context, (labels, lines, startMs) => {
+      const level = labelValue(labels, DETECTED_LEVEL);
+      if (level === "") storedLevels = false;
+      else
+        tally.add(stepKey(startMs, stepMs, normalizeLevel(level), labelValue(labels, by)), lines);
+    });
+  }
+  for (const query of storedLevels ? [] : plan.detected) {
+    await visitSamples(query, context, (labels, lines, startMs) => {
+      const value = by === DETECTED_LEVEL ? "" : labelValue(labels, by);
+      tally.add(stepKey(startMs, stepMs, labelValue(labels, DETECTED_LEVEL), value), lines);
+    });
+  }
+  return { storedLevels, series: toSeries(tally) };
+}
+
+/** `startMs` is the start of the time that a sample counts. */
+async function visitSamples(
+  { expr, steps }: CountQuery,
+  { service, tenants, warn, signal }: CountContext,
+  visit: (labels: Labels, lines: number, startMs: number) => void,
+): Promise<void> {
+  const stepMs = msOf(steps.step);
+  const common = { query: printExpr(expr), limit: 1, direction: "backward" } as const;
+  const request: QueryRequest =
+    steps.count === 1
+      ? { ...common, kind: "instant", time: steps.first }
+      : {
+          ...common,
+          kind: "range",
+          start: steps.first,
+          end: lastStep(steps),
+          stepMs,
+          interval: 0n,
+        };
+  const { result, warnings } = await service.prepare(tenants, request).run(signal);
+  for (const text of warnings) warn(text);
+  if (result.kind === "vector") {
+    for (const { labels, value } of result.samples)
+      visit(labels, value, msOf(steps.first) - stepMs);
+  } else if (result.kind === "matrix") {
+    for (const { labels, times, values } of result.series)
+      for (const [index, ms] of times.entries()) visit(labels, values[index]!, ms - stepMs);
+  }
+}
+
+// ---- By scanning ----
+
+type LineScan = (visit: (entry: LineEntry) => void) => Promise<void>;
+
+function lineScan(
+  { query, start, end }: CountRequest,
+  { service, tenants, warn, signal }: CountContext,
+): LineScan {
+  const stepMs = Math.max(1, msOf(end - start));
+  const request: RangeRequest = {
+    kind: "range",
+    query,
+    start,
+    end,
+    stepMs,
+    interval: 0n,
+    limit: Infinity,
+    direction: "backward",
+  };
+  return async (visit) => {
+    const answer = service.lines(tenants, request, signal);
+    for await (const batch of answer.batches) for (const entry of batch) visit(entry);
+    for (const text of answer.scan.warnings) warn(text);
+  };
+}
+
+async function scanValues(scan: LineScan, field: string, limit: number): Promise<TopValues> {
+  const tally = new Tally();
+  await scan(({ labels }) => tally.add(labelValue(labels.labels, field), 1));
+  tally.counts.delete("");
+  const values = Array.from(tally.counts, ([value, lines]) => ({ value, lines }));
+  return {
+    lines: values.reduce((sum, { lines }) => sum + lines, 0),
+    distinct: values.length,
+    values: ranked(values).slice(0, limit),
+  };
+}
+
+async function scanLevels(scan: LineScan, by: string, stepMs: number): Promise<LineCounts> {
+  const tally = new Tally();
+  let storedLevels = true;
+  await scan(({ time, line, labels: { labels } }) => {
+    if (labelValue(labels, DETECTED_LEVEL) === "") storedLevels = false;
+    const stated = LEVEL_LABELS.map((name) => labelValue(labels, name));
+    tally.add(stepKey(msOf(time), stepMs, lineLevel(line, stated), labelValue(labels, by)), 1);
+  });
+  return { storedLevels, series: toSeries(tally) };
+}
+
+async function scanFields(scan: LineScan): Promise<FieldCounts> {
+  const fields = new Map<string, { name: string; sources: FieldSource[]; lines: number }>();
+  const sources = new Map<string, FieldSource>();
+  let lines = 0;
+  let truncated = false;
+  await scan(({ labels: { labels, metadata, parsed } }) => {
+    lines++;
+    sources.clear();
+    for (const [name] of metadata) sources.set(name, "metadata");
+    for (const [name] of parsed) sources.set(name, "parsed");
+    for (const [name, value] of labels) {
+      if (value === "" || name.startsWith("__")) continue;
+      const source = sources.get(name) ?? "stream";
+      const field = fields.get(name);
+      if (field !== undefined) {
+        field.lines++;
+        if (!field.sources.includes(source)) field.sources.push(source);
+      } else if (fields.size < FIELDS_MAX) fields.set(name, { name, sources: [source], lines: 1 });
+      else truncated = true;
+    }
+  });
+  const sorted = [...fields.values()].sort(
+    (a, b) => b.lines - a.lines || compareText(a.name, b.name),
+  );
+  return { lines, truncated, fields: sorted };
+}
+
+// ---- Results ----
+
+function ranked(values: TopValues["values"]): TopValues["values"] {
+  return values.toSorted((a, b) => b.lines - a.lines || compareText(a.value, b.value));
+}
+
+/** Counts by key, in bounded memory. */
+class Tally {
+  readonly counts = new Map<string, number>();
+  #bytes = 0;
+
+  add(key: string, lines: number): void {
+    const known = this.counts.get(key);
+    if (known === undefined) this.#bytes += TALLY_ENTRY_BYTES + key.length;
+    if (this.#bytes > TALLY_BYTES_MAX) {
+      throw new BadRequest(
+        `the counts need more than ${TALLY_BYTES_MAX >> 20} MiB: narrow the query or the time range`,
+      );
+    }
+    this.counts.set(key, (known ?? 0) + lines);
+  }
+}
+
+function stepKey(timeMs: number, stepMs: number, level: string, value: string): string {
+  return `${Math.floor(timeMs / stepMs) * stepMs} ${level} ${value}`;
+}
+
+/** Takes the keys of `stepKey`. */
+function toSeries({ counts }: Tally): CountSeries[] {
+  const groups = new Map<string, [number, number][]>();
+  for (const [key, lines] of counts) {
+    const group = key.slice(key.indexOf(" ") + 1);
+    const points = groups.get(group) ?? [];
+    points.push([Number.parseInt(key, 10), lines]);
+    groups.set(group, points);
+  }
+  return Array.from(groups, ([group, points]) => ({
+    value: group.slice(group.indexOf(" ") + 1),
+    level: group.slice(0, group.indexOf(" ")),
+    counts: points.sort(([a], [b]) => a - b),
+  })).sort((a, b) => compareText(a.value, b.value) || compareText(a.level, b.level));
+}

@@ -1,0 +1,199 @@
+/**
+ * The same lines give the same answer wherever they are and however they are cut: in memory, in a bucket,
+ * half in each or in both; in chunks and blocks of any size; asked for at once or a stretch at a time; read
+ * here in order, or in parts of any size that know nothing of each other.
+ */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { rounds } from "../../../fixtures/rounds.ts";
+import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import type { QueryResult } from "../../model/result.ts";
+import {
+  ask,
+  type Cut,
+  EPOCH,
+  isSameMatrix,
+  MEMORY,
+  querierOf,
+} from "../../server/routes/testing/kept-lines.ts";
+import type { TestEntry } from "./scan/memory-scanner.ts";
+
+const SEED = 20261123;
+const cuts: fc.Arbitrary<Cut> = fc.record({
+  blockSize: fc.integer({ min: 40, max: 600 }),
+  targetSize: fc.integer({ min: 60, max: 1500 }),
+  flushed: fc.integer({ min: 0, max: 10 }),
+  twice: fc.boolean(),
+  skips: fc.boolean(),
+});
+
+/** Bytes of lines that are read apart; undefined for all of them here, in order. */
+const partSizes = fc.option(fc.integer({ min: 1, max: 2000 }), { nil: undefined });
+
+const entries: fc.Arbitrary<TestEntry[]> = fc
+  .array(
+    fc.record({
+      stream: fc.constantFrom("a", "b", "c"),
+      // Coarse, so that several lines have one moment.
+      ms: fc.nat(120).map((half) => 500 * half),
+      value: fc.integer({ min: -9, max: 99 }),
+      level: fc.constantFrom("info", "warn", "error"),
+      traced: fc.boolean(),
+    }),
+    { maxLength: 60 },
+  )
+  .map((rows) =>
+    rows.map(({ stream, ms, value, level, traced }, index) => ({
+      labels: labelsOf({ app: "x", stream }),
+      time: EPOCH + BigInt(ms) * 1_000_000n,
+      line:
+        stream === "b"
+          ? json({ n: index, v: value, level })
+          : `n=${index} v=${value} level=${level}`,
+      metadata: traced ? labelsOf({ trace: `t${index % 2}` }) : [],
+    })),
+  );
+
+/** A line of JSON; one in nine is cut. */
+function json(fields: Readonly<Record<string, unknown>> & { readonly n: number }): string {
+  const line = JSON.stringify(fields);
+  return fields.n % 9 === 8 ? line.slice(0, 14) : line;
+}
+
+const LOGS = [
+  '{app="x"}',
+  '{app="x"} |= "warn"',
+  '{app="x"} |= "=7 level=warn"',
+  '{app="x"} |~ "v=(1 level=info|2 level=error)"',
+  '{app="x", stream=~"a|b"} | logfmt | v > 10 | keep level, stream',
+  '{app="x"} | trace="t1" | line_format "{{.stream}} {{.trace}}"',
+  '{app="x"} |~ "v=[1-5].* level=(info|warn)" | label_format app="y"',
+  '{app="x"} | pattern "n=<n> <_>" | n < 30',
+  '{app="x"} | logfmt | level="error" | v > 50',
+  '{stream="b"} | json | v < 3 or level="warn"',
+  '{stream="b"} | json | __error__!=""',
+  '{app="x"} |= "error" != "warn" | logfmt | n > 9',
+  '{app="x"} | trace="t0" | json | level!="info"',
+];
+
+const METRICS = [
+  'sum by (stream) (count_over_time({app="x"}[15s]))',
+  'rate({app="x"} |= "error" [20s])',
+  'sum by (level) (sum_over_time({app="x"} | logfmt | unwrap v [10s]))',
+  'max_over_time({app="x"} | logfmt | unwrap v [10s] offset 5s) by (trace)',
+  'quantile_over_time(0.9, {app="x"} | logfmt | unwrap v [30s]) by (stream)',
+  'first_over_time({app="x"} | logfmt | unwrap v [30s]) by (app)',
+  'bytes_over_time({app="x"}[1m])',
+  'sum by (trace) (count_over_time({app="x"}[15s]))',
+  'sum(rate({app="x"} |= "=7 level=warn" [20s]))',
+  'topk(2, sum by (stream) (count_over_time({app="x"}[30s])))',
+  'count_over_time({stream="a"}[20s]) / on(app) group_left sum by (app) (count_over_time({app="x"}[20s]))',
+  'absent_over_time({app="x", stream="c"}[5s])',
+  'sum by (level) (count_over_time({stream="b"} | json | __error__="" [15s]))',
+  'sum by (v) (count_over_time({stream="b"} | json | level=~"info|error" [15s]))',
+  'sum by (level) (rate({stream="b"} | json [15s]))',
+  'max_over_time({stream="b"} | json | level!="warn" | unwrap v | __error__="" [10s]) by (level)',
+  'sum by (__error__) (bytes_over_time({stream="b"} | json [15s]))',
+  'sum by (kind) (count_over_time({app="x"} | logfmt | label_format kind=level | v > 20 [15s]))',
+  'count_over_time({app="x"} | logfmt | drop n, v [15s])',
+];
+
+test("cut in any way, in memory, in a bucket or in both, a log query has the same lines", () =>
+  fc.assert(
+    fc.asyncProperty(
+      entries,
+      cuts,
+      fc.constantFrom(...LOGS),
+      fc.constantFrom("forward", "backward"),
+      fc.constantFrom(5, 1000),
+      partSizes,
+      async (given, cut, query, direction, limit, taskBytes) => {
+        const options = { direction, limit } as const;
+        const want = await ask(await querierOf(given, MEMORY), query, options);
+        const querier = await querierOf(given, cut, taskBytes);
+        assert.deepEqual(await ask(querier, query, options), want, query);
+      },
+    ),
+    { seed: SEED, numRuns: rounds(200) },
+  ));
+
+test("and a metric query the same samples, read in parts or not", () =>
+  fc.assert(
+    fc.asyncProperty(
+      entries,
+      cuts,
+      fc.constantFrom(...METRICS),
+      partSizes,
+      async (given, cut, query, taskBytes) => {
+        const want = await ask(await querierOf(given, MEMORY), query);
+        const got = await ask(await querierOf(given, cut, taskBytes), query);
+        assert.ok(isSameMatrix(got, want), query);
+      },
+    ),
+    { seed: SEED, numRuns: rounds(200) },
+  ));
+
+test("a log query over a stretch of time is that stretch of a longer one", () =>
+  fc.assert(
+    fc.asyncProperty(
+      entries,
+      cuts,
+      fc.constantFrom(...LOGS),
+      fc.nat(60_000),
+      fc.nat(60_000),
+      fc.constantFrom("forward", "backward"),
+      async (given, cut, query, one, other, direction) => {
+        const querier = await querierOf(given, cut);
+        const start = EPOCH + BigInt(Math.min(one, other)) * 1_000_000n;
+        const end = EPOCH + BigInt(Math.max(one, other)) * 1_000_000n;
+        const all = linesOf(await ask(querier, query, { direction }));
+        const part = linesOf(await ask(querier, query, { direction, start, end }));
+        const want = all.filter(({ time }) => time >= start && time < end);
+        assert.deepEqual(part, want, query);
+      },
+    ),
+    { seed: SEED, numRuns: rounds(80) },
+  ));
+
+test("asked for piece by piece, at any bounds, the lines are those of one query", () =>
+  fc.assert(
+    fc.asyncProperty(
+      entries,
+      cuts,
+      fc.constantFrom(...LOGS),
+      fc.array(fc.nat(60_000), { maxLength: 5 }),
+      async (given, cut, query, bounds) => {
+        const querier = await querierOf(given, cut);
+        const moments = [0, ...bounds.toSorted((a, b) => a - b), 60_001];
+        const pieces = [];
+        for (let index = 1; index < moments.length; index++) {
+          const [start, end] = [moments[index - 1]!, moments[index]!].map(
+            (ms) => EPOCH + BigInt(ms) * 1_000_000n,
+          );
+          pieces.push(...linesOf(await ask(querier, query, { start: start!, end: end! })));
+        }
+        assert.deepEqual(inOrder(pieces), inOrder(linesOf(await ask(querier, query))), query);
+      },
+    ),
+    { seed: SEED, numRuns: rounds(60) },
+  ));
+
+interface Line {
+  readonly labels: string;
+  readonly time: bigint;
+  readonly line: string;
+}
+
+function linesOf(result: QueryResult): Line[] {
+  assert.ok(result.kind === "streams");
+  return result.streams.flatMap(({ labels, entries: rows }) =>
+    rows.map(({ time, line }) => ({ labels: printLabels(labels), time, line })),
+  );
+}
+
+function inOrder(lines: readonly Line[]): Line[] {
+  const key = ({ time, labels, line }: Line) => `${time} ${labels} ${line}`;
+  return lines.toSorted((a, b) => (key(a) < key(b) ? -1 : 1));
+}

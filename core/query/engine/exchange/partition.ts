@@ -1,0 +1,142 @@
+/** Splits the spans of a metric query into the inputs of independent tasks: by stream, then by time. */
+
+import type { StreamId } from "../../../model/block.ts";
+import type { ScanStats } from "../../../model/stats.ts";
+import type { HeldBlock, Span, SpanData } from "../../../ports/log-source.ts";
+import { readOrWarn } from "../../../storage/store/open-span.ts";
+
+import { clipSpan, type OrderedSpan } from "../scan/scan-order.ts";
+
+import type { TaskSpan, TaskStream } from "./tasks.ts";
+
+/** Object fetches per partition. */
+const PARTITION_SPANS = 32;
+/** Rows in memory are copied for a thread without yielding, so a task has fewer of them. */
+const IN_MEMORY_SHARE = 1 / 4;
+/** The fixed cost of copying an in-memory span to a thread, expressed in bytes. */
+const IN_MEMORY_SPAN_BYTES = 8 << 10;
+
+/** A stream's spans, sorted by start. */
+export interface SpansInOrder {
+  readonly stream: StreamId;
+  readonly spans: readonly OrderedSpan[];
+}
+
+/** Spans that one task must read together in order to deduplicate them. */
+export interface ScanRange extends SpansInOrder {
+  /** Inclusive. Rows outside these bounds belong to another range. */
+  readonly minTime: bigint | undefined;
+  readonly maxTime: bigint | undefined;
+}
+
+/**
+ * Groups each stream's spans that overlap or touch, as all chunks of a busy or replicated stream do.
+ * A group larger than `bytesMax` is split at a timestamp, and spans that cross it are in both
+ * ranges.
+ */
+export function* scanRanges(
+  streams: Iterable<SpansInOrder>,
+  bytesMax: number,
+): Generator<ScanRange> {
+  for (const { stream, spans: all } of streams) {
+    let spans: OrderedSpan[] = [];
+    let minTime: bigint | undefined;
+    let [high, bytes, cutBytes] = [0n, 0, bytesMax];
+    for (const next of all) {
+      if (spans.length > 0 && (next.low > high || bytes >= cutBytes)) {
+        const crossing = spans.filter((span) => span.high >= next.low);
+        // A split is not worthwhile if many spans would be on both sides.
+        if (3 * crossing.length <= spans.length) {
+          const isCut = crossing.length > 0;
+          yield { stream, spans, minTime, maxTime: isCut ? next.low - 1n : undefined };
+          [spans, bytes, cutBytes] = [crossing, 0, bytesMax];
+          minTime = isCut ? next.low : undefined;
+        } else cutBytes = 1.25 * bytes + 1;
+      }
+      if (spans.length === 0 || next.high > high) high = next.high;
+      spans.push(next);
+      bytes += next.span.lineBytes ?? next.span.bytes;
+    }
+    if (spans.length > 0) yield { stream, spans, minTime, maxTime: undefined };
+  }
+}
+
+function sliceNumber({ spans }: SpansInOrder): number {
+  return spans.find(({ span }) => span.slice !== undefined)?.span.slice ?? -1;
+}
+
+export interface Partition {
+  readonly ranges: readonly ScanRange[];
+  readonly lineBytes: number;
+}
+
+/** The last partitions shrink, down to a quarter, so that the `width` threads finish together. */
+export function* partitionSpans(
+  streams: readonly SpansInOrder[],
+  { taskBytes, width }: { taskBytes: number; width: number },
+): Generator<Partition> {
+  let all: Iterable<ScanRange> = scanRanges(streams, taskBytes);
+  // A slice stays in memory until all its ranges are read, so they must be adjacent.
+  if (streams.some((stream) => sliceNumber(stream) >= 0))
+    all = [...all].sort((a, b) => sliceNumber(a) - sliceNumber(b));
+  let left = 0;
+  for (const { spans } of streams)
+    for (const { span } of spans) left += span.lineBytes ?? span.bytes;
+  let ranges: ScanRange[] = [];
+  let [lineBytes, inMemory, fetches] = [0, 0, 0];
+  for (const range of all) {
+    ranges.push(range);
+    for (const { span } of range.spans) {
+      const bytes = span.lineBytes ?? span.bytes;
+      lineBytes += bytes;
+      if (span.bytes > 0 && span.slice === undefined) fetches++;
+      else inMemory += bytes + IN_MEMORY_SPAN_BYTES;
+    }
+    const fair = width === 1 ? Infinity : left / (4 * width);
+    const bytesMax = Math.min(taskBytes, Math.max(fair, taskBytes / 4));
+    const isSmall = lineBytes < bytesMax && inMemory < IN_MEMORY_SHARE * taskBytes;
+    if (isSmall && fetches < PARTITION_SPANS) continue;
+    yield { ranges, lineBytes };
+    left -= lineBytes;
+    ranges = [];
+    [lineBytes, inMemory, fetches] = [0, 0, 0];
+  }
+  if (ranges.length > 0) yield { ranges, lineBytes };
+}
+
+/** Fetches the partitions of one query, which must be passed in order. */
+export function taskFetcher(stats: ScanStats): (partition: Partition) => Promise<TaskStream[]> {
+  // A span that crosses into the stream's next range is fetched once.
+  const crossing = new Map<Span, Promise<SpanData | undefined>>();
+  const fetchSpan = async (ordered: OrderedSpan, range: ScanRange): Promise<TaskSpan[]> => {
+    const { span } = ordered;
+    const bounds = { low: range.minTime ?? ordered.low, high: range.maxTime ?? ordered.high };
+    const fetched = crossing.get(span) ?? span.data?.() ?? decodeLocally(span, stats);
+    if (bounds.high < ordered.high) crossing.set(span, fetched);
+    else crossing.delete(span);
+    const data = await fetched;
+    if (data === undefined) return [];
+    return clipSpan(ordered, bounds).map(({ low: minTime, high: maxTime }) => {
+      const isCut = minTime !== span.minTime || maxTime !== span.maxTime;
+      return { minTime, maxTime, isFilling: span.isFilling ?? false, isCut, data };
+    });
+  };
+  const fetchRange = async (range: ScanRange) => {
+    const { labels, fingerprint } = range.stream;
+    const oldestFirst = range.spans.toSorted((a, b) => a.age - b.age);
+    const spans = await Promise.all(oldestFirst.map((span) => fetchSpan(span, range)));
+    return { stream: { labels, fingerprint }, spans: spans.flat() };
+  };
+  return ({ ranges }) => Promise.all(ranges.map(fetchRange));
+}
+
+/** Decodes a span that has no serializable form. */
+async function decodeLocally(span: Span, stats: ScanStats): Promise<SpanData> {
+  const blocks: HeldBlock[] = [];
+  for (const handle of await span.open()) {
+    const { minTime, maxTime, rows, bytes } = handle;
+    const content = await readOrWarn(handle, stats);
+    if (content !== undefined) blocks.push({ minTime, maxTime, rows, bytes, content });
+  }
+  return { kind: "held", blocks };
+}

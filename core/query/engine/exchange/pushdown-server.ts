@@ -1,0 +1,64 @@
+import type { MemoryShare } from "../../../lib/concurrency/memory-pool.ts";
+import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
+import { newScanStats } from "../../../model/stats.ts";
+import type { ByteSearch } from "../../../ports/byte-search.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { StreamSpans, StreamWindow } from "../../../ports/log-source.ts";
+import { openLeaves, packResult } from "../operators/partial-aggregate.ts";
+import { decodeFragment, encodeMessage, RESULT_BYTES_MAX } from "../plan/message.ts";
+import { planMetricScan } from "../plan/physical.ts";
+import { Budget } from "../runtime/budget.ts";
+import type { QueryMemory } from "../runtime/query-memory.ts";
+import { aggregateSpans } from "../scan/aggregate-scan.ts";
+import { byLow, clipSpan } from "../scan/scan-order.ts";
+import type { SpansInOrder } from "./partition.ts";
+import type { TaskWorkers } from "./tasks.ts";
+
+export interface PushdownOptions {
+  /** Windows refer to them by index. */
+  readonly streams: readonly StreamSpans[];
+  readonly workers: TaskWorkers;
+  /** The memory pool of all queries in this process. */
+  readonly memory?: QueryMemory | undefined;
+  /** The limit per query; 0 is no limit. */
+  readonly memoryBytesMax: number;
+  readonly search: ByteSearch;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
+/** Takes an encoded plan fragment and returns its encoded partial result. */
+export async function aggregateWindows(
+  encoded: Uint8Array,
+  windows: readonly StreamWindow[],
+  options: PushdownOptions,
+): Promise<Uint8Array> {
+  const { workers, search, clock } = options;
+  const plan = planMetricScan(decodeFragment(encoded));
+  const memoryBytesMax = Math.min(options.memoryBytesMax || Infinity, RESULT_BYTES_MAX);
+  const pacer = new Pacer(clock, options.signal);
+  // Windows are disjoint, so each is scanned like a stream of its own.
+  const streams: SpansInOrder[] = [];
+  for (const { stream: index, minTime: low, maxTime: high } of windows) {
+    const { stream, spans } = options.streams[index]!;
+    const within = spans.flatMap((span, age) =>
+      clipSpan({ span, age, low: span.minTime, high: span.maxTime }, { low, high }),
+    );
+    streams.push({ stream, spans: within.sort(byLow) });
+    await pacer.step();
+  }
+  const aggregate = async (memory?: MemoryShare) => {
+    const [stats, ended] = [newScanStats(), new AbortController()];
+    const signal = deriveSignal(options.signal, ended.signal);
+    const leaves = openLeaves(plan, new Budget(memoryBytesMax, memory));
+    const context = { stats, signal, search, clock, memory };
+    try {
+      await aggregateSpans(streams, plan, leaves, context, { workers, memoryBytesMax });
+    } finally {
+      ended.abort();
+    }
+    return encodeMessage(packResult(plan, leaves, stats));
+  };
+  return await (options.memory?.run(aggregate, options.signal) ?? aggregate());
+}

@@ -1,0 +1,147 @@
+/** The worker's side of a scan: decodes the spans of a task and runs its pipelines. */
+
+import { MemoryShare } from "../../../lib/concurrency/memory-pool.ts";
+import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import type { Block, StreamBlock, StreamId } from "../../../model/block.ts";
+import type { DeleteRequest } from "../../../model/delete-request.ts";
+import { newScanStats } from "../../../model/stats.ts";
+import type { Codecs } from "../../../ports/codecs.ts";
+import type { BlockHandle, Span, StreamSpans } from "../../../ports/log-source.ts";
+import { inlineWorkers } from "../../../ports/workers.ts";
+import { rowsWithin } from "../../../storage/chunk/merge.ts";
+import { sliceRows } from "../../../storage/chunk/replicas.ts";
+import { copyRows } from "../../../storage/chunk/sort.ts";
+import { DeleteFilter } from "../../../storage/deletes/filter.ts";
+import { StreamView } from "../../../storage/deletes/filtered-source.ts";
+import { openSpan, readOrWarn } from "../../../storage/store/open-span.ts";
+import { runTextTask } from "../files/file-scanner.ts";
+import { aggregateBlocks, type MetricResult } from "../operators/partial-aggregate.ts";
+import { LinePipeline } from "../operators/pipeline.ts";
+import { Budget } from "../runtime/budget.ts";
+import type { ScanContext } from "../runtime/context.ts";
+import { BlockDecoder } from "../scan/block-decoder.ts";
+import { readInOrder } from "../scan/ordered-scan.ts";
+import { listSpans, type ScanWindow } from "../scan/scan-order.ts";
+import type {
+  FilterResult,
+  FilterTask,
+  MetricTask,
+  QueryTask,
+  TaskResult,
+  TaskSpan,
+  TaskStream,
+  TaskWorkers,
+} from "./tasks.ts";
+
+/** What a task needs from its thread. */
+export interface TaskTools extends Pick<ScanContext, "search" | "clock"> {
+  readonly codecs: Codecs;
+  /** Requests a garbage collection, which nothing else does on a worker thread. */
+  readonly collect?: () => void;
+}
+
+type TaskContext = TaskTools & ScanContext;
+
+/** After a task that held this much, its garbage is worth collecting. */
+const COLLECT_BYTES = 16 << 20;
+
+export function runTask(
+  task: QueryTask,
+  tools: TaskTools,
+  signal: AbortSignal,
+): Promise<TaskResult> {
+  const context = { ...tools, stats: newScanStats(), signal };
+  if (task.kind === "text") return runTextTask(task, context);
+  return task.kind === "metric" ? runMetricTask(task, context) : runFilterTask(task, context);
+}
+
+/** Runs tasks on the calling thread. */
+export function inlineExchange(tools: TaskTools): TaskWorkers {
+  return inlineWorkers((task, signal) => runTask(task, tools, signal));
+}
+
+async function runMetricTask(task: MetricTask, context: TaskContext): Promise<MetricResult> {
+  const { plan, streams, memoryBytesMax, claim } = task;
+  const window: ScanWindow = { ...plan.scan, direction: "forward" };
+  const decoder = new BlockDecoder(context, plan.literals);
+  const spans = taskSpans(streams, window, decoder, context);
+  async function* blocks(): AsyncGenerator<StreamBlock> {
+    for await (const next of readInOrder(listSpans([spans]), window, context)) {
+      yield next;
+      decoder.release(next.block);
+    }
+  }
+  const share = claim && new MemoryShare(claim);
+  try {
+    return await aggregateBlocks(blocks(), plan, new Budget(memoryBytesMax, share), context);
+  } finally {
+    share?.close();
+    if (share !== undefined && share.most >= COLLECT_BYTES) context.collect?.();
+  }
+}
+
+async function runFilterTask(task: FilterTask, context: TaskContext): Promise<FilterResult> {
+  const { log, literals, from, through, streams } = task;
+  const { stats } = context;
+  const pacer = new Pacer(context.clock, context.signal);
+  const pipeline = new LinePipeline(log, context);
+  const decoder = new BlockDecoder(context, literals);
+  const blocks: Block[][] = [];
+  let rows = 0;
+  for (const { stream, spans } of taskSpans(streams, task, decoder, context)) {
+    const matches: Block[] = [];
+    blocks.push(matches);
+    for (const handle of (await spans[0]?.open()) ?? []) {
+      if (handle.rows === 0 || handle.maxTime < from || handle.minTime >= through) continue;
+      await pacer.step();
+      const block = await readOrWarn(handle, stats);
+      rows += handle.rows;
+      if (block === undefined || block.rows === 0) continue;
+      const passed = await pipeline.run({ stream, block }, rowsWithin(block, from, through));
+      if (passed.count > 0) matches.push(copyRows(block, passed.rows));
+      decoder.release(block);
+    }
+  }
+  return { blocks, rows, stats };
+}
+
+/** The streams of a task, with their pending delete requests applied. */
+function taskSpans(
+  streams: readonly TaskStream[],
+  { from, through }: Pick<ScanWindow, "from" | "through">,
+  { codecs: blockCodecs }: BlockDecoder,
+  { codecs, search, stats }: TaskContext,
+): StreamSpans[] {
+  const filters = new Map<readonly DeleteRequest[], DeleteFilter>();
+  const select = { from, through, stats };
+  const makeSpan = ({ data, isCut, ...bounds }: TaskSpan, { labels }: StreamId) => {
+    const open = async () => {
+      const handles = await openSpan(data, { codecs, blockCodecs, stats });
+      return isCut ? handles.flatMap((handle) => clipBlock(handle, bounds)) : handles;
+    };
+    const span: Span = { ...bounds, bytes: 0, open };
+    const { deletes = [] } = data;
+    if (deletes.length === 0) return [span];
+    if (!filters.has(deletes)) filters.set(deletes, new DeleteFilter(deletes, { search }));
+    const own = filters.get(deletes)!.of(labels, from, through - 1n);
+    return own === undefined ? [span] : (new StreamView(own, select, deletes).span(span) ?? []);
+  };
+  return streams.map(({ stream, spans }) => ({
+    stream,
+    spans: spans.flatMap((span) => makeSpan(span, stream)),
+  }));
+}
+
+/** The block clipped to the bounds. */
+function clipBlock(handle: BlockHandle, bounds: Pick<Span, "minTime" | "maxTime">): BlockHandle[] {
+  const minTime = handle.minTime > bounds.minTime ? handle.minTime : bounds.minTime;
+  const maxTime = handle.maxTime < bounds.maxTime ? handle.maxTime : bounds.maxTime;
+  if (minTime > maxTime) return [];
+  if (minTime === handle.minTime && maxTime === handle.maxTime) return [handle];
+  const read = async () => {
+    const block = await handle.read();
+    const { first, end } = rowsWithin(block, minTime, maxTime + 1n);
+    return sliceRows(block, first, end);
+  };
+  return [{ ...handle, minTime, maxTime, read }];
+}

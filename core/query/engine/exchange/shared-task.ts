@@ -1,0 +1,37 @@
+/**
+ * Prepares a task for another thread. Cloning copies the whole buffer behind each view, and a head
+ * block's buffer is allocated at full size, so the used bytes are moved to shared memory.
+ */
+import { shared } from "../../../lib/bytes/copy.ts";
+import type { HeldBlock } from "../../../ports/log-source.ts";
+import { shareSymbols, withSymbols } from "../../../storage/chunk/shared-symbols.ts";
+import type { QueryTask, TaskSpan } from "./tasks.ts";
+
+/** Copying a smaller buffer is faster than allocating shared memory. */
+const SHARED_MIN = 32 << 10;
+const SYMBOLS_MIN = 256;
+
+export function sharedTask(task: QueryTask): QueryTask {
+  if (task.kind === "text") return task;
+  const streams = task.streams.map((one) => ({ ...one, spans: one.spans.map(sharedSpan) }));
+  return { ...task, streams };
+}
+
+function sharedSpan(span: TaskSpan): TaskSpan {
+  const { data } = span;
+  if (data.kind !== "held") return span;
+  return { ...span, data: { ...data, blocks: data.blocks.map(sharedBlock) } };
+}
+
+function sharedBlock(block: HeldBlock): HeldBlock {
+  let { content } = block;
+  if ("packed" in content) content = { ...content, packed: sharedIfLarge(content.packed) };
+  else content = { ...content, text: sharedIfLarge(content.text) };
+  const symbols = ("packed" in content ? content : content.metadata)?.symbols ?? [];
+  if (symbols.length < SYMBOLS_MIN) return { ...block, content };
+  return { ...block, content: withSymbols(content, []), symbols: shareSymbols(symbols) };
+}
+
+function sharedIfLarge(bytes: Uint8Array): Uint8Array {
+  return bytes.buffer.byteLength < SHARED_MIN ? bytes : shared(bytes);
+}

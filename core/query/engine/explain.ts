@@ -1,0 +1,237 @@
+/** Explains a query: its plan and estimated input and, with `analyze`, what its execution did. */
+
+import { Pacer } from "../../lib/concurrency/pacer.ts";
+import { printBinarySize } from "../../lib/go/bytes-size.ts";
+import { printStage } from "../../logql/syntax/print.ts";
+import type { StreamBlock, StreamId } from "../../model/block.ts";
+import { LimitExceeded } from "../../model/errors.ts";
+import type { QueryResult } from "../../model/result.ts";
+import { addStats, newScanStats, type ScanStats } from "../../model/stats.ts";
+import type { Explanation, IndexStats } from "../../ports/query-service.ts";
+import { rowsWithin } from "../../storage/chunk/merge.ts";
+import { runPlan } from "./execute.ts";
+import { planWithin } from "./limits/admission.ts";
+import { checkBytesRead, estimate, readingsOf } from "./limits/estimate.ts";
+import { lokiDifferences } from "./loki-differences.ts";
+import { LinePipeline } from "./operators/pipeline.ts";
+import type { LeafRun } from "./operators/range/leaf.ts";
+import { partialPipeline } from "./plan/distribution.ts";
+import type { MetricScan } from "./plan/physical.ts";
+import type { LogPlan, Plan } from "./plan/plan.ts";
+import { explainPlan, planToJson } from "./plan/print.ts";
+import type { Asked } from "./prepare-query.ts";
+import type { QueryContext, ScanContext, Scanner, ScanRequest } from "./runtime/context.ts";
+
+/** Every prefix of a pipeline is run, so the work grows with the square of its length. */
+const STAGES_MAX = 100;
+
+/** A scan and its pipelines as they were written. */
+interface WrittenScan extends Pick<ScanRequest, "matchers" | "from" | "through"> {
+  readonly pipelines: readonly Pick<LogPlan, "log" | "from" | "through">[];
+}
+
+export async function explainQuery(
+  { expr, params, scope }: Asked,
+  analyze: boolean,
+  context: QueryContext & { readonly signal: AbortSignal },
+): Promise<Explanation> {
+  const { clock, signal } = context;
+  const plan = planWithin(expr, params, clock.now());
+  const estimates: IndexStats[] = [];
+  for (const scan of readingsOf(plan)) estimates.push(await estimate(scan, { ...scope, signal }));
+  const notes = estimates.map((each) => [printEstimate(each)]);
+  const differences = await lokiDifferences(expr, new Pacer(clock, signal));
+  const footnotes = differences.map((difference) => `differs from Loki: ${difference}`);
+  const json = {
+    plan: planToJson(plan),
+    estimates,
+    ...(differences.length > 0 && { lokiDifferences: differences }),
+  };
+  if (!analyze) return { text: [explainPlan(plan, notes), ...footnotes].join("\n"), json };
+
+  await checkBytesRead(readingsOf(plan), params.limits, { ...scope, signal });
+  const written = writtenScans(plan);
+  const scanner = new MeasuringScanner(context.scanner);
+  const startMs = clock.ticksMs();
+  const found = printSize(await runPlan(plan, params.limits, { ...context, scanner }));
+  const ms = clock.ticksMs() - startMs;
+  const scans: (ScanMeasure & StageCounts)[] = [];
+  for (const [index, measure] of scanner.measures.entries()) {
+    // The pipeline of a log query runs above its scan.
+    if (plan.kind === "log") measure.stats.postFilterLines = context.stats.postFilterLines;
+    const counts = await countStages({ ...written[index]!, ...scanner.covered }, context);
+    scans.push({ ...measure, ...counts });
+  }
+  for (const [index, note] of notes.entries())
+    note.push(...(scans[index] ? printMeasure(scans[index]) : ["did not read"]));
+  const { warnings } = context.stats;
+  const text = [
+    explainPlan(plan, notes),
+    `gave ${found} in ${printMs(ms)}`,
+    ...warnings.map((warning) => `warning: ${warning}`),
+    ...footnotes,
+  ].join("\n");
+  return { text, json: { ...json, analysis: { ms, found, warnings, scans } } };
+}
+
+/** What one scan did in the real execution. */
+export interface ScanMeasure {
+  readonly stats: ScanStats;
+  readonly streams: number;
+  /** Stored blocks that were decoded. */
+  readonly blocks: number;
+  /** Milliseconds spent waiting for data, and the rest of the scan's time. */
+  readonly readMs: number;
+  readonly workMs: number;
+}
+
+/** Gives each scan its own statistics, and changes nothing else about it. */
+class MeasuringScanner implements Scanner {
+  readonly measures: ScanMeasure[] = [];
+  /** The range that an ordered scan had covered when its consumer had enough. */
+  covered: Pick<ScanRequest, "from" | "through"> | undefined;
+  readonly #scanner: Scanner;
+
+  constructor(scanner: Scanner) {
+    this.#scanner = scanner;
+  }
+
+  async *scan(request: ScanRequest, context: ScanContext): AsyncIterable<StreamBlock> {
+    const { stats, finish } = this.#begin(context);
+    const streams = new Set<StreamId>();
+    try {
+      for await (const next of this.#scanner.scan(request, { ...context, stats })) {
+        stats.streams = streams.add(next.stream).size;
+        const { times, rows } = next.block;
+        const { from, through } = request;
+        this.covered =
+          request.direction === "forward"
+            ? { from, through: times[0]! }
+            : { from: times[rows - 1]! + 1n, through };
+        yield next;
+      }
+      this.covered = undefined;
+    } finally {
+      finish();
+    }
+  }
+
+  async aggregate(plan: MetricScan, leaves: readonly LeafRun[], context: ScanContext) {
+    const { stats, finish } = this.#begin(context);
+    await this.#scanner.aggregate(plan, leaves, { ...context, stats });
+    finish();
+  }
+
+  #begin({ clock, stats: total }: ScanContext) {
+    const stats = newScanStats();
+    const startMs = clock.ticksMs();
+    const finish = () => {
+      const ms = clock.ticksMs() - startMs;
+      // Downloads overlap, so their sum may exceed the elapsed time.
+      const readMs = Math.min(ms, stats.chunksDownloadMs);
+      addStats(total, stats);
+      const { streams, blocksRead: blocks } = stats;
+      this.measures.push({ stats, streams, blocks, readMs, workMs: ms - readMs });
+    };
+    return { stats, finish };
+  }
+}
+
+/** Throws LimitExceeded for a pipeline that is too long to count. */
+function writtenScans(plan: Plan): WrittenScan[] {
+  const scans: WrittenScan[] =
+    plan.kind === "log"
+      ? [{ ...plan, pipelines: [plan] }]
+      : plan.scans.map((scan) => ({
+          ...scan,
+          pipelines: scan.reads.map((read) => ({ ...read, log: read.aggregation.range.log })),
+        }));
+  for (const { log } of scans.flatMap(({ pipelines }) => pipelines)) {
+    if (log.stages.length <= STAGES_MAX) continue;
+    throw new LimitExceeded(
+      "explain_stages",
+      `too many stages to measure each of them (explain_stages: ${log.stages.length}, limit: ${STAGES_MAX})`,
+    );
+  }
+  return scans;
+}
+
+type StageCounts = Awaited<ReturnType<typeof countStages>>;
+
+/**
+ * The lines in a scan's range, and those left after each stage. This is a separate pass over the
+ * text, because the real execution reorders stages and never sees most lines.
+ */
+async function countStages(
+  { matchers, from, through, pipelines }: WrittenScan,
+  context: QueryContext,
+) {
+  const pacer = new Pacer(context.clock, context.signal);
+  const counters = pipelines.map(({ log, ...range }) => {
+    const { stages } = partialPipeline(log);
+    const prefix = (at: number) => ({ ...log, stages: stages.slice(0, at + 1) });
+    return {
+      from: range.from > from ? range.from : from,
+      through: range.through < through ? range.through : through,
+      prefixes: stages.map((_, at) => new LinePipeline(prefix(at), context)),
+      stages: stages.map((stage) => ({ stage: printStage(stage), lines: 0 })),
+    };
+  });
+  const request = { matchers, from, through, direction: "forward" } as const;
+  let lines = 0;
+  for await (const input of context.scanner.scan(request, { ...context, stats: newScanStats() })) {
+    const { first, end } = rowsWithin(input.block, from, through);
+    lines += end - first;
+    for (const counter of counters) {
+      const rows = rowsWithin(input.block, counter.from, counter.through);
+      for (const [at, prefix] of counter.prefixes.entries()) {
+        const { count } = await prefix.run(input, rows);
+        counter.stages[at]!.lines += count;
+        await pacer.step();
+        if (count === 0) break;
+      }
+    }
+  }
+  return { lines, pipelines: counters.map(({ stages }) => ({ stages })) };
+}
+
+function printEstimate({ streams, chunks, entries, bytes }: IndexStats): string {
+  const size = printBinarySize(bytes);
+  return `would read ${streams} streams, ${chunks} chunks, ${entries} lines, ${size}`;
+}
+
+function* printMeasure(measure: ScanMeasure & StageCounts): Generator<string> {
+  const { stats, streams, blocks, lines, readMs, workMs, pipelines } = measure;
+  const chunks = stats.chunksDownloaded + stats.ingesterChunks;
+  const bytes = printBinarySize(stats.headBytes + stats.decompressedBytes);
+  const fetched = printBinarySize(stats.compressedBytes);
+  const over = stats.blocksSkipped > 0 ? ` (${stats.blocksSkipped} passed over)` : "";
+  yield `did read ${streams} streams, ${chunks} chunks, ${blocks} blocks${over}, ` +
+    `${stats.headLines + stats.decompressedLines} lines, ${bytes} (${fetched} compressed), ` +
+    `${stats.duplicates} repeats; ${printMs(readMs)} reading, ${printMs(workMs)} working`;
+  for (const { stages } of pipelines) {
+    const left = stages.map((stage) => `${stage.lines} after ${stage.stage}`);
+    yield [`${lines} lines in time`, ...left].join(", ");
+  }
+  if (stats.chunksRef === 0) return;
+  yield `index: ${stats.indexedLines} lines evaluated without text; ` +
+    printRequests(stats.segmentRequests, stats.segmentRequestBytes, stats.segmentCacheHits);
+  yield `chunks: ${printRequests(stats.chunkRequests, stats.chunkRequestBytes, stats.chunkCacheHits)}`;
+  for (const [reason, count] of Object.entries(stats.textReasons))
+    yield `${count} chunks need their text: ${reason}`;
+}
+
+function printRequests(requests: number, bytes: number, cacheHits: number): string {
+  return `${requests} object requests, ${printBinarySize(bytes)}, ${cacheHits} cache hits`;
+}
+
+function printSize(result: QueryResult): string {
+  if (result.kind === "scalar") return "a number";
+  if (result.kind === "matrix") return `${result.series.length} series`;
+  if (result.kind === "vector") return `${result.samples.length} series`;
+  return `${result.streams.reduce((sum, { entries }) => sum + entries.length, 0)} lines`;
+}
+
+function printMs(ms: number): string {
+  return `${ms.toFixed(1)}ms`;
+}

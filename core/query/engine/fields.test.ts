@@ -1,0 +1,153 @@
+/** Metric queries over the fields of lines: by columns beside the chunks they give what the lines give. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { rounds } from "../../../fixtures/rounds.ts";
+import { labelsOf } from "../../lib/labels/labels.ts";
+import type { QueryResult } from "../../model/result.ts";
+import {
+  ask,
+  EPOCH,
+  isSameMatrix,
+  MEMORY,
+  querierOf,
+} from "../../server/routes/testing/kept-lines.ts";
+import type { TestEntry } from "./scan/memory-scanner.ts";
+import type { Querier } from "./service.ts";
+
+const SEED = 20261222;
+
+const fields = fc.record(
+  {
+    level: fc.constantFrom("info", "warn", "error", "", "two words", 'q"uoted', "naïve", "tab\t"),
+    code: fc.constantFrom(200, 404, 500, 1.5, true, null),
+    took: fc.nat(3000).map((ms) => `${ms / 10}ms`),
+    http: fc.record({ status: fc.constantFrom("200", "503"), path: fc.constantFrom("/", "/a b") }),
+    http_status: fc.constant("flat"),
+    app: fc.constant("of the line"),
+    "odd key!": fc.constantFrom("x", "y"),
+  },
+  { requiredKeys: ["took"] },
+);
+
+type Line = (given: Record<string, unknown>) => string;
+
+const json: Line = (given) => JSON.stringify(given);
+
+/** Pairs as people write them: quoted where they must be. */
+const logfmt: Line = (given) =>
+  Object.entries(given)
+    .map(([key, value]) => {
+      const text = typeof value === "string" ? value : JSON.stringify(value);
+      return `${key.replaceAll(" ", "_")}=${/[\s"={]/.test(text) ? JSON.stringify(text) : text}`;
+    })
+    .join(" ");
+
+function linesBy(print: Line): fc.Arbitrary<TestEntry[]> {
+  const row = fc.record({
+    given: fields,
+    ms: fc.nat(60_000),
+    /** One line in nine is cut. */
+    cut: fc.integer({ min: 0, max: 8 }),
+    level: fc.constantFrom(undefined, "info", "error"),
+  });
+  return fc.array(row, { minLength: 5, maxLength: 60 }).map((rows) =>
+    rows.map(({ given, ms, cut, level }, index) => {
+      const line = print({ n: index, ...given });
+      return {
+        labels: labelsOf({ app: "x" }),
+        time: EPOCH + BigInt(ms) * 1_000_000n + BigInt(index),
+        line: cut === 0 ? line.slice(0, line.length >> 1) : line,
+        metadata: level === undefined ? [] : labelsOf({ level }),
+      };
+    }),
+  );
+}
+
+const queriesOf = (parser: string) => [
+  `sum by (level) (count_over_time({app="x"} | ${parser} [15s]))`,
+  `sum by (level) (count_over_time({app="x"} | ${parser} | __error__="" [15s]))`,
+  `sum by (http_status) (count_over_time({app="x"} | ${parser} | __error__="" | level="info" [15s]))`,
+  `sum by (level_extracted, app_extracted) (rate({app="x"} | ${parser} | code > 250 | __error__="" [15s]))`,
+  `sum by (code) (bytes_over_time({app="x"} | ${parser} | level!="info" or code=200 | __error__="" [15s]))`,
+  `quantile_over_time(0.9, {app="x"} | ${parser} | unwrap duration(took) | __error__="" [15s]) by (level)`,
+  `avg_over_time({app="x"} | ${parser} | keep took, code | unwrap duration(took) | __error__="" [15s]) by (code)`,
+  `sum by (l) (count_over_time({app="x"} | ${parser} | label_format l=http_path | __error__="" [15s]))`,
+  `sum by (odd_key_) (count_over_time({app="x"} | ${parser} | drop level | __error__="" [15s]))`,
+  `sum by (level) (rate({app="x"} |= "error" | ${parser} | __error__="" [15s]))`,
+  `sum by (level) (count_over_time({app="x"} != "warn" |= "error" [15s]))`,
+  `bytes_rate({app="x"} !="error" [15s])`,
+  `sum by (__error__) (count_over_time({app="x"} | ${parser} [15s]))`,
+  `sum(count_over_time({app="x"} | ${parser} [15s]))`,
+];
+
+/** The answer, or in which words it fails. */
+function answer(querier: Querier, query: string): Promise<QueryResult | string> {
+  return ask(querier, query).catch((error: Error) => error.message);
+}
+
+for (const [parser, print] of [
+  ["json", json],
+  ["logfmt", logfmt],
+] as const) {
+  test(`${parser}: columns of fields give what the lines give`, () =>
+    fc.assert(
+      fc.asyncProperty(
+        linesBy(print),
+        fc.constantFrom(...queriesOf(parser)),
+        fc.integer({ min: 100, max: 3000 }),
+        async (given, query, blockSize) => {
+          const cut = { blockSize, targetSize: 1 << 20, flushed: 10, twice: false, skips: true };
+          const want = await answer(await querierOf(given, MEMORY), query);
+          const got = await answer(await querierOf(given, cut, 1 << 20), query);
+          if (typeof want === "string") assert.equal(got, want);
+          else assert.ok(typeof got === "object" && isSameMatrix(got, want), query);
+        },
+      ),
+      { seed: SEED, numRuns: rounds(400) },
+    ));
+}
+
+test("of two fields that come to one name, the first of the line counts", async () => {
+  for (const [parser, print] of [
+    ["json", json],
+    ["logfmt", logfmt],
+  ] as const) {
+    const given = [
+      { app: "r", k: 1 },
+      { app_extracted: "q", app: "r" },
+      { level: "r", k: 1 },
+      { level_extracted: "q", level: "r" },
+    ].map((own, index) => ({
+      ...{ labels: labelsOf({ app: "x" }), metadata: labelsOf({ level: "info" }) },
+      ...{ time: EPOCH + BigInt(index + 1), line: print(own) },
+    }));
+    const cut = { ...MEMORY, flushed: 10, skips: true };
+    const [want, got] = [await querierOf(given, MEMORY), await querierOf(given, cut, 1 << 20)];
+    for (const name of ["app_extracted", "level_extracted"]) {
+      for (const query of [
+        `sum by (${name}) (count_over_time({app="x"} | ${parser} [15s]))`,
+        `{app="x"} | ${parser} | ${name}="q"`,
+      ])
+        assert.deepEqual(await ask(got, query), await ask(want, query), query);
+    }
+  }
+});
+
+test("streams that are counted alike keep the labels that a query asks for, and rows with an error all", async () => {
+  const given = Array.from({ length: 12 }, (_, index) => ({
+    labels: labelsOf({ app: "x", pod: `p${index % 3}`, ...(index % 3 === 2 && { n: "7" }) }),
+    ...{ metadata: [], time: EPOCH + BigInt(index + 1) },
+    line: index === 11 ? '{"cut' : json({ n: index % 2, took: index, ok: true }),
+  }));
+  const cut = { ...MEMORY, flushed: 10, skips: true };
+  const [want, got] = [await querierOf(given, MEMORY), await querierOf(given, cut, 1 << 20)];
+  for (const query of [
+    'sum by (n) (count_over_time({app="x"} | json | __error__="" [15s]))',
+    'sum by (n_extracted) (count_over_time({app="x"} | json | __error__="" [15s]))',
+    'sum by (was) (count_over_time({app="x"} | label_format was=pod [15s]))',
+    'sum(count_over_time({app="x"} | json | __error__="" | pod="p1" or n="0" [15s]))',
+    'max_over_time({app="x"} | json | unwrap n [15s]) by (__error__)',
+  ])
+    assert.deepEqual(await answer(got, query), await answer(want, query), query);
+});

@@ -1,0 +1,100 @@
+/** The scan of log files for metric queries and `analyze`. Blocks come in file order, not by time. */
+
+import { LineClock } from "../../../analysis/logfile/line-clock.ts";
+import { LINE_LABELS } from "../../../analysis/logfile/line-labels.ts";
+import { LineBounds } from "../../../analysis/logfile/line-pieces.ts";
+import { newScanStats } from "../../../model/stats.ts";
+import { sortedByTime } from "../../../storage/chunk/sort.ts";
+import type { TaskWorkers, TextResult, TextTask } from "../exchange/tasks.ts";
+import { aggregateBlocks, mergeResult } from "../operators/partial-aggregate.ts";
+import type { PipelineContext } from "../operators/pipeline.ts";
+import { hasName } from "../plan/label-usage.ts";
+import type { MetricScan } from "../plan/physical.ts";
+import { Budget } from "../runtime/budget.ts";
+import type { ScanContext, Scanner } from "../runtime/context.ts";
+import { type FileStream, parseBlock, readTexts, selectFiles } from "./file-reader.ts";
+
+interface FileScannerOptions {
+  readonly workers?: TaskWorkers;
+  readonly memoryBytesMax?: number;
+  /** Called for each task with its number of lines, and of those without a timestamp. */
+  readonly onUntimed?: (lines: number, untimed: number) => void;
+}
+
+/** Scanning fewer bytes takes less time than starting a thread. */
+const THREAD_START_BYTES = 32 << 20;
+/** Results that may wait for an earlier one. */
+const WAITING_MAX = 16;
+
+export function fileScanner(files: readonly FileStream[], options: FileScannerOptions): Scanner {
+  return {
+    async *scan({ matchers }, { stats }) {
+      const bounds = new LineBounds();
+      for (const file of selectFiles(files, matchers)) {
+        for await (const input of readTexts(file)) {
+          bounds.split(input.text);
+          stats.headLines += bounds.count;
+          stats.headBytes += input.text.length;
+          if (bounds.count === 0) continue;
+          yield { stream: file.stream, block: sortedByTime(parseBlock(input, bounds).block) };
+        }
+      }
+    },
+    async aggregate(plan, leaves, context) {
+      const selected = selectFiles(files, plan.scan.matchers);
+      for await (const result of runTextTasks(selected, plan, context, options)) {
+        options.onUntimed?.(result.lines, result.untimed);
+        await mergeResult(result, leaves, context);
+      }
+    },
+  };
+}
+
+/** Results come in file order, on which floating-point sums depend. */
+async function* runTextTasks(
+  files: readonly FileStream[],
+  plan: MetricScan,
+  context: ScanContext,
+  { workers, memoryBytesMax = 0 }: FileScannerOptions,
+): AsyncGenerator<TextResult> {
+  const isLarge = files.reduce((sum, { bytes }) => sum + bytes, 0) > THREAD_START_BYTES;
+  // This thread reads, and runs a task itself whenever the others are busy.
+  const threads = isLarge && workers ? workers.width - 1 : 0;
+  let busy = 0;
+  const results: (TextResult | Promise<TextResult>)[] = [];
+  for (const file of files) {
+    const common = { kind: "text", plan, stream: file.stream, memoryBytesMax } as const;
+    for await (const { text, clock, isMultiline } of readTexts(file)) {
+      const task = { ...common, text, clock: clock.state, isMultiline, lineBytes: text.length };
+      if (busy < threads) {
+        busy++;
+        // The reader reuses its buffer.
+        const result = workers!.run({ ...task, text: text.slice() }, context.signal);
+        // A failure is thrown when the result is awaited.
+        result.finally(() => busy--).catch(() => {});
+        results.push(result as Promise<TextResult>);
+      } else {
+        results.push(await runTextTask(task, context));
+      }
+      while (results.length > (busy === 0 ? 0 : WAITING_MAX)) yield await results.shift()!;
+    }
+  }
+  yield* results;
+}
+
+export async function runTextTask(task: TextTask, context: PipelineContext): Promise<TextResult> {
+  const { plan, stream, text, isMultiline } = task;
+  // Detecting labels such as the level takes as long as counting the lines.
+  const needsLineLabels = plan.consumers.some(({ usage }) =>
+    LINE_LABELS.some((name) => hasName(usage.required, name)),
+  );
+  const clock = new LineClock(task.clock);
+  const bounds = new LineBounds();
+  bounds.split(text);
+  const { block } = parseBlock({ text, clock, isMultiline }, bounds, needsLineLabels);
+  const stats = { ...newScanStats(), headLines: block.rows, headBytes: text.length };
+  const blocks = [{ stream, block: sortedByTime(block) }];
+  const budget = new Budget(task.memoryBytesMax);
+  const result = await aggregateBlocks(blocks, plan, budget, { ...context, stats });
+  return { ...result, lines: block.rows, untimed: task.clock.isKnown ? clock.untimed : block.rows };
+}

@@ -1,0 +1,115 @@
+/** Finds the lines that may pass a query's line filters, without splitting the text into lines. */
+
+import type { LineBounds } from "../../../analysis/logfile/line-pieces.ts";
+import { utf8 } from "../../../lib/bytes/text.ts";
+import { type BytePattern, bytePattern } from "../../../lib/regex/byte-pattern.ts";
+import { simplifyRegex } from "../../../lib/regex/simplify.ts";
+import type { LineFilterStage, Stage } from "../../../logql/syntax/ast-stages.ts";
+import type { ByteSearch } from "../../../ports/byte-search.ts";
+import type { PipelineContext } from "../operators/pipeline.ts";
+import { type LiteralSet, linePredicate, requiredLiterals } from "../plan/predicate.ts";
+import { splitLineFilters } from "../plan/rewrite.ts";
+
+/** Replaces `bounds` with the candidate lines, in order. False if every line is a candidate. */
+type Prefilter = (text: Uint8Array, bounds: LineBounds) => boolean;
+
+const NEWLINE = 10;
+/** Each is looked for by itself. */
+const NEEDLES_MAX = 8;
+
+/** Undefined where the filters tell nothing beforehand. */
+export function compilePrefilter(stages: readonly Stage[], context: PipelineContext) {
+  const { filters } = splitLineFilters(stages);
+  const pattern = filters.flatMap((filter) => patternOf(filter) ?? [])[0];
+  const texts = filters.filter((filter) => patternOf(filter) === undefined);
+  const [best] = requiredLiterals(linePredicate(texts))
+    .filter((some) => some.length > 0 && some.length <= NEEDLES_MAX && !some.some(isUseless))
+    .sort((a, b) => a.length - b.length || shortest(b) - shortest(a));
+  if (best !== undefined) return byTexts(best, context.search);
+  return pattern === undefined ? undefined : byPattern(pattern, context);
+}
+
+/** Of a filter that is more than some texts. */
+function patternOf({ op, match, ip, or }: LineFilterStage): BytePattern | undefined {
+  if (op !== "|~" || ip || or.length > 0) return undefined;
+  const filters = simplifyRegex(match, "line");
+  const isText = filters.every((filter) => filter.kind === "contains" && !filter.fold);
+  return isText ? undefined : bytePattern(match);
+}
+
+function byTexts(texts: LiteralSet, search: ByteSearch): Prefilter {
+  const needles = texts.map(utf8);
+  return (text, bounds) => {
+    bounds.count = 0;
+    const next = needles.map((needle) => search.indexOf(text, needle, 0));
+    for (;;) {
+      let hit = -1;
+      for (const each of next) if (each >= 0 && (hit < 0 || each < hit)) hit = each;
+      if (hit < 0) return true;
+      const stop = addLineAt(text, hit, bounds);
+      for (let index = 0; index < next.length; index++) {
+        const known = next[index]!;
+        if (known >= 0 && known <= stop) next[index] = search.indexOf(text, needles[index]!, stop);
+      }
+    }
+  };
+}
+
+/** Characters that are made at once: more would be new memory each time. */
+const CHARS = 1 << 16;
+/** A piece that takes longer, in milliseconds a megabyte, is the last that is searched so. */
+const SLOW_MS = 100;
+
+function byPattern(
+  { source, lineBytesMax }: BytePattern,
+  { search, clock }: PipelineContext,
+): Prefilter | undefined {
+  const { latin1 } = search;
+  if (latin1 === undefined) return undefined;
+  const regex = new RegExp(source, "gm");
+  let isSlow = false;
+  return (text, bounds) => {
+    if (isSlow || hasLongLine(text, lineBytesMax)) return false;
+    const began = clock.ticksMs();
+    bounds.count = 0;
+    for (let from = 0; from < text.length; ) {
+      const end = text.indexOf(NEWLINE, Math.min(text.length, from + CHARS)) + 1 || text.length;
+      const chars = latin1(text.subarray(from, end));
+      regex.lastIndex = 0;
+      // No match is empty or goes over a newline: its last byte is in the line.
+      while (regex.test(chars))
+        regex.lastIndex = addLineAt(text, from + regex.lastIndex - 1, bounds) - from;
+      from = end;
+    }
+    isSlow = (clock.ticksMs() - began) * (1 << 20) > SLOW_MS * Math.max(text.length, 1 << 20);
+    return true;
+  };
+}
+
+/** Gives where the line ends. */
+function addLineAt(text: Uint8Array, at: number, bounds: LineBounds): number {
+  const start = at === 0 ? 0 : text.lastIndexOf(NEWLINE, at - 1) + 1;
+  const newline = text.indexOf(NEWLINE, at);
+  const stop = newline < 0 ? text.length : newline;
+  bounds.add(text, start, stop);
+  return stop;
+}
+
+/** Whether any line may be longer: then no newline is in half of that. */
+function hasLongLine(text: Uint8Array, most: number): boolean {
+  const step = Math.max(1, most >> 1);
+  for (let at = 0; at + step <= text.length; at += step) {
+    const newline = text.indexOf(NEWLINE, at);
+    if (newline < 0 || newline >= at + step) return true;
+  }
+  return false;
+}
+
+/** A needle over two lines would be none; of an empty one all lines have some. */
+function isUseless(text: string): boolean {
+  return text === "" || text.includes("\n");
+}
+
+function shortest(texts: LiteralSet): number {
+  return Math.min(...texts.map(({ length }) => length));
+}

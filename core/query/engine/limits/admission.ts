@@ -1,0 +1,179 @@
+/** A tenant's limits on the text and time range of a query, with Loki's error texts. */
+import { fnv1 } from "../../../lib/bytes/fnv1.ts";
+import { utf8 } from "../../../lib/bytes/text.ts";
+import { printGoDuration, printPromDuration } from "../../../lib/go/duration.ts";
+import { compileRegex } from "../../../lib/regex/regex.ts";
+import type { Expr, MetricExpr } from "../../../logql/syntax/ast.ts";
+import { collectSelectors, longestRange } from "../../../logql/syntax/visit.ts";
+import { BadRequest, LimitExceeded } from "../../../model/errors.ts";
+import type { BlockedQuery, Limits } from "../../../model/limits.ts";
+import { nsOf } from "../../../model/time.ts";
+import type { QueryKind } from "../../../ports/query-service.ts";
+import type { QueryParams } from "../plan/params.ts";
+import { type MetricPlan, makePlan, type Plan } from "../plan/plan.ts";
+import { lastStep } from "../plan/steps.ts";
+
+export interface QueryBounds {
+  readonly start: bigint;
+  readonly end: bigint;
+}
+
+/** Throws what Loki answers with 400 before a query runs. */
+export function checkQuery(expr: Expr, request: { limit: number }, limits: Limits): void {
+  const { maxEntriesLimitPerQuery: entriesMax } = limits;
+  if (expr.kind === "log" && entriesMax > 0 && request.limit > entriesMax) {
+    throw new LimitExceeded(
+      "max_entries_limit_per_query",
+      `max entries limit per query exceeded, limit > max_entries_limit (${request.limit} > ${entriesMax})`,
+    );
+  }
+  checkLabels(expr, limits);
+}
+
+/** Throws for a tenant that may not ask for anything. */
+export function checkEnabled(limits: Limits): void {
+  if (limits.maxQueryParallelism < 1 || limits.tsdbMaxQueryParallelism < 1) {
+    throw new LimitExceeded(
+      limits.maxQueryParallelism < 1 ? "max_query_parallelism" : "tsdb_max_query_parallelism",
+      "querying is disabled, please contact your Loki operator",
+      { status: 429, atFrontend: true },
+    );
+  }
+}
+
+/** Clamps a range to the lookback and refuses one that is too long. Undefined if nothing is left. */
+export function allowedRange(
+  { start, end }: QueryBounds,
+  limits: Limits,
+  now: bigint,
+): QueryBounds | undefined {
+  const oldest = oldestOf(limits, now);
+  const isExpired = oldest !== undefined && end < oldest;
+  const from = oldest !== undefined && start < oldest ? oldest : start;
+  checkLength(end - from, limits, { atFrontend: true });
+  checkEnabled(limits);
+  return isExpired ? undefined : { start: from, end };
+}
+
+/** The first moment that a tenant may look back to; undefined when it is any. */
+function oldestOf({ maxQueryLookbackMs }: Limits, now: bigint): bigint | undefined {
+  return maxQueryLookbackMs > 0 ? now - nsOf(maxQueryLookbackMs) : undefined;
+}
+
+/** Throws when so many nanoseconds are too long for one query; 0 is no limit. */
+function checkLength(
+  length: bigint,
+  { maxQueryLengthMs }: Limits,
+  options: { atFrontend: boolean },
+): void {
+  const most = nsOf(maxQueryLengthMs);
+  if (most <= 0n || length <= most) return;
+  throw new LimitExceeded(
+    "max_query_length",
+    `the query time range exceeds the limit (query length: ${printGoDuration(length)}, ` +
+      `limit: ${printPromDuration(most)}); shorten the range or raise limits_config.max_query_length`,
+    options,
+  );
+}
+
+function checkLabels(expr: Expr, { requiredLabels, minimumLabelsNumber }: Limits): void {
+  if (requiredLabels.length === 0 && minimumLabelsNumber === 0) return;
+  for (const matchers of collectSelectors(expr)) {
+    const present = matchers.map(({ name }) => name);
+    const missing = requiredLabels.filter((name) => !present.includes(name));
+    if (missing.length > 0) {
+      throw new LimitExceeded(
+        "required_labels",
+        `stream selector is missing required matchers [${missing.join(", ")}], ` +
+          `labels present in the query were [${present.join(", ")}]`,
+      );
+    }
+    if (present.length < minimumLabelsNumber) {
+      throw new LimitExceeded(
+        "minimum_labels_number",
+        `stream selector has less label matchers than required: (present: [${present.join(", ")}], ` +
+          `number_present: ${present.length}, required_number_label_matchers: ${minimumLabelsNumber})`,
+      );
+    }
+  }
+}
+
+/** What operators block queries by, and find them by in the log. */
+export function kindOf(expr: Expr): QueryKind {
+  if (expr.kind !== "log") return "metric";
+  return expr.stages.length > 0 ? "filter" : "limited";
+}
+
+/** FNV-1 of the query text, as Loki prints it in its log for operators to copy. */
+export function hashOf(text: string): number {
+  return fnv1(utf8(text));
+}
+
+/** Throws when the query's selectors or its text are not for this tenant. */
+export function checkText(expr: Expr, text: string, limits: Limits, tags = ""): void {
+  checkMatchers(expr, limits);
+  const pairs = tags.toLowerCase().split(",");
+  const sent = pairs.map((pair) => pair.replace(/[^=]+/g, (part) => part.trim()));
+  for (const rule of limits.blockedQueries) {
+    if (rule.tags?.some((tag) => !sent.includes(tag))) continue;
+    if (rule.types.length > 0 && !rule.types.includes(kindOf(expr))) continue;
+    if (matchesText(rule, text)) throw new BadRequest("query blocked by policy");
+  }
+}
+
+function matchesText({ pattern, regex, hash }: BlockedQuery, text: string): boolean {
+  if (hash !== 0) return hash === hashOf(text);
+  return regex ? compileRegex(pattern).test(text) : pattern === text;
+}
+
+export function checkMatchers(expr: Expr, { maxStreamsMatchersPerQuery: most }: Limits): void {
+  for (const { length } of collectSelectors(expr)) {
+    if (most > 0 && length > most) {
+      throw new LimitExceeded(
+        "max_streams_matchers_per_query",
+        `max streams matchers per query exceeded, matchers-count > limit (${length} > ${most})`,
+      );
+    }
+  }
+}
+
+/** The plan of a query, which reads only what is young enough, and not too much time at once. */
+export function planWithin(expr: Expr, params: QueryParams, now: bigint): Plan {
+  const plan = makePlan(expr, params);
+  if (plan.kind === "log" || expr.kind === "log" || plan.scans.length === 0) return plan;
+  checkDataLength(expr, plan, params.limits);
+  return youngEnough(plan, params.limits, now);
+}
+
+/** A range reaches back from each step, so more time is read than was asked for. */
+function checkDataLength(expr: MetricExpr, { steps }: MetricPlan, limits: Limits): void {
+  const range = longestRange(expr);
+  const whole = lastStep(steps) - steps.first;
+  // Loki's querier sees a piece of the time at once, which is not shorter than a range or a step.
+  const split = nsOf(limits.splitQueriesByIntervalMs);
+  const piece = [split, range, steps.step].reduce((a, b) => (a > b ? a : b));
+  const length = (split > 0n && piece < whole ? piece : whole) + range;
+  checkLength(length, limits, { atFrontend: false });
+}
+
+/** Ranges and offsets reach back, too, but not beyond what may be looked at. */
+function youngEnough(plan: MetricPlan, limits: Limits, now: bigint): MetricPlan {
+  const oldest = oldestOf(limits, now);
+  if (oldest === undefined) return plan;
+  const from = (time: bigint) => (time < oldest ? oldest : time);
+  const scans = plan.scans.map((scan) => ({
+    ...scan,
+    from: from(scan.from),
+    reads: scan.reads.map((read) => {
+      if (read.through <= oldest) {
+        const lookback = printPromDuration(nsOf(limits.maxQueryLookbackMs));
+        throw new LimitExceeded(
+          "max_query_lookback",
+          `this data is no longer available, it is past now - max_query_lookback (${lookback})`,
+        );
+      }
+      return { ...read, from: from(read.from) };
+    }),
+  }));
+  return { ...plan, scans };
+}

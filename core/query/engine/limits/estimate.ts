@@ -1,0 +1,91 @@
+/** What a query would touch, from the index alone; and the limit on it. */
+
+import { pooled } from "../../../lib/concurrency/pooled.ts";
+import { printBinarySize } from "../../../lib/go/bytes-size.ts";
+import { LimitExceeded } from "../../../model/errors.ts";
+import type { Limits } from "../../../model/limits.ts";
+import { nsOf } from "../../../model/time.ts";
+import type { LogSource, Select, StreamVolume } from "../../../ports/log-source.ts";
+import type { IndexStats } from "../../../ports/query-service.ts";
+import type { Plan } from "../plan/plan.ts";
+import { pieceOf } from "../plan/time-splits.ts";
+
+/** Lines that a plan reads in one go. */
+export type Reading = Pick<Select, "matchers" | "from" | "through">;
+
+/** In the order in which they are read. */
+export function readingsOf(plan: Plan): readonly Reading[] {
+  if (plan.kind === "log") return plan.from < plan.through ? [plan] : [];
+  return plan.root.kind === "constant" ? [] : plan.scans;
+}
+
+type EstimateParts = Pick<Select, "tenant" | "signal"> & { readonly source: LogSource };
+
+export async function estimate(
+  { matchers, from, through }: Reading,
+  { source, tenant, signal }: EstimateParts,
+): Promise<IndexStats> {
+  const select = { tenant, matchers, from, through, ...(signal && { signal }) };
+  return totalVolume(await source.volume(select));
+}
+
+export function totalVolume(volumes: readonly StreamVolume[]): IndexStats {
+  const sum = { streams: volumes.length, chunks: 0, bytes: 0, entries: 0 };
+  for (const { chunks, bytes, entries } of volumes) {
+    sum.chunks += chunks;
+    sum.bytes += bytes;
+    sum.entries += entries;
+  }
+  // Shares of a whole number may add up to a little less than it.
+  for (const key of ["chunks", "bytes", "entries"] as const) sum[key] = Math.floor(sum[key] + 1e-6);
+  return sum;
+}
+
+/** Throws LimitExceeded when the readings weigh more than one query, or one querier at once, may read. */
+export async function checkBytesRead(
+  readings: readonly Reading[],
+  limits: Limits,
+  parts: EstimateParts,
+): Promise<void> {
+  const { maxQueryBytesRead, maxQuerierBytesRead, splitQueriesByIntervalMs: splitMs } = limits;
+  if (maxQueryBytesRead <= 0 && maxQuerierBytesRead <= 0) return;
+  const measure = async (scan: Reading) => ({ ...scan, ...(await estimate(scan, parts)) });
+
+  /** Loki gives a querier one time split at once. Bisection skips ranges that are within the limit. */
+  async function checkSplits(scan: Reading & IndexStats): Promise<void> {
+    if (scan.bytes <= maxQuerierBytesRead) return;
+    const first = pieceOf(scan.from, splitMs);
+    const last = pieceOf(scan.through - 1n, splitMs);
+    if (first >= last) throw splitTooLarge(scan.bytes, maxQuerierBytesRead);
+    const middle = ((first + last + 1n) / 2n) * nsOf(splitMs);
+    await checkSplits(await measure({ ...scan, through: middle }));
+    await checkSplits(await measure({ ...scan, from: middle }));
+  }
+
+  const scans = await pooled(readings, 1, measure);
+  const bytes = scans.reduce((sum, scan) => sum + scan.bytes, 0);
+  checkWhole(bytes, maxQueryBytesRead);
+  if (maxQuerierBytesRead > 0) for (const scan of scans) await checkSplits(scan);
+}
+
+/** 0 is no limit. */
+export function checkWhole(bytes: number, bytesMax: number): void {
+  if (bytesMax <= 0 || bytes <= bytesMax) return;
+  const [query, limit] = [printBinarySize(bytes), printBinarySize(bytesMax)];
+  throw new LimitExceeded(
+    "max_query_bytes_read",
+    `the query would read too many bytes (query: ${query}, limit: ${limit}); ` +
+      "consider adding more specific stream selectors or reduce the time range of the query",
+    { atFrontend: true },
+  );
+}
+
+function splitTooLarge(bytes: number, bytesMax: number): LimitExceeded {
+  const [query, limit] = [printBinarySize(bytes), printBinarySize(bytesMax)];
+  return new LimitExceeded(
+    "max_querier_bytes_read",
+    `query too large to execute on a single querier: (query: ${query}, limit: ${limit}); consider adding more ` +
+      "specific stream selectors, reduce the time range of the query, or adjust parallelization settings",
+    { atFrontend: true },
+  );
+}

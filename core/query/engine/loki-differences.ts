@@ -1,0 +1,63 @@
+/** Notes for `explain` on the regex filters of a query that Loki evaluates differently. */
+import type { Pacer } from "../../lib/concurrency/pacer.ts";
+import { quote } from "../../lib/go/quote.ts";
+import { findLokiDifference } from "../../lib/regex/loki-rewrite.ts";
+import type { SimplifyMode } from "../../lib/regex/simplify.ts";
+import { getAlternatives } from "../../logql/stages/line-filter.ts";
+import type { Expr } from "../../logql/syntax/ast.ts";
+import type { LabelFilter } from "../../logql/syntax/ast-stages.ts";
+import { collectLabelFilters, collectLogExprs } from "../../logql/syntax/visit.ts";
+import { BadRequest, LimitExceeded } from "../../model/errors.ts";
+import type { Matcher } from "../../model/matcher.ts";
+
+interface RegexFilter {
+  readonly text: string;
+  readonly patterns: readonly string[];
+  readonly mode: SimplifyMode;
+}
+
+export async function lokiDifferences(expr: Expr, pacer: Pacer): Promise<string[]> {
+  const notes = new Set<string>();
+  for (const filter of regexFilters(expr)) {
+    const difference = describeDifference(filter);
+    if (difference !== undefined) notes.add(`${filter.text}: ${difference}`);
+    await pacer.step();
+  }
+  return [...notes];
+}
+
+function* regexFilters(expr: Expr): Generator<RegexFilter> {
+  for (const stage of collectLogExprs(expr).flatMap(({ stages }) => stages)) {
+    if (stage.kind !== "line-filter" || !stage.op.endsWith("~")) continue;
+    const patterns = getAlternatives(stage).map(({ match }) => match);
+    // Loki evaluates each operand of a negated filter separately.
+    const groups = stage.op === "|~" ? [patterns] : patterns.map((pattern) => [pattern]);
+    for (const group of groups)
+      yield { text: `${stage.op} ${group.map(quote).join(" or ")}`, patterns: group, mode: "line" };
+  }
+  for (const { name, op, value } of collectLabelFilters(expr).flatMap(matchersOf)) {
+    if (op.endsWith("~"))
+      yield { text: `| ${name}${op}${quote(value)}`, patterns: [value], mode: "label" };
+  }
+}
+
+function matchersOf(filter: LabelFilter): Matcher[] {
+  if ("left" in filter) return [filter.left, filter.right].flatMap(matchersOf);
+  return filter.kind === "string" ? [filter.matcher] : [];
+}
+
+function describeDifference({ patterns, mode }: RegexFilter): string | undefined {
+  try {
+    const difference = findLokiDifference(patterns, mode);
+    if (difference === undefined) return undefined;
+    if (difference.kind === "folding") return "Loki misses some spellings of these letters";
+    const { text, matchesInLoki } = difference;
+    if (!matchesInLoki) return `the regex matches ${quote(text)} here, but not in Loki`;
+    const advice = text.includes("\n") ? "; with (?s), a dot matches newlines" : "";
+    return `the regex matches ${quote(text)} in Loki, but not here${advice}`;
+  } catch (error) {
+    // Running the query reports an invalid or too expensive regex.
+    if (error instanceof BadRequest || error instanceof LimitExceeded) return undefined;
+    throw error;
+  }
+}

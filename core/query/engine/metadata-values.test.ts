@@ -1,0 +1,83 @@
+/** Queries for one value of metadata that has very many, such as a trace id: index segments tell which chunks lack it. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { labelsOf } from "../../lib/labels/labels.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import { ask, EPOCH, MEMORY, querierOf, SECOND } from "../../server/routes/testing/kept-lines.ts";
+import type { TestEntry } from "./scan/memory-scanner.ts";
+
+const [STREAMS, ROWS] = [8, 400];
+const STORED = { ...MEMORY, blockSize: 4096, flushed: 10, skips: true };
+
+/** The last stream has `trace_id` as a label too. */
+const LINES: TestEntry[] = Array.from({ length: STREAMS * ROWS }, (_, number) => {
+  const stream = number % STREAMS;
+  return {
+    labels: labelsOf({
+      app: "x",
+      pod: `${stream}`,
+      ...(stream === STREAMS - 1 && { trace_id: "own" }),
+    }),
+    time: EPOCH + SECOND + BigInt(number) * 1_000_000n,
+    line: `n=${number} parsed=p${number}`,
+    metadata: labelsOf({
+      trace_id: `t${number}`,
+      span_id: `s${number}`,
+      even: `${number % 2 === 0}`,
+    }),
+  };
+});
+
+const OF_LAST = Array.from({ length: ROWS }, (_, row) => STREAMS * row + STREAMS - 1);
+
+/** Stages, and the numbers of the lines that they leave. */
+const CASES: readonly [string, readonly number[]][] = [
+  ['| trace_id="t42"', [42]],
+  ['| trace_id="none"', []],
+  ['| span_id="t42"', []],
+  ['| trace_id="t42" or span_id="s43"', [42, 43]],
+  ['| trace_id="t42" or span_id=~"s4[45]"', [42, 44, 45]],
+  ['| trace_id="t42" or pod="7"', [42, ...OF_LAST]],
+  ['|= "n=" | even="true", trace_id="t42"', [42]],
+  ['| even="false" | trace_id="t42"', []],
+  ['| trace_id="own"', OF_LAST],
+  ['| trace_id="t7"', []],
+  ['| trace_id_extracted="t7"', [7]],
+  ['| logfmt | parsed="p42"', [42]],
+  ['| label_format trace_id="made" | trace_id="made" | span_id="s42"', [42]],
+  ['| other="" | span_id="s42"', [42]],
+];
+
+for (const [name, cut, taskBytes] of [
+  ["in memory", MEMORY, undefined],
+  ["in memory in small tasks", { ...STORED, flushed: 0 }, 1 << 14],
+  ["stored", STORED, 1 << 14],
+] as const) {
+  test(`${name}: filters on metadata find their lines, and count them`, async () => {
+    const querier = await querierOf(LINES, cut, taskBytes);
+    for (const [stages, numbers] of CASES) {
+      const lines = await ask(querier, `{app="x"} ${stages}`);
+      assert.ok(lines.kind === "streams");
+      const found = lines.streams.flatMap(({ entries }) => entries.map(({ line }) => line));
+      assert.deepEqual(found.sort(), numbers.map((number) => LINES[number]!.line).sort(), stages);
+      const counts = await ask(querier, `sum(count_over_time({app="x"} ${stages} [1h]))`);
+      assert.ok(counts.kind === "matrix");
+      assert.equal(counts.series[0]?.values.at(-1) ?? 0, numbers.length, stages);
+    }
+  });
+}
+
+test("of the chunks that lack a trace id none is fetched", async () => {
+  const querier = await querierOf(LINES, STORED, 1 << 14);
+  const selected = '{app="x", pod!="7"} | trace_id="t42"';
+  for (const query of [selected, `sum(count_over_time(${selected} [1m]))`]) {
+    const times = { start: EPOCH, end: EPOCH + 60n * SECOND, stepMs: 60_000, interval: 0n };
+    const request = { kind: "range", query, limit: 100, direction: "forward", ...times } as const;
+    const { stats } = await querier
+      .prepare([SINGLE_TENANT], request)
+      .run(new AbortController().signal);
+    const fetched = query === selected ? 1 : 0;
+    const { chunksRef, chunksDownloaded } = stats.scan;
+    assert.deepEqual([chunksRef, chunksDownloaded], [STREAMS - 1, fetched], query);
+  }
+});

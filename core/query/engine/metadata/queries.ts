@@ -1,0 +1,98 @@
+/** Queries that the index answers without reading a line: labels, series, statistics and volumes. */
+import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import { distinctStreams } from "../../../lib/labels/stream-numbers.ts";
+import type { StreamId } from "../../../model/block.ts";
+import type { Matcher } from "../../../model/matcher.ts";
+import { newScanStats } from "../../../model/stats.ts";
+import type { Tenant } from "../../../model/tenant.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { QueryService, SeriesRequest } from "../../../ports/query-service.ts";
+import { resolveShards } from "../../../storage/store/index/shard.ts";
+import { answerOf } from "../answer.ts";
+import { allowedRange } from "../limits/admission.ts";
+import { totalVolume } from "../limits/estimate.ts";
+import { type ScopeParts, scopeOf } from "../scope.ts";
+import { byDay, type VolumeRange, volumeAnswer } from "./volume.ts";
+
+export type MetadataQueries = Pick<
+  QueryService,
+  "labelNames" | "labelValues" | "series" | "indexStats" | "volume"
+>;
+
+type MetadataRequest = Omit<SeriesRequest, "groups"> & { readonly matchers?: readonly Matcher[] };
+
+export function metadataQueries(parts: ScopeParts & { readonly clock: Clock }): MetadataQueries {
+  const { clock, schema } = parts;
+
+  /** Undefined when the whole range is beyond the tenants' lookback. */
+  function prepare(tenants: readonly Tenant[], request: MetadataRequest, signal: AbortSignal) {
+    const scope = scopeOf(tenants, parts, resolveShards(request.shards, schema, request.start));
+    const window = allowedRange(request, scope.limits, clock.now());
+    if (window === undefined) return undefined;
+    const { source, tenant, limits } = scope;
+    const stats = newScanStats();
+    const pacer = new Pacer(clock, signal);
+    const { matchers = [] } = request;
+    const select = {
+      tenant,
+      matchers,
+      from: window.start,
+      through: window.end + 1n,
+      signal,
+      stats,
+    };
+    const volumes = async ({ start, end, wholeKb = false }: VolumeRange) => {
+      await pacer.step();
+      return await source.volume({ ...select, from: start, through: end + 1n, wholeKb });
+    };
+    /** Passes on the warnings about objects that could not be read. */
+    const finish = <T>(result: T) => {
+      for (const text of stats.warnings) request.warn?.(text);
+      return result;
+    };
+    return { source, limits, window, select, volumes, finish };
+  }
+
+  return {
+    async labelNames(tenants, request, signal) {
+      const query = prepare(tenants, request, signal);
+      return query ? query.finish(await query.source.labelNames(query.select)) : [];
+    },
+
+    async labelValues(tenants, name, request, signal) {
+      const query = prepare(tenants, request, signal);
+      return query ? query.finish(await query.source.labelValues(query.select, name)) : [];
+    },
+
+    async series(tenants, request, signal) {
+      const query = prepare(tenants, request, signal);
+      if (query === undefined) return [];
+      const lists: StreamId[][] = [];
+      for (const matchers of request.groups.length > 0 ? request.groups : [[]]) {
+        lists.push(await query.source.series({ ...query.select, matchers }));
+      }
+      // Fast path: the result of a single selector has no duplicates.
+      const streams = lists.length === 1 ? lists[0]! : distinctStreams(lists);
+      return query.finish(streams.map(({ labels }) => labels));
+    },
+
+    async indexStats(tenants, request, signal) {
+      const query = prepare(tenants, request, signal);
+      const sum = { streams: 0, chunks: 0, bytes: 0, entries: 0 };
+      if (query === undefined) return sum;
+      for (const day of byDay(query.window)) {
+        const own = totalVolume(await query.volumes(day));
+        for (const key of ["streams", "chunks", "bytes", "entries"] as const) sum[key] += own[key];
+      }
+      return query.finish(sum);
+    },
+
+    async volume(tenants, request, signal) {
+      const query = prepare(tenants, request, signal);
+      if (query === undefined)
+        return answerOf(clock, async () => ({ kind: "vector", samples: [] }));
+      const run = () => volumeAnswer({ ...request, ...query.window }, query.limits, query.volumes);
+      return await answerOf(clock, run, query.select.stats);
+    },
+  };
+}

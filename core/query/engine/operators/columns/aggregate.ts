@@ -1,0 +1,149 @@
+/** Adds the samples of a column batch to range aggregations. */
+
+import { lowerBound } from "../../../../lib/bytes/lower-bound.ts";
+import { msCeilOf, NS_PER_MS } from "../../../../model/time.ts";
+import type { Codes, Timestamps } from "../../../../ports/chunk-index.ts";
+import type { MetricConsumer } from "../../plan/physical.ts";
+import type { Accumulator } from "../range/accumulator.ts";
+import { type LeafRun, NO_ORIGIN } from "../range/leaf.ts";
+import type { BatchResult, Sample } from "./column-pipeline.ts";
+
+export interface SampleBatch extends BatchResult {
+  readonly rows: Uint32Array;
+  /** By position, nonzero for a row that is not to be added. */
+  readonly excluded: Uint8Array;
+  readonly timestamps: Timestamps;
+  /** Set when the sample of a row is its length. */
+  readonly lengths: Codes | undefined;
+}
+
+/** A range aggregation, with its edges in milliseconds and its accumulators by `LabelSet.id`. */
+interface Target {
+  readonly leaf: LeafRun;
+  readonly edgesMs: Float64Array;
+  readonly accumulators: (Accumulator | undefined)[];
+}
+
+/** Counts are first taken in a table of tuple by pane, if that has at most so many cells per row. */
+const CELLS_PER_ROW = 4;
+
+export class ColumnAggregator {
+  /** Milliseconds that contain a window's edge. The index cannot place their rows. */
+  readonly ambiguousMs: number[] = [];
+  readonly #leaves: readonly Target[];
+  #panes = new Int32Array(0);
+
+  constructor(consumer: MetricConsumer, leaves: readonly LeafRun[]) {
+    this.#leaves = consumer.leaves.map((index) => {
+      const leaf = leaves[index]!;
+      const { edges, scale, baseTime } = leaf.panes;
+      const unit = BigInt(scale.unit);
+      const edgesMs = edges.map((edge) => this.#edgeMs(baseTime + BigInt(Math.floor(edge)) * unit));
+      return { leaf, edgesMs, accumulators: [] };
+    });
+  }
+
+  /** Returns the number of samples. */
+  add(batch: SampleBatch): number {
+    const { rows, outcomes } = batch;
+    if (this.#panes.length < rows.length) this.#panes = new Int32Array(2 * rows.length);
+    const isSample = new Uint8Array(outcomes.length);
+    let isCount = batch.lengths === undefined;
+    outcomes.forEach((outcome, tuple) => {
+      if (typeof outcome !== "object") return;
+      isSample[tuple] = 1;
+      isCount &&= outcome.value === 1 && outcome.source === undefined;
+    });
+    let samples = 0;
+    for (const target of this.#leaves) {
+      const { first, last, count } = assignPanes(batch, isSample, target.edgesMs, this.#panes);
+      if (count === 0) continue;
+      const width = last - first + 1;
+      samples = Math.max(samples, count);
+      if (isCount && target.leaf.addsUp && outcomes.length * width <= CELLS_PER_ROW * count)
+        addCounts(countByPane(batch, this.#panes, first, width), first, width, batch, target);
+      else addRows(batch, this.#panes, target);
+    }
+    return samples;
+  }
+
+  #edgeMs(time: bigint): number {
+    const ms = msCeilOf(time);
+    if (time % NS_PER_MS !== 0n) this.ambiguousMs.push(ms);
+    return ms;
+  }
+}
+
+/** Fills `panes` by position, with 0 for a row that is no sample or is outside all edges. */
+function assignPanes(
+  { rows, tuples, excluded, timestamps: { baseMs, offsets } }: SampleBatch,
+  isSample: Uint8Array,
+  edges: Float64Array,
+  panes: Int32Array,
+) {
+  const used = { first: edges.length, last: 0, count: 0 };
+  let pane = 1;
+  for (let at = 0; at < rows.length; at++) {
+    panes[at] = 0;
+    if (isSample[tuples[at]!] === 0 || excluded[at] !== 0) continue;
+    const ms = baseMs + offsets[rows[at]!]!;
+    if (ms <= edges[0]! || ms > edges[edges.length - 1]!) continue;
+    if (ms > edges[pane]!) pane++;
+    if (ms <= edges[pane - 1]! || ms > edges[pane]!) pane = lowerBound(edges, ms, 0, edges.length);
+    if (pane < used.first) used.first = pane;
+    if (pane > used.last) used.last = pane;
+    used.count++;
+    panes[at] = pane;
+  }
+  return used;
+}
+
+function countByPane(
+  { tuples, outcomes }: BatchResult,
+  panes: Int32Array,
+  first: number,
+  width: number,
+) {
+  const counts = new Int32Array(outcomes.length * width);
+  for (let at = 0; at < tuples.length; at++)
+    if (panes[at] !== 0) counts[tuples[at]! * width + panes[at]! - first]!++;
+  return counts;
+}
+
+function addCounts(
+  counts: Int32Array,
+  first: number,
+  width: number,
+  { outcomes }: BatchResult,
+  target: Target,
+) {
+  for (let tuple = 0, cell = 0; tuple < outcomes.length; tuple++) {
+    for (let pane = first; pane < first + width; pane++, cell++)
+      if (counts[cell] !== 0) addSample(target, outcomes[tuple] as Sample, pane, counts[cell]!);
+  }
+}
+
+function addRows(
+  { rows, tuples, outcomes, lengths }: SampleBatch,
+  panes: Int32Array,
+  target: Target,
+) {
+  for (let at = 0; at < rows.length; at++) {
+    if (panes[at] === 0) continue;
+    const sample = outcomes[tuples[at]!] as Sample;
+    const { source } = sample;
+    const value = source ? source.numbers![source.codes[rows[at]!]!]! : sample.value;
+    addSample(target, sample, panes[at]!, lengths ? lengths[rows[at]!]! : value);
+  }
+}
+
+function addSample(
+  { leaf, accumulators }: Target,
+  { series }: Sample,
+  pane: number,
+  value: number,
+) {
+  if (leaf.panes.live[pane] !== 1) return;
+  while (accumulators.length <= series.id) accumulators.push(undefined);
+  (accumulators[series.id] ??= leaf.accumulator(series)).add(pane, value, NO_ORIGIN);
+}

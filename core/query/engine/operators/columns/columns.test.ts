@@ -1,0 +1,220 @@
+/** Indexed and plain evaluation agree. The alphabet is tiny, so that names collide all the time. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { rounds } from "../../../../../fixtures/rounds.ts";
+import { labelsOf } from "../../../../lib/labels/labels.ts";
+import { PipelineError } from "../../../../logql/stages/pipeline-error.ts";
+import { SINGLE_TENANT } from "../../../../model/tenant.ts";
+import {
+  ask,
+  EPOCH,
+  isSameMatrix,
+  MEMORY,
+  querierOf,
+  SECOND,
+} from "../../../../server/routes/testing/kept-lines.ts";
+import { Random } from "../../../../sim/random.ts";
+import type { TestEntry } from "../../scan/memory-scanner.ts";
+import type { Querier } from "../../service.ts";
+
+const NAMES = ["a", "a", "a", "b", "b", "a_b", "a_extracted"];
+const RARE_NAMES = ["__error__", "__error_details__", "a_extracted_extracted", "pod"];
+const VALUES = [
+  "1",
+  "2",
+  "3",
+  "4",
+  "",
+  "ask",
+  "ASK",
+  "a\u017f\u212a",
+  "2s",
+  "x y",
+  "1.2.3.4",
+  "NaN",
+  "2e0",
+];
+const JSON_TOKENS = ["1", "2", "3", "null", "true", "[1]", '"\\u0061sk"', '"\\q"', "nope", "-0"];
+/** Nanoseconds around a window's edge. */
+const JITTER = [0n, 0n, 1n, -1n, 500n, 1_000_000n, 300_000_000n, 700_000_000n];
+const QUERIES_PER_ROUND = 20;
+
+class Generator extends Random {
+  some<T>(min: number, max: number, make: () => T): T[] {
+    return Array.from({ length: this.int(min, max + 1) }, make);
+  }
+
+  name(): string {
+    return this.pick(this.chance(0.1) ? RARE_NAMES : NAMES);
+  }
+
+  key(): string {
+    return this.chance(0.15) ? this.pick(["a.b", "a-b", "", " a", "c"]) : this.name();
+  }
+
+  value(): string {
+    return `"${this.pick(VALUES)}"`;
+  }
+
+  json(): string {
+    const value = () => {
+      if (this.chance(0.15)) return this.json();
+      return this.chance(0.4) ? this.pick(JSON_TOKENS) : this.value();
+    };
+    return `{${this.some(0, 3, () => `"${this.key()}":${value()}`).join()}}`;
+  }
+
+  line(): string {
+    const value = () => (this.chance(0.3) ? this.value() : this.pick([...VALUES, '"\\u0061sk"']));
+    const pair = () => (this.chance(0.1) ? this.key() : `${this.key()}=${value()}`);
+    const line = this.chance(0.5) ? this.json() : this.some(1, 3, pair).join(" ");
+    return this.chance(0.2) ? line.slice(0, -this.int(1, 4)) : line;
+  }
+
+  entries(): TestEntry[] {
+    const pairs = (name: () => string, values: readonly string[]) =>
+      Object.fromEntries(this.some(0, 2, () => [name(), this.pick(values)]));
+    const streams = ["p", "q", "r"].map((pod) =>
+      labelsOf({ app: "x", pod, ...pairs(() => this.pick([...NAMES, ..."cdefg"]), ["1", "ask"]) }),
+    );
+    const lines = this.some(4, 24, () => this.line());
+    const metadata = this.some(1, 4, () => labelsOf(pairs(() => this.name(), VALUES)));
+    return Array.from({ length: 120 }, (_, at) => ({
+      labels: this.pick(streams),
+      time: EPOCH + BigInt(at >> 3) * SECOND + this.pick(JITTER),
+      // The padding keeps lines distinct, and columns within their byte budget.
+      line: this.pick(lines) + " ".repeat(60 + (at % 8)),
+      metadata: this.chance(0.6) ? [] : this.pick(metadata),
+    }));
+  }
+
+  comparison(): string {
+    const test = this.pick([`=${this.value()}`, `!=${this.value()}`, ">1", "<=3", "==2", ">=2"]);
+    const rare = ['=~"ask|1"', '=~"(?i)ask"', '!~"2"', '=~".+"', ">1s", '=ip("1.2.3.4")', '=""'];
+    return this.name() + (this.chance(0.3) ? this.pick(rare) : test);
+  }
+
+  parser(): string {
+    if (this.chance(0.5)) return this.pick(["| json", "| logfmt"]);
+    return this.pick([
+      `| logfmt ${this.pick(["--strict", "--keep-empty"])}`,
+      `| json ${this.name()}="${this.pick(["a", "b", "a.b", "a[0]"])}", ${this.name()}`,
+      `| logfmt ${this.name()}="${this.pick(["a", "b", "a_b"])}"`,
+      `| logfmt ${this.name()}, ${this.name()}`,
+      `| regexp "=(?P<${this.pick(NAMES)}>[^ ]*)"`,
+    ]);
+  }
+
+  stage(): string {
+    const regex = () => this.pick(['"(?i)ask"', '"ask|ASK"', '".*"', '"ask.+b"', '"a=|"']);
+    return this.pick([
+      this.parser(),
+      `| ${this.comparison()}`,
+      `| ${this.comparison()}`,
+      `| ${this.comparison()} ${this.pick(["and", "or"])} ${this.comparison()}`,
+      `| ${this.pick(["drop", "keep"])} ${this.name()}, ${this.name()}=${this.value()}`,
+      `| label_format ${this.pick(NAMES)}=${this.pick([this.name(), `"{{.${this.name()}}}"`])}`,
+      this.pick(['| __error__=""', '| __error__!=""', "| drop __error__"]),
+      this.pick([
+        `| decolorize ${this.pick(["|=", "!="])} ${this.value()}`,
+        `|= ${this.some(1, 2, () => this.value()).join(" or ")}`,
+        `|~ ${regex()} ${this.pick(["or", "!~"])} ${regex()}`,
+        `| line_format "b={{.${this.name()}}}"`,
+      ]),
+    ]);
+  }
+
+  log(): string {
+    const stages = this.some(0, 3, () => this.stage());
+    return `{app="x"} ${this.chance(0.8) ? this.parser() : ""} ${stages.join(" ")}`;
+  }
+
+  metric(): string {
+    const by = () =>
+      `${this.chance(0.85) ? "by" : "without"} (${this.some(0, 2, () => this.name()).join()})`;
+    const log = `${this.log()} ${this.pick(['| __error__=""', "| drop __error__", ""])}`;
+    const range = this.pick(["[5s]", "[2s]", "[7s] offset 1s"]);
+    const unwrapped = `${log} | unwrap ${this.pick(NAMES)} | __error__="" ${range}`;
+    return this.pick([
+      `sum ${by()} (count_over_time(${log} ${range}))`,
+      `sum ${by()} (bytes_over_time(${log} ${range}))`,
+      `count_over_time(${log} ${range})`,
+      `sum ${by()} (sum_over_time(${unwrapped}))`,
+      `max ${by()} (max_over_time(${unwrapped}) ${this.pick(["", by()])})`,
+      `quantile_over_time(0.3, ${unwrapped}) ${by()}`,
+    ]);
+  }
+
+  request() {
+    const start = EPOCH + this.pick(JITTER) + this.pick([0n, 4n * SECOND]);
+    return {
+      kind: "range",
+      query: this.chance(0.25) ? this.log() : this.some(1, 2, () => this.metric()).join(" or "),
+      start,
+      end: start + 10n * SECOND,
+      stepMs: 5000,
+      interval: 0n,
+      limit: this.pick([7, 1000]),
+      direction: this.pick(["forward", "backward"] as const),
+    } as const;
+  }
+}
+
+/** Undefined if a line fails the query. Which line is reported depends on the order of the scan. */
+async function run(querier: Querier, request: ReturnType<Generator["request"]>) {
+  try {
+    return await querier.prepare([SINGLE_TENANT], request).run(new AbortController().signal);
+  } catch (error) {
+    if (error instanceof PipelineError) return undefined;
+    throw new Error(request.query, { cause: error });
+  }
+}
+
+test("a query gives the same result from index columns as from text", async () => {
+  let indexedLines = 0;
+  for (let seed = 0; seed < rounds(4); seed++) {
+    const random = new Generator(seed);
+    const entries = random.entries();
+    const plain = await querierOf(entries, MEMORY);
+    const layout = {
+      blockSize: random.pick([400, 4000]),
+      targetSize: random.pick([500, 50_000]),
+      flushed: random.pick([10, 10, 7]),
+      // Whole seconds: the order of equal timestamps in overlapping chunks is not defined.
+      flushLines: random.pick([120, 40, 24]),
+      twice: random.chance(0.1),
+      skips: true,
+    };
+    const indexed = await querierOf(entries, layout, random.pick([undefined, 2000]));
+    for (let count = 0; count < QUERIES_PER_ROUND; count++) {
+      const request = random.request();
+      const want = await run(plain, request);
+      const got = await run(indexed, request);
+      indexedLines += got?.stats.scan.indexedLines ?? 0;
+      if (got && want && isSameMatrix(got.result, want.result)) continue;
+      assert.deepEqual(got?.result, want?.result, `seed ${seed}: ${request.query}`);
+    }
+  }
+  assert.ok(indexedLines > 10 * QUERIES_PER_ROUND * rounds(4), `${indexedLines} indexed lines`);
+});
+
+const WORDS: TestEntry[] = Array.from({ length: 20 }, (_, at) => ({
+  labels: labelsOf({ app: "x" }),
+  time: EPOCH + BigInt(at) * SECOND,
+  line: `a=word ${" ".repeat(60)}`,
+  metadata: [],
+}));
+
+test("`date` of a value that is no time reads the clock over columns too", async () => {
+  const query = '{app="x"} | logfmt | label_format year=`{{ date "2006" .a }}` | year="2023"';
+  const result = await ask(await querierOf(WORDS, { ...MEMORY, flushed: 10, skips: true }), query);
+  assert.equal(result.kind === "streams" && result.streams[0]?.entries.length, WORDS.length);
+});
+
+test("a filter on the error sees what a parser's early filter has set", async () => {
+  const querier = await querierOf(WORDS, MEMORY);
+  for (const filter of ['__error__=""', '__error__!=""']) {
+    const after = (parser: string) => ask(querier, `{app="x"} | ${parser} | ${filter} | a > 1`);
+    assert.deepEqual(await after('pattern "a=<a> "'), await after("logfmt"));
+  }
+});

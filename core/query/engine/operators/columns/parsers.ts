@@ -1,0 +1,206 @@
+/**
+ * `json` and `logfmt` over index columns. A row's shape lists what the parser meets in its line, so
+ * these make the same calls on the label builder, in the same order, as the text parsers do.
+ */
+
+import { DEPTH_MAX } from "../../../../logql/stages/json.ts";
+import { JSON_DETAILS, JSON_ERROR } from "../../../../logql/stages/json-scan.ts";
+import type { LabelBuilder } from "../../../../logql/stages/label-builder.ts";
+import type { NameTable } from "../../../../logql/stages/name-table.ts";
+import { type ParserHints, wantsName } from "../../../../logql/stages/parser-hints.ts";
+import {
+  type PathStep,
+  parseJsonPath,
+  parseLogfmtKey,
+} from "../../../../logql/stages/path-parser.ts";
+import { joinNames, sanitizeName } from "../../../../logql/stages/sanitize.ts";
+import type { ParserStage } from "../../../../logql/syntax/ast-stages.ts";
+import type {
+  Codes,
+  IndexAccess,
+  JsonShape,
+  LogfmtShape,
+  RowGroup,
+  Shapes,
+} from "../../../../ports/chunk-index.ts";
+import { hasName, type NameSet } from "../../plan/label-usage.ts";
+
+type JsonStage = Extract<ParserStage, { kind: "json" }>;
+type LogfmtStage = Extract<ParserStage, { kind: "logfmt" }>;
+
+/** In place of a column: the path is not in the line, or its value is `null`. */
+const MISSING = -1;
+const NULL = -2;
+
+/** What a parser does with the rows of one shape. Shapes with equal plans behave alike. */
+export interface ShapePlan {
+  /** The labels it sets, by the number of their name. */
+  readonly fields: readonly { readonly id: number; readonly column: number }[];
+  readonly error?: string | undefined;
+  readonly isLoose?: boolean;
+}
+
+/** The row being evaluated. */
+export interface FieldReader {
+  /** Undefined if the index lacks the value. */
+  value(column: number): string | undefined;
+  /** Reports that a label takes its value from a column. */
+  assigned(id: number, column: number): void;
+}
+
+export interface ColumnParser {
+  /** The plan is undefined for a shape whose rows need their text. */
+  load(
+    group: RowGroup,
+    access: IndexAccess,
+  ): Promise<{ codes: Codes; size: number; plan(code: number): ShapePlan | undefined }>;
+  /** Whether the row goes on; undefined if only its text can tell. */
+  apply(plan: ShapePlan, labels: LabelBuilder, row: FieldReader): boolean | undefined;
+}
+
+interface ParserContext {
+  readonly hints: ParserHints;
+  readonly names: NameTable;
+  readonly required: NameSet;
+}
+
+export function columnParser(stage: JsonStage | LogfmtStage, context: ParserContext): ColumnParser {
+  const hasPaths = stage.extractions.length > 0;
+  if (stage.kind === "json") return hasPaths ? jsonPaths(stage, context) : json(stage, context);
+  return hasPaths ? logfmtKeys(stage, context) : logfmt(stage, context);
+}
+
+function planned<S>({ codes, shapes }: Shapes<S>, plan: (shape: S) => ShapePlan | undefined) {
+  const planCode = (code: number) => (shapes[code] === undefined ? undefined : plan(shapes[code]));
+  return { codes, size: shapes.length, plan: planCode };
+}
+
+function wantedField(name: string, column: number, { hints, names, required }: ParserContext) {
+  const isWanted = name !== "" && wantsName(hints, name) && hasName(required, name);
+  return isWanted ? [{ id: names.id(name), column }] : [];
+}
+
+/** The first value of a name stays, and parsing stops once all wanted labels are there. */
+function extractAll(plan: ShapePlan, labels: LabelBuilder, row: FieldReader, keepsEmpty: boolean) {
+  for (const { id, column } of plan.fields) {
+    const value = row.value(column);
+    if (value === undefined) return undefined;
+    if (value === "" && !keepsEmpty) continue;
+    const target = labels.resolveName(id);
+    if (!labels.isParsed(target)) row.assigned(target, column);
+    if (!labels.extractText(id, value)) return false;
+    if (labels.isComplete) return true;
+  }
+  if (plan.error !== undefined) labels.fail(JSON_ERROR, plan.error);
+  return true;
+}
+
+/** The last value of a name stays. */
+function assignAll(plan: ShapePlan, labels: LabelBuilder, row: FieldReader) {
+  for (const { id, column } of plan.fields) {
+    if (column === MISSING) {
+      if (labels.get(id) === undefined) labels.set(id, "");
+      continue;
+    }
+    const value = column === NULL ? "" : row.value(column);
+    if (value === undefined) return undefined;
+    const target = labels.resolveName(id);
+    row.assigned(target, column);
+    labels.set(target, value);
+  }
+  if (plan.error !== undefined) labels.fail(JSON_ERROR, plan.error);
+  return true;
+}
+
+function json({ arrays }: JsonStage, context: ParserContext): ColumnParser {
+  const plan = ({ start, fields, error }: JsonShape): ShapePlan | undefined => {
+    if (start !== "object") return { fields: [], error: JSON_DETAILS.object };
+    if (fields.some(({ type, path }) => (arrays && type === "array") || path.length >= DEPTH_MAX))
+      return undefined;
+    const wanted = fields.flatMap(({ type, path, column }) =>
+      type === "scalar" ? wantedField(path.reduce(joinNames, ""), column, context) : [],
+    );
+    return { fields: wanted, error };
+  };
+  return {
+    load: async (group, access) => planned(await group.jsonShapes(access), plan),
+    apply: (shape, labels, row) => extractAll(shape, labels, row, true),
+  };
+}
+
+function jsonPaths({ extractions }: JsonStage, { names, required }: ParserContext): ColumnParser {
+  const paths = extractions.map(({ name, path }) => ({ name, steps: parseJsonPath(path) }));
+  const plan = (shape: JsonShape): ShapePlan | undefined => {
+    if (shape.start === "empty") return { fields: [] };
+    if (shape.start === "other") return { fields: [], error: "" };
+    // This parser is more lenient than the one that shapes describe.
+    if (shape.error !== undefined) return undefined;
+    const fields = [];
+    for (const { name, steps } of paths) {
+      const column = findPath(shape, steps);
+      if (column === undefined) return undefined;
+      if (hasName(required, name)) fields.push({ id: names.id(name), column });
+    }
+    return { fields };
+  };
+  return {
+    load: async (group, access) => planned(await group.jsonShapes(access), plan),
+    apply: assignAll,
+  };
+}
+
+/** Undefined for a path that enters an array, or ends at an array or an object. */
+function findPath({ start, fields }: JsonShape, steps: readonly PathStep[]): number | undefined {
+  if (start === "array" && typeof steps[0] === "number") return undefined;
+  for (const { path, type, column } of fields) {
+    if (!path.every((key, depth) => key === steps[depth])) continue;
+    if (type === "array") return undefined;
+    if (path.length < steps.length) continue;
+    if (type === "object") return undefined;
+    return type === "null" ? NULL : column;
+  }
+  return MISSING;
+}
+
+function logfmt({ strict, keepEmpty }: LogfmtStage, context: ParserContext): ColumnParser {
+  const plan = ({ fields, isLoose }: LogfmtShape): ShapePlan | undefined =>
+    isLoose && (strict || keepEmpty)
+      ? undefined
+      : { fields: fields.flatMap(({ name, column }) => wantedField(name, column, context)) };
+  return {
+    load: async (group, access) => planned(await group.logfmtShapes(access), plan),
+    apply(shape, labels, row) {
+      // The text parser would stop after its first token, which a shape does not identify.
+      if (labels.isComplete && shape.fields.length > 0) return undefined;
+      return extractAll(shape, labels, row, keepEmpty);
+    },
+  };
+}
+
+function logfmtKeys(stage: LogfmtStage, { names, required }: ParserContext): ColumnParser {
+  const { strict, extractions } = stage;
+  const targets = new Map(extractions.map(({ name }) => [name, name]));
+  const ids = [...targets.keys()].filter((it) => hasName(required, it)).map((it) => names.id(it));
+  for (const { name, path } of extractions) targets.set(sanitizeName(parseLogfmtKey(path)), name);
+  const renames = [...targets].some(([key, name]) => key !== name);
+  const plan = ({ fields: all, isLoose }: LogfmtShape): ShapePlan | undefined => {
+    const fields = all.flatMap(({ name: key, column }) => {
+      const name = targets.get(key);
+      return name !== undefined && hasName(required, name) ? [{ id: names.id(name), column }] : [];
+    });
+    // A bare word under a label's other key would empty it.
+    if (isLoose && (strict || (renames && fields.length > 0))) return undefined;
+    return targets.has("") ? undefined : { fields, isLoose };
+  };
+  return {
+    load: async (group, access) => planned(await group.logfmtShapes(access), plan),
+    apply(shape, labels, row) {
+      for (const id of ids) {
+        if (labels.resolveName(id) === id) labels.set(id, "");
+        // A bare word would create the `_extracted` label.
+        else if (shape.isLoose) return undefined;
+      }
+      return assignAll(shape, labels, row);
+    },
+  };
+}

@@ -1,0 +1,153 @@
+/** The operators of a log query above the merge: cursor, interval, global stages and limit. */
+import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import { isExtensionStage } from "../../../logql/stages/reorder.ts";
+import type { LogExpr } from "../../../logql/syntax/ast.ts";
+import { BadRequest } from "../../../model/errors.ts";
+import type { Limits } from "../../../model/limits.ts";
+import type { Around, LineEntry } from "../../../ports/query-service.ts";
+import type { Position } from "../cursor.ts";
+import { planLogScan } from "../plan/physical.ts";
+import type { LogPlan } from "../plan/plan.ts";
+import { pieceOf } from "../plan/time-splits.ts";
+import { Budget } from "../runtime/budget.ts";
+import type { QueryContext } from "../runtime/context.ts";
+import { linesAround } from "./context-of-matches.ts";
+import { distinctFilter, orderLines, scanOrder } from "./global-stages.ts";
+import {
+  collectLines,
+  type LinesInput,
+  linesMemory,
+  type OrderedLine,
+  orderedLines,
+} from "./ordered-rows.ts";
+import { LinePipeline } from "./pipeline.ts";
+
+type LineBatches = AsyncIterable<readonly OrderedLine[]>;
+type LineFilter = (line: OrderedLine) => boolean;
+
+interface LogQueryOptions {
+  /** Continues behind this position. */
+  readonly after?: Position | undefined;
+  /** Replaces the merge by time, for a source with an order of its own. */
+  readonly read?: (input: LinesInput) => LineBatches;
+  /** Saves the search for one line past the limit; `hasMore` is then meaningless. */
+  readonly ignoresRest?: boolean;
+}
+
+const BATCH_LINES = 1024;
+
+export class LogQuery {
+  /** Behind the last line that was taken, in scan order. */
+  position: Position | undefined;
+  /** Whether the limit left lines out. Known once all lines have been taken. */
+  hasMore = false;
+  readonly budget: Budget;
+  readonly #plan: LogPlan;
+  readonly #context: QueryContext;
+  readonly #options: LogQueryOptions;
+
+  constructor(plan: LogPlan, limits: Limits, context: QueryContext, options: LogQueryOptions = {}) {
+    this.budget = new Budget(limits.maxQueryMemoryBytes, context.memory);
+    this.#plan = plan;
+    this.#context = context;
+    this.#options = options;
+  }
+
+  /** Streams the lines, unless a stage such as `sort` needs all of them first. */
+  async *lines(): AsyncGenerator<readonly OrderedLine[]> {
+    const { log, matchers, direction, limit, interval } = this.#plan;
+    const { after, read = orderedLines, ignoresRest } = this.#options;
+    const { budget } = this;
+    const context = this.#context;
+    const consumer = planLogScan(log);
+    const pipeline = new LinePipeline(consumer.log, context);
+    const { from, through } = this.#range();
+    if (from >= through) return;
+    const order = scanOrder(pipeline.globalStages, this.#plan);
+    const { enough } = order;
+    const filters = interval > 0n ? [intervalFilter(this.#plan)] : [];
+    // Leading `distinct` stages can stream.
+    const blocking = [...pipeline.globalStages];
+    for (; blocking[0]?.kind === "distinct"; blocking.shift())
+      filters.push(distinctFilter(blocking[0].names, budget));
+    const merged = read({
+      pipeline,
+      request: { matchers, from, through, direction: order.direction, consumer },
+      limit: filters.length > 0 ? Infinity : enough + (after?.count ?? 0) + (ignoresRest ? 0 : 1),
+      budget,
+      context,
+    });
+    if (blocking.length === 0) return yield* this.#take(merged, filters, limit, !ignoresRest);
+
+    const all = await collectLines(this.#take(merged, filters, enough, false), budget);
+    const pacer = new Pacer(context.clock, context.signal);
+    const directions = { scanned: order.direction, wanted: direction, pacer };
+    const result = (await orderLines(all, blocking, directions)).slice(0, limit);
+    budget.release(linesMemory(all.splice(0)));
+    for (let at = 0; at < result.length; at += BATCH_LINES)
+      yield result.slice(at, at + BATCH_LINES);
+  }
+
+  /** Under a limit, a first scan finds the last match, since groups do not come in time order. */
+  async *withContext(around: Around): AsyncGenerator<readonly LineEntry[]> {
+    if (Number.isFinite(this.#plan.limit)) {
+      for await (const _ of this.lines());
+      if (this.position === undefined) return;
+    }
+    const options = { around, last: this.position, budget: this.budget };
+    yield* linesAround(this.#plan, options, this.#context);
+  }
+
+  #range(): { from: bigint; through: bigint } {
+    const { from, through, direction } = this.#plan;
+    const time = this.#options.after?.time;
+    if (time === undefined) return { from, through };
+    if (time < from || time >= through)
+      throw new BadRequest(`cursor is at ${time}, outside of the time asked for`);
+    return direction === "forward" ? { from: time, through } : { from, through: time + 1n };
+  }
+
+  /** The first lines behind the cursor that pass the filters. */
+  async *#take(batches: LineBatches, filters: LineFilter[], limit: number, findsRest: boolean) {
+    const { after } = this.#options;
+    let skipped = 0;
+    for await (const batch of batches) {
+      const passed = batch.filter((line) => {
+        if (line.time === after?.time && skipped++ < after.count) return false;
+        return filters.every((filter) => filter(line));
+      });
+      const taken = passed.slice(0, limit);
+      limit -= taken.length;
+      if (taken.length > 0) {
+        this.position = advance(this.position ?? after, taken);
+        yield taken;
+      }
+      this.hasMore = findsRest && taken.length < passed.length;
+      if (findsRest ? this.hasMore : limit <= 0) return;
+    }
+  }
+}
+
+function advance(position: Position | undefined, lines: readonly OrderedLine[]): Position {
+  const { time } = lines.at(-1)!;
+  const count = lines.length - 1 - lines.findLastIndex((line) => line.time !== time);
+  return { time, count: count + (position?.time === time ? position.count : 0) };
+}
+
+/** Passes lines that are at least `interval` apart. As in Loki, each time split starts anew. */
+function intervalFilter({ interval, splitMs }: LogPlan): LineFilter {
+  let last: bigint | undefined;
+  return ({ time }) => {
+    const isNear = last !== undefined && time - last < interval && last - time < interval;
+    if (isNear && pieceOf(time, splitMs) === pieceOf(last!, splitMs)) return false;
+    last = time;
+    return true;
+  };
+}
+
+/** A cursor is a position in the stored order, so it cannot follow an order that the query makes. */
+export function checkCursor(expr: LogExpr, interval: bigint): void {
+  const global = expr.stages.find(isExtensionStage);
+  if (global !== undefined) throw new BadRequest(`a cursor cannot go with | ${global.kind}`);
+  if (interval > 0n) throw new BadRequest("a cursor cannot go with an interval");
+}

@@ -1,0 +1,55 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Random } from "../../../sim/random.ts";
+import { Budget } from "../runtime/budget.ts";
+import { mergeRuns, type Run } from "./merge.ts";
+
+interface Item {
+  readonly time: bigint;
+  readonly rank: bigint;
+  readonly id: number;
+}
+
+function makeRun(items: readonly Item[], bytes: number, random: Random): Run<Item> {
+  const rest = [...items];
+  const next = async () => {
+    if (rest.length === 0) return undefined;
+    const batch = rest.splice(0, random.int(0, 5));
+    const item = (at: number) => batch[at]!;
+    return {
+      count: batch.length,
+      item,
+      time: (at: number) => item(at).time,
+      rank: (at: number) => item(at).rank,
+    };
+  };
+  return { watermark: items[0]!.time, start: items[0]!.time, bytes, next };
+}
+
+test("mergeRuns() equals a stable sort, and under a limit holds few runs at a time", async () => {
+  for (let seed = 1; seed <= 200; seed++) {
+    const random = new Random(seed);
+    const direction = random.pick(["forward", "backward"] as const);
+    const sign = direction === "forward" ? 1 : -1;
+    const limit = random.pick([1, 7, 50, Infinity]);
+    let id = 0;
+    let start = 0;
+    const inputs = Array.from({ length: random.int(0, 40) }, () => {
+      const rank = BigInt(random.int(0, 4));
+      let time = (start += random.pick([0, 0, 0, 1]));
+      return Array.from({ length: random.int(1, 20) }, (_, at): Item => {
+        if (at > 0) time += random.int(0, 3);
+        return { time: BigInt(sign * time), rank, id: id++ };
+      });
+    });
+    const runs = inputs.map((items) => makeRun(items, 3 << 20, random));
+    const budget = new Budget(limit === Infinity ? 0 : 13 << 20);
+    const merged: Item[] = [];
+    for await (const batch of mergeRuns(runs, { direction, limit, budget, size: () => 100 }))
+      merged.push(...batch);
+    const sorted = inputs
+      .flat()
+      .sort((a, b) => sign * Number(a.time - b.time) || Number(a.rank - b.rank));
+    assert.deepEqual(merged, sorted.slice(0, limit), `seed ${seed}`);
+  }
+});

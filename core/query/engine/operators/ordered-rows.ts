@@ -1,0 +1,175 @@
+/**
+ * Scan, pipeline and merge: lines or samples in time order. Memory is bounded by one block per
+ * stream, however long the range is. Equal timestamps go by stream fingerprint, then by arrival.
+ */
+import { BufferLoan } from "../../../lib/bytes/spare.ts";
+import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import { labelValue } from "../../../lib/labels/labels.ts";
+import { hashText } from "../../../logql/stages/decode-text.ts";
+import { LabelSet } from "../../../logql/stages/label-set.ts";
+import type { MatchedRows } from "../../../logql/stages/matched-rows.ts";
+import type { RowRange } from "../../../logql/stages/stage-runner.ts";
+import type { RangeAggregation } from "../../../logql/syntax/ast.ts";
+import type { StreamBlock, StreamId } from "../../../model/block.ts";
+import type { LineEntry } from "../../../ports/query-service.ts";
+import { rowsWithin } from "../../../storage/chunk/merge.ts";
+import { scanMatchers } from "../plan/stream-matchers.ts";
+import type { Budget } from "../runtime/budget.ts";
+import type { QueryContext, ScanRequest } from "../runtime/context.ts";
+import { TENANT_ID } from "../tenants.ts";
+import { mergeRuns, type Run, type SortedBatch } from "./merge.ts";
+import { type LinePipeline, SamplePipeline } from "./pipeline.ts";
+
+export interface OrderedLine extends LineEntry {
+  readonly labels: LabelSet;
+  readonly stream: StreamId;
+}
+
+export interface OrderedSample {
+  /** Unix nanoseconds. */
+  readonly time: bigint;
+  readonly value: number;
+  readonly labels: LabelSet;
+  readonly stream: StreamId;
+  /** A view of the line that it was taken from. */
+  readonly line: Uint8Array;
+}
+
+export interface LinesInput {
+  readonly pipeline: LinePipeline;
+  readonly request: ScanRequest;
+  readonly limit: number;
+  readonly budget: Budget;
+  readonly context: QueryContext;
+}
+
+/** Under a limit most blocks contribute few lines, so each is evaluated in growing batches. */
+const FIRST_BATCH_LINES = 8;
+const RUN_OVERHEAD_BYTES = 512;
+
+export function lineMemory({ line }: { readonly line: string }): number {
+  return 120 + 2 * line.length;
+}
+
+export function linesMemory(lines: readonly LineEntry[]): number {
+  return lines.reduce((sum, line) => sum + lineMemory(line), 0);
+}
+
+export async function collectLines<Line extends LineEntry>(
+  batches: AsyncIterable<readonly Line[]>,
+  budget?: Budget,
+): Promise<Line[]> {
+  const lines: Line[] = [];
+  for await (const batch of batches) {
+    budget?.hold(linesMemory(batch));
+    for (const line of batch) lines.push(line);
+  }
+  return lines;
+}
+
+/** Materializes a row, so that it can outlive its block. */
+export function lineAt(rows: MatchedRows, index: number, stream: StreamId): OrderedLine {
+  return { time: rows.time(index), line: rows.line(index), labels: rows.labelsOf(index), stream };
+}
+
+export async function* orderedLines(input: LinesInput): AsyncGenerator<readonly OrderedLine[]> {
+  const { request, limit, budget, context } = input;
+  const pacer = new Pacer(context.clock, context.signal);
+  const loan = new BufferLoan();
+  const runs = blockRuns({ ...request, loan }, context, (block, rows) =>
+    lineReader(block, rows, input),
+  );
+  try {
+    const { direction } = request;
+    yield* mergeRuns(runs, { direction, size: lineMemory, limit, budget, pacer });
+  } finally {
+    loan.end();
+  }
+}
+
+function lineReader(
+  input: StreamBlock,
+  { first, end }: RowRange,
+  { pipeline, request, limit: total, context }: LinesInput,
+): Run<OrderedLine>["next"] {
+  const { stream } = input;
+  const backward = request.direction === "backward";
+  let rank: bigint | undefined;
+  let limit = Number.isFinite(total) ? Math.min(total, FIRST_BATCH_LINES) : Infinity;
+  return async () => {
+    if (first >= end) return undefined;
+    const passed = await pipeline.run(input, { first, end }, { limit, backward });
+    const { count, rows } = passed;
+    context.stats.postFilterLines += count;
+    if (count < limit) first = end;
+    else if (backward) end = rows[0]!;
+    else first = rows[count - 1]! + 1;
+    limit *= 2;
+    const position = (index: number) => (backward ? count - 1 - index : index);
+    return {
+      count,
+      time: (index) => passed.time(position(index)),
+      rank: () => (rank ??= streamRank(stream)),
+      item: (index) => lineAt(passed, position(index), stream),
+    };
+  };
+}
+
+/** Tenants' streams may share a fingerprint, and a cursor needs the same order on every page. */
+function streamRank({ fingerprint, labels }: StreamId): bigint {
+  return (fingerprint << 32n) + BigInt(hashText(labelValue(labels, TENANT_ID)) >>> 0);
+}
+
+/** As Loki's queriers expect them of an ingester: pipeline errors stay in the labels. */
+export async function* orderedSamples(
+  aggregation: RangeAggregation,
+  { from, through }: Pick<ScanRequest, "from" | "through">,
+  context: QueryContext,
+): AsyncGenerator<OrderedSample> {
+  const { log } = aggregation.range;
+  const pipeline = new SamplePipeline(aggregation, context, { keepsFailures: true });
+  const matchers = scanMatchers([log]);
+  const direction = "forward";
+  const runs = blockRuns({ matchers, from, through, direction }, context, (input, range) => {
+    const { stream, block } = input;
+    let isRead = false;
+    return async (): Promise<SortedBatch<OrderedSample> | undefined> => {
+      if (isRead) return undefined;
+      isRead = true;
+      const { count, rows, labels, values } = await pipeline.run(input, range);
+      context.stats.postFilterLines += count;
+      const time = (index: number) => block.times[rows[index]!]!;
+      const item = (index: number) => ({
+        time: time(index),
+        value: values[index]!,
+        labels: labels instanceof LabelSet ? labels : labels[index]!,
+        stream,
+        line: block.text.subarray(block.starts[rows[index]!], block.ends[rows[index]!]),
+      });
+      return { count, time, rank: () => stream.fingerprint, item };
+    };
+  });
+  const pacer = new Pacer(context.clock, context.signal);
+  for await (const samples of mergeRuns(runs, { direction, size: () => 200, pacer }))
+    yield* samples;
+}
+
+async function* blockRuns<T>(
+  request: ScanRequest,
+  context: QueryContext,
+  reader: (block: StreamBlock, rows: RowRange) => Run<T>["next"],
+): AsyncGenerator<Run<T>> {
+  const isForward = request.direction === "forward";
+  for await (const input of context.scanner.scan(request, context)) {
+    const { times, rows, text, starts, ends, scattered } = input.block;
+    const range = rowsWithin(input.block, request.from, request.through);
+    if (range.first === range.end) continue;
+    yield {
+      watermark: times[isForward ? 0 : rows - 1]!,
+      start: times[isForward ? range.first : range.end - 1]!,
+      // Blocks in memory share their text with others.
+      bytes: RUN_OVERHEAD_BYTES + (scattered ? text.length : ends[rows - 1]! - starts[0]!),
+      next: reader(input, range),
+    };
+  }
+}

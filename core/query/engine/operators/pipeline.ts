@@ -1,0 +1,88 @@
+import type { Substitute } from "../../../logql/stages/compile.ts";
+import { concatMatchedRows, type MatchedRows } from "../../../logql/stages/matched-rows.ts";
+import { NameTable } from "../../../logql/stages/name-table.ts";
+import { logHints } from "../../../logql/stages/parser-hints.ts";
+import { compilePipeline, type Pipeline, splitTail } from "../../../logql/stages/pipeline.ts";
+import {
+  compileExtractor,
+  type Extractor,
+  type ExtractorOptions,
+  sampleHints,
+  sampleStages,
+} from "../../../logql/stages/sample-extractor.ts";
+import { concatSamples, type Samples } from "../../../logql/stages/samples.ts";
+import { type RowRange, StageRunner } from "../../../logql/stages/stage-runner.ts";
+import type { LogExpr, RangeAggregation } from "../../../logql/syntax/ast.ts";
+import type { ExtensionStage } from "../../../logql/syntax/ast-stages.ts";
+import type { StreamBlock } from "../../../model/block.ts";
+import type { Consumer } from "../plan/physical.ts";
+import type { ScanContext } from "../runtime/context.ts";
+import { TimeSlicer } from "./time-slices.ts";
+
+export type PipelineContext = Pick<ScanContext, "search" | "clock" | "signal">;
+
+/** The stages of a log query over blocks of text. Throws BadRequest for an invalid stage. */
+export class LinePipeline {
+  /** Stages that need all lines; the caller applies them after the merge. */
+  readonly globalStages: readonly ExtensionStage[];
+  readonly #pipeline: Pipeline;
+  readonly #slices: TimeSlicer;
+
+  constructor(log: LogExpr, { search, clock, signal }: PipelineContext) {
+    this.#pipeline = compilePipeline(log, { search, now: () => clock.now(), categorize: true });
+    this.#slices = new TimeSlicer(clock, signal);
+    this.globalStages = this.#pipeline.tail;
+  }
+
+  async run(
+    { stream, block }: StreamBlock,
+    rows: RowRange = { first: 0, end: block.rows },
+    options: { readonly limit?: number; readonly backward?: boolean } = {},
+  ): Promise<MatchedRows> {
+    const batches = await this.#slices.run(this.#pipeline.forStream(stream), block, rows, options);
+    return concatMatchedRows(block, batches);
+  }
+
+  /** For work that is known to be short. */
+  runSync({ stream, block }: StreamBlock, rows = { first: 0, end: block.rows }): MatchedRows {
+    return this.#pipeline.forStream(stream).run(block, rows);
+  }
+}
+
+/** The stages of a range aggregation over blocks of text. Throws BadRequest for an invalid stage. */
+export class SamplePipeline {
+  readonly #extractor: Extractor;
+  readonly #slices: TimeSlicer;
+
+  constructor(
+    aggregation: RangeAggregation,
+    { search, clock, signal }: PipelineContext,
+    options: Pick<
+      ExtractorOptions,
+      "counts" | "keepsFailures" | "output" | "metadataNames" | "usedFields"
+    >,
+  ) {
+    this.#extractor = compileExtractor(aggregation, { ...options, search, now: () => clock.now() });
+    this.#slices = new TimeSlicer(clock, signal);
+  }
+
+  async run({ stream, block }: StreamBlock, rows: RowRange): Promise<Samples> {
+    return concatSamples(await this.#slices.run(this.#extractor.forStream(stream), block, rows));
+  }
+}
+
+/** The same stages with the same parser hints, but with those that read the line replaced. */
+export function compileForColumns(
+  consumer: Consumer,
+  { search, clock }: PipelineContext,
+  substitute: Substitute,
+): StageRunner {
+  const isLog = consumer.kind === "log";
+  const stages = isLog ? splitTail(consumer.log.stages).stages : sampleStages(consumer.aggregation);
+  const hints = isLog ? logHints(stages) : sampleHints(consumer.aggregation);
+  return new StageRunner(new NameTable(), stages, hints, {
+    search,
+    substitute,
+    now: () => clock.now(),
+  });
+}

@@ -1,0 +1,89 @@
+/** What one series has collected: the state of a range aggregation between its samples and its steps. */
+
+import { grown } from "../../../../lib/bytes/copy.ts";
+import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
+import type { Points } from "../vector/series.ts";
+import type { Origin } from "./fold.ts";
+import type { Panes } from "./panes.ts";
+
+export interface Accumulator {
+  /** Takes a sample that falls into `pane`. Samples come mostly, not always, in ascending order. */
+  add(pane: number, value: number, origin: Origin): void;
+  /** Adds the value of each step whose window has samples, in ascending order of steps. Gives turns where that may take long. */
+  windows(panes: Panes, points: Points, pacer: Pacer): undefined | Promise<void>;
+  /** Writes down all that it has collected. */
+  write(out: StateWriter): void;
+  /** Adds what another one has written of the same series. */
+  join(states: States, stretch: Stretch): void;
+}
+
+/** Told of every growth, in bytes. Throws when it is too much. */
+export type Hold = (bytes: number) => void;
+
+/** A typed array of at least `size` numbers that starts with what the old one holds. */
+export function grownHeld<A extends Float64Array | Int32Array>(
+  array: A,
+  size: number,
+  hold: Hold,
+): A {
+  const length = Math.max(size, 2 * array.length);
+  hold((length - array.length) * array.BYTES_PER_ELEMENT);
+  return grown(array, length);
+}
+
+/** The partial states of many series in two columns. Each accumulator defines its numbers per pane. */
+export interface States {
+  readonly panes: Int32Array;
+  readonly numbers: Float64Array;
+}
+
+/** What one series has of the columns. */
+export interface Stretch {
+  paneFrom: number;
+  paneEnd: number;
+  numberFrom: number;
+  numberEnd: number;
+}
+
+export class StateWriter {
+  #panes = new Int32Array(256);
+  #numbers = new Float64Array(256);
+  paneCount = 0;
+  numberCount = 0;
+
+  /** Adds the first so many panes and numbers of two columns. */
+  add(panes: Int32Array, paneCount: number, numbers: Float64Array, numberCount: number): void {
+    const [paneAt, numberAt] = [this.paneCount, this.numberCount];
+    this.#reserve(paneCount, numberCount);
+    // Most series have a few: loops are quicker than views.
+    for (let index = 0; index < paneCount; index++) this.#panes[paneAt + index] = panes[index]!;
+    for (let index = 0; index < numberCount; index++) {
+      this.#numbers[numberAt + index] = numbers[index]!;
+    }
+  }
+
+  /** Adds one number. */
+  number(value: number): void {
+    const at = this.numberCount;
+    this.#reserve(0, 1);
+    this.#numbers[at] = value;
+  }
+
+  take(): States {
+    return {
+      panes: this.#panes.slice(0, this.paneCount),
+      numbers: this.#numbers.slice(0, this.numberCount),
+    };
+  }
+
+  #reserve(paneCount: number, numberCount: number): void {
+    this.paneCount += paneCount;
+    this.numberCount += numberCount;
+    if (this.paneCount > this.#panes.length) {
+      this.#panes = grown(this.#panes, Math.max(this.paneCount, 2 * this.#panes.length));
+    }
+    if (this.numberCount > this.#numbers.length) {
+      this.#numbers = grown(this.#numbers, Math.max(this.numberCount, 2 * this.#numbers.length));
+    }
+  }
+}

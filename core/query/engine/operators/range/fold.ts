@@ -1,0 +1,183 @@
+/**
+ * A fold makes one number of many, a few numbers of state at a time, and can join the states of two
+ * stretches of time. That is all that sliding windows over panes need.
+ */
+import type { StreamId } from "../../../../model/block.ts";
+
+/** A sample besides its value: `time` on the leaf's scale, and whose it is for ties. */
+export interface Origin {
+  time: number;
+  /** The fingerprint of the stream as a number: its upper 53 bits. */
+  hash: number;
+}
+
+export function hashOf({ fingerprint }: StreamId): number {
+  return Number(BigInt.asUintN(64, fingerprint) >> 11n);
+}
+
+export const WIDTH_MAX = 3;
+
+export interface Fold {
+  /** Numbers of state, at most WIDTH_MAX. */
+  readonly width: number;
+  /** Makes the state at `at` that of one value. */
+  start(state: Float64Array, at: number, value: number, origin: Origin): void;
+  add(state: Float64Array, at: number, value: number, origin: Origin): void;
+  /** Adds the state at `laterAt`, which is of a later stretch, to the one at `at`. */
+  join(state: Float64Array, at: number, later: Float64Array, laterAt: number): void;
+  /** The same where both are of one stretch and were collected apart; `join` when left out. */
+  readonly merge?: Fold["join"];
+  result(state: Float64Array, at: number): number;
+}
+
+/** The sum of a window, and the count when every value is 1. It begins with 0, so that -0 alone is 0. */
+export const sumFold: Fold = {
+  width: 1,
+  start: (state, at, value) => {
+    state[at] = 0 + value;
+  },
+  add: (state, at, value) => {
+    state[at]! += value;
+  },
+  join: (state, at, later, laterAt) => {
+    state[at]! += later[laterAt]!;
+  },
+  result: (state, at) => state[at]!,
+};
+
+/** Least and greatest. NaN only when there is nothing else. */
+const minFold = extremeFold((value, current) => value < current);
+const maxFold = extremeFold((value, current) => value > current);
+
+function extremeFold(beats: (value: number, current: number) => boolean): Fold {
+  const add = (state: Float64Array, at: number, value: number) => {
+    const current = state[at]!;
+    if (beats(value, current) || Number.isNaN(current)) state[at] = value;
+  };
+  return {
+    width: 1,
+    start: (state, at, value) => {
+      state[at] = value;
+    },
+    add,
+    join: (state, at, later, laterAt) => add(state, at, later[laterAt]!),
+    result: sumFold.result,
+  };
+}
+
+/** The mean, kept as count and mean so that it cannot overflow. */
+const meanFold: Fold = {
+  width: 2,
+  start: (state, at, value) => {
+    state[at] = 1;
+    state[at + 1] = 0 + value;
+  },
+  add: (state, at, value) => {
+    const count = ++state[at]!;
+    state[at + 1] = isStuck(state[at + 1]!, value)
+      ? state[at + 1]!
+      : state[at + 1]! + (value / count - state[at + 1]! / count);
+  },
+  join: (state, at, later, laterAt) => {
+    const before = state[at]!;
+    const count = before + later[laterAt]!;
+    const [mean, next] = [state[at + 1]!, later[laterAt + 1]!];
+    state[at] = count;
+    if (isStuck(mean, next)) return;
+    state[at + 1] = mean * (before / count) + next * (later[laterAt]! / count);
+  },
+  result: (state, at) => state[at + 1]!,
+};
+
+/** An infinite mean stays what it is, unless the opposite infinity or NaN comes. */
+function isStuck(mean: number, value: number): boolean {
+  return Math.abs(mean) === Number.POSITIVE_INFINITY && (value === mean || Number.isFinite(value));
+}
+
+/** The population variance by Welford's method: count, mean, sum of squared distances. */
+const varianceFold: Fold = {
+  width: 3,
+  start: (state, at, value) => {
+    state[at] = 1;
+    state[at + 1] = value;
+    state[at + 2] = value - value; // NaN for an infinity, as the distance to itself is.
+  },
+  add: (state, at, value) => {
+    const count = ++state[at]!;
+    const delta = value - state[at + 1]!;
+    state[at + 1]! += delta / count;
+    state[at + 2]! += delta * (value - state[at + 1]!);
+  },
+  join: (state, at, later, laterAt) => {
+    const [a, b] = [state[at]!, later[laterAt]!];
+    const count = a + b;
+    const delta = later[laterAt + 1]! - state[at + 1]!;
+    state[at] = count;
+    state[at + 1]! += delta * (b / count);
+    state[at + 2]! += later[laterAt + 2]! + delta * delta * ((a * b) / count);
+  },
+  result: (state, at) => state[at + 2]! / state[at]!,
+};
+
+const deviationFold: Fold = {
+  ...varianceFold,
+  result: (state, at) => Math.sqrt(varianceFold.result(state, at)),
+};
+
+/** Numbers of an end's state: value, time and hash. */
+const END_WIDTH = 3;
+
+/** The earliest value; of equal times that of the stream with the smaller hash, then the one that came first. */
+const firstFold: Fold = {
+  ...endFold((time, hash, best, bestHash) => (time !== best ? time < best : hash < bestHash)),
+  // Panes follow each other, so the earlier one has the earlier value.
+  join: () => {},
+};
+
+/** The latest value; of equal times that of the stream with the larger hash, then the one that came last. */
+const lastFold: Fold = {
+  ...endFold((time, hash, best, bestHash) => (time !== best ? time > best : hash >= bestHash)),
+  join: (state, at, later, laterAt) => {
+    for (let index = 0; index < END_WIDTH; index++) state[at + index] = later[laterAt + index]!;
+  },
+};
+
+function endFold(
+  beats: (time: number, hash: number, best: number, bestHash: number) => boolean,
+): Omit<Fold, "join"> {
+  const start: Fold["start"] = (state, at, value, { time, hash }) => {
+    state[at] = value;
+    state[at + 1] = time;
+    state[at + 2] = hash;
+  };
+  const add: Fold["add"] = (state, at, value, origin) => {
+    if (beats(origin.time, origin.hash, state[at + 1]!, state[at + 2]!)) {
+      start(state, at, value, origin);
+    }
+  };
+  return {
+    width: END_WIDTH,
+    start,
+    add,
+    merge: (state, at, other, otherAt) =>
+      add(state, at, other[otherAt]!, { time: other[otherAt + 1]!, hash: other[otherAt + 2]! }),
+    result: sumFold.result,
+  };
+}
+
+/** The range aggregations that are folds. */
+export const FOLDS = {
+  rate: sumFold,
+  bytes_rate: sumFold,
+  count_over_time: sumFold,
+  bytes_over_time: sumFold,
+  sum_over_time: sumFold,
+  absent_over_time: sumFold,
+  avg_over_time: meanFold,
+  min_over_time: minFold,
+  max_over_time: maxFold,
+  stdvar_over_time: varianceFold,
+  stddev_over_time: deviationFold,
+  first_over_time: firstFold,
+  last_over_time: lastFold,
+};

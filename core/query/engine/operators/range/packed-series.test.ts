@@ -1,0 +1,55 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { labelsOf, printLabels } from "../../../../lib/labels/labels.ts";
+import type { Accumulator } from "./accumulator.ts";
+import { StateWriter } from "./accumulator.ts";
+import { sumFold } from "./fold.ts";
+import { FoldColumn } from "./fold-column.ts";
+import { packSeries, unpackSeries } from "./packed-series.ts";
+
+const NAMES = ["app", "id", "übrig"];
+const value = fc.oneof(
+  fc.string({ unit: "grapheme", minLength: 1, maxLength: 8 }),
+  fc.constantFrom('"', "\\", 'a"b', "\n", "é", "�", '", id="', "}"),
+);
+const given = fc.array(
+  fc.record({ values: fc.array(value, { maxLength: 3 }), panes: fc.uniqueArray(fc.nat(20)) }),
+  { maxLength: 12 },
+);
+
+function columnOf(panes: readonly number[]): Accumulator {
+  const column = new FoldColumn(sumFold, () => {});
+  for (const pane of panes) column.add(pane, pane + 0.5, { time: 0, hash: 0 });
+  return column;
+}
+
+function written(accumulator: Accumulator) {
+  const out = new StateWriter();
+  accumulator.write(out);
+  return out.take();
+}
+
+test("SeriesReader gives the keys, labels and states that packSeries() was given", () => {
+  fc.assert(
+    fc.property(given, (all) => {
+      const series = new Map(
+        all.map(({ values, panes }) => {
+          const labels = labelsOf(values.map((each, at) => [NAMES[at]!, each]));
+          return [printLabels(labels), { labels, accumulator: columnOf(panes) }] as const;
+        }),
+      );
+      const packed = structuredClone(packSeries(series));
+      for (const [index, [key, { labels, accumulator }]] of [...series].entries()) {
+        const unpacked = unpackSeries(packed, index);
+        assert.equal(unpacked.key, key);
+        assert.deepEqual(unpacked.labels(), labels);
+        const joined = columnOf([]);
+        joined.join(packed.states, unpacked.stretch);
+        assert.deepEqual(written(joined), written(accumulator));
+      }
+      assert.equal(packed.count, series.size);
+    }),
+    { seed: 20261222 },
+  );
+});

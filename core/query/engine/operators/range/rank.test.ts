@@ -1,0 +1,42 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Random } from "../../../../sim/random.ts";
+import { RankedRuns } from "./rank.ts";
+
+test("RankedRuns gives what sorting all runs together gives, while they come and go", () => {
+  for (let seed = 1; seed <= 200; seed++) {
+    const random = new Random(seed);
+    const value = () => {
+      const number = random.int(-20, 21);
+      return Math.abs(number) === 20 ? number / 0 : number;
+    };
+    const runs = Array.from({ length: random.int(1, 90) }, () =>
+      Float64Array.from({ length: random.int(0, 12) }, value).sort(),
+    );
+    const ranked = new RankedRuns(runs);
+    for (let first = 0, end = 0; first < runs.length; ) {
+      if (end < runs.length && (first === end || random.int(0, 3) > 0))
+        ranked.insert(end++, random.int(0, 5) / 4);
+      else ranked.remove(first++);
+      const all = Float64Array.from(runs.slice(first, end).flatMap((run) => [...run])).sort();
+      assert.equal(ranked.size, all.length);
+      if (all.length === 0) continue;
+      const rank = random.int(0, all.length);
+      assert.equal(ranked.at(rank), all[rank], `seed ${seed}`);
+    }
+  }
+});
+
+test("the cut of a sliding window moves by no more than what enters and leaves", () => {
+  const random = new Random(1);
+  const [size, width] = [5, 1000];
+  const runs = Array.from({ length: 3 * width }, () =>
+    Float64Array.from({ length: size }, () => random.int(0, 1000)).sort(),
+  );
+  const ranked = new RankedRuns(runs);
+  for (const run of runs.keys()) {
+    ranked.insert(run, 0.9);
+    if (run >= width) ranked.remove(run - width);
+    assert.ok(ranked.approach(Math.floor(0.9 * ranked.size), 2 * size), `run ${run}`);
+  }
+});

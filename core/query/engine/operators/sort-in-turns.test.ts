@@ -1,0 +1,26 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import { TIME_SLICE_MS } from "../../../lib/concurrency/scheduler.ts";
+import { sortInTurns } from "./sort-in-turns.ts";
+
+test("sortInTurns() sorts as sort() does, and lets others have their turns", async () => {
+  let [ticks, turns] = [0, 0];
+  const clock = {
+    now: () => 0n,
+    nowMs: () => 0,
+    ticksMs: () => TIME_SLICE_MS * ticks++,
+    sleep: async () => void turns++,
+  };
+  for (const size of [0, 1, 4096, 4097, 30_000]) {
+    let seed = size + 1;
+    const items = Array.from({ length: size }, (_, at) => {
+      seed = (seed * 48271) % 2147483647;
+      return { rank: seed % 1000, at };
+    });
+    const compare = (a: { rank: number }, b: { rank: number }) => a.rank - b.rank;
+    const sorted = await sortInTurns(items, compare, new Pacer(clock));
+    assert.deepEqual(sorted, items.toSorted(compare));
+  }
+  assert.ok(turns > 10, `${turns} turns`);
+});

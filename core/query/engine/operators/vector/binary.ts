@@ -1,0 +1,204 @@
+/** Binary operators: between a vector and a scalar, and between two vectors. */
+import { labelsOf, printLabels } from "../../../../lib/labels/labels.ts";
+import { calculate, compare, isComparison } from "../../../../logql/syntax/arithmetic.ts";
+import type { VectorMatching } from "../../../../logql/syntax/ast.ts";
+import { BadRequest } from "../../../../model/errors.ts";
+import type { Labels } from "../../../../model/labels.ts";
+import type { MatchNode, ScalarNode, SetNode } from "../../plan/nodes.ts";
+import {
+  mapSeries,
+  Points,
+  type Series,
+  type SeriesBatches,
+  type VectorContext,
+} from "./series.ts";
+
+/** Two vectors do not match. Loki answers 500, although it is the query that is wrong. */
+export class MatchError extends BadRequest {
+  override readonly name = "MatchError";
+
+  constructor(message: string) {
+    super(message, { status: 500 });
+  }
+}
+
+/** A comparison keeps the vector's value, whichever side the scalar is on. */
+export function applyScalar(node: ScalarNode, input: SeriesBatches): SeriesBatches {
+  const { op, bool, scalar, side } = node;
+  const isFilter = isComparison(op) && !bool;
+  const apply = (value: number) =>
+    side === "left" ? calculate(op, scalar, value) : calculate(op, value, scalar);
+  if (isFilter) return filterPoints(input, () => (_, value) => apply(value) === 1);
+  return mapSeries(input, (series) => ({ ...series, values: series.values.map(apply) }));
+}
+
+/** A hash join by signature and step: the build side is read first, then the probe side streams. */
+export function joinVectors(
+  node: MatchNode | SetNode,
+  left: SeriesBatches,
+  right: SeriesBatches,
+  context: VectorContext,
+): SeriesBatches {
+  const buildsLeft = node.kind === "set" ? node.op === "or" : node.matching.card === "one-to-many";
+  const probe = buildsLeft ? right : left;
+  async function* build(): SeriesBatches {
+    try {
+      yield* buildsLeft ? left : right;
+    } catch (error) {
+      // Loki reports the errors of both sides.
+      if (!(error instanceof MatchError)) throw error;
+      const other = await findMatchError(probe);
+      if (other === undefined) throw error;
+      const [first, second] = buildsLeft ? [error, other] : [other, error];
+      throw new MatchError(`2 errors: ${first.message}; ${second.message}`);
+    }
+  }
+  return node.kind === "set"
+    ? combineSets(node, build(), probe, context)
+    : matchSamples(node, build(), probe, context);
+}
+
+async function findMatchError(batches: SeriesBatches): Promise<MatchError | undefined> {
+  try {
+    for await (const _ of batches);
+    return undefined;
+  } catch (error) {
+    if (error instanceof MatchError) return error;
+    throw error;
+  }
+}
+
+async function* combineSets(
+  { op, matching }: SetNode,
+  build: SeriesBatches,
+  probe: SeriesBatches,
+  context: VectorContext,
+): SeriesBatches {
+  const present = new Map<string, Uint8Array>();
+  for await (const batch of build) {
+    for (const { labels, steps } of batch) {
+      const flags = stepFlags(present, printLabels(signature(labels, matching)), context);
+      for (const step of steps) flags[step] = 1;
+    }
+    if (op === "or") yield batch;
+  }
+  yield* filterPoints(probe, ({ labels }) => {
+    const flags = present.get(printLabels(signature(labels, matching)));
+    return (step) => (flags?.[step] === 1) === (op === "and");
+  });
+}
+
+/** The samples of the "one" side that have one signature, by step. */
+interface Partners {
+  readonly labels: Labels[];
+  /** The index into `labels` plus one; 0 where there is no sample. */
+  readonly owners: Uint32Array;
+  readonly values: Float64Array;
+}
+
+async function indexPartners(
+  input: SeriesBatches,
+  matching: VectorMatching,
+  { stepCount, budget }: VectorContext,
+): Promise<Map<string, Partners>> {
+  const table = new Map<string, Partners>();
+  const add = ({ labels, steps, values }: Series) => {
+    const key = printLabels(signature(labels, matching));
+    if (!table.has(key)) {
+      budget.hold(200 + 12 * stepCount);
+      const owners = new Uint32Array(stepCount);
+      table.set(key, { labels: [], owners, values: new Float64Array(stepCount) });
+    }
+    const partners = table.get(key)!;
+    const owner = partners.labels.push(labels);
+    steps.forEach((step, index) => {
+      if (partners.owners[step] !== 0) {
+        const side = matching.card === "one-to-many" ? "left" : "right";
+        throw new MatchError(
+          `found duplicate series on the ${side} hand-side;many-to-many matching not allowed: matching labels must be unique on one side`,
+        );
+      }
+      partners.owners[step] = owner;
+      partners.values[step] = values[index]!;
+    });
+  };
+  for await (const batch of input) batch.forEach(add);
+  return table;
+}
+
+async function* matchSamples(
+  { op, bool, matching }: MatchNode,
+  one: SeriesBatches,
+  many: SeriesBatches,
+  context: VectorContext,
+): SeriesBatches {
+  const table = await indexPartners(one, matching, context);
+  const isSwapped = matching.card === "one-to-many";
+  const matched = new Map<string, Uint8Array>();
+  const newOutput = (own: Labels, partner: Labels) => {
+    const labels = outputLabels(matching, own, partner);
+    const key = printLabels(labels);
+    return { labels, key, points: new Points(), flags: stepFlags(matched, key, context) };
+  };
+  yield* mapSeries(many, ({ labels, steps, values }) => {
+    const partners = table.get(printLabels(signature(labels, matching)));
+    if (partners === undefined) return [];
+    // A series has several outputs if its partner changes over time.
+    const outputs = new Map<number, ReturnType<typeof newOutput>>();
+    steps.forEach((step, index) => {
+      const owner = partners.owners[step]!;
+      if (owner === 0) return;
+      if (!outputs.has(owner)) outputs.set(owner, newOutput(labels, partners.labels[owner - 1]!));
+      const { flags, points } = outputs.get(owner)!;
+      if (flags[step] === 1) throw ambiguous(matching);
+      flags[step] = 1;
+      const left = isSwapped ? partners.values[step]! : values[index]!;
+      const right = isSwapped ? values[index]! : partners.values[step]!;
+      if (bool || !isComparison(op)) points.add(step, calculate(op, left, right));
+      else if (compare(op, left, right)) points.add(step, left);
+    });
+    return Array.from(outputs.values(), ({ labels, key, points }) => points.take(labels, key));
+  });
+}
+
+/** The labels that two samples must share in order to match. An empty one counts as absent. */
+function signature(labels: Labels, { on, names }: VectorMatching): Labels {
+  return labels.filter(([name, value]) => names.includes(name) === on && value !== "");
+}
+
+function outputLabels(matching: VectorMatching, many: Labels, one: Labels): Labels {
+  if (matching.card === "one-to-one") return signature(many, matching);
+  const included = one.filter(([name]) => matching.include.includes(name));
+  return labelsOf([...many.filter(([name]) => !matching.include.includes(name)), ...included]);
+}
+
+function ambiguous({ card }: VectorMatching): MatchError {
+  const reason =
+    card === "one-to-one"
+      ? "many-to-one matching must be explicit (group_left/group_right)"
+      : "grouping labels must ensure unique matches";
+  return new MatchError(`multiple matches for labels: ${reason}`);
+}
+
+/** The key's flag for each step, allocated on first use. */
+function stepFlags(table: Map<string, Uint8Array>, key: string, context: VectorContext) {
+  if (!table.has(key)) {
+    context.budget.hold(context.stepCount + 100);
+    table.set(key, new Uint8Array(context.stepCount));
+  }
+  return table.get(key)!;
+}
+
+function filterPoints(
+  input: SeriesBatches,
+  testFor: (series: Series) => (step: number, value: number) => boolean,
+): SeriesBatches {
+  const points = new Points();
+  return mapSeries(input, (series) => {
+    const { labels, key, steps, values } = series;
+    const test = testFor(series);
+    for (let index = 0; index < steps.length; index++)
+      if (test(steps[index]!, values[index]!)) points.add(steps[index]!, values[index]!);
+    return points.count > 0 ? points.take(labels, key) : [];
+  });
+}

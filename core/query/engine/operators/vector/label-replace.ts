@@ -1,0 +1,58 @@
+/** `label_replace(v, target, replacement, source, pattern)`. */
+
+import { labelsOf, labelValue, printLabels } from "../../../../lib/labels/labels.ts";
+import { compileRegex } from "../../../../lib/regex/regex.ts";
+import { LimitExceeded } from "../../../../model/errors.ts";
+import type { LabelReplaceNode } from "../../plan/nodes.ts";
+import { inBatches, type Series, type SeriesBatches, type VectorContext } from "./series.ts";
+
+/** UTF-16 units of a value that is made. Loki has no bound; labels of streams are a thousandth of this. */
+const VALUE_MAX = 1 << 20;
+
+export async function* replaceLabels(
+  { target, replacement, source, pattern }: LabelReplaceNode,
+  input: SeriesBatches,
+  { budget, pacer }: VectorContext,
+): SeriesBatches {
+  const regex = compileRegex(pattern, { anchored: true });
+  const replace = (series: Series): Series => {
+    const groups = regex.exec(labelValue(series.labels, source));
+    if (groups === undefined) return series;
+    const others = series.labels.filter(([name]) => name !== target);
+    const labels = labelsOf([...others, [target, expand(replacement, groups, regex.groupNames)]]);
+    const key = printLabels(labels);
+    budget.hold(2 * key.length);
+    return { ...series, labels, key };
+  };
+  // A single long value can use up a time slice.
+  const paced = (series: Series) => pacer.step()?.then(() => replace(series)) ?? replace(series);
+  for await (const batch of input) yield* inBatches(batch, paced, pacer);
+}
+
+const VARIABLE = /\$(?:\$|\{(\w+)\}|(\w+))/g;
+
+/**
+ * Go's template of a replacement: `$1`, `${1}` and `$name` are groups, empty when there is none; `$$`
+ * is a dollar sign. A name is as long as can be, so `$1x` is the group `1x`.
+ */
+function expand(
+  template: string,
+  groups: readonly (string | undefined)[],
+  names: readonly string[],
+): string {
+  let size = template.length;
+  return template.replace(VARIABLE, (_, braced?: string, bare?: string) => {
+    const name = braced ?? bare;
+    if (name === undefined) return "$";
+    const index = /^\d+$/.test(name) ? Number(name) : names.indexOf(name);
+    const text = groups[index] ?? "";
+    size += text.length;
+    if (size > VALUE_MAX) {
+      throw new LimitExceeded(
+        "label_replace_size",
+        `label_replace makes a value of more than ${VALUE_MAX} characters, the limit label_replace_size`,
+      );
+    }
+    return text;
+  });
+}

@@ -1,0 +1,99 @@
+/** Builds the result of a metric query from its finished range aggregations. */
+import { compareText } from "../../../../lib/bytes/text.ts";
+import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
+import { compareLabels } from "../../../../lib/labels/labels.ts";
+import type { MatrixSeries, QueryResult } from "../../../../model/result.ts";
+import { addWarning } from "../../../../model/stats.ts";
+import type { MetricPlan } from "../../plan/plan.ts";
+import { stepTimeMs } from "../../plan/steps.ts";
+import type { Budget } from "../../runtime/budget.ts";
+import type { QueryContext } from "../../runtime/context.ts";
+import { tooManySeries } from "../range/series-limit.ts";
+import { sortInTurns } from "../sort-in-turns.ts";
+import { type Evaluation, evaluateNode } from "./evaluate-node.ts";
+import { type Series, seriesBytes } from "./series.ts";
+
+interface ResultOptions {
+  readonly budget: Budget;
+  readonly context: Pick<QueryContext, "partialSeries" | "stats">;
+  readonly pacer: Pacer;
+}
+
+export async function fromLeaves(
+  plan: MetricPlan,
+  leaves: Evaluation["leaves"],
+  { budget, context, pacer }: ResultOptions,
+): Promise<QueryResult> {
+  const { root, steps, instant, order } = plan;
+  const times = Array.from({ length: steps.count }, (_, step) => stepTimeMs(steps, step));
+  const timeMs = times[0]!;
+  if (instant && root.kind === "constant") return { kind: "scalar", timeMs, value: root.value };
+
+  // A matrix merges series with equal labels. A vector lists each.
+  const groups = new Map<string | Series, Series[]>();
+  const batches = evaluateNode(root, { leaves, stepCount: steps.count, instant, budget, pacer });
+  for await (const batch of batches) {
+    for (const series of batch) {
+      if (series.steps.length === 0) continue;
+      const key = instant ? series : series.key;
+      const group = groups.get(key);
+      if (group === undefined && isOverSeries(groups.size + 1, plan.seriesMax, context)) continue;
+      budget.hold(seriesBytes(series));
+      if (group === undefined) groups.set(key, [series]);
+      else group.push(series);
+    }
+  }
+  const sorted = await sortInTurns([...groups.values()], ORDERS[order], pacer);
+  if (instant) {
+    const samples = sorted
+      .flat()
+      .map((it) => ({ labels: it.labels, timeMs, value: it.values[0]! }));
+    return { kind: "vector", samples };
+  }
+  const series: MatrixSeries[] = [];
+  for (const group of sorted) {
+    series.push(mergePoints(group, times));
+    const pause = pacer.step();
+    if (pause !== undefined) await pause;
+  }
+  return { kind: "matrix", series };
+}
+
+const ORDERS: Record<MetricPlan["order"], (a: Series[], b: Series[]) => number> = {
+  labels: (a, b) => compareLabels(a[0]!.labels, b[0]!.labels),
+  text: (a, b) => compareText(a[0]!.key, b[0]!.key),
+  evaluation: () => 0,
+};
+
+/** Timestamps may repeat in the result. */
+function mergePoints(group: readonly Series[], stepTimes: readonly number[]): MatrixSeries {
+  const { labels } = group[0]!;
+  const times: number[] = [];
+  const values: number[] = [];
+  for (const series of group) {
+    for (let index = 0; index < series.steps.length; index++) {
+      times.push(stepTimes[series.steps[index]!]!);
+      values.push(series.values[index]!);
+    }
+  }
+  if (group.length === 1) return { labels, times, values };
+  const order = [...times.keys()].sort((a, b) => times[a]! - times[b]!);
+  return { labels, times: order.map((at) => times[at]!), values: order.map((at) => values[at]!) };
+}
+
+/** Throws LimitExceeded, or only warns if the client accepts partial results. */
+export function isOverSeries(
+  count: number,
+  allowed: number,
+  { partialSeries = false, stats }: ResultOptions["context"],
+): boolean {
+  if (allowed <= 0 || count <= allowed) return false;
+  if (partialSeries) {
+    addWarning(
+      stats,
+      `maximum number of series (${allowed}) reached for a single query; returning partial results`,
+    );
+    return true;
+  }
+  throw tooManySeries(allowed);
+}

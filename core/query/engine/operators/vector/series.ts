@@ -1,0 +1,100 @@
+/** The series that vector operators consume and produce. */
+
+import { grown } from "../../../../lib/bytes/copy.ts";
+import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
+import { printLabels } from "../../../../lib/labels/labels.ts";
+import type { Labels } from "../../../../model/labels.ts";
+import type { Budget } from "../../runtime/budget.ts";
+
+export interface Series {
+  readonly labels: Labels;
+  /** The printed labels. After `label_replace`, two series may have the same. */
+  readonly key: string;
+  /** Indexes of steps, strictly ascending. */
+  readonly steps: Uint32Array;
+  readonly values: Float64Array;
+}
+
+/** Operators stream their input where they can, and yield the event loop between batches. */
+export type SeriesBatches = AsyncIterable<readonly Series[]>;
+
+export interface VectorContext {
+  readonly stepCount: number;
+  readonly budget: Budget;
+  readonly pacer: Pacer;
+}
+
+const BATCH_SERIES = 256;
+const BATCH_POINTS = 1 << 14;
+
+/** Builds each item's series only when its batch is requested. */
+export async function* inBatches<T>(
+  items: Iterable<T>,
+  seriesOf: (item: T) => Series | Promise<Series>,
+  pacer: Pacer,
+): AsyncGenerator<readonly Series[]> {
+  let batch: Series[] = [];
+  let points = 0;
+  for (const item of items) {
+    if (batch.length === 0) await pacer.step();
+    const made = seriesOf(item);
+    const series = made instanceof Promise ? await made : made;
+    points += series.steps.length;
+    if (batch.push(series) < BATCH_SERIES && points < BATCH_POINTS) continue;
+    yield batch;
+    batch = [];
+    points = 0;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** Replaces each series with any number of others. Those without points are dropped. */
+export async function* mapSeries(
+  input: SeriesBatches,
+  map: (series: Series) => Series | Series[],
+): SeriesBatches {
+  for await (const batch of input) yield batch.flatMap(map).filter(({ steps }) => steps.length > 0);
+}
+
+/** Materializes the input and charges it to the budget. */
+export async function collectSeries(input: SeriesBatches, budget: Budget): Promise<Series[]> {
+  const all: Series[] = [];
+  for await (const batch of input) {
+    budget.hold(batch.reduce((sum, series) => sum + seriesBytes(series), 0));
+    all.push(...batch);
+  }
+  return all;
+}
+
+/** A reusable builder of series. */
+export class Points {
+  #steps = new Uint32Array(16);
+  #values = new Float64Array(16);
+  #count = 0;
+
+  get count(): number {
+    return this.#count;
+  }
+
+  add(step: number, value: number): void {
+    if (this.#count === this.#steps.length) {
+      this.#steps = grown(this.#steps);
+      this.#values = grown(this.#values);
+    }
+    this.#steps[this.#count] = step;
+    this.#values[this.#count++] = value;
+  }
+
+  /** Returns the points as a series and resets the builder. */
+  take(labels: Labels, key: string = printLabels(labels)): Series {
+    const steps = this.#steps.slice(0, this.#count);
+    const values = this.#values.slice(0, this.#count);
+    this.#count = 0;
+    return { labels, key, steps, values };
+  }
+}
+
+/** Roughly what a series takes in memory. */
+export function seriesBytes({ key, steps }: Series): number {
+  return 200 + 4 * key.length + 12 * steps.length;
+}

@@ -1,0 +1,59 @@
+import { addStats, newScanStats } from "../../model/stats.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { QueryAnswer, QueryService, RangeRequest } from "../../ports/query-service.ts";
+import { collectPage } from "./answer.ts";
+import { parseCursor, printCursor } from "./cursor.ts";
+
+interface PageOptions {
+  readonly query: QueryService;
+  readonly clock: Clock;
+  /** Compressed and decompressed bytes after which no further slice is started. */
+  readonly bytesMax: number;
+}
+
+/** The first slice of a page is the range divided by this. Each next one is twice as long. */
+const FIRST_SLICE_DIVISOR = 64n;
+
+export function shortPages(options: PageOptions): QueryService["prepare"] {
+  return (tenants, request) => {
+    const prepared = options.query.prepare(tenants, request);
+    const isPage = request.kind === "range" && request.cursor !== undefined;
+    if (!isPage || prepared.kind === "metric") return prepared;
+    return { ...prepared, run: (signal) => readPage(options, tenants, request, signal) };
+  };
+}
+
+function readPage(
+  { query, clock, bytesMax }: PageOptions,
+  tenants: readonly Tenant[],
+  request: RangeRequest,
+  signal: AbortSignal,
+): Promise<QueryAnswer> {
+  const scan = newScanStats();
+  const isForward = request.direction === "forward";
+  let next: string | undefined;
+  async function* batches() {
+    let { start, end, limit, cursor = "" } = request;
+    let length = (end - start) / FIRST_SLICE_DIVISOR + 1n;
+    if (cursor !== "" && isForward) start = parseCursor(cursor, request).time;
+    else if (cursor !== "") end = parseCursor(cursor, request).time + 1n;
+    for (; start < end && next === undefined; length *= 2n, cursor = "") {
+      const size = length < end - start ? length : end - start;
+      const slice = isForward ? { start, end: start + size } : { start: end - size, end };
+      const lines = query.lines(tenants, { ...request, ...slice, limit, cursor }, signal);
+      for await (const batch of lines.batches) {
+        limit -= batch.length;
+        yield batch;
+      }
+      addStats(scan, lines.scan);
+      if (isForward) start = slice.end;
+      else end = slice.start;
+      next = lines.cursor();
+      const isFull = limit <= 0 || scan.decompressedBytes + scan.compressedBytes >= bytesMax;
+      if (isFull && start < end)
+        next ??= printCursor({ time: isForward ? start : end - 1n, count: 0 }, request);
+    }
+  }
+  return collectPage(clock, { batches: batches(), scan, cursor: () => next });
+}

@@ -1,0 +1,39 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseLogQuery } from "../../../logql/syntax/parse.ts";
+import { planCount } from "./counts.ts";
+import { nodeOf } from "./nodes.ts";
+import { planMetricScan } from "./physical.ts";
+import { LeafSet } from "./scans.ts";
+
+test("common counts need one scan of one column, and no text", () => {
+  for (const stages of [
+    "",
+    "| json",
+    "| json | logfmt",
+    '| json | line_format "{{.msg}}"',
+    "| logfmt | sort by ms",
+  ]) {
+    const query = `{app="x"} ${stages}`;
+    const request = {
+      kind: "top_values",
+      query,
+      field: "user",
+      limit: 5,
+      start: 0n,
+      end: 10n ** 9n,
+    } as const;
+    const { aggregation } = planCount(parseLogQuery(query), request);
+    assert.ok(aggregation?.kind === "top_values", query);
+    const { expr, steps } = aggregation.query;
+    const set = new LeafSet(steps);
+    nodeOf(expr, set);
+    assert.equal(set.leaves.length, 1, query);
+    const { consumers } = planMetricScan({ scan: set.scans()[0]!, leaves: set.leaves, steps });
+    const { usage, textReason, usedFields } = consumers[0]!;
+    const names = new Set(["user"]);
+    assert.deepEqual(usage.required, names, query);
+    assert.equal(textReason, undefined, query);
+    if (stages !== "") assert.deepEqual(usedFields, { names, stopsEarly: true }, query);
+  }
+});

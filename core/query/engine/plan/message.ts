@@ -1,0 +1,76 @@
+/** Plans and partial results as they cross to another process. */
+import { decodePlain, encodePlain } from "../../../lib/bytes/plain-data.ts";
+import { BadRequest } from "../../../model/errors.ts";
+import { NS_PER_MS } from "../../../model/time.ts";
+import { STEPS_MAX } from "./params.ts";
+import type { MetricFragment } from "./physical.ts";
+
+/**
+ * Changes with the form or meaning of the syntax tree, `MetricFragment` or `MetricResult`. Members
+ * compare it before they exchange a plan, and use Loki's own calls when it differs.
+ */
+export const PLAN_VERSION = "plan/1";
+
+/** A result is one message. Larger aggregations are left to the querier, and so are larger plans. */
+export const RESULT_BYTES_MAX = 64 << 20;
+const FRAGMENT_BYTES_MAX = 4 << 20;
+const LEAVES_MAX = 1024;
+/** Each step of each leaf takes about 34 bytes before any line is read. */
+const LEAF_STEPS_MAX = 1 << 20;
+/** A range includes both its ends, and aligning them to the step adds up to two more. */
+const STEP_COUNT_MAX = STEPS_MAX + 3;
+
+export function encodeMessage(body: object): Uint8Array {
+  return encodePlain({ version: PLAN_VERSION, body });
+}
+
+export function decodeMessage<Body>(bytes: Uint8Array): Body {
+  const { version, body } = (decodePlain(bytes) ?? {}) as { version?: unknown; body: Body };
+  if (version !== PLAN_VERSION)
+    throw new BadRequest(`the message has version ${version}, want ${PLAN_VERSION}`);
+  return body;
+}
+
+/** Throws BadRequest unless every number that sizes an allocation or indexes an array is in range. */
+export function decodeFragment(bytes: Uint8Array): MetricFragment {
+  checkInteger("the size in bytes", bytes.length, 1, FRAGMENT_BYTES_MAX);
+  const fragment = decodeMessage<MetricFragment | undefined>(bytes);
+  if (!fragment?.steps || !isList(fragment.leaves) || !isList(fragment.scan?.reads))
+    throw invalidPlan("it lacks steps, leaves or reads");
+  const { scan, leaves, steps } = fragment;
+  checkInteger("steps.count", steps.count, 1, STEP_COUNT_MAX);
+  checkInteger("the number of leaves", leaves.length, 1, LEAVES_MAX);
+  checkInteger("the number of steps of all leaves", leaves.length * steps.count, 1, LEAF_STEPS_MAX);
+  checkInteger("the number of reads", scan.reads.length, 1, leaves.length);
+  checkNanoseconds("steps.first", steps.first);
+  checkNanoseconds("steps.step", steps.step, NS_PER_MS);
+  for (const leaf of leaves) {
+    checkNanoseconds("the range of a leaf", leaf?.range, 0n);
+    checkNanoseconds("the offset of a leaf", leaf.offset);
+  }
+  // Each use of a leaf puts a copy of its series into the result.
+  const unused = new Set(leaves.keys());
+  for (const read of scan.reads) {
+    if (!isList(read?.leaves) || !read.leaves.every((leaf) => unused.delete(leaf)))
+      throw invalidPlan("a read has an unknown or repeated leaf");
+  }
+  return fragment;
+}
+
+function isList(value: unknown): boolean {
+  return Array.isArray(value);
+}
+
+function checkInteger(name: string, value: number, min: number, max: number): void {
+  if (Number.isInteger(value) && value >= min && value <= max) return;
+  throw invalidPlan(`${name} is ${value}, want an integer from ${min} to ${max}`);
+}
+
+function checkNanoseconds(name: string, value: unknown, min = -(2n ** 63n)): void {
+  if (typeof value === "bigint" && value >= min && value < 2n ** 63n) return;
+  throw invalidPlan(`${name} is ${value}, want a 64-bit integer of at least ${min}`);
+}
+
+function invalidPlan(reason: string): BadRequest {
+  return new BadRequest(`invalid plan message: ${reason}`);
+}

@@ -1,0 +1,210 @@
+/** Conditions on stored rows, derived from a pipeline, in a form that an index can evaluate. */
+
+import type { Node } from "../../../lib/regex/ast.ts";
+import { parseRegex } from "../../../lib/regex/parse.ts";
+import { type Simplified, simplifyRegex } from "../../../lib/regex/simplify.ts";
+import { getAlternatives } from "../../../logql/stages/line-filter.ts";
+import { TRAITS } from "../../../logql/stages/traits.ts";
+import type { LabelFilter, LineFilterStage, Stage } from "../../../logql/syntax/ast-stages.ts";
+import { captureName, splitPattern } from "../../../logql/syntax/pattern-text.ts";
+import { BadRequest } from "../../../model/errors.ts";
+import { sourceNames } from "./label-usage.ts";
+import { splitLineFilters } from "./rewrite.ts";
+
+export type Predicate =
+  | { readonly kind: "and" | "or"; readonly operands: readonly Predicate[] }
+  | { readonly kind: "not"; readonly operand: Predicate }
+  /** Only the text can tell. `and(UNDECIDED, p)` makes `p` a necessary condition. */
+  | { readonly kind: "undecided" }
+  /** With `ignoreCase` the text is lower-case ASCII. */
+  | { readonly kind: "contains"; readonly text: string; readonly ignoreCase: boolean }
+  | { readonly kind: "metadata"; readonly name: string; readonly value: string }
+  /** The line writes an ordinary character as a `\u` escape. */
+  | { readonly kind: "escaped" };
+
+/** Holds for every row that passes a label filter, unless its stream has one of `names`. */
+export interface LabelPredicate {
+  readonly names: readonly string[];
+  readonly predicate: Predicate;
+}
+
+/** Case-sensitive literals of which a line must contain at least one. */
+export type LiteralSet = readonly string[];
+
+export const TRUE: Predicate = { kind: "and", operands: [] };
+const UNDECIDED: Predicate = { kind: "undecided" };
+
+/** Each literal costs a lookup per row group, or a pass over each block. */
+const OPERANDS_MAX = 64;
+/** The same bound for a whole tree, whose levels would multiply. */
+const SEARCHES_MAX = 256;
+const LITERAL_SETS_MAX = 3;
+/** Shorter fragments of a pattern are in too many lines to be worth a search. */
+const FRAGMENT_MIN = 3;
+
+export function and(all: readonly Predicate[]): Predicate {
+  const operands = all.flatMap((it) => (it.kind === "and" ? it.operands : [it]));
+  if (operands.length <= 1) return operands[0] ?? TRUE;
+  const excess = firstExcess(operands);
+  if (excess >= 0) operands.splice(excess, Infinity, UNDECIDED);
+  return { kind: "and", operands };
+}
+
+export function or(all: readonly Predicate[]): Predicate {
+  const operands = all.flatMap((it) => (it.kind === "or" ? it.operands : [it]));
+  if (operands.includes(TRUE)) return TRUE;
+  if (firstExcess(operands) >= 0) return UNDECIDED;
+  return operands.length === 1 ? operands[0]! : { kind: "or", operands };
+}
+
+/** The first operand that is over a limit, or -1. */
+function firstExcess(operands: readonly Predicate[]): number {
+  let searches = 0;
+  return operands.findIndex(
+    (operand, at) => at >= OPERANDS_MAX || (searches += countSearches(operand)) > SEARCHES_MAX,
+  );
+}
+
+/** How many index searches the predicate takes per row group. */
+export function countSearches(predicate: Predicate): number {
+  if ("operands" in predicate)
+    return predicate.operands.reduce((sum, operand) => sum + countSearches(operand), 0);
+  if (predicate.kind === "not") return countSearches(predicate.operand);
+  return predicate.kind === "undecided" ? 0 : 1;
+}
+
+/** Equivalent to the filters on the stored line. */
+export function linePredicate(stages: readonly Stage[]): Predicate {
+  return unlessInvalid(() => and(splitLineFilters(stages).filters.map(fromLineFilter)), UNDECIDED);
+}
+
+/** Necessary conditions from label filters whose value must be in the metadata or in the line. */
+export function labelPredicates(stages: readonly Stage[]): LabelPredicate[] {
+  const predicates: LabelPredicate[] = [];
+  let isParsed = false;
+  for (const stage of stages) {
+    const { values, isNeutral } = TRAITS[stage.kind];
+    if (values === undefined && !isNeutral) break;
+    isParsed ||= values !== undefined;
+    if (stage.kind === "label-filter")
+      predicates.push(...unlessInvalid(() => fromLabelFilter(stage.filter, isParsed), []));
+  }
+  return predicates.slice(0, OPERANDS_MAX);
+}
+
+/** A matching line has a literal of each set. The most selective sets come first. */
+export function requiredLiterals(predicate: Predicate): LiteralSet[] {
+  switch (predicate.kind) {
+    case "contains": {
+      const { text, ignoreCase } = predicate;
+      // Literals travel as UTF-8, in which invalid bytes and U+FFFD cannot be told apart.
+      const isPortable = !text.toWellFormed().includes("\ufffd");
+      return isPortable && !(ignoreCase && /[a-z]/.test(text)) ? [[text]] : [];
+    }
+    case "and":
+      return predicate.operands
+        .flatMap(requiredLiterals)
+        .sort((a, b) => shortest(b) - shortest(a) || a.length - b.length)
+        .slice(0, LITERAL_SETS_MAX);
+    case "or": {
+      const sets = predicate.operands.map((operand) => requiredLiterals(operand)[0]);
+      return sets.every((set) => set !== undefined) ? [[...new Set(sets.flat())]] : [];
+    }
+    default:
+      return [];
+  }
+}
+
+function shortest(literals: LiteralSet): number {
+  return Math.min(...literals.map(({ length }) => length));
+}
+
+/** An invalid regex is for the pipeline compiler to report. */
+function unlessInvalid<T>(derive: () => T, fallback: T): T {
+  try {
+    return derive();
+  } catch (error) {
+    if (error instanceof BadRequest) return fallback;
+    throw error;
+  }
+}
+
+function fromLineFilter(filter: LineFilterStage): Predicate {
+  const { op } = filter;
+  const alternatives = getAlternatives(filter).map(({ match, ip }) => {
+    if (ip) return UNDECIDED;
+    if (op.endsWith("=")) return contains(match);
+    if (op.endsWith("~")) return or(simplifyRegex(match, "line").map(fromRegex));
+    const literals = splitPattern(match).filter((part) => captureName(part) === undefined);
+    return and([UNDECIDED, ...literals.map((literal) => fragments(literal, NOT_EXACT))]);
+  });
+  return op.startsWith("!") ? { kind: "not", operand: or(alternatives) } : or(alternatives);
+}
+
+function contains(text: string, ignoreCase = false): Predicate {
+  if (text === "") return TRUE;
+  return { kind: "contains", text: ignoreCase ? text.toLowerCase() : text, ignoreCase };
+}
+
+const NOT_ASCII = /[^\x00-\x7f]/;
+/** Characters that may match other bytes than their own. */
+const NOT_EXACT = /[\ufffd\p{Surrogate}]/u;
+/** Characters that a parser may have unescaped or cleaned. */
+const NOT_VERBATIM = /[^A-Za-z0-9_.:-]/;
+
+function fragments(text: string, separator: RegExp, ignoreCase = false): Predicate {
+  const parts = text.split(separator).filter(({ length }) => length >= FRAGMENT_MIN);
+  return and(parts.map((part) => contains(part, ignoreCase)));
+}
+
+function fromRegex(filter: Simplified<"line">): Predicate {
+  if (filter.kind === "contains") return contains(filter.literal, filter.fold);
+  return and([UNDECIDED, necessaryFor(parseRegex(filter.regex.source))]);
+}
+
+function necessaryFor(node: Node): Predicate {
+  switch (node.kind) {
+    case "literal": {
+      const text = node.runes.map((rune) => String.fromCodePoint(rune)).join("");
+      return fragments(text, node.fold ? NOT_ASCII : NOT_EXACT, node.fold);
+    }
+    case "capture":
+    case "plus":
+      return necessaryFor(node.sub);
+    case "repeat":
+      return node.min > 0 ? necessaryFor(node.sub) : TRUE;
+    case "concat":
+      return and(node.subs.map(necessaryFor));
+    case "alternate":
+      return or(node.subs.map(necessaryFor));
+    default:
+      return TRUE;
+  }
+}
+
+function fromLabelFilter(filter: LabelFilter, isParsed: boolean): LabelPredicate[] {
+  if ("left" in filter) {
+    const sides = [filter.left, filter.right].map((side) => fromLabelFilter(side, isParsed));
+    if (filter.kind === "and") return sides.flat();
+    const predicate = or(sides.map((side) => and(side.map((it) => it.predicate))));
+    return [{ names: sides.flat().flatMap(({ names }) => names), predicate }];
+  }
+  if (filter.kind !== "string") return [];
+  const { name, op, value } = filter.matcher;
+  // Labels with two underscores are set by the stages themselves.
+  if (op.startsWith("!") || name.startsWith("__")) return [];
+  const values = op === "=" ? [value] : simplifyRegex(value, "label").map(exactValue);
+  return [{ names: [name], predicate: or(values.map((it) => hasValue(name, it, isParsed))) }];
+}
+
+function exactValue(filter: Simplified<"label">): string | undefined {
+  return filter.kind === "equals" ? filter.literal : undefined;
+}
+
+function hasValue(label: string, value: string | undefined, isParsed: boolean): Predicate {
+  // A missing label equals "".
+  if (value === undefined || value === "" || NOT_EXACT.test(value)) return TRUE;
+  const origins = sourceNames(label).map((name): Predicate => ({ kind: "metadata", name, value }));
+  if (isParsed) origins.push(fragments(value, NOT_VERBATIM), { kind: "escaped" });
+  return or(origins);
+}

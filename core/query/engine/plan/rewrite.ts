@@ -1,0 +1,144 @@
+/** Normalizes a pipeline, so that its cost does not depend on its spelling. No rule changes a result. */
+import { portableSearch } from "../../../lib/bytes/search.ts";
+import { compileRegex } from "../../../lib/regex/regex.ts";
+import { type Simplified, simplifyRegex } from "../../../lib/regex/simplify.ts";
+import { DETAILS, ERROR, PRESERVE } from "../../../logql/stages/error-labels.ts";
+import { compileLineFilter, getAlternatives } from "../../../logql/stages/line-filter.ts";
+import { patternParts } from "../../../logql/stages/pattern-parts.ts";
+import { TRAITS } from "../../../logql/stages/traits.ts";
+import type { Grouping } from "../../../logql/syntax/ast.ts";
+import type { LabelFilter, LineFilterStage, Stage } from "../../../logql/syntax/ast-stages.ts";
+import { BadRequest } from "../../../model/errors.ts";
+import { hasName, hasOpenTemplate, type NameSet, sourceNames } from "./label-usage.ts";
+
+/** What is used of the rows that pass. */
+export interface Demand {
+  readonly labels: NameSet;
+  readonly line: boolean;
+}
+
+export function rewriteStages(stages: readonly Stage[], demand: Demand): readonly Stage[] {
+  const { filters, rest } = splitLineFilters(stages);
+  try {
+    for (const filter of filters) compileLineFilter(filter, portableSearch);
+    const labelStages = dropUnusedStages(rest, demand).map(simplifyLabelStage);
+    return [...filters.flatMap(simplifyLineFilter), ...hoistLabelFilters(labelStages)];
+  } catch (error) {
+    // The compiler reports an invalid stage, and quotes the query as it was written.
+    if (error instanceof BadRequest) return stages;
+    throw error;
+  }
+}
+
+/**
+ * Turns a final `keep` into the grouping of the samples, so that no other label has to be produced.
+ * The stage before it must drop the error labels, because a row with an error is not grouped.
+ */
+export function splitProjection(
+  stages: readonly Stage[],
+  grouping: Grouping | undefined,
+): { stages: readonly Stage[]; output: Grouping } | undefined {
+  const drop = stages.at(-2);
+  const keep = stages.at(-1);
+  if (grouping?.without === false || drop?.kind !== "drop" || keep?.kind !== "keep")
+    return undefined;
+  if ([...drop.names, ...keep.names].some(({ matcher }) => matcher !== undefined)) return undefined;
+  const dropped = drop.names.map(({ name }) => name);
+  if (![ERROR, DETAILS, PRESERVE].every((name) => dropped.includes(name))) return undefined;
+  const names = keep.names
+    .map(({ name }) => name)
+    .filter((name) => !grouping?.names.includes(name));
+  return { stages: stages.slice(0, -1), output: { without: false, names } };
+}
+
+/** The filters that see the stored line, wherever they were written, and all other stages. */
+export function splitLineFilters(stages: readonly Stage[]): {
+  filters: LineFilterStage[];
+  rest: Stage[];
+} {
+  const filters: LineFilterStage[] = [];
+  const rest: Stage[] = [];
+  let isStoredLine = true;
+  for (const stage of stages) {
+    if (isStoredLine && stage.kind === "line-filter") filters.push(stage);
+    else rest.push(stage);
+    if (TRAITS[stage.kind].replacesLine || TRAITS[stage.kind].isBeyond) isStoredLine = false;
+  }
+  return { filters, rest };
+}
+
+/** Turns literal regexes into literals, and drops a filter that every line passes. */
+function simplifyLineFilter(filter: LineFilterStage): LineFilterStage[] {
+  const { op } = filter;
+  const alternatives = getAlternatives(filter);
+  if (op === "|>" || op === "!>" || alternatives.some(({ ip }) => ip)) return [filter];
+  const literals = alternatives.flatMap(({ match }) =>
+    op.endsWith("~") ? simplifyRegex(match, "line").map(exactLiteral) : [match],
+  );
+  if (!literals.every((literal) => literal !== undefined)) return [filter];
+  const isNegated = op.startsWith("!");
+  if (!isNegated && literals.includes("")) return [];
+  const [first, ...or] = literals.map((match) => ({ match, ip: false }));
+  return [{ kind: "line-filter", op: isNegated ? "!=" : "|=", ...first!, or }];
+}
+
+function exactLiteral(filter: Simplified<"line">): string | undefined {
+  return filter.kind === "contains" && !filter.fold ? filter.literal : undefined;
+}
+
+function simplifyLabelStage(stage: Stage): Stage {
+  if (stage.kind !== "label-filter") return stage;
+  return { kind: "label-filter", filter: simplifyLabelFilter(stage.filter) };
+}
+
+function simplifyLabelFilter(filter: LabelFilter): LabelFilter {
+  if ("left" in filter) {
+    const { kind, left, right } = filter;
+    return { kind, left: simplifyLabelFilter(left), right: simplifyLabelFilter(right) };
+  }
+  if (filter.kind !== "string" || !filter.matcher.op.endsWith("~")) return filter;
+  const { name, op, value } = filter.matcher;
+  const [only, ...others] = simplifyRegex(value, "label");
+  if (only?.kind !== "equals" || others.length > 0) return filter;
+  return { kind: "string", matcher: { name, op: op === "=~" ? "=" : "!=", value: only.literal } };
+}
+
+/** Only stages that cannot fail: an error is part of the result even when no label is. */
+function dropUnusedStages(stages: readonly Stage[], demand: Demand): readonly Stage[] {
+  if (stages.some(hasOpenTemplate)) return stages;
+  // A `line_format` runs, and may fail, only if a later stage reads the line.
+  const firstFormat = stages.findIndex(({ kind }) => kind === "line-format");
+  const lastReader = stages.findLastIndex(({ kind }) => TRAITS[kind].readsLine);
+  return stages.filter((stage, index) => {
+    if (firstFormat >= 0 && index > firstFormat) return true;
+    if (stage.kind === "decolorize") return demand.line || index < lastReader;
+    return captures(stage)?.some((name) => hasName(demand.labels, name)) ?? true;
+  });
+}
+
+/** Moves string filters in front of a `pattern` or `regexp` that cannot set their label. */
+function hoistLabelFilters(stages: readonly Stage[]): Stage[] {
+  const result: Stage[] = [];
+  const captured = new Map(stages.map((stage) => [stage, captures(stage)]));
+  for (const stage of stages) {
+    let at = result.length;
+    // Any parser can set the error, through a later filter that it applies early.
+    if (
+      stage.kind === "label-filter" &&
+      stage.filter.kind === "string" &&
+      stage.filter.matcher.name !== ERROR
+    ) {
+      const names = sourceNames(stage.filter.matcher.name);
+      while (at > 0 && captured.get(result[at - 1]!)?.every((name) => !names.includes(name))) at--;
+    }
+    result.splice(at, 0, stage);
+  }
+  return result;
+}
+
+/** The labels of a parser whose only effect is to set them; undefined for any other stage. */
+function captures(stage: Stage): readonly string[] | undefined {
+  if (stage.kind === "regexp") return compileRegex(stage.pattern).groupNames;
+  if (stage.kind !== "pattern") return undefined;
+  return patternParts(stage.pattern).flatMap((part) => ("name" in part && part.name) || []);
+}

@@ -1,0 +1,111 @@
+/**
+ * Plans which lines a metric query reads, each as few times as possible. Range aggregations that look at
+ * the same streams over overlapping times share a scan; those that also run the same stages share
+ * what comes out of them; equal ones are one.
+ */
+import { printMatchers } from "../../../lib/labels/matcher.ts";
+import {
+  countsBytes,
+  type Grouping,
+  type RangeAggregation,
+  type RangeOp,
+} from "../../../logql/syntax/ast.ts";
+import type { Matcher } from "../../../model/matcher.ts";
+import { lastStep, type Steps } from "./steps.ts";
+import { scanMatchers } from "./stream-matchers.ts";
+
+/** One range aggregation: how samples become a number at each step. */
+export interface Leaf {
+  readonly op: RangeOp;
+  /** φ of `quantile_over_time`. */
+  readonly parameter?: number;
+  /** Nanoseconds. The window of a step at t is (t − offset − range, t − offset]. */
+  readonly range: bigint;
+  readonly offset: bigint;
+  /** Where each of its series, or each group of them, will be one of the answer: how many that may have. */
+  readonly answer?: { readonly seriesMax: number; readonly grouping: Grouping | undefined };
+}
+
+/** One run of stages over the lines of a scan, and the leaves that take its samples. */
+export interface Read {
+  /** What to extract. Leaves that share a read differ only in what they make of the samples. */
+  readonly aggregation: RangeAggregation;
+  /** The only labels of the samples that the operator above uses. */
+  readonly output?: Grouping;
+  /** First nanosecond wanted, and the first that is not any more. */
+  readonly from: bigint;
+  readonly through: bigint;
+  /** Indexes into the plan's leaves. */
+  readonly leaves: readonly number[];
+}
+
+/** Blocks that are fetched and decoded once. */
+export interface Scan {
+  readonly matchers: readonly Matcher[];
+  readonly from: bigint;
+  readonly through: bigint;
+  readonly reads: readonly Read[];
+}
+
+/** Collects the range aggregations of a query. */
+export class LeafSet {
+  readonly leaves: Leaf[] = [];
+  readonly #steps: Steps;
+  /** One per leaf. Those with equal keys extract the same samples. */
+  readonly #reads: { readonly key: string; readonly read: Read }[] = [];
+  readonly #indexes = new Map<string, number>();
+
+  constructor(steps: Steps) {
+    this.#steps = steps;
+  }
+
+  /** Returns the index of the leaf. Equal leaves have one index. */
+  add(aggregation: RangeAggregation, output?: Grouping): number {
+    const { op, parameter } = aggregation;
+    const { log, unwrap, range, offset } = aggregation.range;
+    const leaf = { op, ...(parameter === undefined ? {} : { parameter }), range, offset };
+    const grouping = op === "absent_over_time" ? ONE_GROUP : aggregation.grouping;
+    const key = treeKey({ log, unwrap, grouping, output, bytes: countsBytes(op) });
+    const known = this.#indexes.get(key + treeKey(leaf));
+    if (known !== undefined) return known;
+    const index = this.leaves.push(leaf) - 1;
+    this.#indexes.set(key + treeKey(leaf), index);
+    const from = this.#steps.first - offset - range + 1n;
+    const through = lastStep(this.#steps) - offset + 1n;
+    const read = { aggregation, ...(output && { output }), from, through, leaves: [index] };
+    this.#reads.push({ key, read });
+    return index;
+  }
+
+  /** Ranges with a gap between them are scanned separately, so that the gap is not read. */
+  scans(): Scan[] {
+    const scans: { selector: string; from: bigint; through: bigint; reads: Map<string, Read> }[] =
+      [];
+    for (const { key, read } of this.#reads.toSorted((a, b) => Number(a.read.from - b.read.from))) {
+      const { from, through } = read;
+      const selector = printMatchers(read.aggregation.range.log.matchers);
+      let scan = scans.find((other) => other.selector === selector && other.through >= from);
+      if (scan === undefined) scans.push((scan = { selector, from, through, reads: new Map() }));
+      if (through > scan.through) scan.through = through;
+      const shared = scan.reads.get(key) ?? { ...read, leaves: [] };
+      scan.reads.set(key, {
+        ...shared,
+        through: through > shared.through ? through : shared.through,
+        leaves: [...shared.leaves, ...read.leaves],
+      });
+    }
+    return scans.map(({ from, through, reads }) => {
+      const logs = Array.from(reads.values(), ({ aggregation }) => aggregation.range.log);
+      return { matchers: scanMatchers(logs), from, through, reads: [...reads.values()] };
+    });
+  }
+}
+
+export const ONE_GROUP: Grouping = { without: false, names: [] };
+
+/** Text that is equal for equal trees. */
+function treeKey(tree: unknown): string {
+  return JSON.stringify(tree, (_, value: unknown) =>
+    typeof value === "bigint" ? `${value}n` : typeof value === "number" ? `${value}` : value,
+  );
+}

@@ -1,0 +1,136 @@
+/** The cost of a query depends on its meaning, not its spelling, and `analyze` reports that cost. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { labelsOf } from "../../../lib/labels/labels.ts";
+import { SINGLE_TENANT } from "../../../model/tenant.ts";
+import {
+  EPOCH,
+  isSameMatrix,
+  MEMORY,
+  querierOf,
+  SECOND,
+} from "../../../server/routes/testing/kept-lines.ts";
+import { Random } from "../../../sim/random.ts";
+import type { ScanMeasure } from "../explain.ts";
+
+const ROWS = 1500;
+const random = new Random(7);
+const hex = () => random.int(2 ** 28, 2 ** 31).toString(16);
+const IDS = Array.from({ length: ROWS }, () => hex() + hex() + hex());
+const ID = IDS[700]!;
+
+const ENTRIES = IDS.flatMap((id, row) => {
+  const level = random.pick(["info", "info", "warn", "error"]);
+  const msg = row === 900 ? 'said "no"' : random.pick(["request failed", "request served"]);
+  const status = random.pick([200, 404, 500]);
+  const lines = {
+    json: JSON.stringify({ level, status, msg, ms: row % 400, id }),
+    logfmt: `level=${level} took=${row === 800 ? "1m2.5s" : `${row % 300}ms`} id=${id}`,
+    access: `10.0.0.1 GET /cart ${status} ${id}`,
+  };
+  return Object.entries(lines).map(([s, line]) => ({
+    labels: labelsOf({ s }),
+    time: EPOCH + BigInt(1 + row * 30) * 1_000_000n,
+    line: row < 5 ? "starting up" : line,
+    metadata: labelsOf({ zone: row < 20 ? "z1" : "z2", trace: id }),
+  }));
+});
+
+const indexed = querierOf(ENTRIES, { ...MEMORY, blockSize: 16_384, flushed: 10, skips: true }, 1e6);
+const plain = querierOf(ENTRIES, MEMORY);
+
+/** Also checks the result against a plain scan, and the analysis against the statistics. */
+async function blocksRead(query: string): Promise<number> {
+  const times = { start: EPOCH, end: EPOCH + 60n * SECOND, stepMs: 15_000, interval: 0n };
+  const request = { kind: "range", query, limit: 100, direction: "forward", ...times } as const;
+  const { signal } = new AbortController();
+  const { result, stats } = await (await indexed).prepare([SINGLE_TENANT], request).run(signal);
+  const expected = (await (await plain).prepare([SINGLE_TENANT], request).run(signal)).result;
+  if (!isSameMatrix(result, expected)) assert.deepEqual(result, expected, query);
+  const { json, text } = await (await indexed).explain([SINGLE_TENANT], request, {
+    analyze: true,
+    signal,
+  });
+  const [scan] = (json as { analysis: { scans: ScanMeasure[] } }).analysis.scans;
+  assert.equal(scan!.blocks, stats.scan.blocksRead, query);
+  assert.equal(scan!.stats.postFilterLines, stats.scan.postFilterLines, query);
+  assert.equal(text.includes("need their text"), scan!.blocks > 0, text);
+  return stats.scan.blocksRead;
+}
+
+const count = (stages: string, by = "", s = "json") =>
+  `sum by (${by}) (count_over_time({s="${s}"} ${stages} [15s]))`;
+const VALID = '| __error__=""';
+const PATTERN = '| pattern "<_> <method> <_>"';
+const MAX = `max_over_time({s="json"} | json | unwrap ms ${VALID} [15s])`;
+
+const CASES: Readonly<Record<string, readonly [blocks: number, ...queries: string[]]>> = {
+  "no-op filters": [0, count(""), count('|= ""'), count('|~ ".*"'), count('|~ "(?i)"')],
+  "a word": [
+    0,
+    ...[
+      '|= "error"',
+      '|~ "error"',
+      '|= "" |= "error"',
+      '|= "fail"',
+      '|= "failed"',
+      '|~ "(?i)ERROR"',
+      '!= "served"',
+      '|= "error" or "warn"',
+    ].map((it) => count(it)),
+  ],
+  "a line filter behind a parser": [
+    0,
+    count(`|= "error" | json`, "status"),
+    count(`| json |= "error"`, "status"),
+  ],
+  "json fields": [
+    0,
+    ...["json", "json level, status", 'json status="status"'].map((it) =>
+      count(`| ${it} ${VALID}`, "status"),
+    ),
+    count("| json | logfmt | drop __error__, __error_details__", "status"),
+  ],
+  "logfmt fields": [
+    0,
+    count("| logfmt", "level", "logfmt"),
+    count("| logfmt level", "level", "logfmt"),
+  ],
+  "a label filter beside pattern": [
+    1,
+    count(`${PATTERN} | zone="z1"`, "method", "access"),
+    count(`| zone="z1" ${PATTERN}`, "method", "access"),
+    count(`${PATTERN} | zone!="z2"`, "method", "access"),
+  ],
+  "grouping of a maximum": [0, `${MAX} by (level)`, `max by (level) (${MAX})`],
+  "absent metadata": [0, '{s="json"} | trace="absent"', '{s="json"} | trace=~"absent"'],
+  "unused stages": [
+    0,
+    count(PATTERN, "zone"),
+    count("| decolorize"),
+    count('| line_format "{{.a}}"'),
+  ],
+  "a label template": [0, count(`| json ${VALID} | label_format l="{{.level | upper}}"`, "l")],
+  "unusual values": [
+    0,
+    count(`| json ${VALID}`, "msg"),
+    'sum(sum_over_time({s="logfmt"} | logfmt | unwrap duration(took) [15s]))',
+  ],
+  "an id": [
+    1,
+    ...[
+      `|= "${ID}"`,
+      `|~ "(?i)${ID}"`,
+      `|> "<_>${ID}<_>"`,
+      `| json | id="${ID}"`,
+      `| trace="${ID}"`,
+    ].map((it) => `{s="json"} ${it}`),
+    `${count(`|= "${ID}"`)} / ${count("")}`,
+  ],
+};
+
+for (const [name, [blocks, ...queries]] of Object.entries(CASES)) {
+  test(`${name}: every spelling reads ${blocks} blocks`, async () => {
+    for (const query of queries) assert.equal(await blocksRead(query), blocks, query);
+  });
+}

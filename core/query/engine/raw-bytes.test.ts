@@ -1,0 +1,45 @@
+/** `|=` and `!=` look for bytes, also for those that are no UTF-8 by themselves. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { labelsOf } from "../../lib/labels/labels.ts";
+import { parseQuery } from "../../logql/syntax/parse.ts";
+import { printExpr } from "../../logql/syntax/print.ts";
+import { ask, EPOCH, MEMORY, querierOf, SECOND } from "../../server/routes/testing/kept-lines.ts";
+
+const LINES = ["the order of the café is late", "the order of the cafe is late", "lost: \ufffd"];
+const ENTRIES = LINES.map((line, index) => ({
+  labels: labelsOf({ app: "x" }),
+  time: EPOCH + BigInt(index + 1) * SECOND,
+  line,
+  metadata: [],
+}));
+
+/** With the places of the lines that pass. */
+const FILTERS: Readonly<Record<string, readonly number[]>> = {
+  '|= "\\xc3"': [0],
+  '|= "the order of the caf\\xc3"': [0],
+  '|= "\\xa9 is late" or "lost"': [0, 2],
+  '!= "\\xc3"': [1, 2],
+  '|= "\\xff"': [],
+};
+
+test("a line filter finds a part of a character, in memory and past the index", async () => {
+  for (const cut of [MEMORY, { ...MEMORY, flushed: 10, skips: true }]) {
+    const querier = await querierOf(ENTRIES, cut, 10);
+    for (const [filter, places] of Object.entries(FILTERS)) {
+      const result = await ask(querier, `{app="x"} ${filter}`);
+      assert.ok(result.kind === "streams");
+      const lines = result.streams.flatMap(({ entries }) => entries.map(({ line }) => line));
+      assert.deepEqual(
+        lines,
+        places.map((place) => LINES[place]),
+        filter,
+      );
+    }
+  }
+});
+
+test("such a filter is printed as it came, for whoever gets the query next", () => {
+  for (const filter of Object.keys(FILTERS))
+    assert.equal(printExpr(parseQuery(`{app="x"} ${filter}`)), `{app="x"} ${filter}`);
+});

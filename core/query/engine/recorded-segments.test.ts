@@ -1,0 +1,84 @@
+/**
+ * No answer depends on index segments: what Loki was asked gets Loki's answers with those that were made at the flush, with
+ * damaged ones, and without any.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  assertRecordedResponses,
+  createCorpusQuerier,
+  createLoadedIngester,
+  flush,
+  openCorpusBucket,
+} from "../../../fixtures/logql/corpus-querier.ts";
+import { readCorpus, recordedGroups } from "../../../fixtures/logql/recorded.ts";
+import { portableCodecs } from "../../lib/compress/codecs.ts";
+import type { GetOptions } from "../../ports/object-store.ts";
+import { MemoryObjectStore } from "../../sim/store.ts";
+import { startInlineBuild } from "../../storage/store/segments/build.ts";
+import { SEGMENTS_PREFIX } from "../../storage/store/segments/keys.ts";
+
+/** Counts how often chunks are fetched. */
+class CountingStore extends MemoryObjectStore {
+  chunks = 0;
+  override get(key: string, options?: GetOptions): Promise<Uint8Array | undefined> {
+    if (!/^(index|lokits)\//.test(key)) this.chunks++;
+    return super.get(key, options);
+  }
+}
+
+const DAMAGES: readonly ((bytes: Uint8Array) => Uint8Array)[] = [
+  (bytes) => bytes.slice().fill(1, 0, bytes.length >> 1),
+  (bytes) => bytes.subarray(0, bytes.length >> 1),
+  (bytes) => bytes.with(-1, bytes.at(-1)! ^ 1),
+  () => new Uint8Array(0),
+];
+
+for (const [file, withMetadata] of [
+  ["answers.json", false],
+  ["answers-3x.json", true],
+] as const) {
+  test(`${file}: index segments change no answer, whatever becomes of them`, {
+    timeout: 120_000,
+  }, async () => {
+    const requests = [...recordedGroups(file).values()].flat();
+    const objects = new CountingStore();
+    await flush(
+      await createLoadedIngester(readCorpus(withMetadata)),
+      openCorpusBucket(objects, {
+        segments: { startBuild: () => startInlineBuild(portableCodecs) },
+      }),
+    );
+    const made = await segments(objects);
+    assert.ok(made.size > 0);
+
+    /** Gives how many chunks were fetched for all answers. */
+    const ask = async (place: string) => {
+      objects.chunks = 0;
+      const { source } = openCorpusBucket(objects);
+      await assertRecordedResponses(
+        requests,
+        createCorpusQuerier(source, { inParts: true }),
+        place,
+      );
+      return objects.chunks;
+    };
+    const fetched = await ask("made at the flush");
+
+    [...made].forEach(([key, bytes], index) => {
+      void objects.put(key, DAMAGES[index % DAMAGES.length]!(bytes));
+    });
+    const fetchedOfDamaged = await ask("damaged");
+    assert.ok(fetched < fetchedOfDamaged, `${fetched} chunks fetched, ${fetchedOfDamaged} without`);
+
+    for (const key of made.keys()) await objects.delete(key);
+    assert.ok((await ask("deleted")) >= fetchedOfDamaged);
+  });
+}
+
+async function segments(objects: MemoryObjectStore): Promise<Map<string, Uint8Array>> {
+  const found = new Map<string, Uint8Array>();
+  for await (const { key } of objects.list(SEGMENTS_PREFIX))
+    found.set(key, (await objects.get(key))!);
+  return found;
+}

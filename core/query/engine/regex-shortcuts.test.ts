@@ -1,0 +1,219 @@
+/** Everything that replaces or precedes a regex is compared with re2js, on generated patterns and Unicode text. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { RE2JS } from "re2js";
+import { LineBounds } from "../../analysis/logfile/line-pieces.ts";
+import { portableSearch } from "../../lib/bytes/search.ts";
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import { labelsOf } from "../../lib/labels/labels.ts";
+import { compileMatcher } from "../../lib/labels/matcher.ts";
+import { compileLineFilter } from "../../logql/stages/line-filter.ts";
+import { blockOf } from "../../logql/stages/testing/blocks.ts";
+import type { LineFilterStage } from "../../logql/syntax/ast-stages.ts";
+import { parseLogQuery } from "../../logql/syntax/parse.ts";
+import type { Block } from "../../model/block.ts";
+import { ask, EPOCH, MEMORY, querierOf, SECOND } from "../../server/routes/testing/kept-lines.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { Random } from "../../sim/random.ts";
+import { CompiledQuery } from "../../storage/deletes/compiled.ts";
+import { hasRow } from "../../storage/segment/row-set.ts";
+import { access, indexChunks, toEntries } from "../../storage/segment/testing/segments.ts";
+import { compilePrefilter } from "./files/prefilter.ts";
+import { and, labelPredicates, linePredicate, requiredLiterals } from "./plan/predicate.ts";
+import { matchRows } from "./scan/match-rows.ts";
+
+const SEED = 1;
+
+/** Spellings of one word, of which only some are equal under RE2's case folding. */
+const SPELLINGS = [
+  ["err", "error", "ERROR", "Err"],
+  ["disk", "DISK", "di\u017f\u212a", "dis\u212a", "dısk"],
+  ["s", "k", "\u017f", "\u212a", "K"],
+  ["οδος", "ΟΔΟΣ", "οδοσ"],
+  ["σφάλμα", "ΣΦΆΛΜΑ", "σφάλ\u00b5α", "ι", "\u0345"],
+  ["tarih", "TARİH", "TARIH", "tari\u0307h", "tari"],
+  ["straße", "STRAẞE", "STRASSE"],
+  ["ǅ", "ǆ", "𐐀", "𐐨", "서울", "😀"],
+  ["5", "500", "405", "4bf92f3577b34da6", "4BF92F3577B34DA6"],
+  [" ", "\n", "\ufffd", "-", '"', "\ufeff"],
+];
+const WORDS = SPELLINGS.flat();
+const OPERATORS = String.raw`.+ . .*? (?s:.*) ^ $ \b \d+ [Ee] [ks] \pL [^e] (?:)`.split(" ");
+const REPEATS = ["?", "*", "+", "{0}", "{1}", "{2}", "{0,}", "{1,}"];
+const KNOWN_PATTERNS = [
+  ...["", ".*", ".+", "500|.*", "500|", "5.*", ".*5", ".*err.*", "err|error", "err\nerr|rr"],
+  ...["err.*(disk|500)", "(?i)err.*(disk|500)", "err(.*disk|500)", "err(or|k)(disk|500)"],
+  ...WORDS.map((word) => `(?i)${word}`),
+];
+
+function randomPattern(random: Random, depth: number): string {
+  const parts = () =>
+    Array.from({ length: random.int(2, 4) }, () => randomPattern(random, depth - 1));
+  switch (random.int(0, depth > 0 ? 16 : 8)) {
+    case 0:
+    case 1:
+      return ".*";
+    case 2:
+      return random.pick(OPERATORS);
+    case 8:
+    case 9:
+    case 10:
+      return parts().join("");
+    case 11:
+    case 12:
+      return `(${parts().join("|")})`;
+    case 13:
+      return `${random.pick(WORDS)}${random.pick(["", ".*"])}(?:${parts().join("|")})`;
+    case 14:
+      return `(?i:${randomPattern(random, depth - 1)})`;
+    case 15:
+      return `(?:${randomPattern(random, depth - 1)})${random.pick(REPEATS)}`;
+    default:
+      return random.pick(WORDS);
+  }
+}
+
+function patterns(count: number): string[] {
+  const random = new Random(SEED);
+  const generate = () => random.pick(["", "", "(?i)"]) + randomPattern(random, random.int(1, 4));
+  return [...new Set([...KNOWN_PATTERNS, ...Array.from({ length: count }, generate)])];
+}
+
+function randomTexts(random: Random): string[] {
+  const generate = () =>
+    Array.from({ length: random.int(2, 6) }, () => random.pick(WORDS)).join("");
+  return Array.from({ length: 150 }, generate);
+}
+
+const TEXTS = ["", "err disk", "errordisk", ...WORDS, ...randomTexts(new Random(SEED))];
+const ROWS = [...TEXTS.keys()];
+/** Parsers replace U+FFFD with a space. */
+const PARSED = TEXTS.map((text) => text.replaceAll("\ufffd", " "));
+/** In every other line, U+FFFD is an invalid byte, which RE2 reads as that character. */
+const LINES = toEntries(
+  TEXTS.map((text, row) =>
+    row % 2 === 0 ? text : utf8(text.replaceAll("\ufffd", "\0")).map((byte) => byte || 0xff),
+  ),
+);
+const RECORDS = toEntries(TEXTS.map((field) => JSON.stringify({ field }))).map((entry, row) => ({
+  ...entry,
+  metadata: [["meta", TEXTS[row]!] as const],
+}));
+
+const quote = JSON.stringify;
+const anchored = (pattern: string) => `^(?:${pattern})$`;
+const stagesOf = (pipeline: string) => parseLogQuery(`{app="x"} ${pipeline}`).stages;
+
+function expectedRows(pattern: string, texts = TEXTS): number[] {
+  const oracle = RE2JS.compile(pattern);
+  return [...texts.keys()].filter((row) => oracle.matcher(texts[row]!).find());
+}
+
+function otherRows(rows: readonly number[]): number[] {
+  return ROWS.filter((row) => !rows.includes(row));
+}
+
+function deletedRows(pipeline: string, block: Block): number[] {
+  const rows: number[] = [];
+  new CompiledQuery(`{app="x"} ${pipeline}`, portableSearch)
+    .forStream([])!
+    .run(block, { first: 0, end: block.rows }, (row) => rows.push(row));
+  return rows;
+}
+
+test("line filters, their required literals and their index predicates agree with re2js", async () => {
+  const block = blockOf(LINES, "err\u017f");
+  const { group } = await indexChunks([LINES]);
+  for (const pattern of patterns(400)) {
+    const matching = expectedRows(pattern);
+    for (const [filter, expected] of [
+      [`|~ ${quote(pattern)}`, matching],
+      [`!~ ${quote(pattern)}`, otherRows(matching)],
+    ] as const) {
+      assert.deepEqual(deletedRows(filter, block), expected, filter);
+      const stages = stagesOf(filter);
+      const { test, wanted } = compileLineFilter(stages[0] as LineFilterStage, portableSearch);
+      const passes = (row: number) =>
+        test.test(block.text, block.starts[row]!, block.ends[row]!) === wanted;
+      assert.deepEqual(ROWS.filter(passes), expected, filter);
+
+      const predicate = linePredicate(stages);
+      const { possible, certain } = await matchRows(predicate, group, access);
+      for (const row of expected) assert.ok(hasRow(possible, row), filter);
+      for (const row of otherRows(expected)) assert.ok(!hasRow(certain, row), filter);
+      for (const literals of requiredLiterals(predicate)) {
+        const hasLiteral = (row: number) => literals.some((text) => TEXTS[row]!.includes(text));
+        assert.ok(expected.every(hasLiteral), filter);
+      }
+    }
+  }
+});
+
+test("selectors, label filters and their index predicates agree with re2js on whole values", async () => {
+  const block = blockOf(RECORDS);
+  const { group } = await indexChunks([RECORDS]);
+  for (const pattern of patterns(300)) {
+    const matching = expectedRows(anchored(pattern));
+    const selector = compileMatcher({ name: "app", op: "=~", value: pattern });
+    const selected = ROWS.filter((row) => selector.test(TEXTS[row]!));
+    assert.deepEqual(selected, matching, pattern);
+    for (const [filter, expected] of [
+      [`| meta=~${quote(pattern)}`, matching],
+      [`| meta!~${quote(pattern)}`, otherRows(matching)],
+      [`| json | field=~${quote(pattern)}`, expectedRows(anchored(pattern), PARSED)],
+    ] as const) {
+      assert.deepEqual(deletedRows(filter, block), expected, filter);
+      const predicate = and(labelPredicates(stagesOf(filter)).map((it) => it.predicate));
+      const { possible } = await matchRows(predicate, group, access);
+      for (const row of expected) assert.ok(hasRow(possible, row), filter);
+    }
+  }
+});
+
+test("the prefilter of files keeps every line that re2js matches", () => {
+  const file = ["x-err", "err-x", ...TEXTS].join("\n");
+  const lines = file.split("\n");
+  const bytes = utf8(`${file}\n`);
+  const latin1 = (text: Uint8Array) => String.fromCharCode(...text);
+  const context = { search: { ...portableSearch, latin1 }, clock: new SimClock(0n) };
+  let filtered = 0;
+  for (const pattern of ["x-err\ne|-e+", ...patterns(400)]) {
+    const bounds = new LineBounds();
+    if (!compilePrefilter(stagesOf(`|~ ${quote(pattern)}`), context)?.(bytes, bounds)) continue;
+    filtered++;
+    const candidates = Array.from({ length: bounds.count }, (_, at) =>
+      fromUtf8(bytes, bounds.starts[at], bounds.ends[at]),
+    );
+    for (const row of expectedRows(pattern, lines))
+      assert.ok(candidates.includes(lines[row]!), `${quote(pattern)} on ${quote(lines[row])}`);
+  }
+  assert.ok(filtered > 100, `${filtered} patterns had a prefilter`);
+});
+
+for (const [name, layout] of [
+  ["in memory", MEMORY],
+  ["with segments", { ...MEMORY, blockSize: 4096, flushed: 10, skips: true }],
+] as const) {
+  test(`planned queries agree with re2js, ${name}`, async () => {
+    const entries = TEXTS.map((line, row) => ({
+      labels: labelsOf({ app: "x" }),
+      time: EPOCH + SECOND + BigInt(row),
+      line,
+      metadata: labelsOf({ meta: line }),
+    }));
+    const querier = await querierOf(entries, layout);
+    for (const pattern of patterns(30)) {
+      // LogQL ignores an empty operand of `or`.
+      const either = pattern === "" ? "405" : `405|${pattern}`;
+      for (const [filter, expected] of [
+        [`|~ "405" or ${quote(pattern)}`, expectedRows(either)],
+        [`!~ ${quote(pattern)}`, otherRows(expectedRows(pattern))],
+        [`| meta=~${quote(pattern)}`, expectedRows(anchored(pattern))],
+      ] as const) {
+        const counts = await ask(querier, `sum(count_over_time({app="x"} ${filter} [1h]))`);
+        assert.ok(counts.kind === "matrix");
+        assert.equal(counts.series[0]?.values.at(-1) ?? 0, expected.length, filter);
+      }
+    }
+  });
+}

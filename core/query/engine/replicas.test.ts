@@ -1,0 +1,80 @@
+/** Replicas cut their blocks in other places, and each may lack lines: a scan gives all once, and holds little at a time. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { portableSearch } from "../../lib/bytes/search.ts";
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { labelsOf } from "../../lib/labels/labels.ts";
+import type { Block } from "../../model/block.ts";
+import { newScanStats } from "../../model/stats.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import type { Span } from "../../ports/log-source.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { Random } from "../../sim/random.ts";
+import { getRowPairs, pairsToStrings } from "../../storage/chunk/entry-equality.ts";
+import { handleOf } from "../../storage/store/open-span.ts";
+import { blockOf, type TestEntry } from "./scan/memory-scanner.ts";
+import { SourceScanner } from "./scan/scanner.ts";
+
+const stream = { labels: labelsOf({ app: "x" }), fingerprint: 1n };
+const BLOCK_ROWS_MAX = 20;
+
+/** Neighbours may differ in nothing but a byte of their line, or of their metadata. */
+function entriesOf(random: Random): TestEntry[] {
+  let time = 1n;
+  return Array.from({ length: 400 }, (_, index) => ({
+    labels: stream.labels,
+    time: (time += BigInt(random.pick([0, 1, 1, 5]))),
+    line: `line ${index >> 1}`,
+    metadata: labelsOf({ side: `${index & 1}` }),
+  }));
+}
+
+function replicaOf(entries: TestEntry[], random: Random): Span {
+  const bounds = { minTime: entries[0]!.time, maxTime: entries.at(-1)!.time };
+  const blocks: Block[] = [];
+  while (entries.length > 0) blocks.push(blockOf(entries.splice(0, random.int(1, BLOCK_ROWS_MAX))));
+  return { ...bounds, bytes: 0, open: async () => blocks.map(handleOf) };
+}
+
+function printed({ times, text, starts, ends, metadata }: Block): string[] {
+  return Array.from(times, (time, row) =>
+    [
+      time,
+      fromUtf8(text, starts[row], ends[row]),
+      pairsToStrings(getRowPairs(metadata, row)),
+    ].join(),
+  );
+}
+
+for (const direction of ["forward", "backward"] as const) {
+  test(`three replicas are read as one, a few blocks at a time, ${direction}`, async () => {
+    for (let seed = 1; seed <= 60; seed++) {
+      const random = new Random(seed);
+      const all = entriesOf(random);
+      const hasGaps = seed % 2 === 0;
+      const lacking = all.map(() => (hasGaps ? random.int(0, seed) : -1));
+      const spans = [0, 1, 2].map((replica) =>
+        replicaOf(
+          all.filter((_, index) => lacking[index] !== replica),
+          random,
+        ),
+      );
+      const scanner = new SourceScanner(SINGLE_TENANT, [
+        { streams: async () => [{ stream, spans }] },
+      ]);
+      const blocks: Block[] = [];
+      const request = { matchers: [], from: 0n, through: 10_000n, direction };
+      const context = { search: portableSearch, clock: new SimClock(0n), stats: newScanStats() };
+      for await (const { block } of scanner.scan(request, context)) blocks.push(block);
+      if (direction === "backward") blocks.reverse();
+      const [found, wanted] = [blocks.flatMap(printed), printed(blockOf(all))];
+      assert.deepEqual(found.map(Number.parseFloat), wanted.map(Number.parseFloat), `seed ${seed}`);
+      // Which of two lines of one moment came first is only known where the first replica has both.
+      assert.deepEqual(hasGaps ? found.sort() : found, hasGaps ? wanted.sort() : wanted);
+      assert.ok(
+        blocks.every(({ rows }) => rows <= 3 * BLOCK_ROWS_MAX),
+        `seed ${seed}`,
+      );
+    }
+  });
+}

@@ -1,0 +1,52 @@
+/** What a running query is given, and the interface through which it reads rows. */
+import type { MemoryShare } from "../../../lib/concurrency/memory-pool.ts";
+import type { StreamBlock } from "../../../model/block.ts";
+import type { Loan } from "../../../model/loan.ts";
+import type { Matcher } from "../../../model/matcher.ts";
+import type { ScanStats } from "../../../model/stats.ts";
+import type { ByteSearch } from "../../../ports/byte-search.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { Direction } from "../../../ports/query-service.ts";
+import type { LeafRun } from "../operators/range/leaf.ts";
+import type { LogConsumer, MetricScan } from "../plan/physical.ts";
+
+export interface ScanContext {
+  readonly search: ByteSearch;
+  readonly clock: Clock;
+  readonly stats: ScanStats;
+  /** The query's reservation in the memory of all queries; without it only its own limit counts. */
+  readonly memory?: MemoryShare | undefined;
+  /** When aborted, the query rejects with the signal's reason at the next block. */
+  readonly signal?: AbortSignal | undefined;
+  /** Ingesters may aggregate their own rows. The query must then be retried after ReaderLost. */
+  readonly allowsPushdown?: boolean;
+}
+
+export interface QueryContext extends ScanContext {
+  readonly scanner: Scanner;
+  /** Past the series limit, the first series are returned with a warning in place of an error. */
+  readonly partialSeries?: boolean;
+}
+
+export interface ScanRequest {
+  readonly matchers: readonly Matcher[];
+  /** Unix nanoseconds, `through` exclusive. */
+  readonly from: bigint;
+  readonly through: bigint;
+  readonly direction: Direction;
+  /** Rows that this consumer would drop may be left out. */
+  readonly consumer?: LogConsumer;
+  /** Blocks are invalid once it has ended. */
+  readonly loan?: Loan;
+}
+
+export interface Scanner {
+  /**
+   * Blocks in order: forward by their first row, backward by their last. The blocks of one stream
+   * do not overlap and hold no entry twice. Rows ascend within a block in both directions, and some
+   * may lie outside the range. Leaving the loop stops the scan.
+   */
+  scan(request: ScanRequest, context: ScanContext): AsyncIterable<StreamBlock>;
+  /** Adds the samples of every row, once, to `leaves`, which are those of the plan. */
+  aggregate(plan: MetricScan, leaves: readonly LeafRun[], context: ScanContext): Promise<void>;
+}

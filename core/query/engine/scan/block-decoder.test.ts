@@ -1,0 +1,85 @@
+/** Does a part of a query see every row that has what it looks for, whole, and few others? */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { blockToRows, rowsToBlock, type TestRow } from "../../../../fixtures/chunk/rows.ts";
+import { portableSearch as search } from "../../../lib/bytes/search.ts";
+import { portableCodecs } from "../../../lib/compress/codecs.ts";
+import { parseQuery } from "../../../logql/syntax/parse.ts";
+import { Corrupt } from "../../../model/errors.ts";
+import { ENCODINGS } from "../../../ports/codecs.ts";
+import { decodeBlock } from "../../../storage/chunk/decode.ts";
+import { HeadBlock } from "../../../storage/chunk/head.ts";
+import type { WrittenFormat } from "../../../storage/chunk/layout.ts";
+import { SymbolTable } from "../../../storage/chunk/symbols.ts";
+import { planLogScan } from "../plan/physical.ts";
+import type { LiteralSet } from "../plan/predicate.ts";
+import { BlockDecoder } from "./block-decoder.ts";
+
+const NOW = 1_700_000_000_000_000_000n;
+
+/** Reads blocks of these rows as one part does, each without its last `cut` bytes. */
+function reader(needles: readonly LiteralSet[], format: WrittenFormat = 4) {
+  const { codecs } = new BlockDecoder({ codecs: portableCodecs, search }, needles);
+  return async (rows: readonly TestRow[], cut = 0) => {
+    const symbols = new SymbolTable();
+    const [head, given] = [new HeadBlock(format, symbols), rowsToBlock(rows)];
+    for (let row = 0; row < rows.length; row++) head.append(given, row);
+    const payload = head.payload();
+    const meta = { rows: head.rows, uncompressedSize: head.size };
+    const options = { format, encoding: ENCODINGS.none, symbols: symbols.list, codecs };
+    const block = await decodeBlock(payload.subarray(0, payload.length - cut), meta, options);
+    return { all: blockToRows(head.block()), seen: blockToRows(block) };
+  };
+}
+
+const row = fc.tuple(
+  fc.oneof(fc.bigInt({ min: NOW, max: NOW + 1000n }), fc.constantFrom(0n, -5n, 2n ** 63n - 1n)),
+  fc.oneof(
+    { weight: 30, arbitrary: fc.constantFrom(0, 1, 127, 128, 300).map((size) => "x".repeat(size)) },
+    { weight: 1, arbitrary: fc.constantFrom("ab", "xaby ab", "a", "b", "c ab", "\u0001") },
+    { weight: 1, arbitrary: fc.constant(`${"c".repeat(17_000)}ab`) },
+  ),
+  fc.array(fc.tuple(fc.constantFrom("k", "l"), fc.string({ minLength: 1 })), { maxLength: 2 }),
+);
+const needles = fc.constantFrom<LiteralSet[]>(
+  [["ab"]],
+  [["x"], ["ab"], ["c"]],
+  [["a", "b"]],
+  [[""], ["\u0001"]],
+);
+
+for (const format of [3, 4] as const) {
+  test(`no row of format ${format} is lost that has the needles, and none is changed`, async () => {
+    const blocks = fc.array(fc.array(row, { maxLength: 120, size: "max" }), { maxLength: 3 });
+    await fc.assert(
+      fc.asyncProperty(blocks, needles, async (each, wanted) => {
+        const read = reader(wanted, format);
+        const has = ([, line]: TestRow) =>
+          wanted.every((some) => some.some((text) => line.includes(text)));
+        for (const rows of each) {
+          const { all, seen } = await read(rows);
+          assert.deepEqual(seen.filter(has), all.filter(has));
+        }
+      }),
+      { seed: 14, numRuns: 200 },
+    );
+  });
+}
+
+const lines = Array.from({ length: 100 }, (_, at): TestRow => {
+  return [NOW + BigInt(at), `${at % 10 ? "GET /" : "POST /orders/7"} ${at % 50 ? 200 : 503} ok`];
+});
+
+test("of the texts that a pattern must have, the rarest decides which rows are split", async () => {
+  const query = parseQuery('{app="a"} |~ "POST /orders/[0-9]+ 50[03] "');
+  assert.ok(query.kind === "log");
+  const { seen } = await reader(planLogScan(query).literals)(lines);
+  assert.deepEqual(seen, [lines[0], lines[50]]);
+  assert.equal((await reader([["GET"]])(lines)).seen.length, lines.length);
+});
+
+test("a wanted row that is cut short is damage", async () => {
+  const read = reader([["last"]]);
+  await assert.rejects(read([...lines, [NOW + 100n, "the last line"]], 4), Corrupt);
+});

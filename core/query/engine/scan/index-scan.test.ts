@@ -1,0 +1,38 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { portableSearch } from "../../../lib/bytes/search.ts";
+import { parseLogQuery } from "../../../logql/syntax/parse.ts";
+import { newScanStats } from "../../../model/stats.ts";
+import type { IndexedChunk, RowGroup } from "../../../ports/chunk-index.ts";
+import { SimClock } from "../../../sim/clock.ts";
+import { planLogScan } from "../plan/physical.ts";
+import { IndexScan } from "./index-scan.ts";
+
+test("a query with very many literals runs a bounded number of searches", async () => {
+  const searches = { total: 0, running: 0, peak: 0 };
+  const searchLines: RowGroup["searchLines"] = async () => {
+    searches.total++;
+    searches.peak = Math.max(searches.peak, ++searches.running);
+    await Promise.resolve();
+    searches.running--;
+    return { possible: "all", certain: "all" };
+  };
+  const targets = Array.from({ length: 64 }, () => ({
+    stream: { labels: [], fingerprint: 0n },
+    chunk: {
+      group: { searchLines },
+      firstRow: 0,
+      rows: 1,
+      blockRows: [1],
+    } as unknown as IndexedChunk,
+    span: { minTime: 0n, maxTime: 0n, bytes: 1, open: async () => [] },
+    extent: undefined,
+  }));
+  const filter = `|~ "${[..."abcdefghijklmnopqrstuvwxyz"].map((it) => it.repeat(3)).join("|")}"`;
+  const consumer = planLogScan(parseLogQuery(`{app="x"} ${filter.repeat(20)}`));
+  const context = { search: portableSearch, clock: new SimClock(0n), stats: newScanStats() };
+  await new IndexScan([consumer], [], context).run(targets);
+  assert.ok(searches.total <= 256 * targets.length, `${searches.total} searches`);
+  assert.ok(searches.peak <= 4096, `${searches.peak} at once`);
+  assert.ok(targets.every(({ span }) => span !== undefined));
+});

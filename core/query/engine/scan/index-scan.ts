@@ -1,0 +1,454 @@
+/**
+ * The part of a scan that index segments serve. Each row of an indexed chunk ends in exactly one way:
+ * it is dropped, it is aggregated from columns, or it stays selected for the text scan. If one
+ * consumer needs a row's text, all consumers get that row from the text.
+ */
+
+import { lowerBound } from "../../../lib/bytes/lower-bound.ts";
+import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import { countsBytes } from "../../../logql/syntax/ast.ts";
+import type { StreamId } from "../../../model/block.ts";
+import { Away, Corrupt, Unavailable } from "../../../model/errors.ts";
+import type { Label } from "../../../model/labels.ts";
+import { addTextReason } from "../../../model/stats.ts";
+import { msCeilOf, NS_PER_MS } from "../../../model/time.ts";
+import type {
+  IndexedChunk,
+  RowGroup,
+  RowMatch,
+  RowSet,
+  Timestamps,
+} from "../../../ports/chunk-index.ts";
+import type { RowSelection, Span } from "../../../ports/log-source.ts";
+import { deriveSpan } from "../../../ports/log-source.ts";
+import {
+  countRows,
+  hasRow,
+  intersect,
+  listRows,
+  newBitmap,
+  union,
+} from "../../../storage/segment/row-set.ts";
+import { ColumnAggregator } from "../operators/columns/aggregate.ts";
+import {
+  type BatchResult,
+  type ColumnBatch,
+  ColumnPipeline,
+} from "../operators/columns/column-pipeline.ts";
+import type { LeafRun } from "../operators/range/leaf.ts";
+import type { Consumer } from "../plan/physical.ts";
+import { and, countSearches, type Predicate, TRUE } from "../plan/predicate.ts";
+import type { ScanContext } from "../runtime/context.ts";
+import { matchRows } from "./match-rows.ts";
+import type { ScanBounds, ScanTarget } from "./scan-order.ts";
+
+type IndexedTarget = ScanTarget & { readonly chunk: IndexedChunk };
+
+/** Targets of one row group whose streams have the same label predicates. */
+interface Unit {
+  readonly group: RowGroup;
+  /** By consumer. */
+  readonly labelPredicates: readonly Predicate[];
+  readonly targets: IndexedTarget[];
+}
+
+/** What is left of a unit after its predicates. */
+interface Candidates extends Pick<Unit, "group" | "targets"> {
+  /** By consumer. */
+  readonly matches: readonly RowMatch[];
+  readonly possible: RowSet;
+  readonly count: number;
+}
+
+/** Row groups are read together so that their requests coalesce; these bound the memory. */
+const SEARCHED_GROUPS = 256;
+const CONCURRENT_SEARCHES = 2048;
+const EVALUATED_ROWS = 1 << 19;
+/** Each consumer has its own result per row, so more than these get fewer rows at a time. */
+const EVALUATED_CONSUMERS = 8;
+const EVALUATED_GROUPS = 48;
+
+/** Of the work of scanning a block, the part that a selection does not save. */
+const DECOMPRESSION_SHARE = 1 / 4;
+
+/** Why a row that the columns describe needs its text anyway, by the value of its mark. */
+const MARK_REASONS = [
+  "",
+  "a delete is pending",
+  "chunks overlap",
+  "a window ends within a millisecond",
+] as const;
+const PENDING_DELETE = 1;
+const OVERLAP = 2;
+const EDGE = 3;
+
+export function isIndexFailure(error: unknown): boolean {
+  return error instanceof Corrupt || error instanceof Unavailable || error instanceof Away;
+}
+
+/** Sets the index entry of each target that has one. */
+export async function locateChunks(targets: readonly ScanTarget[], context: ScanContext) {
+  for (let rest = targets; rest.length > 0; ) {
+    const index = rest[0]!.span!.stored?.index;
+    const isOwn = (target: ScanTarget) => target.span!.stored?.index === index;
+    const own = rest.filter(isOwn);
+    rest = own.length === rest.length ? [] : rest.filter((target) => !isOwn(target));
+    const found = await index?.locate(
+      own.map(({ span }) => span!.stored!),
+      context,
+    );
+    found?.forEach((chunk, at) => {
+      own[at]!.chunk = chunk;
+    });
+  }
+}
+
+export class IndexScan {
+  /** Set if the index cannot spare any row: why the text is read. */
+  readonly bypassReason: string | undefined;
+  readonly #consumers: readonly Consumer[];
+  readonly #context: ScanContext;
+  readonly #pacer: Pacer;
+  readonly #pipelines: readonly ColumnPipeline[];
+  readonly #aggregators: readonly ColumnAggregator[];
+  readonly #ambiguousMs: Float64Array;
+  readonly #searchedGroups: number;
+  readonly #needsLengths: readonly boolean[];
+
+  /** Throws BadRequest for an invalid stage. */
+  constructor(consumers: readonly Consumer[], leaves: readonly LeafRun[], context: ScanContext) {
+    const metrics = consumers.filter((consumer) => consumer.kind === "metric");
+    this.#consumers = consumers;
+    this.#context = context;
+    this.#pacer = new Pacer(context.clock, context.signal);
+    this.#pipelines = consumers.map((consumer) => new ColumnPipeline(consumer, context));
+    this.#aggregators = metrics.map((consumer) => new ColumnAggregator(consumer, leaves));
+    this.#ambiguousMs = Float64Array.from(this.#aggregators.flatMap((it) => it.ambiguousMs)).sort();
+    this.#needsLengths = metrics.map(({ aggregation }) => countsBytes(aggregation.op));
+    const searches = consumers
+      .flatMap((it) => [
+        it.linePredicate,
+        and(it.labelPredicates.map(({ predicate }) => predicate)),
+      ])
+      .reduce((sum, predicate) => sum + countSearches(predicate), 0);
+    this.#searchedGroups = Math.min(SEARCHED_GROUPS, Math.ceil(CONCURRENT_SEARCHES / searches));
+    this.bypassReason = this.#pipelines.find(({ fixedOutcome }, at) => {
+      const { linePredicate, labelPredicates } = consumers[at]!;
+      return fixedOutcome && linePredicate === TRUE && labelPredicates.length === 0;
+    })?.fixedOutcome;
+  }
+
+  /** Aggregates what it can, and narrows each target's span to the rest. */
+  async run(targets: readonly ScanTarget[]): Promise<void> {
+    const units = this.#partition(targets);
+    while (units.length > 0) {
+      const searches = units.splice(0, this.#searchedGroups).map((unit) => this.#search(unit));
+      const found = (await Promise.all(searches)).filter((it) => it !== undefined);
+      while (found.length > 0) {
+        let count = 0;
+        for (let rows = 0; rows < EVALUATED_ROWS && count < found.length; count++)
+          rows += found[count]!.count * Math.ceil(this.#consumers.length / EVALUATED_CONSUMERS);
+        const evaluations = found
+          .splice(0, Math.min(count, EVALUATED_GROUPS))
+          .map((it) => this.#evaluate(it).catch((error) => this.#fallBack(it.targets, error)));
+        // In a fixed order, on which floating-point sums depend.
+        for (const commit of await Promise.all(evaluations)) {
+          await this.#pacer.step();
+          commit?.();
+        }
+      }
+    }
+  }
+
+  #partition(targets: readonly ScanTarget[]): Unit[] {
+    const all = this.#consumers.map(({ labelPredicates }) => labelPredicates);
+    const names = new Set(all.flat().flatMap((it) => it.names));
+    const variants = new Map<string, { predicates: Predicate[]; units: Map<RowGroup, Unit> }>();
+    const isFiltered = (label: Label) => names.has(label[0]);
+    const variantFor = (own: readonly string[]) => {
+      const key = own.join();
+      if (!variants.has(key)) {
+        const valid = all.map((some) =>
+          some.filter((it) => !it.names.some((n) => own.includes(n))),
+        );
+        const predicates = valid.map((some) => and(some.map((it) => it.predicate)));
+        variants.set(key, { predicates, units: new Map() });
+      }
+      return variants.get(key)!;
+    };
+    const usual = variantFor([]);
+    let stream: StreamId | undefined;
+    let variant = usual;
+    for (const target of targets) {
+      const group = target.chunk?.group;
+      if (group === undefined || this.bypassReason !== undefined) {
+        const missing = target.span!.stored
+          ? "no index segment covers them"
+          : "they are not stored";
+        addTextReason(this.#context.stats, this.bypassReason ?? missing);
+        continue;
+      }
+      if (names.size > 0 && target.stream !== stream) {
+        stream = target.stream;
+        const { labels } = stream;
+        variant = labels.some(isFiltered)
+          ? variantFor(labels.filter(isFiltered).map(([name]) => name))
+          : usual;
+      }
+      let unit = variant.units.get(group);
+      if (unit === undefined) {
+        unit = { group, labelPredicates: variant.predicates, targets: [] };
+        variant.units.set(group, unit);
+      }
+      unit.targets.push(target as IndexedTarget);
+    }
+    return [...variants.values()].flatMap(({ units }) => [...units.values()]);
+  }
+
+  #fallBack(targets: readonly ScanTarget[], error: unknown): undefined {
+    if (!isIndexFailure(error)) throw error;
+    addTextReason(this.#context.stats, "their index segment cannot be read", targets.length);
+  }
+
+  async #search({ group, labelPredicates, targets: all }: Unit): Promise<Candidates | undefined> {
+    const context = this.#context;
+    const matching = this.#consumers.map(async ({ linePredicate }, at) => {
+      const [line, labels] = await Promise.all([
+        matchRows(linePredicate, group, context),
+        matchRows(labelPredicates[at]!, group, context),
+      ]);
+      const possible = intersect(line.possible, labels.possible);
+      return { possible, certain: line.certain === line.possible ? possible : line.certain };
+    });
+    const matches = await Promise.all(matching).catch((error) => this.#fallBack(all, error));
+    if (matches === undefined) return undefined;
+    await this.#pacer.step();
+    const possible = matches.map((match) => match.possible).reduce(union);
+    let count = 0;
+    const targets = all.filter((target) => {
+      const { firstRow, rows } = target.chunk;
+      const own = countRows(possible, firstRow, firstRow + rows);
+      if (own === 0) this.#skip(target);
+      count += own;
+      return own > 0;
+    });
+    return count === 0 ? undefined : { group, targets, matches, possible, count };
+  }
+
+  /** Does everything that can fail, and returns the step that applies the result. */
+  async #evaluate(candidates: Candidates): Promise<() => void> {
+    const { group, targets, matches, possible } = candidates;
+    const context = this.#context;
+    const aggregates = this.#aggregators.length > 0;
+    const [timestamps, lengths] = await Promise.all([
+      aggregates ? group.timestamps(context) : undefined,
+      this.#needsLengths.includes(true) ? group.lengths(context) : undefined,
+    ]);
+    await this.#pacer.step();
+    const batch = selectRows(candidates, timestamps);
+    const { rows } = batch;
+    const marks = timestamps && (await this.#markRows(targets, batch, timestamps));
+    const results = await Promise.all(this.#pipelines.map((pipeline) => pipeline.run(batch)));
+    return () => {
+      const text = new TextRows(batch);
+      for (const [at, result] of results.entries()) text.add(result, matches[at]!, marks);
+      for (const [at, aggregator] of this.#aggregators.entries()) {
+        const own = matches[at]!.possible;
+        context.stats.postFilterLines += aggregator.add({
+          ...results[at]!,
+          rows,
+          excluded:
+            own === possible
+              ? text.flags
+              : text.flags.map((flag, index) => (hasRow(own, rows[index]!) ? flag : 1)),
+          timestamps: timestamps!,
+          lengths: this.#needsLengths[at] ? lengths : undefined,
+        });
+      }
+      context.stats.indexedLines += rows.length;
+      targets.forEach((target, at) => {
+        const reason = text.reasons[at];
+        if (reason === undefined) this.#skip(target);
+        else this.#narrow(target, text.rowsOf(at), reason);
+      });
+    };
+  }
+
+  /** Marks, by position, the rows that must not be aggregated from columns; undefined for none. */
+  async #markRows(
+    targets: readonly IndexedTarget[],
+    { rows, bounds }: ColumnBatch,
+    timestamps: Timestamps,
+  ): Promise<Uint8Array | undefined> {
+    const { baseMs, offsets } = timestamps;
+    const edges = this.#ambiguousMs;
+    const isEdge = (ms: number) => edges[lowerBound(edges, ms, 0, edges.length)] === ms;
+    let marks: Uint8Array | undefined;
+    for (const [index, target] of targets.entries()) {
+      if (edges.length === 0 && isUncontested(target)) continue;
+      const { chunk, span, extent, overlaps = [] } = target;
+      const { low: minTime, high: maxTime } = extent!;
+      const mark = (
+        value: number,
+        fromMs: number,
+        lastMs: number,
+        test = (_ms: number) => true,
+      ) => {
+        const { first, end } = rowsBetween(chunk, timestamps, fromMs, lastMs);
+        const stop = bounds[index + 1]!;
+        let at = lowerBound(rows, first, bounds[index]!, stop);
+        for (; at < stop && rows[at]! < end; at++)
+          if (test(baseMs + offsets[rows[at]!]!))
+            (marks ??= new Uint8Array(rows.length))[at] = value;
+      };
+      if (span!.hasDeletes || overlaps === "many") {
+        mark(span!.hasDeletes ? PENDING_DELETE : OVERLAP, -Infinity, Infinity);
+        continue;
+      }
+      if (minTime > chunk.minTime && (minTime - 1n) % NS_PER_MS !== 0n)
+        mark(EDGE, -Infinity, msCeilOf(minTime));
+      if (maxTime < chunk.maxTime && maxTime % NS_PER_MS !== 0n)
+        mark(EDGE, msCeilOf(maxTime), Infinity);
+      const lastMs = baseMs + offsets[chunk.firstRow + chunk.rows - 1]!;
+      let edge = lowerBound(edges, baseMs + offsets[chunk.firstRow]!, 0, edges.length);
+      const endEdge = lowerBound(edges, lastMs + 1, edge, edges.length);
+      // The chunk of a quiet stream spans more edges than it has rows.
+      if (endEdge - edge > chunk.rows) mark(EDGE, -Infinity, Infinity, isEdge);
+      else for (; edge < endEdge; edge++) mark(EDGE, edges[edge]!, edges[edge]!);
+      // Duplicates share a timestamp. Both copies are marked, and the text scan keeps one.
+      for (const other of overlaps) {
+        const times = await other.chunk?.group.timestamps(this.#context);
+        mark(OVERLAP, msCeilOf(other.low), msCeilOf(other.high), (ms) => {
+          const same = times && rowsBetween(other.chunk!, times, ms, ms);
+          return same === undefined || same.first < same.end;
+        });
+        await this.#pacer.step();
+      }
+    }
+    return marks;
+  }
+
+  #skip(target: IndexedTarget): void {
+    this.#context.stats.blocksSkipped += target.chunk.blocks;
+    target.span = undefined;
+  }
+
+  /** Leaves these rows of the group, ascending, to the text scan. */
+  #narrow(target: IndexedTarget, rows: readonly number[], reason: string): void {
+    const { stats } = this.#context;
+    const { firstRow, blockRows } = target.chunk;
+    addTextReason(stats, reason);
+    stats.indexedLines -= rows.length;
+    let decodedRows = 0;
+    for (let block = 0, end = firstRow, at = 0; block < blockRows.length; block++) {
+      end += blockRows[block]!;
+      const next = lowerBound(rows, end, at, rows.length);
+      if (next === at) stats.blocksSkipped++;
+      else decodedRows += blockRows[block]!;
+      at = next;
+    }
+    // A bit per row: the selections of all chunks exist before the first of them is read.
+    const selected = newBitmap(target.chunk.rows);
+    for (const row of rows) selected[(row - firstRow) >> 5]! |= 1 << ((row - firstRow) & 31);
+    const work = DECOMPRESSION_SHARE * decodedRows + (1 - DECOMPRESSION_SHARE) * rows.length;
+    target.span = withSelection(target.span!, selected, blockRows, work / target.chunk.rows);
+  }
+}
+
+/** The rows of a batch that are left to the text scan. */
+class TextRows {
+  /** By position. */
+  readonly flags: Uint8Array;
+  /** By target, the reason for its first such row. */
+  readonly reasons: (string | undefined)[] = [];
+  readonly #batch: ColumnBatch;
+
+  constructor(batch: ColumnBatch) {
+    this.flags = new Uint8Array(batch.rows.length);
+    this.#batch = batch;
+  }
+
+  add(
+    { tuples, outcomes }: BatchResult,
+    { possible, certain }: RowMatch,
+    marks?: Uint8Array,
+  ): void {
+    const isDecided = possible === certain && outcomes.every((it) => typeof it !== "string");
+    if (isDecided && marks === undefined) return;
+    const { rows, bounds } = this.#batch;
+    for (let at = 0, target = 0; at < rows.length; at++) {
+      const outcome = outcomes[tuples[at]!];
+      if (outcome === undefined || !hasRow(possible, rows[at]!)) continue;
+      let reason = typeof outcome === "string" ? outcome : MARK_REASONS[marks?.[at] ?? 0];
+      if (!reason && !hasRow(certain, rows[at]!)) reason = "the index cannot decide a line filter";
+      if (!reason) continue;
+      while (at >= bounds[target + 1]!) target++;
+      this.flags[at] = 1;
+      this.reasons[target] ??= reason;
+    }
+  }
+
+  rowsOf(target: number): number[] {
+    const { rows, bounds } = this.#batch;
+    const found: number[] = [];
+    for (let at = bounds[target]!; at < bounds[target + 1]!; at++)
+      if (this.flags[at] === 1) found.push(rows[at]!);
+    return found;
+  }
+}
+
+function isPartial({ low, high }: ScanBounds, chunk: IndexedChunk): boolean {
+  return low > chunk.minTime || high < chunk.maxTime;
+}
+
+function isUncontested({ span, extent, overlaps, chunk }: IndexedTarget): boolean {
+  return overlaps === undefined && !span!.hasDeletes && !isPartial(extent!, chunk);
+}
+
+/** Without timestamps, rows outside a target's time range stay selected. */
+function selectRows(candidates: Candidates, timestamps: Timestamps | undefined): ColumnBatch {
+  const { group, targets, possible, count } = candidates;
+  const rows = new Uint32Array(count);
+  const bounds = [0];
+  for (const { chunk, extent } of targets) {
+    const { first, end } =
+      timestamps && extent && isPartial(extent, chunk)
+        ? rowsBetween(chunk, timestamps, msCeilOf(extent.low), msCeilOf(extent.high))
+        : { first: chunk.firstRow, end: chunk.firstRow + chunk.rows };
+    bounds.push(listRows(possible, first, end, rows, bounds.at(-1)!));
+  }
+  const streams = targets.map(({ stream }) => stream);
+  return { group, rows: rows.subarray(0, bounds.at(-1)), streams, bounds };
+}
+
+/** The rows of a chunk from one millisecond to another, both inclusive. */
+function rowsBetween(chunk: IndexedChunk, times: Timestamps, fromMs: number, lastMs: number) {
+  const stop = chunk.firstRow + chunk.rows;
+  const first = lowerBound(times.offsets, fromMs - times.baseMs, chunk.firstRow, stop);
+  return { first, end: lowerBound(times.offsets, lastMs + 1 - times.baseMs, first, stop) };
+}
+
+function rowsByBlock(selected: RowSet, blockRows: ArrayLike<number>): RowSelection {
+  let end = 0;
+  return Array.from(blockRows, (size) => {
+    const first = end;
+    end += size;
+    if (countRows(selected, first, end) === size) return "all";
+    const rows: number[] = [];
+    listRows(selected, first, end, rows, 0);
+    return rows.map((row) => row - first);
+  });
+}
+
+function withSelection(
+  span: Span,
+  selected: RowSet,
+  blockRows: ArrayLike<number>,
+  share: number,
+): Span {
+  return deriveSpan(span, {
+    lineBytes: share * (span.lineBytes ?? span.bytes),
+    open: () => span.open(rowsByBlock(selected, blockRows)),
+    data: () => span.data!(rowsByBlock(selected, blockRows)),
+  });
+}

@@ -1,0 +1,115 @@
+/** The production scanner over entries in memory, for tests: it cuts streams into blocks of as many rows as asked. */
+
+import { portableCodecs } from "../../../lib/compress/codecs.ts";
+import { fingerprint } from "../../../lib/labels/fingerprint.ts";
+import { printLabels } from "../../../lib/labels/labels.ts";
+import { compileMatcher, matchesAll } from "../../../lib/labels/matcher.ts";
+import type { Block, Entry, StreamId } from "../../../model/block.ts";
+import type { Labels } from "../../../model/labels.ts";
+import { SINGLE_TENANT } from "../../../model/tenant.ts";
+import type { HeldBlock, Select, StreamSpans } from "../../../ports/log-source.ts";
+import { handleOf, openSpan } from "../../../storage/store/open-span.ts";
+import type { Scanner } from "../runtime/context.ts";
+import { SourceScanner } from "./scanner.ts";
+
+export interface TestEntry extends Entry {
+  readonly labels: Labels;
+}
+
+export class MemoryScanner implements Scanner {
+  readonly #streams: StreamSpans[] = [];
+  readonly #scanner = new SourceScanner(SINGLE_TENANT, [
+    { streams: async (select) => this.#select(select) },
+  ]);
+  /** What was asked for, in order. */
+  readonly requests: Select[] = [];
+  /** Blocks read so far. */
+  handedOut = 0;
+
+  /** Entries of one stream may come in any order; those of equal time keep theirs. */
+  constructor(entries: readonly TestEntry[], blockRows: number | (() => number) = 500) {
+    const streams = new Map<string, { stream: StreamId; rows: TestEntry[] }>();
+    for (const entry of entries) {
+      const key = printLabels(entry.labels);
+      let known = streams.get(key);
+      if (known === undefined) {
+        known = {
+          stream: { labels: entry.labels, fingerprint: fingerprint(entry.labels) },
+          rows: [],
+        };
+        streams.set(key, known);
+      }
+      known.rows.push(entry);
+    }
+    for (const { stream, rows } of streams.values()) {
+      rows.sort((a, b) => (a.time < b.time ? -1 : a.time > b.time ? 1 : 0));
+      const blocks: HeldBlock[] = [];
+      for (let at = 0; at < rows.length; ) {
+        const size = typeof blockRows === "number" ? blockRows : blockRows();
+        blocks.push(counted(blockOf(rows.slice(at, at + size)), () => this.handedOut++));
+        at += size;
+      }
+      const data = { kind: "held", blocks } as const;
+      const span = {
+        minTime: rows[0]!.time,
+        maxTime: rows.at(-1)!.time,
+        bytes: 0,
+        open: () => openSpan(data, { codecs: portableCodecs }),
+        data: async () => data,
+      };
+      this.#streams.push({ stream, spans: [span] });
+    }
+  }
+
+  readonly scan = this.#scanner.scan.bind(this.#scanner);
+  readonly aggregate = this.#scanner.aggregate.bind(this.#scanner);
+
+  #select(select: Select): StreamSpans[] {
+    this.requests.push(select);
+    const matchers = select.matchers.map(compileMatcher);
+    return this.#streams.filter(({ stream }) => matchesAll(matchers, stream.labels));
+  }
+}
+
+function counted(block: Block, onRead: () => void): HeldBlock {
+  return {
+    ...handleOf(block),
+    get content() {
+      onRead();
+      return block;
+    },
+  };
+}
+
+/** Entries as a block; they are in ascending order. */
+export function blockOf(entries: readonly Entry[]): Block {
+  const lines = entries.map(({ line }) => new TextEncoder().encode(line));
+  const text = new Uint8Array(lines.reduce((size, line) => size + line.length, 0));
+  const starts = new Uint32Array(lines.length);
+  const ends = new Uint32Array(lines.length);
+  let at = 0;
+  lines.forEach((line, row) => {
+    text.set(line, at);
+    starts[row] = at;
+    at += line.length;
+    ends[row] = at;
+  });
+  const block = {
+    rows: lines.length,
+    times: BigInt64Array.from(entries, ({ time }) => time),
+    text,
+    starts,
+    ends,
+  };
+  if (entries.every(({ metadata }) => metadata.length === 0)) return block;
+  const symbols = [...new Set(entries.flatMap(({ metadata }) => metadata.flat()))];
+  const indexes = new Map(symbols.map((text, index) => [text, index]));
+  const firsts = new Uint32Array(entries.length + 1);
+  entries.forEach(({ metadata }, row) => {
+    firsts[row + 1] = firsts[row]! + metadata.length;
+  });
+  const pairs = Uint32Array.from(
+    entries.flatMap(({ metadata }) => metadata.flat().map((text) => indexes.get(text)!)),
+  );
+  return { ...block, metadata: { symbols, firsts, pairs } };
+}

@@ -1,0 +1,144 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { portableSearch } from "../../../lib/bytes/search.ts";
+import { labelsOf } from "../../../lib/labels/labels.ts";
+import { parseLogQuery } from "../../../logql/syntax/parse.ts";
+import { newScanStats } from "../../../model/stats.ts";
+import { SINGLE_TENANT } from "../../../model/tenant.ts";
+import type { Span, StreamSpans } from "../../../ports/log-source.ts";
+import { SimClock } from "../../../sim/clock.ts";
+import { Random } from "../../../sim/random.ts";
+import { handleOf } from "../../../storage/store/open-span.ts";
+import { orderedLines } from "../operators/ordered-rows.ts";
+import { LinePipeline } from "../operators/pipeline.ts";
+import { planLogScan } from "../plan/physical.ts";
+import { Budget } from "../runtime/budget.ts";
+import { blockOf } from "./memory-scanner.ts";
+import { FETCH_BOUNDS } from "./prefetch.ts";
+import { SourceScanner } from "./scanner.ts";
+
+const CHUNKS = 100;
+
+/**
+ * How many chunks of 1.5 MB have been fetched as each block comes. Each stream has one in every ten nanoseconds, the last `held`
+ * of them in memory.
+ */
+async function fetched(query: string, direction: "forward" | "backward", streams = 1, held = 0) {
+  let count = 0;
+  const spanOf = (_: unknown, at: number): Span => {
+    const [minTime, maxTime] = [BigInt(10 * at), BigInt(10 * at + 9)];
+    const lines = { text: new Uint8Array(0), starts: new Uint32Array(2), ends: new Uint32Array(2) };
+    const open = async () => {
+      if (at < CHUNKS - held) count++;
+      return [handleOf({ rows: 2, times: BigInt64Array.of(minTime, maxTime), ...lines })];
+    };
+    return { minTime, maxTime, bytes: at < CHUNKS - held ? 1_500_000 : 0, open };
+  };
+  const found = Array.from({ length: streams }, (_, at) => ({
+    stream: { labels: labelsOf({ pod: `${at}` }), fingerprint: BigInt(at) },
+    spans: Array.from({ length: CHUNKS }, spanOf),
+  }));
+  const scanner = new SourceScanner(SINGLE_TENANT, [{ streams: async () => found }]);
+  const window = { from: 0n, through: BigInt(10 * CHUNKS), direction };
+  const counts: number[] = [];
+  const consumer = planLogScan(parseLogQuery(query));
+  const context = { search: portableSearch, clock: new SimClock(0n), stats: newScanStats() };
+  for await (const _ of scanner.scan({ ...window, matchers: [], consumer }, context))
+    counts.push(count);
+  return counts;
+}
+
+for (const direction of ["forward", "backward"] as const) {
+  test(`a query that keeps every line fetches ahead by what it has read, ${direction}`, async () => {
+    const counts = await fetched('{app="x"}', direction);
+    assert.ok(counts[0]! <= 4, `${counts[0]} chunks for the first block`);
+    assert.equal(counts[50], 50 + Math.floor(FETCH_BOUNDS.bytes / 1_500_000));
+    assert.equal(counts.length, CHUNKS);
+  });
+
+  test(`chunks that reach over the start of a scan are fetched together, ${direction}`, async () => {
+    assert.ok((await fetched('{app="x"}', direction, 20))[0]! >= 20);
+  });
+
+  test(`a query that drops lines fetches all it may from the start, ${direction}`, async () => {
+    assert.equal((await fetched('{app="x"} |= "y"', direction))[0], 32);
+  });
+}
+
+test("nothing is fetched for the newest lines while those in memory are enough", async () => {
+  const counts = await fetched('{app="x"}', "backward", 1, 3);
+  assert.deepEqual(counts.slice(0, 3), [0, 0, 0]);
+  assert.ok(counts[3]! > 1, "the first chunk comes with others");
+});
+
+/** A span with a line at each time, in blocks of three. A few of them fill a wave. */
+function largeSpan(name: string, times: readonly number[]): Span {
+  const entries = times.map((time) => ({
+    time: BigInt(time),
+    line: `${name}@${time}`,
+    metadata: [],
+  }));
+  const blocks = entries.flatMap((_, at) => (at % 3 ? [] : [blockOf(entries.slice(at, at + 3))]));
+  const open = async () => blocks.map(handleOf);
+  return {
+    minTime: entries[0]!.time,
+    maxTime: entries.at(-1)!.time,
+    bytes: 1,
+    lineBytes: 2 ** 31,
+    open,
+  };
+}
+
+const FILTERED = planLogScan(parseLogQuery('{app="x"} |= "@"'));
+
+async function readLines(found: StreamSpans[], direction: "forward" | "backward") {
+  const scanner = new SourceScanner(SINGLE_TENANT, [{ streams: async () => found }]);
+  const context = {
+    scanner,
+    search: portableSearch,
+    clock: new SimClock(0n),
+    stats: newScanStats(),
+  };
+  const batches = orderedLines({
+    pipeline: new LinePipeline(FILTERED.log, context),
+    request: { matchers: [], from: 0n, through: 100n, direction, consumer: FILTERED },
+    limit: Infinity,
+    budget: new Budget(0),
+    context,
+  });
+  const lines: string[] = [];
+  for await (const batch of batches) lines.push(...batch.map(({ line }) => line));
+  return lines;
+}
+
+test("spans that overlap across waves give each line once, in order", async () => {
+  const times = Array.from({ length: 60 }, (_, time) => time);
+  for (let seed = 0; seed < 20; seed++) {
+    const random = new Random(seed);
+    const written = new Set<string>();
+    const found = ["a", "b"].map((name, at) => ({
+      stream: { labels: labelsOf({ name }), fingerprint: BigInt(at) },
+      spans: Array.from({ length: 12 }, () => {
+        const own = times.slice(random.pick(times)).slice(0, random.int(1, 12));
+        for (const time of own) written.add(`${name}@${time}`);
+        return largeSpan(name, own);
+      }),
+    }));
+    const direction = seed % 2 ? "forward" : "backward";
+    const want = (direction === "forward" ? times : times.toReversed())
+      .flatMap((time) => [`a@${time}`, `b@${time}`])
+      .filter((line) => written.has(line));
+    assert.deepEqual(await readLines(found, direction), want, `seed ${seed}`);
+  }
+});
+
+test("the same stream of two tenants has one order at a timestamp, wherever blocks start", async () => {
+  const tied = async (earlier: string) => {
+    const found = ["a", "b"].map((name) => ({
+      stream: { labels: labelsOf({ __tenant_id__: name }), fingerprint: 1n },
+      spans: [largeSpan(name, name === earlier ? [1, 2] : [2])],
+    }));
+    return (await readLines(found, "forward")).slice(1);
+  };
+  assert.deepEqual(await tied("a"), await tied("b"));
+});

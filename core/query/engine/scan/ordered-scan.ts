@@ -1,0 +1,196 @@
+/**
+ * Reads spans as one sequence of blocks in time order, each entry once. Spans are admitted in waves,
+ * prefetched within a bound and decoded when their turn comes, so a query that reaches its limit
+ * stops before most of the work.
+ */
+
+import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import type { Block, StreamBlock, StreamId } from "../../../model/block.ts";
+import type { ScanStats } from "../../../model/stats.ts";
+import type { Span } from "../../../ports/log-source.ts";
+import { mergeReplicas } from "../../../storage/chunk/replicas.ts";
+import { readOrWarn } from "../../../storage/store/open-span.ts";
+import { Heap } from "../operators/heap.ts";
+import type { ScanContext } from "../runtime/context.ts";
+import { FETCH_BOUNDS, type FetchBounds, Prefetcher } from "./prefetch.ts";
+import type { SourceSpan } from "./scan-order.ts";
+import {
+  addPending,
+  blockPosition,
+  byAge,
+  byLow,
+  bytesAtStart,
+  mustMerge,
+  nextPosition,
+  type OrderedHandle,
+  type OrderedSpan,
+  orderSpan,
+  type ScanWindow,
+  type StreamProgress,
+  StreamTable,
+  scanBounds,
+  takeUpTo,
+} from "./scan-order.ts";
+
+export interface StreamSpan {
+  readonly stream: StreamId;
+  readonly span: Span;
+}
+
+/** Replaces the span of each with the part of it that is worth reading. */
+export type Narrow = (spans: readonly SourceSpan[]) => Promise<void>;
+
+export interface OrderedScanOptions {
+  readonly fetch?: FetchBounds;
+  /** The consumer keeps every row, so it will probably reach its limit in the first spans. */
+  readonly endsSoon?: boolean;
+  readonly narrow?: Narrow;
+  /** Replaces the remaining spans, which it gets in the order of the scan. */
+  readonly wrap?: ((spans: readonly StreamSpan[]) => readonly Span[]) | undefined;
+}
+
+/** Bytes of lines in the first wave. Each wave costs round trips, so the next is larger. */
+const FIRST_WAVE_BYTES = 4 * 2 ** 30;
+const WAVE_GROWTH = 2;
+
+export async function* readInOrder(
+  queue: SourceSpan[],
+  window: ScanWindow,
+  context: ScanContext,
+  { fetch = FETCH_BOUNDS, endsSoon, narrow, wrap }: OrderedScanOptions = {},
+): AsyncGenerator<StreamBlock> {
+  const pacer = new Pacer(context.clock, context.signal);
+  const table = new StreamTable();
+  const prefetched: Span[] = [];
+  let prefetch: Prefetcher | undefined;
+  for (let bytes = narrow ? FIRST_WAVE_BYTES : Infinity; queue.length > 0; bytes *= WAVE_GROWTH) {
+    const inputs = takeWave(queue, bytes, window);
+    await narrow?.(inputs);
+    await pacer.step();
+    const wave = inScanOrder(inputs, window);
+    await pacer.step();
+    const wrapped = wrap?.(wave);
+    wave.forEach((next, at) => {
+      const own = wrapped ? { ...next, span: wrapped[at]! } : next;
+      table.get(own.stream).spans.push(own);
+      prefetched.push(own.span);
+    });
+    const bounds = endsSoon ? { ...fetch, requiredBytes: bytesAtStart(wave, window) } : fetch;
+    prefetch ??= new Prefetcher(prefetched, bounds, context.memory);
+    const horizon = queue[0] && scanBounds(queue[0].span!, window).low;
+    yield* readUpTo(horizon, table.streams, { window, prefetch, stats: context.stats, pacer });
+  }
+}
+
+/** Removes the first spans in scan order. What is left of the queue is sorted. */
+function takeWave(queue: SourceSpan[], bytes: number, window: ScanWindow): SourceSpan[] {
+  const count = () => {
+    let sum = 0;
+    return queue.findIndex(({ span }) => (sum += span!.lineBytes ?? span!.bytes) > bytes) + 1;
+  };
+  if (bytes === Infinity || count() === 0) return queue.splice(0);
+  const keyed = queue
+    .splice(0)
+    .map((input) => ({ input, bounds: scanBounds(input.span!, window) }));
+  for (const { input } of keyed.sort((a, b) => byLow(a.bounds, b.bounds))) queue.push(input);
+  return queue.splice(0, count() || queue.length);
+}
+
+function inScanOrder(
+  inputs: readonly SourceSpan[],
+  window: ScanWindow,
+): (OrderedSpan & StreamSpan)[] {
+  const spans = [];
+  for (const input of inputs) {
+    const ordered = orderSpan(input, window);
+    if (ordered !== undefined) spans.push(Object.assign(ordered, { stream: input.stream }));
+  }
+  return spans.sort(byLow);
+}
+
+interface Reader {
+  readonly window: ScanWindow;
+  readonly prefetch: Prefetcher;
+  readonly stats: ScanStats;
+  readonly pacer: Pacer;
+}
+
+/** Stops at the first block that a span beginning at `horizon` could precede or overlap. */
+async function* readUpTo(
+  horizon: bigint | undefined,
+  streams: readonly StreamProgress[],
+  reader: Reader,
+): AsyncGenerator<StreamBlock> {
+  const heap = new Heap<{ low: bigint; progress: StreamProgress }>((a, b) => a.low < b.low);
+  const enqueue = (progress: StreamProgress) => {
+    const low = nextPosition(progress);
+    if (low !== undefined) heap.push({ low, progress });
+  };
+  streams.forEach(enqueue);
+  for (let top = heap.pop(); top !== undefined; top = heap.pop()) {
+    const pause = reader.pacer.step();
+    if (pause !== undefined) await pause;
+    const { progress } = top;
+    const { stream, ready } = progress;
+    const first = progress.pending[0];
+    const unopened = progress.spans[progress.next];
+    if (ready !== undefined) {
+      progress.ready = undefined;
+      yield { stream, block: ready.block };
+    } else if (unopened !== undefined && (first === undefined || unopened.low <= first.low)) {
+      await openNext(progress, reader);
+    } else if (horizon !== undefined && first!.high >= horizon) {
+      return;
+    } else {
+      const block = await readGroup(progress, await takeGroup(progress, reader), reader);
+      // Deleted or filtered rows make a block start later than its bounds said.
+      if (block !== undefined) {
+        const low = blockPosition(block, reader.window);
+        if (low > top.low) progress.ready = { block, low };
+        else yield { stream, block };
+      }
+    }
+    enqueue(progress);
+  }
+}
+
+async function openNext(progress: StreamProgress, { prefetch, window }: Reader): Promise<void> {
+  const next = progress.spans[progress.next++]!;
+  addPending(progress, next, await prefetch.take(next.span), window);
+}
+
+/** The first pending block and all that overlap it, whether their spans are open yet or not. */
+async function takeGroup(progress: StreamProgress, reader: Reader): Promise<OrderedHandle[]> {
+  const group = [progress.pending.shift()!];
+  const spans = new Set<Span>([group[0]!.span]);
+  const { high } = group[0]!;
+  while (progress.next < progress.spans.length && progress.spans[progress.next]!.low <= high)
+    await openNext(progress, reader);
+  while (mustMerge(high, spans, progress.pending)) {
+    const next = progress.pending.shift()!;
+    group.push(next);
+    spans.add(next.span);
+  }
+  return group;
+}
+
+/** Reads only to the end of the first block: replicas' blocks can overlap along the whole stream. */
+async function readGroup(
+  progress: StreamProgress,
+  group: readonly OrderedHandle[],
+  { window, stats }: Reader,
+): Promise<Block | undefined> {
+  const blocks: Block[] = [];
+  const ages: number[] = [];
+  for (const member of group.toSorted(byAge)) {
+    const block = await readOrWarn(member.handle, stats);
+    const taken = block && takeUpTo(progress, { block, of: member }, group[0]!.high, window);
+    if (taken === undefined || taken.rows === 0) continue;
+    blocks.push(taken);
+    ages.push(member.age);
+  }
+  if (blocks.length <= 1) return blocks[0];
+  const { block, duplicates } = mergeReplicas(blocks, ages);
+  stats.duplicates += duplicates;
+  return block;
+}

@@ -1,0 +1,149 @@
+/** Replicas that have cut their chunks in other places, in one bucket: each entry counts once, and little text is read. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { rounds } from "../../../../fixtures/rounds.ts";
+import { Flusher } from "../../../ingest/ingester/flush.ts";
+import { Ingester } from "../../../ingest/ingester/ingester.ts";
+import { DEFAULT_INGESTER } from "../../../ingest/ingester/settings.ts";
+import { portableSearch as search } from "../../../lib/bytes/search.ts";
+import { portableCodecs as codecs } from "../../../lib/compress/codecs.ts";
+import { labelsOf, printLabels } from "../../../lib/labels/labels.ts";
+import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
+import { SINGLE_TENANT } from "../../../model/tenant.ts";
+import { SILENT } from "../../../ports/journal.ts";
+import { UNMETERED } from "../../../ports/meter.ts";
+import {
+  ask,
+  EPOCH,
+  elsewhere,
+  isSameMatrix,
+  MEMORY,
+  querierOf,
+  SECOND,
+} from "../../../server/routes/testing/kept-lines.ts";
+import { SimClock } from "../../../sim/clock.ts";
+import { Random } from "../../../sim/random.ts";
+import { SIM_SCHEMA } from "../../../sim/schema.ts";
+import { MemoryObjectStore } from "../../../sim/store.ts";
+import { Bucket } from "../../../storage/store/bucket.ts";
+import { startInlineBuild } from "../../../storage/store/segments/build.ts";
+import { Querier } from "../service.ts";
+import { blockOf, type TestEntry } from "./memory-scanner.ts";
+
+const labels = labelsOf({ app: "x" });
+const COUNT = 'sum(count_over_time({app="x"}[1m]))';
+const SCAN = 'sum(count_over_time({app="x"} | pattern "n=<n> <_>" | n != "" [1m]))';
+
+function entriesOf(random: Random, count: number): TestEntry[] {
+  const gapsNs = [0, 1, 700_000, 1_000_000, random.int(1, 60) * 1e6];
+  let time = EPOCH + 1n;
+  return Array.from({ length: count }, (_, index) => ({
+    labels,
+    // Many lie on the edge of a millisecond, or just behind it.
+    time: (time += BigInt(random.pick([...gapsNs, 1e6 - Number(time % 1_000_000n) + (index % 2)]))),
+    line: `n=${index} level=${random.pick(["info", "warn", "error"])}`,
+    metadata: index % 3 === 0 ? labelsOf({ side: `${index % 2}`, zone: "a" }) : [],
+  }));
+}
+
+/** Each replica takes its entries in the order given, and has chunks of so many. */
+async function stored(replicas: readonly { entries: TestEntry[]; chunkRows: number }[]) {
+  const clock = new SimClock(EPOCH + 120n * SECOND);
+  const limits = {
+    of: () => ({ ...DEFAULT_LIMITS, allowStructuredMetadata: true, splitQueriesByIntervalMs: 0 }),
+  };
+  const parts = { schema: SIM_SCHEMA, limits, codecs, clock, journal: SILENT };
+  const bucket = new Bucket({
+    ...{ ...parts, objects: new MemoryObjectStore(), form: "plain", indexPrefix: "index/" },
+    ...{ uploader: "a", segments: { startBuild: () => startInlineBuild(codecs) } },
+  });
+  for (const { entries, chunkRows } of replicas) {
+    const settings = { ...DEFAULT_INGESTER, chunkBlockSize: 2000, chunkEncoding: "none" } as const;
+    const ingester = new Ingester({ ...parts, settings, meter: UNMETERED });
+    for (let first = 0; first < entries.length; first += chunkRows) {
+      const rows = blockOf(entries.slice(first, first + chunkRows));
+      await ingester.push(SINGLE_TENANT, [{ labels, labelText: printLabels(labels), rows }]);
+      await new Flusher(ingester, bucket).sweep({ force: true });
+      await clock.advance(1000);
+    }
+  }
+  const workers = elsewhere(clock);
+  return new Querier({ sources: [bucket.source], limits, clock, search, workers, taskBytes: 9000 });
+}
+
+async function counted(querier: Querier, query: string, time = EPOCH + 60n * SECOND) {
+  const request = { kind: "instant", query, time, limit: 1, direction: "forward" } as const;
+  const run = querier.prepare([SINGLE_TENANT], request);
+  const { result, stats } = await run.run(new AbortController().signal);
+  return { count: result.kind === "vector" && result.samples[0]?.value, ...stats.scan };
+}
+
+test("three replicas are counted without their text, and scanned once", async () => {
+  const entries = entriesOf(new Random(1), 3000);
+  const querier = await stored([700, 800, 1100].map((chunkRows) => ({ entries, chunkRows })));
+  const [count, scan] = [await counted(querier, COUNT), await counted(querier, SCAN)];
+  assert.deepEqual([count.count, scan.count], [3000, 3000]);
+  assert.ok(count.decompressedBytes < scan.decompressedBytes / 5, `${count.blocksRead} blocks`);
+  assert.ok(scan.decompressedLines < 4000, `${scan.decompressedLines} lines`);
+});
+
+test("a short time within chunks has no text read for their ends, which lie outside", async () => {
+  const entries = entriesOf(new Random(1), 3000);
+  const querier = await stored([2500, 2700].map((chunkRows) => ({ entries, chunkRows })));
+  const time = entries[1500]!.time - (entries[1500]!.time % 1_000_000n);
+  const within = entries.filter((entry) => entry.time > time - SECOND && entry.time <= time);
+  const found = await counted(querier, 'sum(count_over_time({app="x"}[1s]))', time);
+  assert.deepEqual(
+    [found.count, found.indexedLines, found.chunksDownloaded],
+    [within.length, within.length, 0],
+  );
+});
+
+test("entries that differ in a nanosecond, a byte or a pair of metadata are not taken for copies", async () => {
+  const entries = entriesOf(new Random(2), 900);
+  const changes: ((entry: TestEntry) => Partial<TestEntry>)[] = [
+    ({ time }) => ({ time: time + 1n }),
+    ({ line }) => ({ line: `${line.slice(0, -1)}!` }),
+    ({ line }) => ({ line: `${line}\0` }),
+    () => ({ metadata: labelsOf({ side: "a", zone: "0" }) }),
+    () => ({ metadata: [] }),
+  ];
+  for (const change of changes) {
+    const others = entries.with(450, { ...entries[450]!, ...change(entries[450]!) });
+    const querier = await stored([
+      { entries, chunkRows: 500 },
+      { entries: others, chunkRows: 400 },
+    ]);
+    assert.equal((await counted(querier, COUNT)).count, 901, String(change));
+  }
+});
+
+test("whatever replicas lack, repeat or have in another order, answers are those of one copy of all", async () => {
+  for (let seed = 1; seed <= rounds(24); seed++) {
+    const random = new Random(seed);
+    const all = entriesOf(random, 1200);
+    const lacking = all.map(() =>
+      random.int(0, random.pick([4, 300, 5000]) * (1 + (seed % 3) * 99)),
+    );
+    const replicas = Array.from({ length: random.int(2, 5) }, (_, replica) => {
+      const own = all.filter((_, index) => lacking[index] !== replica);
+      const late = own.splice(random.int(0, own.length), seed % 2 === 0 ? random.int(0, 40) : 0);
+      const again = own.slice(random.int(0, own.length)).slice(0, seed % 5 === 0 ? 30 : 0);
+      own.splice(random.int(0, own.length), 0, ...late, ...again);
+      return { entries: own, chunkRows: random.pick([90, 300, 310, 700, 1200]) };
+    });
+    const start = EPOCH + BigInt(random.pick([0, random.int(0, 2e9)]));
+    const times = { start, end: start + BigInt(random.pick([5, 61])) * SECOND };
+    const [whole, copies] = [await querierOf(all, MEMORY), await stored(replicas)];
+    for (const query of [
+      'sum by (side) (bytes_over_time({app="x"}[2s]))',
+      'sum by (level) (sum_over_time({app="x"} | logfmt | unwrap n [7s]))',
+      'sum(count_over_time({app="x"} |~ "7 level=(info|warn)" [5s]))',
+      SCAN,
+    ])
+      assert.ok(
+        isSameMatrix(await ask(copies, query, times), await ask(whole, query, times)),
+        `${seed}: ${query}`,
+      );
+  }
+});

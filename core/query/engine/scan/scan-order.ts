@@ -1,0 +1,254 @@
+/**
+ * Scan order. `low` is where a scan enters a span or block and `high` where it leaves it: timestamps
+ * for a forward scan and negated timestamps for a backward one, so one algorithm serves both.
+ */
+
+import { firstRowAt, lanesOf } from "../../../lib/bytes/lanes.ts";
+import { sameLabels } from "../../../lib/labels/labels.ts";
+import type { Block, StreamId } from "../../../model/block.ts";
+import type { ChunkRef } from "../../../model/chunk-ref.ts";
+import { msCeilOf, msOf, nsOf } from "../../../model/time.ts";
+import type { IndexedChunk } from "../../../ports/chunk-index.ts";
+import type { BlockHandle, Span, StreamSpans } from "../../../ports/log-source.ts";
+import { sliceRows, trimBlockText } from "../../../storage/chunk/replicas.ts";
+import { handleOf } from "../../../storage/store/open-span.ts";
+
+export interface ScanBounds {
+  readonly low: bigint;
+  readonly high: bigint;
+}
+
+export interface OrderedSpan extends ScanBounds {
+  readonly span: Span;
+  /** Rank by age, oldest first. Entries with equal timestamps keep their arrival order. */
+  readonly age: number;
+  /** Its entry in the index, once that has been looked up. */
+  readonly chunk?: IndexedChunk | undefined;
+}
+
+export interface OrderedHandle extends ScanBounds {
+  readonly handle: BlockHandle;
+  readonly span: Span;
+  /** Whether two blocks of its span may hold duplicates. */
+  readonly isMixed: boolean;
+  readonly age: number;
+  /** Index among the blocks of the span. */
+  readonly index: number;
+}
+
+/** The scan state of a stream: unopened spans and pending blocks, both sorted by `low`. */
+export interface StreamProgress {
+  readonly stream: StreamId;
+  readonly spans: OrderedSpan[];
+  /** Index of the first span that is not open yet. */
+  next: number;
+  readonly pending: OrderedHandle[];
+  /** A decoded block that is deferred, because its first rows are damaged, deleted or filtered. */
+  ready?: { readonly block: Block; readonly low: bigint } | undefined;
+}
+
+export interface ScanWindow {
+  readonly from: bigint;
+  readonly through: bigint;
+  readonly direction: "forward" | "backward";
+}
+
+/** A span on its way through the index. */
+export interface ScanTarget {
+  readonly stream: StreamId;
+  chunk: IndexedChunk | undefined;
+  /** Replaced by what the text scan still has to read; undefined for nothing. */
+  span: Span | undefined;
+  /** For aggregation: the rows that count, and other spans that may hold the same entries. */
+  readonly extent?: OrderedSpan | undefined;
+  overlaps?: OrderedSpan[] | "many" | undefined;
+}
+
+/** A span as a source returned it. */
+export interface SourceSpan extends ScanTarget {
+  readonly age: number;
+}
+
+/**
+ * The spans of all sources, oldest data first: the last source is the last place that data moves
+ * to. A chunk stays in memory for a while after it is stored; it is read there, and once.
+ */
+export function listSpans(sources: readonly (readonly StreamSpans[])[]): SourceSpan[] {
+  const all: SourceSpan[] = [];
+  const inMemory = new Set<string>();
+  for (const found of sources.toReversed()) {
+    for (const { stream, spans } of found) {
+      for (const span of spans) {
+        all.push({ stream, span, age: all.length, chunk: undefined });
+        if (span.storedAs !== undefined) inMemory.add(chunkName(stream, span.storedAs));
+      }
+    }
+  }
+  if (inMemory.size === 0) return all;
+  return all.filter(
+    ({ stream, span }) => !span!.stored || !inMemory.has(chunkName(stream, span!.stored.ref)),
+  );
+}
+
+/** The checksum covers the tenant and the labels. */
+function chunkName({ fingerprint }: StreamId, { fromMs, throughMs, checksum }: ChunkRef): string {
+  return `${fingerprint} ${fromMs} ${throughMs} ${checksum}`;
+}
+
+/** Groups spans by stream. A stream may come from several sources, or twice from one; labels decide. */
+export class StreamTable {
+  readonly streams: StreamProgress[] = [];
+  readonly #byIdentity = new Map<StreamId, StreamProgress>();
+  readonly #byFingerprint = new Map<bigint, StreamProgress[]>();
+
+  get(stream: StreamId): StreamProgress {
+    let progress = this.#byIdentity.get(stream);
+    if (progress !== undefined) return progress;
+    const candidates = this.#byFingerprint.get(stream.fingerprint) ?? [];
+    progress = candidates.find((other) => sameLabels(other.stream.labels, stream.labels));
+    if (progress === undefined) {
+      progress = { stream, spans: [], next: 0, pending: [], ready: undefined };
+      candidates.push(progress);
+      this.#byFingerprint.set(stream.fingerprint, candidates);
+      this.streams.push(progress);
+    }
+    this.#byIdentity.set(stream, progress);
+    return progress;
+  }
+}
+
+/** Undefined for a span that was pruned or lies outside the window. */
+export function orderSpan({ span, age }: SourceSpan, window: ScanWindow): OrderedSpan | undefined {
+  return span && isInside(span, window) ? { span, age, ...scanBounds(span, window) } : undefined;
+}
+
+/** Whether each ends before the next begins. */
+export function areDisjoint(spans: readonly ScanBounds[]): boolean {
+  for (let at = 1; at < spans.length; at++) if (spans[at - 1]!.high >= spans[at]!.low) return false;
+  return true;
+}
+
+/** The stream's next scan position; undefined at its end. */
+export function nextPosition({ spans, next, pending, ready }: StreamProgress): bigint | undefined {
+  // The rest of the stream starts no earlier than this block ends.
+  if (ready !== undefined) return ready.low;
+  const opened = pending[0]?.low;
+  const unopened = spans[next]?.low;
+  if (opened === undefined || unopened === undefined) return opened ?? unopened;
+  return opened < unopened ? opened : unopened;
+}
+
+/** The scan position at which a non-empty block starts. */
+export function blockPosition({ times, rows }: Block, { direction }: ScanWindow): bigint {
+  return direction === "forward" ? times[0]! : -times[rows - 1]!;
+}
+
+/** Bytes of the spans that cover the start of the scan: any of them may hold its first row. */
+export function bytesAtStart(spans: readonly OrderedSpan[], window: ScanWindow): number {
+  const start = scanBounds({ minTime: window.from, maxTime: window.through - 1n }, window).low;
+  return spans.reduce((sum, { low, span }) => sum + (low <= start ? span.bytes : 0), 0);
+}
+
+/** Adds the blocks of an opened span to what is pending. */
+export function addPending(
+  progress: StreamProgress,
+  { span, age }: OrderedSpan,
+  handles: readonly BlockHandle[],
+  window: ScanWindow,
+): void {
+  // Blocks with equal bounds must follow the scan direction to keep their rows in order.
+  const indexed = handles.map((handle, index) => ({ handle, index }));
+  if (window.direction === "backward") indexed.reverse();
+  const isMixed = areMixed(handles, span);
+  for (const { handle, index } of indexed) {
+    if (handle.rows === 0 || !isInside(handle, window)) continue;
+    progress.pending.push({ handle, span, isMixed, age, index, ...scanBounds(handle, window) });
+  }
+  progress.pending.sort(byLow);
+}
+
+/** The rows of a block up to `high`. The rest is requeued, already decoded. */
+export function takeUpTo(
+  { pending }: StreamProgress,
+  { block, of }: { block: Block; of: OrderedHandle },
+  high: bigint,
+  window: ScanWindow,
+): Block {
+  if (of.high <= high) return block;
+  const isForward = window.direction === "forward";
+  const cut = firstRowAt(lanesOf(block.times), block.rows, isForward ? high + 1n : -high);
+  const [early, late] = [sliceRows(block, 0, cut), sliceRows(block, cut, block.rows)];
+  const [taken, rest] = isForward ? [early, late] : [late, early];
+  if (rest.rows === 0) return block;
+  const handle = handleOf(rest);
+  if (isInside(handle, window)) {
+    const left = { ...of, handle, ...scanBounds(handle, window) };
+    const place = pending.findIndex((other) => byLow(left, other) <= 0);
+    pending.splice(place < 0 ? pending.length : place, 0, left);
+  }
+  return trimBlockText(taken);
+}
+
+function isInside({ minTime, maxTime }: Span | BlockHandle, window: ScanWindow): boolean {
+  return maxTime >= window.from && minTime < window.through;
+}
+
+/**
+ * Whether a group that ends at `high` must be merged with what comes next: a block that overlaps it, or that touches it and may
+ * hold the same entry. `pending` is in the order of `low`.
+ */
+export function mustMerge(
+  high: bigint,
+  spans: ReadonlySet<Span>,
+  pending: readonly OrderedHandle[],
+): boolean {
+  for (const next of pending) {
+    if (next.low !== high) return next.low < high;
+    // Keep looking past adjacent blocks of one span: another span may touch them all.
+    if (next.isMixed || spans.size > 1 || !spans.has(next.span)) return true;
+  }
+  return false;
+}
+
+/** Whether any block overlaps its predecessor. In a span that is still filling, touching counts. */
+function areMixed(handles: readonly BlockHandle[], { isFilling = false }: Span): boolean {
+  return handles.some(({ minTime }, index) => {
+    const before = handles[index - 1];
+    return before !== undefined && minTime < before.maxTime + (isFilling ? 1n : 0n);
+  });
+}
+
+/** The span clipped to the bounds; empty if it lies outside them. */
+export function clipSpan(span: OrderedSpan, bounds: ScanBounds): OrderedSpan[] {
+  if (bounds.low <= span.low && bounds.high >= span.high) return [span];
+  const low = bounds.low > span.low ? bounds.low : span.low;
+  const high = bounds.high < span.high ? bounds.high : span.high;
+  return low <= high ? [{ ...span, low, high }] : [];
+}
+
+/** Widens forward bounds to the index's resolution. Finer ones would force a block to be decoded. */
+export function inWholeMs({ low, high }: ScanBounds): ScanBounds {
+  return { low: nsOf(msOf(low - 1n)) + 1n, high: nsOf(msCeilOf(high)) };
+}
+
+export function byLow(a: ScanBounds, b: ScanBounds): number {
+  return compare(a.low, b.low) || compare(a.high, b.high);
+}
+
+/** Arrival order, as far as it is known. */
+export function byAge(a: OrderedHandle, b: OrderedHandle): number {
+  return a.age - b.age || a.index - b.index;
+}
+
+function compare(a: bigint, b: bigint): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}
+
+export function scanBounds(
+  { minTime, maxTime }: { minTime: bigint; maxTime: bigint },
+  { direction }: ScanWindow,
+): ScanBounds {
+  return direction === "forward"
+    ? { low: minTime, high: maxTime }
+    : { low: -maxTime, high: -minTime };
+}

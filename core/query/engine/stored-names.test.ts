@@ -1,0 +1,84 @@
+/** Older versions of Loki stored metadata names as they were sent. Queries see them as a push would store them today. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { portableSearch } from "../../lib/bytes/search.ts";
+import { labelsOf } from "../../lib/labels/labels.ts";
+import { blockOf } from "../../logql/stages/testing/blocks.ts";
+import { ask, EPOCH, MEMORY, querierOf, SECOND } from "../../server/routes/testing/kept-lines.ts";
+import { CompiledQuery } from "../../storage/deletes/compiled.ts";
+
+const NAMES = {
+  stored: ["http.method", "x-request-id", "2xx.bytes", "k8s.pod", "서울", "a__b"],
+  normalized: ["http_method", "x_request_id", "key_2xx_bytes", "k8s_pod", "U_c11c_c6b8", "a_b"],
+};
+
+/** The first row has `otherNames` names of its own. */
+function entriesOf(namesOf: (row: number) => readonly string[], otherNames = 0) {
+  return Array.from({ length: 300 }, (_, row) => {
+    const values = [
+      row % 3 ? "GET" : "PUT",
+      `r${row}`,
+      `${row % 7}`,
+      "inner",
+      "yes",
+      "http.method",
+    ];
+    const pairs =
+      row === 0
+        ? Array.from({ length: otherNames }, (_, at) => [`other${at}`, "x"])
+        : namesOf(row).map((name, at) => [name, values[at]!]);
+    return {
+      labels: labelsOf({ app: "x", k8s_pod: "outer" }),
+      time: EPOCH + SECOND + BigInt(row) * 1_000_000n,
+      line: `n=${row}`,
+      metadata: labelsOf(Object.fromEntries(pairs)),
+    };
+  });
+}
+
+const QUERIES = [
+  '{app="x"}',
+  '{app="x"} | http_method="GET"',
+  '{app="x"} | x_request_id="r41"',
+  '{app="x"} | x_request_id="r42"',
+  '{app="x"} | logfmt | x_request_id=~"r4.*"',
+  '{app="x"} | k8s_pod_extracted="inner" | U_c11c_c6b8="yes" | a_b="http.method"',
+  'sum by (http_method) (count_over_time({app="x"} [1h]))',
+  'sum by (k8s_pod_extracted) (count_over_time({app="x"} [1h]))',
+  'sum by (key_2xx_bytes) (count_over_time({app="x"} [1h]))',
+  'sum without (x_request_id) (count_over_time({app="x"} [1h]))',
+  'sum(count_over_time({app="x"} | http_method!="GET" [1h]))',
+  'sum(sum_over_time({app="x"} | unwrap key_2xx_bytes [1h]))',
+];
+
+const INDEXED = { ...MEMORY, blockSize: 4096, flushed: 10, skips: true };
+const stored = () => NAMES.stored;
+const normalized = () => NAMES.normalized;
+const mixed = (row: number) => (row % 2 ? NAMES.stored : NAMES.normalized);
+
+for (const [title, layout, namesOf, otherNames] of [
+  ["in memory", MEMORY, stored, 0],
+  ["in a segment", INDEXED, stored, 0],
+  ["in a segment with both spellings", INDEXED, mixed, 0],
+  ["in a segment with more names than columns", INDEXED, mixed, 600],
+  ["in a segment with columns for one spelling only", INDEXED, mixed, 506],
+] as const) {
+  test(`stored metadata names are normalized ${title}`, async () => {
+    const querier = await querierOf(entriesOf(namesOf, otherNames), layout);
+    const reference = await querierOf(entriesOf(normalized, otherNames), MEMORY);
+    for (const query of QUERIES) {
+      const expected = await ask(reference, query);
+      assert.ok(Object.values(expected).some((it) => Array.isArray(it) && it.length > 0));
+      assert.deepEqual(await ask(querier, query), expected, query);
+    }
+  });
+}
+
+test("a delete request finds stored metadata by its normalized name", () => {
+  const block = blockOf(entriesOf(stored));
+  const rows: number[] = [];
+  new CompiledQuery('{app="x"} | x_request_id="r41"', portableSearch)
+    .forStream([])!
+    .run(block, { first: 0, end: block.rows }, (row) => rows.push(row));
+  assert.deepEqual(rows, [41]);
+});

@@ -1,0 +1,241 @@
+/**
+ * Metric queries as their definitions read: each step for
+ * itself, each line anew, over the stages of the reference. Slow, and written without a look at the engine.
+ */
+import { printLabels } from "../../../lib/labels/labels.ts";
+import { QUANTITIES } from "../../../logql/stages/quantity.ts";
+import { evaluate as rowOf, type Wanted } from "../../../logql/stages/testing/reference.ts";
+import { passesFilter } from "../../../logql/stages/testing/reference-filters.ts";
+import type {
+  BinaryExpr,
+  Expr,
+  Grouping,
+  RangeAggregation,
+  VectorMatching,
+} from "../../../logql/syntax/ast.ts";
+import type { LabelFilter, Stage } from "../../../logql/syntax/ast-stages.ts";
+import type { Entry } from "../../../model/block.ts";
+import type { Labels } from "../../../model/labels.ts";
+import { naiveWindows } from "./naive.ts";
+
+export interface ReferenceStream {
+  readonly labels: Labels;
+  readonly fingerprint: bigint;
+  readonly entries: readonly Entry[];
+}
+
+export interface Sample {
+  readonly labels: Labels;
+  readonly value: number;
+}
+
+/** The query has no answer: a line failed that counts, or two vectors do not fit. */
+export class NoAnswer extends Error {}
+
+/** The vector at one moment. Throws NoAnswer. */
+export function vectorAt(expr: Expr, time: bigint, streams: readonly ReferenceStream[]): Sample[] {
+  switch (expr.kind) {
+    case "range":
+      return rangeAt(expr, time, streams);
+    case "vector-aggregation": {
+      const grouping = expr.grouping ?? { without: false, names: [] };
+      const { inner } = expr;
+      // A sum hands its labels down to what counts lines.
+      const isPushed = expr.op === "sum" && inner.kind === "range" && inner.grouping === undefined;
+      const below = isPushed && SUMMED.has(inner.op) ? { ...inner, grouping } : inner;
+      return aggregated(expr.op, grouping, vectorAt(below, time, streams));
+    }
+    case "binary":
+      return combined(expr, time, streams);
+    default:
+      throw new Error(`no reference for ${expr.kind}`);
+  }
+}
+
+const SUMMED = new Set([
+  "rate",
+  "count_over_time",
+  "bytes_rate",
+  "bytes_over_time",
+  "sum_over_time",
+]);
+
+function rangeAt(
+  expr: RangeAggregation,
+  time: bigint,
+  streams: readonly ReferenceStream[],
+): Sample[] {
+  const { op, range, grouping, parameter } = expr;
+  const { unwrap, log, offset } = range;
+  const isBytes = op.startsWith("bytes_");
+  const stages = isBytes ? log.stages : withoutIdleLines(log.stages);
+  const wanted = wantedBy(stages, expr);
+  const end = time - offset;
+  const groups = new Map<string, { labels: Labels; samples: NaiveRow[] }>();
+  for (const stream of streams) {
+    for (const entry of stream.entries) {
+      if (entry.time <= end - range.range || entry.time > end) continue;
+      const row = rowOf({ ...log, stages }, stream.labels, entry, wanted);
+      const value = row && sampleValue(row, unwrap, isBytes);
+      if (row === undefined || value === undefined) continue;
+      if (row.error !== "" && row.get("__preserve_error__") !== "true") throw new NoAnswer();
+      const labels =
+        row.error !== "" ? row.labels() : sampleLabels(row.labels(), grouping, unwrap?.name);
+      const key = printLabels(labels);
+      const group = groups.get(key) ?? { labels, samples: [] };
+      groups.set(key, group);
+      group.samples.push({ time: entry.time, hash: stream.fingerprint, value });
+    }
+  }
+  const leaf = {
+    op,
+    range: range.range,
+    offset,
+    ...(parameter === undefined ? {} : { parameter }),
+  };
+  return [...groups.values()].map(({ labels, samples }) => {
+    const [value] = naiveWindows(samples, leaf, { first: time, step: 1n, count: 1 });
+    return { labels, value: value! };
+  });
+}
+
+type NaiveRow = Parameters<typeof naiveWindows>[0][number];
+type Row = NonNullable<ReturnType<typeof rowOf>>;
+
+function sampleValue(
+  row: Row,
+  unwrap: RangeAggregation["range"]["unwrap"],
+  isBytes: boolean,
+): number | undefined {
+  if (unwrap === undefined) return isBytes ? new TextEncoder().encode(row.line).length : 1;
+  const text = row.get(unwrap.name);
+  if (text === undefined || text === "") return undefined;
+  const kind = unwrap.conversion === "bytes" ? "bytes" : unwrap.conversion ? "duration" : "number";
+  const value = QUANTITIES[kind].read(text);
+  if (value === undefined)
+    [row.error, row.details] = ["SampleExtractionErr", QUANTITIES[kind].error(text)];
+  return unwrap.filters.every((filter) => passesFilter(row, filter)) ? (value ?? 0) : undefined;
+}
+
+/** Of a row without an error: what the grouping leaves. */
+function sampleLabels(
+  labels: Labels,
+  grouping: Grouping | undefined,
+  unwrapped: string | undefined,
+): Labels {
+  if (grouping?.without === false) return labels.filter(([name]) => grouping.names.includes(name));
+  if (grouping === undefined && unwrapped === undefined) return labels;
+  const dropped = [...(grouping?.names ?? []), unwrapped, "__error_details__"];
+  return labels.filter(([name]) => !dropped.includes(name));
+}
+
+const READERS = new Set(["line-filter", "json", "logfmt", "regexp", "pattern", "unpack"]);
+
+function withoutIdleLines(stages: readonly Stage[]): Stage[] {
+  return stages.filter(
+    ({ kind }, index) =>
+      kind !== "line-format" || stages.slice(index).some((stage) => READERS.has(stage.kind)),
+  );
+}
+
+/** The names that a query with `by` asks for; undefined for all. */
+function wantedBy(stages: readonly Stage[], { grouping, range }: RangeAggregation): Wanted {
+  if (grouping === undefined || grouping.without) return undefined;
+  const names = [...grouping.names, ...(range.unwrap ? [range.unwrap.name] : [])];
+  for (const filter of range.unwrap?.filters ?? []) names.push(...namesIn(filter));
+  for (const stage of stages) {
+    if (stage.kind === "label-filter") names.push(...namesIn(stage.filter));
+    if (stage.kind === "line-format") names.push(...fieldsIn(stage.template));
+    if (stage.kind !== "label-format") continue;
+    for (const one of stage.formats) {
+      names.push(...(one.kind === "rename" ? [one.source] : fieldsIn(one.template)));
+    }
+  }
+  return new Set(names.flatMap((name) => [name, name.replace(/_extracted$/, "")]));
+}
+
+function namesIn(filter: LabelFilter): string[] {
+  if ("left" in filter) return [...namesIn(filter.left), ...namesIn(filter.right)];
+  return [filter.kind === "string" ? filter.matcher.name : filter.name];
+}
+
+/** Good for the templates of random queries. */
+function fieldsIn(template: string): string[] {
+  return [...template.matchAll(/\.([a-z_]\w*)/g)].map(([, name]) => name!);
+}
+
+const filled = (labels: Labels): Labels => labels.filter(([, value]) => value !== "");
+
+function aggregated(op: string, grouping: Grouping, samples: readonly Sample[]): Sample[] {
+  const groups = new Map<string, { labels: Labels; values: number[] }>();
+  for (const { labels: all, value } of samples) {
+    const labels = all.filter(([name]) => grouping.names.includes(name) !== grouping.without);
+    const group = groups.get(printLabels(labels)) ?? { labels, values: [] };
+    groups.set(printLabels(labels), group);
+    group.values.push(value);
+  }
+  return [...groups.values()].map(({ labels, values }) => ({
+    labels: grouping.without ? filled(labels) : labels,
+    value: foldOf(op, values),
+  }));
+}
+
+function foldOf(op: string, values: readonly number[]): number {
+  // The first value is taken as it is, and with it the sign of a zero.
+  const sum = values.reduce((a, b) => a + b);
+  switch (op) {
+    case "sum":
+      return sum;
+    case "count":
+      return values.length;
+    case "avg":
+      return values.reduce((mean, value, index) => mean + (value - mean) / (index + 1));
+    case "min":
+      return values.reduce((a, b) => (b < a || Number.isNaN(a) ? b : a));
+    case "max":
+      return values.reduce((a, b) => (b > a || Number.isNaN(a) ? b : a));
+    default:
+      throw new Error(`no reference for ${op}`);
+  }
+}
+
+function combined(expr: BinaryExpr, time: bigint, streams: readonly ReferenceStream[]): Sample[] {
+  const { op, left, right } = expr;
+  const { on, names }: Pick<VectorMatching, "on" | "names"> = expr.matching ?? {
+    on: false,
+    names: [],
+  };
+  if (right.kind === "literal") {
+    const { value: number } = right;
+    return vectorAt(left, time, streams).flatMap(({ labels, value }) => {
+      if (op === ">") return value > number ? [{ labels, value }] : [];
+      return [{ labels, value: op === "*" ? value * number : value + number }];
+    });
+  }
+  const [ours, theirs] = [left, right].map((leg) => vectorAt(leg, time, streams)) as [
+    Sample[],
+    Sample[],
+  ];
+  const common = ({ labels }: Sample) =>
+    filled(labels).filter(([name]) => names.includes(name) === on);
+  const key = (sample: Sample) => printLabels(common(sample));
+  const has = (side: readonly Sample[], sample: Sample) =>
+    side.some((other) => key(other) === key(sample));
+  if (op === "and") return ours.filter((sample) => has(theirs, sample));
+  if (op === "unless") return ours.filter((sample) => !has(theirs, sample));
+  if (op === "or") return [...ours, ...theirs.filter((sample) => !has(ours, sample))];
+  if (new Set(theirs.map(key)).size < theirs.length) throw new NoAnswer();
+  const matched = ours.filter((sample) => has(theirs, sample));
+  if (new Set(matched.map(key)).size < matched.length) throw new NoAnswer();
+  return matched.flatMap((sample) => {
+    const other = theirs.find((one) => key(one) === key(sample))!;
+    if (op === ">" && !(sample.value > other.value)) return [];
+    const value =
+      op === ">"
+        ? sample.value
+        : op === "*"
+          ? sample.value * other.value
+          : sample.value + other.value;
+    return [{ labels: common(sample), value }];
+  });
+}

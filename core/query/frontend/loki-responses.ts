@@ -1,0 +1,84 @@
+/** Converts responses of the HTTP API to the mergeable forms that Loki's frontends expect of a querier. */
+import { printLabels } from "../../lib/labels/labels.ts";
+import type { QueryResult } from "../../model/result.ts";
+import type { Fetch } from "./http-messages.ts";
+import { API, OURS } from "./querier-api.ts";
+import { readAnswer } from "./read-answer.ts";
+import { sketchOf } from "./sketch.ts";
+
+interface DetectedLabels {
+  readonly detectedLabels?: readonly { readonly label: string; readonly cardinality: number }[];
+}
+
+/** Our own frontends get the responses unchanged. */
+export function forFrontends(fetch: Fetch): Fetch {
+  return async (request) => {
+    if (request.headers.has(OURS)) return await fetch(request);
+    switch (new URL(request.url).pathname) {
+      case `${API}/index/volume`:
+      case `${API}/index/volume_range`:
+        return await volumes(fetch, request);
+      case `${API}/detected_labels`:
+        return await detectedLabels(fetch, request);
+      case `${API}/query`:
+        return await scalarInSeconds(await fetch(request));
+      case `${API}/patterns`: {
+        // Pattern detection may be off.
+        const answer = await fetch(request);
+        return answer.status === 404 ? json({ status: "success", data: [] }) : answer;
+      }
+      default:
+        return await fetch(request);
+    }
+  };
+}
+
+const SCALAR = /^(\{"status":"success","data":\{"resultType":"scalar","result":\[)(\d+)/;
+
+/** It is Loki's frontend that makes milliseconds of a scalar's time. */
+async function scalarInSeconds(answer: Response): Promise<Response> {
+  const text = (await answer.text()).replace(SCALAR, (_, start, ms) => `${start}${ms / 1000}`);
+  return new Response(text, { status: answer.status, headers: answer.headers });
+}
+
+/** The totals of the range: a frontend requests each step separately. */
+async function volumes(fetch: Fetch, request: Request): Promise<Response> {
+  const url = new URL(request.url);
+  url.pathname = `${API}/index/volume`;
+  url.searchParams.delete("step");
+  const answer = await fetch(new Request(url, request));
+  if (!answer.ok) return answer;
+  const found = namedVolumes(
+    readAnswer(await answer.json()).result,
+    url.searchParams.get("aggregateBy"),
+  );
+  return json({ volumes: found, limit: Number(url.searchParams.get("limit") ?? 100) });
+}
+
+/** A volume vector in the form that Loki's components exchange. */
+export function namedVolumes(result: QueryResult, aggregateBy: string | null) {
+  return (result.kind === "vector" ? result.samples : []).map(({ labels, value: volume }) => ({
+    name: aggregateBy === "labels" ? labels[0]![0] : printLabels(labels),
+    volume,
+  }));
+}
+
+/** Adds a sketch of the values, because cardinalities cannot be merged. */
+async function detectedLabels(fetch: Fetch, request: Request): Promise<Response> {
+  const answer = await fetch(request);
+  if (!answer.ok) return answer;
+  const { detectedLabels: found = [] } = (await answer.json()) as DetectedLabels;
+  const sketched = found.map(async ({ label, cardinality }) => {
+    const url = new URL(request.url);
+    url.pathname = `${API}/label/${encodeURIComponent(label)}/values`;
+    const values = await fetch(new Request(url, request));
+    const { data = [] } = values.ok ? ((await values.json()) as { data?: string[] }) : {};
+    return { label, cardinality, sketch: sketchOf(data) };
+  });
+  return json({ detectedLabels: await Promise.all(sketched) });
+}
+
+function json(value: unknown): Response {
+  const headers = { "Content-Type": "application/json; charset=UTF-8" };
+  return new Response(JSON.stringify(value), { headers });
+}

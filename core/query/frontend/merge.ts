@@ -1,0 +1,93 @@
+/** Feeds the responses for time splits and shards to the engine's merge. */
+import { compareText } from "../../lib/bytes/text.ts";
+import { fingerprint } from "../../lib/labels/fingerprint.ts";
+import { printLabels } from "../../lib/labels/labels.ts";
+import type { Labels } from "../../model/labels.ts";
+import { getOrInsert } from "../../model/maps.ts";
+import type { ResultEntry } from "../../model/result.ts";
+import {
+  type MatrixSeries,
+  type QueryResult,
+  type ResultStream,
+  streamLabels,
+} from "../../model/result.ts";
+import { addStats, newScanStats } from "../../model/stats.ts";
+import type { LineEntry, QueryAnswer, QueryStats } from "../../ports/query-service.ts";
+import type { SortedBatch } from "../engine/operators/merge.ts";
+import { mergeRuns } from "../engine/operators/merge.ts";
+import type { LogPlan } from "../engine/plan/plan.ts";
+
+/** The lines of log responses in query order, up to the limit. */
+export async function mergeLines(
+  answers: readonly QueryAnswer[],
+  { direction, limit }: Pick<LogPlan, "direction" | "limit">,
+): Promise<LineEntry[]> {
+  // The runs come in no order, so nothing may be emitted before all are added.
+  const watermark = direction === "forward" ? -(2n ** 63n) : 2n ** 63n;
+  const runs = answers
+    .flatMap(({ result }) => (result.kind === "streams" ? result.streams : []))
+    .map((stream) => {
+      const batches = [sortedBatch(stream)];
+      const start = stream.entries[0]!.time;
+      return { watermark, start, bytes: 0, next: async () => batches.pop() };
+    });
+  const merged = [];
+  for await (const lines of mergeRuns(runs, { direction, limit, size: () => 0 }))
+    merged.push(lines);
+  return merged.flat();
+}
+
+function sortedBatch({ labels, entries }: ResultStream): SortedBatch<LineEntry> {
+  let key: string | undefined;
+  let rank: bigint | undefined;
+  return {
+    count: entries.length,
+    time: (index) => entries[index]!.time,
+    rank: () => (rank ??= fingerprint(streamLabels(labels, entries[0]!))),
+    item: (index) => {
+      const { time, line, metadata = [], parsed = [] } = entries[index]!;
+      key ??= printLabels(labels);
+      return { time, line, labels: { key, labels, metadata, parsed } };
+    },
+  };
+}
+
+/** Concatenates series with equal labels. They must come in time order. */
+export function concatSeries(series: readonly MatrixSeries[]): MatrixSeries[] {
+  const merged = new Map<string, { labels: Labels; times: number[]; values: number[] }>();
+  for (const { labels, times, values } of series) {
+    const all = getOrInsert(merged, printLabels(labels), () => ({ labels, times: [], values: [] }));
+    for (const time of times) all.times.push(time);
+    for (const value of values) all.values.push(value);
+  }
+  return [...merged.keys()].sort(compareText).map((key) => merged.get(key)!);
+}
+
+export function resultEntries(result: QueryResult): ResultEntry[] {
+  return result.kind === "streams" ? result.streams.flatMap(({ entries }) => entries) : [];
+}
+
+/** Any metric result as a matrix. */
+export function resultSeries(result: QueryResult): readonly MatrixSeries[] {
+  if (result.kind === "streams") return [];
+  if (result.kind === "matrix") return result.series;
+  const samples = result.kind === "vector" ? result.samples : [{ ...result, labels: [] }];
+  return samples.map(({ labels, timeMs, value }) => ({ labels, times: [timeMs], values: [value] }));
+}
+
+/** A merged result with the statistics and warnings of the responses behind it. */
+export function mergedAnswer(
+  result: QueryResult,
+  answers: readonly QueryAnswer[] = [],
+  overrides: Partial<QueryStats> = {},
+): QueryAnswer {
+  const sum = { scan: newScanStats(), execMs: 0, queueMs: 0, subqueries: 0, splits: 0, shards: 0 };
+  for (const { stats } of answers) {
+    addStats(sum.scan, stats.scan);
+    sum.execMs = Math.max(sum.execMs, stats.execMs);
+    sum.queueMs += stats.queueMs;
+    sum.subqueries += stats.subqueries;
+    sum.shards += stats.shards;
+  }
+  return { result, stats: { ...sum, ...overrides }, warnings: sum.scan.warnings };
+}

@@ -1,0 +1,80 @@
+/** With caches a frontend says of the index what the querier says, and asks less. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  END,
+  given,
+  range,
+  resultOf,
+  START,
+  signal,
+  TENANTS,
+} from "../../../fixtures/http/frontend.ts";
+import { EmbeddedCache } from "../../lib/cache/embedded-cache.ts";
+import { printLabels } from "../../lib/labels/labels.ts";
+import { nsOf } from "../../model/time.ts";
+import type { QueryService } from "../../ports/query-service.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { Random } from "../../sim/random.ts";
+import type { TimeRange } from "./results-cache.ts";
+
+const OLD = { start: START, end: START + nsOf(1_200_000) };
+
+function cached(generationOf = () => "") {
+  const cache = new EmbeddedCache({ bytesMax: 1 << 24, ttlMs: 0, clock: new SimClock() });
+  const indexCaches = { labels: cache, series: cache, stats: cache, volume: cache };
+  return given(0, {
+    results: cache,
+    limits: { maxMetadataCacheFreshnessMs: 0, splitMetadataQueriesByIntervalMs: 300_000 },
+    parts: { indexCaches, generation: async () => generationOf() },
+  });
+}
+
+async function knows(service: QueryService, time: TimeRange) {
+  const matchers = [{ name: "cluster", op: "=", value: "myeks" }] as const;
+  const request = { matchers, ...time };
+  const volume = { ...request, limit: 3, targetLabels: ["app"], aggregateBy: "series" } as const;
+  return [
+    await service.labelValues(TENANTS, "pod", request, signal),
+    (await service.series(TENANTS, { groups: [matchers], ...time }, signal))
+      .map(printLabels)
+      .sort(),
+    await service.indexStats(TENANTS, request, signal),
+    (await service.volume(TENANTS, volume, signal)).result,
+    await resultOf(service, range('sum by (app) (rate({cluster="myeks"}[2m]))', time)),
+  ];
+}
+
+test("cached = uncached, for windows by chance", async () => {
+  const { frontend, querier } = cached();
+  const random = new Random(1);
+  for (let round = 0; round < 15; round++) {
+    const start = START + nsOf(random.int(-2, 12) * 150_000);
+    const time = { start, end: start + nsOf(random.int(1, 8) * 150_000) };
+    assert.deepEqual(await knows(frontend, time), await knows(querier, time), `round ${round}`);
+  }
+});
+
+test("old times are asked for once, the newest each time", async () => {
+  const { frontend, asked } = cached();
+  for (const [time, again] of [
+    [OLD, 0],
+    [{ start: START, end: END }, 5],
+  ] as const) {
+    const first = await knows(frontend, time);
+    asked.length = 0;
+    assert.deepEqual(await knows(frontend, time), first);
+    assert.equal(asked.length, again);
+  }
+});
+
+test("a delete makes answers void, and nothing is kept of a querier that has not heard of it", async () => {
+  let generation = "";
+  const { frontend, asked } = cached(() => generation);
+  await knows(frontend, OLD);
+  const once = asked.length;
+  generation = "7";
+  await knows(frontend, OLD);
+  await knows(frontend, OLD);
+  assert.equal(asked.length, 3 * once);
+});

@@ -1,0 +1,152 @@
+/**
+ * Labels, series, statistics and volumes through a frontend. Old labels and series are requested day by
+ * day, so that a moving window mostly hits the cache. Sizes do not add up over days and are cached whole.
+ */
+
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { printMatchers } from "../../lib/labels/matcher.ts";
+import { parseSelector } from "../../logql/syntax/parse.ts";
+import type { LimitsOf } from "../../model/limits.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import { nsOf } from "../../model/time.ts";
+import type { Cache } from "../../ports/cache.ts";
+import type { QueryService, SelectorRequest, Warn } from "../../ports/query-service.ts";
+import { sortByBytes } from "../../storage/tsdb/strings.ts";
+import { allowedRange } from "../engine/limits/admission.ts";
+import { volumeAnswer } from "../engine/metadata/volume.ts";
+import { scopeOf } from "../engine/scope.ts";
+import { Generation } from "./generation.ts";
+import { mergedAnswer } from "./merge.ts";
+import {
+  API,
+  type Params,
+  type QuerierApi,
+  queryString,
+  type RequestContext,
+  seconds,
+} from "./querier-api.ts";
+import { type JsonAnswer, readAnswer } from "./read-answer.ts";
+import type { CacheOptions, TimeRange } from "./results-cache.ts";
+import { splitRange } from "./time-splits.ts";
+
+type Kind = "labels" | "series" | "stats" | "volume";
+
+export interface MetadataOptions extends CacheOptions {
+  readonly api: QuerierApi;
+  readonly limits: LimitsOf;
+  readonly indexCaches?: Readonly<Partial<Record<Kind, Cache | undefined>>>;
+}
+
+type Endpoint = readonly [kind: Kind, path: string, params: Params];
+type Range = TimeRange & { readonly warn?: Warn | undefined };
+
+/** The volume response of Loki's queriers. */
+interface NamedVolumes {
+  readonly volumes: readonly { readonly name: string; readonly volume: number }[] | null;
+}
+
+/** A longer range is one request: more would fill the tenant's queue. */
+const SPLITS_MAX = 32n;
+/** Loki's frontends use another format, possibly in the same memcached. */
+const PREFIX = "lokits-answer:1:";
+
+export function metadataService(
+  options: MetadataOptions,
+): Pick<QueryService, "labelNames" | "labelValues" | "series" | "indexStats" | "volume"> {
+  const { api, clock } = options;
+  const tenantScope = (tenants: readonly Tenant[]) => scopeOf(tenants, { ...options, sources: [] });
+  return {
+    labelNames: (tenants, request, signal) => labels("labels", request, { tenants, signal }),
+
+    labelValues: (tenants, name, request, signal) =>
+      labels(`label/${encodeURIComponent(name)}/values`, request, { tenants, signal }),
+
+    async series(tenants, request, signal) {
+      const params = { "match[]": request.groups.map(printMatchers), shards: request.shards };
+      const endpoint = ["series", "series", params] as const;
+      const found = await list<Record<string, string>>(endpoint, request, { tenants, signal });
+      return [...new Map(found.map(labelsOf).map((set) => [printLabels(set), set])).values()];
+    },
+
+    indexStats(tenants, request, signal) {
+      const params = { query: printMatchers(request.matchers) };
+      return get(["stats", "index/stats", params], request, { tenants, signal });
+    },
+
+    async volume(tenants, request, signal) {
+      const { matchers, limit, aggregateBy, stepMs } = request;
+      const targetLabels = request.targetLabels.join(",") || undefined;
+      const params = { query: printMatchers(matchers), limit, aggregateBy, targetLabels };
+      const total: Endpoint = ["volume", "index/volume", params];
+      const whole: Endpoint =
+        stepMs === undefined
+          ? total
+          : ["volume", "index/volume_range", { ...params, step: seconds(stepMs) }];
+      const found = await get<JsonAnswer | NamedVolumes>(whole, request, { tenants, signal });
+      if ("data" in found) return readAnswer(found);
+      // Loki's queriers only return the totals of one range. Each name is ranked like a stream.
+      const limits = { ...tenantScope(tenants).limits, volumeMaxSeries: 0 };
+      const result = await volumeAnswer(request, limits, async (range) => {
+        const { volumes } = await get<NamedVolumes>(total, range, { tenants, signal });
+        return (volumes ?? []).map(({ name, volume: bytes }) => {
+          const pairs = aggregateBy === "labels" ? [{ name, value: name }] : parseSelector(name);
+          const labels = pairs.map(({ name, value }) => [name, value] as const);
+          return { stream: { labels, fingerprint: 0n }, chunks: 0, entries: 0, bytes };
+        });
+      });
+      return mergedAnswer(result);
+    },
+  };
+
+  async function labels(path: string, request: SelectorRequest, context: RequestContext) {
+    const query = request.matchers.length === 0 ? undefined : printMatchers(request.matchers);
+    const found = await list<string>(["labels", path, { query }], request, context);
+    return sortByBytes([...new Set(found)]);
+  }
+
+  /** Requests each cacheable split by itself, and the rest of the range at once. */
+  async function list<T>(endpoint: Endpoint, range: Range, context: RequestContext): Promise<T[]> {
+    const scope = tenantScope(context.tenants);
+    const window = allowedRange(range, scope.limits, clock.now());
+    if (window === undefined) return [];
+    const { start, end } = window;
+    const size = nsOf(scope.limits.splitMetadataQueriesByIntervalMs);
+    const splits = splitRange({ start, end }, 1n, end - start < SPLITS_MAX * size ? size : 0n);
+    const recent = splits.findIndex((split) => !cacheFor(endpoint, split, context));
+    if (recent >= 0) splits.splice(recent, Infinity, { start: splits[recent]!.start, end });
+    const responses = splits.map((split) =>
+      get<{ data?: T[] }>(endpoint, { ...range, ...split }, context),
+    );
+    return (await Promise.all(responses)).flatMap(({ data }) => data ?? []);
+  }
+
+  /** Undefined for a range that may still get lines. */
+  function cacheFor([kind]: Endpoint, { end }: TimeRange, { tenants }: RequestContext) {
+    const { limits } = tenantScope(tenants);
+    const isList = kind === "labels" || kind === "series";
+    const ownMs = isList ? limits.maxMetadataCacheFreshnessMs : limits.maxStatsCacheFreshnessMs;
+    const settled = clock.now() - nsOf(Math.max(ownMs, limits.maxCacheFreshnessMs));
+    return end <= settled ? options.indexCaches?.[kind] : undefined;
+  }
+
+  /** A response with warnings is incomplete and not cached. */
+  async function get<T>(endpoint: Endpoint, range: Range, context: RequestContext): Promise<T> {
+    const path = `${API}/${endpoint[1]}`;
+    const params = { ...endpoint[2], start: range.start, end: range.end };
+    const cache = cacheFor(endpoint, range, context);
+    const generation = cache && new Generation((await options.generation?.(context.tenants)) ?? "");
+    const key = `${PREFIX}${context.tenants.join("|")} ${generation?.number} ${path}?${queryString(params)}`;
+    const [cached] = (await cache?.get([key])) ?? [];
+    try {
+      if (cached !== undefined) return JSON.parse(fromUtf8(cached));
+    } catch {
+      // An unreadable entry is a miss.
+    }
+    const body = await api.get<T & Partial<JsonAnswer>>(path, params, { ...context, generation });
+    for (const text of body.warnings ?? []) range.warn?.(text);
+    if (generation?.isAgreed && !body.warnings?.length)
+      void cache?.put(key, utf8(JSON.stringify(body)));
+    return body;
+  }
+}

@@ -1,0 +1,159 @@
+/**
+ * Translates the requests of Loki 3 frontends with `frontend.encoding: protobuf` to the HTTP API, and
+ * its responses back. Most fields have the same name as in JSON.
+ */
+
+import { DIRECTIONS } from "../../cluster/rpc/logproto.ts";
+import type { MessageInit, MessageOf } from "../../cluster/rpc/message.ts";
+import type { TYPED_REQUEST, TYPED_RESPONSE } from "../../cluster/rpc/query-range.ts";
+import { fromBase64, fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import { printLabels } from "../../lib/labels/labels.ts";
+import type { Labels } from "../../model/labels.ts";
+import { groupBy } from "../../model/maps.ts";
+import type { ResultEntry } from "../../model/result.ts";
+import { streamLabels } from "../../model/result.ts";
+import { nsOf } from "../../model/time.ts";
+import { GENERATION_HEADER } from "./generation.ts";
+import {
+  type HttpRequestMessage,
+  type HttpResponseMessage,
+  headerMessages,
+} from "./http-messages.ts";
+import { resultSeries } from "./merge.ts";
+import { API, ENCODING_FLAGS, type Params, queryString } from "./querier-api.ts";
+import { type JsonAnswer, readAnswer } from "./read-answer.ts";
+
+type TypedRequest = MessageOf<typeof TYPED_REQUEST>;
+type TypedResponse = MessageInit<typeof TYPED_RESPONSE>;
+type Headers = readonly { readonly name: string; readonly values: readonly string[] }[];
+
+const SUCCESS = { status: "success", version: 1 };
+
+/** Undefined for an unknown kind of request. */
+export function toHttpRequest(typed: TypedRequest): HttpRequestMessage | undefined {
+  const [path, params = {}] =
+    queryEndpoint(typed) ?? indexEndpoint(typed) ?? detectionEndpoint(typed) ?? [];
+  if (path === undefined) return undefined;
+  // Protobuf cannot tell an absent number from 0.
+  const sent = Object.fromEntries(Object.entries(params).filter(([, value]) => value !== 0));
+  // A protobuf response has the origin of each label, whatever the client asked for.
+  const headers = headerMessages({ ...typed.metadata, [ENCODING_FLAGS]: "categorize-labels" });
+  const url = `${API}/${path}?${queryString(sent)}`;
+  return { method: "GET", url, headers, body: new Uint8Array() };
+}
+
+type Endpoint = readonly [path: string, params: Params] | undefined;
+
+function queryEndpoint({ streams, instant }: TypedRequest): Endpoint {
+  const request = streams ?? instant;
+  if (request === undefined) return undefined;
+  const { query, limit, shards } = request;
+  const direction = request.direction === DIRECTIONS.forward ? "FORWARD" : "BACKWARD";
+  const params = { query, shards, direction, limit };
+  if (streams === undefined) return ["query", { ...params, time: instant?.timeTs }];
+  const { startTs: start, endTs: end, step, interval } = streams;
+  return ["query_range", { ...params, start, end, step: step / 1000, interval: interval / 1000 }];
+}
+
+function indexEndpoint({ series, labels, stats, volume, shardsRequest }: TypedRequest): Endpoint {
+  if (series) {
+    const { match, shards, startTs: start, endTs: end } = series;
+    return ["series", { "match[]": match, shards, start, end }];
+  }
+  if (labels) {
+    const { values, name, query, start, end } = labels;
+    return [values ? `label/${encodeURIComponent(name)}/values` : "labels", { query, start, end }];
+  }
+  const request = stats ?? shardsRequest ?? volume;
+  if (request === undefined) return undefined;
+  const range = { start: nsOf(request.from), end: nsOf(request.through) };
+  if (stats) return ["index/stats", { ...range, query: stats.matchers }];
+  if (shardsRequest) {
+    const { query, targetBytesPerShard } = shardsRequest;
+    return ["index/shards", { ...range, query, targetBytesPerShard }];
+  }
+  const { matchers: query, aggregateBy, limit } = volume!;
+  const targetLabels = volume!.targetLabels.join(",") || undefined;
+  return ["index/volume", { ...range, query, limit, aggregateBy, targetLabels }];
+}
+
+function detectionEndpoint(typed: TypedRequest): Endpoint {
+  const { detectedLabels, detectedFields, patternsRequest } = typed;
+  const request = detectedLabels ?? detectedFields ?? patternsRequest;
+  if (request === undefined) return undefined;
+  const params = { query: request.query, start: request.start, end: request.end };
+  if (patternsRequest) return ["patterns", { ...params, step: patternsRequest.step / 1000 }];
+  if (detectedFields === undefined) return ["detected_labels", params];
+  const { values, name, limit, lineLimit } = detectedFields;
+  const path = values ? `detected_field/${encodeURIComponent(name)}/values` : "detected_fields";
+  return [path, { ...params, limit, line_limit: lineLimit }];
+}
+
+export function toTypedResponse(typed: TypedRequest, http: HttpResponseMessage): TypedResponse {
+  const text = fromUtf8(http.body);
+  if (http.code >= 400) return { status: { code: http.code, message: text.replace(/\n$/, "") } };
+  const headers = http.headers
+    .filter(({ key }) => key === GENERATION_HEADER)
+    .map(({ key: name, values }) => ({ name, values }));
+  return { status: {}, ...responseBody(typed, text, headers) };
+}
+
+function responseBody(typed: TypedRequest, text: string, headers: Headers): TypedResponse {
+  if (typed.shardsRequest) return { shardsResponse: { response: parseShards(text), headers } };
+  const json = JSON.parse(text);
+  if (typed.stats) return { stats: { response: json, headers } };
+  if (typed.volume) return { volume: { response: json, headers } };
+  if (typed.labels) return { labels: { ...SUCCESS, data: json.data ?? [], headers } };
+  if (typed.series) {
+    const data = json.data?.map((labels: object) => ({ labels }));
+    return { series: { ...SUCCESS, data, headers } };
+  }
+  if (typed.detectedFields) {
+    for (const field of json.fields ?? []) field.parsers ??= [];
+    return { detectedFields: { response: json, headers } };
+  }
+  if (typed.detectedLabels) {
+    for (const label of json.detectedLabels) label.sketch = fromBase64(label.sketch);
+    return { detectedLabels: { response: json, headers } };
+  }
+  if (!typed.patternsRequest) return queryResponse(typed, json, headers);
+  const sample = ([seconds, value]: [number, number]) => ({ timestamp: seconds * 1000, value });
+  for (const pattern of json.data) pattern.samples = pattern.samples.map(sample);
+  return { patterns: { response: { series: json.data }, headers } };
+}
+
+function queryResponse(typed: TypedRequest, json: JsonAnswer, headers: Headers): TypedResponse {
+  const { result, warnings } = readAnswer(json, typed.instant?.timeTs);
+  const { resultType, stats: statistics } = json.data;
+  const common = { status: "success", headers, warnings };
+  if (result.kind !== "streams") {
+    const series = resultSeries(result).map(({ labels, times, values }) => ({
+      labels: labels.map(([name, value]) => ({ name: utf8(name), value: utf8(value) })),
+      samples: times.map((timestampMs, index) => ({ timestampMs, value: values[index]! })),
+    }));
+    return { prom: { response: { ...common, data: { resultType, result: series } }, statistics } };
+  }
+  const { direction, limit } = (typed.streams ?? typed.instant)!;
+  const sign = direction === DIRECTIONS.forward ? 1 : -1;
+  const isCategorized = typed.metadata[ENCODING_FLAGS]?.includes("categorize-labels");
+  const groups = groupBy(result.streams, ({ labels, entries }) =>
+    printLabels(isCategorized ? streamLabels(labels, entries[0]!) : labels),
+  );
+  const streams = Array.from(groups, ([labels, parts]) => {
+    const entries = parts.flatMap((part) => part.entries.map(entryMessage));
+    return { labels, entries: entries.sort((a, b) => sign * Number(a.timestamp - b.timestamp)) };
+  });
+  const data = { resultType, result: streams };
+  return { streams: { ...common, data, direction, limit, statistics } };
+}
+
+export function entryMessage({ time, line, metadata = [], parsed = [] }: ResultEntry) {
+  const pairs = (labels: Labels) => labels.map(([name, value]) => ({ name, value }));
+  return { timestamp: time, line, structuredMetadata: pairs(metadata), parsed: pairs(parsed) };
+}
+
+/** Fingerprints have 64 bits, which JSON numbers lose. */
+function parseShards(text: string) {
+  const quoted = text.replaceAll(/("m(?:in|ax)":)(\d+)/g, '$1"$2"');
+  return JSON.parse(quoted, (_, value) => (typeof value === "string" ? BigInt(value) : value));
+}

@@ -1,0 +1,133 @@
+/** A client of the queriers' HTTP API, with retries. */
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { printMatchers } from "../../lib/labels/matcher.ts";
+import { BadRequest, Unavailable } from "../../model/errors.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import type { CountRequest, Counts } from "../../ports/counts.ts";
+import type { PatternRequest, PatternSource } from "../../ports/patterns.ts";
+import type { QueryAnswer, QueryRequest } from "../../ports/query-service.ts";
+import type { Generation } from "./generation.ts";
+import { type HttpResponseMessage, headerMessages } from "./http-messages.ts";
+import { ACTOR_HEADER, type Queriers } from "./queriers.ts";
+import { readAnswer } from "./read-answer.ts";
+
+export const API = "/loki/api/v1";
+/** Marks the requests of lokits frontends. */
+export const OURS = "X-Lokits-Frontend";
+export const ENCODING_FLAGS = "X-Loki-Response-Encoding-Flags";
+
+export type Params = Readonly<
+  Record<string, string | number | bigint | readonly string[] | undefined>
+>;
+
+export interface RequestContext extends Partial<Record<"tags" | "actor", string | undefined>> {
+  readonly tenants: readonly Tenant[];
+  readonly signal: AbortSignal;
+  /** Set if the response may be cached. */
+  readonly generation?: Generation | undefined;
+}
+
+interface JsonPattern {
+  readonly pattern: string;
+  readonly level?: string;
+  readonly samples: readonly (readonly [seconds: number, count: number])[];
+}
+
+export class QuerierApi implements PatternSource {
+  readonly #queriers: Queriers;
+  readonly #triesMax: number;
+
+  constructor({ queriers, triesMax }: { queriers: Queriers; triesMax: number }) {
+    this.#queriers = queriers;
+    this.#triesMax = triesMax;
+  }
+
+  async query(request: QueryRequest, context: RequestContext): Promise<QueryAnswer> {
+    const params = { ...queryParams(request), shards: request.shards };
+    if (request.kind === "instant")
+      return readAnswer(await this.get(`${API}/query`, params, context), request.time);
+    const interval = request.interval > 0n ? seconds(Number(request.interval) / 1e6) : undefined;
+    const cursor = request.cursor === "" ? "true" : request.cursor;
+    const range = { ...params, ...request.around, interval, cursor };
+    return readAnswer(await this.get(`${API}/query_range`, range, context));
+  }
+
+  count(request: CountRequest, context: RequestContext) {
+    const { kind, query, start, end } = request;
+    const params = {
+      query,
+      start,
+      end,
+      ...(kind === "top_values" && { field: request.field, limit: request.limit }),
+      ...(kind === "line_counts" && { by: request.by, step: `${request.stepMs}ms` }),
+    };
+    return this.get<{ data: Counts; warnings?: string[] }>(`${API}/${kind}`, params, context);
+  }
+
+  async patterns(tenant: Tenant, request: PatternRequest, signal = new AbortController().signal) {
+    const params = {
+      query: printMatchers(request.matchers),
+      start: new Date(request.startMs).toISOString(),
+      end: new Date(request.endMs).toISOString(),
+      step: `${Math.max(1, request.stepMs)}ms`,
+    };
+    const context = { tenants: [tenant], signal };
+    const { data } = await this.get<{ data?: JsonPattern[] }>(`${API}/patterns`, params, context);
+    return (data ?? []).map(({ pattern, level = "unknown", samples }) => ({
+      pattern,
+      level,
+      times: samples.map(([seconds]) => seconds * 1000),
+      counts: samples.map(([, count]) => count),
+    }));
+  }
+
+  /** Throws BadRequest with the querier's status and text, and Unavailable after the last attempt. */
+  async get<T>(path: string, params: Params, context: RequestContext): Promise<T> {
+    const tenant = context.tenants.join("|");
+    const headers = headerMessages({
+      "X-Query-Tags": context.tags,
+      [ACTOR_HEADER]: context.actor,
+      [OURS]: "1",
+      [ENCODING_FLAGS]: "categorize-labels",
+      "X-Scope-Orgid": tenant,
+    });
+    const request = { method: "GET", url: `${path}?${queryString(params)}`, headers };
+    for (let tries = 1; ; tries++) {
+      try {
+        const response = await this.#queriers.ask(tenant, request, context.signal);
+        if (response.code >= 400) throw responseError(response);
+        context.generation?.observe(response);
+        return JSON.parse(fromUtf8(response.body));
+      } catch (error) {
+        if (!(error instanceof Unavailable) || tries >= this.#triesMax) throw error;
+      }
+    }
+  }
+}
+
+function responseError({ code, body }: HttpResponseMessage): Error {
+  const text = fromUtf8(body).replace(/\n$/, "");
+  // Not retried: the query would time out again.
+  if (code === 504) return Object.assign(new Error(text), { name: "TimeoutError" });
+  return code < 500 ? new BadRequest(text, { status: code }) : new Unavailable(text);
+}
+
+export function queryParams(request: QueryRequest): Params {
+  const { query, limit, direction } = request;
+  const params = { query, limit, direction: direction.toUpperCase() };
+  if (request.kind === "instant") return { ...params, time: request.time };
+  return { ...params, start: request.start, end: request.end, step: seconds(request.stepMs) };
+}
+
+export function seconds(ms: number): string {
+  return (ms / 1000).toFixed(6);
+}
+
+/** Sorted by name, as Go writes it. */
+export function queryString(params: Params): string {
+  const query = new URLSearchParams();
+  for (const name of Object.keys(params).sort()) {
+    for (const value of [params[name] ?? []].flat()) query.append(name, `${value}`);
+  }
+  return query.toString();
+}

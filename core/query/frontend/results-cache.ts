@@ -1,0 +1,163 @@
+/**
+ * Caches each time split as extents: disjoint ranges of steps with their series. Only the gaps between
+ * them go to queriers. For log queries only empty splits are cached.
+ */
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import type { Limits } from "../../model/limits.ts";
+import type { MatrixSeries } from "../../model/result.ts";
+import { msOf, nsOf } from "../../model/time.ts";
+import type { Cache } from "../../ports/cache.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { QueryAnswer, QueryRequest, RangeRequest } from "../../ports/query-service.ts";
+import { floorTo } from "../engine/plan/steps.ts";
+import { pieceOf } from "../engine/plan/time-splits.ts";
+import { Generation, type GenerationOf } from "./generation.ts";
+import { concatSeries, resultEntries, resultSeries } from "./merge.ts";
+import type { RequestContext } from "./querier-api.ts";
+
+export interface CacheOptions {
+  readonly clock: Clock;
+  /** Undefined where `cache_results` is off. */
+  readonly results?: Cache | undefined;
+  readonly generation?: GenerationOf;
+}
+
+/** Unix nanoseconds, both inclusive. */
+export interface TimeRange {
+  readonly start: bigint;
+  readonly end: bigint;
+}
+
+interface Extent extends TimeRange {
+  readonly series: readonly MatrixSeries[];
+}
+
+interface SplitQuery {
+  readonly request: RangeRequest & QueryRequest;
+  /** Earliest first. Each has a cache entry, however they are grouped into requests. */
+  readonly splits: readonly TimeRange[];
+  readonly step: bigint;
+  readonly isLog: boolean;
+  readonly limits: Limits;
+}
+
+/**
+ * Loki's frontends use another format, possibly in the same memcached. An external cache outlives an
+ * upgrade, so the number must change whenever a release changes the result of a query.
+ */
+const PREFIX = "lokits-results:2:";
+
+/** Undefined if the query does not use the cache. */
+export async function lookUpSplits(
+  query: SplitQuery,
+  { tenants }: RequestContext,
+  options: CacheOptions,
+) {
+  const { request, splits, step, isLog, limits } = query;
+  const { results: cache, clock } = options;
+  if (!cache || request.interval > 0n || request.isFresh || request.shards) return undefined;
+  const splitMs = limits.splitQueriesByIntervalMs;
+  const settled = clock.now() - nsOf(limits.maxCacheFreshnessMs);
+  const generation = new Generation((await options.generation?.(tenants)) ?? "");
+  const keys = splits.map(({ start }) => {
+    // On another grid the same query has other steps.
+    const grid = isLog ? "lines" : `${request.stepMs} ${start % step}`;
+    return `${PREFIX}${tenants.join("|")} ${generation.number} ${grid} ${pieceOf(start, splitMs)} ${splitMs} ${request.query}`;
+  });
+  const entries = (await cache.get(keys)).map(decodeExtents);
+  return {
+    generation,
+    hits: splits.flatMap((split, i) => entries[i]!.flatMap((extent) => clip(extent, split))),
+    /** Earliest first, each within one split. */
+    gaps: splits.flatMap((split, i) => {
+      const gaps = findGaps(split, step, entries[i]!);
+      return isLog && gaps.length > 0 ? [split] : gaps;
+    }),
+    /** Caches the response for one gap, or for adjacent gaps together. */
+    store(range: TimeRange, { result, warnings }: QueryAnswer): void {
+      const lines = resultEntries(result);
+      // A result that reached its limit has not read all of the range.
+      if (warnings.length > 0 || !generation.isAgreed || (isLog && lines.length >= request.limit))
+        return;
+      // Later steps may still get lines.
+      const lastSettled = range.start + floorTo(settled - range.start, step);
+      const end = range.end < lastSettled ? range.end : lastSettled;
+      const extent = { start: range.start, end, series: resultSeries(result) };
+      splits.forEach((split, i) => {
+        const [fresh] = clip(extent, split);
+        if (fresh === undefined || (isLog && fresh.end < split.end)) return;
+        if (lines.some(({ time }) => time >= split.start && time <= split.end)) return;
+        entries[i] = insert(entries[i]!, fresh, step);
+        void cache.put(keys[i]!, encodeExtents(entries[i]));
+      });
+    },
+  };
+}
+
+function findGaps({ start, end }: TimeRange, step: bigint, extents: readonly Extent[]) {
+  const gaps: TimeRange[] = [];
+  for (const extent of extents) {
+    if (extent.end < start || extent.start > end) continue;
+    if (extent.start > start) gaps.push({ start, end: extent.start - step });
+    start = extent.end + step;
+  }
+  return start <= end ? [...gaps, { start, end }] : gaps;
+}
+
+/** Extents stay sorted and disjoint, and adjacent ones are merged. */
+function insert(extents: readonly Extent[], fresh: Extent, step: bigint): Extent[] {
+  const added = findGaps(fresh, step, extents).flatMap((gap) => clip(fresh, gap));
+  const sorted = [...extents, ...added].sort((a, b) => Number(a.start - b.start));
+  return coalesce(sorted, step, Infinity).map((group) => ({
+    start: group[0]!.start,
+    end: group.at(-1)!.end,
+    series: group.length === 1 ? group[0]!.series : concatSeries(group.flatMap((it) => it.series)),
+  }));
+}
+
+/** Groups up to `max` sorted ranges, of which each starts one step after the previous one. */
+export function coalesce<T extends TimeRange>(ranges: readonly T[], step: bigint, max: number) {
+  const groups: T[][] = [];
+  for (const range of ranges) {
+    const last = groups.at(-1);
+    if (last && last.length < max && last.at(-1)!.end + step === range.start) last.push(range);
+    else groups.push([range]);
+  }
+  return groups;
+}
+
+function clip(extent: Extent, range: TimeRange): Extent[] {
+  const start = extent.start > range.start ? extent.start : range.start;
+  const end = extent.end < range.end ? extent.end : range.end;
+  if (start > end) return [];
+  const fromMs = msOf(start);
+  const throughMs = msOf(end);
+  const series = extent.series.flatMap(({ labels, times, values }) => {
+    const first = times.findIndex((time) => time >= fromMs);
+    const after = times.findLastIndex((time) => time <= throughMs) + 1;
+    if (first < 0 || first >= after) return [];
+    return [{ labels, times: times.slice(first, after), values: values.slice(first, after) }];
+  });
+  return [{ start, end, series }];
+}
+
+/** JSON has no bigint, NaN or infinity, so those become strings. */
+function encodeExtents(extents: readonly Extent[]): Uint8Array {
+  const needsText = (value: unknown) =>
+    typeof value === "bigint" || (typeof value === "number" && !Number.isFinite(value));
+  return utf8(JSON.stringify(extents, (_, value) => (needsText(value) ? `${value}` : value)));
+}
+
+/** An unreadable entry is a miss. */
+function decodeExtents(bytes: Uint8Array | undefined): Extent[] {
+  if (bytes === undefined) return [];
+  try {
+    return (JSON.parse(fromUtf8(bytes)) as Extent[]).map(({ start, end, series }) => ({
+      start: BigInt(start),
+      end: BigInt(end),
+      series: series.map((one) => ({ ...one, values: one.values.map(Number) })),
+    }));
+  } catch {
+    return [];
+  }
+}

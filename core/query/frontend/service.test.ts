@@ -1,0 +1,194 @@
+/** A frontend that asks a querier over HTTP answers as the querier does, in pieces or not. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  END,
+  given,
+  range,
+  resultOf,
+  START,
+  signal,
+  TENANTS,
+} from "../../../fixtures/http/frontend.ts";
+import { EmbeddedCache } from "../../lib/cache/embedded-cache.ts";
+import { BadRequest } from "../../model/errors.ts";
+import type { QueryRequest, QueryService } from "../../ports/query-service.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { resultEntries } from "./merge.ts";
+import type { Queriers } from "./queriers.ts";
+
+const QUERIES = [
+  range('{cluster="myeks"}'),
+  range('{cluster="myeks"}', { direction: "forward", limit: 250 }),
+  range('{app="auth"} | logfmt | level="info"'),
+  range('{app="checkout"} | json', { limit: 1000 }),
+  range('{app="checkout"} | json status="http.status" | status = 404'),
+  range('{app="auth"} | logfmt --strict --keep-empty', { direction: "forward" }),
+  range('sum by (app) (count_over_time({cluster="myeks"}[5m]))'),
+  range('topk(2, sum by (app) (rate({cluster="myeks"}[3m])))'),
+  range('max_over_time({app="auth"} | logfmt | unwrap bytes [10m]) by (level)'),
+  {
+    kind: "instant",
+    time: END,
+    query: 'sum(rate({app="auth"}[10m]))',
+    limit: 10,
+    direction: "forward",
+  },
+  { kind: "instant", time: END, query: "1 + 2", limit: 10, direction: "forward" },
+] as const;
+
+for (const minutes of [0, 5, 15]) {
+  test(`answers are those of the querier, in pieces of ${minutes} minutes`, async () => {
+    const { frontend, querier, asked } = given(minutes * 60_000);
+    for (const request of QUERIES) {
+      const wanted = await resultOf(querier, request);
+      assert.deepEqual(await resultOf(frontend, request), wanted, request.query);
+    }
+    assert.equal(asked.length > QUERIES.length, minutes > 0);
+  });
+}
+
+test("what is known is not asked for again, and answers stay the same", async () => {
+  const clock = new SimClock(END);
+  const cache = new EmbeddedCache({ bytesMax: 64 << 20, ttlMs: 0, clock });
+  const { frontend, querier, asked } = given(15 * 60_000, { results: cache });
+  const minute = 60_000_000_000n;
+  const windows = [
+    { start: START + 5n * minute, end: END - 12n * minute },
+    { start: START, end: END - 5n * minute },
+    { start: START + 7n * minute, end: END },
+    { start: START, end: END },
+  ];
+  const queries = [
+    'sum by (app) (count_over_time({cluster="myeks"}[5m]))',
+    'sum by (level) (sum_over_time({app="auth"} | logfmt | unwrap bytes [2m]))',
+    '{app="nobody"} |= "x"',
+    '{app="auth"} |= "token"',
+  ];
+  const counts = [];
+  for (let times = 0; times < 2; times++) {
+    asked.length = 0;
+    for (const window of windows) {
+      for (const query of queries) {
+        const request = { ...range(query), ...window } as QueryRequest;
+        const wanted = await resultOf(querier, request);
+        assert.deepEqual(await resultOf(frontend, request), wanted, query);
+      }
+    }
+    counts.push(asked.length);
+  }
+  // Lines that were found are asked for again, and what is too young to be kept.
+  assert.ok(counts[1]! < 0.7 * counts[0]!, counts.join());
+  asked.length = 0;
+  const fresh = { ...range(queries[0]!), isFresh: true } as QueryRequest;
+  await frontend.prepare(TENANTS, fresh).run(signal);
+  assert.equal(asked.length, 3);
+});
+
+for (const asLoki of [false, true]) {
+  test(`labels, series, sizes and volumes are those of the querier, one of Loki's: ${asLoki}`, async () => {
+    const { frontend, querier } = given(0, { asLoki });
+    const matchers = [{ name: "namespace", op: "=", value: "shop" }] as const;
+    const request = { matchers, start: START, end: END };
+    const volume = { ...request, limit: 10, targetLabels: ["app"], aggregateBy: "series" } as const;
+    const knows = async (service: QueryService) => [
+      await service.labelNames(TENANTS, { ...request, matchers: [] }, signal),
+      await service.labelValues(TENANTS, "pod", request, signal),
+      await service.series(TENANTS, { groups: [matchers], start: START, end: END }, signal),
+      await service.indexStats(TENANTS, request, signal),
+      (await service.volume(TENANTS, volume, signal)).result,
+      (
+        await service.volume(
+          TENANTS,
+          { ...volume, targetLabels: [], aggregateBy: "labels" },
+          signal,
+        )
+      ).result,
+      (await service.volume(TENANTS, { ...volume, stepMs: 600_000 }, signal)).result,
+    ];
+    assert.deepEqual(await knows(frontend), await knows(querier));
+  });
+}
+
+test("a scalar has its moment also from one of Loki's queriers, which say it in seconds", async () => {
+  const { frontend, querier } = given(0, { asLoki: true });
+  const request = QUERIES.at(-1)!;
+  assert.deepEqual(await resultOf(frontend, request), await resultOf(querier, request));
+});
+
+test("pieces together read no more than a query may", async () => {
+  const { frontend } = given(60_000, { limits: { maxQueryBytesRead: 40_000 } });
+  await assert.rejects(
+    resultOf(frontend, QUERIES[0]),
+    /^LimitExceeded: the query would read too many bytes/,
+  );
+});
+
+test("pieces together have no more series than a query may have", async () => {
+  const query = 'sum by (user) (count_over_time({app="auth"} | logfmt [1m]))';
+  const ask = async (maxQuerySeries: number, more: Partial<QueryRequest> = {}) => {
+    const { frontend } = given(5 * 60_000, { maxQuerySeries });
+    const { result, warnings } = await frontend.prepare(TENANTS, range(query, more)).run(signal);
+    assert.equal(result.kind, "matrix");
+    return { count: result.series.length, warnings };
+  };
+  const { count } = await ask(500);
+  assert.ok(count > 20);
+  await assert.rejects(ask(count - 1), /^LimitExceeded: maximum of series/);
+  const partial = { tags: "Source=grafana-lokiexplore-app", partialSeries: true };
+  const found = await ask(count - 1, partial);
+  assert.equal(found.count, count - 1);
+  assert.match(found.warnings.join(), /returning partial results/);
+});
+
+test("all lines of a query come page by page", async () => {
+  const { frontend, querier } = given(15 * 60_000);
+  const request = { ...range('{cluster="myeks"}'), limit: Number.POSITIVE_INFINITY };
+  const read = async (service: QueryService) => {
+    const { batches } = service.lines(TENANTS, request as never, signal);
+    return (await Array.fromAsync(batches)).flat().map(({ time, line }) => `${time} ${line}`);
+  };
+  assert.deepEqual(await read(frontend), await read(querier));
+});
+
+test("an error of the user comes through as it is, one of a querier is tried again", async () => {
+  let failures = 0;
+  const failing =
+    (left: number) =>
+    (queriers: Queriers): Queriers => ({
+      ask: async (...asked) => {
+        if (failures++ < left)
+          return { code: 500, headers: [], body: new TextEncoder().encode("oh") };
+        return await queriers.ask(...asked);
+      },
+    });
+  const ask = (query: string, through?: (queriers: Queriers) => Queriers) =>
+    given(0, through && { through })
+      .frontend.prepare(TENANTS, range(query))
+      .run(signal);
+  await ask('{app="auth"}', failing(4));
+  failures = 0;
+  await assert.rejects(ask('{app="auth"}', failing(5)), { name: "Unavailable", message: "oh" });
+  const wrong = ask('count_over_time({app="gateway"} | json [10m])');
+  await assert.rejects(wrong, (error: BadRequest) => {
+    assert.equal(error.status, 400);
+    assert.match(error.message, /^pipeline error: 'JSONParserErr' for series/);
+    return true;
+  });
+  assert.throws(() => given(0).frontend.prepare(TENANTS, range("{")), BadRequest);
+});
+
+test("neighbors of matches are those that a querier returns", async () => {
+  const { frontend, querier } = given(60_000);
+  const request = range('{__all__=~".*"} |= "token"', {
+    limit: 3,
+    around: { before: 2, after: 2 },
+  });
+  const lines = async (service: typeof frontend) =>
+    resultEntries(await resultOf(service, request))
+      .map(({ time, line }) => `${time} ${line}`)
+      .sort();
+  const expected = await lines(querier);
+  assert.ok(expected.length > 3);
+  assert.deepEqual(await lines(frontend), expected);
+});

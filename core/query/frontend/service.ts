@@ -1,0 +1,135 @@
+/**
+ * The query frontend: it applies the tenants' limits, splits queries by time and stream, sends the
+ * parts to queriers and merges the responses. To the HTTP API it looks like a querier.
+ */
+import { Semaphore } from "../../lib/concurrency/semaphore.ts";
+import { printMatchers } from "../../lib/labels/matcher.ts";
+import { BadRequest } from "../../model/errors.ts";
+import type { Schema } from "../../model/schema.ts";
+import { addStats, newScanStats } from "../../model/stats.ts";
+import type {
+  Explanation,
+  LinesRequest,
+  QueryAnswer,
+  QueryRequest,
+  QueryService,
+} from "../../ports/query-service.ts";
+import { kindOf } from "../engine/limits/admission.ts";
+import { checkWhole, readingsOf } from "../engine/limits/estimate.ts";
+import { makePlan } from "../engine/plan/plan.ts";
+import { type Asked, askedOf, nothingOf } from "../engine/prepare-query.ts";
+import { scopeOf } from "../engine/scope.ts";
+import { mergedAnswer, mergeLines } from "./merge.ts";
+import { type MetadataOptions, metadataService } from "./metadata.ts";
+import { API, queryParams, type RequestContext } from "./querier-api.ts";
+import { readAnswer } from "./read-answer.ts";
+import { type FrontendQuery, runSharded } from "./sharding.ts";
+import { runSplits } from "./time-splits.ts";
+
+export interface FrontendOptions extends MetadataOptions {
+  readonly schema?: Schema;
+  /** `parallelise_shardable_queries`. */
+  readonly isSharding?: boolean;
+}
+
+const PAGE_LINES = 5000;
+
+/** Streaming calls do not fit the queue: replace `tail` and `lines` where a querier is at hand. */
+export function createFrontend(options: FrontendOptions): QueryService {
+  const { api, clock, limits, schema = [], isSharding = false } = options;
+  const service: QueryService = {
+    ...metadataService(options),
+
+    prepare(tenants, request) {
+      const scope = scopeOf(tenants, { sources: [], limits });
+      const prepared = askedOf(scope, request, { now: clock.now() });
+      const { tags, actor } = request;
+      return {
+        kind: kindOf(prepared.expr),
+        run: (signal) => run(prepared, request, { tenants, signal, tags, actor }),
+      };
+    },
+
+    lines(tenants, request, signal) {
+      if (request.around !== undefined)
+        throw new BadRequest("lines around matches are not given through a query frontend");
+      const { maxEntriesLimitPerQuery } = scopeOf(tenants, { sources: [], limits }).limits;
+      const pageLines = Math.min(PAGE_LINES, maxEntriesLimitPerQuery || PAGE_LINES);
+      return pagedLines(request, pageLines, (page) => service.prepare(tenants, page).run(signal));
+    },
+
+    async forwardCount(tenants, request, { warn, signal }) {
+      const { data, warnings = [] } = await api.count(request, { tenants, signal });
+      for (const text of warnings) warn(text);
+      return data;
+    },
+
+    async explain(tenants, request, { analyze, signal }) {
+      type Body = { data: Explanation["json"] };
+      const params = { ...queryParams(request), format: "json", analyze: `${analyze}` };
+      const { data } = await api.get<Body>(`${API}/explain`, params, { tenants, signal });
+      const { text, ...json } = data;
+      return { text: String(text), json };
+    },
+
+    async context(tenants, { matchers, time, line, lineHash, before, after }, signal) {
+      const query = printMatchers(matchers);
+      const params = { query, time, line, line_hash: lineHash?.toString(16), before, after };
+      return readAnswer(await api.get(`${API}/context`, params, { tenants, signal }));
+    },
+
+    tail() {
+      throw new BadRequest("tailing needs frontend.tail_proxy_url");
+    },
+  };
+  return service;
+
+  async function run(prepared: Asked, request: QueryRequest, context: RequestContext) {
+    const { expr, params, outside } = prepared;
+    if (outside) return mergedAnswer(nothingOf(prepared));
+    const { maxQueryParallelism, maxQueryBytesRead } = params.limits;
+    const permits = new Semaphore(Math.max(1, maxQueryParallelism));
+    let totalBytes: Promise<number> | undefined;
+    const query: FrontendQuery = {
+      ...prepared,
+      clock,
+      schema,
+      isSharding,
+      send: (part, context) => permits.through(() => api.query(part, context), context.signal),
+      async estimate(plan, signal) {
+        const stats = readingsOf(plan).map(({ matchers, from: start, through: end }) =>
+          service.indexStats(context.tenants, { matchers, start, end }, signal),
+        );
+        return (await Promise.all(stats)).reduce((sum, { bytes }) => sum + bytes, 0);
+      },
+      totalBytes: () => (totalBytes ??= query.estimate(makePlan(expr, params), context.signal)),
+    };
+    // Queriers only see their own part.
+    if (maxQueryBytesRead > 0) checkWhole(await query.totalBytes(), maxQueryBytesRead);
+    if (request.kind === "instant") return await runSharded(query, request, context);
+    // The neighbors of a match may lie in another split, and do not count toward the limit.
+    if (expr.kind === "log" && request.around !== undefined)
+      return await query.send(request, context);
+    return await runSplits(query, request, context, options);
+  }
+}
+
+function pagedLines(
+  request: LinesRequest,
+  pageLines: number,
+  run: (page: LinesRequest) => Promise<QueryAnswer>,
+) {
+  const scan = newScanStats();
+  let cursor: string | undefined = request.cursor ?? "";
+  async function* pages() {
+    for (let left = request.limit; left > 0 && cursor !== undefined; ) {
+      const answer = await run({ ...request, cursor, limit: Math.min(left, pageLines) });
+      addStats(scan, answer.stats.scan);
+      const lines = await mergeLines([answer], request);
+      left -= lines.length;
+      if (lines.length > 0) yield lines;
+      cursor = answer.cursor;
+    }
+  }
+  return { scan, batches: pages(), cursor: () => cursor || undefined };
+}

@@ -1,0 +1,81 @@
+/** A query that is asked of several queriers, of each for some streams, has the answer that one querier gives. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { END, given, range, resultOf, START } from "../../../fixtures/http/frontend.ts";
+import { rounds } from "../../../fixtures/rounds.ts";
+import type { QueryResult } from "../../model/result.ts";
+import { Random } from "../../sim/random.ts";
+
+const SEEDS = rounds(30);
+const SELECTORS = ['{cluster="myeks"}', '{namespace="shop"}', '{app=~"auth|checkout|gateway"}'];
+const STAGES = [
+  ...["", '|= "a"', '!= "info"', "| logfmt", "| json", '| logfmt | level="info"'],
+  ...["| logfmt | drop app, pod", '| line_format "{{.app}}"', '| label_format app="x"'],
+];
+const RANGES = ["rate", "count_over_time", "bytes_rate", "bytes_over_time", "absent_over_time"];
+const UNWRAPPED = ["sum_over_time", "max_over_time", "min_over_time", "avg_over_time", "rate"];
+const OVER = ["sum", "max", "min", "avg", "count", "stddev"];
+
+function randomMetric(random: Random, depth = 0): string {
+  if (depth < 2 && random.chance(0.15)) {
+    const operator = random.pick(["+", "-", "/", "and", "or"]);
+    const [one, other] = [randomMetric(random, 2), randomMetric(random, 2)];
+    return `sum by (app) (${one}) ${operator} sum by (app) (${other})`;
+  }
+  if (random.chance(0.6)) {
+    const by = random.pick(["", "by (app)", "by (level, app)", "without (pod)"]);
+    const inner = randomMetric(random, 2);
+    if (random.chance(0.15)) return `topk(${random.int(1, 5)}, sum by (app) (${inner}))`;
+    return `${random.pick(OVER)} ${by} (${inner})`;
+  }
+  const interval = random.pick(["1m", "5m", "10m"]);
+  const offset = random.pick(["", "", " offset 3m"]);
+  const selector = random.pick(SELECTORS);
+  if (random.chance(0.3)) {
+    const lines = `{app="auth"} | logfmt | unwrap bytes | __error__="" [${interval}]${offset}`;
+    const by = random.pick(["", " by (level)", " without (pod, user)"]);
+    const op = random.pick(UNWRAPPED);
+    const isGrouping = op !== "rate" && op !== "sum_over_time";
+    return `${op}(${lines})${isGrouping ? by : ""}`;
+  }
+  const stages = random.pick(["", '|= "a"', '!= "info"', '| logfmt | __error__=""', "| drop pod"]);
+  return `${random.pick(RANGES)}(${selector} ${stages} [${interval}]${offset})`;
+}
+
+/** Numbers that were added up in another order differ in their last digits. */
+function rounded(result: QueryResult): unknown {
+  const round = (value: number) => (Number.isFinite(value) ? Number(value.toPrecision(10)) : value);
+  if (result.kind === "vector") {
+    return result.samples.map((sample) => ({ ...sample, value: round(sample.value) }));
+  }
+  if (result.kind !== "matrix") return result;
+  return result.series.map((series) => ({ ...series, values: [...series.values].map(round) }));
+}
+
+test("sharded = unsharded", async () => {
+  const limits = { maxQuerySeries: 10_000 };
+  const [small, large] = [2_000, 40_000].map((shardBytes) => given(0, { ...limits, shardBytes }));
+  const cut = given(10 * 60_000, { ...limits, shardBytes: 5_000 });
+  let shards = 0;
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const random = new Random(seed);
+    const isLog = random.chance(0.4);
+    const query = isLog
+      ? `${random.pick(SELECTORS)} ${random.pick(STAGES)}`.trim()
+      : randomMetric(random);
+    const direction = random.pick(["forward", "backward"] as const);
+    const limit = random.pick([1, 30, 400, 5000]);
+    const { frontend, querier, asked } = random.pick([small!, large!, cut]);
+    const from = START + BigInt(random.int(0, 900)) * 1_000_000_000n;
+    const request =
+      !isLog && random.chance(0.3)
+        ? ({ kind: "instant", time: END, query, limit, direction } as const)
+        : range(query, { direction, limit, start: from } as never);
+    const wanted = await resultOf(querier, request).then(rounded, String);
+    const found = await resultOf(frontend, request).then(rounded, String);
+    assert.deepEqual(found, wanted, `seed ${seed}: ${query}`);
+    shards += asked.filter((url) => url.includes("shards=")).length;
+    asked.length = 0;
+  }
+  assert.ok(shards > SEEDS, `${shards} questions were about shards`);
+});

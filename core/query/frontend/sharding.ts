@@ -1,0 +1,151 @@
+/** Splits a request that reads much by stream, where core/query/engine/plan/distribution.ts allows it. */
+import { Pacer } from "../../lib/concurrency/pacer.ts";
+import { printLabels } from "../../lib/labels/labels.ts";
+import { printExpr } from "../../logql/syntax/print.ts";
+import { assert, BadRequest } from "../../model/errors.ts";
+import { getOrInsert } from "../../model/maps.ts";
+import type { MatrixSeries } from "../../model/result.ts";
+import { type Schema, touchesBolt } from "../../model/schema.ts";
+import { newScanStats } from "../../model/stats.ts";
+import { msOf, nsOf } from "../../model/time.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { QueryAnswer, QueryRequest } from "../../ports/query-service.ts";
+import { fromLines } from "../engine/execute.ts";
+import { readingsOf } from "../engine/limits/estimate.ts";
+import { sortInTurns } from "../engine/operators/sort-in-turns.ts";
+import { fromLeaves } from "../engine/operators/vector/result.ts";
+import { inBatches } from "../engine/operators/vector/series.ts";
+import { ADD, type Combine, planSplits, shardCombiner } from "../engine/plan/distribution.ts";
+import { type MetricPlan, makePlan, type Plan } from "../engine/plan/plan.ts";
+import { lastStep, stepTimeMs } from "../engine/plan/steps.ts";
+import type { Asked } from "../engine/prepare-query.ts";
+import { Budget } from "../engine/runtime/budget.ts";
+import { mergedAnswer, mergeLines, resultSeries } from "./merge.ts";
+import type { RequestContext } from "./querier-api.ts";
+
+/** One query on its way through a frontend. */
+export interface FrontendQuery extends Asked {
+  readonly clock: Clock;
+  readonly schema: Schema;
+  readonly isSharding: boolean;
+  /** Sends a request to a querier, within `max_query_parallelism`. */
+  send(request: QueryRequest, context: RequestContext): Promise<QueryAnswer>;
+  /** The bytes that a plan reads according to the index. */
+  estimate(plan: Plan, signal: AbortSignal): Promise<number>;
+  /** The same for the whole query, requested once. */
+  totalBytes(): Promise<number>;
+}
+
+/** More would only wait in the queue. */
+const SHARDS_MAX = 256;
+
+export async function runSharded(
+  query: FrontendQuery,
+  request: QueryRequest,
+  context: RequestContext,
+): Promise<QueryAnswer> {
+  const { expr, params, send } = query;
+  if (!allowsSharding(query, request)) return await send(request, context);
+  const { start, end } =
+    request.kind === "range" ? request : { start: request.time, end: request.time };
+  const plan = makePlan(expr, { ...params, start, end });
+  const count = await shardCount(query, plan, context.signal);
+  if (count < 2) return await send(request, context);
+  const shards = Array.from({ length: count }, (_, index) => [`${index}_of_${count}`]);
+  const scatter = (part: QueryRequest) =>
+    Promise.all(shards.map((shards) => send({ ...part, shards }, context)));
+  if (plan.kind === "log") {
+    const answers = await scatter(request);
+    const result = fromLines(plan, await mergeLines(answers, plan));
+    return mergedAnswer(result, answers, { shards: count });
+  }
+  try {
+    // With the exact bounds, a querier need not know how steps are aligned.
+    const aligned = { ...request, start: plan.steps.first, end: lastStep(plan.steps) };
+    const answers = await Promise.all(
+      plan.leaves.map((_, leaf) => scatter({ ...aligned, query: leafQuery(plan, leaf) })),
+    );
+    const pacer = new Pacer(query.clock, context.signal);
+    const budget = new Budget(params.limits.maxQueryMemoryBytes);
+    const leaves = plan.leaves.map(({ op }, leaf) => ({
+      series: () => combineShards(answers[leaf]!, shardCombiner(op)!, plan, pacer),
+    }));
+    const options = { context: { stats: newScanStats() }, budget, pacer };
+    const result = await fromLeaves(plan, leaves, options);
+    return mergedAnswer(result, answers.flat(), { shards: count * leaves.length });
+  } catch (error) {
+    // The input of a topk may exceed the series limit, which queriers apply to every response.
+    if (!(error instanceof BadRequest && /^maximum of series/.test(error.message))) throw error;
+    return await send(request, context);
+  }
+}
+
+function allowsSharding({ expr, params, clock, isSharding }: FrontendQuery, request: QueryRequest) {
+  const { shardBytes, minShardingLookbackMs: lookbackMs } = params.limits;
+  if (!isSharding || shardBytes <= 0 || request.shards || request.partialSeries) return false;
+  if (lookbackMs > 0 && params.start > clock.now() - nsOf(lookbackMs)) return false;
+  if (expr.kind !== "log") return true;
+  // Without stages, a query reaches its limit after reading very little.
+  if (request.kind === "instant" || expr.stages.length === 0) return false;
+  return request.cursor === undefined && request.interval === 0n;
+}
+
+/** A power of two, such that shards of equal size stay within `shardBytes`. */
+async function shardCount(query: FrontendQuery, plan: Plan, signal: AbortSignal): Promise<number> {
+  const { shardBytes } = query.params.limits;
+  // For boltdb-shipper, Loki's queriers miss streams unless the count is the period's row_shards.
+  if (!planSplits(plan, "stream") || readsBolt(plan, query.schema)) return 1;
+  // Most queries are small, and one request shows that for all their splits.
+  if ((await query.totalBytes()) <= shardBytes) return 1;
+  const bytes = await query.estimate(plan, signal);
+  return Math.min(SHARDS_MAX, 2 ** Math.ceil(Math.log2(Math.max(1, bytes / shardBytes))));
+}
+
+export function readsBolt(plan: Plan, schema: Schema): boolean {
+  return readingsOf(plan).some(({ from, through }) =>
+    touchesBolt(schema, msOf(from), msOf(through)),
+  );
+}
+
+/** One range aggregation of the plan as LogQL. */
+function leafQuery({ leaves, scans }: MetricPlan, index: number): string {
+  const { op, range, offset } = leaves[index]!;
+  const reads = scans.flatMap((scan) => scan.reads);
+  const { aggregation } = reads.find((read) => read.leaves.includes(index))!;
+  const leaf = { ...aggregation, op, range: { ...aggregation.range, range, offset } };
+  const { grouping, ...inner } = leaf;
+  if (grouping === undefined || shardCombiner(op) !== ADD) return printExpr(leaf);
+  // The planner pushes the grouping of a sum down to where LogQL does not allow it.
+  return printExpr({ kind: "vector-aggregation", op: "sum", grouping, inner });
+}
+
+/** A series may be in several shards, because stages and grouping change labels. */
+async function* combineShards(
+  answers: readonly QueryAnswer[],
+  combine: Combine,
+  { steps }: MetricPlan,
+  pacer: Pacer,
+) {
+  const byLabels = new Map<string, MatrixSeries[]>();
+  for (const series of answers.flatMap(({ result }) => resultSeries(result))) {
+    getOrInsert(byLabels, printLabels(series.labels), () => []).push(series);
+    await pacer.step();
+  }
+  const stepAt = new Map(Array.from({ length: steps.count }, (_, i) => [stepTimeMs(steps, i), i]));
+  const combined = async ([key, parts]: [string, MatrixSeries[]]) => {
+    const points = new Map<number, number>();
+    for (const { times, values } of parts) {
+      values.forEach((value, index) => {
+        const step = stepAt.get(times[index]!);
+        assert(step !== undefined, "a querier returned a sample between the requested steps");
+        points.set(step, points.has(step) ? combine(points.get(step)!, value) : value);
+      });
+      await pacer.step();
+    }
+    const steps = Uint32Array.from(points.keys()).sort();
+    const values = Float64Array.from(steps, (step) => points.get(step)!);
+    return { labels: parts[0]!.labels, key, steps, values };
+  };
+  const sorted = await sortInTurns([...byLabels], ([a], [b]) => (a < b ? -1 : 1), pacer);
+  yield* inBatches(sorted, combined, pacer);
+}

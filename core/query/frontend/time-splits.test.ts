@@ -1,0 +1,99 @@
+/** Adjacent splits with little data share a request, and results stay the same. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  END,
+  type Given,
+  given,
+  range,
+  resultOf,
+  START,
+  signal,
+  TENANTS,
+} from "../../../fixtures/http/frontend.ts";
+import { EmbeddedCache } from "../../lib/cache/embedded-cache.ts";
+import type { QueryRequest } from "../../ports/query-service.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { SIM_SCHEMA } from "../../sim/schema.ts";
+
+const MINUTE = 60_000_000_000n;
+const SPLITS = 16;
+const COUNT = 'sum by (level) (count_over_time({app="auth"} | logfmt [1m]))';
+
+/** Compares a result with the querier's, and returns the number of range requests that it took. */
+function requestCounter(more: Given = {}) {
+  const { frontend, querier, asked } = given(120_000, { shardBytes: 1 << 30, ...more });
+  return async (query: string, options: Partial<QueryRequest> = {}) => {
+    const request = range(query, options);
+    asked.length = 0;
+    assert.deepEqual(await resultOf(frontend, request), await resultOf(querier, request), query);
+    return asked.filter((url) => url.includes("/query_range")).length;
+  };
+}
+
+function withCache() {
+  const cache = new EmbeddedCache({ bytesMax: 1 << 20, ttlMs: 0, clock: new SimClock() });
+  return requestCounter({ results: cache });
+}
+
+function minutes(from: bigint, to: bigint) {
+  return { start: START + from * MINUTE, end: START + to * MINUTE };
+}
+
+test("the number of requests follows the size of the data", async () => {
+  for (const query of [COUNT, '{app="auth"}', '{app="auth"} |= "token"'])
+    assert.equal(await requestCounter()(query), 1);
+  const matchers = [{ name: "app", op: "=", value: "auth" }] as const;
+  const { bytes } = await given(0).querier.indexStats(
+    TENANTS,
+    { matchers, start: START, end: END },
+    signal,
+  );
+  assert.equal(
+    await requestCounter({ shardBytes: 0.55 * bytes, parts: { isSharding: false } })(COUNT),
+    4,
+  );
+  assert.equal(
+    await requestCounter({ parts: { schema: [{ ...SIM_SCHEMA[0]!, store: "boltdb-shipper" }] } })(
+      COUNT,
+    ),
+    SPLITS,
+  );
+});
+
+test("a shared request fills the cache entry of each split, and only gaps are requested", async () => {
+  const requests = withCache();
+  assert.equal(await requests(COUNT, minutes(5n, 12n)), 1);
+  assert.equal(await requests(COUNT, minutes(7n, 10n)), 0);
+  assert.equal(await requests(COUNT, minutes(0n, 18n)), 2);
+  assert.equal(await requests(COUNT, minutes(1n, 17n)), 0);
+});
+
+test("empty splits are cached, but not those that a limit kept from being read", async () => {
+  const requests = withCache();
+  await requests('{app="auth"} |= "absent"', minutes(0n, 18n));
+  assert.equal(await requests('{app="auth"} |= "absent"', minutes(3n, 9n)), 0);
+  await requests('{app="auth"}', { ...minutes(0n, 18n), limit: 1 });
+  assert.equal(await requests('{app="auth"}', minutes(0n, 10n)), 1);
+});
+
+test("a refused request is repeated split by split", async () => {
+  let rangeRequests = 0;
+  const requests = requestCounter({
+    through: (queriers) => ({
+      ask: async (tenant, request, signal) =>
+        request.url?.includes("/query_range") && rangeRequests++ === 0
+          ? { code: 413, headers: [], body: new Uint8Array() }
+          : await queriers.ask(tenant, request, signal),
+    }),
+  });
+  assert.equal(await requests(COUNT), SPLITS);
+});
+
+test("results that were cached under the first key version are not served", async () => {
+  const empty = new TextEncoder().encode(`[{"start":"${START}","end":"${END}","series":[]}]`);
+  const results = new EmbeddedCache({ bytesMax: 1 << 20, ttlMs: 0, clock: new SimClock() });
+  results.get = async (keys) =>
+    keys.map((key) => (key.startsWith("lokits-results:1:") ? empty : undefined));
+  assert.equal(await requestCounter({ results })(COUNT, minutes(5n, 12n)), 1);
+});

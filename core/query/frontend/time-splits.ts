@@ -1,0 +1,152 @@
+/**
+ * Splits a range query at multiples of `split_queries_by_interval`. Splits come from the cache or from
+ * queriers; adjacent ones with little data share a request, because each request has a fixed cost.
+ * A log query is treated as having a step of one nanosecond.
+ */
+
+import { Pacer } from "../../lib/concurrency/pacer.ts";
+import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
+import { startedAhead } from "../../lib/concurrency/started-ahead.ts";
+import { longestRange } from "../../logql/syntax/visit.ts";
+import { BadRequest, Unavailable } from "../../model/errors.ts";
+import type { MatrixSeries } from "../../model/result.ts";
+import { nsOf } from "../../model/time.ts";
+import type { QueryAnswer, QueryRequest, RangeRequest } from "../../ports/query-service.ts";
+import { fromLines } from "../engine/execute.ts";
+import { orderLines } from "../engine/operators/global-stages.ts";
+import { isOverSeries } from "../engine/operators/vector/result.ts";
+import { planSplits } from "../engine/plan/distribution.ts";
+import type { LogPlan } from "../engine/plan/plan.ts";
+import { makePlan, type Plan } from "../engine/plan/plan.ts";
+import { floorTo, lastStep } from "../engine/plan/steps.ts";
+import { concatSeries, mergedAnswer, mergeLines, resultEntries, resultSeries } from "./merge.ts";
+import type { RequestContext } from "./querier-api.ts";
+import type { CacheOptions, TimeRange } from "./results-cache.ts";
+import { coalesce, lookUpSplits } from "./results-cache.ts";
+import type { FrontendQuery } from "./sharding.ts";
+import { readsBolt, runSharded } from "./sharding.ts";
+
+type Request = RangeRequest & QueryRequest;
+
+export async function runSplits(
+  query: FrontendQuery,
+  request: Request,
+  context: RequestContext,
+  caching: CacheOptions,
+): Promise<QueryAnswer> {
+  const { params, clock } = query;
+  const { limits } = params;
+  const plan = makePlan(query.expr, params);
+  const isLog = plan.kind === "log";
+  const step = isLog ? 1n : plan.steps.step;
+  const run = ({ start, end }: TimeRange, context: RequestContext) =>
+    runSharded(query, { ...request, start, end: isLog ? end + 1n : end }, context);
+  const mergeLogs = async (plan: LogPlan, answers: readonly QueryAnswer[]) => {
+    // A querier groups its response by stored stream, which loses the order of `sort`.
+    const sorts = plan.log.stages.filter((stage) => stage.kind === "sort");
+    const pacer = new Pacer(clock, context.signal);
+    const order = { scanned: plan.direction, wanted: plan.direction, pacer };
+    return fromLines(plan, await orderLines(await mergeLines(answers, plan), sorts, order));
+  };
+
+  const whole = isLog
+    ? { start: plan.from, end: plan.through - 1n }
+    : { start: plan.steps.first, end: lastStep(plan.steps) };
+  const canSplit = request.cursor === undefined && planSplits(plan, "time");
+  const splits = canSplit ? splitRange(whole, step, splitSize(query)) : [whole];
+  const cached = canSplit
+    ? await lookUpSplits({ request, splits, step, isLog, limits }, context, caching)
+    : undefined;
+  if (splits.length === 1 && !cached) {
+    const answer = await run(whole, context);
+    return isLog ? { ...answer, result: await mergeLogs(plan, [answer]) } : answer;
+  }
+
+  const startMs = clock.ticksMs();
+  const width = isLog && plan.log.stages.length === 0 ? 1 : Math.max(1, limits.maxQueryParallelism);
+  const done = new AbortController();
+  const signal = deriveSignal(context.signal, done.signal);
+  const runAll = async (ranges: readonly TimeRange[], perRequest: number) => {
+    const groups = coalesce(ranges, step, perRequest);
+    if (isLog && plan.direction === "backward") groups.reverse();
+    const answers: SplitAnswer[] = [];
+    let lines = 0;
+    for await (const [, some] of startedAhead(groups, width - 1, runGroup)) {
+      answers.push(...some);
+      lines += some.flatMap(({ result }) => resultEntries(result)).length;
+      if (isLog && lines >= plan.limit) break;
+    }
+    return answers;
+  };
+  const runGroup = async (group: readonly TimeRange[]): Promise<SplitAnswer[]> => {
+    const range = { start: group[0]!.start, end: group.at(-1)!.end };
+    try {
+      const answer = await run(range, { ...context, signal, generation: cached?.generation });
+      cached?.store(range, answer);
+      return [{ ...answer, start: range.start, series: resultSeries(answer.result) }];
+    } catch (error) {
+      // Limits on message size, memory and bytes per querier were chosen for single splits.
+      if (group.length === 1 || !isRefusal(error)) throw error;
+      return await runAll(group, 1);
+    }
+  };
+  const gaps = cached?.gaps ?? splits;
+  // Two requests cost no more than one for the size and one for both.
+  const share = gaps.length > 2 ? await sharePerRequest(query, plan) : 0;
+  const answers = await runAll(gaps, Math.floor(share * splits.length)).finally(() =>
+    done.abort(new Error("the query does not need this split")),
+  );
+
+  const stats = { execMs: clock.ticksMs() - startMs, splits: answers.length };
+  if (isLog) return mergedAnswer(await mergeLogs(plan, answers), answers, stats);
+  const extents = [...(cached?.hits ?? []), ...answers].sort((a, b) => Number(a.start - b.start));
+  const series = concatSeries(extents.flatMap((extent) => extent.series));
+  const answer = mergedAnswer({ kind: "matrix", series }, answers, stats);
+  // Each split is within the series limit, but their union may not be.
+  if (isOverSeries(series.length, plan.seriesMax, { ...request, stats: answer.stats.scan }))
+    series.length = plan.seriesMax;
+  return answer;
+}
+
+interface SplitAnswer extends QueryAnswer {
+  readonly start: bigint;
+  readonly series: readonly MatrixSeries[];
+}
+
+/** Splits shorter than a range aggregation would read the same lines again and again. */
+function splitSize({ expr, params }: FrontendQuery): bigint {
+  const interval = nsOf(params.limits.splitQueriesByIntervalMs);
+  const longest = expr.kind === "log" ? 0n : longestRange(expr);
+  return interval > 0n && longest > interval ? longest : interval;
+}
+
+/** Divides the steps of a range at multiples of `size`, earliest first. */
+export function splitRange(range: TimeRange, step: bigint, size: bigint): TimeRange[] {
+  if (size <= 0n || range.end <= range.start) return [range];
+  const splits: TimeRange[] = [];
+  for (let start = range.start; start <= range.end; ) {
+    const end = start + floorTo(floorTo(start, size) + size - 1n - start, step);
+    splits.push({ start, end: end < range.end ? end : range.end });
+    start = end + step;
+  }
+  return splits;
+}
+
+/** The share of the query's time that one request may cover; 0 if splits must stay apart. */
+async function sharePerRequest(query: FrontendQuery, plan: Plan): Promise<number> {
+  // Half a shard, so that a request with more than the average is rarely sharded again.
+  const targetBytes = query.params.limits.shardBytes / 2;
+  // `interval` sampling starts anew in each split, and a boltdb-shipper index has no chunk sizes.
+  if (targetBytes <= 0 || query.params.interval > 0n || readsBolt(plan, query.schema)) return 0;
+  try {
+    return Math.min(1, targetBytes / (await query.totalBytes()));
+  } catch (error) {
+    if (isRefusal(error)) return 0;
+    throw error;
+  }
+}
+
+/** A full queue (429) would only get fuller with more requests. */
+function isRefusal(error: unknown): boolean {
+  return error instanceof BadRequest ? error.status !== 429 : error instanceof Unavailable;
+}

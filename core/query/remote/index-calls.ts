@@ -1,0 +1,91 @@
+/** Both sides of the index calls that ingesters and index gateways have in common. */
+
+import { callUnary } from "../../cluster/rpc/call.ts";
+import { tenantOfCall } from "../../cluster/rpc/caller.ts";
+import type { VOLUME_REQUEST } from "../../cluster/rpc/logproto.ts";
+import type { MessageOf } from "../../cluster/rpc/message.ts";
+import type { QUERIER } from "../../cluster/rpc/methods.ts";
+import type { PeerCall } from "../../cluster/rpc/quorum.ts";
+import { printMatchers } from "../../lib/labels/matcher.ts";
+import { parseSelector } from "../../logql/syntax/parse.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import { METRIC_NAME } from "../../model/labels.ts";
+import { msCeilOf, msOf, nsOf } from "../../model/time.ts";
+import type { Select, StreamVolume } from "../../ports/log-source.ts";
+import type { IndexStats } from "../../ports/query-service.ts";
+import type { ServedCall } from "../../ports/rpc.ts";
+import { volumeAnswer } from "../engine/metadata/volume.ts";
+import { namedVolumes } from "../frontend/loki-responses.ts";
+import type { KnownStreams } from "./known-streams.ts";
+
+type SizeMethods = Pick<typeof QUERIER, "volume" | "stats">;
+
+/** In effect no limit. */
+const STREAMS_MAX = 1_000_000;
+
+/** Loki's oldest index has a metric name for each stream, which is always this one. */
+export function indexSelector({ matchers }: Select): string {
+  return printMatchers([...matchers, { name: METRIC_NAME, op: "=", value: "logs" }]);
+}
+
+/** Times are Unix milliseconds. */
+export function indexRequest({ matchers, from, through }: Select) {
+  return { matchers: printMatchers(matchers), from: msOf(from), through: msCeilOf(through) };
+}
+
+export type IndexRequest = ReturnType<typeof indexRequest>;
+
+/** An empty selector means every stream. */
+export function parseIndexRequest(request: IndexRequest, call: ServedCall): Select {
+  const matchers = request.matchers === "" ? [] : parseSelector(request.matchers);
+  const range = { from: nsOf(request.from), through: nsOf(request.through) };
+  return { tenant: tenantOfCall(call), matchers, ...range, signal: call.signal };
+}
+
+/**
+ * A volume has only the labels that its selector names, so `names` must be all label names. Peers
+ * report entries and chunks only in total, which are divided in proportion to bytes.
+ */
+export function volumesCall(
+  methods: SizeMethods,
+  select: Select,
+  names: readonly string[],
+  known: KnownStreams,
+): PeerCall<StreamVolume[]> {
+  const request = indexRequest(select);
+  const any = names.map((name) => ({ name, op: "=~", value: ".*" }) as const);
+  const matchers = printMatchers([...select.matchers, ...any]);
+  const byStream = { ...request, matchers, limit: STREAMS_MAX, aggregateBy: "series" };
+  return async (peer, options) => {
+    const [{ volumes }, total] = await Promise.all([
+      callUnary(peer, methods.volume, byStream, options),
+      callUnary(peer, methods.stats, request, options),
+    ]);
+    return volumes.map(({ name, volume: bytes }) => {
+      const share = total.bytes > 0 ? bytes / total.bytes : 0;
+      const stream = known.named(name);
+      return { stream, chunks: total.chunks * share, entries: total.entries * share, bytes };
+    });
+  };
+}
+
+export function indexStats(volumes: readonly StreamVolume[]): IndexStats {
+  const sum = (name: "chunks" | "bytes" | "entries") =>
+    volumes.reduce((total, volume) => total + volume[name], 0);
+  const streams = volumes.length;
+  return { streams, chunks: sum("chunks"), bytes: sum("bytes"), entries: sum("entries") };
+}
+
+/** The caller applies `volume_max_series`, after it has merged several responses. */
+export async function volumeResponse(
+  { limit, targetLabels, aggregateBy: by }: MessageOf<typeof VOLUME_REQUEST>,
+  { matchers }: Select,
+  volumes: readonly StreamVolume[],
+) {
+  const aggregateBy = by === "labels" ? "labels" : "series";
+  // The volumes cover the whole range. With its bounds they would be added once for each day.
+  const request = { matchers, start: 0n, end: 0n, limit, targetLabels, aggregateBy } as const;
+  const limits = { ...DEFAULT_LIMITS, volumeMaxSeries: 0 };
+  const result = await volumeAnswer(request, limits, async () => volumes);
+  return { volumes: namedVolumes(result, aggregateBy), limit };
+}

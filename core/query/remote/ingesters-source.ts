@@ -1,0 +1,119 @@
+/** The ingesters of a ring, ours or Loki's, as one source. Every call needs a quorum. */
+
+import { asTenant, MERGING, OUR_QUERIER } from "../../cluster/rpc/caller.ts";
+import { QUERIER } from "../../cluster/rpc/methods.ts";
+import type { Network } from "../../cluster/rpc/quorum.ts";
+import { Quorum } from "../../cluster/rpc/quorum.ts";
+import { Memo } from "../../lib/cache/cache.ts";
+import { Semaphore } from "../../lib/concurrency/semaphore.ts";
+import { printMatchers } from "../../lib/labels/matcher.ts";
+import { distinctStreams, numbersByLabels } from "../../lib/labels/stream-numbers.ts";
+import type { StreamId } from "../../model/block.ts";
+import { BadRequest } from "../../model/errors.ts";
+import type { Schema } from "../../model/schema.ts";
+import { msOf, nsOf } from "../../model/time.ts";
+import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
+import type { Ring } from "../../ports/ring.ts";
+import { mergeSortedStrings } from "../../storage/tsdb/strings.ts";
+import { indexSelector, volumesCall } from "./index-calls.ts";
+import { KnownStreams } from "./known-streams.ts";
+import { listSeries, readStreams } from "./read-streams.ts";
+
+export interface IngestersOptions extends Network {
+  readonly ring: Ring;
+  /** tsdb is assumed without it. */
+  readonly schema?: Schema;
+  readonly sliceBytes?: number;
+  /** The plan version for pushdown, which is off without one. */
+  readonly release?: string | undefined;
+  /** `query_ingesters_within`. Without it, ingesters are always called. */
+  readonly withinMs?: number;
+}
+
+const SLICE_BYTES = 8 << 20;
+/** One thread decodes them: more would only wait in memory. */
+const CONCURRENT_SLICES = 3;
+/** Long enough for the splits of one query. Old lines that were just pushed stay hidden as long. */
+const PROBE_TTL_MS = 1000;
+const PROBES_MAX = 1000;
+
+export class IngestersSource implements LogSource {
+  readonly #options: IngestersOptions;
+  readonly #known = new KnownStreams();
+  readonly #permits = new Semaphore(CONCURRENT_SLICES);
+  readonly #probes = new Memo<Promise<boolean>>(PROBES_MAX);
+
+  constructor(options: IngestersOptions) {
+    this.#options = options;
+  }
+
+  async streams(select: Select): Promise<StreamSpans[]> {
+    if (await this.#isFlushed(select)) return [];
+    const { clock, release, schema = [], sliceBytes = SLICE_BYTES } = this.#options;
+    const shared = { clock, release, schema, known: this.#known, permits: this.#permits };
+    return await readStreams({ ...shared, sliceBytes, select, quorum: this.#quorum(select) });
+  }
+
+  labelNames(select: Select): Promise<string[]> {
+    return this.labelValues(select);
+  }
+
+  /** Without a name, the same call lists the names. */
+  async labelValues(select: Select, name?: string): Promise<string[]> {
+    if (await this.#isFlushed(select)) return [];
+    const { matchers, from: start, through: end } = select;
+    const query = matchers.length === 0 ? "" : printMatchers(matchers);
+    const request = { name: name ?? "", values: name !== undefined, start, end, query };
+    const responses = await this.#quorum(select).unary(QUERIER.label, request);
+    return mergeSortedStrings(responses.map(({ values }) => [...values]));
+  }
+
+  async series(select: Select): Promise<StreamId[]> {
+    if (await this.#isFlushed(select)) return [];
+    return distinctStreams(await listSeries(this.#quorum(select), select, this.#known));
+  }
+
+  /** Keys of stored chunks that may not be in a visible index yet. */
+  async chunkNames(select: Select): Promise<string[]> {
+    if (await this.#isFlushed(select)) return [];
+    const request = { matchers: indexSelector(select), start: select.from, end: select.through };
+    const responses = await this.#quorum(select).unary(QUERIER.chunkIds, request);
+    return responses.flatMap(({ chunkIDs }) => chunkIDs);
+  }
+
+  /** The largest replica of each stream: the others have the same lines, or fewer. */
+  async volume(select: Select): Promise<StreamVolume[]> {
+    const names = await this.labelNames(select);
+    if (names.length === 0) return [];
+    const call = volumesCall(QUERIER, select, names, this.#known);
+    const volumes = (await this.#quorum(select).call(call)).flat();
+    const largest: StreamVolume[] = [];
+    numbersByLabels([volumes.map(({ stream }) => stream)])[0]!.forEach((number, index) => {
+      if (volumes[index]!.bytes > (largest[number]?.bytes ?? -1)) largest[number] = volumes[index]!;
+    });
+    return largest;
+  }
+
+  /** Whether the range ends before `withinMs`, and no ingester holds such old lines. */
+  async #isFlushed({ tenant, through }: Select): Promise<boolean> {
+    const { clock, withinMs = 0 } = this.#options;
+    const edge = clock.now() - nsOf(withinMs);
+    if (withinMs <= 0 || through > edge) return false;
+    const key = `${Math.floor(clock.ticksMs() / PROBE_TTL_MS)} ${tenant}`;
+    return await this.#probes.get(key, async () => {
+      try {
+        const request = { matchers: "{}", from: 0, through: msOf(edge) };
+        const responses = await this.#quorum({ tenant }).unary(QUERIER.stats, request);
+        return responses.every(({ streams }) => streams === 0);
+      } catch (error) {
+        // Loki's ingesters refuse the empty selector. The real call will report other errors.
+        return error instanceof BadRequest;
+      }
+    });
+  }
+
+  #quorum({ tenant, signal }: Pick<Select, "tenant" | "signal">): Quorum {
+    const call = asTenant(tenant, { signal, metadata: { [OUR_QUERIER]: MERGING } });
+    return new Quorum(() => this.#options.ring.everybody("read"), this.#options, call);
+  }
+}

@@ -1,0 +1,205 @@
+/**
+ * A querier of ours in the place of a recorded one: what a frontend asked it for, over the scheduler or by itself, gets answers of the
+ * same meaning.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  RECORDED,
+  type RecordedMessage,
+  recordedCalls,
+  recordedCorpus,
+} from "../../../fixtures/grpc/calls.ts";
+import { testServices } from "../../../fixtures/http/fakes.ts";
+import type { MessageOf } from "../../cluster/rpc/message.ts";
+import { FRONTEND, PUSHER, SCHEDULER } from "../../cluster/rpc/methods.ts";
+import { TYPED_RESPONSE } from "../../cluster/rpc/query-range.ts";
+import { decodeProto } from "../../ingest/codec/decode-proto.ts";
+import { IngesterSource } from "../../ingest/ingester/source.ts";
+import { portableSearch } from "../../lib/bytes/search.ts";
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { printLabels } from "../../lib/labels/labels.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import { checkTenant, SINGLE_TENANT } from "../../model/tenant.ts";
+import { RPC_CODES } from "../../ports/rpc.ts";
+import { TestIngesters } from "../../server/grpc/testing/ingesters.ts";
+import { DEFAULT_HTTP_SETTINGS } from "../../server/http/services.ts";
+import { makeApp } from "../../server/routes/app.ts";
+import { Querier } from "../engine/service.ts";
+import { withGeneration } from "../frontend/generation.ts";
+import {
+  type HttpRequestMessage,
+  type HttpResponseMessage,
+  messageOfResponse,
+  requestOf,
+} from "../frontend/http-messages.ts";
+import { forFrontends } from "../frontend/loki-responses.ts";
+import { toHttpRequest, toTypedResponse } from "../frontend/protobuf.ts";
+import { KnownStreams } from "./known-streams.ts";
+
+const NOW = 1_698_809_420_000_000_000n;
+const TENANTS = [SINGLE_TENANT, checkTenant("team-a")];
+const signal = new AbortController().signal;
+
+interface Exchange {
+  readonly request: HttpRequestMessage;
+  readonly response: HttpResponseMessage;
+}
+
+/** Of lines that other steps had pushed or were deleting. */
+const ELSEWHERE = /late|live|gone|cron|bytes_over_time|token/;
+
+function exchanges(version: (typeof RECORDED)[number]): Exchange[] {
+  const calls = recordedCalls(version);
+  const results = new Map<bigint, HttpResponseMessage>();
+  for (const { path, from, messages } of calls) {
+    if (path !== FRONTEND.result.path || from !== "querier") continue;
+    const { queryID, httpResponse } = FRONTEND.result.request.decode(messages[0]!.bytes);
+    if (httpResponse !== undefined) results.set(queryID, httpResponse);
+  }
+  return calls.flatMap(({ path, messages }) => {
+    if (path === FRONTEND.process.path) return withoutScheduler(messages);
+    if (path !== SCHEDULER.querierLoop.path) return [];
+    return messages.flatMap(({ by, bytes }) => {
+      if (by !== "server") return [];
+      const { queryID, httpRequest: request } = SCHEDULER.querierLoop.answer.decode(bytes);
+      const response = results.get(queryID);
+      if (request === undefined || response === undefined) return [];
+      return ELSEWHERE.test(request.url) || response.code >= 500 ? [] : [{ request, response }];
+    });
+  });
+}
+
+/** Request and answer take turns, after the question for the querier's name. */
+function withoutScheduler(messages: readonly RecordedMessage[]): Exchange[] {
+  return messages.flatMap(({ by, bytes }, at) => {
+    if (by !== "client" || at < 2) return [];
+    const request = FRONTEND.process.answer.decode(messages[at - 1]!.bytes).httpRequest!;
+    const response = FRONTEND.process.request.decode(bytes).httpResponse!;
+    return ELSEWHERE.test(request.url) || response.code >= 499 ? [] : [{ request, response }];
+  });
+}
+
+async function given(isDeleted = (_app: string, _line: string) => false) {
+  const { members, clock } = new TestIngesters(1, { now: NOW });
+  const [{ ingester }] = members as [(typeof members)[number]];
+  const known = new KnownStreams();
+  for (const { labels, time, line } of recordedCorpus()) {
+    if (isDeleted(Object.fromEntries(labels)["app"]!, line)) continue;
+    const stream = { labels: printLabels(labels), entries: [{ timestamp: time, line }] };
+    const [raw] = decodeProto(PUSHER.push.request.encode({ streams: [stream] }));
+    const set = known.named(raw!.labelText);
+    const rows = { labels: set.labels, labelText: raw!.labelText, rows: raw!.rows };
+    for (const tenant of TENANTS) await ingester.push(tenant, [rows]);
+  }
+  const limits = { of: () => ({ ...DEFAULT_LIMITS, volumeEnabled: true }) };
+  const sources = [new IngesterSource(ingester)];
+  const query = new Querier({ sources, limits, clock, search: portableSearch });
+  const settings = { ...DEFAULT_HTTP_SETTINGS, authEnabled: true, multiTenantQueries: true };
+  const app = makeApp(testServices({ query, limits, clock }), settings);
+  const fetch = withGeneration(
+    forFrontends((request) => app.fetch(request)),
+    async () => "1797608640364335576",
+  );
+  return async (request: HttpRequestMessage) =>
+    await messageOfResponse(await fetch(requestOf(request, signal)));
+}
+
+interface Json {
+  readonly data?: { readonly resultType?: string; readonly result?: unknown[] } | unknown[];
+  readonly volumes?: readonly { readonly name: string }[];
+  readonly detectedLabels?: readonly unknown[];
+  readonly shards?: readonly unknown[];
+}
+
+/** Without what differs from run to run, and where there is no order in one. */
+function meaningOf({ code, body }: HttpResponseMessage): unknown {
+  const text = fromUtf8(body);
+  if (code !== 200) return [code, text.trim()];
+  const { data, volumes, detectedLabels, shards, ...json } = JSON.parse(text) as Json;
+  // Loki counts each copy of a line, we do not.
+  if (volumes !== undefined) return volumes.map(({ name }) => name);
+  if (detectedLabels !== undefined) return inOrder(detectedLabels);
+  if (shards !== undefined) return shards.length > 1;
+  if (data === undefined) return Object.keys(json).sort();
+  return Array.isArray(data) ? inOrder(data) : [data.resultType, inOrder(data.result ?? [])];
+}
+
+function inOrder(list: readonly unknown[]): string[] {
+  return list.map((each) => JSON.stringify(sorted(each))).sort();
+}
+
+/** Objects by the names of their members. */
+function sorted(value: unknown): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map(sorted);
+  return Object.entries(value)
+    .map(([name, own]) => [name, sorted(own)])
+    .sort();
+}
+
+/** Names and values of labels that other steps had pushed are there too. */
+const LABELS = /^\/loki\/api\/v1\/label/;
+
+for (const version of RECORDED) {
+  test(`a querier answers what a frontend of ${version} asks`, async () => {
+    const ask = await given();
+    const all = exchanges(version);
+    assert.ok(all.length > 40, `${all.length}`);
+    for (const { request, response } of all) {
+      const url = decodeURIComponent(request.url);
+      const [ours, theirs] = [meaningOf(await ask(request)), meaningOf(response)];
+      if (LABELS.test(url)) {
+        const known = theirs as string[];
+        assert.ok((ours as string[]).length > 0, url);
+        for (const text of ours as string[]) assert.ok(known.includes(text), `${url}: ${text}`);
+      } else assert.deepEqual(ours, theirs, url);
+    }
+  });
+}
+
+type Typed = MessageOf<typeof TYPED_RESPONSE>;
+
+function typedMeaningOf({ status, prom, streams, series, labels, stats, volume }: Typed): unknown {
+  // Of series with a pipeline error any may be met first.
+  if (status?.code !== 0) return [status?.code, status?.message.split("{")[0]];
+  const lines = streams?.data?.result.map(({ hash: _, ...stream }) => stream);
+  return {
+    ...{ prom: prom?.response, series: series && { ...series, statistics: {} } },
+    streams: streams && { ...streams, data: lines, statistics: {} },
+    labels: labels?.data.filter((text) => /^(app|pod|auth.*)$/.test(text)),
+    stats: stats && [stats.headers, stats.response!.bytes > 0],
+    volume: volume?.response?.volumes.map(({ name }) => name),
+  };
+}
+
+test("a querier answers what a frontend of 376 asks in protobuf", async () => {
+  const ask = await given((app, line) => app === "cron" && line.includes("CMD"));
+  const calls = recordedCalls("376");
+  const sent = (path: string, side: string) =>
+    calls
+      .filter((call) => call.path === path)
+      .flatMap(({ messages }) => messages.filter(({ by }) => by === side));
+  const results = sent(FRONTEND.result.path, "client").map(({ bytes }) =>
+    FRONTEND.result.request.decode(bytes),
+  );
+  const paths = new Set<string>();
+  for (const { bytes } of sent(SCHEDULER.querierLoop.path, "server")) {
+    const { queryID, queryRequest } = SCHEDULER.querierLoop.answer.decode(bytes);
+    if (queryRequest === undefined) continue;
+    const request = toHttpRequest(queryRequest)!;
+    const ours = TYPED_RESPONSE.decode(
+      TYPED_RESPONSE.encode(toTypedResponse(queryRequest, await ask(request))),
+    );
+    const theirs = results.find((result) => result.queryID === queryID)?.queryResponse;
+    paths.add(request.url.split("?")[0]!);
+    if (
+      theirs === undefined ||
+      theirs.status?.code === RPC_CODES.unavailable ||
+      /live/.test(request.url)
+    )
+      assert.equal(ours.status?.code, 0, request.url);
+    else assert.deepEqual(typedMeaningOf(ours), typedMeaningOf(theirs), request.url);
+  }
+  assert.equal(paths.size, 7);
+});

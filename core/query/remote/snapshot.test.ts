@@ -1,0 +1,133 @@
+/** Ingesters read their lines for a metric query themselves: answers are those of one copy of all, and few lines travel. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { rounds } from "../../../fixtures/rounds.ts";
+import type { DeleteRequest } from "../../model/delete-request.ts";
+import { literalTenant, SINGLE_TENANT, type Tenant } from "../../model/tenant.ts";
+import { msOf } from "../../model/time.ts";
+import {
+  ask,
+  EPOCH,
+  isSameMatrix,
+  MEMORY,
+  querierOf,
+  SECOND,
+} from "../../server/routes/testing/kept-lines.ts";
+import { clusterOf, type Replica, replicaEntries } from "../../server/routes/testing/replicas.ts";
+import { settle } from "../../sim/clock.ts";
+import { Random } from "../../sim/random.ts";
+import type { TestEntry } from "../engine/scan/memory-scanner.ts";
+import type { Querier } from "../engine/service.ts";
+
+const COUNT = 'sum(count_over_time({app="x"}[1m]))';
+const QUERIES = [
+  'sum by (side) (bytes_over_time({app="x"}[2s]))',
+  'sum by (pod) (rate({app="x"} |= "error" [5s]))',
+  'sum by (level) (sum_over_time({app="x"} | logfmt | unwrap n [7s]))',
+  'quantile_over_time(0.9, {app="x"} | logfmt | unwrap n [9s] offset 1s) by (pod)',
+  'sum(count_over_time({app="x"} | pattern "n=<n> <_>" | n > 40 [3s])) / sum(rate({app="x"}[4s]))',
+  'sum(count_over_time({app="x"} |~ "[0-7] level=(info|warn)" [5s]))',
+  'sum(absent_over_time({app="x", pod="slow"}[1s]))',
+];
+
+async function valuesOf(querier: Querier, more = {}, tenants: readonly Tenant[] = [SINGLE_TENANT]) {
+  const time = EPOCH + 60n * SECOND;
+  const request = { kind: "instant", query: COUNT, time, limit: 1, direction: "forward" } as const;
+  const run = querier.prepare(tenants, { ...request, ...more });
+  const { result } = await run.run(new AbortController().signal);
+  return result.kind === "vector" ? result.samples.map(({ value }) => value) : [];
+}
+
+function bytesOf(entries: readonly TestEntry[]): number {
+  return entries.reduce((sum, { line }) => sum + line.length, 0);
+}
+
+test("lines that replicas have alike stay where they are, also beside chunks that were cut elsewhere", async () => {
+  const entries = replicaEntries(new Random(1), 12_000);
+  const whole = await querierOf(entries, MEMORY);
+  const replicas = [[2000], [3000, 4000], [6000]].map((flushes) => ({ entries, flushes }));
+  const { querier, ingesters } = await clusterOf(replicas);
+  for (const query of QUERIES.slice(0, 5)) {
+    ingesters.traffic.bytes = 0;
+    assert.ok(isSameMatrix(await ask(querier, query), await ask(whole, query)), query);
+    // Both replicas would send more than half of all.
+    const { bytes } = ingesters.traffic;
+    assert.ok(bytes < bytesOf(entries) / 4, `${query}: ${bytes} bytes`);
+  }
+  await settle();
+  assert.equal(ingesters.traffic.open, 0);
+});
+
+/** Each entry reaches two at least. */
+function replicasOf(all: readonly TestEntry[], random: Random): Replica[] {
+  const rarity = random.pick([4, 300, 5000, 1e6]);
+  const lacking = all.map(() => random.int(0, rarity));
+  const [away, back] = [random.int(0, all.length), random.int(0, 400)];
+  if (random.chance(0.3)) lacking.fill(random.int(0, 3), away, away + back);
+  return [0, 1, 2].map((replica) => {
+    const entries = all.filter((_, index) => lacking[index] !== replica);
+    const late = entries.splice(random.int(0, entries.length), random.pick([0, 0, 40]));
+    const again = entries.slice(random.int(0, entries.length)).slice(0, random.pick([0, 0, 30]));
+    entries.splice(random.int(0, entries.length), 0, ...late, ...again);
+    const flushes = Array.from({ length: random.int(0, 3) }, () => random.int(1, entries.length));
+    return { entries, flushes: flushes.sort((a, b) => a - b) };
+  });
+}
+
+function deleteOf(all: readonly TestEntry[], random: Random) {
+  const [startMs, endMs] = [0, 1].map(() => msOf(random.pick(all).time)).sort((a, b) => a - b);
+  const text = random.pick(["", "warn"]);
+  const request: DeleteRequest = {
+    ...{ id: "a", part: 0, createdMs: 0, status: "received", tenant: SINGLE_TENANT },
+    ...{ query: `{pod="p1"}${text && ` |= "${text}"`}`, startMs: startMs!, endMs: endMs! },
+  };
+  const takes = ({ labels, time, line }: TestEntry) =>
+    labels[1]![1] === "p1" && line.includes(text) && msOf(time) >= startMs! && msOf(time) <= endMs!;
+  return { deletes: [request], left: all.filter((entry) => !takes(entry)) };
+}
+
+test("whatever replicas lack, repeat, have stored or are to delete, answers are those of one copy of all", async () => {
+  for (let seed = 1; seed <= rounds(24); seed++) {
+    const random = new Random(seed);
+    const all = replicaEntries(random, 1500);
+    const { deletes = [], left = all } = seed % 3 === 0 ? deleteOf(all, random) : {};
+    const { querier, ingesters } = await clusterOf(replicasOf(all, random), {
+      ...{ deletes, hasSegments: seed % 4 !== 0 },
+      settings: { chunkBlockSize: random.pick([2000, 12_000]), indexSeenMs: random.pick([0, 1e5]) },
+    });
+    const whole = await querierOf(left, MEMORY);
+    for (const query of QUERIES) {
+      ingesters.links.clear();
+      ingesters.links.set(`ingester-${random.int(0, 4)}`, "refused");
+      const start = EPOCH + BigInt(random.pick([0, 9e9, random.int(0, 2e9)]));
+      const times = { start, end: start + BigInt(random.int(5, 61)) * SECOND };
+      const [ours, wanted] = [await ask(querier, query, times), await ask(whole, query, times)];
+      assert.ok(isSameMatrix(ours, wanted), `${seed}: ${query}`);
+      await ingesters.clock.advance(600);
+    }
+  }
+});
+
+test("each shard of a query has its own streams, and an ingester describes no others", async () => {
+  const entries = replicaEntries(new Random(2), 3000);
+  const { querier, ingesters } = await clusterOf([{ entries }, { entries }, { entries }]);
+  await valuesOf(querier);
+  const ofAll = ingesters.traffic.bytes;
+  const counts: number[] = [];
+  for (let shard = 0; shard < 8; shard++)
+    counts.push(...(await valuesOf(querier, { shards: [`${shard}_of_8`] })));
+  assert.ok(counts.length > 1);
+  assert.equal(
+    counts.reduce((sum, count) => sum + count),
+    3000,
+  );
+  assert.ok(ingesters.traffic.bytes < 5 * ofAll, `${ingesters.traffic.bytes} after ${ofAll}`);
+});
+
+test("series of several tenants have the label of theirs", async () => {
+  const entries = replicaEntries(new Random(3), 600);
+  const tenants = ["a", "b"].map(literalTenant);
+  const { querier } = await clusterOf([{ entries }, { entries }, { entries }], { tenants });
+  const query = 'sum by (__tenant_id__) (count_over_time({app="x"}[1m]))';
+  assert.deepEqual(await valuesOf(querier, { query }, tenants), [600, 600]);
+});

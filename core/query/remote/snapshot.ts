@@ -1,0 +1,213 @@
+/** The querier's side of rpc/snapshot.ts: spans whose lines stay in the ingesters for a metric query. */
+
+import { callBidiStream } from "../../cluster/rpc/call.ts";
+import { withinKeepalive } from "../../cluster/rpc/keepalive.ts";
+import type { MessageInit, MessageOf } from "../../cluster/rpc/message.ts";
+import { SNAPSHOT } from "../../cluster/rpc/methods.ts";
+import type { Quorum } from "../../cluster/rpc/quorum.ts";
+import type {
+  SNAPSHOT_REQUEST,
+  SNAPSHOT_RESPONSE,
+  SNAPSHOT_SPAN,
+} from "../../cluster/rpc/snapshot.ts";
+import { isUnimplemented } from "../../cluster/rpc/status.ts";
+import { decodeProto } from "../../ingest/codec/decode-proto.ts";
+import { sameBytes } from "../../lib/bytes/same.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { Outbox } from "../../lib/concurrency/outbox.ts";
+import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
+import { Semaphore } from "../../lib/concurrency/semaphore.ts";
+import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
+import { printMatchers } from "../../lib/labels/matcher.ts";
+import type { Block } from "../../model/block.ts";
+import { BadRequest, Corrupt, ReaderLost, Unavailable } from "../../model/errors.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type {
+  RemoteReader,
+  Select,
+  Span,
+  StreamSpans,
+  StreamWindow,
+} from "../../ports/log-source.ts";
+import type { CallOptions, RpcPeer } from "../../ports/rpc.ts";
+import { trimBlockText } from "../../storage/chunk/replicas.ts";
+import { decodeDigests } from "../../storage/segment/digests.ts";
+import { refOf } from "../../storage/store/chunks/named-chunks.ts";
+import { handleOf } from "../../storage/store/open-span.ts";
+import { RESULT_BYTES_MAX } from "../engine/plan/message.ts";
+import type { KnownStreams } from "./known-streams.ts";
+
+type Request = MessageInit<typeof SNAPSHOT_REQUEST>;
+type Response = MessageOf<typeof SNAPSHOT_RESPONSE>;
+type SpanMessage = MessageOf<typeof SNAPSHOT_SPAN>;
+
+export interface SnapshotRequest {
+  readonly select: Select;
+  readonly quorum: Quorum;
+  readonly known: KnownStreams;
+  readonly clock: Clock;
+  /** The plan version. */
+  readonly release: string | undefined;
+}
+
+/** Missed keepalives are counted, not timed, so that a stall of this process counts only once. */
+const MISSED_MAX = 5;
+const WINDOWS_PER_MESSAGE = 8000;
+
+/** Undefined if a needed ingester is Loki's, has another plan version, or fails. */
+export async function openSnapshots(request: SnapshotRequest): Promise<StreamSpans[] | undefined> {
+  const { select, quorum, known, clock, release } = request;
+  const { allowsPushdown, signal, from, through, shards = [] } = select;
+  if (release === undefined || !allowsPushdown || signal === undefined) return undefined;
+  const opening = { release, selector: printMatchers(select.matchers), from, through, shards };
+  const failed = new AbortController();
+  const lease = deriveSignal(signal, failed.signal);
+  try {
+    const replicas = await quorum.call((peer, options) =>
+      new Snapshot(peer, options, lease, clock).open(opening, options.signal!),
+    );
+    // Fast path of deduplication: of many streams most have a few lines, the same on each replica.
+    const seen = new Map<string, readonly SpanMessage[]>();
+    return replicas.flat().flatMap(({ labels, messages, spans }) => {
+      const first = seen.get(labels);
+      if (first === undefined) seen.set(labels, messages);
+      const isCopy =
+        first?.length === spans.length && first.every((it, i) => same(it, messages[i]!));
+      return isCopy ? [] : [{ stream: known.named(labels), spans }];
+    });
+  } catch (error) {
+    failed.abort(error);
+    signal.throwIfAborted();
+    return undefined;
+  }
+}
+
+function same(a: SpanMessage, b: SpanMessage): boolean {
+  return a.minTime === b.minTime && a.maxTime === b.maxTime && sameBytes(a.digests, b.digests);
+}
+
+class Snapshot implements RemoteReader {
+  readonly #requests = new Outbox<Request>();
+  readonly #responses: AsyncGenerator<Response>;
+  readonly #mutex = new Semaphore(1);
+  readonly #closing = new AbortController();
+  readonly #signal: AbortSignal;
+  readonly #lease: AbortSignal;
+  readonly #clock: Clock;
+  #missed = 0;
+  /** The next request for lines, which takes more windows until it is sent. */
+  #batch: { readonly windows: StreamWindow[]; readonly blocks: Promise<Block[][]> } | undefined;
+
+  /** The ingester retains its lines until `lease` aborts. */
+  constructor(peer: RpcPeer, options: CallOptions, lease: AbortSignal, clock: Clock) {
+    const signal = AbortSignal.any([lease, this.#closing.signal]);
+    this.#signal = signal;
+    this.#lease = lease;
+    this.#clock = clock;
+    this.#responses = callBidiStream(peer, SNAPSHOT, this.#requests, { ...options, signal });
+    // The signal alone only ends a call while a response is awaited.
+    const end = () => {
+      this.#requests.end();
+      this.#responses.return(undefined).catch(() => {});
+    };
+    signal.addEventListener("abort", end, { once: true });
+  }
+
+  /** Needs no keepalives, because the quorum hedges it. `signal` only cancels the opening. */
+  async open(opening: Request["opening"], signal: AbortSignal) {
+    const cancel = () => this.#closing.abort(signal.reason);
+    signal.addEventListener("abort", cancel);
+    const streams: { labels: string; messages: readonly SpanMessage[]; spans: Span[] }[] = [];
+    try {
+      await this.#exchange({ opening }, (response) => {
+        for (const { labels, spans: messages } of response.streams) {
+          const spans = messages.map((message) => this.#remoteSpan(streams.length, message));
+          streams.push({ labels, messages, spans });
+        }
+      });
+      return streams;
+    } catch (error) {
+      // The quorum must not retry it, and so wait for another member that hangs.
+      throw isUnimplemented(error) ? new BadRequest(error.message) : error;
+    } finally {
+      signal.removeEventListener("abort", cancel);
+    }
+  }
+
+  async collect(work: Uint8Array, windows: readonly StreamWindow[]): Promise<Uint8Array> {
+    const out = new ByteWriter();
+    const receive = ({ result }: Response) => {
+      if (out.view().length + result.length > RESULT_BYTES_MAX)
+        throw new Corrupt(`a partial result has more than ${RESULT_BYTES_MAX} bytes`);
+      out.raw(result);
+    };
+    await this.#guarded(() => this.#exchange({ work, windows }, receive));
+    return out.view();
+  }
+
+  windowSpan(window: StreamWindow, bytes: number): Span {
+    const open = async () => {
+      this.#batch ??= { windows: [], blocks: this.#fetchBatch() };
+      const index = this.#batch.windows.push(window) - 1;
+      return ((await this.#batch.blocks)[index] ?? []).map(handleOf);
+    };
+    return { minTime: window.minTime, maxTime: window.maxTime, bytes, isFilling: true, open };
+  }
+
+  #remoteSpan(stream: number, message: SpanMessage): Span {
+    const { minTime, maxTime, lineBytes, storedAs: ref } = message;
+    return {
+      ...this.windowSpan({ stream, minTime, maxTime }, lineBytes),
+      storedAs: ref && refOf({ fromMs: ref.from, throughMs: ref.through, checksum: ref.checksum }),
+      digests: async () => decodeDigests(message.digests),
+      remote: { reader: this, stream },
+    };
+  }
+
+  async #fetchBatch(): Promise<Block[][]> {
+    // The spans of a task are opened in the same tick.
+    await Promise.resolve();
+    const blocks: Block[][] = [];
+    await this.#guarded(() => {
+      const { windows } = this.#batch!;
+      this.#batch = undefined;
+      return this.#exchange({ windows }, ({ window, rows }) => {
+        if (window >= windows.length)
+          throw new Corrupt(`rows for window ${window} of ${windows.length}`);
+        for (const stream of decodeProto(rows))
+          (blocks[window] ??= []).push(trimBlockText(stream.rows));
+      });
+    });
+    return blocks;
+  }
+
+  /** Runs one exchange at a time. Throws ReaderLost if it fails or the keepalives stop. */
+  #guarded(exchange: () => Promise<void>): Promise<void> {
+    return this.#mutex.through(async () => {
+      try {
+        const done = exchange().then(() => true);
+        while (!(await withinKeepalive(done, this.#clock))) {
+          if (++this.#missed >= MISSED_MAX) throw new Unavailable("the ingester is silent");
+        }
+      } catch (cause) {
+        this.#closing.abort(cause);
+        this.#lease.throwIfAborted();
+        throw new ReaderLost("an ingester has not done its part of the query", { cause });
+      }
+    });
+  }
+
+  async #exchange({ windows = [], ...rest }: Request, receive: (response: Response) => void) {
+    for (let at = 0; at < windows.length; at += WINDOWS_PER_MESSAGE)
+      this.#requests.put({ windows: windows.slice(at, at + WINDOWS_PER_MESSAGE) });
+    this.#requests.put({ ...rest, isLast: true });
+    for (;;) {
+      this.#missed = 0;
+      const next = await unlessAborted(this.#signal, this.#responses.next());
+      this.#signal.throwIfAborted();
+      if (next === undefined || next.done) throw new Unavailable("the ingester has ended the call");
+      receive(next.value);
+      if (next.value.isLast) return;
+    }
+  }
+}

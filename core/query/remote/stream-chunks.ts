@@ -1,0 +1,79 @@
+/**
+ * Our extension of GetChunkRef: streams with their labels and the sizes of their chunks. It replaces a
+ * second call for the labels, and lets a querier plan its scan by real sizes.
+ */
+
+import type { STREAM_CHUNKS } from "../../cluster/rpc/logproto.ts";
+import type { MessageOf } from "../../cluster/rpc/message.ts";
+import { viewOf } from "../../lib/bytes/copy.ts";
+import { printLabels } from "../../lib/labels/labels.ts";
+import type { ChunkRef } from "../../model/chunk-ref.ts";
+import { Corrupt } from "../../model/errors.ts";
+import type { IndexedSeries } from "../../storage/tsdb/series-cache.ts";
+import type { KnownStreams } from "./known-streams.ts";
+
+type StreamChunks = MessageOf<typeof STREAM_CHUNKS>;
+
+/**
+ * The table is big-endian. For each entry of `labels`: fingerprint u64 and chunk count u32, then for each
+ * chunk from and through as f64, and checksum, KiB and entries as u32.
+ */
+const STREAM_BYTES = 12;
+const CHUNK_BYTES = 28;
+
+export function encodeStreamChunks(series: readonly IndexedSeries[]): StreamChunks {
+  const size = series.reduce(
+    (sum, { chunks }) => sum + STREAM_BYTES + CHUNK_BYTES * chunks.length,
+    0,
+  );
+  const table = new Uint8Array(size);
+  const view = viewOf(table);
+  let at = 0;
+  for (const { stream, chunks } of series) {
+    view.setBigUint64(at, stream.fingerprint);
+    view.setUint32(at + 8, chunks.length);
+    at += STREAM_BYTES;
+    for (const ref of chunks) {
+      view.setFloat64(at, ref.fromMs);
+      view.setFloat64(at + 8, ref.throughMs);
+      view.setUint32(at + 16, ref.checksum);
+      view.setUint32(at + 20, ref.kb);
+      view.setUint32(at + 24, ref.entries);
+      at += CHUNK_BYTES;
+    }
+  }
+  return { labels: series.map(({ stream }) => printLabels(stream.labels)), table };
+}
+
+export function decodeStreamChunks(
+  { labels, table }: StreamChunks,
+  known: KnownStreams,
+): IndexedSeries[] {
+  const view = viewOf(table);
+  let end = 0;
+  const take = (bytes: number) => {
+    end += bytes;
+    if (end > table.length) throw new Corrupt("the chunk table of an index gateway is truncated");
+    return end - bytes;
+  };
+  return labels.map((text) => {
+    const header = take(STREAM_BYTES);
+    const fingerprint = view.getBigUint64(header);
+    const chunks: ChunkRef[] = [];
+    for (let at = take(CHUNK_BYTES * view.getUint32(header + 8)); at < end; at += CHUNK_BYTES) {
+      chunks.push({
+        fromMs: view.getFloat64(at),
+        throughMs: view.getFloat64(at + 8),
+        checksum: view.getUint32(at + 16),
+        kb: view.getUint32(at + 20),
+        entries: view.getUint32(at + 24),
+      });
+    }
+    const stream = known.named(text);
+    // After a hash collision Loki stores a stream under another fingerprint than that of its labels.
+    return {
+      stream: stream.fingerprint === fingerprint ? stream : { ...stream, fingerprint },
+      chunks,
+    };
+  });
+}

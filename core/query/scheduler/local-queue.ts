@@ -1,0 +1,54 @@
+/** The queue of a frontend without a scheduler: queriers connect to the frontend itself. */
+
+import { handleBidiStream } from "../../cluster/rpc/call.ts";
+import type { MessageOf } from "../../cluster/rpc/message.ts";
+import { FRONTEND } from "../../cluster/rpc/methods.ts";
+import { FRONTEND_TO_QUERIER_TYPE, type QUERIER_TO_FRONTEND } from "../../cluster/rpc/scheduler.ts";
+import { Unavailable } from "../../model/errors.ts";
+import type { RpcHandlers } from "../../ports/rpc.ts";
+import type { HttpRequestDraft } from "../frontend/http-messages.ts";
+import { type Queriers, queueIsFull, queuePathOf } from "../frontend/queriers.ts";
+import { type QueueLimits, RequestQueue } from "./request-queue.ts";
+
+/** A querier that does not know this message type treats it as a request. */
+const GET_ID = {
+  type: FRONTEND_TO_QUERIER_TYPE.id,
+  httpRequest: { method: "GET", url: "/invalid_request_sent_by_frontend" },
+};
+
+export class LocalQueue implements Queriers {
+  readonly #queue: RequestQueue<
+    { httpRequest: HttpRequestDraft },
+    MessageOf<typeof QUERIER_TO_FRONTEND>
+  >;
+
+  constructor(limits: QueueLimits) {
+    this.#queue = new RequestQueue(limits);
+  }
+
+  get isReady(): boolean {
+    return this.#queue.connections > 0;
+  }
+
+  handlers(): RpcHandlers {
+    const queue = this.#queue;
+    return {
+      ...handleBidiStream(FRONTEND.process, async function* (messages, { signal }) {
+        yield GET_ID;
+        const first = await messages.next();
+        if (!first.done) yield* queue.serve(first.value.clientID, messages, signal);
+      }),
+      ...queue.shutdownHandler(FRONTEND.querierLeaves),
+    };
+  }
+
+  async ask(tenant: string, httpRequest: HttpRequestDraft, signal: AbortSignal) {
+    signal.throwIfAborted();
+    if (this.#queue.isFull(tenant)) throw queueIsFull("max_outstanding_per_tenant");
+    const path = [tenant, ...queuePathOf(httpRequest)] as const;
+    const reply = await this.#queue.send(path, () => ({ httpRequest }), signal);
+    if (reply?.httpResponse !== undefined) return reply.httpResponse;
+    signal.throwIfAborted();
+    throw new Unavailable("the querier has gone while it worked on the query");
+  }
+}

@@ -1,0 +1,143 @@
+/** Takes requests from schedulers, or from frontends without one, and answers them with the HTTP API. */
+
+import { callBidiStream, callUnary } from "../../cluster/rpc/call.ts";
+import { asTenant } from "../../cluster/rpc/caller.ts";
+import type { MessageInit } from "../../cluster/rpc/message.ts";
+import { FRONTEND, SCHEDULER } from "../../cluster/rpc/methods.ts";
+import type { PeerPool } from "../../cluster/rpc/peer-pool.ts";
+import {
+  FRONTEND_TO_QUERIER_TYPE,
+  type QUERIER_TO_FRONTEND,
+  type QUERY_RESULT,
+} from "../../cluster/rpc/scheduler.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
+import { Outbox } from "../../lib/concurrency/outbox.ts";
+import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
+import { nsOf } from "../../model/time.ts";
+import type { RpcPeer } from "../../ports/rpc.ts";
+import {
+  type Fetch,
+  type HttpRequestMessage,
+  type HttpResponseMessage,
+  messageOfResponse,
+  requestOf,
+} from "../frontend/http-messages.ts";
+import { toHttpRequest, toTypedResponse } from "../frontend/protobuf.ts";
+import type { DiscoveryOptions } from "./connections.ts";
+import { keepConnected } from "./connections.ts";
+
+export interface WorkerOptions extends DiscoveryOptions {
+  /** What `addresses` are. */
+  readonly queue: "scheduler" | "frontend";
+  /** Concurrent requests over all queues. Each queue gets at least one stream. */
+  readonly concurrency: number;
+  /** Queriers with the same id count as one. */
+  readonly id: string;
+  readonly fetch: Fetch;
+  readonly queues: PeerPool;
+  /** Where responses go when requests come from a scheduler. */
+  readonly frontends: PeerPool;
+  readonly sendBytesMax: number;
+}
+
+const NOTICE_TIMEOUT_MS = 5000;
+const RESULT_TIMEOUT_MS = 30_000;
+
+/** Works until the signal aborts, then finishes the running requests. */
+export function runWorker(options: WorkerOptions, signal: AbortSignal): Promise<void> {
+  const { queue, queues, concurrency, id } = options;
+  const serve = queue === "scheduler" ? serveScheduler : serveFrontend;
+  const { querierLeaves } = queue === "scheduler" ? SCHEDULER : FRONTEND;
+  return keepConnected(
+    {
+      peerName: "queue",
+      streams: (index, total) => Math.max(1, Math.ceil((concurrency - index) / total)),
+      connect: async (address, closing) => serve(queues.at(address), closing, options),
+      beforeClose: (address) =>
+        callUnary(queues.at(address), querierLeaves, { id }, { timeoutMs: NOTICE_TIMEOUT_MS }),
+    },
+    options,
+    signal,
+  );
+}
+
+function serveScheduler(peer: RpcPeer, closing: AbortSignal, options: WorkerOptions) {
+  const { id, frontends, journal } = options;
+  const replies = new Outbox<{ readonly querierID?: string }>();
+  replies.put({ querierID: id });
+  const messages = callBidiStream(peer, SCHEDULER.querierLoop, replies);
+  return handleEach(messages, closing, async (message, cancelled) => {
+    const { queryRequest, queryID, frontendAddress, userID } = message;
+    const httpRequest = queryRequest ? toHttpRequest(queryRequest) : message.httpRequest;
+    const { httpResponse, stats } = await execute({ ...message, httpRequest }, cancelled, options);
+    if (cancelled.aborted) return;
+    const call = asTenant(userID, { timeoutMs: RESULT_TIMEOUT_MS });
+    const deliver = (result: MessageInit<typeof QUERY_RESULT>) =>
+      callUnary(
+        frontends.at(frontendAddress),
+        FRONTEND.result,
+        { queryID, stats, ...result },
+        call,
+      );
+    const queryResponse = queryRequest && toTypedResponse(queryRequest, httpResponse);
+    // The response may exceed the frontend's message size. It then gets an error instead of waiting.
+    await deliver(queryResponse ? { queryResponse } : { httpResponse })
+      .catch((error: Error) => deliver({ httpResponse: failure(500, error.message) }))
+      .catch((err) => journal.log("warn", "answer not delivered", { frontendAddress, err }));
+    replies.put({});
+  }).finally(() => replies.end());
+}
+
+function serveFrontend(peer: RpcPeer, closing: AbortSignal, options: WorkerOptions) {
+  const replies = new Outbox<MessageInit<typeof QUERIER_TO_FRONTEND>>();
+  const messages = callBidiStream(peer, FRONTEND.process, replies);
+  return handleEach(messages, closing, async (message, cancelled) => {
+    if (message.type === FRONTEND_TO_QUERIER_TYPE.id) return replies.put({ clientID: options.id });
+    const reply = await execute(message, cancelled, options);
+    if (!cancelled.aborted) replies.put(reply);
+  }).finally(() => replies.end());
+}
+
+/** A queue cancels a request by ending the stream, so the stream is read while a request runs. */
+async function handleEach<Message>(
+  messages: AsyncGenerator<Message>,
+  closing: AbortSignal,
+  handle: (message: Message, cancelled: AbortSignal) => Promise<void>,
+): Promise<void> {
+  try {
+    for (let next = messages.next(); ; ) {
+      const current = await unlessAborted(closing, next);
+      if (current === undefined || current.done) return;
+      const cancelled = new AbortController();
+      const cancel = () => cancelled.abort();
+      next = messages.next();
+      void next.then(({ done }) => done && cancel(), cancel);
+      await handle(current.value, cancelled.signal);
+    }
+  } finally {
+    void messages.return(undefined).catch(() => {});
+  }
+}
+
+async function execute(
+  message: { readonly httpRequest: HttpRequestMessage | undefined; readonly statsEnabled: boolean },
+  signal: AbortSignal,
+  { fetch, clock, sendBytesMax }: WorkerOptions,
+) {
+  const respond = async () => {
+    if (!message.httpRequest)
+      return failure(400, "the request has no form that this querier reads");
+    const response = await messageOfResponse(await fetch(requestOf(message.httpRequest, signal)));
+    const size = response.body.length;
+    if (size <= sendBytesMax) return response;
+    return failure(413, `response larger than the max message size (${size} vs ${sendBytesMax})`);
+  };
+  const startMs = clock.ticksMs();
+  const httpResponse = await respond().catch((error) => failure(500, error?.message ?? `${error}`));
+  const wallTime = nsOf(Math.round(clock.ticksMs() - startMs));
+  return { httpResponse, stats: message.statsEnabled ? { wallTime } : undefined };
+}
+
+function failure(code: number, text: string): HttpResponseMessage {
+  return { code, headers: [], body: utf8(text) };
+}

@@ -1,0 +1,84 @@
+/** A scheduler of ours between recorded frontends and queriers: what it is told and what it passes on are as they were. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { RECORDED, recordedCalls } from "../../../fixtures/grpc/calls.ts";
+import { callBidiStream } from "../../cluster/rpc/call.ts";
+import { SCHEDULER } from "../../cluster/rpc/methods.ts";
+import { PeerPool } from "../../cluster/rpc/peer-pool.ts";
+import { FRONTEND_TO_SCHEDULER_TYPE } from "../../cluster/rpc/scheduler.ts";
+import { Outbox } from "../../lib/concurrency/outbox.ts";
+import { SILENT } from "../../ports/journal.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { SimRpc } from "../../sim/rpc.ts";
+import { Scheduler } from "./scheduler.ts";
+
+const { frontendLoop, querierLoop } = SCHEDULER;
+type Passed = ReturnType<typeof querierLoop.answer.decode>;
+
+/** But for the time in the queue. */
+function withoutTime({ httpRequest, queryRequest, ...rest }: Passed): unknown {
+  const isTime = (name: string) => name === "X-Query-Queue-Time";
+  return {
+    ...rest,
+    http: httpRequest && {
+      ...httpRequest,
+      headers: httpRequest.headers.filter((header) => !isTime(header!.key)),
+    },
+    typed: queryRequest && {
+      ...queryRequest,
+      metadata: Object.fromEntries(
+        Object.entries(queryRequest.metadata).filter(([name]) => !isTime(name)),
+      ),
+    },
+  };
+}
+
+for (const version of RECORDED) {
+  test(`a scheduler of ours passes on what one of ${version} did`, async () => {
+    const clock = new SimClock();
+    const net = new SimRpc({ clock });
+    const dialer = net.dialer("test");
+    const frontends = new PeerPool({ dialer, clock, checkMs: 0, checkTimeoutMs: 0 });
+    const limits = { waitingMax: 1000, queriersOf: () => 0 };
+    net.listen(
+      "scheduler",
+      new Scheduler({ limits, clock, journal: SILENT, frontends }).handlers(),
+    );
+    const peer = dialer.connect("scheduler");
+
+    const ready = new Outbox<{ querierID?: string }>();
+    ready.put({ querierID: "querier" });
+    const questions = callBidiStream(peer, querierLoop, ready);
+    const calls = recordedCalls(version);
+    const theirs = new Map<bigint, unknown>();
+    for (const { path, messages } of calls) {
+      if (path !== querierLoop.path) continue;
+      for (const { bytes } of messages.filter(({ by }) => by === "server")) {
+        const passed = querierLoop.answer.decode(bytes);
+        theirs.set(passed.queryID, withoutTime(passed));
+      }
+    }
+    let compared = 0;
+    for (const { path, messages } of calls) {
+      if (path !== frontendLoop.path) continue;
+      const said = new Outbox<ReturnType<typeof frontendLoop.request.decode>>();
+      const answers = callBidiStream(peer, frontendLoop, said);
+      for (const { by, bytes } of messages) {
+        if (by === "server") continue;
+        const message = frontendLoop.request.decode(bytes);
+        said.put(message);
+        assert.equal((await answers.next()).value?.status, 0);
+        if (message.type !== FRONTEND_TO_SCHEDULER_TYPE.enqueue) continue;
+        const { value } = await questions.next();
+        const recorded = theirs.get(message.queryID);
+        if (recorded !== undefined) {
+          assert.deepEqual(withoutTime(value!), recorded);
+          compared++;
+        }
+        ready.put({});
+      }
+      said.end();
+    }
+    assert.ok(compared > 100, `${compared} queries compared`);
+  });
+}

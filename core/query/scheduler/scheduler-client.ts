@@ -1,0 +1,166 @@
+/** A frontend's side of the schedulers: it enqueues requests there, and queriers call it back. */
+
+import { callBidiStream, handleUnary } from "../../cluster/rpc/call.ts";
+import type { MessageInit, MessageOf } from "../../cluster/rpc/message.ts";
+import { FRONTEND, SCHEDULER } from "../../cluster/rpc/methods.ts";
+import type { PeerPool } from "../../cluster/rpc/peer-pool.ts";
+import {
+  type FRONTEND_TO_SCHEDULER,
+  FRONTEND_TO_SCHEDULER_TYPE,
+  SCHEDULER_STATUS,
+  type SCHEDULER_TO_FRONTEND,
+} from "../../cluster/rpc/scheduler.ts";
+import { deferred } from "../../lib/concurrency/deferred.ts";
+import { Outbox } from "../../lib/concurrency/outbox.ts";
+import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
+import { Unavailable } from "../../model/errors.ts";
+import type { RpcHandlers } from "../../ports/rpc.ts";
+import type { HttpRequestDraft, HttpResponseMessage } from "../frontend/http-messages.ts";
+import { type Queriers, queueIsFull, queuePathOf } from "../frontend/queriers.ts";
+import type { DiscoveryOptions } from "./connections.ts";
+import { keepConnected } from "./connections.ts";
+
+export interface SchedulerClientOptions extends DiscoveryOptions {
+  /** Streams to each scheduler. */
+  readonly concurrency: number;
+  /** Where queriers deliver their responses. */
+  readonly ownAddress: string;
+  readonly schedulers: PeerPool;
+}
+
+type Message = MessageInit<typeof FRONTEND_TO_SCHEDULER>;
+type Status = MessageOf<typeof SCHEDULER_TO_FRONTEND>;
+
+interface Stream {
+  /** Its reason is an Unavailable error. */
+  readonly ended: AbortSignal;
+  /** Undefined if the stream ends before the scheduler replies. */
+  send(message: Message): Promise<Status | undefined>;
+}
+
+/** A scheduler reports its shutdown once on each stream, and the next stream may be another's. */
+const ATTEMPTS = 6;
+/** How long a request waits for a scheduler to connect. */
+const CONNECT_WAIT_MS = 5000;
+const CONNECT_POLL_MS = 100;
+
+export class SchedulerClient implements Queriers {
+  readonly #options: SchedulerClientOptions;
+  readonly #pending = new Map<bigint, (response: HttpResponseMessage) => void>();
+  /** In round-robin order. */
+  readonly #streams = new Set<Stream>();
+  #nextId: bigint;
+
+  constructor(options: SchedulerClientOptions) {
+    this.#options = options;
+    // Responses to an earlier process at this address must not be taken for ours.
+    const half = () => BigInt(options.random.int(0, 2 ** 31));
+    this.#nextId = (half() << 32n) | half();
+  }
+
+  get isReady(): boolean {
+    return this.#streams.size > 0;
+  }
+
+  handlers(): RpcHandlers {
+    return handleUnary(FRONTEND.result, async ({ queryID, httpResponse }) => {
+      if (httpResponse !== undefined) this.#pending.get(queryID)?.(httpResponse);
+      return {};
+    });
+  }
+
+  /** Keeps streams to all schedulers until the signal aborts. */
+  run(signal: AbortSignal): Promise<void> {
+    const client = {
+      peerName: "scheduler",
+      streams: () => this.#options.concurrency,
+      connect: this.#connect.bind(this),
+      isStarved: () => !this.isReady,
+    };
+    return keepConnected(client, this.#options, signal);
+  }
+
+  async ask(userID: string, httpRequest: HttpRequestDraft, signal: AbortSignal) {
+    const queryID = this.#nextId++;
+    const header = {
+      type: FRONTEND_TO_SCHEDULER_TYPE.enqueue,
+      frontendAddress: this.#options.ownAddress,
+    };
+    const message = {
+      ...header,
+      queryID,
+      userID,
+      httpRequest,
+      queuePath: queuePathOf(httpRequest),
+    };
+    const delivery = deferred<HttpResponseMessage | undefined>();
+    this.#pending.set(queryID, delivery.resolve);
+    let stream: Stream | undefined;
+    try {
+      let reply: Status | undefined;
+      for (let attempt = 0; attempt < ATTEMPTS && reply === undefined; attempt++) {
+        stream = await this.#nextStream(signal);
+        reply = await unlessAborted(signal, stream.send(message));
+      }
+      if (reply?.status === SCHEDULER_STATUS.tooManyRequests)
+        throw queueIsFull("max_outstanding_requests_per_tenant");
+      if (reply && reply.status !== SCHEDULER_STATUS.ok) throw new Unavailable(reply.error);
+      // A scheduler's queue is lost with it, so the caller has to retry.
+      const response = await unlessAborted(signal, unlessAborted(stream!.ended, delivery.promise));
+      if (response === undefined) throw signal.reason ?? stream!.ended.reason;
+      return response;
+    } finally {
+      if (signal.aborted) void stream?.send({ type: FRONTEND_TO_SCHEDULER_TYPE.cancel, queryID });
+      this.#pending.delete(queryID);
+      // Removes the listener from the long-lived signal of the stream.
+      delivery.resolve(undefined);
+    }
+  }
+
+  async #nextStream(signal: AbortSignal): Promise<Stream> {
+    for (let waitedMs = 0; waitedMs < CONNECT_WAIT_MS; waitedMs += CONNECT_POLL_MS) {
+      signal.throwIfAborted();
+      const [stream] = this.#streams;
+      if (stream !== undefined) {
+        this.#streams.delete(stream);
+        this.#streams.add(stream);
+        return stream;
+      }
+      await this.#options.clock.sleep(CONNECT_POLL_MS, signal);
+    }
+    throw new Unavailable("no query scheduler can be reached");
+  }
+
+  /** The scheduler replies to each message, in order. */
+  async #connect(address: string, signal: AbortSignal): Promise<void> {
+    const { schedulers, ownAddress } = this.#options;
+    const messages = new Outbox<Message>();
+    const waiting: ((reply: Status) => void)[] = [];
+    const end = new AbortController();
+    const stream: Stream = {
+      ended: end.signal,
+      send: (message) => {
+        messages.put(message);
+        return unlessAborted(end.signal, new Promise((resolve) => waiting.push(resolve)));
+      },
+    };
+    messages.put({ type: FRONTEND_TO_SCHEDULER_TYPE.init, frontendAddress: ownAddress });
+    waiting.push(({ status }) => status === SCHEDULER_STATUS.ok && this.#streams.add(stream));
+    const replies = callBidiStream(schedulers.at(address), SCHEDULER.frontendLoop, messages, {
+      signal,
+    });
+    try {
+      for await (const reply of replies) {
+        if (reply.status === SCHEDULER_STATUS.shuttingDown) break;
+        waiting.shift()?.(reply);
+      }
+      end.abort(new Unavailable("the scheduler is shutting down"));
+    } catch (cause) {
+      end.abort(new Unavailable("the connection to the scheduler is lost", { cause }));
+      throw cause;
+    } finally {
+      messages.end();
+      this.#streams.delete(stream);
+    }
+  }
+}

@@ -1,0 +1,315 @@
+/** Tests each kind of credential, throttling, and that secrets are never logged. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { sha256 } from "../../lib/bytes/digest.ts";
+import { toBase64, utf8 } from "../../lib/bytes/text.ts";
+import { Unavailable } from "../../model/errors.ts";
+import { UNMETERED } from "../../ports/meter.ts";
+import type { ClientCertificate, TokenVerdict } from "../../ports/sign-in.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { Authenticator, type AuthenticatorSettings } from "./authenticate.ts";
+import type { KnownCertificate } from "./certificates.ts";
+import { createGrants } from "./grants.ts";
+import { PasswordVerifier } from "./passwords.ts";
+
+const GRANTS = createGrants({ read: ["a"], write: ["a"], admin: [] });
+const NAMES = { name: "sub", tenants: "realm.tenants", read: "r", write: "", admin: "adm" };
+const NONE = { read: [], write: [], admin: [] };
+
+const basic = (user: string, password: string) => `Basic ${toBase64(utf8(`${user}:${password}`))}`;
+
+function jwt(verify: (token: string) => TokenVerdict, read: string[] = []) {
+  const verifier = { verify: async (token: string) => verify(token) };
+  return { jwt: { names: NAMES, base: { ...NONE, read }, verifier } };
+}
+
+async function setup(overrides: Partial<AuthenticatorSettings> = {}) {
+  const clock = new SimClock();
+  const lines: string[] = [];
+  const checked: string[] = [];
+  const authenticator = new Authenticator(
+    {
+      realm: "lokits",
+      users: [{ name: "anna", passwordHash: "hash of open sesame", grants: GRANTS }],
+      tokens: [{ name: "agent", digest: await sha256("t".repeat(40)), grants: GRANTS }],
+      certificates: [],
+      throttle: { failuresMax: 3, windowMs: 60_000 },
+      ...overrides,
+    },
+    {
+      clock,
+      journal: {
+        log: (level, message, fields) => lines.push(JSON.stringify([level, message, fields])),
+      },
+      meter: UNMETERED,
+      passwords: {
+        verify: async (password, hash) => {
+          checked.push(password);
+          return hash === `hash of ${password}`;
+        },
+      },
+      salt: "salt",
+    },
+  );
+  const authenticate = async (
+    header: string | null,
+    { peer = "9.9.9.9", certificate }: { peer?: string; certificate?: ClientCertificate } = {},
+  ) => {
+    const verdict = await authenticator.authenticate(header, peer, certificate);
+    return verdict.kind === "known"
+      ? `${verdict.credential.kind} ${verdict.credential.name}`
+      : verdict.kind;
+  };
+  return { authenticator, authenticate, clock, lines, checked };
+}
+
+test("a valid password or stored token is accepted, and everything else is rejected", async () => {
+  const { authenticate } = await setup({ throttle: { failuresMax: 0, windowMs: 1 } });
+  const cases: [string | null, string][] = [
+    [basic("anna", "open sesame"), "user anna"],
+    [basic("anna", "open sesame").replace("Basic", "basic"), "user anna"],
+    [basic("anna", "wrong"), "unknown"],
+    [basic("bert", "open sesame"), "unknown"],
+    [basic("", ""), "unknown"],
+    [`Bearer ${"t".repeat(40)}`, "token agent"],
+    [`Bearer ${"t".repeat(39)}`, "unknown"],
+    ["Bearer a.b.c", "unknown"],
+    [`Basic ${"t".repeat(40)}`, "unknown"],
+    ["Basic !!!", "unknown"],
+    [`Basic ${btoa("\xff:x")}`, "unknown"],
+    [`Basic ${btoa("anna")}`, "unknown"],
+    ["Digest x", "unknown"],
+    [`Bearer ${"t".repeat(20_000)}`, "unknown"],
+    [null, "unknown"],
+    ["", "unknown"],
+  ];
+  for (const [header, verdict] of cases)
+    assert.equal(await authenticate(header), verdict, String(header));
+});
+
+test("a password may contain colons and non-ASCII characters", async () => {
+  const { authenticate } = await setup({
+    users: [{ name: "ü", passwordHash: "hash of a:b:ß", grants: GRANTS }],
+  });
+  assert.equal(await authenticate(basic("ü", "a:b:ß")), "user ü");
+});
+
+test("a verified password is cached for a while, and a wrong one never is", async () => {
+  const { authenticate, clock, checked } = await setup();
+  await authenticate(basic("anna", "open sesame"));
+  await authenticate(basic("anna", "open sesame"));
+  assert.equal(checked.length, 1);
+  await authenticate(basic("anna", "wrong"));
+  await authenticate(basic("anna", "wrong"));
+  assert.equal(checked.length, 3);
+  await clock.advance(5 * 60_000);
+  await authenticate(basic("anna", "open sesame"));
+  assert.equal(checked.length, 4);
+});
+
+test("an unknown user costs a hash as a known one does", async () => {
+  const { authenticate, checked } = await setup();
+  await authenticate(basic("nobody", "x"));
+  assert.deepEqual(checked, ["x"]);
+});
+
+test("unknown names are spread over the users' hashes, stably per name", async () => {
+  const clock = new SimClock();
+  const hashes: string[] = [];
+  const check = {
+    verify: async (_password: string, hash: string) => {
+      hashes.push(hash);
+      return false;
+    },
+  };
+  const users = ["cheap", "dear"].map((name) => ({ name, passwordHash: name, grants: GRANTS }));
+  const passwords = new PasswordVerifier(users, { check, clock, salt: "s" });
+  const names = Array.from({ length: 40 }, (_, index) => `nobody${index}`);
+  for (const name of [...names, ...names]) await passwords.verify(name, "x");
+  assert.deepEqual(hashes.slice(0, 40), hashes.slice(40));
+  assert.deepEqual([...new Set(hashes)].sort(), ["cheap", "dear"]);
+  const nobody = new PasswordVerifier([], { check, clock, salt: "s" });
+  assert.equal(await nobody.verify("a", "x"), undefined);
+});
+
+test("repeated failures throttle an address, but cached passwords and tokens still work", async () => {
+  const { authenticate, clock, checked } = await setup();
+  await authenticate(basic("anna", "open sesame"));
+  for (let failure = 0; failure < 3; failure++)
+    assert.equal(await authenticate(basic("anna", "no")), "unknown");
+  const before = checked.length;
+  assert.equal(await authenticate(basic("anna", "no")), "throttled");
+  assert.equal(checked.length, before);
+  assert.equal(await authenticate("Bearer nonsense"), "throttled");
+  assert.equal(await authenticate(basic("anna", "open sesame")), "user anna");
+  assert.equal(await authenticate(`Bearer ${"t".repeat(40)}`), "token agent");
+  assert.equal(await authenticate(basic("anna", "no"), { peer: "8.8.8.8" }), "unknown");
+  await clock.advance(60_000);
+  assert.equal(await authenticate(basic("anna", "no")), "unknown");
+});
+
+test("failures are logged without the credentials", async () => {
+  const { authenticate, lines } = await setup();
+  await authenticate(basic("anna", "hunter2"));
+  await authenticate(basic("hunter3", "x"), { peer: "8.8.8.8" });
+  await authenticate("Bearer hunter4hunter4", { peer: "7.7.7.7" });
+  await authenticate("Basic hunter5", { peer: "6.6.6.6" });
+  assert.equal(lines.length, 4);
+  assert.match(lines[0]!, /"peer":"9.9.9.9".*"user":"anna".*wrong password/);
+  assert.doesNotMatch(lines.join(), /hunter/);
+});
+
+test("a flood of failures logs two lines per window", async () => {
+  const { authenticate, lines } = await setup();
+  for (let time = 0; time < 50; time++) await authenticate("Bearer nonsense");
+  assert.equal(lines.length, 2);
+});
+
+test("claims of a verified token become grants", async () => {
+  const claims = { sub: "ci", realm: { tenants: ["a", "b"] }, r: "c d", adm: "*" };
+  const { authenticator } = await setup(jwt(() => ({ ok: true, claims }), ["z"]));
+  const verdict = await authenticator.authenticate("Bearer a.b.c", "9.9.9.9");
+  assert.ok(verdict.kind === "known");
+  assert.deepEqual(verdict.credential, {
+    kind: "jwt",
+    name: "ci",
+    grants: {
+      read: ["z", "a", "b", "c", "d"],
+      write: ["a", "b"],
+      admin: ["*"],
+      defaultTenant: undefined,
+    },
+  });
+});
+
+test("claims of another shape grant nothing", async () => {
+  for (const claims of [{}, { realm: 5 }, { realm: { tenants: [1, null, ""] } }, { r: { a: 1 } }]) {
+    const { authenticator } = await setup(jwt(() => ({ ok: true, claims })));
+    const verdict = await authenticator.authenticate("Bearer a.b.c", "9.9.9.9");
+    assert.ok(verdict.kind === "known");
+    const { read, write, admin } = verdict.credential.grants;
+    assert.deepEqual([read, write, admin], [[], [], []]);
+  }
+});
+
+test("unavailable JWT keys are a server error, not a failed login", async () => {
+  const { authenticate, lines } = await setup(
+    jwt(() => {
+      throw new Unavailable("no keys");
+    }),
+  );
+  await assert.rejects(authenticate("Bearer a.b.c"), Unavailable);
+  assert.equal(lines.length, 0);
+});
+
+test("the challenge lists the configured schemes", async () => {
+  const challenge = async (
+    overrides: Partial<AuthenticatorSettings>,
+    header: string | null = null,
+  ) => {
+    const verdict = await (await setup(overrides)).authenticator.authenticate(header, "9.9.9.9");
+    return verdict.kind === "unknown" ? verdict.challenge : verdict.kind;
+  };
+  const both = 'Basic realm="lokits", charset="UTF-8", Bearer realm="lokits"';
+  assert.equal(await challenge({}), both);
+  assert.equal(await challenge({}, "Bearer x"), `${both}, error="invalid_token"`);
+  assert.equal(await challenge({ tokens: [] }), 'Basic realm="lokits", charset="UTF-8"');
+  assert.equal(await challenge({ users: [], realm: 'a"b' }), 'Bearer realm="a\\"b"');
+});
+
+test("a client certificate authenticates unless an Authorization header is present", async () => {
+  const { authenticate } = await setup({ certificate: GRANTS });
+  const certificate = createCertificate({});
+  assert.equal(await authenticate(null), "unknown");
+  assert.equal(await authenticate(null, { certificate }), "certificate ");
+  assert.equal(await authenticate(basic("anna", "wrong"), { certificate }), "unknown");
+  assert.equal(await authenticate(basic("anna", "open sesame"), { certificate }), "user anna");
+});
+
+function createCertificate(overrides: Partial<ClientCertificate>): ClientCertificate {
+  return { commonNames: [], altNames: [], sha256: "ab".repeat(32), expiresMs: 2e12, ...overrides };
+}
+
+const certificateEntry = (
+  name: string,
+  by: KnownCertificate["by"],
+  value: string,
+): KnownCertificate => ({
+  name,
+  by,
+  value,
+  grants: GRANTS,
+});
+
+test("a certificate matches by common name, alternative name or digest, and the first entry wins", async () => {
+  const { authenticate } = await setup({
+    certificates: [
+      certificateEntry("one", "common_name", "agent"),
+      certificateEntry("two", "alt_name", "URI:spiffe://x/Agent"),
+      certificateEntry("three", "alt_name", "DNS:Host.example"),
+      certificateEntry("four", "sha256", `${"CD:".repeat(31)}CD`),
+    ],
+  });
+  const cases: [Partial<ClientCertificate>, string][] = [
+    [{ commonNames: ["agent"] }, "certificate one"],
+    [{ commonNames: ["Agent"] }, "stranger"],
+    [{ commonNames: ["agent", "other"] }, "stranger"],
+    [{ commonNames: ["URI:spiffe://x/Agent"] }, "stranger"],
+    [{ altNames: ["DNS:z", "URI:spiffe://x/Agent"] }, "certificate two"],
+    [{ altNames: ["URI:spiffe://x/agent"] }, "stranger"],
+    [{ altNames: ["DNS:hOST.EXAMPLE"] }, "certificate three"],
+    [{ altNames: ["agent"] }, "stranger"],
+    [{ sha256: "cd".repeat(32) }, "certificate four"],
+    [{ commonNames: ["agent"], sha256: "cd".repeat(32) }, "certificate one"],
+    [{ commonNames: ["agent"], expiresMs: 1_700_000_000_000 }, "stranger"],
+    [{}, "stranger"],
+  ];
+  for (const [overrides, verdict] of cases) {
+    const certificate = createCertificate(overrides);
+    assert.equal(await authenticate(null, { certificate }), verdict, JSON.stringify(overrides));
+  }
+});
+
+test("an unlisted certificate is logged once a minute with its digest, and does not throttle its address", async () => {
+  const { authenticate, authenticator, lines, clock } = await setup({
+    certificates: [certificateEntry("one", "common_name", "a")],
+  });
+  const certificate = createCertificate({ commonNames: ["mallory"] });
+  for (let time = 0; time < 9; time++)
+    assert.equal(await authenticate(null, { certificate }), "stranger");
+  assert.equal(lines.length, 1);
+  assert.match(lines[0]!, /"common_name":"mallory","sha256":"(ab){32}".*auth\.certificates/);
+  assert.equal(await authenticate(basic("anna", "open sesame")), "user anna");
+  await clock.advance(60_000);
+  const verdict = await authenticator.authenticate(null, "9.9.9.9", certificate);
+  assert.equal(lines.length, 2);
+  assert.deepEqual(verdict, {
+    kind: "stranger",
+    why: "the client certificate of this connection is none of those that auth.certificates lists",
+  });
+});
+
+test("replace() applies only the new credentials and keeps the failure counts", async () => {
+  const { authenticate, authenticator, checked } = await setup();
+  const settings = { realm: "lokits", tokens: [], certificates: [] };
+  const throttle = { failuresMax: 3, windowMs: 60_000 };
+  assert.equal(await authenticate(basic("anna", "open sesame")), "user anna");
+  await authenticate(basic("anna", "no"));
+  const users = [{ name: "anna", passwordHash: "hash of new", grants: GRANTS }];
+  authenticator.replace({ ...settings, throttle, users });
+  assert.equal(await authenticate(basic("anna", "open sesame")), "unknown");
+  assert.equal(await authenticate(basic("anna", "new")), "user anna");
+  assert.equal(await authenticate(`Bearer ${"t".repeat(40)}`), "unknown");
+  const before = checked.length;
+  assert.equal(await authenticate(basic("anna", "open sesame")), "throttled");
+  assert.equal(checked.length, before);
+});
+
+test("createGrants() makes a sole tenant the default", () => {
+  const setup = (read: string[], write: string[] = [], defaultTenant?: string) =>
+    createGrants({ read, write, admin: [], defaultTenant }).defaultTenant;
+  assert.equal(setup(["a"], ["a"]), "a");
+  assert.equal(setup(["a"], ["b"]), undefined);
+  assert.equal(setup(["*"]), undefined);
+  assert.equal(setup(["*"], [], "x"), "x");
+});

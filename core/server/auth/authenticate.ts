@@ -1,0 +1,238 @@
+/**
+ * Authenticates a request by password, bearer token, JWT or client certificate. Secrets never
+ * appear in responses or logs.
+ */
+import type { Clock } from "../../ports/clock.ts";
+import type { Journal } from "../../ports/journal.ts";
+import type { Meter } from "../../ports/meter.ts";
+import type { ClientCertificate, PasswordCheck, TokenVerifier } from "../../ports/sign-in.ts";
+import { type ParsedAuthorization, parseAuthorization } from "./authorization-header.ts";
+import { findToken, type StoredToken } from "./bearer-tokens.ts";
+import { findCertificate, type KnownCertificate } from "./certificates.ts";
+import { type BaseGrants, type ClaimNames, grantsFromClaims, nameFromClaims } from "./claims.ts";
+import type { Grants } from "./grants.ts";
+import { PasswordVerifier, type User } from "./passwords.ts";
+import { Throttle, type ThrottleSettings } from "./throttle.ts";
+
+/** The authentication methods. One that is omitted is disabled. */
+export interface AuthenticatorSettings {
+  readonly realm: string;
+  readonly users: readonly User[];
+  readonly tokens: readonly StoredToken[];
+  readonly jwt?: {
+    readonly names: ClaimNames;
+    readonly base: BaseGrants;
+    readonly verifier: TokenVerifier;
+  };
+  readonly certificates: readonly KnownCertificate[];
+  /** The grants of any other certificate from the client CA. If undefined, those are rejected. */
+  readonly certificate?: Grants;
+  readonly throttle: ThrottleSettings;
+}
+
+export interface AuthenticatorDeps {
+  readonly clock: Clock;
+  readonly journal: Journal;
+  readonly meter: Meter;
+  readonly passwords: PasswordCheck;
+  /** A random per-process string. */
+  readonly salt: string;
+}
+
+export interface Credential {
+  readonly kind: "user" | "token" | "jwt" | "certificate";
+  readonly name: string;
+  readonly grants: Grants;
+}
+
+export type AuthResult =
+  | { readonly kind: "known"; readonly credential: Credential }
+  /** The credentials are missing or invalid. `challenge` is the `WWW-Authenticate` value. */
+  | { readonly kind: "unknown"; readonly challenge: string }
+  | { readonly kind: "throttled"; readonly waitMs: number }
+  /**
+   * The certificate is from the client CA, but is unlisted or expired. `why` is sent to the client.
+   */
+  | { readonly kind: "stranger"; readonly why: string };
+
+/** The minimum interval between log lines about the same rejected certificate. */
+const CERTIFICATE_LOG_INTERVAL_MS = 60_000;
+
+export class Authenticator {
+  #settings: AuthenticatorSettings;
+  readonly #deps: AuthenticatorDeps;
+  #passwords: PasswordVerifier;
+  readonly #throttle: Throttle;
+  readonly #certificateLogThrottle: Throttle;
+
+  constructor(settings: AuthenticatorSettings, deps: AuthenticatorDeps) {
+    this.#settings = settings;
+    this.#deps = deps;
+    this.#passwords = createPasswordVerifier(settings, deps);
+    this.#throttle = new Throttle(settings.throttle, deps.clock);
+    const once = { failuresMax: 1, windowMs: CERTIFICATE_LOG_INTERVAL_MS };
+    this.#certificateLogThrottle = new Throttle(once, deps.clock);
+  }
+
+  /** Applies new settings. Failure counts are kept, and the password cache is cleared. */
+  replace(settings: AuthenticatorSettings): void {
+    this.#settings = settings;
+    this.#passwords = createPasswordVerifier(settings, this.#deps);
+  }
+
+  /**
+   * The header takes precedence over the client certificate. Throws Unavailable if the credentials
+   * cannot be verified now.
+   */
+  async authenticate(
+    authorization: string | null,
+    peer: string,
+    certificate?: ClientCertificate,
+  ): Promise<AuthResult> {
+    const presented = parseAuthorization(authorization);
+    switch (presented.kind) {
+      case "none":
+        if (certificate === undefined)
+          return { kind: "unknown", challenge: this.#challenge(false) };
+        return this.#checkCertificate(certificate, peer);
+      case "unknown":
+        return this.#reject(
+          presented,
+          peer,
+          "the header Authorization is neither basic nor bearer",
+        );
+      case "basic":
+        return await this.#checkBasic(presented, peer);
+      case "bearer":
+        return await this.#checkBearer(presented, peer);
+    }
+  }
+
+  #checkCertificate(certificate: ClientCertificate, peer: string): AuthResult {
+    if (certificate.expiresMs <= this.#deps.clock.nowMs()) {
+      return this.#rejectCertificate(
+        certificate,
+        peer,
+        "has expired since this connection was made",
+      );
+    }
+    const known = findCertificate(this.#settings.certificates, certificate);
+    const grants = known?.grants ?? this.#settings.certificate;
+    if (grants === undefined) {
+      return this.#rejectCertificate(
+        certificate,
+        peer,
+        "is none of those that auth.certificates lists",
+      );
+    }
+    return {
+      kind: "known",
+      credential: { kind: "certificate", name: known?.name ?? "", grants },
+    };
+  }
+
+  /**
+   * Certificates cannot be guessed, so this does not throttle the address. The logged digest can be
+   * used to list the certificate.
+   */
+  #rejectCertificate(certificate: ClientCertificate, peer: string, why: string): AuthResult {
+    const { journal, meter } = this.#deps;
+    const { commonNames, sha256 } = certificate;
+    meter.count("lokits_auth_failures_total", 1, { kind: "certificate" });
+    if (this.#certificateLogThrottle.recordFailure(sha256) === 1) {
+      const names = { common_name: commonNames.join(","), sha256 };
+      journal.log("warn", "sign-in refused", {
+        peer,
+        kind: "certificate",
+        ...names,
+        why: `the certificate ${why}`,
+      });
+    }
+    return { kind: "stranger", why: `the client certificate of this connection ${why}` };
+  }
+
+  async #checkBasic(
+    presented: ParsedAuthorization & { kind: "basic" },
+    peer: string,
+  ): Promise<AuthResult> {
+    const { user: name, password } = presented;
+    // Check the cache before the throttle, so that valid clients behind a throttled address keep
+    // working.
+    const known = await this.#passwords.verifyCached(name, password);
+    if (known !== undefined) return acceptUser(known);
+    const waitMs = this.#throttle.waitMs(peer);
+    if (waitMs > 0) return { kind: "throttled", waitMs };
+    const user = await this.#passwords.verify(name, password);
+    if (user !== undefined) return acceptUser(user);
+    const why = this.#passwords.hasUser(name) ? "wrong password" : "unknown user";
+    return this.#reject(presented, peer, why);
+  }
+
+  async #checkBearer(
+    presented: ParsedAuthorization & { kind: "bearer" },
+    peer: string,
+  ): Promise<AuthResult> {
+    const { token } = presented;
+    const stored = await findToken(this.#settings.tokens, token);
+    if (stored !== undefined) {
+      const { name, grants } = stored;
+      return { kind: "known", credential: { kind: "token", name, grants } };
+    }
+    const { jwt } = this.#settings;
+    if (jwt === undefined || token.split(".").length !== 3) {
+      return this.#reject(presented, peer, "unknown token");
+    }
+    const verdict = await jwt.verifier.verify(token);
+    if (!verdict.ok) return this.#reject(presented, peer, verdict.why);
+    const grants = grantsFromClaims(verdict.claims, jwt.names, jwt.base);
+    const name = nameFromClaims(verdict.claims, jwt.names);
+    return { kind: "known", credential: { kind: "jwt", name, grants } };
+  }
+
+  /** Logs the first failure in a peer's window, and the one that starts throttling. */
+  #reject(presented: ParsedAuthorization, peer: string, why: string): AuthResult {
+    const { journal, meter } = this.#deps;
+    meter.count("lokits_auth_failures_total", 1, { kind: presented.kind });
+    const waitMs = this.#throttle.waitMs(peer);
+    if (waitMs > 0) return { kind: "throttled", waitMs };
+    const failures = this.#throttle.recordFailure(peer);
+    if (failures === 1 || this.#throttle.waitMs(peer) > 0) {
+      // Only configured usernames are logged, because people type passwords into the wrong field.
+      const user =
+        presented.kind === "basic" && this.#passwords.hasUser(presented.user)
+          ? { user: presented.user }
+          : {};
+      journal.log("warn", "sign-in refused", {
+        peer,
+        kind: presented.kind,
+        ...user,
+        why,
+        failures,
+      });
+    }
+    return { kind: "unknown", challenge: this.#challenge(presented.kind === "bearer") };
+  }
+
+  #challenge(wrongToken: boolean): string {
+    const { realm, users, tokens, jwt } = this.#settings;
+    const quoted = `realm="${realm.replace(/["\\]/g, "\\$&")}"`;
+    const schemes: string[] = [];
+    if (users.length > 0) schemes.push(`Basic ${quoted}, charset="UTF-8"`);
+    if (tokens.length > 0 || jwt !== undefined || users.length === 0) {
+      schemes.push(`Bearer ${quoted}${wrongToken ? ', error="invalid_token"' : ""}`);
+    }
+    return schemes.join(", ");
+  }
+}
+
+function createPasswordVerifier(
+  settings: AuthenticatorSettings,
+  deps: AuthenticatorDeps,
+): PasswordVerifier {
+  const { clock, passwords: check, salt } = deps;
+  return new PasswordVerifier(settings.users, { check, clock, salt });
+}
+
+function acceptUser({ name, grants }: User): AuthResult {
+  return { kind: "known", credential: { kind: "user", name, grants } };
+}

@@ -1,0 +1,101 @@
+/**
+ * Verifies passwords. Hashing is deliberately slow and agents authenticate every push, so verified
+ * passwords are cached briefly. Only successes are cached, under a digest of user and password
+ * together, so a wrong password can neither be cached nor match another user's entry.
+ */
+
+import { sha256 } from "../../lib/bytes/digest.ts";
+import { toHex } from "../../lib/bytes/text.ts";
+import { Semaphore } from "../../lib/concurrency/semaphore.ts";
+import { Unavailable } from "../../model/errors.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { PasswordCheck } from "../../ports/sign-in.ts";
+import type { Grants } from "./grants.ts";
+
+export interface User {
+  readonly name: string;
+  /** bcrypt or argon2. */
+  readonly passwordHash: string;
+  readonly grants: Grants;
+}
+
+/** How long a verified password stays cached. */
+const CACHE_TTL_MS = 5 * 60_000;
+const CACHE_SIZE_MAX = 1_000;
+
+/**
+ * The limits on concurrent hashes, each of which may use 64 MiB and a core, and on waiting
+ * requests.
+ */
+const CONCURRENT_HASHES_MAX = 2;
+const WAITING_MAX = 64;
+
+export class PasswordVerifier {
+  readonly #users: ReadonlyMap<string, User>;
+  readonly #check: PasswordCheck;
+  readonly #clock: Clock;
+  /** A per-process salt, so that a digest in memory is useless elsewhere. */
+  readonly #salt: string;
+  readonly #confirmedUntilMs = new Map<string, number>();
+  readonly #hashSlots = new Semaphore(CONCURRENT_HASHES_MAX);
+
+  constructor(
+    users: readonly User[],
+    deps: { readonly check: PasswordCheck; readonly clock: Clock; readonly salt: string },
+  ) {
+    this.#users = new Map(users.map((user) => [user.name, user]));
+    this.#check = deps.check;
+    this.#clock = deps.clock;
+    this.#salt = deps.salt;
+  }
+
+  hasUser(name: string): boolean {
+    return this.#users.has(name);
+  }
+
+  /** Returns the user if this password was verified recently. It runs no password hash. */
+  async verifyCached(name: string, password: string): Promise<User | undefined> {
+    const user = this.#users.get(name);
+    const key = await this.#cacheKey(name, password);
+    const untilMs = this.#confirmedUntilMs.get(key);
+    return untilMs !== undefined && this.#clock.ticksMs() < untilMs ? user : undefined;
+  }
+
+  /** Returns undefined for an unknown user or a wrong password. Both take equally long. */
+  async verify(name: string, password: string): Promise<User | undefined> {
+    const user = this.#users.get(name);
+    const hash = (user ?? (await this.#pickDecoyUser(name)))?.passwordHash;
+    if (hash === undefined) return undefined;
+    if (this.#hashSlots.waiting >= WAITING_MAX) {
+      throw new Unavailable(`authentication is busy: ${WAITING_MAX} passwords wait to be checked`);
+    }
+    const isValid = await this.#hashSlots.through(() => this.#check.verify(password, hash));
+    if (!isValid || user === undefined) return undefined;
+    this.#addToCache(await this.#cacheKey(name, password));
+    return user;
+  }
+
+  /**
+   * Picks the user whose hash is checked for an unknown name. The choice is stable per name and
+   * spread over all users, so that different hash costs do not reveal which names exist.
+   */
+  async #pickDecoyUser(name: string): Promise<User | undefined> {
+    const users = [...this.#users.values()];
+    const [first = 0, second = 0] = await sha256(`${this.#salt}:${name}`);
+    return users[(first * 256 + second) % users.length];
+  }
+
+  /** The name's length keeps `a` with `b:c` apart from `a:b` with `c`. */
+  async #cacheKey(name: string, password: string): Promise<string> {
+    return toHex(await sha256(`${this.#salt}:${name.length}:${name}:${password}`));
+  }
+
+  #addToCache(key: string): void {
+    const [oldest] = this.#confirmedUntilMs.keys();
+    if (this.#confirmedUntilMs.size >= CACHE_SIZE_MAX && oldest !== undefined) {
+      this.#confirmedUntilMs.delete(oldest);
+    }
+    this.#confirmedUntilMs.delete(key);
+    this.#confirmedUntilMs.set(key, this.#clock.ticksMs() + CACHE_TTL_MS);
+  }
+}

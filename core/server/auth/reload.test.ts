@@ -1,0 +1,147 @@
+/** Tests reloading credential files in a running server. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SimClock } from "../../sim/clock.ts";
+import { FileReloader, reloadEvery } from "./reload.ts";
+
+const PERIOD_MS = 10_000;
+
+/** Sets up a certificate and a key file, which are valid if their contents are equal. */
+async function setup() {
+  const files = new Map([
+    ["cert", "1"],
+    ["key", "1"],
+  ]);
+  const clock = new SimClock(1_000_000_000_000n);
+  const lines: string[] = [];
+  const gauges = new Map<string, number>();
+  let used = "";
+  let loads = 0;
+  const group = new FileReloader(
+    "tls",
+    async (read) => {
+      loads++;
+      const [cert, key] = [await read("cert"), await read("key")];
+      if (cert !== key) throw new Error("they do not fit");
+      used = cert;
+    },
+    {
+      clock,
+      journal: {
+        log: (level, message, fields) =>
+          lines.push(`${level} ${message} ${fields?.["files"]} ${fields?.["err"] ?? ""}`.trim()),
+      },
+      meter: {
+        count() {},
+        observe() {},
+        gauge: (name, value, labels) => gauges.set(`${name} ${labels?.["files"]}`, value),
+      },
+      read: async (path) => {
+        const text = files.get(path);
+        if (text === undefined) throw new Error(`no file ${path}`);
+        return text;
+      },
+    },
+  );
+  await group.open();
+  return {
+    files,
+    lines,
+    gauges,
+    clock,
+    group,
+    used: () => used,
+    loads: () => loads,
+    poll: async () => {
+      await clock.advance(PERIOD_MS);
+      await group.poll();
+    },
+  };
+}
+
+const SUCCESS_GAUGE = "lokits_files_last_reload_successful tls";
+const TIMESTAMP_GAUGE = "lokits_files_last_reload_success_timestamp_seconds tls";
+
+test("unchanged files are not reloaded", async () => {
+  const { loads, poll, lines, gauges } = await setup();
+  await poll();
+  await poll();
+  assert.equal(loads(), 1);
+  assert.deepEqual(lines, []);
+  assert.deepEqual([gauges.get(SUCCESS_GAUGE), gauges.get(TIMESTAMP_GAUGE)], [1, 1000]);
+});
+
+test("a change is applied, logged and timestamped", async () => {
+  const { files, used, poll, lines, gauges } = await setup();
+  files.set("cert", "2").set("key", "2");
+  await poll();
+  assert.equal(used(), "2");
+  assert.deepEqual(lines, ["info files reloaded tls"]);
+  assert.equal(gauges.get(TIMESTAMP_GAUGE), 1010);
+});
+
+test("a partial change keeps the old state, is logged once, and is applied when complete", async () => {
+  const { files, used, poll, lines, gauges } = await setup();
+  files.set("cert", "2");
+  await poll();
+  await poll();
+  assert.equal(used(), "1");
+  assert.deepEqual(lines, [
+    "warn files not reloaded, what was there stays tls Error: they do not fit",
+  ]);
+  assert.deepEqual([gauges.get(SUCCESS_GAUGE), gauges.get(TIMESTAMP_GAUGE)], [0, 1000]);
+  files.set("key", "2");
+  await poll();
+  assert.equal(used(), "2");
+  assert.deepEqual([gauges.get(SUCCESS_GAUGE), gauges.get(TIMESTAMP_GAUGE)], [1, 1030]);
+});
+
+test("a file that is deleted and recreated is reloaded", async () => {
+  const { files, used, poll, lines } = await setup();
+  files.delete("cert");
+  await poll();
+  await poll();
+  assert.equal(lines.length, 1);
+  files.set("cert", "2").set("key", "2");
+  await poll();
+  assert.equal(used(), "2");
+});
+
+test("changing a file that a failed load never reached causes one retry, not one per poll", async () => {
+  const { files, poll, lines, loads } = await setup();
+  files.delete("cert");
+  await poll();
+  files.set("key", "2");
+  await poll();
+  assert.equal(lines.length, 2);
+  await poll();
+  await poll();
+  assert.equal(lines.length, 2);
+  assert.equal(loads(), 3);
+});
+
+test("reverting a bad change reports success again", async () => {
+  const { files, used, poll, gauges } = await setup();
+  files.set("key", "x");
+  await poll();
+  files.set("key", "1");
+  await poll();
+  assert.deepEqual([used(), gauges.get(SUCCESS_GAUGE)], ["1", 1]);
+});
+
+test("reloadEvery() polls once per period until aborted, and never with a period of 0", async () => {
+  const { clock, group, used, files } = await setup();
+  const end = new AbortController();
+  const polling = reloadEvery([group], { periodMs: PERIOD_MS, clock, signal: end.signal });
+  files.set("cert", "2").set("key", "2");
+  await clock.advance(PERIOD_MS - 1);
+  assert.equal(used(), "1");
+  await clock.advance(1);
+  // Digests are computed outside the simulated clock.
+  while (clock.sleepers === 0) await new Promise((resolve) => setImmediate(resolve));
+  assert.equal(used(), "2");
+  end.abort();
+  await polling;
+  assert.equal(clock.sleepers, 0);
+  await reloadEvery([], { periodMs: 0, clock, signal: new AbortController().signal });
+});

@@ -1,0 +1,127 @@
+/**
+ * Polls the files with certificates, keys, hashes and tokens, so that they can change without a
+ * restart. Contents are compared, not modification times, because a mounted secret changes by a
+ * symlink swap. An invalid change keeps the previous state and is retried at the next change, since
+ * a certificate and its key rarely change at once.
+ */
+
+import { sha256 } from "../../lib/bytes/digest.ts";
+import { toHex } from "../../lib/bytes/text.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Journal } from "../../ports/journal.ts";
+import type { Meter } from "../../ports/meter.ts";
+
+export type ReadText = (path: string) => Promise<string>;
+
+/** Reads its files through `read` and applies them. Throws if they are invalid. */
+export type Load = (read: ReadText) => Promise<void>;
+
+export interface ReloadDeps {
+  readonly clock: Clock;
+  readonly journal: Journal;
+  readonly meter: Meter;
+  readonly read: ReadText;
+}
+
+/** Keyed by path; undefined for an unreadable file. */
+type FileContents = Map<string, string | undefined>;
+type Digests = Map<string, string | undefined>;
+
+async function hashContents(texts: FileContents): Promise<Digests> {
+  const digests: Digests = new Map();
+  for (const [path, text] of texts) {
+    digests.set(path, text === undefined ? undefined : toHex(await sha256(text)));
+  }
+  return digests;
+}
+
+/** Files that only make sense together, such as a certificate and its key. */
+export class FileReloader {
+  readonly #name: string;
+  readonly #load: Load;
+  readonly #deps: ReloadDeps;
+  /**
+   * The digest of every requested file at the last attempt, or undefined if it was unreadable. The
+   * contents are secrets and are not retained.
+   */
+  #seen: Digests = new Map();
+
+  /** `name` appears in logs and metrics. */
+  constructor(name: string, load: Load, deps: ReloadDeps) {
+    this.#name = name;
+    this.#load = load;
+    this.#deps = deps;
+  }
+
+  /** Does the initial load, and throws if it fails. */
+  async open(): Promise<void> {
+    await this.#attempt(new Map());
+    if (this.#seen.size > 0) this.#recordResult(true);
+  }
+
+  /** Reloads if any file has changed since the last attempt. Never throws. */
+  async poll(): Promise<void> {
+    const contents = await this.#readAll();
+    const digests = await hashContents(contents);
+    if ([...digests].every(([path, digest]) => this.#seen.get(path) === digest)) return;
+    const { journal } = this.#deps;
+    const fields = { files: this.#name };
+    try {
+      await this.#attempt(contents);
+      this.#recordResult(true);
+      journal.log("info", "files reloaded", fields);
+    } catch (error) {
+      this.#recordResult(false);
+      journal.log("warn", "files not reloaded, what was there stays", { ...fields, err: error });
+    }
+  }
+
+  /** Reads every file that has been requested so far. */
+  async #readAll(): Promise<FileContents> {
+    const { read } = this.#deps;
+    const paths = [...this.#seen.keys()];
+    const texts = await Promise.all(paths.map((path) => read(path).catch(() => undefined)));
+    return new Map(paths.map((path, index) => [path, texts[index]]));
+  }
+
+  /**
+   * Records the digests of all known files even on failure, so that an early error is not retried
+   * at every poll.
+   */
+  async #attempt(contents: FileContents): Promise<void> {
+    try {
+      await this.#load(async (path) => {
+        const before = contents.get(path);
+        if (before !== undefined) return before;
+        contents.set(path, undefined);
+        const text = await this.#deps.read(path);
+        contents.set(path, text);
+        return text;
+      });
+    } finally {
+      this.#seen = await hashContents(contents);
+    }
+  }
+
+  #recordResult(succeeded: boolean): void {
+    const { clock, meter } = this.#deps;
+    const labels = { files: this.#name };
+    meter.gauge("lokits_files_last_reload_successful", succeeded ? 1 : 0, labels);
+    if (!succeeded) return;
+    const seconds = clock.nowMs() / 1000;
+    meter.gauge("lokits_files_last_reload_success_timestamp_seconds", seconds, labels);
+  }
+}
+
+/** Polls until the signal aborts. A period of 0 disables polling. */
+export async function reloadEvery(
+  groups: readonly FileReloader[],
+  { periodMs, clock, signal }: { periodMs: number; clock: Clock; signal: AbortSignal },
+): Promise<void> {
+  if (periodMs <= 0) return;
+  for (;;) {
+    await clock.sleep(periodMs, signal);
+    if (signal.aborted) return;
+    for (const group of groups) await group.poll();
+  }
+}

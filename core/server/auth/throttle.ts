@@ -1,0 +1,58 @@
+/**
+ * Counts authentication failures per peer. After too many in a window, further attempts are
+ * rejected unchecked, which slows guessing and saves CPU. The table is bounded and evicts its
+ * oldest entry.
+ */
+import type { Clock } from "../../ports/clock.ts";
+
+export interface ThrottleSettings {
+  /** The failures per window that start throttling; 0 disables it. */
+  readonly failuresMax: number;
+  readonly windowMs: number;
+}
+
+interface Failures {
+  count: number;
+  readonly sinceMs: number;
+}
+
+const PEERS_MAX = 10_000;
+
+export class Throttle {
+  readonly #settings: ThrottleSettings;
+  readonly #clock: Clock;
+  readonly #failures = new Map<string, Failures>();
+
+  constructor(settings: ThrottleSettings, clock: Clock) {
+    this.#settings = settings;
+    this.#clock = clock;
+  }
+
+  /** Milliseconds until this peer may try again; 0 when it may now. */
+  waitMs(peer: string): number {
+    const failures = this.#current(peer);
+    const { failuresMax, windowMs } = this.#settings;
+    if (failures === undefined || failuresMax <= 0 || failures.count < failuresMax) return 0;
+    return failures.sinceMs + windowMs - this.#clock.ticksMs();
+  }
+
+  /** Returns the peer's failures in its current window, including this one. */
+  recordFailure(peer: string): number {
+    let failures = this.#current(peer);
+    if (failures === undefined) {
+      const [oldest] = this.#failures.keys();
+      if (this.#failures.size >= PEERS_MAX && oldest !== undefined) this.#failures.delete(oldest);
+      failures = { count: 0, sinceMs: this.#clock.ticksMs() };
+      this.#failures.set(peer, failures);
+    }
+    return ++failures.count;
+  }
+
+  #current(peer: string): Failures | undefined {
+    const failures = this.#failures.get(peer);
+    if (failures === undefined) return undefined;
+    if (this.#clock.ticksMs() - failures.sinceMs < this.#settings.windowMs) return failures;
+    this.#failures.delete(peer);
+    return undefined;
+  }
+}

@@ -1,0 +1,32 @@
+/**
+ * Five ingesters, two distributors and two queriers live through faults: what was acknowledged is found, once, and the ring
+ * is whole again by itself. More seeds, and all mistakes that
+ * these runs find: scripts/stress/cluster-seeds.ts.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type ClusterReport, runCluster } from "./testing/cluster-run.ts";
+
+test("a simulated cluster loses nothing and shows nothing twice", async () => {
+  const reports: ClusterReport[] = [];
+  for (const seed of [1, 2, 3, 4]) reports.push(await runCluster(seed));
+  const sum = (name: "acknowledged" | "queries" | "queriesFailed") =>
+    reports.reduce((total, report) => total + report[name], 0);
+  assert.ok(sum("acknowledged") > 200 && reports.flatMap(({ faults }) => faults).length > 8);
+  assert.ok(sum("queriesFailed") < sum("queries") / 2);
+});
+
+test("the same seed gives the same run", async () => {
+  const [one, other] = [await runCluster(5, { seconds: 5 }), await runCluster(5, { seconds: 5 })];
+  assert.deepEqual(one, other);
+});
+
+test("runs find the mistakes that clusters can have", async () => {
+  const found = [
+    ["one answer is enough", 1, /lines missing/],
+    ["each replica has times of its own", 1, /lines twice/],
+    ["there are no heartbeats", 1, /sees the ring as|fails after all is healed|lines missing/],
+  ] as const;
+  for (const [mistake, seed, problem] of found)
+    await assert.rejects(runCluster(seed, { mistake }), problem, mistake);
+});

@@ -1,0 +1,45 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { DeleteRequest } from "../../../model/delete-request.ts";
+import { SINGLE_TENANT } from "../../../model/tenant.ts";
+import { SILENT } from "../../../ports/journal.ts";
+import { SimClock } from "../../../sim/clock.ts";
+import { SimRpc } from "../../../sim/rpc.ts";
+import { flushBarrier, remoteFlush, serveFlush } from "./flush-barrier.ts";
+
+for (const [names, atOnce, afterDelay] of [
+  [["flushes"], 1, 1],
+  [["flushes", "fails"], 0, 0],
+  [["flushes", "loki"], 0, 1],
+  [[], 0, 1],
+] as const) {
+  test(`requests that pass the barrier with the ingesters [${names}]`, async () => {
+    const clock = new SimClock();
+    const request: DeleteRequest = {
+      tenant: SINGLE_TENANT,
+      id: "a",
+      part: 0,
+      query: '{a="b"}',
+      startMs: 1,
+      endMs: 2,
+      createdMs: clock.nowMs(),
+      status: "received",
+    };
+    const net = new SimRpc({ clock });
+    net.listen(
+      "flushes",
+      serveFlush(async (sent) => JSON.stringify(sent) === JSON.stringify([request])),
+    );
+    net.listen(
+      "fails",
+      serveFlush(async () => false),
+    );
+    net.listen("loki", {});
+    const ingesters = () =>
+      new Map(names.map((name) => [name, remoteFlush(net.dialer("compactor").connect(name))]));
+    const barrier = flushBarrier({ ingesters, flushDelayMs: 1000, clock, journal: SILENT });
+    assert.equal((await barrier([request])).length, atOnce);
+    await clock.advance(1000);
+    assert.equal((await barrier([request])).length, afterDelay);
+  });
+}

@@ -1,0 +1,81 @@
+/** Before the compactor processes delete requests, every ingester flushes the chunks that they select. */
+
+import { callUnary, handleUnary } from "../../../cluster/rpc/call.ts";
+import { asTenant } from "../../../cluster/rpc/caller.ts";
+import { FLUSH_FOR_DELETES } from "../../../cluster/rpc/methods.ts";
+import type { DeleteRequest } from "../../../model/delete-request.ts";
+import { literalTenant } from "../../../model/tenant.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { Journal } from "../../../ports/journal.ts";
+import type { RpcHandlers, RpcPeer } from "../../../ports/rpc.ts";
+import type { FlushBarrier } from "../../../storage/compactor/delete-run.ts";
+import { deleteMessage, pendingDelete } from "./compactor-service.ts";
+
+/** False when the ingester could not flush; rejects when it cannot be asked. */
+export type FlushForDeletes = (
+  requests: readonly DeleteRequest[],
+  signal?: AbortSignal,
+) => Promise<boolean>;
+
+export interface FlushBarrierOptions {
+  /** By name; empty where they are not known. */
+  readonly ingesters: () => ReadonlyMap<string, FlushForDeletes>;
+  /** The time after which an ingester that cannot be asked has flushed and indexed a line by itself. */
+  readonly flushDelayMs: number;
+  readonly clock: Clock;
+  readonly journal: Journal;
+}
+
+const CALL_TIMEOUT_MS = 120_000;
+
+export function flushBarrier({
+  ingesters,
+  flushDelayMs,
+  clock,
+  journal,
+}: FlushBarrierOptions): FlushBarrier {
+  return async (requests, signal) => {
+    const failed: string[] = [];
+    const unconfirmed: string[] = [];
+    const calls = Array.from(ingesters(), async ([name, flush]) => {
+      try {
+        if (!(await flush(requests, signal))) failed.push(name);
+      } catch (error) {
+        unconfirmed.push(`${name}: ${error instanceof Error ? error.message : error}`);
+      }
+    });
+    await Promise.all(calls);
+    signal?.throwIfAborted();
+    if (failed.length > 0) {
+      journal.log("warn", "delete requests wait for ingesters that failed to flush", {
+        ingesters: failed.join(","),
+      });
+      return [];
+    }
+    if (calls.length > 0 && unconfirmed.length === 0) return requests;
+    const ready = requests.filter(({ createdMs }) => createdMs + flushDelayMs <= clock.nowMs());
+    if (ready.length < requests.length) {
+      const newestMs = requests.reduce((max, { createdMs }) => Math.max(max, createdMs), 0);
+      journal.log("warn", "delete requests wait until ingesters have flushed by themselves", {
+        until: new Date(newestMs + flushDelayMs).toISOString(),
+        reason: unconfirmed.join("; ") || "no ingester can be asked",
+      });
+    }
+    return ready;
+  };
+}
+
+export function remoteFlush(peer: RpcPeer): FlushForDeletes {
+  return async (requests, signal) => {
+    const options = asTenant(requests[0]!.tenant, { timeoutMs: CALL_TIMEOUT_MS, signal });
+    const deleteRequests = requests.map(deleteMessage);
+    return (await callUnary(peer, FLUSH_FOR_DELETES, { deleteRequests }, options)).flushed;
+  };
+}
+
+export function serveFlush(flush: FlushForDeletes): RpcHandlers {
+  return handleUnary(FLUSH_FOR_DELETES, async ({ deleteRequests }) => {
+    const requests = deleteRequests.map((it, i) => pendingDelete(it, i, literalTenant(it.userID)));
+    return { flushed: await flush(requests) };
+  });
+}

@@ -1,0 +1,123 @@
+/** The index gateway: serves the store's index to queriers that do not read it themselves. */
+
+import { handleServerStream, handleUnary } from "../../../cluster/rpc/call.ts";
+import { INDEX_GATEWAY, type Method } from "../../../cluster/rpc/methods.ts";
+import { printLabels } from "../../../lib/labels/labels.ts";
+import { parseQuery } from "../../../logql/syntax/parse.ts";
+import { collectSelectors } from "../../../logql/syntax/visit.ts";
+import { METRIC_NAME } from "../../../model/labels.ts";
+import type { Schema } from "../../../model/schema.ts";
+import type { LogSource, Select, StreamVolume } from "../../../ports/log-source.ts";
+import type { RpcHandlers } from "../../../ports/rpc.ts";
+import type { IndexRequest } from "../../../query/remote/index-calls.ts";
+import {
+  indexStats,
+  parseIndexRequest,
+  volumeResponse,
+} from "../../../query/remote/index-calls.ts";
+import { encodeStreamChunks } from "../../../query/remote/stream-chunks.ts";
+import { inShards, resolveShards } from "../../../storage/store/index/shard.ts";
+import { shareOf } from "../../../storage/store/index/weigh.ts";
+import type { IndexedSeries } from "../../../storage/tsdb/series-cache.ts";
+
+/** The matcher by which queriers select a shard. */
+const SHARD = "__cortex_shard__";
+const ALL_TIME = { from: 0, through: Number.MAX_SAFE_INTEGER };
+
+export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
+  const handle = <Q extends IndexRequest, A>(
+    method: Method<Q, unknown, unknown, A>,
+    respond: (source: LogSource, select: Select, request: Q) => Promise<NoInfer<A>>,
+  ) =>
+    handleUnary(method, (request, call) => {
+      const select = parseIndexRequest(request, call);
+      const shards = select.matchers.filter(({ name }) => name === SHARD).map(({ value }) => value);
+      const matchers = select.matchers.filter(({ name }) => name !== SHARD && name !== METRIC_NAME);
+      const source = inShards(index, resolveShards(shards, schema, select.from));
+      return respond(source, { ...select, matchers }, request);
+    });
+  return {
+    ...handle(INDEX_GATEWAY.chunkRefs, async (source, select, request) => {
+      if (request.byStream?.totals) {
+        const volumes = await streamSizes(source, select, request);
+        const streams = volumes.map((it) => ({ ...it, labels: printLabels(it.stream.labels) }));
+        return { volumes: { streams } };
+      }
+      const series = await storedChunks(source, select);
+      if (request.byStream) return { streams: encodeStreamChunks(series) };
+      const refs = series.flatMap(({ stream: { fingerprint }, chunks }) =>
+        chunks.map(({ fromMs: from, throughMs: through, checksum }) => {
+          return { fingerprint, userId: select.tenant, from, through, checksum };
+        }),
+      );
+      const totalChunks = refs.length;
+      const stats = { totalChunks, postFilterChunks: totalChunks, totalStreams: series.length };
+      return { refs, stats };
+    }),
+    ...handle(INDEX_GATEWAY.series, async (source, select) => ({
+      series: (await source.series(select)).map(({ labels }) => ({
+        labels: labels.map(([name, value]) => ({ name, value })),
+      })),
+    })),
+    ...handle(INDEX_GATEWAY.labelNames, async (source, select) => ({
+      values: await source.labelNames(select),
+    })),
+    ...handle(INDEX_GATEWAY.labelValues, async (source, select, { labelName }) => ({
+      values: await source.labelValues(select, labelName),
+    })),
+    ...handle(INDEX_GATEWAY.stats, async (source, select, request) =>
+      indexStats(await streamSizes(source, select, request)),
+    ),
+    ...handle(INDEX_GATEWAY.volume, async (source, select, request) =>
+      volumeResponse(request, select, await streamSizes(source, select, request)),
+    ),
+    ...handleServerStream(INDEX_GATEWAY.shards, async function* (request, call) {
+      const [matchers = []] = collectSelectors(parseQuery(request.query));
+      const select = { ...parseIndexRequest({ ...request, matchers: "" }, call), matchers };
+      // Chunks count whole, because they are fetched whole.
+      const volumes = await streamSizes(index, select, ALL_TIME);
+      yield { shards: boundedShards(volumes, request.targetBytesPerShard), statistics: {} };
+    }),
+  };
+}
+
+async function storedChunks(source: LogSource, select: Select): Promise<IndexedSeries[]> {
+  return (await source.streams(select)).map(({ stream, spans }) => ({
+    stream,
+    chunks: spans.flatMap(({ stored }) => stored?.ref ?? []),
+  }));
+}
+
+/** As in Loki, the part of each chunk that is in range counts in whole KiB. */
+async function streamSizes(source: LogSource, select: Select, { from, through }: typeof ALL_TIME) {
+  const series = await storedChunks(source, { ...select, uploadedOnly: true });
+  return series.map(({ stream, chunks }) => {
+    const volume = { stream, chunks: chunks.length, entries: 0, bytes: 0 };
+    for (const ref of chunks) {
+      const share = shareOf(ref, from, through);
+      volume.entries += Math.floor(ref.entries * share);
+      volume.bytes += Math.floor(ref.kb * share) * 1024;
+    }
+    return volume;
+  });
+}
+
+/** Inclusive fingerprint ranges of about the target size, which together cover all fingerprints. */
+function boundedShards(volumes: StreamVolume[], targetBytes: number) {
+  const shards = [{ min: 0n, bytes: 0, volumes: [] as StreamVolume[] }];
+  for (const volume of volumes.sort((a, b) =>
+    Number(a.stream.fingerprint - b.stream.fingerprint),
+  )) {
+    let shard = shards.at(-1)!;
+    // A stream joins the shard unless that takes its size further from the target.
+    const excess = shard.bytes - targetBytes;
+    if (shard.volumes.length > 0 && Math.abs(excess + volume.bytes) > Math.abs(excess))
+      shards.push((shard = { min: volume.stream.fingerprint, bytes: 0, volumes: [] }));
+    shard.volumes.push(volume);
+    shard.bytes += volume.bytes;
+  }
+  return shards.map(({ min, volumes }, index) => ({
+    bounds: { min, max: (shards[index + 1]?.min ?? 2n ** 64n) - 1n },
+    stats: indexStats(volumes),
+  }));
+}

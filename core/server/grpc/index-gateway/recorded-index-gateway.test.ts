@@ -1,0 +1,121 @@
+/** An index gateway of ours over the index of the recorded clusters gives the answers that Loki's gave. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { RECORDED, recordedCalls, recordedCorpus } from "../../../../fixtures/grpc/calls.ts";
+import { INDEX_GATEWAY } from "../../../cluster/rpc/methods.ts";
+import { utf8Size } from "../../../lib/bytes/text.ts";
+import { fingerprint } from "../../../lib/labels/fingerprint.ts";
+import { labelValue, printLabels } from "../../../lib/labels/labels.ts";
+import { compileMatcher, matchesAll } from "../../../lib/labels/matcher.ts";
+import type { ChunkRef } from "../../../model/chunk-ref.ts";
+import type { Labels } from "../../../model/labels.ts";
+import { msCeilOf, msOf, nsOf } from "../../../model/time.ts";
+import type { LogSource, Select, Span } from "../../../ports/log-source.ts";
+import { SimClock } from "../../../sim/clock.ts";
+import { SimRpc } from "../../../sim/rpc.ts";
+import { mergeSortedStrings } from "../../../storage/tsdb/strings.ts";
+import { serveIndex } from "./index-gateway.ts";
+
+const { chunkRefs, labelNames, series, shards } = INDEX_GATEWAY;
+type Calls = ReturnType<typeof recordedCalls>;
+
+/** One chunk a stream, as the clusters had them; checksums are those that the recording names. */
+function indexOf(calls: Calls): LogSource {
+  const checksums = new Map<bigint, number>();
+  for (const { path, messages } of calls) {
+    if (path !== chunkRefs.path || messages[1] === undefined) continue;
+    for (const ref of chunkRefs.answer.decode(messages[1].bytes).refs) {
+      checksums.set(ref!.fingerprint, ref!.checksum);
+    }
+  }
+  const streams = new Map<string, { labels: Labels; times: bigint[]; bytes: number }>();
+  for (const { labels, time, line } of recordedCorpus()) {
+    const stream = streams.get(printLabels(labels)) ?? { labels, times: [], bytes: 0 };
+    streams.set(printLabels(labels), stream);
+    stream.times.push(time);
+    stream.bytes += utf8Size(line);
+  }
+  const known = [...streams.values()].map(({ labels, times, bytes }) => {
+    const stream = { labels, fingerprint: fingerprint(labels) };
+    const [fromMs, throughMs] = [msOf(times[0]!), msCeilOf(times.at(-1)!)];
+    const checksum = checksums.get(stream.fingerprint) ?? 0;
+    const ref: ChunkRef = {
+      ...{ fromMs, throughMs, checksum, kb: Math.round(bytes / 1024), entries: times.length },
+    };
+    const span: Span = {
+      stored: { tenant: "fake", fingerprint: stream.fingerprint, ref },
+      minTime: nsOf(fromMs),
+      maxTime: nsOf(throughMs),
+      bytes,
+      open: async () => [],
+    };
+    return { stream, spans: [span] };
+  });
+  const matching = ({ matchers, from, through }: Select) =>
+    known.filter(({ stream, spans: [span] }) => {
+      if (span!.maxTime < from || span!.minTime >= through) return false;
+      return matchesAll(matchers.map(compileMatcher), stream.labels);
+    });
+  const texts = (select: Select, of: (labels: Labels) => string[]) =>
+    mergeSortedStrings(matching(select).map(({ stream }) => of(stream.labels)));
+  return {
+    streams: async (select) => matching(select),
+    series: async (select) => matching(select).map(({ stream }) => stream),
+    labelNames: async (select) => texts(select, (labels) => labels.map(([name]) => name)),
+    labelValues: async (select, name) => texts(select, (labels) => [labelValue(labels, name)]),
+    volume: async () => [],
+  };
+}
+
+/** What an answer says, whatever the order of its parts and the time that it took. */
+function meaningOf(path: string, bytes: Uint8Array): unknown {
+  if (path === chunkRefs.path) {
+    return chunkRefs.answer
+      .decode(bytes)
+      .refs.map((ref) => `${ref!.fingerprint} ${ref!.checksum} ${ref!.from}`)
+      .sort();
+  }
+  if (path === series.path) {
+    return series.answer
+      .decode(bytes)
+      .series.map((each) => JSON.stringify(each!.labels))
+      .sort();
+  }
+  if (path === shards.path) return shards.answer.decode(bytes).shards;
+  const kind = Object.values(INDEX_GATEWAY).find((method) => method.path === path)!;
+  // Of a stream that is not among the lines.
+  if (path === labelNames.path) {
+    return labelNames.answer.decode(bytes).values.filter((name) => name !== "__stream_shard__");
+  }
+  return kind.answer.decode(bytes);
+}
+
+for (const version of RECORDED) {
+  test(`an index gateway of ours answers as one of ${version} did`, async () => {
+    const calls = recordedCalls(version);
+    const net = new SimRpc({ clock: new SimClock() });
+    net.listen("gateway", serveIndex(indexOf(calls)));
+    const peer = net.dialer("querier").connect("gateway");
+    const asked = new Map<string, number>();
+    for (const { path, step, messages, metadata, status, n } of calls) {
+      // Before, the store was empty; what concerns other lines than those of the corpus is left out.
+      if (!/^(stored|frontend v1|protobuf)/.test(step) || status !== 0) continue;
+      if (!path.startsWith("/indexgateway") || messages.length < 2) continue;
+      const [{ bytes: request }, { bytes: answer }] = messages as [
+        Calls[0]["messages"][0],
+        Calls[0]["messages"][0],
+      ];
+      const options = { metadata: { "x-scope-orgid": metadata["x-scope-orgid"]! } };
+      const once = (async function* () {
+        yield request;
+      })();
+      const ours =
+        path === shards.path
+          ? (await Array.fromAsync(peer.stream(path, once, options)))[0]!
+          : await peer.unary(path, request, options);
+      assert.deepEqual(meaningOf(path, ours), meaningOf(path, answer), `${n} ${path} ${step}`);
+      asked.set(path, (asked.get(path) ?? 0) + 1);
+    }
+    assert.ok(asked.size >= 6, [...asked].join());
+  });
+}

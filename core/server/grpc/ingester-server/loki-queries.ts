@@ -1,0 +1,181 @@
+/** `Query`, `QuerySample` and `Tail` in the form that Loki's queriers expect of an ingester. */
+
+import { isOurQuerier, tenantOfCall } from "../../../cluster/rpc/caller.ts";
+import {
+  DIRECTIONS,
+  type QUERY_REQUEST,
+  type SAMPLE_QUERY_REQUEST,
+} from "../../../cluster/rpc/logproto.ts";
+import type { MessageOf } from "../../../cluster/rpc/message.ts";
+import { ByteWriter } from "../../../lib/bytes/writer.ts";
+import { xxhash64 } from "../../../lib/bytes/xxhash64.ts";
+import { printLabels } from "../../../lib/labels/labels.ts";
+import { pushGrouping } from "../../../logql/stages/sample-extractor.ts";
+import type { Expr, RangeAggregation } from "../../../logql/syntax/ast.ts";
+import { parseLogQuery, parseQuery } from "../../../logql/syntax/parse.ts";
+import { BadRequest } from "../../../model/errors.ts";
+import { groupBy } from "../../../model/maps.ts";
+import { newScanStats } from "../../../model/stats.ts";
+import type { Direction } from "../../../ports/query-service.ts";
+import type { ServedCall } from "../../../ports/rpc.ts";
+import { LogQuery } from "../../../query/engine/operators/log-query.ts";
+import { type OrderedLine, orderedSamples } from "../../../query/engine/operators/ordered-rows.ts";
+import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
+import { logPlan } from "../../../query/engine/plan/plan.ts";
+import { SourceScanner } from "../../../query/engine/scan/scanner.ts";
+import type { Follow } from "../../../query/engine/tail.ts";
+import { entryMessage } from "../../../query/frontend/protobuf.ts";
+import type { ScopedRequest } from "./scope.ts";
+import { type MemoryParts, requestScope } from "./scope.ts";
+
+/** The batch sizes of Loki's ingesters. */
+const BATCH_ENTRIES = 128;
+const BATCH_SAMPLES = 512;
+
+export async function* serveLines(
+  request: MessageOf<typeof QUERY_REQUEST>,
+  call: ServedCall,
+  parts: MemoryParts,
+) {
+  const expr = parseLogQuery(request.selector);
+  const { start = 0n, end = 0n } = request;
+  const limit = request.limit || Infinity;
+  const direction: Direction = request.direction === DIRECTIONS.forward ? "forward" : "backward";
+  const limits = parts.limits.of(tenantOfCall(call));
+  const params = { start, end, step: 1n, interval: 0n, limit, direction, instant: false, limits };
+  const { context, batchStats } = startQuery(request, call, parts);
+  const batch: OrderedLine[] = [];
+  const flush = () => ({ stats: batchStats(batch.length), streams: toStreams(batch.splice(0)) });
+  const query = new LogQuery(logPlan(expr, params), limits, context, { ignoresRest: true });
+  let count = 0;
+  for await (const lines of query.lines()) {
+    count += lines.length;
+    for (const line of lines) if (batch.push(line) === BATCH_ENTRIES) yield flush();
+  }
+  if (batch.length > 0) yield flush();
+  // Loki's ingesters end with an empty batch unless they have reached the limit.
+  if (count < limit) yield flush();
+}
+
+export async function* serveSamples(
+  request: MessageOf<typeof SAMPLE_QUERY_REQUEST>,
+  call: ServedCall,
+  parts: MemoryParts,
+) {
+  const aggregation = rangeAggregation(parseQuery(request.selector));
+  const { start: from = 0n, end: through = 0n } = request;
+  const { context, batchStats } = startQuery(request, call, parts);
+  // All ingesters of a cluster must hash alike, or queriers count each line twice.
+  const hasPlan = request.plan.length > 0;
+  const hashesLabels = parts.hashesLabels?.(hasPlan) ?? hasPlan;
+  const batch: (Labelled & { timestamp: bigint; value: number; hash: bigint })[] = [];
+  const flush = () => ({
+    stats: batchStats(0),
+    series: byStream(batch.splice(0)).map((it) => ({
+      ...it,
+      streamHash: it.hash,
+      samples: it.rows,
+    })),
+  });
+  for await (const sample of orderedSamples(aggregation, { from, through }, context)) {
+    const { stream, labels, time: timestamp, value, line } = sample;
+    const hash = hashesLabels ? hashWithLabels(labels.key, line) : xxhash64(line);
+    if (batch.push({ stream, labels, timestamp, value, hash }) === BATCH_SAMPLES) yield flush();
+  }
+  if (batch.length > 0) yield flush();
+  yield flush();
+}
+
+/** One message per stream and push. The querier reads the past separately. */
+export async function* serveTail(
+  query: string,
+  call: ServedCall,
+  parts: MemoryParts,
+  follow: Follow,
+) {
+  const { signal } = call;
+  const expr = parseLogQuery(query);
+  const pipeline = new LinePipeline(expr, { ...parts, signal });
+  const follower = follow(tenantOfCall(call), expr.matchers);
+  try {
+    while (!signal.aborted) {
+      await follower.wait(signal);
+      const { rows, dropped } = follower.take();
+      const droppedStreams = dropped.map(({ stream, time }) => {
+        return { from: time, to: time, labels: printLabels(stream.labels) };
+      });
+      if (droppedStreams.length > 0) yield { droppedStreams };
+      for (const { stream, block } of rows) {
+        const passed = await pipeline.run({ stream, block });
+        const lines = Array.from({ length: passed.count }, (_, i) => {
+          return { time: passed.time(i), line: passed.line(i), labels: passed.labelsOf(i), stream };
+        });
+        for (const found of toStreams(lines)) yield { stream: found };
+      }
+    }
+  } finally {
+    follower.close();
+  }
+}
+
+function startQuery(request: ScopedRequest, call: ServedCall, parts: MemoryParts) {
+  const { source, store } = parts;
+  const sources = store && !isOurQuerier(call) ? [source, store] : [source];
+  const scanner = new SourceScanner(
+    tenantOfCall(call),
+    sources.map(requestScope(request, call, parts)),
+  );
+  const stats = newScanStats();
+  let reported = newScanStats();
+  /** Each batch reports the work since the previous one. */
+  const batchStats = (totalLinesSent: number) => {
+    const chunk = {
+      headChunkBytes: stats.headBytes - reported.headBytes,
+      headChunkLines: stats.headLines - reported.headLines,
+      decompressedBytes: stats.decompressedBytes - reported.decompressedBytes,
+      decompressedLines: stats.decompressedLines - reported.decompressedLines,
+      compressedBytes: stats.compressedBytes - reported.compressedBytes,
+      totalDuplicates: stats.duplicates - reported.duplicates,
+      postFilterLines: stats.postFilterLines - reported.postFilterLines,
+    };
+    const totalChunksMatched = stats.ingesterChunks - reported.ingesterChunks;
+    reported = { ...stats };
+    return { totalChunksMatched, totalBatches: 1, totalLinesSent, store: { chunk } };
+  };
+  return { context: { ...parts, scanner, stats, signal: call.signal }, batchStats };
+}
+
+type Labelled = Pick<OrderedLine, "stream" | "labels">;
+
+/** Queriers deduplicate by the stream's hash, and stages may give two streams the same labels. */
+function byStream<T extends Labelled>(all: readonly T[]) {
+  const groups = groupBy(all, ({ stream, labels }) => `${stream.fingerprint} ${labels.key}`);
+  return Array.from(groups.values(), (rows) => {
+    return { labels: rows[0]!.labels.key, hash: rows[0]!.stream.fingerprint, rows };
+  });
+}
+
+function toStreams(lines: readonly OrderedLine[]) {
+  const entry = ({ time, line, labels: { metadata, parsed } }: OrderedLine) =>
+    entryMessage({ time, line, metadata, parsed });
+  return byStream(lines).map((group) => ({ ...group, entries: group.rows.map(entry) }));
+}
+
+/** With the grouping of an enclosing sum pushed down, where that changes nothing. */
+function rangeAggregation(expr: Expr): RangeAggregation {
+  if (expr.kind === "range") return expr;
+  if (expr.kind === "vector-aggregation") return pushGrouping(expr) ?? rangeAggregation(expr.inner);
+  throw new BadRequest("only a range aggregation, or an aggregation of one, has samples");
+}
+
+const scratch = new ByteWriter();
+const COLON = 0x3a;
+
+/** The sample hash of Loki 3.6 and later. */
+function hashWithLabels(labels: string, line: Uint8Array): bigint {
+  scratch.reset();
+  scratch.text(labels);
+  scratch.u8(COLON);
+  scratch.raw(line);
+  return xxhash64(scratch.view());
+}

@@ -1,0 +1,88 @@
+/** What an ingester's memory has, without its lines: label names and values, series, how much there is. */
+
+import { handleUnary } from "../../../cluster/rpc/call.ts";
+import { isOurQuerier } from "../../../cluster/rpc/caller.ts";
+import { QUERIER } from "../../../cluster/rpc/methods.ts";
+import { exactVolume } from "../../../ingest/ingester/exact-volume.ts";
+import type { Ingester } from "../../../ingest/ingester/ingester.ts";
+import { toObject } from "../../../lib/labels/labels.ts";
+import { distinctStreams } from "../../../lib/labels/stream-numbers.ts";
+import { getOrInsert } from "../../../model/maps.ts";
+import type { LogSource, Select } from "../../../ports/log-source.ts";
+import type { RpcHandlers, ServedCall } from "../../../ports/rpc.ts";
+import {
+  indexStats,
+  parseIndexRequest,
+  volumeResponse,
+} from "../../../query/remote/index-calls.ts";
+import { inShards, resolveShards } from "../../../storage/store/index/shard.ts";
+import { sumVolumes } from "../../../storage/store/joined-source.ts";
+import { sortByBytes } from "../../../storage/tsdb/strings.ts";
+import type { MemoryParts } from "./scope.ts";
+
+export function ingesterIndex(
+  ingester: Ingester,
+  { source, store, schema, uploaded }: MemoryParts,
+): RpcHandlers {
+  // Loki's queriers see a new index file minutes later, and expect its content from the ingester until then.
+  const withUploaded = (select: Select) =>
+    sumVolumes([exactVolume(ingester, select), uploaded?.volumes(select) ?? []]);
+  return {
+    ...handleUnary(QUERIER.label, async ({ name, values, query, ...bounds }, call) => {
+      const list = (from: LogSource, select: Select) =>
+        values ? from.labelValues(select, name) : from.labelNames(select);
+      const select = selectOf(query, bounds, call);
+      if (isOurQuerier(call)) return { values: await list(source, select) };
+      // Loki's queriers are used to the labels of all that is in memory.
+      const found = new Set(await list(source, selectOf(query, ANY_TIME, call)));
+      for (const text of store ? await list(store, select) : []) found.add(text);
+      for (const { stream } of uploaded?.volumes(select) ?? []) {
+        for (const [label, value] of stream.labels) {
+          if (!values) found.add(label);
+          else if (label === name) found.add(value);
+        }
+      }
+      return { values: sortByBytes([...found]) };
+    }),
+    ...handleUnary(QUERIER.series, async ({ groups, shards, ...bounds }, call) => {
+      const part = inShards(source, resolveShards(shards, schema, bounds.start ?? 0n));
+      const asked = groups.length === 0 ? [""] : groups;
+      const found = asked.map((group) => part.series(selectOf(group, bounds, call)));
+      const streams = distinctStreams(await Promise.all(found));
+      return { series: streams.map(({ labels }) => ({ labels: toObject(labels) })) };
+    }),
+    ...handleUnary(QUERIER.detectedLabels, async ({ query, ...bounds }, call) => {
+      const values = new Map<string, Set<string>>();
+      for (const { labels } of await source.series(selectOf(query, bounds, call))) {
+        for (const [name, value] of labels) getOrInsert(values, name, () => new Set()).add(value);
+      }
+      const labels = [...values].map(([name, all]) => [name, { values: [...all] }] as const);
+      return { labels: Object.fromEntries(labels) };
+    }),
+    ...handleUnary(QUERIER.stats, async (request, call) => {
+      const select = parseIndexRequest(request, call);
+      if (!isOurQuerier(call)) return indexStats(withUploaded(select));
+      return indexStats(exactVolume(ingester, select, { all: true }));
+    }),
+    ...handleUnary(QUERIER.volume, async (request, call) => {
+      const select = parseIndexRequest(request, call);
+      const volumes = isOurQuerier(call) ? exactVolume(ingester, select) : withUploaded(select);
+      return volumeResponse(request, select, volumes);
+    }),
+    ...handleUnary(QUERIER.chunkIds, async ({ matchers, start, end }, call) => ({
+      chunkIDs: uploaded?.names(selectOf(matchers, { start, end }, call)) ?? [],
+    })),
+  };
+}
+
+interface Bounds {
+  readonly start: bigint | undefined;
+  readonly end: bigint | undefined;
+}
+
+const ANY_TIME: Bounds = { start: -(2n ** 63n), end: 2n ** 63n - 1n };
+
+function selectOf(matchers: string, { start = 0n, end = 0n }: Bounds, call: ServedCall): Select {
+  const select = parseIndexRequest({ matchers, from: 0, through: 0 }, call);
+  return { ...select, from: start, through: end };
+}

@@ -1,0 +1,32 @@
+/** `Pusher/Push` on an ingester: streams of a distributor into whatever takes them. */
+
+import { tenantOfCall } from "../../../cluster/rpc/caller.ts";
+import { PUSHER } from "../../../cluster/rpc/methods.ts";
+import { toRpcFailure } from "../../../cluster/rpc/status.ts";
+import { decodeProto } from "../../../ingest/codec/decode-proto.ts";
+import { LabelCache } from "../../../ingest/codec/label-cache.ts";
+import type { Pusher } from "../../../ports/pusher.ts";
+import type { RpcHandlers } from "../../../ports/rpc.ts";
+
+const NOTHING = new Uint8Array(0);
+
+/** Rows are views of the message: they go into memory without a copy between. */
+export function servePusher(pusher: Pusher, path = PUSHER.push.path): RpcHandlers {
+  const labels = new LabelCache();
+  return {
+    [path]: {
+      unary: async (bytes, call) => {
+        try {
+          const streams = decodeProto(bytes).map(({ labelText, rows }) => {
+            const set = labels.get(labelText);
+            return { labels: set.labels, labelText: set.text, rows };
+          });
+          await pusher.push(tenantOfCall(call), streams);
+          return NOTHING;
+        } catch (error) {
+          throw toRpcFailure(error);
+        }
+      },
+    },
+  };
+}

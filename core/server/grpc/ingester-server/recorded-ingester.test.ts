@@ -1,0 +1,207 @@
+/**
+ * An ingester of ours in the place of a recorded one: it gets the same pushes in the same order and must give answers of
+ * the same meaning to every question that was put to Loki's.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  type RecordedCall,
+  recordedCalls,
+  recordedCorpus,
+} from "../../../../fixtures/grpc/calls.ts";
+import { PUSHER, QUERIER, STREAM_DATA } from "../../../cluster/rpc/methods.ts";
+import { Ingester } from "../../../ingest/ingester/ingester.ts";
+import { DEFAULT_INGESTER } from "../../../ingest/ingester/settings.ts";
+import { IngesterSource } from "../../../ingest/ingester/source.ts";
+import { portableSearch } from "../../../lib/bytes/search.ts";
+import { portableCodecs } from "../../../lib/compress/codecs.ts";
+import { printLabels } from "../../../lib/labels/labels.ts";
+import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
+import type { Limits } from "../../../model/limits.ts";
+import { DAY_MS } from "../../../model/schema.ts";
+import { SILENT } from "../../../ports/journal.ts";
+import { UNMETERED } from "../../../ports/meter.ts";
+import type { RpcFailure } from "../../../ports/rpc.ts";
+import { SimClock, settle } from "../../../sim/clock.ts";
+import { SimRpc } from "../../../sim/rpc.ts";
+import { serveIngester } from "./service.ts";
+
+const NOW = 1_698_809_420_000_000_000n;
+
+/** What the runtime file of the recorded cluster said while a step was done. */
+const LIMITS_OF_STEP: Readonly<Record<string, Partial<Limits>>> = {
+  "push, stream over its rate limit": { perStreamRateLimit: 1000, perStreamRateLimitBurst: 2000 },
+  "push, too many streams": { maxGlobalStreamsPerUser: 1 },
+};
+
+/** Loki's ingesters tell of the last stream of a push alone: a line refused in an earlier one is lost without a word. */
+const LOST_UNDER_204 = "push, too old in one stream, another stream good";
+
+/** Limits that hold all the time go in as `of`. */
+function given(of: Partial<Limits> = {}) {
+  const clock = new SimClock(NOW);
+  let current: Limits = DEFAULT_LIMITS;
+  const limits = { of: () => current };
+  const ingester = new Ingester({
+    settings: DEFAULT_INGESTER,
+    schema: [
+      {
+        ...{ fromMs: 0, schema: "v12", store: "tsdb", objectStore: "memory" },
+        ...{ indexPrefix: "index_", tableMs: DAY_MS },
+      },
+    ],
+    ...{ limits, codecs: portableCodecs, clock, journal: SILENT, meter: UNMETERED },
+  });
+  const net = new SimRpc({ clock });
+  const source = new IngesterSource(ingester);
+  const memory = { source, limits, search: portableSearch, clock };
+  net.listen("ingester-0", serveIngester(ingester, memory));
+  const peer = net.dialer("test").connect("ingester-0");
+  const limit = (more: Partial<Limits> = {}) => {
+    current = { ...DEFAULT_LIMITS, ...of, ...more };
+  };
+  return { peer, limit };
+}
+
+type Peer = ReturnType<typeof given>["peer"];
+
+/** The corpus was pushed in three requests, of which two are in the recording. */
+async function pushCorpus(peer: Peer, tenant: string): Promise<void> {
+  const streams = recordedCorpus().map(({ labels, time, line }) => {
+    return { labels: printLabels(labels), entries: [{ timestamp: time, line }] };
+  });
+  const metadata = { "x-scope-orgid": tenant };
+  await peer.unary(PUSHER.push.path, PUSHER.push.request.encode({ streams }), { metadata });
+}
+
+const STREAMED: ReadonlySet<string> = new Set([QUERIER.query.path, QUERIER.samples.path]);
+
+async function answersOf(peer: Peer, call: RecordedCall): Promise<Uint8Array[]> {
+  const [{ bytes }] = call.messages as [RecordedCall["messages"][0]];
+  const metadata = { "x-scope-orgid": call.metadata["x-scope-orgid"]! };
+  if (!STREAMED.has(call.path)) return [await peer.unary(call.path, bytes, { metadata })];
+  const request = (async function* () {
+    yield bytes;
+  })();
+  return await Array.fromAsync(peer.stream(call.path, request, { metadata }));
+}
+
+/** What answers say, whatever the order in which maps were walked through. */
+function meaningOf(path: string, answers: readonly Uint8Array[]): unknown {
+  const read = <T>({ answer }: { answer: { decode(bytes: Uint8Array): T } }) =>
+    answers.map((bytes) => answer.decode(bytes));
+  switch (path) {
+    case QUERIER.query.path:
+      return read(QUERIER.query).map(({ streams }) =>
+        streams
+          .flatMap(({ labels, hash, entries }) =>
+            entries.map(({ timestamp, line }) => `${timestamp} ${labels} ${hash} ${line}`),
+          )
+          .sort(),
+      );
+    case QUERIER.samples.path:
+      return read(QUERIER.samples).map(({ series }) =>
+        series
+          .flatMap(({ labels, streamHash, samples }) =>
+            samples.map((sample) => {
+              const { timestamp, value, hash } = sample;
+              return `${timestamp} ${value} ${hash} ${streamHash} ${labels}`;
+            }),
+          )
+          .sort(),
+      );
+    case QUERIER.series.path:
+      return read(QUERIER.series)
+        .flatMap(({ series }) => series.map(({ labels }) => Object.entries(labels).sort().join()))
+        .sort();
+    case QUERIER.volume.path:
+      return read(QUERIER.volume);
+    case QUERIER.detectedLabels.path:
+      return read(QUERIER.detectedLabels).map(({ labels }) =>
+        Object.entries(labels)
+          .map(([name, found]) => `${name}: ${found?.values.toSorted()}`)
+          .sort(),
+      );
+    default:
+      return answers.map((bytes) => Buffer.from(bytes).toString("hex"));
+  }
+}
+
+const { shardStreams } = DEFAULT_LIMITS;
+
+for (const [version, tenant, limits] of [
+  ["291", "fake", {}],
+  // Its default, and with it a push over the rate is refused whole.
+  ["376", "team-a", { shardStreams: { ...shardStreams, enabled: true } }],
+] as const) {
+  test(`an ingester of ours answers as one of ${version} did`, async () => {
+    const { peer, limit } = given(limits);
+    limit();
+    await pushCorpus(peer, tenant);
+    const wrong: string[] = [];
+    const asked = new Map<string, number>();
+    for (const call of recordedCalls(version)) {
+      // From here on pushes are missing in the recording, and chunks were flushed.
+      if (call.step === "tail") break;
+      if (call.to !== "ingester-0" || call.step === "push" || call.messages.length === 0) continue;
+      const { path, step, n, status } = call;
+      if (path === PUSHER.push.path) {
+        limit(LIMITS_OF_STEP[step]);
+        const failed = await answersOf(peer, call).then(
+          () => undefined,
+          (error: RpcFailure) => error,
+        );
+        const expected = step === LOST_UNDER_204 ? 400 : (status ?? 0);
+        if ((failed?.code ?? 0) !== expected) wrong.push(`${n} ${step}: ${failed?.code}`);
+        limit();
+        continue;
+      }
+      if (status !== 0 || path === STREAM_DATA.rates.path || path.startsWith("/grpc.")) continue;
+      const recorded = call.messages.filter(({ by }) => by === "server").map(({ bytes }) => bytes);
+      const [ours, theirs] = [
+        meaningOf(path, await answersOf(peer, call)),
+        meaningOf(path, recorded),
+      ];
+      asked.set(path, (asked.get(path) ?? 0) + 1);
+      try {
+        assert.deepEqual(ours, theirs);
+      } catch (error) {
+        wrong.push(`${n} ${path} ${step}: ${(error as Error).message}`);
+      }
+    }
+    assert.deepEqual(wrong, []);
+    assert.ok(asked.size >= 7, [...asked].join());
+  });
+}
+
+test("who tails gets each push of a stream as a message, as from a recorded ingester", async () => {
+  const { peer, limit } = given();
+  limit();
+  const calls = recordedCalls("291").filter(
+    ({ step, to }) => step === "tail" && to === "ingester-0",
+  );
+  const tail = calls.find(({ path }) => path === QUERIER.tail.path)!;
+  const recorded = tail.messages.filter(({ by }) => by === "server").slice(0, 2);
+  const requests = (async function* () {
+    yield tail.messages[0]!.bytes;
+  })();
+  const answers = peer.stream(tail.path, requests, { metadata: { "x-scope-orgid": "fake" } });
+  const iterator = answers[Symbol.asyncIterator]();
+  const first = iterator.next();
+  await settle();
+  for (const call of calls) if (call.path === PUSHER.push.path) await answersOf(peer, call);
+  const count = { path: QUERIER.tailersCount.path, metadata: { "x-scope-orgid": "fake" } };
+  const [tailers] = await answersOf(peer, { ...tail, ...count });
+  assert.equal(QUERIER.tailersCount.answer.decode(tailers!).count, 1);
+  const entries = [(await first).value, (await iterator.next()).value].map((message) => {
+    return QUERIER.tail.answer.decode(message!).stream?.entries;
+  });
+  assert.deepEqual(
+    entries,
+    recorded.map(({ bytes }) => QUERIER.tail.answer.decode(bytes).stream?.entries),
+  );
+  await iterator.return?.();
+  await settle();
+  const [after] = await answersOf(peer, { ...tail, ...count });
+  assert.equal(QUERIER.tailersCount.answer.decode(after!).count, 0);
+});

@@ -1,0 +1,62 @@
+/** Ingesters run all stages of a log query, and send only the rows that pass; the querier makes its answer of those. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { literalTenant } from "../../../model/tenant.ts";
+import { Random } from "../../../sim/random.ts";
+import { ask, EPOCH, MEMORY, querierOf, SECOND } from "../../routes/testing/kept-lines.ts";
+import { clusterOf, type ReplicaOptions, replicaEntries } from "../../routes/testing/replicas.ts";
+import { RELEASE } from "../testing/ingesters.ts";
+
+const entries = replicaEntries(new Random(1), 2000);
+const replicas = [{ entries, flushes: [300] }, { entries }, { entries: entries.slice(0, 1500) }];
+/** None of them has a text that all its lines must have. */
+const SELECTIVE = [
+  '{app="x"} | logfmt | n > 1995',
+  '{app="x"} != "level"',
+  '{app="x"} |~ "^..[0-9] "',
+  '{app="x"} | logfmt | line_format "{{.n}}-{{.pod}}" |~ "^1.0-" | label_format m=n',
+  '{app="x"} | pattern "n=<n> <_>" | n < 30 and side != "" | drop zone',
+];
+
+test("rows that stages drop stay where they are", async () => {
+  const { querier, ingesters } = await clusterOf(replicas, { sliceBytes: 80_000 });
+  for (const query of SELECTIVE) {
+    ingesters.traffic.bytes = 0;
+    await ask(querier, query);
+    assert.ok(ingesters.traffic.bytes < 10_000, `${query}: ${ingesters.traffic.bytes} bytes`);
+  }
+});
+
+test("answers are those of one process, also with ingesters that do not know the stages", async () => {
+  const whole = await querierOf(entries, MEMORY);
+  const ways: ReplicaOptions[] = [
+    {},
+    { asLoki: true },
+    { releaseOf: (name) => (name === "ingester-1" ? "9.0.0" : RELEASE) },
+  ];
+  const others = [
+    '{app="x"} | logfmt | n > 900',
+    '{app="x"} | json | __error__ != ""',
+    '{app="x"} | logfmt | n > 50 | distinct level',
+  ];
+  for (const way of ways) {
+    const { querier, ingesters } = await clusterOf(replicas, { sliceBytes: 80_000, ...way });
+    for (const query of [...SELECTIVE, ...others])
+      for (const direction of ["forward", "backward"] as const) {
+        const asked = { direction, limit: 200 };
+        assert.deepEqual(await ask(querier, query, asked), await ask(whole, query, asked), query);
+        await ingesters.clock.advance(600);
+      }
+  }
+});
+
+test("a filter on the label of the tenant is left to the querier, which alone knows it", async () => {
+  const tenants = ["a", "b"].map(literalTenant);
+  const { querier } = await clusterOf(replicas, { tenants });
+  const query = '{app="x"} | logfmt | n > 1990 | line_format "{{.__tenant_id__}}" |= "b"';
+  const times = { start: EPOCH, end: EPOCH + 60n * SECOND, stepMs: 1000, interval: 0n };
+  const request = { kind: "range", ...times, limit: 99, direction: "forward" } as const;
+  const run = querier.prepare(tenants, { ...request, query });
+  const { result } = await run.run(new AbortController().signal);
+  assert.equal(result.kind === "streams" && result.streams.length, 9);
+});

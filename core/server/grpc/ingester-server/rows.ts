@@ -1,0 +1,95 @@
+/**
+ * `Query` for our queriers, which sort and deduplicate lines themselves: the same messages as Loki's,
+ * but block by block and without creating strings.
+ */
+
+import { tenantOfCall } from "../../../cluster/rpc/caller.ts";
+import type { QUERY_REQUEST } from "../../../cluster/rpc/logproto.ts";
+import type { MessageOf } from "../../../cluster/rpc/message.ts";
+import { MESSAGE_BYTES } from "../../../cluster/rpc/snapshot.ts";
+import { encodePush } from "../../../ingest/codec/encode-proto.ts";
+import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import { printLabels } from "../../../lib/labels/labels.ts";
+import type { LogExpr } from "../../../logql/syntax/ast.ts";
+import { parseLogQuery } from "../../../logql/syntax/parse.ts";
+import type { Block } from "../../../model/block.ts";
+import type { PushStream } from "../../../model/push.ts";
+import type { BlockHandle, Select, Span } from "../../../ports/log-source.ts";
+import type { ServedCall } from "../../../ports/rpc.ts";
+import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
+import { decodeMessage } from "../../../query/engine/plan/message.ts";
+import { AS_PUSHED } from "../../../query/remote/sent-streams.ts";
+import { rowsWithin } from "../../../storage/chunk/merge.ts";
+import { pickRows } from "../../../storage/chunk/sort.ts";
+import { type MemoryParts, requestScope } from "./scope.ts";
+
+/** The encoding overhead of an entry, and of a metadata name or value. */
+const ENTRY_BYTES = 20;
+const SYMBOL_BYTES = 3;
+
+export async function* serveRows(
+  request: MessageOf<typeof QUERY_REQUEST>,
+  call: ServedCall,
+  parts: MemoryParts & { readonly release: string | undefined },
+): AsyncGenerator<Uint8Array> {
+  const { selector, reader, start: from = 0n, end: through = 0n } = request;
+  const { signal } = call;
+  const parsed = parseLogQuery(selector);
+  const hasPlan = reader !== undefined && reader.release === parts.release;
+  const expr = hasPlan ? decodeMessage<LogExpr>(reader.log) : parsed;
+  const pipeline = new LinePipeline(expr, { ...parts, signal });
+  const pacer = new Pacer(parts.clock, signal);
+  const source = requestScope(request, call, parts)(parts.source);
+  const select = { tenant: tenantOfCall(call), matchers: parsed.matchers, from, through, signal };
+  const batch: PushStream[] = [];
+  let batchBytes = 0;
+  for (const { stream, spans } of await source.streams(select)) {
+    for await (const { block, range } of readBlocks(spans, select, pacer)) {
+      const passed = await pipeline.run({ stream, block }, range);
+      for (const { rows, bytes } of cutRows(block, passed.rows.slice())) {
+        if (batchBytes > 0 && batchBytes + bytes > MESSAGE_BYTES) {
+          yield encodePush(batch.splice(0));
+          batchBytes = 0;
+        }
+        const labelText = printLabels(stream.labels) + AS_PUSHED;
+        batch.push({ labels: stream.labels, labelText, rows });
+        batchBytes += labelText.length + bytes;
+      }
+    }
+  }
+  if (batch.length > 0) yield encodePush(batch);
+}
+
+/** The blocks that overlap a time range, each with its rows in that range. */
+export async function* readBlocks(
+  spans: readonly Span[],
+  { from, through }: Pick<Select, "from" | "through">,
+  pacer: Pacer,
+) {
+  const overlaps = (it: Span | BlockHandle) => it.maxTime >= from && it.minTime < through;
+  const handles = await Promise.all(spans.filter(overlaps).map((span) => span.open()));
+  for (const handle of handles.flat().filter(overlaps)) {
+    await pacer.step();
+    const block = await handle.read();
+    yield { block, range: rowsWithin(block, from, through) };
+  }
+}
+
+/** Cuts the selected rows into blocks of about one message each. */
+export function* cutRows(block: Block, selection: Uint32Array) {
+  for (let first = 0, end = 0; first < selection.length; first = end) {
+    let bytes = 0;
+    while (end < selection.length && bytes < MESSAGE_BYTES)
+      bytes += rowSize(block, selection[end++]!);
+    yield { rows: pickRows(block, selection.subarray(first, end)), bytes };
+  }
+}
+
+function rowSize({ starts, ends, metadata }: Block, row: number): number {
+  let bytes = ENTRY_BYTES + ends[row]! - starts[row]!;
+  if (metadata === undefined) return bytes;
+  const { symbols, firsts, pairs } = metadata;
+  for (let at = 2 * firsts[row]!; at < 2 * firsts[row + 1]!; at++)
+    bytes += SYMBOL_BYTES + (symbols[pairs[at]!]?.length ?? 0);
+  return bytes;
+}

@@ -1,0 +1,71 @@
+/** The patterns of this process, as distributors and queriers call for them. */
+
+import type { PatternStore } from "../../../analysis/patterns/pattern-store.ts";
+import { handleServerStream } from "../../../cluster/rpc/call.ts";
+import { tenantOfCall } from "../../../cluster/rpc/caller.ts";
+import type { MessageOf } from "../../../cluster/rpc/message.ts";
+import { INGESTER_PATTERNS, PATTERN_INGESTER } from "../../../cluster/rpc/methods.ts";
+import type { PATTERNS_REQUEST } from "../../../cluster/rpc/query-range.ts";
+import { observeAll } from "../../../ingest/ingester/observe.ts";
+import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import { printLabels } from "../../../lib/labels/labels.ts";
+import { parseSelector } from "../../../logql/syntax/parse.ts";
+import { msOf } from "../../../model/time.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { PatternRequest } from "../../../ports/patterns.ts";
+import type { Pusher } from "../../../ports/pusher.ts";
+import type { RpcHandlers } from "../../../ports/rpc.ts";
+import { KnownStreams } from "../../../query/remote/known-streams.ts";
+import { servePusher } from "../ingester-server/pusher.ts";
+
+/** Keeps a message below the default gRPC limit of 4 MB. */
+const PATTERNS_PER_MESSAGE = 64;
+
+export function serveIngesterPatterns(store: PatternStore, clock: Clock): RpcHandlers {
+  return handleServerStream(INGESTER_PATTERNS, async function* (message, call) {
+    const pacer = new Pacer(clock, call.signal);
+    const streams = await store.byStream(tenantOfCall(call), parseRequest(message));
+    for (const { stream, sums } of streams) {
+      const labels = printLabels(stream.labels);
+      const series = Array.from(sums, ({ pattern, level, steps }) => ({
+        pattern,
+        level,
+        samples: Array.from(steps, ([timestamp, value]) => ({ timestamp, value })),
+      }));
+      while (series.length > 0) yield { labels, series: series.splice(0, PATTERNS_PER_MESSAGE) };
+      await pacer.step();
+    }
+  });
+}
+
+export function servePatternIngester(store: PatternStore, clock: Clock): RpcHandlers {
+  const known = new KnownStreams();
+  const observer: Pusher = {
+    push: (tenant, streams) => {
+      const logged = streams.map(({ labelText }) => known.named(labelText));
+      const groups = streams.map(({ rows }) => ({ rows }));
+      return observeAll(store.observe.bind(store), { tenant, logged, groups }, clock);
+    },
+  };
+  return {
+    ...servePusher(observer, PATTERN_INGESTER.push.path),
+    ...handleServerStream(PATTERN_INGESTER.query, async function* (message, call) {
+      const found = await store.patterns(tenantOfCall(call), parseRequest(message));
+      const series = found.map(({ pattern, level, times, counts }) => ({
+        pattern,
+        level,
+        samples: times.map((timestamp, index) => ({ timestamp, value: counts[index]! })),
+      }));
+      while (series.length > 0) yield { series: series.splice(0, PATTERNS_PER_MESSAGE) };
+    }),
+  };
+}
+
+function parseRequest({
+  query,
+  start = 0n,
+  end = 0n,
+  step,
+}: MessageOf<typeof PATTERNS_REQUEST>): PatternRequest {
+  return { matchers: parseSelector(query), startMs: msOf(start), endMs: msOf(end), stepMs: step };
+}

@@ -1,0 +1,58 @@
+/** Copies accepted pushes to the pattern ingesters. A push never waits for them or fails because of them. */
+
+import { streamToken } from "../../../cluster/ring/stream-token.ts";
+import { asTenant } from "../../../cluster/rpc/caller.ts";
+import { PATTERN_INGESTER } from "../../../cluster/rpc/methods.ts";
+import type { PeerPool } from "../../../cluster/rpc/peer-pool.ts";
+import { encodePush } from "../../../ingest/codec/encode-proto.ts";
+import { groupBy } from "../../../model/maps.ts";
+import type { PushStream } from "../../../model/push.ts";
+import type { Tenant } from "../../../model/tenant.ts";
+import type { Meter } from "../../../ports/meter.ts";
+import type { Pusher } from "../../../ports/pusher.ts";
+import type { Ring } from "../../../ports/ring.ts";
+
+interface TeeOptions {
+  readonly ring: Ring;
+  readonly peers: PeerPool;
+  readonly meter: Meter;
+  readonly timeoutMs: number;
+}
+
+const IN_FLIGHT_BYTES_MAX = 32 << 20;
+
+export function teePatterns(pusher: Pusher, { ring, peers, meter, timeoutMs }: TeeOptions): Pusher {
+  let inFlightBytes = 0;
+  const drop = (streams: readonly PushStream[]) =>
+    meter.count(
+      "lokits_pattern_lines_dropped_total",
+      streams.reduce((sum, { rows }) => sum + rows.rows, 0),
+    );
+  const send = async (address: string, tenant: Tenant, streams: readonly PushStream[]) => {
+    if (inFlightBytes > IN_FLIGHT_BYTES_MAX) return drop(streams);
+    // Before the first await: the rows are only valid until the push is answered.
+    const request = encodePush(streams);
+    inFlightBytes += request.length;
+    try {
+      await peers
+        .at(address)
+        .unary(PATTERN_INGESTER.push.path, request, asTenant(tenant, { timeoutMs }));
+    } catch {
+      drop(streams);
+    } finally {
+      inFlightBytes -= request.length;
+    }
+  };
+  return {
+    async push(tenant, streams) {
+      await pusher.push(tenant, streams);
+      const members = ring.healthy("write");
+      if (members.length === 0) return;
+      // Queriers add up all members, so a stream may move between them.
+      const owner = ({ labelText }: PushStream) =>
+        members[streamToken(tenant, labelText) % members.length]!.address;
+      const batches = groupBy(streams, owner);
+      for (const [address, batch] of batches) void send(address, tenant, batch);
+    },
+  };
+}

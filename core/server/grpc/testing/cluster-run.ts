@@ -1,0 +1,236 @@
+/**
+ * Minutes in the life of a simulated cluster: pushes with a ledger, queries, and faults by chance. At the end all is healed,
+ * and the cluster has to be whole again by itself.
+ */
+import { utf8 } from "../../../lib/bytes/text.ts";
+import { labelsOf, printLabels } from "../../../lib/labels/labels.ts";
+import { assert } from "../../../model/errors.ts";
+import type { PushStream } from "../../../model/push.ts";
+import { SINGLE_TENANT } from "../../../model/tenant.ts";
+import type { QueryRequest } from "../../../ports/query-service.ts";
+import { HEARTBEAT_TIMEOUT_MS, SimCluster, type SimMember } from "./cluster.ts";
+import { later, type Mistake } from "./mistakes.ts";
+
+const FAULTS = ["killed", "disk lost", "paused", "cut off", "slow", "wrong clock"] as const;
+export type ClusterFault = (typeof FAULTS)[number];
+
+export interface ClusterReport {
+  readonly seed: number;
+  readonly faults: readonly string[];
+  readonly acknowledged: number;
+  readonly refused: number;
+  readonly queries: number;
+  readonly queriesFailed: number;
+}
+
+const COUNTS = { ingester: 5, distributor: 2, querier: 2 } as const;
+const STEP_MS = 1000;
+const STREAMS = 12;
+const TRIES = 8;
+/** Some runs end with faults that last until members have forgotten each other. */
+const [LASTING_CHANCE, LASTING_MS] = [0.02, 600_000];
+
+export interface RunOptions {
+  readonly seconds?: number;
+  /** Those that may happen; all when left out. */
+  readonly faults?: readonly ClusterFault[];
+  /** One that the run is to find. */
+  readonly mistake?: Mistake | undefined;
+}
+
+/** Throws what is wrong, with the seed in it. */
+export async function runCluster(seed: number, options: RunOptions = {}): Promise<ClusterReport> {
+  const run = new ClusterRun(seed, options);
+  try {
+    return await run.run();
+  } catch (error) {
+    const message = error instanceof Error ? error.message : String(error);
+    throw new Error(`seed ${seed}: ${message}\nfaults: ${run.faults.join("; ")}`, { cause: error });
+  }
+}
+
+class ClusterRun {
+  readonly faults: string[] = [];
+  readonly #seed: number;
+  readonly #seconds: number;
+  readonly #kinds: readonly ClusterFault[];
+  readonly #mistake: Mistake | undefined;
+  readonly #cluster: SimCluster;
+  readonly #acknowledged = new Set<string>();
+  readonly #pushed = new Set<string>();
+  readonly #counts = { refused: 0, queries: 0, queriesFailed: 0 };
+  readonly #problems: string[] = [];
+  readonly #broken = new Set<SimMember>();
+  #wasDiskLost = false;
+  #isHealed = false;
+
+  constructor(seed: number, { seconds = 20, faults = FAULTS, mistake }: RunOptions) {
+    [this.#seed, this.#seconds, this.#kinds] = [seed, seconds, faults];
+    this.#mistake = mistake;
+    this.#cluster = new SimCluster(seed, COUNTS, mistake);
+  }
+
+  async run(): Promise<ClusterReport> {
+    const { clock, random, members } = this.#cluster;
+    for (const member of members) void this.#cluster.start(member);
+    await clock.advance(3000);
+    for (let step = 0; step < (this.#seconds * 1000) / STEP_MS; step++) {
+      void this.#push(this.#cluster.of("distributor")[step % COUNTS.distributor]!);
+      if (random.chance(0.22)) this.#breakOne();
+      if (random.chance(0.2)) void this.#query(random.pick(this.#cluster.of("querier")));
+      await clock.advance(STEP_MS);
+      assert(this.#problems.length === 0, this.#problems.join("; "));
+    }
+    if (random.chance(LASTING_CHANCE)) await this.#cutForLong(random.pick(members));
+    for (const member of this.#broken) this.#mend(member);
+    const mendedSeconds = Math.floor(clock.nowMs() / 1000);
+    for (let ms = 0; this.#ringProblem(mendedSeconds) !== undefined; ms += STEP_MS) {
+      assert(ms < 2 * HEARTBEAT_TIMEOUT_MS, this.#ringProblem(mendedSeconds)!);
+      await clock.advance(STEP_MS);
+    }
+    this.#isHealed = true;
+    for (const querier of this.#cluster.of("querier")) {
+      const failed = this.#counts.queriesFailed;
+      let isDone = false;
+      void this.#query(querier).then(() => {
+        isDone = true;
+      });
+      for (let waited = 0; waited < 300 && !isDone; waited++) await clock.advance(100);
+      assert(isDone && this.#counts.queriesFailed === failed, "a query fails after all is healed");
+    }
+    assert(this.#problems.length === 0, this.#problems.join("; "));
+    const { faults } = this;
+    return { seed: this.#seed, faults, acknowledged: this.#acknowledged.size, ...this.#counts };
+  }
+
+  /** Pushes lines until they are acknowledged, as agents do. */
+  async #push(first: SimMember): Promise<void> {
+    const { clock, random } = this.#cluster;
+    const fresh = this.#newLines();
+    const lines = fresh.map(({ line }) => line);
+    const streams = fresh.map(({ stream }) => stream);
+    for (let tries = 0, member = first; tries < TRIES; tries++) {
+      const pusher = member.running?.pusher;
+      const isNew = this.#mistake === "a second try has new times";
+      try {
+        await pusher?.push(SINGLE_TENANT, isNew ? later(streams, BigInt(tries)) : streams);
+        if (pusher !== undefined && !member.running?.clock.isPaused) {
+          for (const line of lines) this.#acknowledged.add(line);
+          return;
+        }
+      } catch {
+        this.#counts.refused++;
+      }
+      await clock.sleep(1000);
+      member = random.pick(this.#cluster.of("distributor"));
+    }
+  }
+
+  #newLines(): { line: string; stream: PushStream }[] {
+    const { clock, random } = this.#cluster;
+    return Array.from({ length: 3 }, (_, at) => {
+      const line = `line ${this.#pushed.size}`;
+      this.#pushed.add(line);
+      const labels = { app: "sim", stream: `${random.int(0, STREAMS / 3) * 3 + at}` };
+      return { line, stream: streamOf(labels, clock.now(), line) };
+    });
+  }
+
+  /** What was acknowledged before the question is in the answer, and nothing twice; or there is none. */
+  async #query(member: SimMember): Promise<void> {
+    const { running } = member;
+    if (running === undefined || running.clock.isPaused) return;
+    const wanted = [...this.#acknowledged];
+    const now = this.#cluster.clock.now();
+    const range = { start: now - 3_600_000_000_000n, end: now + 3_600_000_000_000n };
+    const request: QueryRequest = {
+      ...({ kind: "range", stepMs: 60_000, interval: 0n, ...range } as const),
+      ...{ query: '{app="sim"}', limit: 1_000_000, direction: "forward" },
+    };
+    this.#counts.queries++;
+    const signal = new AbortController().signal;
+    // Where a disk was lost a quorum may be without a line that one ingester still has: at the end all are asked.
+    const asksAll = this.#wasDiskLost && this.#isHealed;
+    const answer = await (asksAll ? running.auditor : running.querier)
+      .prepare([SINGLE_TENANT], request)
+      .run(signal)
+      .catch(() => undefined);
+    if (answer?.result.kind !== "streams") {
+      this.#counts.queriesFailed++;
+      return;
+    }
+    const found = answer.result.streams.flatMap(({ entries }) => entries.map(({ line }) => line));
+    const once = new Set(found);
+    if (once.size !== found.length) this.#problems.push(`${found.length - once.size} lines twice`);
+    const missing = wanted.filter((line) => !once.has(line));
+    if (missing.length > 0 && (asksAll || !this.#wasDiskLost))
+      this.#problems.push(`${missing.length} lines missing, the first is ${missing[0]}`);
+  }
+
+  #breakOne(): void {
+    const { clock, random, members } = this.#cluster;
+    const member = random.pick(members);
+    const kind = random.pick(this.#kinds);
+    // One lost disk is what three replicas are for; a second may have the last copy.
+    if (this.#broken.has(member) || (kind === "disk lost" && this.#wasDiskLost)) return;
+    const ms = random.int(1000, 15_000);
+    this.faults.push(`${Math.round(clock.ticksMs() / 100) / 10} s ${member.name} ${kind} ${ms} ms`);
+    this.#broken.add(member);
+    if (kind === "killed" || kind === "disk lost") {
+      const losesDisk = kind === "disk lost";
+      this.#wasDiskLost ||= losesDisk && member.role === "ingester";
+      this.#cluster.kill(member, { losesDisk });
+    } else if (kind === "paused") member.running?.clock.pause(true);
+    else if (kind === "cut off") member.isCut = true;
+    else if (kind === "slow") member.delayMs = random.int(200, 4000);
+    else this.#setClock(member, random.int(-600_000, 600_000));
+    void clock.sleep(ms).then(() => this.#mend(member));
+  }
+
+  async #cutForLong(member: SimMember): Promise<void> {
+    const { clock } = this.#cluster;
+    while (this.#broken.size > 0) await clock.advance(STEP_MS);
+    this.faults.push(`${member.name} cut off ${LASTING_MS} ms`);
+    this.#broken.add(member);
+    member.isCut = true;
+    await clock.advance(LASTING_MS);
+  }
+
+  #setClock(member: SimMember, skewMs: number): void {
+    member.skewMs = skewMs;
+    if (member.running !== undefined) member.running.clock.skewMs = skewMs;
+  }
+
+  #mend(member: SimMember): void {
+    if (!this.#broken.delete(member)) return;
+    member.isCut = false;
+    member.delayMs = 0;
+    this.#setClock(member, 0);
+    if (member.running === undefined) void this.#cluster.start(member);
+    else if (member.running.clock.isPaused) member.running.clock.pause(false);
+  }
+
+  /** Undefined when everybody sees all ingesters well, by heartbeats that are later than a moment. */
+  #ringProblem(sinceSeconds: number): string | undefined {
+    for (const { name, running } of this.#cluster.members) {
+      const well = running!.ring
+        .healthy("write")
+        .filter(({ heartbeatSeconds }) => heartbeatSeconds > sinceSeconds);
+      if (well.length !== COUNTS.ingester)
+        return `${name} sees the ring as ${well.map(({ id }) => id).join() || "empty"}`;
+    }
+    return undefined;
+  }
+}
+
+/** A stream of one line. */
+function streamOf(
+  labels: Readonly<Record<string, string>>,
+  time: bigint,
+  line: string,
+): PushStream {
+  const [set, text] = [labelsOf(labels), utf8(line)];
+  const [starts, ends] = [Uint32Array.of(0), Uint32Array.of(text.length)];
+  const rows = { rows: 1, times: BigInt64Array.of(time), text, starts, ends };
+  return { labels: set, labelText: printLabels(set), rows };
+}

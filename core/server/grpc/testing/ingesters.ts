@@ -1,0 +1,161 @@
+/** Ingesters on a simulated network, with a ring that names them, for tests of whoever asks them. */
+
+import { MemoryRingStore } from "../../../cluster/ring/memory-store.ts";
+import { DEFAULT_RING, StoredRing } from "../../../cluster/ring/ring.ts";
+import { handleServerStream, handleUnary } from "../../../cluster/rpc/call.ts";
+import { HEALTH, QUERIER } from "../../../cluster/rpc/methods.ts";
+import { PeerPool } from "../../../cluster/rpc/peer-pool.ts";
+import { Ingester } from "../../../ingest/ingester/ingester.ts";
+import { DEFAULT_INGESTER, type IngesterSettings } from "../../../ingest/ingester/settings.ts";
+import { IngesterSource } from "../../../ingest/ingester/source.ts";
+import { portableSearch } from "../../../lib/bytes/search.ts";
+import { portableCodecs } from "../../../lib/compress/codecs.ts";
+import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
+import type { Limits } from "../../../model/limits.ts";
+import { DAY_MS, type Schema } from "../../../model/schema.ts";
+import { SILENT } from "../../../ports/journal.ts";
+import { UNMETERED } from "../../../ports/meter.ts";
+import type { RingMembers } from "../../../ports/ring.ts";
+import type { RpcPeer } from "../../../ports/rpc.ts";
+import { inlineWorkers } from "../../../ports/workers.ts";
+import { runTask } from "../../../query/engine/exchange/run-task.ts";
+import type { TaskWorkers } from "../../../query/engine/exchange/tasks.ts";
+import { IngestersSource } from "../../../query/remote/ingesters-source.ts";
+import { SimClock } from "../../../sim/clock.ts";
+import { type LinkState, SimRpc } from "../../../sim/rpc.ts";
+import type { UploadedChunks } from "../../../storage/store/index/uploaded-chunks.ts";
+import { serveLines } from "../ingester-server/loki-queries.ts";
+import { serveIngester } from "../ingester-server/service.ts";
+
+export const SCHEMA_V13: Schema = [
+  {
+    ...{ fromMs: 0, schema: "v13", store: "tsdb", objectStore: "memory" },
+    ...{ indexPrefix: "index_", tableMs: DAY_MS },
+  },
+];
+
+export const RELEASE = "1.2.3";
+
+export interface TestOptions {
+  readonly now?: bigint;
+  readonly sliceBytes?: number;
+  readonly withinMs?: number;
+  /** They send lines one by one, as Loki's do. */
+  readonly asLoki?: boolean;
+  /** The querier has a boltdb-shipper schema, and their statistics are zero, as Loki's after a flush. */
+  readonly flushedToBolt?: boolean;
+  readonly settings?: Partial<IngesterSettings>;
+  /** Of a member, by its name; the querier's is RELEASE. */
+  readonly releaseOf?: (name: string) => string;
+  /** Changes how a member does parts of metric queries. */
+  readonly workersOf?: (name: string, own: TaskWorkers) => TaskWorkers;
+  /** Where each member stores chunks. */
+  readonly stored?: (clock: SimClock) => UploadedChunks;
+}
+
+interface Member {
+  readonly name: string;
+  readonly ingester: Ingester;
+  readonly stored: UploadedChunks | undefined;
+}
+
+export class TestIngesters {
+  readonly clock: SimClock;
+  readonly net: SimRpc;
+  readonly members: readonly Member[];
+  /** By member, what its link does. */
+  readonly links = new Map<string, LinkState>();
+  /** Of the querier's calls that are answered with streams: what has come, and how many are under way. */
+  readonly traffic = { bytes: 0, open: 0 };
+  readonly ring: StoredRing;
+  readonly source: IngestersSource;
+  readonly limits: Limits = {
+    ...DEFAULT_LIMITS,
+    maxEntriesLimitPerQuery: 0,
+    perStreamRateLimit: 0,
+    allowStructuredMetadata: true,
+  };
+
+  constructor(count: number, options: TestOptions = {}) {
+    const { now, sliceBytes } = options;
+    this.clock = new SimClock(now);
+    const { clock } = this;
+    this.net = new SimRpc({
+      clock,
+      link: (from, to) => this.links.get(to) ?? this.links.get(from) ?? "open",
+    });
+    this.members = Array.from({ length: count }, (_, index) =>
+      this.#member(`ingester-${index}`, options),
+    );
+    const store = new MemoryRingStore();
+    const heartbeatSeconds = Math.floor(clock.nowMs() / 1000);
+    const instances: RingMembers = new Map(
+      this.members.map(({ name }, index) => [
+        name,
+        {
+          ...{ id: name, address: name, zone: "", state: "ACTIVE", tokens: [index * 1000] },
+          ...{ heartbeatSeconds, registeredSeconds: heartbeatSeconds },
+        },
+      ]),
+    );
+    void store.update("ring", () => instances);
+    const settings = { ...DEFAULT_RING, heartbeatTimeoutMs: 0 };
+    this.ring = new StoredRing({ store, key: "ring", clock, settings });
+    const dialer = {
+      connect: (to: string) => this.#watched(this.net.dialer("querier").connect(to)),
+    };
+    const peers = new PeerPool({ dialer, clock, checkMs: 0, checkTimeoutMs: 0 });
+    this.source = new IngestersSource({
+      ...{ ring: this.ring, peers, clock, release: RELEASE },
+      withinMs: options.withinMs ?? 0,
+      ...(options.flushedToBolt && { schema: [{ ...SCHEMA_V13[0]!, store: "boltdb-shipper" }] }),
+      ...(sliceBytes !== undefined && { sliceBytes }),
+    });
+  }
+
+  #watched(peer: RpcPeer): RpcPeer {
+    const { traffic } = this;
+    return {
+      unary: (...call) => peer.unary(...call),
+      close: () => peer.close(),
+      async *stream(...call) {
+        traffic.open++;
+        try {
+          for await (const message of peer.stream(...call)) {
+            traffic.bytes += message.length;
+            yield message;
+          }
+        } finally {
+          traffic.open--;
+        }
+      },
+    };
+  }
+
+  #member(name: string, options: TestOptions): Member {
+    const { settings = {}, stored: store, asLoki, releaseOf, workersOf } = options;
+    const { clock } = this;
+    const limits = { of: () => this.limits };
+    const ingester = new Ingester({
+      ...{ settings: { ...DEFAULT_INGESTER, ...settings }, schema: SCHEMA_V13, limits },
+      codecs: portableCodecs,
+      ...{ clock, journal: SILENT, meter: UNMETERED },
+    });
+    const source = new IngesterSource(ingester);
+    const stored = store?.(clock);
+    const uploaded = stored === undefined ? {} : { uploaded: stored };
+    const parts = { source, limits, search: portableSearch, clock, ...uploaded };
+    const tools = { codecs: portableCodecs, search: portableSearch, clock };
+    const own: TaskWorkers = inlineWorkers((task, signal) => runTask(task, tools, signal), 2);
+    const workers = workersOf?.(name, own) ?? own;
+    const snapshots = { release: releaseOf?.(name) ?? RELEASE, codecs: portableCodecs, workers };
+    this.net.listen(name, {
+      ...handleUnary(HEALTH.check, async () => ({ status: 1 })),
+      ...serveIngester(ingester, parts, asLoki ? undefined : snapshots),
+      ...(options.flushedToBolt && handleUnary(QUERIER.stats, async () => ({}))),
+      ...(asLoki &&
+        handleServerStream(QUERIER.query, (request, call) => serveLines(request, call, parts))),
+    });
+    return { name, ingester, stored };
+  }
+}

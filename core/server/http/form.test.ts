@@ -1,0 +1,41 @@
+/** Parameters that are written wrongly are told as that, and not as a mistake in a query that nobody found. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Served } from "../../../fixtures/http/served.ts";
+
+const FORM = "application/x-www-form-urlencoded";
+const QUERY = "query=%7Bapp%3D%22a%22%7D";
+
+async function ask(search: string, init: RequestInit = {}): Promise<readonly [number, string]> {
+  const served = await new Served().start();
+  const response = await served.request(`/loki/api/v1/query_range?${search}`, init);
+  return [response.status, await response.text()];
+}
+
+test("what escapes nothing and what separates nothing is named", async () => {
+  assert.equal((await ask(QUERY))[0], 200);
+  assert.deepEqual(await ask(`${QUERY}&limit=%zz`), [400, 'invalid URL escape "%zz"']);
+  assert.deepEqual(await ask(`${QUERY}&limit=5%`), [400, 'invalid URL escape "%"']);
+  assert.deepEqual(await ask(`${QUERY};limit=5`), [400, "invalid semicolon separator in query"]);
+});
+
+test("so it is in a form, and its type is read as Go reads it", async () => {
+  const post = (type: string, body: string) =>
+    ask("", { method: "POST", headers: { "Content-Type": type }, body });
+  assert.equal((await post(`${FORM.toUpperCase()}; charset=utf-8`, QUERY))[0], 200);
+  assert.deepEqual(await post(FORM, `${QUERY}&limit=%2`), [400, 'invalid URL escape "%2"']);
+  assert.deepEqual(await post("form;;", QUERY), [400, "mime: invalid media parameter"]);
+  // A body of another type has no parameters.
+  assert.match((await post("text/plain", QUERY))[1], /unexpected \$end/);
+});
+
+test("bytes that are no UTF-8 are refused, not looked for as something else", async () => {
+  const query = (text: string) => `query=%7Bapp%3D%22a%22%7D%20%7C%3D%20%22${text}%22`;
+  const refused = [400, "parse error at line 1, col 18: invalid UTF-8 encoding"];
+  assert.deepEqual(await ask(query("caf%e9")), refused);
+  assert.deepEqual(await ask(query("%ef%bf%bd%ef%bf%bd.%C3")), refused);
+  const body = Uint8Array.from(query("café"), (char) => char.charCodeAt(0)); // As Latin-1.
+  const headers = { "Content-Type": FORM };
+  assert.deepEqual(await ask("", { method: "POST", headers, body }), refused);
+  for (const text of ["caf%C3%A9", "%ef%bf%bd"]) assert.equal((await ask(query(text)))[0], 200);
+});

@@ -1,0 +1,185 @@
+/**
+ * Loki's parameters: their forms, defaults and the words that refuse them.
+ * Times become Unix nanoseconds within 64 bits.
+ */
+
+import { parsePromDuration } from "../../lib/go/duration.ts";
+import { BadRequest } from "../../model/errors.ts";
+import { NS_PER_MS, NS_PER_SECOND } from "../../model/time.ts";
+import type {
+  Around,
+  Direction,
+  InstantRequest,
+  LinesRequest,
+  RangeRequest,
+} from "../../ports/query-service.ts";
+import type { Form } from "./form.ts";
+import { parseInteger, parseTime, secondsOrDuration } from "./param-values.ts";
+
+const HOUR = 3600n * NS_PER_SECOND;
+const LIMIT_DEFAULT = 100;
+const POINTS_MAX = 11_000n;
+/** Points that a default step aims at. */
+const POINTS_WANTED = 250;
+
+export interface Bounds {
+  readonly start: bigint;
+  readonly end: bigint;
+}
+
+/** Checks in Loki's order: bounds, their order, limit, direction, step, points, interval. */
+export function rangeRequest(form: Form, now: bigint): RangeRequest {
+  return { ...rangeWith(form, { now, limitOf: parseLimit }), ...lineOptions(form) };
+}
+
+/** The same time from one step to another, so that who asks again a moment later asks for the same moments. */
+export function onSteps({ start, end, stepMs }: RangeRequest): Pick<RangeRequest, "start" | "end"> {
+  const step = BigInt(stepMs) * NS_PER_MS;
+  return { start: start - (start % step), end: end - (end % step) };
+}
+
+/** Lines as a stream: with a limit of 0 all of them, and with their neighbours when asked. */
+export function linesRequest(form: Form, now: bigint): LinesRequest {
+  const limitOf = (text: string) => (text === "0" ? Number.POSITIVE_INFINITY : parseLimit(text));
+  return { ...rangeWith(form, { now, limitOf }), ...lineOptions(form) };
+}
+
+/** Parameters that Loki does not have. Without them, a response is like Loki's. */
+function lineOptions(form: Form): Pick<RangeRequest, "cursor" | "around"> {
+  const cursor = form.get("cursor");
+  const [before, after] = [form.get("before"), form.get("after")];
+  return {
+    ...(cursor === "" ? {} : { cursor: cursor === "true" ? "" : cursor }),
+    ...(before === "" && after === "" ? {} : { around: parseAround(form) }),
+  };
+}
+
+/** `before` and `after`: lines around a line. */
+export function parseAround(form: Form, missing = 0): Around {
+  const count = (name: string) => {
+    const text = form.get(name);
+    return text === "" ? missing : Number(named(name, () => parseInteger(text, "Atoi")));
+  };
+  return { before: count("before"), after: count("after") };
+}
+
+/** A line's moment: as answers have it, nanoseconds, or as any other time. */
+export function parseMoment(text: string): bigint {
+  const time = named("time", () => parseTime(text));
+  if (time === undefined) throw new BadRequest("time is missing, want the nanoseconds of a line");
+  return time;
+}
+
+function rangeWith(
+  form: Form,
+  { now, limitOf }: { now: bigint; limitOf: (text: string) => number },
+): RangeRequest {
+  const { start, end } = bounds(form, now);
+  const limit = limitOf(form.get("limit"));
+  const direction = parseDirection(form.get("direction"));
+  const step = parseStep(form, { start, end });
+  if ((end - start) / step > POINTS_MAX) {
+    throw new BadRequest(
+      "exceeded maximum resolution of 11,000 points per time series. Try increasing the value of the step parameter",
+    );
+  }
+  const interval = secondsOrDuration(form.get("interval")) ?? 0n;
+  if (interval < 0n) throw new BadRequest("interval must be >= 0");
+  const stepMs = Number(step / NS_PER_MS);
+  // Loki divides by zero here and answers 500.
+  if (stepMs === 0) throw stepNotPositive();
+  return {
+    kind: "range",
+    query: form.get("query"),
+    start,
+    end,
+    stepMs,
+    interval,
+    limit,
+    direction,
+  };
+}
+
+export function instantRequest(form: Form, now: bigint): InstantRequest {
+  const limit = parseLimit(form.get("limit"));
+  const time = parseTime(form.get("time")) ?? now;
+  const direction = parseDirection(form.get("direction"));
+  return { kind: "instant", query: form.get("query"), time, limit, direction };
+}
+
+/** `start` and `end`, which may be one moment. */
+export function bounds(form: Form, now: bigint): Bounds {
+  const bounds = boundsInAnyOrder(form, now);
+  if (bounds.end >= bounds.start) return bounds;
+  throw new BadRequest("end timestamp must not be before or equal to start time");
+}
+
+/** Without a `start` it is `since` before the end, or before now when that is earlier. */
+export function boundsInAnyOrder(form: Form, now: bigint): Bounds {
+  const since = named("since", () => parseSince(form.get("since")));
+  const end = named("end", () => parseTime(form.get("end"))) ?? now;
+  const start = named("start", () => parseTime(form.get("start")));
+  return { start: start ?? (end < now ? end : now) - since, end };
+}
+
+/** Whole nanoseconds, at least 1. By default a number of seconds that gives some 250 points. */
+export function parseStep(form: Form, { start, end }: Bounds): bigint {
+  const step = secondsOrDuration(form.get("step"));
+  if (step === undefined) {
+    const seconds = Math.floor(Number(end - start) / 1e9 / POINTS_WANTED);
+    return BigInt(Math.max(seconds, 1)) * NS_PER_SECOND;
+  }
+  if (step <= 0n) throw stepNotPositive();
+  return step;
+}
+
+export function parseLimit(text: string): number {
+  const limit = text === "" ? LIMIT_DEFAULT : Number(parseInteger(text, "Atoi"));
+  if (limit <= 0) throw new BadRequest("limit must be a positive value");
+  return limit;
+}
+
+/** As `parseLimit`, but 0 stands for the default. */
+export function parseVolumeLimit(text: string): number {
+  const limit = text === "" ? 0 : Number(parseInteger(text, "Atoi"));
+  if (limit < 0) throw new BadRequest("limit must be a positive value");
+  return limit === 0 ? LIMIT_DEFAULT : limit;
+}
+
+function parseDirection(text: string): Direction {
+  const direction = text.toLowerCase();
+  if (direction === "") return "backward";
+  if (direction === "forward" || direction === "backward") return direction;
+  throw new BadRequest(`invalid direction '${text}'`);
+}
+
+/** Longest time that tail may hold entries back, seconds. */
+const TAIL_DELAY_MAX = 5;
+
+/** `delay_for` of a tail, milliseconds. */
+export function parseTailDelay(text: string): number {
+  const seconds = text === "" ? 0 : Number(parseInteger(text, "Atoi"));
+  if (seconds > TAIL_DELAY_MAX)
+    throw new BadRequest(`delay_for can't be greater than ${TAIL_DELAY_MAX}`);
+  return Math.max(0, seconds) * 1000;
+}
+
+function parseSince(text: string): bigint {
+  return text === "" ? HOUR : parsePromDuration(text);
+}
+
+function stepNotPositive(): BadRequest {
+  return new BadRequest(
+    "zero or negative query resolution step widths are not accepted. Try a positive integer",
+  );
+}
+
+/** Says which parameter it was. */
+function named<T>(name: string, parse: () => T): T {
+  try {
+    return parse();
+  } catch (error) {
+    if (!(error instanceof BadRequest)) throw error;
+    throw new BadRequest(`could not parse '${name}' parameter: ${error.message}`, { cause: error });
+  }
+}

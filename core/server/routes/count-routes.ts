@@ -1,0 +1,122 @@
+/** `line_counts`, `field_counts` and `top_values`: exact counts over the whole time range of a log query. */
+import { quote } from "../../lib/go/quote.ts";
+import { BadRequest } from "../../model/errors.ts";
+import type { CountKind } from "../../ports/counts.ts";
+import { FIELDS_MAX, runCount } from "../../query/engine/counts.ts";
+import { type AskContext, type Asking, ask } from "../http/asking.ts";
+import { bounds, linesRequest, parseLimit } from "../http/params.ts";
+import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
+import { type Handler, type Route, route } from "../http/route.ts";
+import {
+  BOUNDS,
+  jsonAnswer,
+  parameter,
+  QUERY,
+  READING,
+  REFUSED,
+  STEP,
+  STRICT,
+} from "../http/route-docs.ts";
+import { warningHeaders } from "../http/warnings.ts";
+
+const VALUES_MAX = 10_000;
+
+export function countRoutes(context: AskContext): Route[] {
+  function handler(readKind: (asking: Asking) => CountKind): Handler {
+    return async (call) => {
+      const asking = await ask(context, call);
+      const { form, now, tenants } = asking;
+      const request = { query: form.get("query"), ...bounds(form, now) };
+      const { found, warnings } = await asking.warned((warn, signal) =>
+        runCount(
+          { ...request, ...readKind(asking) },
+          { service: context.query, tenants, warn, signal },
+        ),
+      );
+      const body = { status: "success", data: found, ...(warnings.length > 0 && { warnings }) };
+      return jsonResponse(
+        `${JSON.stringify(body)}\n`,
+        JSON_TYPE.data,
+        200,
+        warningHeaders(warnings),
+      );
+    };
+  }
+
+  const lineCounts = handler(({ form, now }) => {
+    const by = form.get("by");
+    return {
+      kind: "line_counts",
+      by: by && checkName("by", by),
+      stepMs: linesRequest(form, now).stepMs,
+    };
+  });
+  const fieldCounts = handler(() => ({ kind: "field_counts" }));
+  const topValues = handler(({ form }) => {
+    const limit = parseLimit(form.get("limit") || "10");
+    if (limit > VALUES_MAX) throw new BadRequest(`limit must be at most ${VALUES_MAX}`);
+    return { kind: "top_values", field: checkName("field", form.get("field")), limit };
+  });
+
+  const common = { newline: false, ...READING, ours: true } as const;
+  return [
+    route(["GET", "POST"], "/loki/api/v1/line_counts", lineCounts, {
+      ...common,
+      summary: "Lines of a log query by time step, level and one label.",
+      parameters: [
+        QUERY,
+        ...BOUNDS,
+        STEP,
+        parameter("by", "A label or field to group by."),
+        STRICT,
+      ],
+      answers: {
+        200: jsonAnswer(
+          "`counts` has the start of each non-empty step in Unix milliseconds, and its lines. `storedLevels` is false if a line had no `detected_level`; its level is then that of the template function `logLevel`.",
+          '{"status":"success","data":{"storedLevels":true,"series":[{"value":"web","level":"error","counts":[[1700000040000,3]]}]}}',
+        ),
+        ...REFUSED,
+      },
+    }),
+    route(["GET", "POST"], "/loki/api/v1/field_counts", fieldCounts, {
+      ...common,
+      summary: "Labels and fields of all lines of a log query, with line counts.",
+      parameters: [QUERY, ...BOUNDS, STRICT],
+      answers: {
+        200: jsonAnswer(
+          `The most frequent first. Add the json and logfmt parsers to the query for the fields in the text. \`truncated\` is true if there are more than ${FIELDS_MAX} names.`,
+          '{"status":"success","data":{"lines":12,"truncated":false,"fields":[{"name":"user","sources":["metadata","parsed"],"lines":9}]}}',
+        ),
+        ...REFUSED,
+      },
+    }),
+    route(["GET", "POST"], "/loki/api/v1/top_values", topValues, {
+      ...common,
+      summary: "The most frequent values of a label or field in all lines of a log query.",
+      parameters: [
+        QUERY,
+        ...BOUNDS,
+        parameter("field", "A label, structured metadata, or a field that the query parses.", {
+          required: true,
+        }),
+        parameter("limit", `Values to return, at most ${VALUES_MAX}.`, {
+          type: "integer",
+          otherwise: "10",
+        }),
+        STRICT,
+      ],
+      answers: {
+        200: jsonAnswer(
+          "Exact, and not limited by `max_query_series`. `lines` have the field, with `distinct` different values.",
+          '{"status":"success","data":{"lines":9,"distinct":4,"values":[{"value":"ann","lines":6}]}}',
+        ),
+        ...REFUSED,
+      },
+    }),
+  ];
+}
+
+function checkName(parameter: string, name: string): string {
+  if (/^[a-zA-Z_]\w*$/.test(name)) return name;
+  throw new BadRequest(`${parameter} must be a label name, not ${quote(name)}`);
+}

@@ -1,0 +1,48 @@
+/** `/memberlist`: who gossips here, and what they all know. */
+import { toDialAddress } from "../../cluster/memberlist/peer-address.ts";
+import type { GossipNode } from "../../cluster/memberlist/state.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { escapeHtml, STATUS_PAGE_HEADERS } from "../http/html.ts";
+import { type Route, route } from "../http/route.ts";
+import { MEMBERS, textAnswer } from "../http/route-docs.ts";
+
+export interface MemberlistView {
+  readonly member: { nodes(): readonly GossipNode[]; readonly healthScore: number };
+  readonly store: { keys(): readonly string[]; getCodecId(key: string): string | undefined };
+}
+
+export function memberlistRoutes({ member, store }: MemberlistView, clock: Clock): Route[] {
+  const page = () => {
+    const nodes = [...member.nodes()].sort((a, b) => (a.name < b.name ? -1 : 1));
+    const members = nodes.map(({ name, address, state, incarnation }) => [
+      ...[name, toDialAddress(address), state, String(incarnation)],
+    ]);
+    const keys = store.keys().map((key) => [key, store.getCodecId(key) ?? ""]);
+    const now = new Date(clock.nowMs()).toISOString();
+    const body =
+      `<h1>Memberlist Status</h1><p>Current time: ${now}</p>` +
+      `<ul><li>Health Score: ${member.healthScore} (lower = better, 0 = healthy)</li>` +
+      `<li>Members: ${nodes.length}</li></ul>` +
+      `<h2>KV Store</h2>${table(["Key", "Codec"], keys)}` +
+      `<h2>Memberlist Cluster Members</h2>${table(["Name", "Address", "State", "Incarnation"], members)}`;
+    return new Response(
+      `<!DOCTYPE html><html><head><meta charset="UTF-8"><title>Memberlist Status</title></head><body>${body}</body></html>\n`,
+      { headers: STATUS_PAGE_HEADERS },
+    );
+  };
+  return [
+    route(["GET"], "/memberlist", page, {
+      anyMethod: true,
+      ...MEMBERS,
+      summary: "Members that gossip found.",
+      answers: { 200: textAnswer("A page, or that there is no gossip.") },
+    }),
+  ];
+}
+
+function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (tag: string, cells: readonly string[]) =>
+    `<tr>${cells.map((cell) => `<${tag}>${escapeHtml(cell)}</${tag}>`).join("")}</tr>`;
+  const lines = rows.map((cells) => line("td", cells)).join("");
+  return `<table border="1"><thead>${line("th", head)}</thead><tbody>${lines}</tbody></table>`;
+}

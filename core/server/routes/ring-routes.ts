@@ -1,0 +1,139 @@
+/** Rings as pages for people and as JSON for programs. */
+import { computeOwnership } from "../../cluster/ring/ownership.ts";
+import { urlOf } from "../http/address.ts";
+import { type BodyDoor, readForm } from "../http/form.ts";
+import { escapeHtml, STATUS_PAGE_HEADERS } from "../http/html.ts";
+import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
+import { type Call, type Route, type RouteDoc, route } from "../http/route.ts";
+import { MEMBERS, parameter, textAnswer } from "../http/route-docs.ts";
+import type { HttpSettings, RingMember, RingView, Services } from "../http/services.ts";
+
+const FORGET = parameter("forget", "The member to remove from the ring.");
+const TOKENS = parameter("tokens", "`true` shows tokens.", { type: "boolean" });
+
+const RING: RouteDoc = {
+  ...MEMBERS,
+  summary: "Members of a ring, as a page or with `Accept: application/json` as JSON.",
+  parameters: [TOKENS, FORGET],
+  answers: { 200: { text: "The members.", type: "text/html" }, 302: { text: "Forgotten." } },
+};
+
+export function ringRoutes({ rings = {}, clock }: Services, settings: HttpSettings): Route[] {
+  return Object.entries(rings).map(([path, ring]) => ({
+    ...RING,
+    path,
+    newline: true,
+    methods: {
+      GET: ({ request }: Call) =>
+        typeof ring === "string" ? unused(ring) : show(ring, request, clock.nowMs()),
+      POST: (call: Call) =>
+        typeof ring === "string" ? unused(ring) : forget(ring, call, { clock, settings }),
+    },
+  }));
+}
+
+/** A process without gossip says so. */
+export const NO_MEMBERLIST: Route = route(
+  ["GET"],
+  "/memberlist",
+  () =>
+    new Response("This instance doesn't use memberlist.", {
+      headers: { "Content-Type": "text/plain; charset=utf-8" },
+    }),
+  {
+    anyMethod: true,
+    ...MEMBERS,
+    summary: "Members that gossip found.",
+    answers: { 200: textAnswer("A page, or that there is no gossip.") },
+  },
+);
+
+function unused(why: string): Response {
+  return html(`<h1>Ring Status</h1><p>${escapeHtml(why)}</p>`);
+}
+
+function show(ring: RingView, request: Request, nowMs: number): Response {
+  const members = ring.members();
+  if (request.headers.get("accept")?.includes("application/json")) {
+    const shards = members.map(jsonMember);
+    const text = JSON.stringify({ shards, now: isoTime(nowMs) });
+    return jsonResponse(text, JSON_TYPE.metric);
+  }
+  const withTokens = urlOf(request).searchParams.get("tokens") === "true";
+  return html(content(members, ring.forget !== undefined, withTokens, nowMs));
+}
+
+function html(body: string): Response {
+  return new Response(
+    `<!DOCTYPE html><html><head><meta charset="UTF-8"><title>Ring Status</title></head><body>${body}</body></html>\n`,
+    { headers: STATUS_PAGE_HEADERS },
+  );
+}
+
+async function forget(ring: RingView, { request }: Call, door: BodyDoor): Promise<Response> {
+  const id = (await readForm(request, door)).get("forget");
+  if (id !== "") await ring.forget?.(id);
+  return new Response(null, { status: 302, headers: { Location: "#" } });
+}
+
+function jsonMember(member: RingMember): Readonly<Record<string, unknown>> {
+  return {
+    id: member.id,
+    state: member.state,
+    address: member.address,
+    timestamp: isoTime(member.heartbeatMs),
+    registered_timestamp: isoTime(member.registeredMs),
+    zone: member.zone,
+    tokens: member.tokens,
+  };
+}
+
+const COLUMNS = [
+  "Instance ID",
+  "Availability Zone",
+  "State",
+  "Address",
+  "Registered At",
+  "Last Heartbeat",
+  "Tokens",
+  "Ownership",
+  "Actions",
+];
+
+function content(
+  members: readonly RingMember[],
+  forgets: boolean,
+  withTokens: boolean,
+  nowMs: number,
+): string {
+  const shares = computeOwnership(members);
+  const rows = members.map((member, index) => {
+    const cells = [
+      member.id,
+      member.zone,
+      member.state,
+      member.address,
+      isoTime(member.registeredMs),
+      isoTime(member.heartbeatMs),
+      String(member.tokens.length),
+      `${(shares[index]! * 100).toFixed(1)}%`,
+    ].map((text) => `<td>${escapeHtml(text)}</td>`);
+    const button = forgets
+      ? `<button name="forget" value="${escapeHtml(member.id)}" type="submit">Forget</button>`
+      : "";
+    const tokens = withTokens
+      ? `<tr><td colspan="${COLUMNS.length}">${member.tokens.join(" ")}</td></tr>`
+      : "";
+    return `<tr>${cells.join("")}<td>${button}</td></tr>${tokens}`;
+  });
+  const head = COLUMNS.map((name) => `<th>${name}</th>`).join("");
+  return (
+    `<h1>Ring Status</h1><p>Current time: ${isoTime(nowMs)}</p><form action="" method="POST">` +
+    `<table border="1"><thead><tr>${head}</tr></thead><tbody>${rows.join("")}</tbody></table></form>`
+  );
+}
+
+/** Heartbeats are whole seconds, and say no more. */
+function isoTime(ms: number): string {
+  return new Date(ms).toISOString().replace(".000Z", "Z");
+}

@@ -1,0 +1,96 @@
+/** `index/shards`: into how many pieces a query may be cut so that each weighs as much as asked. */
+import { parseByteSize } from "../../lib/go/bytes-size.ts";
+import { parseQuery } from "../../logql/syntax/parse.ts";
+import { collectSelectors } from "../../logql/syntax/visit.ts";
+import { BadRequest } from "../../model/errors.ts";
+import type { IndexStats } from "../../ports/query-service.ts";
+import { type AskContext, ask } from "../http/asking.ts";
+import { bounds } from "../http/params.ts";
+import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
+import { type Call, type Route, route } from "../http/route.ts";
+import { BOUNDS, CONTENTS, jsonAnswer, parameter, QUERY } from "../http/route-docs.ts";
+import { warningHeaders } from "../http/warnings.ts";
+
+const TARGET_BYTES = parameter("targetBytesPerShard", "Target size of a shard, such as `600MB`.", {
+  otherwise: "600MB",
+});
+
+/** Loki's default of `tsdb_max_bytes_per_shard`. */
+const BYTES_DEFAULT = 600 * 2 ** 20;
+/** More pieces than this nobody could run. */
+const SHARDS_MAX = 1 << 16;
+const FINGERPRINTS = 2n ** 64n;
+
+export function shardsRoutes(context: AskContext): Route[] {
+  async function shards(call: Call): Promise<Response> {
+    const asking = await ask(context, call);
+    const { form, tenants, now } = asking;
+    const target = targetBytes(form.get("targetBytesPerShard"));
+    // Loki's frontends ask for metric queries, too.
+    const [matchers = []] = collectSelectors(parseQuery(form.get("query")));
+    const request = { ...bounds(form, now), matchers };
+    const { found, warnings } = await asking.warned((warn, signal) =>
+      context.query.indexStats(tenants, { ...request, warn }, signal),
+    );
+    const list = cut(found, target).map(jsonShard);
+    const text = `{"shards":[${list.join(",")}]}\n`;
+    return jsonResponse(text, JSON_TYPE.data, 200, warningHeaders(warnings));
+  }
+
+  return [
+    route(["GET", "POST"], "/loki/api/v1/index/shards", shards, {
+      newline: false,
+      ...CONTENTS,
+      summary: "Fingerprint ranges of a target size.",
+      parameters: [QUERY, ...BOUNDS, TARGET_BYTES],
+      answers: {
+        200: jsonAnswer(
+          "They cover all fingerprints.",
+          '{"shards":[{"bounds":{"min":0,"max":1},"stats":{"streams":1,"chunks":1,"bytes":1,"entries":1}}]}',
+        ),
+      },
+    }),
+  ];
+}
+
+export interface WeighedShard {
+  /** First and last fingerprint. */
+  readonly min: bigint;
+  readonly max: bigint;
+  readonly stats: IndexStats;
+}
+
+/**
+ * Equal ranges of fingerprints, a power of two of them: fingerprints are hashes, so equal ranges hold
+ * about equal parts of everything.
+ */
+export function cut(stats: IndexStats, targetBytes: number): WeighedShard[] {
+  let count = 1;
+  while (count < SHARDS_MAX && stats.bytes / count > targetBytes) count *= 2;
+  const width = FINGERPRINTS / BigInt(count);
+  const part = (total: number) => Math.ceil(total / count);
+  const share = {
+    streams: part(stats.streams),
+    chunks: part(stats.chunks),
+    bytes: part(stats.bytes),
+    entries: part(stats.entries),
+  };
+  return Array.from({ length: count }, (_, index) => {
+    const min = BigInt(index) * width;
+    return { min, max: min + width - 1n, stats: share };
+  });
+}
+
+function targetBytes(text: string): number {
+  const bytes = text === "" ? BYTES_DEFAULT : parseByteSize(text);
+  if (bytes === undefined || bytes <= 0) {
+    throw new BadRequest("targetBytesPerShard must be a positive value");
+  }
+  return bytes;
+}
+
+function jsonShard({ min, max, stats }: WeighedShard): string {
+  const { streams, chunks, bytes, entries } = stats;
+  const json = JSON.stringify({ streams, chunks, bytes, entries });
+  return `{"bounds":{"min":${min},"max":${max}},"stats":${json}}`;
+}

@@ -1,0 +1,83 @@
+/** Three ingesters that have stored some of their lines in one bucket, and a querier over all that. */
+
+import { Flusher } from "../../../ingest/ingester/flush.ts";
+import { portableSearch as search } from "../../../lib/bytes/search.ts";
+import { portableCodecs as codecs } from "../../../lib/compress/codecs.ts";
+import { labelsOf } from "../../../lib/labels/labels.ts";
+import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
+import type { DeleteRequest } from "../../../model/delete-request.ts";
+import type { Limits } from "../../../model/limits.ts";
+import { SINGLE_TENANT, type Tenant } from "../../../model/tenant.ts";
+import { SILENT } from "../../../ports/journal.ts";
+import type { TestEntry } from "../../../query/engine/scan/memory-scanner.ts";
+import { Querier } from "../../../query/engine/service.ts";
+import { SimClock } from "../../../sim/clock.ts";
+import type { Random } from "../../../sim/random.ts";
+import { MemoryObjectStore } from "../../../sim/store.ts";
+import { DeleteFilter } from "../../../storage/deletes/filter.ts";
+import { FilteredSource } from "../../../storage/deletes/filtered-source.ts";
+import { Bucket } from "../../../storage/store/bucket.ts";
+import { startInlineBuild } from "../../../storage/store/segments/build.ts";
+import { SCHEMA_V13, TestIngesters, type TestOptions } from "../../grpc/testing/ingesters.ts";
+import { EPOCH, elsewhere, push, SECOND } from "./kept-lines.ts";
+
+/** What an ingester is sent, in this order. After so many entries it stores all that it has. */
+export interface Replica {
+  readonly entries: readonly TestEntry[];
+  readonly flushes?: readonly number[];
+}
+
+export interface ReplicaOptions extends TestOptions {
+  readonly hasSegments?: boolean;
+  readonly deletes?: readonly DeleteRequest[];
+  readonly limits?: Partial<Limits>;
+  readonly tenants?: readonly Tenant[];
+}
+
+/** Of four streams, within a minute, of which one is slow. Many lie on the edge of a millisecond, or just behind it. */
+export function replicaEntries(random: Random, count: number): TestEntry[] {
+  const gapsNs = [0, 1, 700_000, 1_000_000, (random.int(1, 200) * 1e9) / count];
+  let time = EPOCH + 1n;
+  return Array.from({ length: count }, (_, index) => {
+    const toEdge = 1e6 - Number(time % 1_000_000n) + (index % 2);
+    time += BigInt(Math.floor(random.pick([...gapsNs, toEdge])));
+    return {
+      labels: labelsOf({ app: "x", pod: index % 50 === 0 ? "slow" : `p${random.int(0, 3)}` }),
+      time,
+      line: `n=${index} level=${random.pick(["info", "warn", "error"])} said="${"so ".repeat(20)}"`,
+      metadata: index % 3 === 0 ? labelsOf({ side: `${index % 2}`, zone: "a" }) : [],
+    };
+  });
+}
+
+export async function clusterOf(replicas: readonly Replica[], options: ReplicaOptions = {}) {
+  const { hasSegments = true, deletes = [], tenants = [SINGLE_TENANT] } = options;
+  const own = { ...DEFAULT_LIMITS, splitQueriesByIntervalMs: 0, ...options.limits };
+  const [limits, now] = [{ of: () => own }, EPOCH + 120n * SECOND];
+  const bucket = new Bucket({
+    ...{ schema: SCHEMA_V13, limits, codecs, clock: new SimClock(now), journal: SILENT },
+    ...{ objects: new MemoryObjectStore(), form: "plain", indexPrefix: "index/", uploader: "a" },
+    ...(hasSegments && { segments: { startBuild: () => startInlineBuild(codecs) } }),
+  });
+  const ingesters = new TestIngesters(replicas.length, {
+    ...{ now, sliceBytes: 8000, ...options },
+    settings: { chunkBlockSize: 12_000, chunkEncoding: "none", ...options.settings },
+  });
+  for (const [index, { entries, flushes = [] }] of replicas.entries()) {
+    const { ingester } = ingesters.members[index]!;
+    let first = 0;
+    for (const end of [...flushes, entries.length]) {
+      if (first > 0) await new Flusher(ingester, bucket).sweep({ force: true });
+      for (const tenant of tenants)
+        await push(ingester, entries.slice(first, end), { asGiven: true, tenant });
+      first = end;
+    }
+  }
+  const { clock } = ingesters;
+  const filter = deletes.length > 0 ? new DeleteFilter(deletes, { search }) : undefined;
+  const filters = { of: async () => filter, problemsOf: async () => [] };
+  const sources = [ingesters.source, bucket.source].map((one) => new FilteredSource(one, filters));
+  const workers = elsewhere(clock);
+  const querier = new Querier({ sources, limits, clock, search, workers, taskBytes: 30_000 });
+  return { ingesters, querier, bucket };
+}

@@ -1,0 +1,34 @@
+/** What the `compactor` block says of a pass. */
+
+import type { Config } from "../../config/config.ts";
+import type { PassOptions } from "../../storage/compactor/pass.ts";
+
+export type CompactorSettings = Pick<PassOptions, "choice" | "retention" | "sweeping"> & {
+  readonly deletes: { readonly cancelPeriodMs: number; readonly batchSize: number };
+};
+
+export function compactorSettings(config: Config): CompactorSettings {
+  const number = (key: string) => config.number(`compactor.${key}`);
+  const ms = (key: string) => config.ms(`compactor.${key}`);
+  return {
+    choice: {
+      skipLatestTables: number("skip_latest_n_tables"),
+      tablesMax: number("tables_to_compact"),
+      parallelism: number("max_compaction_parallelism"),
+    },
+    retention: {
+      enabled: config.bool("compactor.retention_enabled"),
+      sizeBytes: config.bytes("compactor.retention_size"),
+      confirmed: config.bool("compactor.retention_confirm"),
+      tableTimeoutMs: ms("retention_table_timeout"),
+    },
+    sweeping: {
+      delayMs: ms("retention_delete_delay"),
+      workers: Math.max(1, number("retention_delete_worker_count")),
+    },
+    deletes: {
+      cancelPeriodMs: ms("delete_request_cancel_period"),
+      batchSize: Math.max(1, number("delete_batch_size")),
+    },
+  };
+}

@@ -1,0 +1,47 @@
+/** What the configuration says of the HTTP API and its listener. */
+
+import { releaseOf } from "../../config/compatibility.ts";
+import type { LoadedConfig } from "../../config/load.ts";
+import { rolesOf } from "../../config/targets.ts";
+import { literalTenant } from "../../model/tenant.ts";
+import { DEFAULT_HTTP_SETTINGS, type HttpSettings } from "../http/services.ts";
+
+export type ListenerSettings = HttpSettings & { readonly address: string; readonly port: number };
+
+/** Push limits that nobody has set shrink to fit `memoryBytes`, the memory limit of the process. */
+export function httpSettings(
+  { config, target, isSet }: LoadedConfig,
+  memoryBytes = Number.POSITIVE_INFINITY,
+): ListenerSettings {
+  const fitted = (key: string, share: number) =>
+    isSet(key) ? config.number(key) : Math.min(config.number(key), Math.floor(memoryBytes * share));
+  const inflight = fitted("distributor.max_inflight_push_bytes", 1 / 2);
+  const isFrontend = rolesOf(target.split(",").map((name) => name.trim())).includes(
+    "query-frontend",
+  );
+  return {
+    ...DEFAULT_HTTP_SETTINGS,
+    authEnabled: config.bool("auth_enabled"),
+    noAuthTenant: literalTenant(config.text("no_auth_tenant")),
+    volumeAtStepEnd: releaseOf(config) === "3",
+    multiTenantQueries: config.bool("querier.multi_tenant_queries_enabled"),
+    pathPrefix: config.text("server.http_path_prefix"),
+    pushBytesMax: fitted("distributor.max_recv_msg_size", 1 / 8),
+    // A larger body could never be admitted, but would be decompressed first.
+    pushDecompressedBytesMax: Math.min(
+      inflight,
+      fitted("distributor.max_decompressed_size", 1 / 8),
+    ),
+    pushesInflightMax: config.number("distributor.max_inflight_pushes"),
+    pushBytesInflightMax: inflight,
+    readTimeoutMs: config.ms("server.http_server_read_timeout"),
+    queryBytesMax: config.number("frontend.max_body_size"),
+    tailDurationMaxMs: config.ms("querier.tail_max_duration"),
+    logRequestsAtInfo: config.bool("server.log_request_at_info_level_enabled"),
+    compressResponses: config.bool("frontend.compress_responses"),
+    alignQueries: isFrontend && config.bool("query_range.align_queries_with_step"),
+    slowQueryMs: config.ms("frontend.log_queries_longer_than"),
+    address: config.text("server.http_listen_address"),
+    port: config.number("server.http_listen_port"),
+  };
+}

@@ -1,0 +1,50 @@
+/** What a tenant may see of its limits: all of them on its page, those that Loki publishes for Logs Drilldown. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { loadConfig } from "../../config/load.ts";
+import { checkTenant } from "../../model/tenant.ts";
+import { limitsPage } from "./limits-page.ts";
+import { TenantLimits } from "./tenant-limits.ts";
+
+const CONFIG = `storage_config: {filesystem: {directory: ./data}}
+schema_config:
+  configs:
+    - {from: 2023-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: loki_index_, period: 24h}}
+limits_config: {volume_enabled: true, metric_aggregation_enabled: true, pattern_persistence_enabled: true}
+runtime_config: {file: o.yaml}
+`;
+
+async function given(more = "") {
+  const loaded = await loadConfig({
+    args: ["-config.file=c.yaml"],
+    readFile: async () => CONFIG + more,
+    ...{ env: {}, nowMs: 1.7e12 },
+  });
+  const limits = new TenantLimits(loaded, async () => "overrides: {a: {max_query_series: 7}}");
+  await limits.reload();
+  return limitsPage(loaded, limits);
+}
+
+const [A, B] = [checkTenant("a"), checkTenant("b")];
+
+test("published limits are few, a tenant's own, and name the attributes that are labels", async () => {
+  const page = await given();
+  const { otlp_config: otlp, ...shown } = page.published(A);
+  assert.equal(shown["max_query_series"], 7);
+  assert.equal(page.published(B)["max_query_series"], 500);
+  assert.equal(shown["volume_enabled"], true);
+  assert.ok(Object.keys(shown).length < 20);
+  assert.ok(Object.keys(page.of(A)).length > 60);
+  assert.match(JSON.stringify(otlp), /"action":"index_label","attributes":\["service\.name",/);
+});
+
+test("tenant_limits_allow_publish says which", async () => {
+  const page = await given("tenant_limits_allow_publish: [query_timeout, nothing]\n");
+  assert.deepEqual(Object.keys(page.published(A)), ["query_timeout"]);
+});
+
+test("features that lokits lacks are published as disabled", async () => {
+  const published = (await given()).published(A);
+  assert.equal(published["metric_aggregation_enabled"], false);
+  assert.equal(published["pattern_persistence_enabled"], false);
+});

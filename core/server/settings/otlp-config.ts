@@ -1,0 +1,41 @@
+/** Reads `limits_config.otlp_config`: which OTLP attributes become labels. Defaults come first, then a tenant's rules. */
+import type { Config } from "../../config/config.ts";
+import { compileRegex } from "../../lib/regex/regex.ts";
+import { BadRequest } from "../../model/errors.ts";
+import type { OtlpAction, OtlpConfig, OtlpRule } from "../../model/limits.ts";
+
+/** Throws BadRequest when a pattern is none. */
+export function otlpConfigOf(config: Config): OtlpConfig {
+  const at = (key: string) => `limits_config.otlp_config.${key}`;
+  const rules = (key: string) => config.items(at(key)).map((item) => ruleOf(item, at(key)));
+  const own = rules("resource_attributes.attributes_config");
+  return {
+    resource: config.bool(at("resource_attributes.ignore_defaults"))
+      ? own
+      : [defaultRule(config), ...own],
+    scope: rules("scope_attributes"),
+    log: rules("log_attributes"),
+    severityTextAsLabel: config.bool(at("severity_text_as_label")),
+  };
+}
+
+function defaultRule(config: Config): OtlpRule {
+  const key = "distributor.otlp_config.default_resource_attributes_as_index_labels";
+  return { action: "index_label", attributes: config.list(key), regex: "" };
+}
+
+function ruleOf(item: ReturnType<Config["items"]>[number], path: string): OtlpRule {
+  const { action, attributes, regex } = item;
+  const pattern = String(regex ?? "");
+  try {
+    compileRegex(pattern, { anchored: true });
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new BadRequest(`${path} has a regex that is none: ${reason}`, { cause: error });
+  }
+  return {
+    action: action as OtlpAction,
+    attributes: (attributes ?? []) as readonly string[],
+    regex: pattern,
+  };
+}

@@ -1,0 +1,79 @@
+/** Settings in the forms that Loki documents, from the file to the response. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Served } from "../../../fixtures/http/served.ts";
+import { loadConfig } from "../../config/load.ts";
+import { httpSettings } from "./http-settings.ts";
+import { limitsFrom } from "./tenant-limits.ts";
+
+const BASE = `auth_enabled: false
+common: {path_prefix: data, storage: {filesystem: {chunks_directory: chunks}}}
+schema_config: {configs: [{from: 2020-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: i_, period: 24h}}]}
+`;
+
+async function serve(text: string): Promise<Served> {
+  const loaded = await loadConfig({
+    args: ["-config.file=a"],
+    env: {},
+    readFile: async () => BASE + text,
+  });
+  return await new Served({
+    limits: limitsFrom(loaded.config),
+    http: httpSettings(loaded),
+  }).start();
+}
+
+test("blocked_queries takes comma-separated types and query tags", async () => {
+  const served = await serve(`limits_config:
+  blocked_queries:
+    - {pattern: '.*payroll.*', regex: true, types: "filter,limited"}
+    - {types: metric, query_tags: {source: grafana, Panel: 7}}`);
+  for (const [query, tags, status] of [
+    ['{a="payroll"}', "", 400],
+    ['rate({a="payroll"}[1m])', "", 200],
+    ['rate({a="b"}[1m])', "Source=Grafana", 200],
+    ['rate({a="b"}[1m])', "x=y,Source=Grafana, panel=7", 400],
+    ['{a="b"}', "Source=Grafana,panel=7", 200],
+  ] as const) {
+    const response = await served.get("query_range", { query }, { "X-Query-Tags": tags });
+    assert.equal(response.status, status, `${query} ${tags}`);
+  }
+  await assert.rejects(serve("limits_config: {blocked_queries: [{query_tags: a}]}"), /query_tags/);
+});
+
+test("with compatibility 3, volume_range has its points at the ends of steps", async () => {
+  const served = await serve('compatibility: "3"');
+  await served.push(
+    { a: "b" },
+    Array.from({ length: 30 }, (_, second) => [second, "line"] as const),
+  );
+  const range = { query: '{a="b"}', start: "1700000000", end: "1700000030", step: "10" };
+  const { data } = (await (await served.get("index/volume_range", range)).json()) as {
+    data: { result: { values: [number][] }[] };
+  };
+  assert.deepEqual(
+    data.result[0]!.values.map(([time]) => time),
+    [1700000009.999, 1700000019.999, 1700000030],
+  );
+});
+
+test("default push limits fit the memory limit, and explicit ones stay", async () => {
+  const limits = async (memory: number, ...args: string[]) => {
+    const http = httpSettings(
+      await loadConfig({ args, env: {}, readFile: async () => undefined }),
+      memory * 2 ** 20,
+    );
+    return [http.pushBytesMax, http.pushDecompressedBytesMax, http.pushBytesInflightMax].map(
+      (bytes) => bytes / 2 ** 20,
+    );
+  };
+  assert.deepEqual(await limits(256), [32, 32, 128]);
+  assert.deepEqual(await limits(256, `-distributor.max-recv-msg-size=${64 << 20}`), [64, 32, 128]);
+  assert.deepEqual(await limits(65_536, "-compatibility=3"), [100, 512, 512]);
+});
+
+test("the parameters of a request are limited", async () => {
+  const params = Object.fromEntries(Array.from({ length: 10_001 }, (_, at) => [at, ""]));
+  const response = await (await serve("")).get("labels", params);
+  assert.match(await response.text(), /too many parameters, the limit is 10000/);
+});

@@ -1,0 +1,127 @@
+/**
+ * Collects the keys and values of a bolt file in one buffer, and sorts them. Index keys start with
+ * one of few row keys, so they are sorted by the row's rank and the next bytes; whole keys are
+ * compared only on a tie.
+ */
+import { grown } from "../../lib/bytes/copy.ts";
+import { compareText } from "../../lib/bytes/text.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+
+export class EntryList {
+  readonly #bytes = new ByteWriter(64 * 1024);
+  /** Where each key and each value starts; the next key starts where a value ends. */
+  #starts = new Uint32Array(2049);
+  /** The row number of each key, and the length of its row prefix. */
+  #rows = new Uint32Array(1024);
+  #rowSizes = new Uint32Array(1024);
+  readonly #rowNumbers = new Map<string, number>();
+  #count = 0;
+  #order = new Uint32Array();
+
+  /** The number of distinct keys. Valid after `sort`. */
+  get count(): number {
+    return this.#order.length;
+  }
+
+  /** Adds an entry whose key is the row, a zero byte, and the output of `rangeKey`. */
+  addTo(row: string, rangeKey: (out: ByteWriter) => void, value: (out: ByteWriter) => void): void {
+    let number = this.#rowNumbers.get(row);
+    if (number === undefined) this.#rowNumbers.set(row, (number = this.#rowNumbers.size + 1));
+    this.#add(number, row, rangeKey, value);
+  }
+
+  /**
+   * Adds an entry without a row; the callbacks append to `out`. Do not mix it with `addTo` in one
+   * list.
+   */
+  add(key: (out: ByteWriter) => void, value: (out: ByteWriter) => void): void {
+    this.#add(0, "", key, value);
+  }
+
+  #add(
+    number: number,
+    row: string,
+    rangeKey: (out: ByteWriter) => void,
+    value: (out: ByteWriter) => void,
+  ): void {
+    const entry = this.#count++;
+    const at = 2 * entry;
+    if (at + 2 >= this.#starts.length) this.#starts = grown(this.#starts);
+    if (entry === this.#rows.length) {
+      this.#rows = grown(this.#rows);
+      this.#rowSizes = grown(this.#rowSizes);
+    }
+    this.#rows[entry] = number;
+    if (number > 0) {
+      this.#bytes.text(row);
+      this.#bytes.u8(0);
+      this.#rowSizes[entry] = this.#bytes.size - this.#starts[at]!;
+    }
+    rangeKey(this.#bytes);
+    this.#starts[at + 1] = this.#bytes.size;
+    value(this.#bytes);
+    this.#starts[at + 2] = this.#bytes.size;
+  }
+
+  /** Sorts the keys bytewise. Of duplicate keys the first is kept, since their values are equal. */
+  sort(): void {
+    const bytes = this.#bytes.view();
+    const starts = this.#starts;
+    const compare = (a: number, b: number) => {
+      let [left, right] = [starts[2 * a]!, starts[2 * b]!];
+      const [leftEnd, rightEnd] = [starts[2 * a + 1]!, starts[2 * b + 1]!];
+      while (left < leftEnd && right < rightEnd) {
+        const difference = bytes[left++]! - bytes[right++]!;
+        if (difference !== 0) return difference;
+      }
+      return leftEnd - left - (rightEnd - right);
+    };
+    const prefixes = this.#buildSortPrefixes(bytes);
+    const order = new Uint32Array(this.#count);
+    for (let entry = 0; entry < order.length; entry++) order[entry] = entry;
+    order.sort((a, b) => prefixes[a]! - prefixes[b]! || compare(a, b) || a - b);
+    this.#order = order.filter((entry, at) => at === 0 || compare(order[at - 1]!, entry) !== 0);
+  }
+
+  /**
+   * Returns an order-preserving prefix of each key: the rank of its row and the next four bytes.
+   */
+  #buildSortPrefixes(bytes: Uint8Array): Float64Array {
+    const ranks = new Float64Array(this.#rowNumbers.size + 1);
+    const rows = [...this.#rowNumbers].sort(([a], [b]) => compareText(a, b));
+    rows.forEach(([, number], rank) => {
+      ranks[number] = rank;
+    });
+    const prefixes = new Float64Array(this.#count);
+    for (let entry = 0; entry < prefixes.length; entry++) {
+      const end = this.#starts[2 * entry + 1]!;
+      let at = this.#starts[2 * entry]! + this.#rowSizes[entry]!;
+      let prefix = ranks[this.#rows[entry]!]!;
+      for (const last = at + 4; at < last; at++)
+        prefix = 256 * prefix + (at < end ? bytes[at]! : 0);
+      prefixes[entry] = prefix;
+    }
+    return prefixes;
+  }
+
+  keySize(at: number): number {
+    const entry = 2 * this.#order[at]!;
+    return this.#starts[entry + 1]! - this.#starts[entry]!;
+  }
+
+  valueSize(at: number): number {
+    const entry = 2 * this.#order[at]!;
+    return this.#starts[entry + 2]! - this.#starts[entry + 1]!;
+  }
+
+  writeKey(at: number, out: ByteWriter): void {
+    const entry = 2 * this.#order[at]!;
+    out.slice(this.#bytes.view(), this.#starts[entry]!, this.#starts[entry + 1]!);
+  }
+
+  /** Writes the key, followed by the value. */
+  write(at: number, out: ByteWriter): void {
+    const entry = 2 * this.#order[at]!;
+    out.slice(this.#bytes.view(), this.#starts[entry]!, this.#starts[entry + 2]!);
+  }
+}

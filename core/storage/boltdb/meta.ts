@@ -1,0 +1,123 @@
+/**
+ * The constants of the bolt file format, and its two meta pages. Either page is sufficient; the one
+ * with the later transaction wins. FORMAT.md shows the page layout.
+ */
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { Corrupt } from "../../model/errors.ts";
+
+export const PAGE_HEADER_BYTES = 16;
+export const ELEMENT_BYTES = 16;
+/** The size of a bucket header: root page and sequence. */
+export const BUCKET_BYTES = 16;
+
+/** Kinds of page. */
+export const BRANCH = 1;
+export const LEAF = 2;
+export const META = 4;
+export const FREE_LIST = 16;
+
+/** Flag of a leaf element whose value is a bucket. */
+export const IS_BUCKET = 1;
+
+const MAGIC = 0xed0cdaed;
+const VERSION = 2;
+/** The bytes of a meta page that its checksum covers. The checksum follows them. */
+const CHECKED_BYTES = 56;
+const PAGE_SIZE_MIN = 512;
+const PAGE_SIZE_MAX = 65_536;
+/** This many bytes contain both meta pages at any page size. */
+export const HEAD_BYTES = PAGE_SIZE_MAX + PAGE_HEADER_BYTES + CHECKED_BYTES + 8;
+
+export interface Meta {
+  readonly pageSize: number;
+  /** The root page of the top-level bucket. */
+  readonly root: number;
+  /** Pages in use: no page has this number or a higher one. */
+  readonly pages: number;
+  readonly transaction: bigint;
+}
+
+/** `head` is the first `HEAD_BYTES` of the file, or all of a shorter one. Throws Corrupt. */
+export function readMeta(head: Uint8Array): Meta {
+  const first = parseMetaPage(head, 0);
+  // If the first page is damaged, the page size is unknown, so try each.
+  const sizes = first === undefined ? allPageSizes() : [first.pageSize];
+  const second = sizes.map((size) => parseMetaPage(head, size)).find((meta) => meta !== undefined);
+  const newest = first === undefined || isNewer(second, first) ? second : first;
+  if (newest === undefined) throw new Corrupt("no bolt file: neither of its meta pages is valid");
+  return newest;
+}
+
+function isNewer(meta: Meta | undefined, than: Meta): boolean {
+  return meta !== undefined && meta.transaction > than.transaction;
+}
+
+function allPageSizes(): number[] {
+  const sizes: number[] = [];
+  for (let size = PAGE_SIZE_MIN; size <= PAGE_SIZE_MAX; size *= 2) sizes.push(size);
+  return sizes;
+}
+
+function parseMetaPage(head: Uint8Array, pageOffset: number): Meta | undefined {
+  const at = pageOffset + PAGE_HEADER_BYTES;
+  if (at + CHECKED_BYTES + 8 > head.length) return undefined;
+  const view = new DataView(head.buffer, head.byteOffset + at, CHECKED_BYTES + 8);
+  if (view.getUint32(0, true) !== MAGIC || view.getUint32(4, true) !== VERSION) return undefined;
+  if (view.getBigUint64(CHECKED_BYTES, true) !== checksum(head.subarray(at, at + CHECKED_BYTES))) {
+    return undefined;
+  }
+  const pageSize = view.getUint32(8, true);
+  if (!allPageSizes().includes(pageSize) || (pageOffset !== 0 && pageOffset !== pageSize))
+    return undefined;
+  return {
+    pageSize,
+    root: Number(view.getBigUint64(16, true)),
+    pages: Number(view.getBigUint64(40, true)),
+    transaction: view.getBigUint64(48, true),
+  };
+}
+
+/** Encodes meta page 0 or 1, with the free list on page 2. */
+export function encodeMetaPage(number: 0 | 1, meta: Omit<Meta, "transaction">): Uint8Array {
+  const out = new ByteWriter(meta.pageSize);
+  writePageHeader(out, { number, kind: META, count: 0, overflow: 0 });
+  const start = out.size;
+  out.u32le(MAGIC);
+  out.u32le(VERSION);
+  out.u32le(meta.pageSize);
+  out.u32le(0);
+  for (const value of [meta.root, 0, 2, meta.pages, number]) writeU64le(out, value);
+  const sum = checksum(out.view(start));
+  out.u32le(Number(sum & 0xffffffffn));
+  out.u32le(Number(sum >> 32n));
+  out.zeros(meta.pageSize - out.size);
+  return out.take();
+}
+
+export function writePageHeader(
+  out: ByteWriter,
+  page: {
+    readonly number: number;
+    readonly kind: number;
+    readonly count: number;
+    /** How many further pages belong to this one. */
+    readonly overflow: number;
+  },
+): void {
+  writeU64le(out, page.number);
+  out.u32le(page.kind | (page.count << 16));
+  out.u32le(page.overflow);
+}
+
+/** `value` is an integer below 2^53. */
+export function writeU64le(out: ByteWriter, value: number): void {
+  out.u32le(value % 2 ** 32);
+  out.u32le(Math.floor(value / 2 ** 32));
+}
+
+/** FNV-1a of 64 bits. */
+function checksum(bytes: Uint8Array): bigint {
+  let hash = 0xcbf29ce484222325n;
+  for (const byte of bytes) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
+  return hash;
+}

@@ -1,0 +1,44 @@
+/** Reads files that bbolt has modified repeatedly, with several page sizes. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { resolve } from "node:path";
+import { test } from "node:test";
+import { gunzipSync } from "node:zlib";
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { readBoltFile } from "./read-file.ts";
+
+const FIXTURES = resolve(import.meta.dirname, "../../../fixtures/boltdb");
+
+/** Each bucket's key count and checksum in key order, as read by bbolt. */
+const EXPECTED = { index: [555, 305_676], "team-a": [566, 574_247] };
+
+test("readBoltFile() reads live entries and ignores freed pages at every page size", async () => {
+  for (const pageSize of [1024, 4096, 65_536]) {
+    const file = gunzipSync(readFileSync(resolve(FIXTURES, `churned-${pageSize}.gz`)));
+    for (const size of [file.length, 10_000]) {
+      const source = function* () {
+        for (let at = 0; at < file.length; at += size) yield file.subarray(at, at + size);
+      };
+      const buckets = new Map<string, string[]>();
+      await readBoltFile(source, (bucket, { bytes, keyAt, end }) => {
+        const entries = buckets.get(bucket) ?? [];
+        buckets.set(bucket, entries);
+        entries.push(fromUtf8(bytes, keyAt, end));
+      });
+      const found = [...buckets].map(([name, entries]) => [
+        name,
+        [entries.length, checksum(entries)],
+      ]);
+      assert.deepEqual(Object.fromEntries(found), EXPECTED, `pages of ${pageSize}`);
+    }
+  }
+});
+
+/** All keys have the same length, so sorting the entries sorts by key. */
+function checksum(entries: readonly string[]): number {
+  let sum = 0;
+  for (const entry of entries.toSorted()) {
+    for (let at = 0; at < entry.length; at++) sum = (sum * 31 + entry.charCodeAt(at)) % 1_000_003;
+  }
+  return sum;
+}

@@ -1,0 +1,182 @@
+/**
+ * Reads a bolt file page by page, holding only its branch pages in memory. It takes two passes,
+ * because freed pages keep their old content and only the tree identifies the live ones.
+ */
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { Corrupt } from "../../model/errors.ts";
+import {
+  BRANCH,
+  BUCKET_BYTES,
+  ELEMENT_BYTES,
+  HEAD_BYTES,
+  IS_BUCKET,
+  LEAF,
+  type Meta,
+  PAGE_HEADER_BYTES,
+  readMeta,
+} from "./meta.ts";
+import { type ByteSource, readPageHeader, scanPages } from "./scan-pages.ts";
+
+/** The offsets of a key and value in a page. The object is reused for the next entry. */
+export interface BoltEntry {
+  bytes: Uint8Array;
+  keyAt: number;
+  valueAt: number;
+  end: number;
+}
+
+/** Visits every entry of every bucket once, in page order. Throws Corrupt. */
+export async function readBoltFile(
+  source: ByteSource,
+  visit: (bucket: string, entry: BoltEntry) => void,
+): Promise<void> {
+  const meta = readMeta(await readHead(source));
+  const tree = new Tree(meta, await readTreePages(source, meta));
+  const entry: BoltEntry = { bytes: new Uint8Array(), keyAt: 0, valueAt: 0, end: 0 };
+  const buckets = tree.buckets();
+  for (const { name, inline } of buckets) {
+    if (inline !== undefined)
+      forEachEntry(inline, entry, (isBucket) => void (isBucket || visit(name, entry)));
+  }
+  let remaining = tree.leaves.size;
+  if (remaining === 0) return;
+  await scanPages(source, {
+    ...meta,
+    wants: (_, number) => tree.leaves.has(number),
+    visit: (page, number) => {
+      remaining--;
+      const { kind } = readPageHeader(page);
+      if (kind !== LEAF) throw new Corrupt(`page ${number} is of kind ${kind}, want a leaf`);
+      const { name } = buckets[tree.leaves.get(number)!]!;
+      forEachEntry(page, entry, (isBucket) => void (isBucket || visit(name, entry)));
+    },
+  });
+  if (remaining > 0) throw new Corrupt(`${remaining} pages run on after the last one`);
+}
+
+async function readHead(source: ByteSource): Promise<Uint8Array> {
+  const head = new Uint8Array(HEAD_BYTES);
+  let size = 0;
+  for await (const buffer of source()) {
+    // Fast path: most files arrive as one buffer.
+    if (size === 0 && buffer.length >= HEAD_BYTES) return buffer;
+    const part = buffer.subarray(0, HEAD_BYTES - size);
+    head.set(part, size);
+    size += part.length;
+    if (size === HEAD_BYTES) break;
+  }
+  return head.subarray(0, size);
+}
+
+/** Reads the pages that point to others: branches, and leaves that contain buckets. */
+async function readTreePages(source: ByteSource, meta: Meta): Promise<Map<number, Uint8Array>> {
+  const treePages = new Map<number, Uint8Array>();
+  await scanPages(source, {
+    ...meta,
+    wants: (page, number) => {
+      const { kind, count, number: storedNumber } = readPageHeader(page);
+      if (number === meta.root) return true;
+      if (storedNumber !== number) return false;
+      if (kind === BRANCH) return true;
+      return kind === LEAF && count > 0 && page[PAGE_HEADER_BYTES] === IS_BUCKET;
+    },
+    visit: (page, number) => void treePages.set(number, page.slice()),
+  });
+  return treePages;
+}
+
+interface Bucket {
+  readonly name: string;
+  /** The only page of a small bucket, stored inline in its parent. */
+  readonly inline?: Uint8Array;
+}
+
+class Tree {
+  /** Maps each data leaf's page number to the index of its bucket in `buckets()`. */
+  readonly leaves = new Map<number, number>();
+  readonly #meta: Meta;
+  readonly #treePages: ReadonlyMap<number, Uint8Array>;
+  readonly #seen = new Set<number>();
+
+  constructor(meta: Meta, treePages: ReadonlyMap<number, Uint8Array>) {
+    this.#meta = meta;
+    this.#treePages = treePages;
+  }
+
+  buckets(): readonly Bucket[] {
+    const buckets: Bucket[] = [];
+    const entry: BoltEntry = { bytes: new Uint8Array(), keyAt: 0, valueAt: 0, end: 0 };
+    for (const number of this.#leavesBelow(this.#meta.root)) {
+      const page = this.#treePages.get(number);
+      if (page === undefined) throw new Corrupt(`page ${number} has no buckets`);
+      forEachEntry(page, entry, (isBucket) => {
+        const { bytes, keyAt, valueAt, end } = entry;
+        const name = fromUtf8(bytes, keyAt, valueAt);
+        if (!isBucket || end - valueAt < BUCKET_BYTES) throw new Corrupt(`${name} is no bucket`);
+        const view = new DataView(bytes.buffer, bytes.byteOffset + valueAt, BUCKET_BYTES);
+        const root = Number(view.getBigUint64(0, true));
+        if (root === 0) {
+          buckets.push({ name, inline: bytes.subarray(valueAt + BUCKET_BYTES, end) });
+          return;
+        }
+        const bucketIndex = buckets.push({ name }) - 1;
+        for (const leaf of this.#leavesBelow(root)) this.leaves.set(leaf, bucketIndex);
+      });
+    }
+    return buckets;
+  }
+
+  /** Rejects a page that is reached twice, since a cycle would never end. */
+  #leavesBelow(root: number): number[] {
+    const leaves: number[] = [];
+    const stack = [root];
+    while (stack.length > 0) {
+      const number = stack.pop()!;
+      if (number < 2 || number >= this.#meta.pages) {
+        throw new Corrupt(`page ${number} is wanted, ${this.#meta.pages} are in use`);
+      }
+      if (this.#seen.has(number)) throw new Corrupt(`page ${number} is in the tree twice`);
+      this.#seen.add(number);
+      const page = this.#treePages.get(number);
+      if (page === undefined || readPageHeader(page).kind !== BRANCH) leaves.push(number);
+      else stack.push(...readChildren(page).reverse());
+    }
+    return leaves;
+  }
+}
+
+function readChildren(page: Uint8Array): number[] {
+  const { count } = readPageHeader(page);
+  checkCount(page, count);
+  const view = new DataView(page.buffer, page.byteOffset, page.length);
+  return Array.from({ length: count }, (_, index) =>
+    Number(view.getBigUint64(PAGE_HEADER_BYTES + ELEMENT_BYTES * index + 8, true)),
+  );
+}
+
+function forEachEntry(
+  page: Uint8Array,
+  entry: BoltEntry,
+  visit: (isBucket: boolean) => void,
+): void {
+  if (page.length < PAGE_HEADER_BYTES) throw new Corrupt(`a page has ${page.length} bytes`);
+  const { count } = readPageHeader(page);
+  checkCount(page, count);
+  const view = new DataView(page.buffer, page.byteOffset, page.length);
+  entry.bytes = page;
+  for (let index = 0; index < count; index++) {
+    const at = PAGE_HEADER_BYTES + ELEMENT_BYTES * index;
+    entry.keyAt = at + view.getUint32(at + 4, true);
+    entry.valueAt = entry.keyAt + view.getUint32(at + 8, true);
+    entry.end = entry.valueAt + view.getUint32(at + 12, true);
+    if (entry.end > page.length) {
+      throw new Corrupt(`an entry ends at ${entry.end} of a page of ${page.length} bytes`);
+    }
+    visit(view.getUint32(at, true) === IS_BUCKET);
+  }
+}
+
+function checkCount(page: Uint8Array, count: number): void {
+  if (PAGE_HEADER_BYTES + ELEMENT_BYTES * count <= page.length) return;
+  throw new Corrupt(`${count} entries claimed in a page of ${page.length} bytes`);
+}

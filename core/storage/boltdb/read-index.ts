@@ -1,0 +1,214 @@
+/**
+ * Converts a file of Loki's BoltDB index to a TSDB index. The file has an entry for each label of a
+ * stream and for each chunk, in any order; they are collected as numbers and joined at the end. It
+ * has no chunk sizes, so entry counts and KiB are 0.
+ */
+import { compareText, fromUtf8 } from "../../lib/bytes/text.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { Corrupt } from "../../model/errors.ts";
+import type { SchemaVersion } from "../../model/schema.ts";
+import { ChunkColumns } from "../tsdb/chunk-columns.ts";
+import { writeList } from "../tsdb/chunk-list.ts";
+import { MergedTenant } from "../tsdb/merged-tenant.ts";
+import type { RawSeries } from "../tsdb/series-walk.ts";
+import { TENANT_LABEL } from "../tsdb/table.ts";
+import { writeIndex } from "../tsdb/write-merged.ts";
+import { ChunkIdReader } from "./chunk-id.ts";
+import { LastBytes } from "./last-bytes.ts";
+import { type BoltEntry, readBoltFile } from "./read-file.ts";
+import { RowTable } from "./row-table.ts";
+import type { ByteSource } from "./scan-pages.ts";
+import { SeriesNumbers } from "./series-numbers.ts";
+
+export interface ConvertedIndex {
+  /** The index in TSDB format. */
+  readonly bytes: Uint8Array;
+  /** The schema inferred from the entries. Those of v13 are identical to v12. */
+  readonly schema: SchemaVersion;
+}
+
+/** With a tenant, returns only its series and omits the tenant label. Throws Corrupt. */
+export async function readBoltIndex(source: ByteSource, tenant?: string): Promise<ConvertedIndex> {
+  const converter = new IndexConverter();
+  await readBoltFile(source, (bucket, entry) => converter.add(bucket, entry));
+  return { bytes: await converter.write(tenant), schema: converter.schema };
+}
+
+/** Kinds of entry, by the character before the last zero byte. */
+const [CHUNK, SERIES, LABEL, NAMES] = [0x33, 0x37, 0x38, 0x39];
+const COLON = 0x3a;
+const SLASH = 0x2f;
+/** The length of a series id. */
+const ID_SIZE = 43;
+
+class IndexConverter {
+  readonly #series = new SeriesNumbers();
+  readonly #tenants: string[] = [];
+  /** Each label of a series: its series, and the numbers of its name and its value. */
+  readonly #labels = new RowTable(3, Uint32Array);
+  readonly #texts: string[] = [];
+  readonly #textNumbers = new Map<string, number>();
+  /** Each chunk: series, fingerprint in halves, start, end, checksum. */
+  readonly #chunks = new RowTable(6, Float64Array);
+  readonly #columns = new ChunkColumns();
+  /** Scratch space for the labels of the series being written. */
+  #pairs = new Uint32Array(64);
+  /** The row, value and tenant of the previous entry, which the next one usually repeats. */
+  readonly #lastRow = new LastBytes();
+  readonly #lastValue = new LastBytes();
+  readonly #lastTenant = new LastBytes();
+  #row = { tenant: 0, name: 0 };
+  #value = 0;
+  #tenant = 0;
+  #hasShards = false;
+  #hasNames = false;
+  #hasFolders = false;
+
+  get schema(): SchemaVersion {
+    if (this.#hasFolders) return "v12";
+    if (this.#hasNames) return "v11";
+    return this.#hasShards ? "v10" : "v9";
+  }
+
+  add(bucket: string, { bytes, keyAt, valueAt, end }: BoltEntry): void {
+    const kind = bytes[valueAt - 2];
+    if (valueAt - keyAt < 4 || bytes[valueAt - 1] !== 0 || bytes[valueAt - 3] !== 0) {
+      throw new Corrupt(`${fromUtf8(bytes, keyAt, valueAt)} is no entry of an index`);
+    }
+    if (kind === SERIES) return;
+    if (kind === NAMES) {
+      this.#hasNames = true;
+      return;
+    }
+    const rowEnd = bytes.indexOf(0, keyAt);
+    if (kind === CHUNK) this.#addChunk(bytes, { keyAt, rowEnd, end: valueAt - 3 });
+    else if (kind === LABEL) this.#addLabel(bytes, { keyAt, rowEnd, valueAt, end });
+    else throw new Corrupt(`entry of kind ${kind} in bucket ${bucket}`);
+  }
+
+  /** `14:tenant:d19658:logs:app ␀ hash of the value ␀ ID`, in v9 without the shard. */
+  #addLabel(
+    bytes: Uint8Array,
+    at: { keyAt: number; rowEnd: number; valueAt: number; end: number },
+  ): void {
+    const hashEnd = bytes.indexOf(0, at.rowEnd + 1);
+    const isSameRow = this.#lastRow.isSame(bytes, at.keyAt, at.rowEnd);
+    if (!isSameRow) this.#row = this.#parseLabelRow(fromUtf8(bytes, at.keyAt, at.rowEnd));
+    if (!this.#lastValue.isSame(bytes, at.rowEnd, hashEnd) || !isSameRow) {
+      this.#value = this.#internText(fromUtf8(bytes, at.valueAt, at.end));
+    }
+    const { tenant, name } = this.#row;
+    this.#labels.add(this.#series.intern(tenant, bytes, hashEnd + 1), name, this.#value);
+  }
+
+  /** `tenant:d19658:ID ␀ OFFSET ␀␀ tenant/fingerprint:from:through:checksum`, or with a slash after the fingerprint. */
+  #addChunk(bytes: Uint8Array, at: { keyAt: number; rowEnd: number; end: number }): void {
+    const tenantEnd = bytes.indexOf(COLON, at.keyAt);
+    if (!this.#lastTenant.isSame(bytes, at.keyAt, tenantEnd)) {
+      this.#tenant = this.#internTenant(fromUtf8(bytes, at.keyAt, tenantEnd));
+    }
+    const series = this.#series.intern(this.#tenant, bytes, at.rowEnd - ID_SIZE);
+    const nameAt = bytes.indexOf(0, at.rowEnd + 1) + 2;
+    const key = new ChunkIdReader(bytes, nameAt + tenantEnd - at.keyAt + 1, at.end);
+    const [high, low] = key.fingerprint();
+    if (key.separator === SLASH) this.#hasFolders = true;
+    const [fromMs, throughMs, checksum] = [key.number(), key.number(), key.number()];
+    if (!key.isValid) throw new Corrupt(`${fromUtf8(bytes, nameAt, at.end)} is no chunk`);
+    this.#chunks.add(series, high, low, fromMs, throughMs, checksum);
+  }
+
+  #parseLabelRow(text: string): { tenant: number; name: number } {
+    const match = /^(?:(\d+):)?([^:]+):d-?\d+:logs:(.+)$/s.exec(text);
+    if (match === null) throw new Corrupt(`${text} is no row of labels`);
+    const [, shard, tenant, name] = match;
+    if (shard !== undefined) this.#hasShards = true;
+    return { tenant: this.#internTenant(tenant!), name: this.#internText(name!) };
+  }
+
+  #internTenant(name: string): number {
+    const index = this.#tenants.indexOf(name);
+    return index < 0 ? this.#tenants.push(name) - 1 : index;
+  }
+
+  #internText(text: string): number {
+    let number = this.#textNumbers.get(text);
+    if (number === undefined) {
+      number = this.#texts.push(text) - 1;
+      this.#textNumbers.set(text, number);
+    }
+    return number;
+  }
+
+  async write(onlyTenant: string | undefined): Promise<Uint8Array> {
+    const label = onlyTenant === undefined ? this.#internText(TENANT_LABEL) : undefined;
+    const merged = new MergedTenant(this.#texts);
+    const { count } = this.#series;
+    const [labels, chunks] = [
+      this.#labels.groupByFirstColumn(count),
+      this.#chunks.groupByFirstColumn(count),
+    ];
+    const list = new ByteWriter();
+    for (let series = 0; series < count; series++) {
+      const tenant = this.#tenants[this.#series.getTenant(series)]!;
+      const rows = chunks(series);
+      if (rows.length === 0 || (onlyTenant !== undefined && tenant !== onlyTenant)) continue;
+      const labelRows = labels(series);
+      if (labelRows.length === 0)
+        throw new Corrupt(`a stream of ${tenant} has chunks and no labels`);
+      const owner = label === undefined ? undefined : ([label, this.#internText(tenant)] as const);
+      const pairs = this.#buildLabelPairs(labelRows, owner);
+      merged.add(this.#buildRawSeries(rows, list), pairs, pairs.length / 2);
+    }
+    this.#labels.free();
+    this.#chunks.free();
+    const file = new ByteWriter(64 * 1024);
+    await writeIndex(merged, 2, (piece) => file.raw(piece));
+    return file.take();
+  }
+
+  /**
+   * Returns name and value numbers, sorted by name and deduplicated: a label has a row for each
+   * day.
+   */
+  #buildLabelPairs(rows: Uint32Array, tenant: readonly [number, number] | undefined): Uint32Array {
+    if (2 * rows.length + 2 > this.#pairs.length) this.#pairs = new Uint32Array(4 * rows.length);
+    const pairs = this.#pairs;
+    let size = 0;
+    const add = (name: number, value: number) => {
+      let at = size;
+      while (at > 0 && compareText(this.#texts[pairs[at - 2]!]!, this.#texts[name]!) > 0) at -= 2;
+      if (at > 0 && pairs[at - 2] === name) return;
+      pairs.copyWithin(at + 2, at, size);
+      pairs[at] = name;
+      pairs[at + 1] = value;
+      size += 2;
+    };
+    for (const row of rows) add(this.#labels.cell(row, 1), this.#labels.cell(row, 2));
+    if (tenant !== undefined) add(...tenant);
+    return pairs.subarray(0, size);
+  }
+
+  /** Builds the form of a series that the TSDB merger takes. */
+  #buildRawSeries(rows: Uint32Array, list: ByteWriter): RawSeries {
+    const columns = this.#columns;
+    columns.clear();
+    const cells = this.#chunks;
+    for (const row of rows) {
+      columns.add(cells.cell(row, 3), cells.cell(row, 4), cells.cell(row, 5), 0, 0);
+    }
+    list.reset();
+    writeList(list, columns);
+    return {
+      fingerprintHigh: this.#chunks.cell(rows[0]!, 1),
+      fingerprintLow: this.#chunks.cell(rows[0]!, 2),
+      refs: NO_REFS,
+      pairs: 0,
+      count: columns.count,
+      chunksAt: 0,
+      end: list.size,
+      bytes: list.view(),
+    };
+  }
+}
+
+const NO_REFS = new Uint32Array();

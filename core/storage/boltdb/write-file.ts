@@ -1,0 +1,199 @@
+/**
+ * Writes a bolt file in one pass: the leaves, their branches, and finally the root page that lists
+ * the buckets. The file has no free pages, and bbolt can continue writing to it.
+ */
+import { compareText, utf8 } from "../../lib/bytes/text.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import type { EntryList } from "./entry-list.ts";
+import {
+  BRANCH,
+  BUCKET_BYTES,
+  ELEMENT_BYTES,
+  encodeMetaPage,
+  FREE_LIST,
+  IS_BUCKET,
+  LEAF,
+  PAGE_HEADER_BYTES,
+  writePageHeader,
+  writeU64le,
+} from "./meta.ts";
+
+const PAGE_SIZE = 4096;
+/** Pages 0 and 1 are the meta pages, and page 2 is the free list. */
+const FIRST_PAGE = 3;
+/** A page's element count has 16 bits. */
+const ELEMENTS_MAX = 0xffff;
+
+export interface NewBucket {
+  readonly name: string;
+  /** The list must be sorted. */
+  readonly entries: EntryList;
+}
+
+/** Receives part of the file. The bytes are valid until the call resolves. */
+export type Sink = (piece: Uint8Array) => void | Promise<void>;
+
+const FLUSH_BYTES = 1 << 20;
+
+/** The layout of a page that is yet to be written. */
+interface PagePlan {
+  readonly kind: typeof LEAF | typeof BRANCH;
+  /** The range of a leaf's entries, or of a branch's children in the level below. */
+  readonly first: number;
+  readonly end: number;
+  readonly number: number;
+  readonly size: number;
+  /** The first entry in this page's subtree. */
+  readonly firstEntry: number;
+}
+
+export async function writeBoltFile(buckets: readonly NewBucket[], sink: Sink): Promise<void> {
+  let next = FIRST_PAGE;
+  const planned = buckets
+    .toSorted((a, b) => compareText(a.name, b.name))
+    .map(({ name, entries }) => {
+      const levels = planLevels(entries, next);
+      const root = levels.at(-1)![0]!;
+      next = root.number + countPages(root);
+      return { name, entries, levels, root: root.number };
+    });
+  const rootPage = encodeRootPage(planned, next);
+  const pages = next + rootPage.length / PAGE_SIZE;
+  const out = new ByteWriter(FLUSH_BYTES + 2 * PAGE_SIZE);
+  out.raw(encodeMetaPage(0, { pageSize: PAGE_SIZE, root: next, pages }));
+  out.raw(encodeMetaPage(1, { pageSize: PAGE_SIZE, root: next, pages }));
+  writePageHeader(out, { number: 2, kind: FREE_LIST, count: 0, overflow: 0 });
+  padToPage(out);
+  for (const { entries, levels } of planned) {
+    for (const [level, plans] of levels.entries()) {
+      for (const plan of plans) {
+        if (plan.kind === LEAF) writeLeaf(out, plan, entries);
+        else writeBranch(out, plan, entries, levels[level - 1]!);
+        if (out.size < FLUSH_BYTES) continue;
+        await sink(out.view());
+        out.reset();
+      }
+    }
+  }
+  out.raw(rootPage);
+  await sink(out.view());
+}
+
+/** Plans the leaves, then levels of branches until one root remains. */
+function planLevels(entries: EntryList, firstNumber: number): readonly (readonly PagePlan[])[] {
+  let number = firstNumber;
+  const allocate = (plan: Omit<PagePlan, "number">): PagePlan => {
+    const numbered = { ...plan, number };
+    number += countPages(numbered);
+    return numbered;
+  };
+  const elementSize = (at: number) => ELEMENT_BYTES + entries.keySize(at) + entries.valueSize(at);
+  const leaves = splitIntoPages(entries.count, elementSize, 1).map(({ first, end, size }) =>
+    allocate({ kind: LEAF, first, end, size, firstEntry: first }),
+  );
+  const levels = [leaves];
+  for (let below = leaves; below.length > 1; below = levels.at(-1)!) {
+    const childSize = (at: number) => ELEMENT_BYTES + entries.keySize(below[at]!.firstEntry);
+    const branches = splitIntoPages(below.length, childSize, 2).map(({ first, end, size }) =>
+      allocate({ kind: BRANCH, first, end, size, firstEntry: below[first]!.firstEntry }),
+    );
+    levels.push(branches);
+  }
+  return levels;
+}
+
+/**
+ * Fills pages in order. Each, including the last, gets at least `minElements`, even if it
+ * overflows.
+ */
+function splitIntoPages(
+  count: number,
+  elementSize: (at: number) => number,
+  minElements: number,
+): { first: number; end: number; size: number }[] {
+  const pages: { first: number; end: number; size: number }[] = [];
+  let [first, size] = [0, PAGE_HEADER_BYTES];
+  for (let at = 0; at < count; at++) {
+    const elementBytes = elementSize(at);
+    const isFull = size + elementBytes > PAGE_SIZE || at - first === ELEMENTS_MAX;
+    if (isFull && at - first >= minElements && count - at >= minElements) {
+      pages.push({ first, end: at, size });
+      [first, size] = [at, PAGE_HEADER_BYTES];
+    }
+    size += elementBytes;
+  }
+  pages.push({ first, end: count, size });
+  return pages;
+}
+
+function countPages({ size }: Pick<PagePlan, "size">): number {
+  return Math.ceil(size / PAGE_SIZE);
+}
+
+function writeLeaf(out: ByteWriter, plan: PagePlan, entries: EntryList): void {
+  const { first, end, number } = plan;
+  const count = end - first;
+  writePageHeader(out, { number, kind: LEAF, count, overflow: countPages(plan) - 1 });
+  let position = ELEMENT_BYTES * count;
+  for (let at = first; at < end; at++) {
+    const [keySize, valueSize] = [entries.keySize(at), entries.valueSize(at)];
+    for (const value of [0, position, keySize, valueSize]) out.u32le(value);
+    // A position is relative to its own element.
+    position += keySize + valueSize - ELEMENT_BYTES;
+  }
+  for (let at = first; at < end; at++) entries.write(at, out);
+  padToPage(out);
+}
+
+function writeBranch(
+  out: ByteWriter,
+  plan: PagePlan,
+  entries: EntryList,
+  below: readonly PagePlan[],
+): void {
+  const children = below.slice(plan.first, plan.end);
+  const { number } = plan;
+  const overflow = countPages(plan) - 1;
+  writePageHeader(out, { number, kind: BRANCH, count: children.length, overflow });
+  let position = ELEMENT_BYTES * children.length;
+  for (const child of children) {
+    const keySize = entries.keySize(child.firstEntry);
+    out.u32le(position);
+    out.u32le(keySize);
+    writeU64le(out, child.number);
+    position += keySize - ELEMENT_BYTES;
+  }
+  for (const child of children) entries.writeKey(child.firstEntry, out);
+  padToPage(out);
+}
+
+/** Encodes the page that lists the buckets. With many tenants it overflows. */
+function encodeRootPage(
+  buckets: readonly { readonly name: string; readonly root: number }[],
+  number: number,
+): Uint8Array {
+  const names = buckets.map(({ name }) => utf8(name));
+  const count = names.length;
+  const size = names.reduce(
+    (sum, name) => sum + ELEMENT_BYTES + name.length + BUCKET_BYTES,
+    PAGE_HEADER_BYTES,
+  );
+  const out = new ByteWriter(size + PAGE_SIZE);
+  writePageHeader(out, { number, kind: LEAF, count, overflow: countPages({ size }) - 1 });
+  let position = ELEMENT_BYTES * count;
+  for (const name of names) {
+    for (const value of [IS_BUCKET, position, name.length, BUCKET_BYTES]) out.u32le(value);
+    position += name.length + BUCKET_BYTES - ELEMENT_BYTES;
+  }
+  buckets.forEach(({ root }, index) => {
+    out.raw(names[index]!);
+    writeU64le(out, root);
+    writeU64le(out, 0);
+  });
+  padToPage(out);
+  return out.take();
+}
+
+function padToPage(out: ByteWriter): void {
+  out.zeros(PAGE_SIZE * Math.ceil(out.size / PAGE_SIZE) - out.size);
+}

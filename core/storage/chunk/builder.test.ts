@@ -1,0 +1,323 @@
+/** Tests block cutting, size accounting, checkpoints and closing of an in-memory chunk. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { blockToRows, rowsToBlock, type TestRow } from "../../../fixtures/chunk/rows.ts";
+import { portableCodecs } from "../../lib/compress/codecs.ts";
+import { Bug, Unavailable } from "../../model/errors.ts";
+import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
+import { ChunkBuilder, type ChunkOptions, encodeChunk } from "./builder.ts";
+import { readBlock, readSymbols, readTable } from "./decode.ts";
+
+const OPTIONS: ChunkOptions = {
+  format: 4,
+  encoding: ENCODINGS.none,
+  blockSize: 10,
+  targetSize: 0,
+  codecs: portableCodecs,
+};
+
+test("append() cuts a block when the head has its size", async () => {
+  const builder = createBuilder([
+    [1n, "12345"],
+    [2n, "1234"],
+    [3n, "1"],
+    [4n, "123456789012"],
+    [5n, ""],
+  ]);
+  assert.deepEqual(bounds(builder), [
+    [1n, 3n, 3],
+    [4n, 4n, 1],
+    [5n, 5n, 1],
+  ]);
+  assert.equal(builder.rows, 5);
+  assert.deepEqual(builder.bounds(), { minTime: 1n, maxTime: 5n });
+  assert.equal(readTable(await builder.close()).blocks.length, 3);
+});
+
+test("hasSpaceFor() counts compressed blocks, the head, symbols and the new row", () => {
+  const testCase = (
+    options: Partial<ChunkOptions>,
+    rows: TestRow[],
+    row: TestRow,
+    expected: boolean,
+  ) => assert.equal(createBuilder(rows, options).hasSpaceFor(rowsToBlock([row]), 0), expected);
+  const half: TestRow[] = [[1n, "x".repeat(50)]];
+  const next = (size: number): TestRow => [2n, "y".repeat(size)];
+  testCase({ format: 3, targetSize: 100, blockSize: 100 }, half, next(49), true);
+  testCase({ format: 3, targetSize: 100, blockSize: 100 }, half, next(50), false);
+  // Cut, the row is stored with two more bytes: its time and its length.
+  testCase({ format: 3, targetSize: 100, blockSize: 50 }, half, next(47), true);
+  testCase({ format: 3, targetSize: 100, blockSize: 50 }, half, next(48), false);
+  // Symbols of format 4 count twice over: those there, and names and values of the row.
+  const tagged: TestRow[] = [[1n, "x".repeat(50), [["kö", "v"]]]];
+  testCase({ targetSize: 100, blockSize: 100 }, tagged, [2n, "y".repeat(33), [["kö", "v"]]], true);
+  testCase({ targetSize: 100, blockSize: 100 }, tagged, [2n, "y".repeat(34), [["kö", "v"]]], false);
+  // Without a target, ten blocks.
+  const blocks = (count: number) =>
+    Array.from({ length: count }, (_, index): TestRow => [BigInt(index), "x".repeat(10)]);
+  testCase({}, blocks(9), next(1), true);
+  testCase({}, blocks(10), next(1), false);
+});
+
+test("sizes follow rows, pairs and symbols", async () => {
+  const builder = createBuilder(
+    [
+      [1n, "hello"],
+      [2n, "world", [["k", "vv"]]],
+    ],
+    { blockSize: 100 },
+  );
+  assert.equal(builder.uncompressedSize, 5 + 5 + 8 + 3);
+  assert.equal(builder.compressedSize, 5 + 5 + 8 + 3);
+  assert.equal(builder.utilization, 21 / 1000);
+  assert.ok(builder.memoryBytes > 21);
+  const chunk = await builder.close();
+  assert.equal(builder.compressedSize, chunk.length);
+});
+
+test("close() puts blocks that overlap in time in order, and only those", async () => {
+  const late: TestRow[] = [
+    [10n, "1234567890"],
+    [20n, "1234567890"],
+    [15n, "abcdefghij"],
+    [15n, "z"],
+  ];
+  const builder = createBuilder(late);
+  assert.deepEqual(bounds(builder), [
+    [10n, 10n, 1],
+    [20n, 20n, 1],
+    [15n, 15n, 2],
+  ]);
+  const chunk = await builder.close();
+  const expected = [
+    [[10n, "1234567890"]],
+    [
+      [15n, "abcdefghij"],
+      [15n, "z"],
+    ],
+    [[20n, "1234567890"]],
+  ];
+  assert.deepEqual(await readRows(chunk), expected);
+  assert.deepEqual(bounds(builder), [
+    [10n, 10n, 1],
+    [15n, 15n, 2],
+    [20n, 20n, 1],
+  ]);
+  assert.deepEqual(await builder.close(), chunk, "closing again changes nothing");
+});
+
+test("rows of one timestamp share a block and are deduplicated, up to a size limit", async () => {
+  const rows = (...lines: string[]) => lines.map((line): TestRow => [1n, line]);
+  const sent = rows("1234567890", "abcdefghij", "x");
+  assert.deepEqual(bounds(createBuilder([...sent, ...sent, [2n, "y"]])), [
+    [1n, 1n, 3],
+    [2n, 2n, 1],
+  ]);
+  // Late duplicates of a block's last rows are removed on close.
+  const late: TestRow[] = [...sent, [2n, "y"], ...sent];
+  assert.deepEqual((await readRows(await createBuilder(late).close())).flat(), [
+    ...sent,
+    [2n, "y"],
+  ]);
+
+  const many = Array.from({ length: 9 }, (_, index): TestRow => [1n, `123456789${index}`]);
+  const large = createBuilder([...many, ...many]);
+  assert.deepEqual(bounds(large)[0], [1n, 1n, 4]);
+  assert.deepEqual((await readRows(await large.close())).flat(), many);
+});
+
+test("a rebuilt chunk has the symbols of its rows in their new order", async () => {
+  const builder = createBuilder([
+    [20n, "1234567890", [["late", "x"]]],
+    [10n, "1234567890", [["early", "y"]]],
+  ]);
+  const chunk = await builder.close();
+  const symbols = await readSymbols(chunk, readTable(chunk), portableCodecs);
+  assert.deepEqual(symbols, ["early", "y", "late", "x"]);
+});
+
+test("close() rebuilds only the overlapping blocks of a large chunk", async () => {
+  const rows = [1n, 2n, 3n, 5n, 4n, 6n, 7n, 8n].map(
+    (time): TestRow => [time, "12345", [["k", `${time}`]]],
+  );
+  let compressed = 0;
+  const compress: Codecs["compress"] = (...args) => {
+    compressed++;
+    return portableCodecs.compress(...args);
+  };
+  const codecs = { ...portableCodecs, compress };
+  const builder = createBuilder(rows, { blockSize: 26, targetSize: 100, codecs });
+  const stored = (await readRows(await builder.close())).flat();
+  assert.deepEqual(
+    stored,
+    rows.toSorted(([a], [b]) => Number(a - b)),
+  );
+  assert.equal(compressed, 4 + 2 + 1, "all blocks, two again, the symbols");
+});
+
+test("rows round-trip in any order, encoding and size", async () => {
+  const row = fc.tuple(
+    fc.bigInt({ min: -20n, max: 20n }),
+    fc.string({ maxLength: 12 }),
+    fc.array(fc.tuple(fc.constantFrom("k", "l"), fc.constantFrom("v", "w")), { maxLength: 2 }),
+  );
+  const options = fc.record({
+    encoding: fc.constantFrom(ENCODINGS.none, ENCODINGS.snappy, ENCODINGS.lz4),
+    targetSize: fc.constantFrom(0, 10),
+  });
+  await fc.assert(
+    fc.asyncProperty(fc.array(row, { maxLength: 40 }), options, async (rows, testCase) => {
+      const builder = createBuilder(rows, testCase);
+      const held = await readHandles(builder);
+      const chunk = await builder.close();
+      const blocks = await readRows(chunk);
+      const stored = blocks.flat();
+      assert.ok(stored.every(([time], at) => at === 0 || stored[at - 1]![0] <= time));
+      // Only duplicates may be dropped.
+      assert.deepEqual(new Set(stored.map(formatRow)), new Set(rows.map(formatRow)));
+      assert.deepEqual(new Set(held.map(formatRow)), new Set(rows.map(formatRow)));
+      assert.deepEqual((await readHandles(builder)).map(formatRow), stored.map(formatRow));
+      assert.equal(builder.rows, stored.length);
+    }),
+    { seed: 23, numRuns: 200 },
+  );
+});
+
+test("a checkpoint restores blocks, head, symbols and what comes after", async () => {
+  const rows: TestRow[] = [
+    [1n, "1234567890", [["a", "b"]]],
+    [3n, "late", [["c", "a"]]],
+    [2n, "early"],
+  ];
+  for (const format of [3, 4] as const) {
+    const builder = createBuilder(rows, { format, encoding: ENCODINGS.snappy });
+    const restored = ChunkBuilder.fromCheckpoint(builder.toCheckpoint(), OPTIONS);
+    assert.deepEqual(restored.toCheckpoint(), builder.toCheckpoint());
+    assert.equal(restored.uncompressedSize, builder.uncompressedSize);
+    const more = rowsToBlock([
+      [2n, "early"],
+      [4n, "new", [["a", "d"]]],
+    ]);
+    for (const candidate of [builder, restored]) {
+      assert.equal(candidate.append(more, 0), "duplicate");
+      assert.equal(candidate.append(more, 1), "appended");
+    }
+    assert.deepEqual(await restored.close(), await builder.close());
+  }
+});
+
+test("a checkpoint's bytes may be reused once it is restored", async () => {
+  const builder = createBuilder([
+    [1n, "1234567890"],
+    [2n, "abc"],
+  ]);
+  const { data, head } = builder.toCheckpoint();
+  const restored = ChunkBuilder.fromCheckpoint({ data, head }, OPTIONS);
+  data.fill(0xff);
+  head.fill(0xff);
+  assert.deepEqual(await restored.close(), await builder.close());
+});
+
+test("an asynchronous codec produces the same chunk", async () => {
+  const rows: TestRow[] = [
+    [3n, "1234567890"],
+    [1n, "abcdefghij"],
+    [2n, "x"],
+  ];
+  const builder = createBuilder(rows, { encoding: ENCODINGS.gzip });
+  // Blocks are readable while their compression is pending.
+  assert.deepEqual(
+    (await readHandles(builder)).map(([time]) => time),
+    [3n, 1n, 2n],
+  );
+  assert.throws(() => builder.toCheckpoint(), Bug);
+  await builder.settle();
+  const { data, head } = builder.toCheckpoint();
+  const restored = ChunkBuilder.fromCheckpoint({ data, head }, OPTIONS);
+  for (const candidate of [builder, restored]) {
+    const blocks = await readRows(await candidate.close());
+    assert.deepEqual(blocks.flat(), [
+      [1n, "abcdefghij"],
+      [2n, "x"],
+      [3n, "1234567890"],
+    ]);
+  }
+});
+
+test("a codec that fails once loses nothing", async () => {
+  let failures = 1;
+  const flaky: Codecs = {
+    ...portableCodecs,
+    compress: async (encoding, bytes) => {
+      if (failures-- > 0) throw new Unavailable("no memory");
+      return portableCodecs.compress(encoding, bytes);
+    },
+  };
+  const builder = createBuilder(
+    [
+      [1n, "1234567890"],
+      [2n, "x"],
+    ],
+    { codecs: flaky },
+  );
+  await assert.rejects(async () => builder.close(), Unavailable);
+  assert.deepEqual((await readRows(await builder.close())).flat(), [
+    [1n, "1234567890"],
+    [2n, "x"],
+  ]);
+});
+
+test("encodeChunk() preserves block boundaries", async () => {
+  const blocks = [
+    rowsToBlock([
+      [1n, "a"],
+      [2n, "b"],
+    ]),
+    rowsToBlock([[2n, "c"]]),
+  ];
+  const chunk = await encodeChunk(blocks, OPTIONS);
+  assert.deepEqual(await readRows(chunk), [
+    [
+      [1n, "a"],
+      [2n, "b"],
+    ],
+    [[2n, "c"]],
+  ]);
+  assert.deepEqual(await readRows(await encodeChunk([], OPTIONS)), []);
+});
+
+function createBuilder(
+  rows: readonly TestRow[],
+  options: Partial<ChunkOptions> = {},
+): ChunkBuilder {
+  const builder = new ChunkBuilder({ ...OPTIONS, ...options });
+  const block = rowsToBlock(rows);
+  for (let row = 0; row < block.rows; row++) builder.append(block, row);
+  return builder;
+}
+
+function bounds(builder: ChunkBuilder) {
+  return builder.handles().map(({ minTime, maxTime, rows }) => [minTime, maxTime, rows]);
+}
+
+async function readHandles(builder: ChunkBuilder): Promise<TestRow[]> {
+  const rows: TestRow[] = [];
+  for (const handle of builder.handles()) rows.push(...blockToRows(await handle.read()));
+  return rows;
+}
+
+function formatRow([time, ...rest]: TestRow): string {
+  const [line, pairs = []] = rest;
+  return JSON.stringify([String(time), line, pairs]);
+}
+
+async function readRows(chunk: Uint8Array): Promise<TestRow[][]> {
+  const table = readTable(chunk);
+  const symbols = await readSymbols(chunk, table, portableCodecs);
+  const blocks: TestRow[][] = [];
+  for (const meta of table.blocks) {
+    blocks.push(blockToRows(await readBlock(chunk, table, meta, symbols, portableCodecs)));
+  }
+  return blocks;
+}

@@ -1,0 +1,295 @@
+/**
+ * Builds a chunk in memory: an open head block and the compressed blocks cut from it. Appending is
+ * synchronous; with an asynchronous codec, a cut block keeps its text until compression ends.
+ */
+
+import { release } from "../../lib/bytes/release.ts";
+import type { Block } from "../../model/block.ts";
+import type { Loan } from "../../model/loan.ts";
+import { ENCODINGS } from "../../ports/codecs.ts";
+import type { BlockHandle } from "../../ports/log-source.ts";
+import { type ChunkCheckpoint, encodeHead, readCheckpoint } from "./checkpoint.ts";
+import type { BlockFormat, CutBlock } from "./cut-block.ts";
+import { CutBlocks } from "./cut-blocks.ts";
+import { HeadBlock } from "./head.ts";
+import { BLOCK_ROWS_MAX, BLOCKS_WITHOUT_TARGET } from "./layout.ts";
+import { computeTimeBounds, mergeBlocks, overlappingRuns } from "./merge.ts";
+import { metadataBytes } from "./metadata-bytes.ts";
+import { SmallHead } from "./small-head.ts";
+import { SymbolTable } from "./symbols.ts";
+
+export interface ChunkOptions extends BlockFormat {
+  /** Size at which the head is cut, as `HeadBlock.size` counts; infinite where the caller cuts. */
+  readonly blockSize: number;
+  /** Compressed size at which the chunk is full; 0 for ten blocks. */
+  readonly targetSize: number;
+}
+
+/** Returns a promise when the caller should yield to the event loop. */
+type MaybeYield = () => Promise<void> | undefined;
+
+/** Rows of one timestamp may grow a block to this multiple of the block size. */
+const SAME_TIMESTAMP_BLOCKS_MAX = 4;
+
+/** A shared table that always stays empty. */
+const NO_SYMBOLS = new SymbolTable();
+
+export class ChunkBuilder {
+  readonly #options: ChunkOptions;
+  /** Allocated only for a head block or metadata, which most small chunks never need. */
+  #symbols = NO_SYMBOLS;
+  #head: HeadBlock | SmallHead = SmallHead.EMPTY;
+  #blocks = new CutBlocks();
+  /** The head has reached the block size; the next row with another timestamp cuts it. */
+  #isFull = false;
+  /** Size of the chunk as it was last written; undefined when it has grown since. */
+  #closedSize: number | undefined;
+
+  constructor(options: ChunkOptions) {
+    this.#options = options;
+  }
+
+  /** Restores what `toCheckpoint` gave. The chunk goes on in the format and encoding that it has. */
+  static fromCheckpoint(
+    saved: ChunkCheckpoint,
+    options: Omit<ChunkOptions, "format">,
+  ): ChunkBuilder {
+    const { form, symbols, blocks, open } = readCheckpoint(saved, options.codecs);
+    const builder = new ChunkBuilder({ ...options, ...form });
+    builder.#symbols = new SymbolTable(symbols);
+    for (const block of blocks) builder.#blocks.add(block);
+    for (let row = 0; row < (open?.rows ?? 0); row++) builder.#append(open!, row);
+    builder.#updateIsFull();
+    return builder;
+  }
+
+  /** Preallocates an empty chunk's head from its full predecessor, to avoid growing it again. */
+  preallocateFrom(full: ChunkBuilder): void {
+    const head = full.#head;
+    if (head instanceof HeadBlock && this.rows === 0)
+      this.#head = new HeadBlock(this.#options.format, this.#ensureSymbols(), head.initialCapacity);
+  }
+
+  /** The cut blocks. The list is append-only; reordering the chunk replaces it. */
+  get blocks(): readonly CutBlock[] {
+    return this.#blocks.list;
+  }
+
+  get rows(): number {
+    return this.#blocks.rows + this.#head.rows;
+  }
+
+  /** Bytes of lines plus the accounted size of structured metadata. */
+  get uncompressedSize(): number {
+    return this.#head.size + this.#blocks.uncompressedSize + this.#symbols.size;
+  }
+
+  /** Size in bytes. An open chunk counts its head uncompressed. */
+  get compressedSize(): number {
+    return this.#closedSize ?? this.#head.size + this.#blocks.compressedSize + this.#symbols.size;
+  }
+
+  /** How full the chunk is, 1 for full. */
+  get utilization(): number {
+    const { targetSize, blockSize } = this.#options;
+    if (targetSize > 0) return this.compressedSize / targetSize;
+    return this.uncompressedSize / (BLOCKS_WITHOUT_TARGET * blockSize);
+  }
+
+  /** Bytes of memory held. */
+  get memoryBytes(): number {
+    return this.#head.memoryBytes + this.#blocks.compressedSize + 2 * this.#symbols.size;
+  }
+
+  /** First and last time, both inclusive. Only of a chunk with rows. */
+  bounds(): { minTime: bigint; maxTime: bigint } {
+    return computeTimeBounds(this.#blocks.list, this.#head.rows > 0 ? this.#head : undefined);
+  }
+
+  /** Whether the row fits. If not, the caller starts a new chunk. */
+  hasSpaceFor(rows: Block, row: number): boolean {
+    const { format, targetSize } = this.#options;
+    if (this.#isFull) this.#cutBefore(rows, row);
+    if (targetSize <= 0) return this.#blocks.list.length < BLOCKS_WITHOUT_TARGET;
+    let size = this.#blocks.compressedSize + this.#head.size + rows.ends[row]! - rows.starts[row]!;
+    if (format >= 4)
+      size += this.#symbols.size + (rows.metadata ? metadataBytes(rows.metadata, row) : 0);
+    return size < targetSize;
+  }
+
+  /** Copies a row into the head, cutting a full head first. */
+  append(rows: Block, row: number): "appended" | "duplicate" {
+    if (this.#isFull) this.#cutBefore(rows, row);
+    this.#closedSize = undefined;
+    const appended = this.#append(rows, row);
+    this.#updateIsFull();
+    return appended;
+  }
+
+  #updateIsFull(): void {
+    const { size, rows } = this.#head;
+    this.#isFull = size >= this.#options.blockSize || rows >= BLOCK_ROWS_MAX;
+  }
+
+  #append(rows: Block, row: number): "appended" | "duplicate" {
+    const before = this.#head;
+    // Fast path: a head block never reverts to a small head.
+    if (before instanceof HeadBlock) return before.append(rows, row);
+    const { format } = this.#options;
+    const next = SmallHead.tryAppend(before, rows, row, { format, symbols: this.#symbols });
+    if (next !== undefined) {
+      this.#head = next;
+      return "appended";
+    }
+    const kind = { format, symbols: this.#ensureSymbols() };
+    const head = before.toHeadBlock(kind);
+    const appended = head.append(rows, row);
+    this.#head = SmallHead.fromHead(head, kind, rows.rows - row - 1);
+    return appended;
+  }
+
+  #ensureSymbols(): SymbolTable {
+    if (this.#symbols === NO_SYMBOLS) this.#symbols = new SymbolTable();
+    return this.#symbols;
+  }
+
+  /**
+   * Cuts a full head, between two timestamps if possible, so that duplicates land in the same head.
+   */
+  #cutBefore(rows: Block, row: number): void {
+    const { size, rows: count, maxTime } = this.#head;
+    const isSmall =
+      size < SAME_TIMESTAMP_BLOCKS_MAX * this.#options.blockSize && count < BLOCK_ROWS_MAX;
+    if (!isSmall || rows.times[row] !== maxTime) this.cut();
+  }
+
+  /** Makes a block of the head, if there is anything in it. */
+  cut(): void {
+    this.#isFull = false;
+    const head = this.#head;
+    if (head.rows === 0) return;
+    const block = this.#blocks.cut(head, this.#options);
+    const room = head instanceof HeadBlock ? head.successorCapacity : undefined;
+    this.#head = new HeadBlock(this.#options.format, this.#ensureSymbols(), room);
+    block.compress();
+  }
+
+  /**
+   * Cuts the head and returns the encoded chunk with its blocks in time order. The chunk stays
+   * readable and appendable and may be closed again. `maybeYield` is awaited between long steps.
+   */
+  close(maybeYield?: MaybeYield): Uint8Array | Promise<Uint8Array> {
+    this.cut();
+    // Fast path: nothing to wait for and nothing to put in order.
+    if (this.#blocks.areCompressed && this.#isOrdered()) return this.#write();
+    return this.#closeAsync(maybeYield);
+  }
+
+  /** Resolves when no block is being compressed any more. */
+  settle(): Promise<void> {
+    return this.#blocks.settle();
+  }
+
+  /** The blocks in the order they were cut, and the head, for queries while the chunk is in memory. */
+  handles(loan?: Loan): BlockHandle[] {
+    const handles = this.cutHandles(loan);
+    const head = this.#head;
+    if (head.rows > 0) {
+      // The head as it is now: rows that come later may lie outside of these bounds.
+      const block = head instanceof SmallHead ? undefined : head.block(loan);
+      const { minTime, maxTime, rows, size: bytes } = head;
+      const read = () => block ?? head.block();
+      handles.push({ minTime, maxTime, rows, bytes, read, content: read });
+    }
+    return handles;
+  }
+
+  /** Like `handles`, without the head. */
+  cutHandles(loan?: Loan): BlockHandle[] {
+    return this.#blocks.list.map((block) => block.handle(this.#symbols.list, loan));
+  }
+
+  /**
+   * Encodes the chunk and its head for a checkpoint. With an asynchronous codec, await `settle`
+   * first.
+   */
+  toCheckpoint(): ChunkCheckpoint {
+    const head = encodeHead(this.#head, this.#options.format);
+    return { data: this.#blocks.writeForCheckpoint(this.#symbols, this.#options), head };
+  }
+
+  async #closeAsync(maybeYield?: MaybeYield): Promise<Uint8Array> {
+    await this.settle();
+    if (!this.#isOrdered()) await this.#rebuild(maybeYield);
+    await maybeYield?.();
+    return this.#write();
+  }
+
+  /**
+   * Re-appends rows in time order, deduplicated, so that blocks do not overlap. A small chunk is
+   * rebuilt completely, so replicas that received its rows in different orders store the same
+   * object. Large chunks end at different rows anyway and keep their non-overlapping blocks.
+   */
+  async #rebuild(maybeYield?: MaybeYield): Promise<void> {
+    const rebuilt = new ChunkBuilder(this.#options);
+    const { targetSize } = this.#options;
+    const isLarge = targetSize > 0 && 2 * this.#blocks.compressedSize > targetSize;
+    if (isLarge) rebuilt.#symbols = this.#symbols;
+    for (const run of overlappingRuns(this.#blocks.list)) {
+      if (isLarge && run.length === 1) {
+        rebuilt.cut();
+        rebuilt.#blocks.add(run[0]!);
+        continue;
+      }
+      const blocks: Block[] = [];
+      for (const cutBlock of run) {
+        blocks.push(await cutBlock.read(this.#symbols.list));
+        await maybeYield?.();
+      }
+      const { block } = mergeBlocks(blocks);
+      for (let row = 0; row < block.rows; row++) {
+        rebuilt.append(block, row);
+        if (rebuilt.#isFull) await maybeYield?.();
+      }
+      if (this.#options.encoding !== ENCODINGS.none)
+        for (const { text } of [...blocks, block]) release(text);
+    }
+    rebuilt.cut();
+    // Readers and checkpoints see the old blocks until the new ones are packed.
+    await rebuilt.settle();
+    this.#symbols = rebuilt.#symbols;
+    this.#head = rebuilt.#head;
+    this.#blocks = rebuilt.#blocks;
+  }
+
+  #write(): Uint8Array | Promise<Uint8Array> {
+    const closed = (chunk: Uint8Array) => {
+      this.#closedSize = chunk.length;
+      return chunk;
+    };
+    const chunk = this.#blocks.write(this.#symbols, this.#options);
+    return chunk instanceof Promise ? chunk.then(closed) : closed(chunk);
+  }
+
+  /** Blocks cut by the caller may share a boundary timestamp. */
+  #isOrdered(): boolean {
+    return this.#blocks.areOrdered(!Number.isFinite(this.#options.blockSize));
+  }
+}
+
+/** One chunk of whole blocks, each of which stays a block unless their times overlap. */
+export function encodeChunk(
+  blocks: readonly Block[],
+  options: BlockFormat,
+): Uint8Array | Promise<Uint8Array> {
+  const builder = new ChunkBuilder({
+    ...options,
+    blockSize: Number.POSITIVE_INFINITY,
+    targetSize: 0,
+  });
+  for (const block of blocks) {
+    for (let row = 0; row < block.rows; row++) builder.append(block, row);
+    builder.cut();
+  }
+  return builder.close();
+}

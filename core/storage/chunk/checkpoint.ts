@@ -1,0 +1,82 @@
+/** Encodes and decodes a chunk and its head block for WAL checkpoints. See FORMAT.md. */
+
+import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { lanesOf } from "../../lib/bytes/lanes.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import type { Block } from "../../model/block.ts";
+import { assert, Corrupt } from "../../model/errors.ts";
+import type { Codecs } from "../../ports/codecs.ts";
+import { type BlockFormat, CutBlock } from "./cut-block.ts";
+import { blockBytes, readSymbols, readTable } from "./decode.ts";
+import { splitRows } from "./decode-rows.ts";
+import type { HeadBlock } from "./head.ts";
+import {
+  HEAD_ORDERED_LAST,
+  HEAD_UNORDERED,
+  HEAD_WITH_METADATA,
+  type WrittenFormat,
+} from "./layout.ts";
+import type { SmallHead } from "./small-head.ts";
+
+/** A chunk as a checkpoint holds it. */
+export interface ChunkCheckpoint {
+  /** The chunk of the cut blocks, its symbols not compressed. */
+  readonly data: Uint8Array;
+  readonly head: Uint8Array;
+}
+
+/** The chunk's cut blocks, in the format and encoding that it has, and the rows of its head. */
+export function readCheckpoint(
+  { data, head }: ChunkCheckpoint,
+  codecs: Codecs,
+): { form: BlockFormat; symbols: readonly string[]; blocks: CutBlock[]; open: Block | undefined } {
+  const table = readTable(data);
+  const form: BlockFormat = { format: table.format >= 4 ? 4 : 3, encoding: table.encoding, codecs };
+  const symbols = readSymbols(data, table, codecs, { plain: true });
+  assert(!(symbols instanceof Promise), "symbols of a checkpoint are not compressed");
+  const blocks = table.blocks.map(
+    (meta) => new CutBlock(meta, blockBytes(data, table, meta).slice(), form),
+  );
+  return { form, symbols, blocks, open: decodeHead(head, symbols) };
+}
+
+export function encodeHead(head: HeadBlock | SmallHead, format: WrittenFormat): Uint8Array {
+  const out = new ByteWriter(head.size + 16 * head.rows + 16);
+  out.u8(format >= 4 ? HEAD_WITH_METADATA : HEAD_UNORDERED);
+  out.uvarint(head.rows);
+  // Without metadata a row is the same bytes here as in a block.
+  if (format < 4) out.raw(head.payload());
+  else writeRows(out, head.block());
+  return out.take();
+}
+
+/** Decodes a head's rows in time order. Empty input encodes an empty head and returns undefined. */
+export function decodeHead(bytes: Uint8Array, symbols: readonly string[]): Block | undefined {
+  if (bytes.length === 0) return undefined;
+  const cursor = new ByteCursor(bytes);
+  const format = cursor.u8();
+  if (format === 0 || format > HEAD_WITH_METADATA) throw new Corrupt(`head format is ${format}`);
+  const rowsMax = cursor.uvarint();
+  if (format <= HEAD_ORDERED_LAST) {
+    cursor.uvarint(); // Size and bounds follow from the rows.
+    cursor.varint64();
+    cursor.varint64();
+  }
+  const tail = format === HEAD_WITH_METADATA ? "pairs" : "none";
+  const block = splitRows(bytes.subarray(cursor.at), { rowsMax, tail, symbols });
+  if (block.rows !== rowsMax) throw new Corrupt(`head has ${block.rows} rows, not ${rowsMax}`);
+  return block;
+}
+
+function writeRows(out: ByteWriter, { rows, times, text, starts, ends, metadata }: Block): void {
+  const lanes = lanesOf(times);
+  for (let row = 0; row < rows; row++) {
+    out.varint64From(lanes, row);
+    out.uvarint(ends[row]! - starts[row]!);
+    out.slice(text, starts[row]!, ends[row]!);
+    const first = metadata?.firsts[row] ?? 0;
+    const end = metadata?.firsts[row + 1] ?? 0;
+    out.uvarint(end - first);
+    for (let at = 2 * first; at < 2 * end; at++) out.uvarint(metadata!.pairs[at]!);
+  }
+}

@@ -1,0 +1,132 @@
+/**
+ * An immutable in-memory block. It holds its raw payload until compression, which may be
+ * asynchronous, completes.
+ */
+import { isTaken, returnBuffer } from "../../lib/bytes/spare.ts";
+import type { Block } from "../../model/block.ts";
+import { assert } from "../../model/errors.ts";
+import type { Loan } from "../../model/loan.ts";
+import { type Codecs, ENCODINGS, type Encoding } from "../../ports/codecs.ts";
+import type { BlockHandle, PackedRows } from "../../ports/log-source.ts";
+import { decodeBlock } from "./decode.ts";
+import type { CompressedBlock } from "./encode.ts";
+import type { HeadBlock } from "./head.ts";
+import type { WrittenFormat } from "./layout.ts";
+
+/** What all blocks of a chunk have in common. */
+export interface BlockFormat {
+  readonly format: WrittenFormat;
+  readonly encoding: Encoding;
+  readonly codecs: Codecs;
+}
+
+type Bounds = Omit<CompressedBlock, "packed">;
+
+/** A payload that waits to be compressed. */
+interface PendingCompression {
+  /** The head that owns the payload's buffer. Cleared once a reader has the buffer. */
+  head: HeadBlock | undefined;
+  /** Called with the compressed size. */
+  readonly done: (size: number) => void;
+  inFlight?: Promise<void> | undefined;
+}
+
+export class CutBlock {
+  readonly rows: number;
+  readonly minTime: bigint;
+  readonly maxTime: bigint;
+  readonly uncompressedSize: number;
+  readonly #form: BlockFormat;
+  #bytes: Uint8Array;
+  #pending: PendingCompression | undefined;
+  /** A reader without a lease may keep the compressed bytes indefinitely. */
+  #ownership: "own" | "given away" | "returned" = "own";
+
+  /** The bytes are already compressed unless `pending` is given. */
+  constructor(bounds: Bounds, bytes: Uint8Array, form: BlockFormat, pending?: PendingCompression) {
+    this.rows = bounds.rows;
+    this.minTime = bounds.minTime;
+    this.maxTime = bounds.maxTime;
+    this.uncompressedSize = bounds.uncompressedSize;
+    this.#form = form;
+    this.#bytes = bytes;
+    this.#pending = pending;
+  }
+
+  get isCompressed(): boolean {
+    return this.#pending === undefined;
+  }
+
+  /** Starts or retries compression. Returns a promise while it is in progress. */
+  compress(): Promise<void> | undefined {
+    const pending = this.#pending;
+    if (pending === undefined || pending.inFlight !== undefined) return pending?.inFlight;
+    const done = (packed: Uint8Array) => {
+      // An uncompressed view would keep the head's whole buffer alive.
+      this.#bytes = packed.buffer === this.#bytes.buffer ? packed.slice() : packed;
+      this.#pending = undefined;
+      pending.done(this.#bytes.length);
+      pending.head?.release();
+    };
+    const packed = this.#form.codecs.compress(this.#form.encoding, this.#bytes);
+    if (!(packed instanceof Promise)) return void done(packed);
+    pending.inFlight = packed.then(done).finally(() => {
+      pending.inFlight = undefined;
+    });
+    // Settling or closing reports the failure; the payload is kept until then.
+    pending.inFlight.catch(() => {});
+    return pending.inFlight;
+  }
+
+  packed(): CompressedBlock {
+    assert(this.isCompressed, "a block is still being compressed");
+    assert(this.#ownership !== "returned", "a block has left memory");
+    const { rows, minTime, maxTime, uncompressedSize } = this;
+    return { rows, minTime, maxTime, uncompressedSize, packed: this.#bytes };
+  }
+
+  /**
+   * Returns a handle that is valid during the lease, or indefinitely without one. `symbols` must be
+   * those the block was written with, because reordering a chunk renumbers them.
+   */
+  handle(symbols: readonly string[], loan?: Loan): BlockHandle {
+    assert(this.#ownership !== "returned", "a block has left memory");
+    // Bytes that are still being compressed cannot be leased.
+    if (!this.isCompressed || !loan?.add(this.#bytes)) this.#ownership = "given away";
+    const { minTime, maxTime, rows, uncompressedSize: bytes } = this;
+    return {
+      minTime,
+      maxTime,
+      rows,
+      bytes,
+      read: () => this.read(symbols),
+      content: () => this.#content(symbols),
+    };
+  }
+
+  read(symbols: readonly string[]): Block | Promise<Block> {
+    const { packed, ...rest } = this.#content(symbols);
+    return decodeBlock(packed, this, { ...rest, codecs: this.#form.codecs });
+  }
+
+  /**
+   * Returns the buffer to the pool once the last lease ends. No handle may be requested afterwards.
+   */
+  release(): void {
+    // Until it is packed its bytes are the head's, which returns them itself.
+    if (this.#ownership === "own" && this.isCompressed && isTaken(this.#bytes))
+      returnBuffer(this.#bytes);
+    this.#ownership = "returned";
+  }
+
+  #content(symbols: readonly string[]): PackedRows {
+    const { format, encoding } = this.#form;
+    if (this.#pending !== undefined) this.#pending.head = undefined;
+    return {
+      packed: this.#bytes,
+      format,
+      encoding: this.isCompressed ? encoding : ENCODINGS.none,
+      symbols,
+    };
+  }
+}

@@ -1,0 +1,199 @@
+/**
+ * Splits the bytes of a block or checkpointed head into columns without copying lines. This is the
+ * hottest query loop after decompression, so it allocates nothing per row and reads common widths
+ * (9-byte timestamp, 1- or 2-byte length) without a loop.
+ */
+import { grown, viewOf } from "../../lib/bytes/copy.ts";
+import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import type { Block, MetadataColumn } from "../../model/block.ts";
+import { Corrupt } from "../../model/errors.ts";
+import { LINE_SIZE_END, ROW_SIZE_MIN } from "./layout.ts";
+import { EMPTY_TAIL, HEAD_SIZE, isFastPathRow, lineSize, lineStart } from "./row-fast-path.ts";
+import { sortedByTime } from "./sort.ts";
+
+/** What follows the line: nothing, a count of pairs (heads), or a size and a count (blocks of format 4). */
+export type RowTail = "none" | "pairs" | "sized-pairs";
+
+export interface RowsOptions {
+  /** No more rows than these are there; see FORMAT.md for why there may be fewer. */
+  readonly rowsMax: number;
+  readonly tail: RowTail;
+  readonly symbols: readonly string[];
+}
+
+/** The rows that fill `text`, in time order. `text` becomes the block's. */
+export function splitRows(text: Uint8Array, options: RowsOptions): Block {
+  const { tail, symbols } = options;
+  // A count that the bytes cannot hold must not cost memory.
+  const rowsMax = Math.min(options.rowsMax, Math.floor(text.length / ROW_SIZE_MIN));
+  const times = new BigInt64Array(rowsMax);
+  const columns = {
+    lanes: new Uint32Array(times.buffer),
+    starts: new Uint32Array(rowsMax),
+    ends: new Uint32Array(rowsMax),
+  };
+  const pairs = new MetadataCollector(rowsMax);
+  const cursor = new ByteCursor(text);
+  const view = viewOf(text);
+  let row = 0;
+  while (cursor.at < text.length) {
+    if (row === rowsMax)
+      throw new Corrupt(`more than the ${rowsMax} rows of the block at ${cursor.at}`);
+    const first = row;
+    row = readRowsFast(view, cursor, columns, row, tail);
+    if (row === first) readRow(cursor, columns, row++);
+    pairs.addEmptyRows(first, row - 1);
+    if (tail !== "none") pairs.read(cursor, row - 1, tail);
+  }
+  const block = {
+    rows: row,
+    times: times.subarray(0, row),
+    text,
+    starts: columns.starts.subarray(0, row),
+    ends: columns.ends.subarray(0, row),
+  };
+  const metadata = pairs.column(row, symbols);
+  const whole = metadata === undefined ? block : { ...block, metadata };
+  return isAscending(new Int32Array(times.buffer), row) ? whole : sortedByTime(whole);
+}
+
+interface Columns {
+  readonly lanes: Uint32Array;
+  readonly starts: Uint32Array;
+  readonly ends: Uint32Array;
+}
+
+/**
+ * Reads fast-path rows through the first with metadata. Returns the next row number, with the
+ * cursor after the last line read.
+ */
+function readRowsFast(
+  view: DataView,
+  cursor: ByteCursor,
+  columns: Columns,
+  from: number,
+  tail: RowTail,
+): number {
+  const { lanes, starts, ends } = columns;
+  // With an offset that the JIT has seen as a double, it never optimizes reads of a DataView.
+  const size = view.byteLength | 0;
+  const hasTail = tail !== "none";
+  const isSized = tail === "sized-pairs";
+  let row = from;
+  for (let at = cursor.at | 0; at + HEAD_SIZE <= size && row < starts.length; ) {
+    const first = view.getInt32(at, true);
+    const second = view.getInt32(at + 4, true);
+    const third = view.getInt32(at + 8, true);
+    if (!isFastPathRow(first, second, third)) break;
+    const start = lineStart(at, third);
+    at = start + lineSize(third);
+    if (at > size) break;
+    const middle = packVarintBits(second);
+    const low = packVarintBits(first) | (middle << 28);
+    const high = (middle >> 4) | (third << 24);
+    const sign = (low << 31) >> 31;
+    lanes[2 * row] = ((low >>> 1) | (high << 31)) ^ sign;
+    lanes[2 * row + 1] = (high >>> 1) ^ sign;
+    starts[row] = start;
+    ends[row++] = at;
+    cursor.at = at;
+    if (!hasTail) continue;
+    if (!isSized || at + 2 > size || view.getUint16(at) !== EMPTY_TAIL) break;
+    at += 2;
+  }
+  return row;
+}
+
+/** The lower seven bits of four bytes, side by side. */
+function packVarintBits(word: number): number {
+  const pairs = (word & 0x007f007f) | ((word & 0x7f007f00) >> 1);
+  return (pairs & 0x3fff) | ((pairs & 0x3fff0000) >> 2);
+}
+
+/** Reads the timestamp and line of a row of any width. */
+function readRow(cursor: ByteCursor, { lanes, starts, ends }: Columns, row: number): void {
+  cursor.varint64Into(lanes, row);
+  const length = cursor.uvarint();
+  if (length > cursor.left || length >= LINE_SIZE_END) {
+    throw new Corrupt(`line of ${length} bytes at ${cursor.at} of ${cursor.end}`);
+  }
+  starts[row] = cursor.at;
+  cursor.at += length;
+  ends[row] = cursor.at;
+}
+
+const SIGN = 1 << 31;
+
+function isAscending(lanes: Int32Array, rows: number): boolean {
+  for (let at = 2; at < 2 * rows; at += 2) {
+    // The low lane has no sign: where it falls, the high one must rise.
+    const borrow = (lanes[at]! ^ SIGN) < (lanes[at - 2]! ^ SIGN) ? 1 : 0;
+    if (lanes[at + 1]! - borrow < lanes[at - 1]!) return false;
+  }
+  return true;
+}
+
+/** Collects the metadata of rows. Takes no memory before the first pair: most blocks have none. */
+class MetadataCollector {
+  readonly #rowsMax: number;
+  #firsts: Uint32Array | undefined;
+  #pairs = new Uint32Array(0);
+  #count = 0;
+
+  constructor(rowsMax: number) {
+    this.#rowsMax = rowsMax;
+  }
+
+  /** Reads what follows the line of `row`. */
+  read(cursor: ByteCursor, row: number, tail: RowTail): void {
+    // The size only serves readers that skip. Loki ignores it too.
+    if (tail === "sized-pairs") cursor.uvarint();
+    const count = cursor.uvarint();
+    // A pair takes two bytes at least.
+    if (2 * count > cursor.left) throw new Corrupt(`${count} pairs in ${cursor.left} bytes`);
+    if (count > 0) this.#readPairs(cursor, count | 0);
+    if (this.#firsts !== undefined) this.#firsts[row + 1] = this.#count;
+  }
+
+  /** Notes that the rows [first, end) have none. */
+  addEmptyRows(first: number, end: number): void {
+    if (first < end) this.#firsts?.fill(this.#count, first + 1, end + 1);
+  }
+
+  column(rows: number, symbols: readonly string[]): MetadataColumn | undefined {
+    if (this.#firsts === undefined) return undefined;
+    return {
+      symbols,
+      firsts: this.#firsts.subarray(0, rows + 1),
+      pairs: this.#pairs.subarray(0, 2 * this.#count),
+    };
+  }
+
+  #readPairs(cursor: ByteCursor, count: number): void {
+    this.#firsts ??= new Uint32Array(this.#rowsMax + 1);
+    const size = 2 * (this.#count + count);
+    if (size > this.#pairs.length) {
+      // Rows have about as many pairs as this one, and a pair takes two bytes at least.
+      const expected = Math.min(2 * (count + 1) * this.#rowsMax, cursor.left);
+      this.#pairs = grown(this.#pairs, Math.max(size, 2 * this.#pairs.length, expected));
+    }
+    const { bytes, end } = cursor;
+    const pairs = this.#pairs;
+    let offset = cursor.at | 0;
+    for (let at = 2 * this.#count; at < size; at++) {
+      if (offset < end && bytes[offset]! < 0x80) pairs[at] = bytes[offset++]!;
+      else {
+        cursor.at = offset;
+        pairs[at] = readIndex(cursor);
+        offset = cursor.at | 0;
+      }
+    }
+    cursor.at = offset;
+    this.#count += count;
+  }
+}
+
+/** Reads a symbol index, clamped so that an oversized one stays out of range. */
+function readIndex(cursor: ByteCursor): number {
+  return Math.min(cursor.uvarint(), 0xffffffff);
+}

@@ -1,0 +1,197 @@
+/** Compares HeadBlock with a naive list of entries, for any arrival order. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { blockToRows, rowsToBlock, type TestRow } from "../../../fixtures/chunk/rows.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
+import { splitRows } from "./decode-rows.ts";
+import { HeadBlock } from "./head.ts";
+import type { WrittenFormat } from "./layout.ts";
+import { SymbolTable } from "./symbols.ts";
+
+/** Few times, lines and symbols, so that ties and repeats are common. */
+const row = fc.tuple(
+  fc.oneof(
+    fc.bigInt({ min: -3n, max: 12n }),
+    fc.bigInt({ min: 1_700_000_000_000_000_000n, max: 1_700_000_000_000_000_009n }),
+    fc.constantFrom(2n ** 63n - 1n, -(2n ** 63n), 2n ** 32n, 2n ** 32n - 1n),
+  ),
+  fc.oneof(fc.constantFrom("", "a", "b", "aé"), fc.string({ maxLength: 100 })),
+  fc.array(fc.tuple(fc.constantFrom("k", "l"), fc.constantFrom("v", "w", "")), { maxLength: 2 }),
+);
+
+for (const format of [3, 4] as const) {
+  test(`a head of format ${format} holds what a list would, and its payload the same`, () => {
+    fc.assert(
+      fc.property(fc.array(row, { maxLength: 80 }), (rows) => {
+        const { head, symbols } = createHead(format, rows);
+        const expected = naive(format, rows);
+        assert.deepEqual(blockToRows(head.block()), expected);
+        assert.equal(head.rows, expected.length);
+        const sizes = expected.map(([, line, pairs = []]) => utf8(line).length + 8 * pairs.length);
+        assert.equal(
+          head.size,
+          sizes.reduce((sum, size) => sum + size, 0),
+        );
+        if (expected.length > 0) {
+          assert.deepEqual([head.minTime, head.maxTime], [expected[0]![0], expected.at(-1)![0]]);
+        }
+        const tail = format === 4 ? "sized-pairs" : "none";
+        const options = { rowsMax: expected.length, tail, symbols: symbols.list } as const;
+        const again = splitRows(head.payload(), options);
+        assert.deepEqual(blockToRows(again), expected);
+        assert.equal(again.scattered, undefined, "a payload is in order");
+      }),
+      { seed: 41, numRuns: 400 },
+    );
+  });
+}
+
+test("append() detects duplicates by timestamp, line and, in format 4, metadata", () => {
+  const check = (format: WrittenFormat, rows: TestRow[], expected: string) => {
+    const block = rowsToBlock(rows);
+    const head = new HeadBlock(format, new SymbolTable());
+    const results = rows.map((_, row) => head.append(block, row)[0]);
+    assert.equal(results.join(""), expected);
+  };
+  check(
+    3,
+    [
+      [1n, "a"],
+      [1n, "a"],
+      [1n, "b"],
+      [2n, "a"],
+      [1n, "b"],
+      [0n, "a"],
+    ],
+    "adaada",
+  );
+  check(
+    3,
+    [
+      [1n, "a", [["k", "v"]]],
+      [1n, "a", [["k", "w"]]],
+    ],
+    "ad",
+  );
+  check(
+    4,
+    [
+      [1n, "a", [["k", "v"]]],
+      [1n, "a", [["k", "w"]]],
+      [1n, "a"],
+    ],
+    "aaa",
+  );
+  check(
+    4,
+    [
+      [1n, "a", [["k", "v"]]],
+      [2n, "b"],
+      [1n, "a", [["k", "v"]]],
+      [2n, "b"],
+    ],
+    "aadd",
+  );
+  // The order of pairs does not matter.
+  check(
+    4,
+    [
+      [
+        1n,
+        "a",
+        [
+          ["k", "v"],
+          ["l", "w"],
+        ],
+      ],
+      [
+        1n,
+        "a",
+        [
+          ["l", "w"],
+          ["k", "v"],
+        ],
+      ],
+    ],
+    "ad",
+  );
+});
+
+test("many lines with one timestamp are deduplicated correctly", () => {
+  const rows = Array.from({ length: 5000 }, (_, index): TestRow => [7n, `line ${index}`]);
+  const { head } = createHead(3, [...rows, ...rows.toReversed()]);
+  assert.deepEqual(blockToRows(head.block()), rows);
+});
+
+test("duplicates are detected among in-order and late rows", () => {
+  for (const ties of [1, 15, 16, 17, 40]) {
+    const at = (time: bigint) =>
+      Array.from({ length: ties }, (_, index): TestRow => [time, `line ${index}`]);
+    const early = [...at(2n), ...at(4n), ...at(6n)];
+    const late = [...at(3n), ...at(7n), [4n, "other"] as TestRow];
+    const rows = [...early, ...late, ...early, ...late];
+    assert.deepEqual(blockToRows(createHead(4, rows).head.block()), naive(4, rows));
+  }
+});
+
+test("a block snapshot is unaffected by later appends", () => {
+  const first = Array.from({ length: 100 }, (_, index): TestRow => [BigInt(index), "x".repeat(50)]);
+  const { head } = createHead(4, first);
+  const before = head.block();
+  const text = before.text.slice();
+  const more = Array.from(
+    { length: 5000 },
+    (_, index): TestRow => [BigInt(99 - index), `y${index}`],
+  );
+  const block = rowsToBlock(more);
+  for (let row = 0; row < more.length; row++) head.append(block, row);
+  assert.deepEqual(blockToRows(before), first);
+  assert.deepEqual(before.text, text);
+  assert.equal(head.block().rows, 5100);
+});
+
+test("lines longer than a block are taken whole", () => {
+  const rows: TestRow[] = [
+    [1n, "z".repeat(3 * 262_144)],
+    [2n, "after"],
+  ];
+  assert.deepEqual(blockToRows(createHead(3, rows).head.block()), rows);
+});
+
+test("invalid UTF-8 is preserved", () => {
+  const bytes = Uint8Array.from({ length: 256 }, (_, index) => index);
+  const block = {
+    rows: 1,
+    times: BigInt64Array.of(1n),
+    text: bytes,
+    starts: Uint32Array.of(0),
+    ends: Uint32Array.of(256),
+  };
+  const head = new HeadBlock(3, new SymbolTable());
+  head.append(block, 0);
+  const { text, starts, ends } = head.block();
+  assert.deepEqual(text.slice(starts[0], ends[0]), bytes);
+});
+
+function createHead(format: WrittenFormat, rows: readonly TestRow[]) {
+  const symbols = new SymbolTable();
+  const head = new HeadBlock(format, symbols);
+  const block = rowsToBlock(rows);
+  for (let row = 0; row < block.rows; row++) head.append(block, row);
+  return { head, symbols };
+}
+
+/** The reference model: entries deduplicated and stably sorted by time. */
+function naive(format: WrittenFormat, rows: readonly TestRow[]): TestRow[] {
+  const kept: TestRow[] = [];
+  for (const [time, line, pairs = []] of rows) {
+    const entry: TestRow = format === 4 && pairs.length > 0 ? [time, line, pairs] : [time, line];
+    const key = JSON.stringify([String(time), ...entry.slice(1)]);
+    const known = kept.some(
+      (other) => JSON.stringify([String(other[0]), ...other.slice(1)]) === key,
+    );
+    if (!known) kept.push(entry);
+  }
+  return kept.sort((a, b) => (a[0] < b[0] ? -1 : a[0] > b[0] ? 1 : 0));
+}

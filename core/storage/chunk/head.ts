@@ -1,0 +1,391 @@
+/**
+ * The open block of a chunk. Rows are encoded on arrival, so an in-order block is cut without
+ * touching its lines again, and queries read the head through views.
+ *
+ * Rows may arrive in any order, and duplicates are dropped. Format 3 stores no metadata.
+ */
+import { copyBytes, grown, viewOf } from "../../lib/bytes/copy.ts";
+import { compareTimes, lanesOf } from "../../lib/bytes/lanes.ts";
+import { returnBuffer, takeBuffer } from "../../lib/bytes/spare.ts";
+import { uvarintSize, writeUvarint, writeVarint64 } from "../../lib/bytes/varint.ts";
+import type { Block, MetadataColumn } from "../../model/block.ts";
+import type { Loan } from "../../model/loan.ts";
+import { DuplicateDetector } from "./duplicate-detector.ts";
+import { NO_PAIRS, type Pairs } from "./entry-equality.ts";
+import { PAIR_SIZE, type WrittenFormat } from "./layout.ts";
+import { sortedByTime } from "./sort.ts";
+import type { SymbolTable } from "./symbols.ts";
+
+/** The capacity allocated with the first row. */
+interface Capacity {
+  readonly textSize: number;
+  readonly rows: number;
+  readonly pairs: number;
+}
+
+const CAPACITY_MIN: Capacity = { textSize: 256, rows: 4, pairs: 32 };
+
+const NO_BYTES: Uint8Array = new Uint8Array(0);
+const NO_TIMES: BigInt64Array = new BigInt64Array(0);
+const NO_NUMBERS: Uint32Array = new Uint32Array(0);
+
+/** Small buffers grow faster: allocating one costs more than the bytes that it may waste. */
+function nextCapacity(length: number, itemBytes: number): number {
+  return (length * itemBytes <= 1024 ? 4 : 2) * length;
+}
+
+export class HeadBlock {
+  readonly #format: WrittenFormat;
+  readonly #symbols: SymbolTable;
+  readonly initialCapacity: Capacity;
+
+  #rows = 0;
+  /** Bytes of lines plus eight per metadata pair. */
+  #size = 0;
+  readonly #text: HeadText;
+  #times = NO_TIMES;
+  #lanes = NO_NUMBERS;
+  #starts = NO_NUMBERS;
+  #ends = NO_NUMBERS;
+  /** Undefined until a row has metadata. */
+  #pairs: HeadPairs | undefined;
+
+  /** Rows of the first and the last time. */
+  #earliest = 0;
+  #latest = 0;
+  #ascending = true;
+  #duplicates: DuplicateDetector | undefined;
+  /** The cached result of block(), valid until the next append. */
+  #snapshot: Block | undefined;
+
+  constructor(format: WrittenFormat, symbols: SymbolTable, capacity = CAPACITY_MIN) {
+    this.#format = format;
+    this.#symbols = symbols;
+    this.initialCapacity = capacity;
+    this.#text = new HeadText(capacity.textSize);
+  }
+
+  get rows(): number {
+    return this.#rows;
+  }
+
+  /** The accounted size: bytes of lines plus eight per metadata pair. */
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Bytes of the buffers. */
+  get memoryBytes(): number {
+    const columns = this.#starts.byteLength + this.#ends.byteLength + this.#times.byteLength;
+    return this.#text.bytes.length + columns + (this.#pairs?.memoryBytes ?? 0);
+  }
+
+  /** A stream that filled one block most often fills the next with about as much. */
+  get successorCapacity(): Capacity {
+    const more = (count: number) => Math.ceil(1.1 * count);
+    return {
+      textSize: more(this.#text.size),
+      rows: more(this.#rows),
+      pairs: more(this.#pairs?.count ?? 0),
+    };
+  }
+
+  /** First time, Unix nanoseconds. Only of a head with rows. */
+  get minTime(): bigint {
+    return this.#times[this.#earliest]!;
+  }
+
+  get maxTime(): bigint {
+    return this.#times[this.#latest]!;
+  }
+
+  /** Takes a copy of a row. Format 3 leaves its metadata out. */
+  append(rows: Block, row: number): "appended" | "duplicate" {
+    const newRow = this.#rows;
+    if (newRow === this.#times.length) this.#growRows();
+    const source = getViews(rows);
+    const low = source.lanes[2 * row]!;
+    const high = source.lanes[2 * row + 1]!;
+    const lanes = this.#lanes;
+    lanes[2 * newRow] = low;
+    lanes[2 * newRow + 1] = high;
+    const text = this.#text;
+    const textSize = text.size;
+    // Even a duplicate may move the text to a larger buffer.
+    this.#snapshot = undefined;
+    this.#starts[newRow] = text.writeRow(
+      source.text,
+      rows.starts[row]!,
+      rows.ends[row]!,
+      low,
+      high,
+    );
+    this.#ends[newRow] = text.size;
+    const pairs =
+      rows.metadata === undefined || this.#format < 4
+        ? NO_PAIRS.pairs
+        : this.#symbols.internRow(rows.metadata, row);
+
+    // A row newer than all others cannot be a duplicate.
+    const order = newRow === 0 ? 1 : compareTimes(lanes, newRow, lanes, this.#latest);
+    if (order <= 0 && this.#isDuplicate(newRow, order, pairs)) {
+      text.size = textSize;
+      return "duplicate";
+    }
+    this.#commitRow(newRow, order, pairs, this.#ends[newRow]! - this.#starts[newRow]!);
+    return "appended";
+  }
+
+  /**
+   * Returns the rows in time order. The shared text stays valid during the lease, or indefinitely
+   * without one.
+   */
+  block(loan?: Loan): Block {
+    this.#text.share(loan);
+    this.#snapshot ??= sortedByTime(this.#inArrivalOrder());
+    return this.#snapshot;
+  }
+
+  /** The bytes of a block of these rows, before compression. A view, unless rows came out of order. */
+  payload(): Uint8Array {
+    if (this.#ascending) return this.#text.written();
+    const capacity = {
+      textSize: this.#text.bytes.length,
+      rows: this.#rows,
+      pairs: this.#pairs?.count ?? 0,
+    };
+    const sorted = new HeadBlock(this.#format, this.#symbols, capacity);
+    // Not `block`, which would keep the text from being released.
+    const block = sortedByTime(this.#inArrivalOrder());
+    for (let row = 0; row < block.rows; row++) sorted.append(block, row);
+    return sorted.payload();
+  }
+
+  /**
+   * Returns the text buffer to the pool unless `block` shared it without a lease. This invalidates
+   * the payload.
+   */
+  release(): void {
+    this.#text.release();
+  }
+
+  /** Commits a row whose bytes are already written. */
+  #commitRow(row: number, order: number, pairs: Uint32Array, lineSize: number): void {
+    if (this.#format >= 4) this.#writePairs(row, pairs);
+    if (order >= 0) this.#latest = row;
+    else {
+      this.#ascending = false;
+      if (compareTimes(this.#lanes, row, this.#lanes, this.#earliest) < 0) this.#earliest = row;
+    }
+    this.#rows = row + 1;
+    this.#size += lineSize + (PAIR_SIZE * pairs.length) / 2;
+    if (this.#duplicates?.isIndexing)
+      this.#duplicates.add(this.#columns(), row, this.#getPairs(row));
+  }
+
+  #isDuplicate(row: number, order: number, interned: Uint32Array): boolean {
+    const rows = { columns: this.#columns(), pairsOf: (other: number) => this.#getPairs(other) };
+    this.#duplicates ??= new DuplicateDetector();
+    const own = { symbols: this.#symbols.list, pairs: interned, start: 0, end: interned.length };
+    return this.#duplicates.has(rows, row, own, order === 0);
+  }
+
+  #getPairs(row: number): Pairs {
+    return this.#pairs?.of(row) ?? NO_PAIRS;
+  }
+
+  #columns() {
+    return { lanes: this.#lanes, text: this.#text.bytes, starts: this.#starts, ends: this.#ends };
+  }
+
+  #inArrivalOrder(): Block {
+    const rows = this.#rows;
+    const metadata = this.#pairs?.column(rows);
+    return {
+      rows,
+      times: this.#times.subarray(0, rows),
+      text: this.#text.written(),
+      starts: this.#starts.subarray(0, rows),
+      ends: this.#ends.subarray(0, rows),
+      ...(metadata && { metadata }),
+    };
+  }
+
+  #writePairs(row: number, pairs: Uint32Array): void {
+    this.#text.writePairs(pairs);
+    if (pairs.length > 0)
+      this.#pairs ??= new HeadPairs(this.#symbols, {
+        ...this.initialCapacity,
+        rows: this.#times.length,
+      });
+    this.#pairs?.add(row, pairs);
+  }
+
+  #growRows(): void {
+    const rows = Math.max(this.initialCapacity.rows, nextCapacity(this.#times.length, 16));
+    // The columns share one buffer, because each buffer lengthens garbage collection pauses.
+    const all = new Uint32Array(4 * rows);
+    all.set(this.#lanes);
+    all.set(this.#starts, 2 * rows);
+    all.set(this.#ends, 3 * rows);
+    this.#times = new BigInt64Array(all.buffer, 0, rows);
+    this.#lanes = all.subarray(0, 2 * rows);
+    this.#starts = all.subarray(2 * rows, 3 * rows);
+    this.#ends = all.subarray(3 * rows);
+  }
+}
+
+/**
+ * Cached views of the last source block. Rows arrive in batches, and a view costs more than an
+ * append.
+ */
+let cachedViews = { times: NO_TIMES, bytes: NO_BYTES, lanes: NO_NUMBERS, text: viewOf(NO_BYTES) };
+
+function getViews({ times, text }: Block): { lanes: Uint32Array; text: DataView } {
+  if (times !== cachedViews.times || text !== cachedViews.bytes) {
+    const view = text === cachedViews.bytes ? cachedViews.text : viewOf(text);
+    cachedViews = { times, bytes: text, lanes: lanesOf(times), text: view };
+  }
+  return cachedViews;
+}
+
+// HeadText holds the encoded bytes of an open block and tracks the ownership of their buffer.
+
+const NO_VIEW = viewOf(NO_BYTES);
+/** Maximum bytes of a row's timestamp and length. */
+const VARINTS_MAX = 16;
+
+class HeadText {
+  /** Growing replaces the buffer and invalidates earlier views, unless `share` protected them. */
+  bytes = NO_BYTES;
+  /** Bytes written. Lowering it rolls back later writes. */
+  size = 0;
+  readonly #initialCapacity: number;
+  #view = NO_VIEW;
+  /** True if the buffer was shared without a lease or is already back in the pool. */
+  #isDisowned = false;
+
+  /** The capacity is allocated with the first row. */
+  constructor(capacity: number) {
+    this.#initialCapacity = capacity;
+  }
+
+  /** Writes timestamp, length and line, and returns the line's offset. */
+  writeRow(
+    source: DataView,
+    start: number,
+    end: number,
+    lowLane: number,
+    highLane: number,
+  ): number {
+    const size = end - start;
+    this.#reserve(size + VARINTS_MAX);
+    const { bytes } = this;
+    const at = writeUvarint(
+      bytes,
+      writeVarint64(bytes, this.size, lowLane | 0, highLane | 0),
+      size,
+    );
+    copyBytes(source, start, end, this.#view, at);
+    this.size = at + size;
+    return at;
+  }
+
+  writePairs(pairs: Uint32Array): void {
+    this.#reserve(pairsBytesMax(pairs));
+    this.size = writePairs(this.bytes, this.size, pairs);
+  }
+
+  written(): Uint8Array {
+    return this.bytes.subarray(0, this.size);
+  }
+
+  /** Keeps the written bytes valid during the lease, or indefinitely without one. */
+  share(loan: Loan | undefined): void {
+    if (!loan?.add(this.bytes)) this.#isDisowned = true;
+  }
+
+  release(): void {
+    if (!this.#isDisowned) returnBuffer(this.bytes);
+    // A second release would end a reader's lease.
+    this.#isDisowned = true;
+  }
+
+  #reserve(more: number): void {
+    const end = this.size + more;
+    if (end <= this.bytes.length) return;
+    const bytes = takeBuffer(
+      Math.max(end, nextCapacity(this.bytes.length, 1), this.#initialCapacity),
+    );
+    bytes.set(this.written());
+    this.release();
+    this.bytes = bytes;
+    this.#view = viewOf(bytes);
+    this.#isDisowned = false;
+  }
+}
+
+// Structured metadata of an open block in format 4: as a column for queries, and as the bytes behind each line.
+
+/** Created for the first row with metadata; every later row must be added. */
+class HeadPairs {
+  count = 0;
+  readonly #symbols: SymbolTable;
+  /** Both as in MetadataColumn. */
+  #firsts: Uint32Array;
+  #pairs: Uint32Array;
+
+  constructor(symbols: SymbolTable, capacity: { rows: number; pairs: number }) {
+    this.#symbols = symbols;
+    this.#firsts = new Uint32Array(capacity.rows + 1);
+    this.#pairs = new Uint32Array(2 * capacity.pairs);
+  }
+
+  get memoryBytes(): number {
+    return this.#firsts.byteLength + this.#pairs.byteLength;
+  }
+
+  add(row: number, pairs: Uint32Array): void {
+    const at = 2 * this.count;
+    if (at + pairs.length > this.#pairs.length)
+      this.#pairs = grown(
+        this.#pairs,
+        Math.max(at + pairs.length, nextCapacity(this.#pairs.length, 4)),
+      );
+    for (let index = 0; index < pairs.length; index++) this.#pairs[at + index] = pairs[index]!;
+    this.count += pairs.length >> 1;
+    if (row + 1 === this.#firsts.length)
+      this.#firsts = grown(this.#firsts, nextCapacity(row + 1, 4));
+    this.#firsts[row + 1] = this.count;
+  }
+
+  of(row: number): Pairs {
+    const start = 2 * this.#firsts[row]!;
+    const end = 2 * this.#firsts[row + 1]!;
+    return { symbols: this.#symbols.list, pairs: this.#pairs, start, end };
+  }
+
+  /** Views, which stay as they are while more is added. */
+  column(rows: number): MetadataColumn {
+    return {
+      symbols: this.#symbols.list,
+      firsts: this.#firsts.subarray(0, rows + 1),
+      pairs: this.#pairs.subarray(0, 2 * this.count),
+    };
+  }
+}
+
+/** Bytes that `writePairs` takes at most. */
+function pairsBytesMax(pairs: Uint32Array): number {
+  return 16 + 5 * pairs.length;
+}
+
+/** Writes size, count and symbol indexes, and returns the end offset. */
+function writePairs(text: Uint8Array, start: number, pairs: Uint32Array): number {
+  const count = pairs.length >> 1;
+  let size = uvarintSize(count);
+  for (let index = 0; index < pairs.length; index++) size += uvarintSize(pairs[index]!);
+  let at = writeUvarint(text, writeUvarint(text, start, size), count);
+  for (let index = 0; index < pairs.length; index++) at = writeUvarint(text, at, pairs[index]!);
+  return at;
+}

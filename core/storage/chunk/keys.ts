@@ -1,0 +1,68 @@
+/** Object keys of chunks, and their encoding as file names by Loki's filesystem client. */
+import { fromBase64, fromUtf8, toBase64, utf8 } from "../../lib/bytes/text.ts";
+import type { ChunkRef } from "../../model/chunk-ref.ts";
+import { Corrupt } from "../../model/errors.ts";
+import type { SchemaVersion } from "../../model/schema.ts";
+
+/** The fields encoded in a chunk key. */
+export interface ChunkName extends Pick<ChunkRef, "fromMs" | "throughMs" | "checksum"> {
+  readonly tenant: string;
+  readonly fingerprint: bigint;
+}
+
+/**
+ * `fake/c3a8d9abf646ef12/18bcfe56800:18bcfe56be8:bfe03d54` from v12 on, before that
+ * `fake/c3a8d9abf646ef12:18bcfe56800:18bcfe56be8:bfe03d54`.
+ */
+export function chunkKey(
+  schema: SchemaVersion,
+  tenant: string,
+  fingerprint: bigint,
+  { fromMs, throughMs, checksum }: Pick<ChunkRef, "fromMs" | "throughMs" | "checksum">,
+): string {
+  const separator = hasFolders(schema) ? "/" : ":";
+  const rest = [fromMs, throughMs, checksum].map((number) => number.toString(16)).join(":");
+  return `${tenant}/${fingerprint.toString(16)}${separator}${rest}`;
+}
+
+/** Undefined when the text is not the key of a chunk. */
+export function parseChunkKey(key: string): ChunkName | undefined {
+  const match = KEY.exec(key);
+  if (match === null) return undefined;
+  const [, tenant, fingerprint, from, through, checksum] = match as unknown as string[];
+  return {
+    tenant: tenant!,
+    fingerprint: BigInt(`0x${fingerprint}`),
+    fromMs: Number.parseInt(from!, 16),
+    throughMs: Number.parseInt(through!, 16),
+    checksum: Number.parseInt(checksum!, 16),
+  };
+}
+
+const KEY = /^([^/]+)\/([0-9a-f]{1,16})[/:](-?[0-9a-f]{1,13}):(-?[0-9a-f]{1,13}):([0-9a-f]{1,8})$/;
+
+/**
+ * Encodes a key as a relative path. Keys with a folder per stream keep the folders and
+ * base64-encode the rest, since colons are unsafe in file names. Older keys are encoded whole.
+ */
+export function filesystemKey(key: string): string {
+  const split = key.split("/").length === 3 ? key.lastIndexOf("/") + 1 : 0;
+  return key.slice(0, split) + toBase64(utf8(key.slice(split)));
+}
+
+/** The inverse of `filesystemKey`. Throws Corrupt for an invalid name. */
+export function fromFilesystemKey(name: string): string {
+  // Base64 may contain slashes, so the folders are recognized by pattern.
+  const folders = /^[^/]+\/[0-9a-f]{1,16}\//.exec(name)?.[0] ?? "";
+  for (const prefix of [folders, ""]) {
+    const rest = fromBase64(name.slice(prefix.length));
+    const key = rest && prefix + fromUtf8(rest);
+    if (key !== undefined && parseChunkKey(key) !== undefined) return key;
+  }
+  throw new Corrupt(`${name} is not the name of a chunk`);
+}
+
+/** Whether the keys of a schema have a folder for each stream. */
+export function hasFolders(schema: SchemaVersion): boolean {
+  return schema === "v12" || schema === "v13";
+}

@@ -1,0 +1,123 @@
+/** Compares merging with sorting and deduplicating all entries. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { blockToRows, rowsToBlock, type TestRow } from "../../../fixtures/chunk/rows.ts";
+import { mergeBlocks, rowsWithin } from "./merge.ts";
+import { sortedByTime } from "./sort.ts";
+
+const row = fc.tuple(
+  fc.bigInt({ min: 1_700_000_000_000_000_000n, max: 1_700_000_000_000_000_012n }),
+  fc.constantFrom("", "a", "b", "cc"),
+  fc.array(fc.tuple(fc.constantFrom("k", "l"), fc.constantFrom("v", "w")), { maxLength: 1 }),
+);
+
+test("mergeBlocks() is a stable sort without repeats", () => {
+  fc.assert(
+    fc.property(
+      fc.array(fc.array(row, { maxLength: 30 }), { minLength: 2, maxLength: 4 }),
+      (testCase) => {
+        const blocks = testCase.map((rows) => sortedByTime(rowsToBlock(rows)));
+        const { block, duplicates } = mergeBlocks(blocks);
+        const all = blocks.flatMap(blockToRows);
+        const expected = unique(all).sort((a, b) => Number(a[0] > b[0]) - Number(a[0] < b[0]));
+        assert.deepEqual(blockToRows(block), expected);
+        assert.equal(duplicates, all.length - expected.length);
+        const ascending = expected.every(
+          (_, at) => at === 0 || block.starts[at]! >= block.ends[at - 1]!,
+        );
+        if (block.scattered !== true) assert.ok(ascending, "starts ascend unless said otherwise");
+      },
+    ),
+    { seed: 11, numRuns: 400 },
+  );
+});
+
+test("mergeBlocks() deduplicates replicas and breaks timestamp ties by block order", () => {
+  const one: TestRow[] = [
+    [1n, "a"],
+    [2n, "b"],
+    [2n, "c"],
+  ];
+  const { block, duplicates } = mergeBlocks([rowsToBlock(one), rowsToBlock(one), rowsToBlock(one)]);
+  assert.deepEqual([blockToRows(block), duplicates, block.scattered], [one, 6, undefined]);
+  const ties = mergeBlocks([
+    rowsToBlock([[5n, "z"]]),
+    rowsToBlock([[5n, "a"]]),
+    rowsToBlock([[4n, "x"]]),
+  ]);
+  assert.deepEqual(blockToRows(ties.block), [
+    [4n, "x"],
+    [5n, "z"],
+    [5n, "a"],
+  ]);
+});
+
+test("mergeBlocks() returns a single block unchanged and accepts no blocks", () => {
+  const block = rowsToBlock([
+    [1n, "a"],
+    [1n, "a"],
+  ]);
+  assert.equal(mergeBlocks([block]).block, block);
+  assert.equal(mergeBlocks([]).block.rows, 0);
+});
+
+test("mergeBlocks() tells many lines of one time apart", () => {
+  const rows = Array.from({ length: 3000 }, (_, index): TestRow => [7n, `line ${index}`]);
+  const { block, duplicates } = mergeBlocks([rowsToBlock(rows), rowsToBlock(rows.slice(1000))]);
+  assert.deepEqual([blockToRows(block), duplicates], [rows, 2000]);
+});
+
+test("mergeBlocks() does not confuse symbol indexes of different tables", () => {
+  const left = rowsToBlock([[1n, "a", [["k", "v"]]]]);
+  const right = rowsToBlock([
+    [1n, "a", [["x", "y"]]],
+    [2n, "plain"],
+  ]);
+  const beyond = { ...left, metadata: { ...left.metadata!, pairs: Uint32Array.of(0, 9) } };
+  const { block, duplicates } = mergeBlocks([left, right, beyond]);
+  assert.equal(duplicates, 0);
+  assert.deepEqual(blockToRows(block), [
+    [1n, "a", [["k", "v"]]],
+    [1n, "a", [["x", "y"]]],
+    [1n, "a", [["k", ""]]],
+    [2n, "plain"],
+  ]);
+});
+
+test("rowsWithin() includes the start and excludes the end", () => {
+  const block = rowsToBlock([
+    [10n, "a"],
+    [20n, "b"],
+    [20n, "c"],
+    [30n, "d"],
+  ]);
+  const testCase = (from: bigint, through: bigint, first: number, end: number) =>
+    assert.deepEqual(rowsWithin(block, from, through), { first, end }, `${from} to ${through}`);
+  testCase(0n, 100n, 0, 4);
+  testCase(10n, 30n, 0, 3);
+  testCase(20n, 21n, 1, 3);
+  testCase(11n, 20n, 1, 1);
+  testCase(31n, 100n, 4, 4);
+  testCase(30n, 10n, 3, 3);
+  testCase(-(2n ** 70n), 2n ** 70n, 0, 4);
+});
+
+function unique(rows: readonly TestRow[]): TestRow[] {
+  const seen = new Set<string>();
+  return rows.filter(([time, ...rest]) => {
+    const key = JSON.stringify([String(time), ...rest]);
+    return !seen.has(key) && seen.add(key);
+  });
+}
+
+test("mergeBlocks() ignores the order of metadata pairs but not their values", () => {
+  const row = (...pairs: [string, string][]): TestRow => [1n, "started", pairs];
+  const [one, reordered] = [row(["pid", "1"], ["host", "h"]), row(["host", "h"], ["pid", "1"])];
+  const others = Array.from({ length: 40 }, (_, at) => row(["pid", `${at + 2}`], ["host", "h"]));
+  const { block, duplicates } = mergeBlocks([
+    rowsToBlock([one, ...others]),
+    rowsToBlock([...others.toReversed(), reordered]),
+  ]);
+  assert.deepEqual([blockToRows(block), duplicates], [[one, ...others], 41]);
+});

@@ -1,0 +1,140 @@
+/** Merges and deduplicates the blocks of one stream. */
+
+import { firstRowAt, lanesOf, timeOrder } from "../../lib/bytes/lanes.ts";
+import type { Block, MetadataColumn } from "../../model/block.ts";
+import { assert } from "../../model/errors.ts";
+import { withoutDuplicates } from "./deduplicate.ts";
+import { orderByReplicas } from "./replica-order.ts";
+import { pickRows } from "./sort.ts";
+
+/**
+ * Merges blocks in time order and counts the duplicates removed, which come from replicas and
+ * repeated flushes. Ties keep block order, then row order; with `replicaIds` (one per block),
+ * `orderByReplicas` decides. The result's text is the concatenation of all texts.
+ */
+export function mergeBlocks(
+  blocks: readonly Block[],
+  replicaIds?: readonly number[],
+): { block: Block; duplicates: number } {
+  if (blocks.length === 1) return { block: blocks[0]!, duplicates: 0 };
+  const all = concatenate(blocks);
+  const lanes = lanesOf(all.times);
+  const order = timeOrder(lanes, all.rows);
+  const found = withoutDuplicates(all, order);
+  if (found === undefined) {
+    return { block: order === undefined ? all : pickRows(all, order), duplicates: 0 };
+  }
+  const { kept, duplicateOf } = found;
+  if (replicaIds !== undefined) {
+    const replicaByRow = new Uint32Array(all.rows);
+    let row = 0;
+    for (const [index, { rows }] of blocks.entries())
+      replicaByRow.fill(replicaIds[index]!, row, (row += rows));
+    orderByReplicas({ lanes, order, duplicateOf, replicaByRow }, kept);
+  }
+  return { block: pickRows(all, kept), duplicates: all.rows - kept.length };
+}
+
+/** The blocks in their order, in runs: each run ends before all later blocks begin, so it can be merged by itself. */
+export function overlappingRuns<T extends Bounds>(blocks: readonly T[]): T[][] {
+  const runs: { first: number; maxTime: bigint }[] = [];
+  blocks.forEach(({ minTime, maxTime }, index) => {
+    const run = { first: index, maxTime };
+    while (runs.length > 0 && runs.at(-1)!.maxTime >= minTime) {
+      const before = runs.pop()!;
+      run.first = before.first;
+      if (before.maxTime > run.maxTime) run.maxTime = before.maxTime;
+    }
+    runs.push(run);
+  });
+  return runs.map(({ first }, index) => blocks.slice(first, runs[index + 1]?.first));
+}
+
+type Bounds = { minTime: bigint; maxTime: bigint };
+
+/** The time bounds of the blocks and the head. At least one must exist. */
+export function computeTimeBounds(blocks: readonly Bounds[], head: Bounds | undefined): Bounds {
+  const first = head ?? blocks[0];
+  assert(first !== undefined, "a chunk without rows has no bounds");
+  let { minTime, maxTime } = first;
+  for (const block of blocks) {
+    if (block.minTime < minTime) minTime = block.minTime;
+    if (block.maxTime > maxTime) maxTime = block.maxTime;
+  }
+  return { minTime, maxTime };
+}
+
+/** The rows of a block from `from` on and before `through`: [first, end). */
+export function rowsWithin(
+  { times, rows }: Block,
+  from: bigint,
+  through: bigint,
+): { first: number; end: number } {
+  // Fast path: most blocks lie inside the time asked for.
+  if (rows > 0 && times[0]! >= from && times[rows - 1]! < through) return { first: 0, end: rows };
+  const lanes = lanesOf(times);
+  const first = firstRowAt(lanes, rows, from);
+  return { first, end: Math.max(first, firstRowAt(lanes, rows, through)) };
+}
+
+/** All rows in the order of the blocks, duplicates included. */
+export function concatenate(blocks: readonly Block[]): Block {
+  const rows = blocks.reduce((sum, block) => sum + block.rows, 0);
+  const text = new Uint8Array(blocks.reduce((sum, block) => sum + block.text.length, 0));
+  const times = new BigInt64Array(rows);
+  const starts = new Uint32Array(rows);
+  const ends = new Uint32Array(rows);
+  let row = 0;
+  let at = 0;
+  for (const block of blocks) {
+    text.set(block.text, at);
+    times.set(block.times.subarray(0, block.rows), row);
+    for (let from = 0; from < block.rows; from++, row++) {
+      starts[row] = at + block.starts[from]!;
+      ends[row] = at + block.ends[from]!;
+    }
+    at += block.text.length;
+  }
+  const scattered = blocks.some((block) => block.scattered);
+  const metadata = concatenateMetadata(blocks, rows);
+  return {
+    rows,
+    times,
+    text,
+    starts,
+    ends,
+    ...(scattered && { scattered }),
+    ...(metadata && { metadata }),
+  };
+}
+
+/** One column over all symbol tables, laid end to end. A table that several blocks share is there once. */
+function concatenateMetadata(blocks: readonly Block[], rows: number): MetadataColumn | undefined {
+  const columns = blocks.flatMap(({ metadata }) => metadata ?? []);
+  if (columns.length === 0) return undefined;
+  const offsets = new Map<readonly string[], number>();
+  let symbolCount = 0;
+  for (const { symbols } of columns) {
+    if (offsets.has(symbols)) continue;
+    offsets.set(symbols, symbolCount);
+    symbolCount += symbols.length;
+  }
+  const symbols = [...offsets.keys()].flat();
+  const firsts = new Uint32Array(rows + 1);
+  const pairs = new Uint32Array(columns.reduce((sum, column) => sum + column.pairs.length, 0));
+  let row = 0;
+  let count = 0;
+  for (const { rows: own, metadata } of blocks) {
+    const offset = metadata === undefined ? 0 : offsets.get(metadata.symbols)!;
+    for (let from = 0; from < own; from++) {
+      const end = metadata === undefined ? 0 : 2 * metadata.firsts[from + 1]!;
+      for (let at = metadata === undefined ? 0 : 2 * metadata.firsts[from]!; at < end; at++) {
+        const index = metadata!.pairs[at]!;
+        // An index past its own table must not reach into the next one.
+        pairs[count++] = index < metadata!.symbols.length ? offset + index : symbolCount;
+      }
+      firsts[++row] = count / 2;
+    }
+  }
+  return { symbols, firsts, pairs: pairs.subarray(0, count) };
+}

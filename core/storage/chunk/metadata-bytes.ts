@@ -1,0 +1,40 @@
+/**
+ * Measures a row's structured metadata. Symbol sizes are cached, since rows share symbols and one
+ * may be 64 kB long.
+ */
+import { utf8Size } from "../../lib/bytes/text.ts";
+import type { MetadataColumn } from "../../model/block.ts";
+
+/** The most recent symbol list. `sizes` holds each symbol's bytes + 1, or 0 if not yet measured. */
+let cachedSymbols: readonly string[] = [];
+let sizes = new Uint32Array(0);
+let cachedCount = 0;
+
+/** Bytes of the names and values of a row's metadata. */
+export function metadataBytes(column: MetadataColumn, row: number): number {
+  const { symbolSizes, firsts, pairs } = column;
+  if (symbolSizes === undefined) return measure(column, row);
+  let bytes = 0;
+  for (let at = 2 * firsts[row]!, end = 2 * firsts[row + 1]!; at < end; at++)
+    bytes += symbolSizes[pairs[at]!]!;
+  return bytes;
+}
+
+function measure({ symbols, firsts, pairs }: MetadataColumn, row: number): number {
+  if (symbols !== cachedSymbols || symbols.length > cachedCount) resetCache(symbols);
+  let bytes = 0;
+  for (let at = 2 * firsts[row]!, end = 2 * firsts[row + 1]!; at < end; at++) {
+    const symbol = pairs[at]!;
+    if (symbol >= cachedCount) continue;
+    if (sizes[symbol] === 0) sizes[symbol] = 1 + utf8Size(symbols[symbol]!);
+    bytes += sizes[symbol]! - 1;
+  }
+  return bytes;
+}
+
+function resetCache(symbols: readonly string[]): void {
+  cachedSymbols = symbols;
+  cachedCount = symbols.length;
+  if (sizes.length < cachedCount) sizes = new Uint32Array(cachedCount);
+  else sizes.fill(0, 0, cachedCount);
+}

@@ -1,0 +1,173 @@
+/**
+ * The stored chunk object: a chunk wrapped with its tenant, labels and time range. See FORMAT.md.
+ */
+
+import { crc32c } from "../../lib/bytes/crc32c.ts";
+import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { snappyFrame, snappyUnframe } from "../../lib/compress/snappy-frame.ts";
+import { jsonTextOfChunk } from "../../lib/go/json-text.ts";
+import { labelsOf } from "../../lib/labels/labels.ts";
+import { Corrupt } from "../../model/errors.ts";
+import { type Label, type Labels, METRIC_NAME } from "../../model/labels.ts";
+import { MAGIC } from "./layout.ts";
+
+export interface ChunkObject {
+  readonly tenant: string;
+  readonly fingerprint: bigint;
+  /** First entry, Unix milliseconds, rounded down. */
+  readonly fromMs: number;
+  /** Last entry, Unix milliseconds, rounded up. */
+  readonly throughMs: number;
+  /** Without `__name__`. */
+  readonly labels: Labels;
+  readonly chunk: Uint8Array;
+}
+
+export interface DecodedObject extends ChunkObject {
+  /** CRC-32C of the whole object. */
+  readonly checksum: number;
+}
+
+/** What `__name__` is in every object. */
+const METRIC = "logs";
+
+const LOG_CHUNK = 129;
+/** A legacy encoding number for the same format. */
+const OLD_LOG_CHUNK = 128;
+
+const WORD = 4;
+/** Metadata is labels, of which a stream has some dozens at most. */
+const METADATA_SIZE_MAX = 1 << 20;
+
+/** The bytes of an object. Its checksum is `crc32c` of them. */
+export function encodeObject(object: ChunkObject): Uint8Array {
+  const metadata = snappyFrame(utf8(`${metadataJson(object)}\n`));
+  const out = new ByteWriter(2 * WORD + metadata.length + object.chunk.length);
+  out.u32(WORD + metadata.length);
+  out.raw(metadata);
+  out.u32(object.chunk.length);
+  out.raw(object.chunk);
+  return out.view();
+}
+
+/**
+ * Decodes an object; the chunk is a view into it. Throws Corrupt on damage or a checksum mismatch.
+ */
+export function decodeObject(
+  bytes: Uint8Array,
+  options: { checksum?: number } = {},
+): DecodedObject {
+  const checksum = crc32c(bytes);
+  if (options.checksum !== undefined && options.checksum !== checksum) {
+    throw new Corrupt(`object checksum is ${checksum}, not ${options.checksum}`);
+  }
+  return { ...openObject(bytes), checksum };
+}
+
+/**
+ * Like `decodeObject`, without the whole-object checksum. Blocks, the block table and the metadata
+ * have their own checksums, so a corrupt block loses only that block.
+ */
+export function openObject(bytes: Uint8Array): ChunkObject {
+  const [metadata, chunk] = split(bytes);
+  const text = fromUtf8(snappyUnframe(metadata, METADATA_SIZE_MAX));
+  return { ...parseMetadata(text), chunk };
+}
+
+/** A view of the chunk, for a caller that does not need the metadata parsed. */
+export function chunkInObject(bytes: Uint8Array): Uint8Array {
+  return split(bytes)[1];
+}
+
+/**
+ * Locates the chunk from a prefix of its object. Returns undefined if the prefix is too short, and
+ * throws Corrupt if no chunk starts there.
+ */
+export function locateChunk(head: Uint8Array): { offset: number; size: number } | undefined {
+  const size = new ByteCursor(head).u32();
+  for (const end of [size, size + WORD]) {
+    if (end + 2 * WORD > head.length) return undefined;
+    const cursor = new ByteCursor(head, end);
+    const chunkSize = cursor.u32();
+    if (cursor.u32() === MAGIC) return { offset: end + WORD, size: chunkSize };
+  }
+  throw new Corrupt("no chunk begins where its object says");
+}
+
+/** Metadata and chunk. The first length counts itself; that of old writers did not. */
+function split(bytes: Uint8Array): [metadata: Uint8Array, chunk: Uint8Array] {
+  const size = new ByteCursor(bytes).u32();
+  for (const end of [size, size + WORD]) {
+    const start = end + WORD;
+    if (end < WORD || start > bytes.length) continue;
+    if (new ByteCursor(bytes, end).u32() === bytes.length - start) {
+      return [bytes.subarray(WORD, end), bytes.subarray(start)];
+    }
+  }
+  throw new Corrupt(`object of ${bytes.length} bytes does not end with its chunk`);
+}
+
+function metadataJson({ tenant, fingerprint, fromMs, throughMs, labels }: ChunkObject): string {
+  const metric = labelsOf([...labels, [METRIC_NAME, METRIC]])
+    .map(([name, value]) => `${jsonTextOfChunk(name)}:${jsonTextOfChunk(value)}`)
+    .join(",");
+  return `{"fingerprint":${fingerprint},"userID":${jsonTextOfChunk(tenant)},"from":${seconds(fromMs)},"through":${seconds(throughMs)},"metric":{${metric}},"encoding":${LOG_CHUNK}}`;
+}
+
+/** Seconds with three decimals, or none when they are whole. */
+function seconds(ms: number): string {
+  const magnitude = Math.abs(ms);
+  const fraction = magnitude % 1000;
+  const whole = `${ms < 0 ? "-" : ""}${Math.floor(magnitude / 1000)}`;
+  return fraction === 0 ? whole : `${whole}.${String(fraction).padStart(3, "0")}`;
+}
+
+function parseMetadata(text: string): Omit<ChunkObject, "chunk"> {
+  const json = parseJson(text);
+  const { userID, from, through, metric, encoding } = json;
+  if (encoding !== LOG_CHUNK && encoding !== OLD_LOG_CHUNK) {
+    throw new Corrupt(`object encoding is ${encoding}`);
+  }
+  if (typeof userID !== "string") throw new Corrupt(`object userID is ${userID}`);
+  if (typeof metric !== "object" || metric === null)
+    throw new Corrupt(`object metric is ${metric}`);
+  return {
+    tenant: userID,
+    fingerprint: parseFingerprint(text),
+    fromMs: toMilliseconds(from),
+    throughMs: toMilliseconds(through),
+    labels: labelsOf(Object.entries(metric).filter(isStreamLabel)),
+  };
+}
+
+function parseJson(text: string): Record<string, unknown> {
+  try {
+    const json: unknown = JSON.parse(text);
+    if (typeof json === "object" && json !== null) return json as Record<string, unknown>;
+  } catch (error) {
+    throw new Corrupt(`object metadata is no JSON: ${text.slice(0, 100)}`, { cause: error });
+  }
+  throw new Corrupt(`object metadata is no JSON object: ${text.slice(0, 100)}`);
+}
+
+/** Reads the digits directly, because JSON.parse keeps only 53 of the 64 bits. */
+function parseFingerprint(text: string): bigint {
+  // A label of that name has a text for its value, and quotes inside of texts are escaped.
+  const digits = /[{,]\s*"fingerprint"\s*:\s*(\d{1,20})\s*[,}]/.exec(text)?.[1];
+  if (digits === undefined || BigInt(digits) >= 2n ** 64n) {
+    throw new Corrupt(`object fingerprint is ${digits}`);
+  }
+  return BigInt(digits);
+}
+
+function toMilliseconds(seconds: unknown): number {
+  if (typeof seconds !== "number") throw new Corrupt(`object time is ${seconds}`);
+  return Math.round(seconds * 1000);
+}
+
+function isStreamLabel(pair: [string, unknown]): pair is [string, string] & Label {
+  if (typeof pair[1] !== "string") throw new Corrupt(`label ${pair[0]} is ${pair[1]}`);
+  return pair[0] !== METRIC_NAME;
+}

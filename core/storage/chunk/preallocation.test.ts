@@ -1,0 +1,47 @@
+/** How much memory a head takes at first: a stream that fills blocks should not grow each head from nothing. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { rowsToBlock, type TestRow } from "../../../fixtures/chunk/rows.ts";
+import { portableCodecs as codecs } from "../../lib/compress/codecs.ts";
+import { ENCODINGS } from "../../ports/codecs.ts";
+import { ChunkBuilder } from "./builder.ts";
+
+const LINE = "x".repeat(92);
+/** With its pair a row counts 100 bytes. */
+const BLOCK_ROWS = 500;
+
+function createBuilder(): ChunkBuilder {
+  const sizes = { blockSize: 100 * BLOCK_ROWS, targetSize: 0 };
+  return new ChunkBuilder({ format: 4, encoding: ENCODINGS.none, codecs, ...sizes });
+}
+
+/** Appends rows and returns each distinct memory size observed. */
+function fill(builder: ChunkBuilder, count: number, line = LINE): Set<number> {
+  const rowAt = (at: number): TestRow => [BigInt(1000 + at), line, [["level", "info"]]];
+  const rows = rowsToBlock(Array.from({ length: count }, (_, at) => rowAt(at)));
+  const sizes = new Set<number>();
+  for (let row = 0; row < count; row++) {
+    builder.append(rows, row);
+    sizes.add(builder.memoryBytes);
+  }
+  return sizes;
+}
+
+test("the successor of a full chunk preallocates a block and encodes the same bytes", async () => {
+  const [full, next, alone] = [createBuilder(), createBuilder(), createBuilder()];
+  fill(full, BLOCK_ROWS + 10);
+  next.preallocateFrom(full);
+  assert.equal(next.memoryBytes, 0);
+  assert.equal(fill(next, BLOCK_ROWS).size, 1);
+  assert.ok(fill(alone, BLOCK_ROWS).size > 5);
+  assert.deepEqual(await next.close(), await alone.close());
+});
+
+test("the successor of a small chunk stays small, and preallocation keeps existing rows", () => {
+  const [few, next] = [createBuilder(), createBuilder()];
+  fill(few, 20);
+  next.preallocateFrom(few);
+  assert.ok(Math.max(...fill(next, 5, "short")) < 1000);
+  next.preallocateFrom(few);
+  assert.equal(next.rows, 5);
+});

@@ -1,0 +1,93 @@
+/**
+ * Reduces an encoded block to the rows that contain a search string, so that other rows are never
+ * decoded or passed to stages.
+ */
+import { copyBytes, viewOf } from "../../lib/bytes/copy.ts";
+import { Corrupt } from "../../model/errors.ts";
+import type { RowTail } from "./decode-rows.ts";
+
+/** The bytes of a block, and the most rows that they hold. */
+export interface RowBytes {
+  readonly text: Uint8Array;
+  readonly rows: number;
+}
+
+export interface RowPrefilter {
+  /** Returns the offset of the next match, or -1. */
+  find(from: number): number;
+  /** Above this many matching rows, copying costs too much. */
+  readonly rowsMax: number;
+  readonly tail: RowTail;
+}
+
+/**
+ * May include false positives that match in a timestamp or across rows. Returns undefined for too
+ * many matches or corrupt input, which decoding then reports.
+ */
+export function prefilterRows(
+  text: Uint8Array,
+  { find, rowsMax, tail }: RowPrefilter,
+): RowBytes | undefined {
+  const bounds: number[] = [];
+  for (let hit = find(0), end = 0; hit >= 0; hit = find(end)) {
+    let start = end;
+    while (end <= hit) end = rowEnd(text, (start = end), tail);
+    if (end > text.length || bounds.length >= 2 * rowsMax) return undefined;
+    bounds.push(start, end);
+  }
+  return copyRanges(viewOf(text), bounds);
+}
+
+/** The rows at these stored positions, ascending. The others are skipped without being parsed. */
+export function takeRows(text: Uint8Array, positions: readonly number[], tail: RowTail): RowBytes {
+  const bounds: number[] = [];
+  let row = 0;
+  let end = 0;
+  for (const position of positions) {
+    let start = end;
+    for (; row <= position && end < text.length; row++) end = rowEnd(text, (start = end), tail);
+    if (row <= position || end > text.length) throw new Corrupt(`block has no row ${position}`);
+    bounds.push(start, end);
+  }
+  return copyRanges(viewOf(text), bounds);
+}
+
+function copyRanges(view: DataView, bounds: readonly number[]): RowBytes {
+  let size = 0;
+  for (let index = 0; index < bounds.length; index += 2)
+    size += bounds[index + 1]! - bounds[index]!;
+  const kept = new Uint8Array(size);
+  const target = viewOf(kept);
+  for (let index = 0, at = 0; index < bounds.length; index += 2) {
+    copyBytes(view, bounds[index]!, bounds[index + 1]!, target, at);
+    at += bounds[index + 1]! - bounds[index]!;
+  }
+  return { text: kept, rows: bounds.length / 2 };
+}
+
+/** Where the row that starts at `start` ends. Past the end of the text if the row is truncated. */
+function rowEnd(text: Uint8Array, start: number, tail: RowTail): number {
+  const size = skipVarints(text, start, 1);
+  const lineEnd = skipVarints(text, size, 1) + readCount(text, size);
+  if (tail === "none") return lineEnd;
+  const count = skipVarints(text, lineEnd, tail === "sized-pairs" ? 1 : 0);
+  return skipVarints(text, count, 1 + 2 * readCount(text, count));
+}
+
+/** Each varint ends with its only byte below 0x80. */
+function skipVarints(text: Uint8Array, start: number, count: number): number {
+  let at = start;
+  for (; count > 0 && at < text.length; at++) count += (text[at]! >> 7) - 1;
+  return at + count;
+}
+
+/** A varint, in 32-bit arithmetic. One that no block can hold reads as the size of the text. */
+function readCount(text: Uint8Array, start: number): number {
+  for (let at = start, shift = 0, value = 0; at < text.length; at++, shift += 7) {
+    const bits = text[at]! & 0x7f;
+    if (bits !== 0 && shift >= Math.clz32(bits)) break;
+    value |= bits << shift;
+    if (text[at]! < 0x80) return value;
+  }
+  return text.length;
+}

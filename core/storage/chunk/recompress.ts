@@ -1,0 +1,71 @@
+/**
+ * Recompresses a chunk at a higher level, block by block, preserving rows, time bounds and block
+ * order. The output is verified against the input.
+ */
+import { sameBytes } from "../../lib/bytes/same.ts";
+import { assert } from "../../model/errors.ts";
+import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
+import {
+  type BlockMeta,
+  blockBytes,
+  type ChunkTable,
+  decodedSizeMax,
+  readBlock,
+  readCompressedSymbols,
+  readSymbols,
+  readTable,
+} from "./decode.ts";
+import { type CompressedBlock, writeChunk } from "./encode.ts";
+import { SYMBOL_BYTES_MAX } from "./layout.ts";
+
+const HIGH_COMPRESSION = { hard: true } as const;
+
+/** Returns undefined for read-only legacy formats. Throws Corrupt if any part is unreadable. */
+export async function recompressChunk(
+  chunk: Uint8Array,
+  codecs: Codecs,
+): Promise<Uint8Array | undefined> {
+  const table = readTable(chunk);
+  if (table.format < 3) return undefined;
+  // The encoding byte has no checksum, so it is verified by decoding the rows.
+  const names = await readSymbols(chunk, table, codecs);
+  const blocks = await Promise.all(
+    table.blocks.map(async (meta) => {
+      await readBlock(chunk, table, meta, names, codecs);
+      return await recompressBlock(chunk, table, meta, codecs);
+    }),
+  );
+  const symbols = await recompressSymbols(chunk, table, codecs);
+  const format = table.format >= 4 ? 4 : 3;
+  return writeChunk({ format, encoding: ENCODINGS.zstd, symbols, blocks });
+}
+
+async function recompressBlock(
+  chunk: Uint8Array,
+  table: ChunkTable,
+  meta: BlockMeta,
+  codecs: Codecs,
+): Promise<CompressedBlock> {
+  const sizeMax = decodedSizeMax(meta);
+  const packed = await recompress(blockBytes(chunk, table, meta), { table, sizeMax, codecs });
+  const { rows, minTime, maxTime, uncompressedSize } = meta;
+  return { rows, minTime, maxTime, uncompressedSize, packed };
+}
+
+async function recompressSymbols(chunk: Uint8Array, table: ChunkTable, codecs: Codecs) {
+  if (table.symbols === undefined) return { count: 0, packed: new Uint8Array(0) };
+  const { count, packed } = readCompressedSymbols(chunk, table.symbols);
+  const sizeMax = SYMBOL_BYTES_MAX;
+  return { count, packed: await recompress(packed, { table, sizeMax, codecs }) };
+}
+
+async function recompress(
+  bytes: Uint8Array,
+  { table, sizeMax, codecs }: { table: ChunkTable; sizeMax: number; codecs: Codecs },
+): Promise<Uint8Array> {
+  const text = await codecs.decompress(table.encoding, bytes, { sizeMax });
+  const packed = await codecs.compress(ENCODINGS.zstd, text, HIGH_COMPRESSION);
+  const roundTripped = await codecs.decompress(ENCODINGS.zstd, packed, { sizeMax: text.length });
+  assert(sameBytes(text, roundTripped), "what was compressed is not what comes out");
+  return packed;
+}

@@ -1,0 +1,80 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { blockToRows } from "../../../fixtures/chunk/rows.ts";
+import { labelsOf } from "../../lib/labels/labels.ts";
+import type { Block } from "../../model/block.ts";
+import { blockOf } from "../../query/engine/scan/memory-scanner.ts";
+import { Random } from "../../sim/random.ts";
+import { getRowPairs, pairsToStrings } from "./entry-equality.ts";
+import { mergeReplicas, sliceRows } from "./replicas.ts";
+
+const whole = blockOf(
+  Array.from({ length: 1000 }, (_, row) => {
+    return {
+      labels: [],
+      time: BigInt(row),
+      line: `n=${row}`,
+      metadata: labelsOf({ id: `${row}` }),
+    };
+  }),
+);
+
+test("a replica that has all entries is the union", () => {
+  const { block, duplicates } = mergeReplicas([sliceRows(whole, 10, 20), whole]);
+  assert.ok(block === whole && duplicates === 10);
+});
+
+test("merging slices retains only the text and symbols of their rows", () => {
+  const { block } = mergeReplicas([
+    sliceRows(whole, 10, 20),
+    sliceRows({ ...whole, scattered: true }, 15, 25),
+  ]);
+  assert.deepEqual(
+    [block.rows, pairsToStrings(getRowPairs(block.metadata, 14))],
+    [15, ["id", "24"]],
+  );
+  assert.ok(block.text.length < 200 && block.metadata!.symbols.length < 50);
+});
+
+/** Each letter is a line; a space advances the timestamp. */
+function blockFromLetters(text: string): Block {
+  return blockOf(
+    text
+      .split(" ")
+      .flatMap((lines, time) =>
+        [...lines].map((line) => ({ labels: [], time: BigInt(time), line, metadata: [] })),
+      ),
+  );
+}
+
+function mergeLetters(texts: readonly string[], copies?: readonly number[]): string {
+  const { block } = mergeReplicas(texts.map(blockFromLetters), copies);
+  return blockToRows(block)
+    .map(([, line]) => line)
+    .join("");
+}
+
+test("lines that precede a shared line in one replica stay before it", () => {
+  for (const texts of [
+    ["b", "ab"],
+    ["a", "ab"],
+    ["bd", "abcd"],
+    ["acd", "abc"],
+    ["a d", "ab cd"],
+  ])
+    for (const ordering of [texts, texts.toReversed()])
+      assert.equal(mergeLetters(ordering), texts[0]!.length > 1 ? "abcd" : "ab", `${ordering}`);
+  assert.equal(mergeLetters(["b", "a", "b"], [0, 1, 1]), "ab", "a replica in two blocks");
+  assert.equal(mergeLetters(["b", "ab"], [0, 0]), "ba", "sent again to one replica");
+  assert.equal(mergeLetters(["b", "b", "ab"], [0, 1, 1]), "ba", "and held by another");
+});
+
+test("incomplete replicas do not change the order of a complete replica", () => {
+  const random = new Random(5);
+  for (let round = 0; round < 300; round++) {
+    const all = [..."abcdefghijklmnopqrstuvwxyz".slice(0, random.int(2, 27))];
+    const some = all.filter((_, at) => at === round % all.length || random.chance(0.6)).join("");
+    assert.equal(mergeLetters([some, all.join("")]), all.join(""));
+    assert.equal(mergeLetters([all.join(""), some]), all.join(""));
+  }
+});

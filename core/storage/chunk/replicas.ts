@@ -1,0 +1,89 @@
+/**
+ * Slices and merges the blocks of replicas, which hold mostly the same entries but are cut at
+ * different rows.
+ */
+
+import { viewOf } from "../../lib/bytes/copy.ts";
+import { compareTimes, lanesOf } from "../../lib/bytes/lanes.ts";
+import type { Block } from "../../model/block.ts";
+import { getRowPairs, samePairs } from "./entry-equality.ts";
+import { mergeBlocks, rowsWithin } from "./merge.ts";
+import { copyRows } from "./sort.ts";
+
+/** The rows [first, end) as views, over the same text. */
+export function sliceRows(block: Block, first: number, end: number): Block {
+  const { times, starts, ends, metadata } = block;
+  return {
+    ...block,
+    rows: end - first,
+    times: times.subarray(first, end),
+    starts: starts.subarray(first, end),
+    ends: ends.subarray(first, end),
+    ...(metadata && {
+      metadata: { ...metadata, firsts: metadata.firsts.subarray(first, end + 1) },
+    }),
+  };
+}
+
+/**
+ * Narrows the text to the range that the rows occupy, so less is searched and copied. The new view
+ * is never released to the pool.
+ */
+export function trimBlockText(block: Block): Block {
+  const { rows, text } = block;
+  if (block.scattered || rows === 0) return { ...block, text: text.subarray() };
+  const first = block.starts[0]!;
+  const [starts, ends] = [new Uint32Array(rows), new Uint32Array(rows)];
+  for (let row = 0; row < rows; row++) {
+    starts[row] = block.starts[row]! - first;
+    ends[row] = block.ends[row]! - first;
+  }
+  return { ...block, text: text.subarray(first, block.ends[rows - 1]), starts, ends };
+}
+
+/**
+ * Like `mergeBlocks`, for non-empty blocks. Consecutive blocks with the same replica ID belong to
+ * one replica. Nothing is copied if one block has every entry.
+ */
+export function mergeReplicas(
+  blocks: readonly Block[],
+  replicaIds: readonly number[] = blocks.map((_, index) => index),
+): { block: Block; duplicates: number } {
+  const block = blocks.reduce((most, other) => (other.rows > most.rows ? other : most));
+  if (!blocks.every((other) => other === block || isSliceOf(other, block)))
+    return mergeBlocks(blocks.map(compact), replicaIds);
+  return { block, duplicates: blocks.reduce((sum, { rows }) => sum + rows, 0) - block.rows };
+}
+
+/** A merge copies all of the text and of the symbols, which may be those of a whole chunk. */
+function compact(block: Block): Block {
+  const { scattered, metadata, rows } = block;
+  if (!scattered && (metadata?.symbols.length ?? 0) <= rows) return trimBlockText(block);
+  return copyRows(block);
+}
+
+/** Whether `whole` has exactly the entries of `part` in that time range, in the same order. */
+function isSliceOf(part: Block, whole: Block): boolean {
+  const { first, end } = rowsWithin(whole, part.times[0]!, part.times[part.rows - 1]! + 1n);
+  if (end - first !== part.rows) return false;
+  const [lanes, wholeLanes] = [lanesOf(part.times), lanesOf(whole.times)];
+  const [text, wholeText] = [viewOf(part.text), viewOf(whole.text)];
+  const hasPairs = part.metadata !== undefined || whole.metadata !== undefined;
+  for (let row = 0, other = first; other < end; row++, other++) {
+    const size = part.ends[row]! - part.starts[row]!;
+    const isSame =
+      compareTimes(lanes, row, wholeLanes, other) === 0 &&
+      whole.ends[other]! - whole.starts[other]! === size &&
+      sameBytes(text, part.starts[row]!, wholeText, whole.starts[other]!, size) &&
+      (!hasPairs || samePairs(getRowPairs(part.metadata, row), getRowPairs(whole.metadata, other)));
+    if (!isSame) return false;
+  }
+  return true;
+}
+
+function sameBytes(left: DataView, a: number, right: DataView, b: number, size: number): boolean {
+  let at = 0;
+  while (at + 4 <= size && left.getInt32(a + at, true) === right.getInt32(b + at, true)) at += 4;
+  while (at < size && left.getUint8(a + at) === right.getUint8(b + at)) at++;
+  return at === size;
+}

@@ -1,0 +1,114 @@
+/**
+ * Holds a chunk's first rows as encoded bytes, without columns. At high cardinality most streams
+ * have one or two lines, for which a HeadBlock would need ten times the memory.
+ */
+import { lanesOf } from "../../lib/bytes/lanes.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import type { Block } from "../../model/block.ts";
+import { splitRows } from "./decode-rows.ts";
+import { HeadBlock } from "./head.ts";
+import type { WrittenFormat } from "./layout.ts";
+import { EMPTY_TAIL } from "./row-fast-path.ts";
+import { SymbolTable } from "./symbols.ts";
+
+/** Above these limits a HeadBlock is used. */
+const ROWS_MAX = 4;
+const SIZE_MAX = 1024;
+
+/** A scratch buffer, copied after each use. */
+const out = new ByteWriter(2 * SIZE_MAX);
+
+export class SmallHead {
+  /** The initial head of every chunk. */
+  static readonly EMPTY = new SmallHead(
+    { rows: 0, size: 0, minTime: 0n, maxTime: 0n },
+    new Uint8Array(0),
+    { format: 4, symbols: new SymbolTable() },
+  );
+
+  readonly rows: number;
+  /** Counted like `HeadBlock.size`. */
+  readonly size: number;
+  readonly minTime: bigint;
+  readonly maxTime: bigint;
+  readonly #payload: Uint8Array;
+  readonly #format: WrittenFormat;
+  readonly #symbols: SymbolTable;
+
+  /**
+   * Returns `before` plus one row, if the row is newer, has no metadata and fits the limits. This
+   * avoids a temporary HeadBlock, which would dominate the cost of a burst of new streams.
+   */
+  static tryAppend(
+    before: SmallHead,
+    { times, text, starts, ends, metadata }: Block,
+    row: number,
+    kind: HeadFormat,
+  ): SmallHead | undefined {
+    const lineSize = ends[row]! - starts[row]!;
+    const size = before.size + lineSize;
+    const rows = before.rows + 1;
+    if (rows > ROWS_MAX || size > SIZE_MAX) return undefined;
+    if (metadata !== undefined && kind.format >= 4) return undefined;
+    const maxTime = times[row]!;
+    if (rows > 1 && maxTime <= before.maxTime) return undefined;
+    out.reset();
+    out.raw(before.#payload);
+    out.varint64From(lanesOf(times), row);
+    out.uvarint(lineSize);
+    out.slice(text, starts[row]!, ends[row]!);
+    if (kind.format >= 4) out.u16(EMPTY_TAIL);
+    const minTime = rows > 1 ? before.minTime : maxTime;
+    return new SmallHead({ rows, size, minTime, maxTime }, out.take(), kind);
+  }
+
+  /**
+   * Compacts a head, or returns it unchanged if it exceeds the limits with `expected` more rows.
+   */
+  static fromHead(head: HeadBlock, kind: HeadFormat, expected: number): SmallHead | HeadBlock {
+    if (head.rows + expected > ROWS_MAX || head.size > SIZE_MAX) return head;
+    return new SmallHead(head, head.payload().slice(), kind);
+  }
+
+  private constructor(
+    { rows, size, minTime, maxTime }: Pick<HeadBlock, "rows" | "size" | "minTime" | "maxTime">,
+    payload: Uint8Array,
+    { format, symbols }: HeadFormat,
+  ) {
+    this.rows = rows;
+    this.size = size;
+    this.minTime = minTime;
+    this.maxTime = maxTime;
+    this.#payload = payload;
+    this.#format = format;
+    this.#symbols = symbols;
+  }
+
+  get memoryBytes(): number {
+    return this.#payload.length;
+  }
+
+  payload(): Uint8Array {
+    return this.#payload;
+  }
+
+  /** Returns the rows in time order. Caching them would undo the memory saving. */
+  block(): Block {
+    const tail = this.#format >= 4 ? "sized-pairs" : "none";
+    const { list: symbols } = this.#symbols;
+    return splitRows(this.#payload, { rowsMax: this.rows, tail, symbols });
+  }
+
+  toHeadBlock({ format, symbols }: HeadFormat): HeadBlock {
+    const head = new HeadBlock(format, symbols);
+    if (this.rows === 0) return head;
+    const block = this.block();
+    for (let row = 0; row < block.rows; row++) head.append(block, row);
+    return head;
+  }
+}
+
+interface HeadFormat {
+  readonly format: WrittenFormat;
+  readonly symbols: SymbolTable;
+}

@@ -1,0 +1,104 @@
+/** Sorts and selects rows without moving their text. */
+
+import { lanesOf, timeOrder } from "../../lib/bytes/lanes.ts";
+import type { Block, MetadataColumn } from "../../model/block.ts";
+
+/** Stably sorts the rows by time. The text is shared. */
+export function sortedByTime(block: Block): Block {
+  const order = timeOrder(lanesOf(block.times), block.rows);
+  return order === undefined ? block : pickRows(block, order);
+}
+
+/** The rows of `order`, in that order, as a block over the same text. */
+export function pickRows(block: Block, order: Uint32Array): Block {
+  const rows = order.length;
+  const times = new BigInt64Array(rows);
+  const [source, lanes] = [lanesOf(block.times), lanesOf(times)];
+  const starts = new Uint32Array(rows);
+  const ends = new Uint32Array(rows);
+  let scattered = false;
+  for (let row = 0; row < rows; row++) {
+    const from = order[row]!;
+    lanes[2 * row] = source[2 * from]!;
+    lanes[2 * row + 1] = source[2 * from + 1]!;
+    starts[row] = block.starts[from]!;
+    ends[row] = block.ends[from]!;
+    if (row > 0 && starts[row]! < ends[row - 1]!) scattered = true;
+  }
+  const metadata = block.metadata && pickMetadata(block.metadata, order);
+  return {
+    rows,
+    times,
+    text: block.text,
+    starts,
+    ends,
+    ...(scattered && { scattered }),
+    ...(metadata && { metadata }),
+  };
+}
+
+/** Returns 0 to rows - 1. */
+export function identityOrder(rows: number): Uint32Array {
+  return new Uint32Array(rows).map((_, row) => row);
+}
+
+/**
+ * Copies rows with their text and symbols, so that the source can be freed. `rows` must ascend and
+ * defaults to all.
+ */
+export function copyRows(block: Block, rows = identityOrder(block.rows)): Block {
+  const picked = pickRows(block, rows);
+  let size = 0;
+  for (let row = 0; row < picked.rows; row++) size += picked.ends[row]! - picked.starts[row]!;
+  const text = new Uint8Array(size);
+  const [starts, ends] = [new Uint32Array(picked.rows), new Uint32Array(picked.rows)];
+  let at = 0;
+  for (let row = 0; row < picked.rows; row++) {
+    text.set(block.text.subarray(picked.starts[row]!, picked.ends[row]!), at);
+    starts[row] = at;
+    at += picked.ends[row]! - picked.starts[row]!;
+    ends[row] = at;
+  }
+  const { times, metadata } = picked;
+  return compactSymbols({
+    rows: picked.rows,
+    times,
+    text,
+    starts,
+    ends,
+    ...(metadata && { metadata }),
+  });
+}
+
+/** Reduces the symbol list to the symbols that the rows use. */
+export function compactSymbols(picked: Block, lookup?: (index: number) => string): Block {
+  if (picked.metadata === undefined) return picked;
+  const { symbols, firsts, pairs } = picked.metadata;
+  const numbers = new Map<number, number>();
+  const own: string[] = [];
+  const renumbered = pairs.map((symbol) => {
+    let number = numbers.get(symbol);
+    if (number === undefined) {
+      // An index past the table reads as "".
+      number = own.push(lookup?.(symbol) ?? symbols[symbol] ?? "") - 1;
+      numbers.set(symbol, number);
+    }
+    return number;
+  });
+  return { ...picked, metadata: { symbols: own, firsts, pairs: renumbered } };
+}
+
+function pickMetadata(
+  { symbols, firsts, pairs }: MetadataColumn,
+  order: Uint32Array,
+): MetadataColumn {
+  const picked = new Uint32Array(order.length + 1);
+  for (let row = 0; row < order.length; row++)
+    picked[row + 1] = picked[row]! + firsts[order[row]! + 1]! - firsts[order[row]!]!;
+  const own = new Uint32Array(2 * picked[order.length]!);
+  for (let row = 0, size = 0; row < order.length; row++) {
+    const from = order[row]!;
+    for (let at = 2 * firsts[from]!; at < 2 * firsts[from + 1]!; at++) own[size++] = pairs[at]!;
+  }
+  return { symbols, firsts: picked, pairs: own };
+}

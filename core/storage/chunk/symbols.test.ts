@@ -1,0 +1,55 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { Corrupt } from "../../model/errors.ts";
+import { Random } from "../../sim/random.ts";
+import { metadataBytes } from "./metadata-bytes.ts";
+import { decodeSymbols } from "./symbols.ts";
+
+test("batch decoding of symbols matches decoding each one, for any bytes", () => {
+  const pieces = [
+    ...["a", "trace", "é", "😀", "\ufeff"].map(utf8),
+    Uint8Array.of(0xc3),
+    Uint8Array.of(0xa9),
+  ];
+  for (let seed = 1; seed <= 100; seed++) {
+    const random = new Random(seed);
+    const kinds = random.int(1, pieces.length + 1);
+    const piece = () => [...pieces[random.int(0, 40) === 0 ? random.int(0, kinds) : 0]!];
+    const all = Array.from({ length: random.int(1, 200) }, () =>
+      Uint8Array.from(Array.from({ length: random.int(0, seed % 2 ? 20 : 200) }, piece).flat()),
+    );
+    const out = new ByteWriter();
+    for (const bytes of all) {
+      out.uvarint(bytes.length);
+      out.raw(bytes);
+    }
+    const expected = all.map((bytes) => fromUtf8(bytes));
+    assert.deepEqual(decodeSymbols(out.view(), all.length), expected, `seed ${seed}`);
+    assert.throws(() => decodeSymbols(out.view(), all.length + 1), Corrupt);
+  }
+});
+
+test("a symbol that all rows have is measured once, also in a list that grows", () => {
+  let reads = 0;
+  const list = ["name", "é".repeat(100)];
+  const symbols = new Proxy(list, {
+    get: (own, key) => {
+      if (key === "1") reads++;
+      return Reflect.get(own, key);
+    },
+  });
+  const column = {
+    symbols,
+    firsts: Uint32Array.of(0, 1, 2, 3),
+    pairs: Uint32Array.of(0, 1, 0, 1, 0, 2),
+  };
+  assert.deepEqual(
+    [0, 1, 2].map((row) => metadataBytes(column, row)),
+    [204, 204, 4],
+  );
+  assert.equal(reads, 1);
+  list.push("late");
+  assert.equal(metadataBytes(column, 2), 8);
+});

@@ -1,0 +1,150 @@
+/**
+ * A chunk's symbol table: the distinct names and values of its structured metadata, numbered by
+ * first use.
+ */
+import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { fromUtf8, utf8Size } from "../../lib/bytes/text.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import type { MetadataColumn } from "../../model/block.ts";
+import { Corrupt } from "../../model/errors.ts";
+
+/** The strings of a decompressed symbol section. The count is known from outside of it. */
+export function decodeSymbols(bytes: Uint8Array, count: number): readonly string[] {
+  if (count > bytes.length) throw new Corrupt(`${count} symbols claimed in ${bytes.length} bytes`);
+  const cursor = new ByteCursor(bytes);
+  const symbols: string[] = [];
+  while (symbols.length < count) readBatch(cursor, count, symbols);
+  if (cursor.left > 0) throw new Corrupt(`${cursor.left} bytes after the last of ${count} symbols`);
+  return symbols;
+}
+
+/** Decodes symbols on demand, for readers of few rows. An out-of-range index reads as "". */
+export function symbolLookup(bytes: Uint8Array, count: number): (index: number) => string {
+  if (count > bytes.length) throw new Corrupt(`${count} symbols claimed in ${bytes.length} bytes`);
+  const cursor = new ByteCursor(bytes);
+  const offsets = new Uint32Array(count);
+  for (let index = 0; index < count; index++) {
+    offsets[index] = cursor.at;
+    cursor.skip(cursor.uvarint());
+  }
+  return (index) => {
+    if (index >= count) return "";
+    cursor.at = offsets[index]!;
+    return fromUtf8(cursor.take(cursor.uvarint()));
+  };
+}
+
+/** Bytes decoded per batch. A retained symbol may keep its whole batch alive. */
+const BATCH_BYTES = 2048;
+
+/**
+ * Decodes in batches: a chunk with trace IDs has 100,000 symbols, and a decoder call costs ten
+ * times a string slice.
+ */
+function readBatch(cursor: ByteCursor, count: number, symbols: string[]): void {
+  const { bytes, at: start } = cursor;
+  let end = symbols.length;
+  for (; end < count && cursor.at - start < BATCH_BYTES; end++) cursor.skip(cursor.uvarint());
+  const batch = fromUtf8(bytes, start, cursor.at);
+  // Then each byte has become one character.
+  const isSingleByte = batch.length === cursor.at - start;
+  cursor.at = start;
+  while (symbols.length < end) {
+    const size = cursor.uvarint();
+    const from = cursor.at;
+    cursor.at += size;
+    symbols.push(
+      isSingleByte
+        ? batch.slice(from - start, cursor.at - start)
+        : fromUtf8(bytes, from, cursor.at),
+    );
+  }
+}
+
+/** Results of `internRow`, by number of pairs. */
+const ROW_BUFFERS = Array.from({ length: 64 }, (_, pairs) => new Uint32Array(2 * pairs));
+
+/**
+ * Maps the symbols of the rows being appended to those of their table. One serves all tables, since
+ * a push has a few rows for each of many. A slot has an index and the generation that wrote it.
+ */
+const translation = {
+  source: [] as readonly string[],
+  target: [] as readonly string[],
+  generation: 0,
+  slots: new Int32Array(0),
+};
+const GENERATION_MAX = 2 ** 30;
+
+function startTranslation(source: readonly string[], target: readonly string[]): void {
+  translation.source = source;
+  translation.target = target;
+  if (++translation.generation < GENERATION_MAX && translation.slots.length >= 2 * source.length)
+    return;
+  translation.generation = 1;
+  translation.slots = new Int32Array(4 * source.length);
+}
+
+/** A table that grows while rows are appended. */
+export class SymbolTable {
+  readonly #list: string[] = [];
+  readonly #indexes = new Map<string, number>();
+  #size = 0;
+
+  constructor(symbols: readonly string[] = []) {
+    for (const symbol of symbols) {
+      const first = this.#indexes.get(symbol);
+      this.#add(symbol);
+      if (first !== undefined) this.#indexes.set(symbol, first);
+    }
+  }
+
+  /** Live: grows while rows are appended, and never changes an index. */
+  get list(): readonly string[] {
+    return this.#list;
+  }
+
+  /** UTF-8 bytes of all symbols. */
+  get size(): number {
+    return this.#size;
+  }
+
+  intern(symbol: string): number {
+    return this.#indexes.get(symbol) ?? this.#add(symbol);
+  }
+
+  /** The pairs of a row in indexes of this table, in their order, each name before its value. Good until the next call. */
+  internRow({ symbols, firsts, pairs }: MetadataColumn, row: number): Uint32Array {
+    if (symbols !== translation.source || this.#list !== translation.target)
+      startTranslation(symbols, this.#list);
+    const { slots, generation } = translation;
+    const first = firsts[row]!;
+    const count = firsts[row + 1]! - first;
+    const interned = ROW_BUFFERS[count] ?? new Uint32Array(2 * count);
+    for (let at = 0; at < interned.length; at++) {
+      const symbol = pairs[2 * first + at]!;
+      if (slots[2 * symbol + 1] === generation) interned[at] = slots[2 * symbol]!;
+      else {
+        const text = symbols[symbol];
+        interned[at] = slots[2 * symbol] = this.intern(text ?? "");
+        if (text !== undefined) slots[2 * symbol + 1] = generation;
+      }
+    }
+    return interned;
+  }
+
+  /** The symbols as they are stored, before compression. The count goes before them, uncompressed. */
+  encode(): Uint8Array {
+    const out = new ByteWriter(this.#size + 2 * this.#list.length + 16);
+    for (const symbol of this.#list) out.string(symbol);
+    return out.take();
+  }
+
+  #add(symbol: string): number {
+    const index = this.#list.length;
+    this.#list.push(symbol);
+    this.#indexes.set(symbol, index);
+    this.#size += utf8Size(symbol);
+    return index;
+  }
+}

@@ -1,0 +1,105 @@
+/**
+ * Visits each tenant's index file in the tables that ended a while ago, once. Which files are done is recorded
+ * after the work; without the record the work is repeated and finds nothing to gain.
+ */
+import { decodeOwn, encodeOwn } from "../../lib/bytes/own-json.ts";
+import { Corrupt, Unavailable } from "../../model/errors.ts";
+import type { Schema } from "../../model/schema.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import type { Random } from "../../ports/clock.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
+import type { ChunkStore } from "../store/chunks/chunks.ts";
+import type { Table } from "../tsdb/table.ts";
+import type { IndexParts } from "./index-set.ts";
+import { listTable } from "./list-table.ts";
+import { tablesOf } from "./run.ts";
+
+export interface ColdOptions extends IndexParts {
+  readonly schema: Schema;
+  /** Holds the chunks and the compactor's own records. */
+  readonly objects: ObjectStore;
+  readonly chunks: ChunkStore;
+  readonly random: Random;
+  /** Counts what would be read. */
+  readonly dryRun?: boolean;
+  /** In the clock's ticks; no further index is begun after it. */
+  readonly untilMs?: number;
+}
+
+export interface ColdJob {
+  /** For the log: "failed to <verb> table". */
+  readonly verb: string;
+  /** The key prefix of the job's records. */
+  readonly records: string;
+  readonly afterMs: number;
+  /** Returns the tenant's index file after the work, or undefined to be called again in the next pass. */
+  visit(table: Table, tenant: Tenant, file: string): Promise<string | undefined>;
+}
+
+export interface TableFailure {
+  readonly table: string;
+  readonly error: unknown;
+}
+
+/** A failure ends its table and is returned; the others go on. */
+export async function visitColdIndexes(
+  job: ColdJob,
+  options: ColdOptions,
+): Promise<TableFailure[]> {
+  const { objects, prefix, clock, journal, signal, dryRun, untilMs = Infinity } = options;
+  const tables = await tablesOf(options);
+  const records = job.records + prefix.replaceAll("/", "-");
+  const known = new Set(tables.map(({ name }) => records + name));
+  for await (const { key } of objects.list(records)) {
+    if (!known.has(key) && !dryRun) await objects.delete(key);
+  }
+  const failures: TableFailure[] = [];
+  for (const table of tables) {
+    if (table.throughMs >= clock.nowMs() - job.afterMs) continue;
+    if (clock.ticksMs() >= untilMs) break;
+    try {
+      await visitTable(table, records + table.name, job, options);
+    } catch (error) {
+      if (signal?.aborted || !(error instanceof Corrupt || error instanceof Unavailable))
+        throw error;
+      journal.log("error", `failed to ${job.verb} table`, {
+        "table-name": table.name,
+        err: error.message,
+      });
+      failures.push({ table: table.name, error });
+    }
+  }
+  return failures;
+}
+
+async function visitTable(
+  table: Table,
+  recordKey: string,
+  job: ColdJob,
+  options: ColdOptions,
+): Promise<void> {
+  const { store, prefix, journal, clock, objects, dryRun, untilMs = Infinity } = options;
+  const { common, own } = await listTable(store, prefix, table.name, journal);
+  // What is not merged yet waits for that.
+  if (common.length > 0) return;
+  const done = await readRecord(objects, recordKey);
+  for (const [tenant, files] of own) {
+    if (files.length !== 1 || done.get(tenant) === files[0] || clock.ticksMs() >= untilMs) continue;
+    const file = await job.visit(table, tenant, files[0]!);
+    if (dryRun || file === undefined) continue;
+    done.set(tenant, file);
+    await objects.put(recordKey, encodeOwn({ files: Object.fromEntries(done) }));
+  }
+}
+
+/** The index files that are done, by tenant. One that cannot be read costs the work once more. */
+async function readRecord(objects: ObjectStore, key: string): Promise<Map<string, string>> {
+  const bytes = await objects.get(key);
+  if (bytes === undefined) return new Map();
+  try {
+    return new Map(Object.entries(decodeOwn(bytes)["files"] as Record<string, string>));
+  } catch (error) {
+    if (!(error instanceof Corrupt)) throw error;
+    return new Map();
+  }
+}

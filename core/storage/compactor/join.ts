@@ -1,0 +1,204 @@
+/**
+ * Joins the small chunks of each stream in tables that ended a while ago.
+ *
+ * The order of writes makes a kill harmless: mark the new chunks, put them and read them back, mark the originals,
+ * upload the new index file, remove the old one. Every index names only chunks that exist, and every chunk that
+ * none names has a mark. While both index files exist, queries drop the duplicates as they do those of replicas.
+ */
+import { crc32c } from "../../lib/bytes/crc32c.ts";
+import { inFlight } from "../../lib/concurrency/in-flight.ts";
+import { Pacer } from "../../lib/concurrency/pacer.ts";
+import { pooled } from "../../lib/concurrency/pooled.ts";
+import type { ChunkRef } from "../../model/chunk-ref.ts";
+import { Corrupt } from "../../model/errors.ts";
+import { indexVersionOf } from "../../model/schema.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import type { ChunkName } from "../chunk/keys.ts";
+import type { ChunkPlace, StoredChunk } from "../store/sink.ts";
+import type { SeriesRefs } from "../tsdb/reader.ts";
+import type { Table } from "../tsdb/table.ts";
+import { IndexWriter } from "../tsdb/writer.ts";
+import { type ColdOptions, type TableFailure, visitColdIndexes } from "./cold-indexes.ts";
+import { fetchIndex, packWhole, removeIndex, uploadIndex } from "./index-set.ts";
+import { type DecodedChunk, decodeChunk, joinChunks, repeatsEntries } from "./join-chunks.ts";
+import { decodedBytes, planJoins } from "./join-plan.ts";
+import { Marker } from "./marks.ts";
+import { JOINED } from "./places.ts";
+
+export interface JoinSettings {
+  /** Tables that ended so long ago are joined; 0 for none. */
+  readonly afterMs: number;
+  /** Of the new chunks, as for an ingester. A chunk with fewer bytes of lines than `targetSize` is small. */
+  readonly blockSize: number;
+  readonly targetSize: number;
+}
+
+export interface JoinOptions extends ColdOptions {
+  readonly joining: JoinSettings;
+  /** Told how many chunks of a tenant and table are joined so far. */
+  readonly onJoined?: (table: string, chunks: number) => void;
+  /** Tenants that must wait for a later pass. */
+  readonly isBusy: (tenant: Tenant) => boolean;
+}
+
+export interface JoinReport {
+  /** Chunks that were replaced, or that a dry run would read. */
+  chunksBefore: number;
+  chunksAfter: number;
+  /** Copies of entries that were dropped. */
+  duplicates: number;
+  readonly failures: TableFailure[];
+}
+
+const STREAMS_AT_ONCE = 4;
+const DECODED_BYTES_MAX = 16 << 20;
+const REQUESTS_AT_ONCE = 8;
+/** New chunks share one marks object, and wait in memory for it. */
+const PENDING_BYTES_MAX = 16 << 20;
+const PROGRESS_MS = 10_000;
+
+/** Adds what it did to `report`. */
+export async function joinCold(options: JoinOptions, report: JoinReport): Promise<void> {
+  const visit = async (table: Table, tenant: Tenant, file: string) =>
+    options.isBusy(tenant)
+      ? undefined
+      : await new TenantJoin(table, tenant, options).run(file, report);
+  const job = { verb: "join", records: JOINED, afterMs: options.joining.afterMs, visit };
+  report.failures.push(...(await visitColdIndexes(job, options)));
+}
+
+class TenantJoin {
+  readonly #table: Table;
+  readonly #tenant: Tenant;
+  readonly #options: JoinOptions;
+  readonly #marker: Marker;
+  readonly #pacer: Pacer;
+  readonly #originals: ChunkName[] = [];
+  #written = 0;
+  #duplicates = 0;
+  #pending: StoredChunk[] = [];
+  #pendingBytes = 0;
+  #loggedMs: number;
+
+  constructor(table: Table, tenant: Tenant, options: JoinOptions) {
+    this.#table = table;
+    this.#tenant = tenant;
+    this.#options = options;
+    this.#marker = new Marker({ ...options, store: options.objects });
+    this.#pacer = new Pacer(options.clock, options.signal, "background");
+    this.#loggedMs = options.clock.ticksMs();
+  }
+
+  /** Returns the tenant's index file after the join. */
+  async run(file: string, report: JoinReport): Promise<string> {
+    const { signal, schema, codecs, dryRun, joining } = this.#options;
+    const place = { table: this.#table, tenant: this.#tenant };
+    const reader = await fetchIndex(file, this.#options);
+    const writer = new IndexWriter({ version: indexVersionOf(place.table.period) });
+    const visit = async (series: SeriesRefs) => {
+      const refs = new Set(series.chunks);
+      for (const group of planJoins(series.chunks, place.table, joining.targetSize)) {
+        if (dryRun) report.chunksBefore += group.length;
+        else await this.#join(series, group, refs);
+      }
+      writer.add(series.labels, series.fingerprint, [...refs]);
+    };
+    await inFlight(reader.wholeSeries(), visit, {
+      width: STREAMS_AT_ONCE,
+      bytesMax: DECODED_BYTES_MAX,
+      sizeOf: ({ chunks }) => chunks.reduce((sum, ref) => sum + decodedBytes(ref), 0),
+      signal,
+    });
+    signal?.throwIfAborted();
+    if (this.#originals.length === 0) return file;
+    await this.#store();
+    const packed = await packWhole(writer.finish(), { ...place, schema }, codecs);
+    await this.#marker.mark(this.#originals);
+    const key = await uploadIndex({ ...place, own: [file], packed }, this.#options);
+    await removeIndex({ ...place, keys: [file] }, this.#options);
+    report.chunksBefore += this.#originals.length;
+    report.chunksAfter += this.#written;
+    report.duplicates += this.#duplicates;
+    return key;
+  }
+
+  /** Replaces the chunks of `group` in `refs`, if that gains anything. */
+  async #join(
+    { labels, fingerprint }: SeriesRefs,
+    group: readonly ChunkRef[],
+    refs: Set<ChunkRef>,
+  ): Promise<void> {
+    const { joining, codecs } = this.#options;
+    const tenant = this.#tenant;
+    const read = await pooled(group, REQUESTS_AT_ONCE, (ref) =>
+      this.#read({ tenant, fingerprint, ref }),
+    );
+    const inputs = read.filter((chunk) => chunk !== undefined);
+    if (inputs.length < 2) return;
+    const joined = await joinChunks(inputs, { ...joining, codecs, pacer: this.#pacer });
+    const rowsBefore = inputs
+      .flatMap(({ blocks }) => blocks)
+      .reduce((sum, { rows }) => sum + rows, 0);
+    const duplicates = joined.reduce((left, { ref }) => left - ref.entries, rowsBefore);
+    if (joined.length >= inputs.length && duplicates === 0) return;
+    for (const ref of group.filter((_, at) => read[at] !== undefined)) {
+      refs.delete(ref);
+      this.#originals.push({ tenant, fingerprint, ...ref });
+    }
+    for (const { ref, object } of joined) {
+      refs.add(ref);
+      this.#pending.push({ tenant, labels, fingerprint, ref, object });
+      this.#pendingBytes += object.length;
+    }
+    this.#written += joined.length;
+    this.#duplicates += duplicates;
+    if (this.#pendingBytes >= PENDING_BYTES_MAX) await this.#store();
+    this.#logProgress();
+  }
+
+  /** Undefined for a chunk that must stay as it is. */
+  async #read(place: ChunkPlace): Promise<DecodedChunk | undefined> {
+    const { chunks, codecs, signal, journal } = this.#options;
+    try {
+      const object = await chunks.get(place, signal);
+      if (object === undefined) throw new Corrupt("no such object");
+      const decoded = await decodeChunk(object, codecs);
+      return repeatsEntries(decoded) ? undefined : decoded;
+    } catch (error) {
+      if (!(error instanceof Corrupt)) throw error;
+      journal.log("warn", "chunk is not joined", { key: chunks.keyOf(place), err: error.message });
+      return undefined;
+    }
+  }
+
+  async #store(): Promise<void> {
+    const { chunks, signal } = this.#options;
+    const pending = this.#pending;
+    this.#pending = [];
+    this.#pendingBytes = 0;
+    await this.#marker.mark(
+      pending.map(({ tenant, fingerprint, ref }) => ({ tenant, fingerprint, ...ref })),
+    );
+    await pooled(pending, REQUESTS_AT_ONCE, async (chunk) => {
+      await chunks.put(chunk);
+      const stored = await chunks.part(chunk, undefined, signal);
+      if (stored === undefined || crc32c(stored) !== chunk.ref.checksum) {
+        throw new Corrupt(
+          `joined chunk ${chunks.keyOf(chunk)} does not read back as it was written`,
+        );
+      }
+    });
+  }
+
+  #logProgress(): void {
+    const { clock, journal, onJoined } = this.#options;
+    onJoined?.(this.#table.name, this.#originals.length);
+    if (clock.ticksMs() - this.#loggedMs < PROGRESS_MS) return;
+    this.#loggedMs = clock.ticksMs();
+    journal.log("info", "joining small chunks", {
+      "table-name": this.#table.name,
+      user: this.#tenant,
+      chunks: this.#originals.length,
+    });
+  }
+}

@@ -1,0 +1,145 @@
+/** Nothing is deleted because a listing omits an object. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { DAY_MS } from "../../model/schema.ts";
+import { literalTenant } from "../../model/tenant.ts";
+import type { ListOptions, ObjectInfo } from "../../ports/object-store.ts";
+import { MemoryObjectStore } from "../../sim/store.ts";
+import { rebuildIndex } from "../repair/rebuild.ts";
+import { Lease } from "./lease.ts";
+import { type PassOptions, runPass, runSweep } from "./pass.ts";
+import { underLease } from "./service.ts";
+import { DAY_0, HOUR_MS, World } from "./testing/world.ts";
+
+const NOW = DAY_0 + 3 * DAY_MS;
+
+class LaggingStore extends MemoryObjectStore {
+  omits: (object: ObjectInfo) => boolean = () => false;
+
+  override async *list(prefix: string, options?: ListOptions) {
+    for await (const object of super.list(prefix, options)) if (!this.omits(object)) yield object;
+  }
+
+  override async folders(prefix: string) {
+    const { folders, objects } = await super.folders(prefix);
+    return { folders, objects: objects.filter((object) => !this.omits(object)) };
+  }
+}
+
+async function given() {
+  const objects: LaggingStore = new LaggingStore({ nowMs: () => world.clock.nowMs() });
+  const world: World = new World({ nowMs: NOW, objects });
+  const store = (app: string, line: string) =>
+    world.store([{ tenant: "t", labels: { app }, lines: [{ timeMs: DAY_0, line }] }]);
+  for (const line of ["one", "two", "secret"]) await store("a", line);
+  const options = world.options(
+    {},
+    {
+      sweeping: { delayMs: 60_000, workers: 1 },
+      joining: { afterMs: 1, blockSize: 1000, targetSize: 1 << 20 },
+    },
+  );
+  /** Runs under the lease while time passes. */
+  const run = async (work: (options: PassOptions) => Promise<unknown> = runPass) => {
+    let isDone = false;
+    const result = underLease({ ...options, holder: "a" }, async (own) => void (await work(own)));
+    result.catch(() => {}).then(() => (isDone = true));
+    while (!isDone) await world.clock.advance(100);
+    assert.equal(await result, undefined);
+  };
+  const lag = (prefix: string) => {
+    objects.omits = ({ key, modifiedMs }) =>
+      key.startsWith(prefix) && world.clock.nowMs() - modifiedMs! < 20_000;
+  };
+  const request = () =>
+    world.delete({
+      tenant: "t",
+      id: "00000001",
+      query: '{app="a"} |= "secret"',
+      startMs: 0,
+      endMs: NOW,
+    });
+  return { world, objects, options, store, run, lag, request };
+}
+
+test("a joined chunk survives the sweep when listings lag behind the index upload", async () => {
+  const { world, store, run, lag } = await given();
+  await run();
+  await store("late", "four");
+  await world.clock.advance(HOUR_MS);
+  lag("index/");
+  await run();
+  assert.equal((await world.lines()).length, 4);
+  assert.equal((await world.chunkKeys()).length, 2);
+});
+
+test("a joined chunk survives when one listing omits an old index file", async () => {
+  const { world, objects, run } = await given();
+  await run();
+  await world.clock.advance(HOUR_MS);
+  let listings = 0;
+  objects.omits = ({ key }) => key.startsWith("index/") && listings++ === 0;
+  await run(runSweep);
+  assert.equal((await world.lines()).length, 3);
+});
+
+test("a joined chunk survives when a new index file is listed once and then omitted", async () => {
+  const { world, objects, store, run } = await given();
+  await run();
+  await store("late", "four");
+  await world.clock.advance(HOUR_MS);
+  let listings = 0;
+  objects.omits = ({ key, modifiedMs }) =>
+    key.startsWith("index/") && modifiedMs! >= NOW + HOUR_MS && listings++ > 0;
+  await run();
+  objects.omits = () => false;
+  assert.equal((await world.lines()).length, 4);
+});
+
+test("a request is not processed while its marks are missing from listings", async () => {
+  const { world, run, lag, request } = await given();
+  await request();
+  await world.clock.advance(2 * DAY_MS);
+  lag("lokits/marks/");
+  await run();
+  assert.equal((await world.requests.list())[0]!.status, "received");
+});
+
+test("a cancelled request deletes nothing when the cancellation is not listed", async () => {
+  const { world, objects, run, request } = await given();
+  await request();
+  await world.clock.advance(2 * DAY_MS);
+  await world.requests.cancel(literalTenant("t"), "00000001");
+  objects.omits = ({ key }) => key.endsWith("cancelled.json");
+  await run();
+  assert.equal((await world.lines()).length, 3);
+});
+
+test("the lease has exactly one holder when its terms are not listed", async () => {
+  const { world, objects, lag } = await given();
+  lag("");
+  const take = (holder: string) => Lease.take({ store: objects, clock: world.clock, holder });
+  for (let round = 0; round < 12; round++) {
+    const lease = await take("a");
+    assert.ok(lease instanceof Lease);
+    assert.ok(!((await take("b")) instanceof Lease));
+    await lease.release();
+    await world.clock.advance(3000);
+  }
+});
+
+test("rebuild --replace keeps an indexed chunk that the listing omits", async () => {
+  const { world, objects, options } = await given();
+  const [omitted] = await world.chunkKeys();
+  objects.omits = ({ key }) => key === omitted;
+  await rebuildIndex({
+    store: objects,
+    codecs: options.codecs,
+    clock: world.clock,
+    indexPrefix: "index/",
+    tablePrefix: "index_",
+    replace: true,
+    onFinding: ({ what }) => assert.fail(what),
+  });
+  assert.equal((await world.lines()).length, 3);
+});

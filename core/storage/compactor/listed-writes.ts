@@ -1,0 +1,129 @@
+/**
+ * The compactor's view of a store whose listings may lag behind its writes.
+ *
+ * A write of an object that others find by listing resolves only when a listing has it. So no index file is
+ * removed before queries and the next compactor can see its replacement. A store may also omit what it has listed
+ * before, so objects written through this view stay in its listings until a request for them finds them gone.
+ */
+import { compareText } from "../../lib/bytes/text.ts";
+import { Unavailable } from "../../model/errors.ts";
+import { getOrInsert } from "../../model/maps.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Journal } from "../../ports/journal.ts";
+import type {
+  CallOptions,
+  Folders,
+  GetOptions,
+  ListOptions,
+  ObjectInfo,
+  ObjectStore,
+  PutOptions,
+} from "../../ports/object-store.ts";
+import { RECENT_MS } from "../store/index/listings.ts";
+import { isIndexKey } from "../tsdb/table.ts";
+import { MARKS, PROGRESS } from "./places.ts";
+
+const FIRST_RETRY_MS = 250;
+const MAX_RETRY_MS = 2000;
+
+export interface ListedWritesOptions {
+  readonly clock: Clock;
+  readonly journal: Journal;
+  readonly signal?: AbortSignal;
+}
+
+export class ListedWrites implements ObjectStore {
+  readonly #store: ObjectStore;
+  readonly #options: ListedWritesOptions;
+  /** Sizes of the written objects by key, for each folder above them. */
+  readonly #written = new Map<string, Map<string, number>>();
+  /** A lagging listing may still have these. */
+  readonly #deleted = new Set<string>();
+
+  constructor(store: ObjectStore, options: ListedWritesOptions) {
+    this.#store = store;
+    this.#options = options;
+  }
+
+  get(key: string, options?: GetOptions): Promise<Uint8Array | undefined> {
+    return this.#store.get(key, options);
+  }
+
+  async put(key: string, bytes: Uint8Array, options?: PutOptions): Promise<boolean> {
+    if (!isTracked(key)) return await this.#store.put(key, bytes, options);
+    // Recorded first, because a request that fails may have stored the object.
+    for (const folder of foldersAbove(key))
+      getOrInsert(this.#written, folder, () => new Map()).set(key, bytes.length);
+    this.#deleted.delete(key);
+    const isStored = await this.#store.put(key, bytes, options);
+    await this.#waitUntilListed(key);
+    return isStored;
+  }
+
+  async delete(key: string, options?: CallOptions): Promise<void> {
+    await this.#store.delete(key, options);
+    if (!isTracked(key)) return;
+    for (const folder of foldersAbove(key)) this.#written.get(folder)?.delete(key);
+    this.#deleted.add(key);
+  }
+
+  async *list(prefix: string, options?: ListOptions): AsyncGenerator<ObjectInfo> {
+    const expected = this.#writtenBelow(prefix)
+      .filter(({ key }) => compareText(key, options?.startAfter ?? "") > 0)
+      .sort((a, b) => compareText(b.key, a.key));
+    for await (const object of this.#store.list(prefix, options)) {
+      while (expected.length > 0 && compareText(expected.at(-1)!.key, object.key) <= 0) {
+        const written = expected.pop()!;
+        if (written.key !== object.key && (await this.#exists(written))) yield written;
+      }
+      if (!this.#deleted.has(object.key)) yield object;
+    }
+    for (const written of expected.reverse()) if (await this.#exists(written)) yield written;
+  }
+
+  async folders(prefix: string, options?: CallOptions): Promise<Folders> {
+    const listing = await this.#store.folders(prefix, options);
+    const folders = new Set(listing.folders);
+    const objects = listing.objects.filter(({ key }) => !this.#deleted.has(key));
+    const keys = new Set(objects.map(({ key }) => key));
+    for (const written of this.#writtenBelow(prefix)) {
+      const slash = written.key.indexOf("/", prefix.length);
+      if (slash >= 0) folders.add(written.key.slice(prefix.length, slash));
+      else if (!keys.has(written.key) && (await this.#exists(written))) objects.push(written);
+    }
+    return { folders: [...folders], objects };
+  }
+
+  #writtenBelow(folder: string): ObjectInfo[] {
+    return Array.from(this.#written.get(folder) ?? [], ([key, size]) => ({ key, size }));
+  }
+
+  async #exists({ key }: ObjectInfo): Promise<boolean> {
+    return (await this.#store.get(key, { range: { offset: 0, size: 0 } })) !== undefined;
+  }
+
+  async #waitUntilListed(key: string): Promise<void> {
+    const { clock, journal, signal } = this.#options;
+    const deadlineMs = clock.ticksMs() + RECENT_MS;
+    for (let waitMs = FIRST_RETRY_MS; ; waitMs = Math.min(2 * waitMs, MAX_RETRY_MS)) {
+      for await (const object of this.#store.list(key)) if (object.key === key) return;
+      if (clock.ticksMs() >= deadlineMs) {
+        throw new Unavailable(
+          `the store does not list ${key} ${RECENT_MS / 60_000} minutes after its upload`,
+        );
+      }
+      if (waitMs === FIRST_RETRY_MS)
+        journal.log("warn", "waiting for the store to list an uploaded object", { key });
+      await clock.sleep(waitMs, signal);
+      signal?.throwIfAborted();
+    }
+  }
+}
+
+function isTracked(key: string): boolean {
+  return key.startsWith(MARKS) || key.startsWith(PROGRESS) || isIndexKey(key);
+}
+
+function foldersAbove(key: string): string[] {
+  return Array.from(key.matchAll(/\//g), ({ index }) => key.slice(0, index + 1));
+}

@@ -1,0 +1,56 @@
+/** Reads the BoltDB files in which Loki's compactor keeps delete requests and chunks marked for deletion. */
+
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import type { DeleteRequest } from "../../model/delete-request.ts";
+import { Corrupt } from "../../model/errors.ts";
+import { storedTenant } from "../../model/tenant.ts";
+import { readBoltFile } from "../boltdb/read-file.ts";
+import { type ChunkName, parseChunkKey } from "../chunk/keys.ts";
+
+const DETAILS = /^2:((.+?):([0-9a-f]{8})(?::(\d{1,7}))?)\0([0-9a-f]+):(-?[0-9a-f]+):(-?[0-9a-f]+)$/;
+
+/**
+ * Each part of a request, named `<tenant>:<id>[:<part>]`, has two entries; times are hex milliseconds:
+ *
+ *     1 NUL <name>                           the status
+ *     2:<name> NUL <created>:<start>:<end>   the query
+ *
+ * Throws Corrupt.
+ */
+export async function decodeLokiRequests(file: Uint8Array): Promise<DeleteRequest[]> {
+  const entries = new Map(await textEntries(file, "index"));
+  const requests: DeleteRequest[] = [];
+  for (const [key, query] of entries) {
+    if (!key.startsWith("2:")) continue;
+    const [, name, user = "", id, part = "0", ...times] = DETAILS.exec(key) ?? [];
+    const tenant = storedTenant(user);
+    if (id === undefined || tenant === undefined)
+      throw new Corrupt(`${JSON.stringify(key)} is not a delete request`);
+    const status = entries.get(`1\0${name}`);
+    if (status !== "received" && status !== "processed") continue;
+    const [createdMs = 0, startMs = 0, endMs = 0] = times.map((hex) => Number.parseInt(hex, 16));
+    requests.push({ tenant, id, part: Number(part), query, startMs, endMs, createdMs, status });
+  }
+  return requests;
+}
+
+/** Throws Corrupt. */
+export async function decodeLokiMarkers(file: Uint8Array): Promise<ChunkName[]> {
+  return (await textEntries(file, "chunks")).map(([, key]) => {
+    const name = parseChunkKey(key);
+    if (name === undefined) throw new Corrupt(`${JSON.stringify(key)} is not a chunk key`);
+    return name;
+  });
+}
+
+async function textEntries(file: Uint8Array, wanted: string): Promise<[string, string][]> {
+  const entries: [string, string][] = [];
+  await readBoltFile(
+    () => [file],
+    (bucket, { bytes, keyAt, valueAt, end }) => {
+      if (bucket === wanted)
+        entries.push([fromUtf8(bytes, keyAt, valueAt), fromUtf8(bytes, valueAt, end)]);
+    },
+  );
+  return entries;
+}

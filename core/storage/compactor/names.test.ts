@@ -1,0 +1,79 @@
+/** One tenant's name costs nobody else anything: what can be stored is merged, what cannot stays as it was. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { portableCodecs } from "../../lib/compress/codecs.ts";
+import { fingerprint } from "../../lib/labels/fingerprint.ts";
+import { labelsOf } from "../../lib/labels/labels.ts";
+import { DAY_MS } from "../../model/schema.ts";
+import { nsOf } from "../../model/time.ts";
+import { ENCODINGS } from "../../ports/codecs.ts";
+import type { Journal } from "../../ports/journal.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { SIM_SCHEMA } from "../../sim/schema.ts";
+import { MemoryObjectStore } from "../../sim/store.ts";
+import { IndexReader } from "../tsdb/reader.ts";
+import { indexKey, ingesterFileName, TENANT_LABEL, withTenant } from "../tsdb/table.ts";
+import { IndexWriter } from "../tsdb/writer.ts";
+import { compactAll } from "./run.ts";
+
+const DAY = 19_658;
+/** A common file in which every tenant has one series. */
+async function putCommon(store: MemoryObjectStore, seconds: number, tenants: readonly string[]) {
+  const writer = new IndexWriter({ version: 3 });
+  for (const tenant of tenants) {
+    const labels = labelsOf({ app: `${seconds}` });
+    const fromMs = DAY * DAY_MS + seconds;
+    const ref = { fromMs, throughMs: fromMs + 5, checksum: seconds, kb: 1, entries: 1 };
+    writer.add(withTenant(labels, tenant), fingerprint(labels), [ref]);
+  }
+  const key = indexKey("index/", `index_${DAY}`, ingesterFileName(seconds, "vm-1"));
+  await store.put(key, await portableCodecs.compress(ENCODINGS.gzip, writer.finish()));
+}
+
+async function compacted(store: MemoryObjectStore) {
+  const told: string[] = [];
+  const journal: Journal = {
+    log: (level, message, fields) => {
+      if (level !== "info") told.push(`${message}: ${fields?.["tenants"]}`);
+    },
+  };
+  const parts = { store, codecs: portableCodecs, prefix: "index/", schema: SIM_SCHEMA, journal };
+  const { failures } = await compactAll({ ...parts, clock: new SimClock(nsOf(DAY * DAY_MS)) });
+  const files: Record<string, string[]> = {};
+  for await (const { key } of store.list("index/")) {
+    const bytes = await portableCodecs.decompress(ENCODINGS.gzip, (await store.get(key))!, {
+      sizeMax: 1 << 20,
+    });
+    const reader = IndexReader.open(bytes);
+    const folder = key.split("/").slice(2, -1).join("/");
+    files[folder] = [...reader.labelValues("app"), ...reader.labelValues(TENANT_LABEL)];
+  }
+  return { failures, told, files, keys: [...Object.keys(files)] };
+}
+
+test("compactAll() merges every tenant that a push takes", async () => {
+  const tenants = ["jo@example.org", "team a|b", "team:b", "victim"];
+  const store = new MemoryObjectStore();
+  for (const seconds of [11, 12]) await putCommon(store, seconds, tenants);
+  const { failures, told, files } = await compacted(store);
+  assert.deepEqual([failures, told], [[], []]);
+  assert.deepEqual(files, Object.fromEntries(tenants.map((tenant) => [tenant, ["11", "12"]])));
+});
+
+test("compactAll() keeps series whose tenant no folder can be named after, and merges the others", async () => {
+  const store = new MemoryObjectStore();
+  const long = "x".repeat(300);
+  for (const seconds of [11, 12]) await putCommon(store, seconds, ["victim", "a/b", long]);
+  const first = await compacted(store);
+  assert.deepEqual(first.failures, []);
+  assert.equal(first.told.length, 1);
+  assert.match(first.told[0]!, /^left alone series whose tenant .*: a\/b, x+$/);
+  assert.deepEqual(first.files, { victim: ["11", "12"], "": ["11", "12", "a/b", long] });
+  // What comes later is merged too, and what stays is not written again and again.
+  const again = await compacted(store);
+  assert.deepEqual(again, first);
+  await putCommon(store, 13, ["victim"]);
+  const third = await compacted(store);
+  assert.deepEqual(third.files, { victim: ["11", "12", "13"], "": ["11", "12", "a/b", long] });
+});

@@ -1,0 +1,370 @@
+/**
+ * Finds the chunks that no index names and no mark covers, and indexes them. A crash between the upload of a chunk
+ * and that of its index leaves such orphans.
+ *
+ * An orphan may hold the only copy of its lines, and its writer may still upload an index for it. Indexing is safe
+ * in both cases, because queries deduplicate; retention and deletes then treat it like any other chunk.
+ */
+
+import { pooled } from "../../lib/concurrency/pooled.ts";
+import type { DeleteRequest } from "../../model/delete-request.ts";
+import { Corrupt } from "../../model/errors.ts";
+import { getOrInsert } from "../../model/maps.ts";
+import { DAY_MS, type Schema } from "../../model/schema.ts";
+import { storedTenant, type Tenant } from "../../model/tenant.ts";
+import type { Random } from "../../ports/clock.ts";
+import type { DeleteRequests } from "../../ports/delete-requests.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
+import { type ChunkName, hasFolders } from "../chunk/keys.ts";
+import { appliedRequests } from "../deletes/bucket-home.ts";
+import { type DeleteFilter, filtersByTenant } from "../deletes/filter.ts";
+import { readChunkName } from "../repair/chunk-name.ts";
+import { openChunk, refOf } from "../repair/open-chunk.ts";
+import { buildHeadFile, IndexHead } from "../store/index/index-head.ts";
+import { listKeys } from "../store/objects/list-keys.ts";
+import type { IndexEntry } from "../store/sink.ts";
+import { DELETE_REQUESTS, isIndexKey, type Table, tableNumber, tablesFor } from "../tsdb/table.ts";
+import type { DeleteRun } from "./delete-run.ts";
+import { fetchIndex, packWhole, uploadIndex } from "./index-set.ts";
+import { decodeMarks, Marker } from "./marks.ts";
+import { MARKS, ORPHAN_SCANS, OWN, stampedKey, stampOf } from "./places.ts";
+import type { RetentionSettings } from "./retention.ts";
+import { rewriteSelected } from "./rewrite.ts";
+import { type Site, tablesOf } from "./run.ts";
+import { DAYS_MAX, indexFiles, type SweepOptions, wantedDays } from "./sweep.ts";
+
+export interface OrphanOptions extends SweepOptions {
+  readonly indexes: readonly Site[];
+  readonly schema: Schema;
+  readonly random: Random;
+  readonly retention: RetentionSettings;
+  readonly deletes?: { readonly requests: DeleteRequests };
+  /** The requests whose lines were removed from the index, by lokits or Loki. By default those of `deletes`. */
+  readonly appliedDeletes?: () => Promise<readonly DeleteRequest[]>;
+}
+
+/** The index of a younger chunk is probably still to be uploaded. */
+export const ORPHAN_AGE_MS = 3_600_000;
+/** A store with this many objects is scanned once a day. */
+const LARGE_STORE_OBJECTS = 10_000;
+/** Orphans per index upload. A periodic scan ends when it has handled this many. */
+const BATCH_SIZE = 10_000;
+const CONCURRENT_READS = 8;
+
+interface Orphan extends ChunkName {
+  readonly tenant: Tenant;
+  readonly key: string;
+  readonly modifiedMs: number;
+}
+
+/** The periodic scan. Returns how many orphans it indexed or marked. */
+export async function recoverOrphans(options: OrphanOptions): Promise<number> {
+  if (!(await claimScan(options))) return 0;
+  const oldestMs = await externalRemovalsUntilMs(options);
+  const newestMs = options.clock.nowMs() - ORPHAN_AGE_MS;
+  let skipped = 0;
+  const count = await new OrphanScan(options).run([""], ({ modifiedMs }) => {
+    if (modifiedMs < oldestMs) skipped++;
+    return modifiedMs >= oldestMs && modifiedMs <= newestMs;
+  });
+  if (skipped > 0) {
+    options.journal.log("info", "skipped unindexed chunks that may have been removed on purpose", {
+      count: skipped,
+      hint: "lokits compact verify lists them, lokits compact rebuild indexes them",
+    });
+  }
+  return count;
+}
+
+/** Indexes the orphans of any age that have lines of a delete run, so that the run finds them. */
+export async function recoverForDeletes(
+  deletes: DeleteRun,
+  options: OrphanOptions,
+): Promise<number> {
+  // On a filesystem the keys of older schemas are encoded whole, tenant included.
+  const isByTenant = options.schema.every(({ schema }) => hasFolders(schema));
+  const prefixes = isByTenant ? Array.from(deletes.tenants, (tenant) => `${tenant}/`) : [""];
+  return await new OrphanScan(options, deletes).run(
+    prefixes,
+    ({ tenant, fromMs, throughMs }) => deletes.filterOf(tenant, fromMs, throughMs) !== undefined,
+  );
+}
+
+class OrphanScan {
+  readonly #options: OrphanOptions;
+  readonly #deletes: DeleteRun | undefined;
+
+  constructor(options: OrphanOptions, deletes?: DeleteRun) {
+    this.#options = options;
+    this.#deletes = deletes;
+  }
+
+  async run(prefixes: readonly string[], isWanted: (orphan: Orphan) => boolean): Promise<number> {
+    const { journal } = this.#options;
+    let count = 0;
+    for await (const batch of this.#batches(prefixes, isWanted)) {
+      const folder = await foreignIndex(this.#options);
+      if (folder !== undefined) {
+        journal.log("warn", "unindexed chunks are left alone: the bucket has another index", {
+          folder,
+        });
+        break;
+      }
+      count += await this.#recover(batch);
+      if (this.#deletes === undefined && count >= BATCH_SIZE) break;
+    }
+    if (count > 0) journal.log("info", "recovered orphaned chunks", { count });
+    return count;
+  }
+
+  async *#batches(
+    prefixes: readonly string[],
+    isWanted: (orphan: Orphan) => boolean,
+  ): AsyncGenerator<Orphan[]> {
+    const { objects, signal } = this.#options;
+    const known = await this.#knownChunks();
+    const batch: Orphan[] = [];
+    for (const prefix of prefixes) {
+      for await (const { key, modifiedMs = 0 } of objects.list(prefix, signal && { signal })) {
+        const name = readChunkName(key)?.name;
+        if (name === undefined || known.has(name)) continue;
+        const tenant = storedTenant(name.tenant);
+        if (tenant === undefined || this.#tablesOf(name).length === 0) continue;
+        const orphan = { ...name, tenant, key, modifiedMs };
+        if (isWanted(orphan)) batch.push(orphan);
+        if (batch.length === BATCH_SIZE) yield batch.splice(0);
+      }
+    }
+    if (batch.length > 0) yield batch;
+  }
+
+  /** Those that are indexed or marked. */
+  async #knownChunks(): Promise<ChunkSet> {
+    const { objects } = this.#options;
+    const known = new ChunkSet();
+    const tenants = this.#deletes?.tenants;
+    const days = this.#deletes && wantedDays(this.#deletes.ranges);
+    for await (const { key, tenant, parts } of indexFiles(this.#options, days)) {
+      if (tenant !== undefined && tenants?.has(tenant) === false) continue;
+      for (const series of (await fetchIndex(key, parts)).wholeSeries()) {
+        for (const ref of series.chunks) known.add(series.fingerprint, ref.checksum);
+      }
+    }
+    for await (const { key } of objects.list(MARKS)) {
+      const bytes = stampOf(MARKS, key) === undefined ? undefined : await objects.get(key);
+      try {
+        for (const name of bytes ? decodeMarks(bytes) : [])
+          known.add(name.fingerprint, name.checksum);
+      } catch (error) {
+        // A delete run goes on: the sweep reports the damage, and would never remove these chunks.
+        if (!(error instanceof Corrupt) || this.#deletes === undefined) throw error;
+      }
+    }
+    return known;
+  }
+
+  /** The tables of this store that should name a chunk. */
+  #tablesOf({
+    fromMs,
+    throughMs,
+  }: Pick<ChunkName, "fromMs" | "throughMs">): { table: Table; site: Site }[] {
+    const { schema, indexes } = this.#options;
+    if (throughMs - fromMs > DAYS_MAX * DAY_MS) return [];
+    const tables = tablesFor(schema, fromMs, throughMs);
+    // Such tables stand in for an index that lokits cannot read, and which may name the chunk.
+    if (tables.some(({ period }) => period.indexPrefix.endsWith("late_"))) return [];
+    return tables.flatMap((table) => {
+      const site = indexes.find(({ ownsTable }) => ownsTable?.(table.name) ?? true);
+      return site ? [{ table, site }] : [];
+    });
+  }
+
+  async #recover(batch: readonly Orphan[]): Promise<number> {
+    const { objects, chunks, journal } = this.#options;
+    const applied = await this.#appliedFilters();
+    const entries: IndexEntry[] = [];
+    const replaced: Orphan[] = [];
+    const recover = async (orphan: Orphan): Promise<boolean> => {
+      const entry = await this.#read(orphan);
+      if (entry === undefined) return false;
+      if (this.#deletes !== undefined) {
+        const filter = this.#deletes.filterOf(orphan.tenant, orphan.fromMs, orphan.throughMs);
+        if ((await rewriteSelected(entry, filter, this.#options)).kind === "same") return false;
+      }
+      const rest = await rewriteSelected(entry, applied.get(orphan.tenant), this.#options);
+      if (rest.kind === "absent") return false;
+      if (rest.kind === "same") {
+        entries.push(entry);
+        return true;
+      }
+      // The lines may have been pushed again on purpose, or the bucket was copied.
+      const earlier = [...rest.counts.keys()].find((each) => appliedMs(each) < orphan.modifiedMs);
+      if (earlier !== undefined && this.#deletes === undefined) {
+        journal.log(
+          "warn",
+          "orphaned chunk is newer than a delete request that matches its lines",
+          {
+            key: orphan.key,
+            request: earlier.id,
+            hint: "repeat the request, or keep the lines with lokits compact rebuild --ignore-deletes",
+          },
+        );
+        return false;
+      }
+      if (rest.kind === "rewritten") {
+        await chunks.put({ ...entry, ref: rest.ref, object: rest.object });
+        entries.push({ ...entry, ref: rest.ref });
+      }
+      replaced.push(orphan);
+      return true;
+    };
+    const results = await pooled(batch, CONCURRENT_READS, (orphan) =>
+      recover(orphan).catch((err: unknown) => {
+        if (!(err instanceof Corrupt)) throw err;
+        journal.log("warn", "orphaned chunk is damaged", { key: orphan.key, err: err.message });
+        return false;
+      }),
+    );
+    await this.#index(entries);
+    // Last, because a marked orphan is deleted whether or not its remaining lines are indexed.
+    await new Marker({ ...this.#options, store: objects }).mark(replaced);
+    return results.filter(Boolean).length;
+  }
+
+  /** A line counts for the latest request that matches it. */
+  async #appliedFilters(): Promise<Map<Tenant, DeleteFilter>> {
+    const { appliedDeletes, deletes } = this.#options;
+    const requests = await (appliedDeletes?.() ??
+      (deletes ? appliedRequests(deletes.requests) : []));
+    return filtersByTenant(requests.toSorted((a, b) => appliedMs(b) - appliedMs(a)));
+  }
+
+  async #read({ key, tenant, fingerprint, checksum }: Orphan): Promise<IndexEntry | undefined> {
+    const { objects, codecs, signal } = this.#options;
+    signal?.throwIfAborted();
+    // A range bypasses shared caches, which may have a deleted chunk that a lagging listing still shows.
+    const exists = await objects.get(key, { range: { offset: 0, size: 4 } });
+    const bytes = exists && (await objects.get(key));
+    if (bytes === undefined) return undefined;
+    const chunk = await openChunk(bytes, codecs);
+    if (chunk.checksum !== checksum || chunk.tenant !== tenant || chunk.fingerprint !== fingerprint)
+      throw new Corrupt("its content does not match its key");
+    return { tenant, fingerprint, labels: chunk.labels, ref: await refOf(chunk, codecs) };
+  }
+
+  async #index(entries: readonly IndexEntry[]): Promise<void> {
+    const { schema, codecs } = this.#options;
+    const heads = new Map<Site, IndexHead>();
+    for (const entry of entries) {
+      for (const { table, site } of this.#tablesOf(entry.ref))
+        getOrInsert(heads, site, () => new IndexHead()).add(table, entry);
+    }
+    for (const [site, head] of heads) {
+      await head.flush(async (tables) => {
+        for (const content of tables) {
+          const { table } = content;
+          const packed = await packWhole(buildHeadFile(content), { table, schema }, codecs);
+          const own = await listKeys(site.store, `${site.prefix}${table.name}/`);
+          await uploadIndex({ table, own, packed }, { ...this.#options, ...site });
+        }
+      });
+    }
+  }
+}
+
+/** Loki records only when a request was created. */
+function appliedMs({ receipt, createdMs }: DeleteRequest): number {
+  return receipt?.processedMs ?? createdMs;
+}
+
+/** Eight bytes per chunk: its checksum and half of its fingerprint. */
+class ChunkSet {
+  #ids = new BigUint64Array(1024);
+  #count = 0;
+  #isSorted = true;
+
+  add(fingerprint: bigint, checksum: number): void {
+    if (this.#count === this.#ids.length) {
+      const larger = new BigUint64Array(2 * this.#count);
+      larger.set(this.#ids);
+      this.#ids = larger;
+    }
+    this.#ids[this.#count++] = chunkId(fingerprint, checksum);
+    this.#isSorted = false;
+  }
+
+  has({ fingerprint, checksum }: ChunkName): boolean {
+    if (!this.#isSorted) this.#ids.subarray(0, this.#count).sort();
+    this.#isSorted = true;
+    const id = chunkId(fingerprint, checksum);
+    for (let low = 0, high = this.#count; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if (this.#ids[middle] === id) return true;
+      if (this.#ids[middle]! < id) low = middle + 1;
+      else high = middle;
+    }
+    return false;
+  }
+}
+
+function chunkId(fingerprint: bigint, checksum: number): bigint {
+  return (BigInt.asUintN(32, fingerprint) << 32n) | BigInt(checksum);
+}
+
+/** Whether a scan is due. It is recorded beforehand, so that one which fails is not repeated by every pass. */
+async function claimScan({ objects, clock, random }: OrphanOptions): Promise<boolean> {
+  const nowMs = clock.nowMs();
+  const earlier = await listKeys(objects, ORPHAN_SCANS);
+  if (earlier.some((key) => Math.abs(nowMs - (stampOf(ORPHAN_SCANS, key) ?? 0)) < DAY_MS))
+    return false;
+  if ((await firstKeys(objects, "", LARGE_STORE_OBJECTS)).length === LARGE_STORE_OBJECTS)
+    await objects.put(stampedKey(ORPHAN_SCANS, nowMs, random), new Uint8Array());
+  for (const key of earlier) await objects.delete(key);
+  return true;
+}
+
+/**
+ * Chunks written before this time may have left the index on purpose and without a mark in the bucket: through Loki's
+ * compactor, which uploads its request file while it works, or because old tables are deleted in place of retention.
+ */
+async function externalRemovalsUntilMs({
+  indexes,
+  schema,
+  retention,
+}: OrphanOptions): Promise<number> {
+  let untilMs = 0;
+  const tables: Table[] = [];
+  for (const { store, prefix } of indexes) {
+    for await (const { modifiedMs = Infinity } of store.list(`${prefix}${DELETE_REQUESTS}/`))
+      untilMs = Math.max(untilMs, modifiedMs);
+    if (!retention.enabled && retention.sizeBytes <= 0)
+      tables.push(...(await tablesOf({ store, prefix, schema })));
+  }
+  if (tables.length === 0) return untilMs;
+  return Math.max(untilMs, Math.min(...tables.map(({ fromMs }) => fromMs)));
+}
+
+/** A folder with the index of another installation. Its chunks would all look like orphans. */
+async function foreignIndex(options: OrphanOptions, parent = ""): Promise<string | undefined> {
+  const { objects, indexes } = options;
+  const prefixes = indexes.map(({ prefix }) => prefix);
+  for (const name of (await objects.folders(parent)).folders) {
+    const folder = `${parent}${name}/`;
+    if (folder === OWN || (prefixes.includes(parent) && tableNumber(name) !== undefined)) continue;
+    if (prefixes.some((prefix) => prefix.startsWith(folder))) {
+      const found = await foreignIndex(options, folder);
+      if (found !== undefined) return found;
+    } else {
+      // Loki's few files of delete requests sort before the tables.
+      const keys = await firstKeys(objects, folder, 4);
+      if (keys.some((key) => isIndexKey(key) && /\d{4}\//.test(key))) return folder;
+    }
+  }
+  return undefined;
+}
+
+async function firstKeys(store: ObjectStore, prefix: string, count: number): Promise<string[]> {
+  const keys: string[] = [];
+  for await (const { key } of store.list(prefix)) if (keys.push(key) === count) break;
+  return keys;
+}

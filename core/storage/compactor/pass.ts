@@ -1,0 +1,363 @@
+/**
+ * One pass over everything that a configuration stores: compaction, then retention and deletes, then the
+ * sweep of what was marked long ago. Delete requests are processed when every table of every store
+ * was visited and the replaced chunks are swept.
+ */
+
+import { UnknownVersion } from "../../lib/bytes/own-json.ts";
+import { grouped } from "../../lib/text/grouped.ts";
+import { Corrupt } from "../../model/errors.ts";
+import type { LimitsOf } from "../../model/limits.ts";
+import type { Schema } from "../../model/schema.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import type { ByteSearch } from "../../ports/byte-search.ts";
+import type { Random } from "../../ports/clock.ts";
+import type { DeleteRequests } from "../../ports/delete-requests.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
+import { hasUnfinishedDeletes } from "./delete-progress.ts";
+import {
+  DeleteRun,
+  type DeleteSettings,
+  type FinishedRequest,
+  type FlushBarrier,
+} from "./delete-run.ts";
+import { isFull } from "./full-store.ts";
+import type { IndexParts } from "./index-set.ts";
+import { type JoinOptions, type JoinReport, type JoinSettings, joinCold } from "./join.ts";
+import { Losses } from "./losses.ts";
+import { deleteOrphanSkipFiles } from "./orphan-skip-files.ts";
+import { type OrphanOptions, recoverForDeletes, recoverOrphans } from "./orphans.ts";
+import { type PackReport, type PackSettings, packCold } from "./pack.ts";
+import { proveUnknown } from "./prove.ts";
+import {
+  applyRetention,
+  type RetentionOptions,
+  type RetentionReport,
+  type RetentionSettings,
+} from "./retention.ts";
+import {
+  type CompactAllReport,
+  compactAll,
+  type Site,
+  sumReports,
+  type TableChoice,
+  tablesOf,
+} from "./run.ts";
+import {
+  type MaintenanceOptions,
+  purgeSegments,
+  SegmentMaintenance,
+  type SegmentReport,
+} from "./segments.ts";
+import { isSweepDue, type SweepOptions, type SweepReport, sweep } from "./sweep.ts";
+import { reportProcessed, tellOfRetention } from "./tell.ts";
+
+export interface PassOptions extends MaintenanceOptions {
+  readonly random: Random;
+  readonly tenantLimits: LimitsOf;
+  readonly choice: TableChoice;
+  readonly retention: RetentionSettings;
+  readonly sweeping: { readonly delayMs: number; readonly workers: number };
+  readonly joining?: JoinSettings;
+  readonly onJoined?: NonNullable<JoinOptions["onJoined"]>;
+  readonly packing?: PackSettings;
+  readonly deletes?: {
+    readonly requests: DeleteRequests;
+    readonly settings: DeleteSettings;
+    readonly barrier?: FlushBarrier;
+  };
+  readonly appliedDeletes?: NonNullable<OrphanOptions["appliedDeletes"]>;
+  /** For a guessed schema, with which unindexed chunks may belong to an unknown index. */
+  readonly ignoresOrphans?: boolean;
+  readonly search?: ByteSearch;
+  readonly preview?: RetentionOptions["preview"];
+  /** Reads index files too that need no merging, to know that they are sound. */
+  readonly provesAll?: boolean;
+  /** Told of tables that had files to merge, and of the place of their site in the list. */
+  readonly onMerged?: (site: number, table: string) => void;
+}
+
+export interface PassReport {
+  readonly compaction: CompactAllReport;
+  /** Undefined when there is nothing to keep to: no retention, no size, no deletes. */
+  readonly retention: PassRetention | undefined;
+  readonly sweep: SweepReport | undefined;
+  /** Orphaned chunks that the periodic scan recovered. */
+  readonly orphans?: number;
+  readonly segments: SegmentReport;
+  /** Undefined when small chunks are not joined. */
+  readonly joined: JoinReport | undefined;
+  /** Undefined when cold chunks stay as they are. */
+  readonly packed: PackReport | undefined;
+}
+
+/** What became of all stores. */
+export interface PassRetention extends RetentionReport {
+  readonly losses: Losses;
+  /** What would go if the rules were confirmed. */
+  readonly withheld: Losses;
+  readonly finished: readonly FinishedRequest[];
+}
+
+export async function runPass(given: PassOptions): Promise<PassReport> {
+  const maintenance = new SegmentMaintenance();
+  const options = { ...given, onMerged: maintenance.onMerged };
+  const updateSegments = () =>
+    maintenance.run(options, { graceMs: 0, merges: true, catchUpDays: 0 });
+  if (options.dryRun) {
+    const compaction = await runCompaction(options);
+    const retention = await runRetention(options);
+    const joined = await runJoining(options);
+    const packed = await runPacking(options);
+    const segments = await updateSegments();
+    return { compaction, retention, joined, packed, sweep: undefined, segments };
+  }
+  const orphans = await runOrphanScan(options);
+  const [compaction, retention] = await sweptWhenFull(options, async () => {
+    return [await runCompaction(options), await runRetention(options)] as const;
+  });
+  const joined = await runJoining(options);
+  const packed = await runPacking(options);
+  const sweep = await runSweep(options);
+  await runSkipFileCleanup(options);
+  return {
+    compaction,
+    retention,
+    joined,
+    packed,
+    sweep,
+    orphans,
+    segments: await updateSegments(),
+  };
+}
+
+/** Work; when the store is too full for it what is marked goes all the same, so that the next try has room. */
+export async function sweptWhenFull<T>(options: PassOptions, work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    if (!isFull(error)) throw error;
+    const { chunksDeleted } = await runSweep(options);
+    options.journal.log("warn", "store is full, only the sweep was done", { chunksDeleted });
+    throw error;
+  }
+}
+
+export async function runCompaction(options: PassOptions): Promise<CompactAllReport> {
+  const { meter, clock, sites, onMerged, ...rest } = options;
+  const name = "loki_boltdb_shipper_compact_tables_operation";
+  const startMs = clock.ticksMs();
+  const reports: CompactAllReport[] = [];
+  for (const [number, { store, prefix }] of [...sites.entries()].toReversed()) {
+    const merged = (table: string) => onMerged?.(number, table);
+    const site = { ...rest, clock, store, prefix, onMerged: merged };
+    const report = await compactAll(site);
+    reports.push(rest.provesAll ? await withUnknown(report, site) : report);
+  }
+  const report = reports.reduce(sumCompactions);
+  const status = report.failures.length === 0 ? "success" : "failure";
+  meter.count(`${name}_total`, 1, { status });
+  if (status === "success") {
+    meter.gauge(`${name}_duration_seconds`, (clock.ticksMs() - startMs) / 1000);
+    meter.gauge(`${name}_last_successful_run_timestamp_seconds`, clock.nowMs() / 1000);
+  }
+  return report;
+}
+
+export async function runRetention(options: PassOptions): Promise<PassRetention | undefined> {
+  const { retention, sites, deletes: wanted, onMerged: _, ...rest } = options;
+  const isWanted = retention.enabled || retention.sizeBytes > 0 || wanted !== undefined;
+  if (!isWanted) return undefined;
+  const startMs = options.clock.ticksMs();
+  const deletes = await beginDeletes(options);
+  const tally = { losses: new Losses(), withheld: new Losses() };
+  const scanFailures: { table: string; error: unknown }[] = [];
+  if (deletes !== undefined && !options.dryRun) {
+    const { errors } = await scanStores(options, (store) => recoverForDeletes(deletes, store));
+    for (const error of errors) scanFailures.push({ table: "orphaned chunks", error });
+  }
+  const reports: RetentionReport[] = [];
+  for (const site of sites.toReversed()) {
+    const own = { ...rest, ...site, ...tally, retention, ...(deletes && { deletes }) };
+    reports.push(await applyRetention(own));
+  }
+  const sum = reports.reduce(sumRetentions);
+  // A damaged table fails the scan too, and is reported once.
+  const failures = sum.failures.length > 0 ? [...sum.failures] : scanFailures;
+  // Segments hold words and values of lines, so a request is not processed before they are rewritten.
+  if (deletes !== undefined && failures.length === 0 && !options.dryRun) {
+    failures.push(...(await purgeSegments(options, deletes.tenants)).failures);
+  }
+  const finished = deletes === undefined || failures.length > 0 ? [] : await deletes.finish();
+  const report = { ...sum, ...tally, failures, finished };
+  tellOfRetention(report, { ...options, tookMs: options.clock.ticksMs() - startMs });
+  for (const { request } of finished) {
+    const fields = { user: request.tenant, id: request.id, part: request.part };
+    options.journal.log(
+      "info",
+      "delete request applied, waiting for retention_delete_delay",
+      fields,
+    );
+  }
+  return report;
+}
+
+/** Returns how many orphaned chunks were recovered. A failure is logged and does not end the pass. */
+export async function runOrphanScan(options: PassOptions): Promise<number> {
+  return options.ignoresOrphans ? 0 : (await scanStores(options, recoverOrphans)).count;
+}
+
+async function scanStores(
+  options: PassOptions,
+  scan: (store: OrphanOptions) => Promise<number>,
+): Promise<{ count: number; errors: unknown[] }> {
+  let count = 0;
+  const errors: unknown[] = [];
+  for (const indexes of grouped(options.sites, ({ objects }) => objects).values()) {
+    try {
+      count += await scan({ ...options, ...sweepOf(indexes[0]!, options), indexes });
+    } catch (err) {
+      if (options.signal?.aborted) throw err;
+      options.journal.log("warn", "failed to scan for orphaned chunks", { err });
+      errors.push(err);
+    }
+  }
+  return { count, errors };
+}
+
+/** Joins the small chunks of every site. No index is begun after `untilMs`, in the clock's ticks. */
+export async function runJoining(
+  options: PassOptions,
+  untilMs = Infinity,
+): Promise<JoinReport | undefined> {
+  const { joining, sites, journal } = options;
+  if (joining === undefined || joining.afterMs === 0) return undefined;
+  const isBusy = await hasUnfinishedDeletes({ store: sites.at(-1)!.objects, journal });
+  const report: JoinReport = { chunksBefore: 0, chunksAfter: 0, duplicates: 0, failures: [] };
+  for (const site of sites)
+    await joinCold({ ...options, ...site, joining, untilMs, isBusy }, report);
+  return report;
+}
+
+/** Cold chunks of every site; no index is begun from a moment of the clock's ticks on. */
+export async function runPacking(
+  options: PassOptions,
+  untilMs?: number,
+): Promise<PackReport | undefined> {
+  const { packing, sites, onMerged: _, ...rest } = options;
+  if (packing === undefined || packing.afterMs === 0) return undefined;
+  const until = untilMs === undefined ? {} : { untilMs };
+  const sum = { chunks: 0, kb: 0, packed: 0, bytesBefore: 0, bytesAfter: 0 };
+  for (const site of sites) {
+    const report = await packCold({ ...rest, ...site, ...until, packing });
+    for (const name of Object.keys(sum) as (keyof PackReport)[]) sum[name] += report[name];
+  }
+  return sum;
+}
+
+/** The sweep of every store: a chunk goes when no index of any site that shares the store names it. */
+export async function runSweep(options: PassOptions): Promise<SweepReport> {
+  const reports: SweepReport[] = [];
+  const swept = new Set<ObjectStore>();
+  for (const { objects, chunks } of options.sites) {
+    if (swept.has(objects)) continue;
+    swept.add(objects);
+    reports.push(await sweep(sweepOf({ objects, chunks }, options)));
+  }
+  await completeDeletes(options, [...swept]);
+  return reports.reduce((a, b) => ({
+    markFiles: a.markFiles + b.markFiles,
+    left: a.left + b.left,
+    chunksDeleted: a.chunksDeleted + b.chunksDeleted,
+    chunksNamed: a.chunksNamed + b.chunksNamed,
+  }));
+}
+
+/**
+ * A request is processed when no mark from before the end of its run is left. Its own marks would not be
+ * enough: chunks that joining, packing or retention dropped shortly before may hold its lines too.
+ */
+async function completeDeletes(
+  options: PassOptions,
+  stores: readonly ObjectStore[],
+): Promise<void> {
+  const requests = options.deletes?.requests;
+  if (requests === undefined) return;
+  const byRun = grouped(await requests.rewritten(), ({ receipt }) => receipt.processedMs);
+  for (const [endMs, run] of byRun) {
+    const hasMarks = await Promise.all(stores.map((store) => isSweepDue(store, endMs)));
+    if (hasMarks.includes(true)) continue;
+    for (const request of run) {
+      const receipt = { ...request.receipt, processedMs: options.clock.nowMs() };
+      await requests.process(request.tenant, request.id, request.part, receipt);
+      reportProcessed({ request, receipt }, options);
+    }
+  }
+}
+
+export async function runSkipFileCleanup(options: PassOptions): Promise<void> {
+  const { sites, journal } = options;
+  for (const site of new Map(sites.map((each) => [each.objects, each])).values()) {
+    try {
+      const count = await deleteOrphanSkipFiles(sweepOf(site, options));
+      if (count > 0) journal.log("info", "deleted skip files of removed chunks", { count });
+    } catch (err) {
+      if (!(err instanceof Corrupt)) throw err;
+      journal.log("warn", "skip files of removed chunks are not deleted", { err });
+    }
+  }
+}
+
+/** The sweep of one store, and of every index that can name its chunks. */
+export function sweepOf(
+  { objects, chunks }: Pick<Site, "objects" | "chunks">,
+  options: PassOptions,
+): SweepOptions {
+  const indexes = options.sites.filter((site) => site.objects === objects);
+  return { ...options, ...options.sweeping, objects, chunks, indexes };
+}
+
+/** What is under way is written down with the newest chunks. */
+async function beginDeletes(options: PassOptions): Promise<DeleteRun | undefined> {
+  const { deletes, tenantLimits: limits, sites } = options;
+  if (deletes === undefined) return undefined;
+  const { settings, ...own } = deletes;
+  const parts = { ...options, ...own, limits, store: sites.at(-1)!.objects };
+  try {
+    return await DeleteRun.begin(parts, settings);
+  } catch (error) {
+    if (!(error instanceof UnknownVersion)) throw error;
+    options.journal.log("error", "deletes wait for the release that began them", {
+      err: error.message,
+    });
+    return undefined;
+  }
+}
+
+/** What a compaction says, with what is damaged among the tables that it did not know. */
+async function withUnknown(
+  report: CompactAllReport,
+  options: IndexParts & { readonly schema: Schema },
+): Promise<CompactAllReport> {
+  const known = new Set((await tablesOf(options)).map(({ name }) => name));
+  return { ...report, failures: [...report.failures, ...(await proveUnknown(known, options))] };
+}
+
+function sumCompactions(a: CompactAllReport, b: CompactAllReport): CompactAllReport {
+  return { ...sumReports(a, b), failures: [...a.failures, ...b.failures] };
+}
+
+function sumRetentions(a: RetentionReport, b: RetentionReport): RetentionReport {
+  const oldestMs = new Map<Tenant, number>(a.oldestMs);
+  for (const [tenant, ms] of b.oldestMs) {
+    oldestMs.set(tenant, Math.min(ms, oldestMs.get(tenant) ?? Infinity));
+  }
+  return {
+    modified: a.modified + b.modified,
+    deleted: a.deleted + b.deleted,
+    isFirst: a.isFirst || b.isFirst,
+    shrinkages: [...new Set([...a.shrinkages, ...b.shrinkages])],
+    oldestMs,
+    failures: [...a.failures, ...b.failures],
+  };
+}

@@ -1,0 +1,137 @@
+/**
+ * A source of lines seen through the delete requests: what they take is not there any more, whether
+ * or not the compactor has been at it. Spans that go whole are not opened. Label names, series and
+ * volumes are the index's, which forgets when the compactor does.
+ */
+import type { StreamId } from "../../model/block.ts";
+import type { DeleteRequest } from "../../model/delete-request.ts";
+import { addWarning } from "../../model/stats.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import type {
+  BlockHandle,
+  LogSource,
+  RowSelection,
+  Select,
+  Span,
+  StreamSpans,
+  StreamVolume,
+} from "../../ports/log-source.ts";
+import { deriveSpan } from "../../ports/log-source.ts";
+import type { DeleteFilter, StreamDeletes } from "./filter.ts";
+
+/** The filter of a tenant; undefined when nothing of its is to go. */
+export interface DeleteFilters {
+  of(tenant: Tenant): Promise<DeleteFilter | undefined>;
+  /** Why requests of a tenant are not in its filter: lines that were deleted may then be there again. */
+  problemsOf(tenant: Tenant): Promise<readonly string[]>;
+}
+
+export class FilteredSource implements LogSource {
+  readonly #source: LogSource;
+  readonly #filters: DeleteFilters;
+
+  constructor(source: LogSource, filters: DeleteFilters) {
+    this.#source = source;
+    this.#filters = filters;
+  }
+
+  async streams(select: Select): Promise<StreamSpans[]> {
+    const { tenant, stats } = select;
+    const filter = await this.#filters.of(tenant);
+    if (stats !== undefined) {
+      for (const problem of await this.#filters.problemsOf(tenant)) {
+        addWarning(
+          stats,
+          `lines that were deleted may be here, a request cannot be read: ${problem}`,
+        );
+      }
+    }
+    const found = await this.#source.streams(select);
+    if (filter === undefined) return found;
+    return found.flatMap(({ stream, spans }) => {
+      const deletes = filter.of(stream.labels, select.from, select.through - 1n);
+      if (deletes === undefined) return [{ stream, spans }];
+      const view = new StreamView(deletes, select, filter.requests);
+      const left = spans.flatMap((span) => view.span(span) ?? []);
+      return left.length === 0 ? [] : [{ stream, spans: left }];
+    });
+  }
+
+  labelNames(select: Select): Promise<string[]> {
+    return this.#source.labelNames(select);
+  }
+
+  labelValues(select: Select, name: string): Promise<string[]> {
+    return this.#source.labelValues(select, name);
+  }
+
+  series(select: Select): Promise<StreamId[]> {
+    return this.#source.series(select);
+  }
+
+  volume(select: Select): Promise<StreamVolume[]> {
+    return this.#source.volume(select);
+  }
+}
+
+interface TimeBounds {
+  readonly minTime: bigint;
+  readonly maxTime: bigint;
+}
+
+/** What is left of a stream in the time that is asked for. */
+export class StreamView {
+  readonly #deletes: StreamDeletes;
+  readonly #requests: readonly DeleteRequest[];
+  readonly #from: bigint;
+  readonly #last: bigint;
+
+  /** `requests` go with data that is read elsewhere: all of the tenant's, so that its streams share them. */
+  constructor(
+    deletes: StreamDeletes,
+    { from, through }: Pick<Select, "from" | "through">,
+    requests: readonly DeleteRequest[],
+  ) {
+    this.#deletes = deletes;
+    this.#requests = requests;
+    this.#from = from;
+    this.#last = through - 1n;
+  }
+
+  /** Undefined when nothing is left of it. */
+  span(span: Span): Span | undefined {
+    const effect = this.#effectOn(span);
+    if (effect === "all") return undefined;
+    if (effect === "none") return span;
+    const open = async (selection?: RowSelection) =>
+      (await span.open(selection)).flatMap((handle) => this.#handle(handle) ?? []);
+    const data = async (selection?: RowSelection) => {
+      const found = await span.data!(selection);
+      return found === undefined ? undefined : { ...found, deletes: this.#requests };
+    };
+    // Only the text tells which lines go, so no ingester may aggregate the span by itself.
+    return deriveSpan(span, { open, data: span.data && data, hasDeletes: true, remote: undefined });
+  }
+
+  #handle(handle: BlockHandle): BlockHandle | undefined {
+    const effect = this.#effectOn(handle);
+    if (effect === "all") return undefined;
+    if (effect === "none") return handle;
+    const { minTime, maxTime, rows, bytes } = handle;
+    const read = () => {
+      const block = handle.read();
+      return block instanceof Promise
+        ? block.then((own) => this.#deletes.apply(own))
+        : this.#deletes.apply(block);
+    };
+    return { minTime, maxTime, rows, bytes, read };
+  }
+
+  /** What is outside of the time asked for is not shown, so it does not matter. */
+  #effectOn({ minTime, maxTime }: TimeBounds): "all" | "some" | "none" {
+    const from = minTime > this.#from ? minTime : this.#from;
+    const last = maxTime < this.#last ? maxTime : this.#last;
+    if (from > last || !this.#deletes.touches(from, last)) return "none";
+    return this.#deletes.takesAll(from, last) === undefined ? "some" : "all";
+  }
+}

@@ -1,0 +1,139 @@
+/** How to reach a container of Azure Blob Storage: what Loki's `storage_config.azure` says, read once and checked. */
+import { BadRequest } from "../../model/errors.ts";
+import type { RemoteSettings } from "./open.ts";
+
+/** The block of the configuration under Loki's names; durations in milliseconds. What is "" is not set. */
+export interface AzureOptions {
+  readonly environment?: string;
+  readonly account_name?: string;
+  readonly account_key?: string;
+  readonly connection_string?: string;
+  readonly container_name?: string;
+  readonly endpoint_suffix?: string;
+  readonly active_directory_endpoint?: string;
+  readonly use_managed_identity?: boolean;
+  readonly use_default_credentials?: boolean;
+  readonly use_federated_token?: boolean;
+  readonly user_assigned_id?: string;
+  readonly use_service_principal?: boolean;
+  readonly client_id?: string;
+  readonly client_secret?: string;
+  readonly tenant_id?: string;
+  readonly chunk_delimiter?: string;
+  readonly request_timeout?: number;
+  readonly max_retries?: number;
+  readonly min_retry_delay?: number;
+  readonly max_retry_delay?: number;
+}
+
+export interface AzureSettings extends RemoteSettings {
+  readonly account: string;
+  /** Of the account, with its scheme and without a slash at the end. */
+  readonly endpoint: string;
+  readonly identity: AzureIdentity;
+  /** Stands for the colons in the names of chunks. */
+  readonly chunkDelimiter: string;
+}
+
+export type AzureIdentity =
+  | { readonly kind: "key"; readonly key: string }
+  /** A shared access signature: a query without its "?". */
+  | { readonly kind: "sas"; readonly query: string }
+  | { readonly kind: "managed"; readonly clientId: string | undefined }
+  /** Whichever of the others the environment describes. */
+  | { readonly kind: "default"; readonly authority: string }
+  | { readonly kind: "federated"; readonly authority: string }
+  | {
+      readonly kind: "principal";
+      readonly authority: string;
+      readonly tenantId: string;
+      readonly clientId: string;
+      readonly clientSecret: string;
+    };
+
+/** Where each of Azure's clouds has its blobs and its directory. */
+const CLOUDS: Readonly<Record<string, readonly [suffix: string, authority: string]>> = {
+  AzureGlobal: ["blob.core.windows.net", "https://login.microsoftonline.com"],
+  AzureChinaCloud: ["blob.core.chinacloudapi.cn", "https://login.chinacloudapi.cn"],
+  AzureGermanCloud: ["blob.core.cloudapi.de", "https://login.microsoftonline.de"],
+  AzureUSGovernment: ["blob.core.usgovcloudapi.net", "https://login.microsoftonline.us"],
+};
+
+/** The account of Azurite and its like, which everybody knows. */
+const DEVELOPMENT =
+  "AccountName=devstoreaccount1;AccountKey=Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw==;BlobEndpoint=http://127.0.0.1:10000/devstoreaccount1";
+
+const SILENCE_MS = 30_000;
+const TRIES_MAX = 10;
+
+/** Throws BadRequest. No message holds a key. */
+export function readAzureSettings(options: AzureOptions): AzureSettings {
+  const environment = options.environment || "AzureGlobal";
+  const cloud = CLOUDS[environment];
+  if (cloud === undefined) {
+    throw new BadRequest(
+      `the environment of azure is "${environment}", want one of: ${Object.keys(CLOUDS).join(", ")}`,
+    );
+  }
+  const parts = partsOf(options.connection_string ?? "");
+  const account = options.account_name || parts.get("AccountName") || accountOf(parts) || "";
+  if (account === "")
+    throw new BadRequest("the object store azure has no account: set account_name");
+  const container = options.container_name || "loki";
+  const suffix = options.endpoint_suffix || suffixOf(parts) || cloud[0];
+  return {
+    buckets: [container],
+    account,
+    endpoint: (parts.get("BlobEndpoint") ?? `https://${account}.${suffix}`).replace(/\/$/, ""),
+    identity: identityOf(options, parts, options.active_directory_endpoint || cloud[1]),
+    chunkDelimiter: options.chunk_delimiter || "-",
+    http: { timeoutMs: options.request_timeout || Infinity, silenceMs: SILENCE_MS },
+    backoff: {
+      minMs: options.min_retry_delay || 100,
+      maxMs: options.max_retry_delay || 3000,
+      triesMax: options.max_retries || TRIES_MAX,
+    },
+  };
+}
+
+/** `AccountName=…;AccountKey=…`, whose values may have a "=" too. */
+function partsOf(text: string): ReadonlyMap<string, string> {
+  const whole = /^UseDevelopmentStorage=true/i.test(text) ? DEVELOPMENT : text;
+  const pairs = whole.split(";").map((part) => /^([^=]+)=(.*)$/s.exec(part.trim()));
+  return new Map(pairs.flatMap((pair) => (pair === null ? [] : [[pair[1]!, pair[2]!] as const])));
+}
+
+function accountOf(parts: ReadonlyMap<string, string>): string | undefined {
+  return /^https?:\/\/([^./]+)\./.exec(parts.get("BlobEndpoint") ?? "")?.[1];
+}
+
+function suffixOf(parts: ReadonlyMap<string, string>): string | undefined {
+  const suffix = parts.get("EndpointSuffix");
+  return suffix && `blob.${suffix}`;
+}
+
+function identityOf(
+  options: AzureOptions,
+  parts: ReadonlyMap<string, string>,
+  directory: string,
+): AzureIdentity {
+  const authority = directory.replace(/\/$/, "");
+  const key = options.account_key || parts.get("AccountKey");
+  const sas = parts.get("SharedAccessSignature");
+  if (key) return { kind: "key", key };
+  if (sas) return { kind: "sas", query: sas.replace(/^\?/, "") };
+  if (options.use_federated_token) return { kind: "federated", authority };
+  if (options.use_service_principal) {
+    const { tenant_id: tenantId, client_id: clientId, client_secret: clientSecret } = options;
+    if (!tenantId || !clientId || !clientSecret)
+      throw new BadRequest("use_service_principal needs tenant_id, client_id and client_secret");
+    return { kind: "principal", authority, tenantId, clientId, clientSecret };
+  }
+  if (options.use_managed_identity || options.user_assigned_id) {
+    return { kind: "managed", clientId: options.user_assigned_id || undefined };
+  }
+  if (options.use_default_credentials) return { kind: "default", authority };
+  throw new BadRequest(
+    "the object store azure has no credentials: set account_key, connection_string, use_managed_identity, use_federated_token or use_service_principal",
+  );
+}

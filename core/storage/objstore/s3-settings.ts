@@ -1,0 +1,232 @@
+/** How to reach a bucket: what Loki's `storage_config.aws` says, in all its forms, read once and checked. */
+import { toBase64, utf8 } from "../../lib/bytes/text.ts";
+import { BadRequest } from "../../model/errors.ts";
+import { S3_STORAGE_CLASSES } from "../../model/object-stores.ts";
+import { readS3Url, type S3Url, type StaticKeys } from "./s3-url.ts";
+
+/** The block of the configuration under Loki's names; durations in milliseconds. What is "" is not set. */
+export interface S3Options {
+  readonly s3?: string;
+  readonly bucketnames?: string;
+  readonly endpoint?: string;
+  readonly region?: string;
+  readonly access_key_id?: string;
+  readonly secret_access_key?: string;
+  readonly session_token?: string;
+  readonly s3forcepathstyle?: boolean;
+  readonly insecure?: boolean;
+  readonly sse_encryption?: boolean;
+  readonly sse?: { type?: string; kms_key_id?: string; kms_encryption_context?: string };
+  readonly signature_version?: string;
+  readonly storage_class?: string;
+  readonly chunk_delimiter?: string;
+  readonly sts_endpoint?: string;
+  readonly http_config?: {
+    timeout?: number;
+    idle_conn_timeout?: number;
+    response_header_timeout?: number;
+    insecure_skip_verify?: boolean;
+    ca_file?: string;
+    cert_file?: string;
+    key_file?: string;
+    server_name?: string;
+  };
+  readonly backoff_config?: { min_period?: number; max_period?: number; max_retries?: number };
+}
+
+export interface S3Settings {
+  /** One at least. */
+  readonly buckets: readonly string[];
+  /** With its scheme, without a path; undefined for AWS itself. */
+  readonly endpoint: string | undefined;
+  /** Undefined when nothing names it. */
+  readonly region: string | undefined;
+  /** The bucket is in the path, not in the host's name. */
+  readonly pathStyle: boolean;
+  /** http, not https, where the endpoint does not say. */
+  readonly insecure: boolean;
+  /** Undefined: look for them in the environment. */
+  readonly keys: StaticKeys | undefined;
+  readonly encryption: Encryption | undefined;
+  /** Undefined: the bucket's own. */
+  readonly storageClass: string | undefined;
+  /** What replaces the colons in the names of chunks. */
+  readonly chunkDelimiter?: string;
+  /** Where a web identity is exchanged for keys, if not at AWS. */
+  readonly stsEndpoint?: string;
+  readonly http: HttpClientSettings;
+  readonly backoff: { readonly minMs: number; readonly maxMs: number; readonly triesMax: number };
+}
+
+export type Encryption =
+  | { readonly kind: "s3" }
+  | {
+      readonly kind: "kms";
+      readonly keyId: string | undefined;
+      /** Base64 of JSON, as the header has it. */
+      readonly context: string | undefined;
+    };
+
+export interface HttpClientSettings {
+  /** For a whole request; infinite for no limit. */
+  readonly timeoutMs: number;
+  /** How long the server may send nothing. */
+  readonly silenceMs: number;
+  readonly idleMs: number;
+  readonly verify: boolean;
+  readonly caFile: string | undefined;
+  readonly clientCertificate?: { readonly certFile: string; readonly keyFile: string };
+  readonly serverName?: string;
+}
+
+/** What Loki leaves without a limit would hang for ever on a lost connection. */
+const SILENCE_MS = 30_000;
+const IDLE_MS = 90_000;
+/** Loki tries a read five times and nothing else twice. A few more outlast a bad minute. */
+const TRIES_MAX = 10;
+
+/** Throws BadRequest in Loki's words. No message holds a key or a token. */
+export function readS3Settings(options: S3Options, defaultRegion?: string): S3Settings {
+  checkWords(options);
+  const url = options.s3 ? readS3Url(options.s3, defaultRegion) : undefined;
+  const insecure = options.insecure ?? false;
+  const endpoint = options.endpoint ? withScheme(options.endpoint, insecure) : url?.endpoint;
+  const buckets = bucketsOf(options.bucketnames, url);
+  const delimiter = chunkDelimiter(options);
+  return {
+    buckets,
+    endpoint,
+    region: options.region || url?.region || amazonEndpoint(endpoint)?.region || defaultRegion,
+    pathStyle: (options.s3forcepathstyle ?? false) || needsPath(endpoint, buckets, insecure),
+    insecure,
+    keys: keysOf(options, url),
+    encryption: encryptionOf(options),
+    storageClass: options.storage_class || undefined,
+    ...(delimiter && { chunkDelimiter: delimiter }),
+    ...(options.sts_endpoint && { stsEndpoint: withScheme(options.sts_endpoint, insecure) }),
+    http: httpOf(options),
+    backoff: {
+      minMs: options.backoff_config?.min_period ?? 100,
+      maxMs: options.backoff_config?.max_period ?? 3000,
+      // 0 is for ever in Loki; here it is Loki's patience many times over.
+      triesMax: options.backoff_config?.max_retries || TRIES_MAX,
+    },
+  };
+}
+
+const AMAZON_ENDPOINT =
+  /^(https?):\/\/s3(\.dualstack)?(?:-external-1|[.-]((?:us-gov|[a-z]{2})-[a-z]+-\d+))?\.amazonaws\.com(?:\.cn)?(?::443|:80)?$/;
+
+/**
+ * Parses Amazon's global and regional endpoints. Only the host of a bucket's region serves it reliably, so that host
+ * replaces them. Undefined for other services, and for FIPS, PrivateLink and acceleration, which are used as written.
+ */
+export function amazonEndpoint(endpoint = "") {
+  const match = AMAZON_ENDPOINT.exec(endpoint.toLowerCase());
+  if (match === null) return undefined;
+  return { insecure: match[1] === "http", dualStack: match[2] !== undefined, region: match[3] };
+}
+
+/** The scheme and host that serve a bucket in this region. */
+export function originOf({ endpoint, insecure }: S3Settings, region: string): string {
+  const amazon = amazonEndpoint(endpoint);
+  // A placeholder such as "auto" names no host; Amazon's response corrects it.
+  if (endpoint !== undefined && (amazon === undefined || !/-\d+$/.test(region))) return endpoint;
+  const scheme = (amazon?.insecure ?? insecure) ? "http" : "https";
+  const service = amazon?.dualStack ? "s3.dualstack" : "s3";
+  return `${scheme}://${service}.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
+}
+
+/** Loki ignores one of more than one character. */
+export function chunkDelimiter({ chunk_delimiter: text }: S3Options): string | undefined {
+  return text?.length === 1 ? text : undefined;
+}
+
+function checkWords({ signature_version: version, storage_class: storageClass }: S3Options): void {
+  if (version && version !== "v4" && version !== "v2") {
+    throw new BadRequest("unsupported signature version");
+  }
+  if (version === "v2") throw new BadRequest("signature version v2 is not spoken here, want v4");
+  if (storageClass && !S3_STORAGE_CLASSES.includes(storageClass)) {
+    const known = S3_STORAGE_CLASSES.join(", ");
+    throw new BadRequest(
+      `unsupported S3 storage class: ${storageClass}. Supported values: ${known}`,
+    );
+  }
+}
+
+function bucketsOf(names: string | undefined, url: S3Url | undefined): readonly string[] {
+  const list = (names ?? "").split(",").map((name) => name.trim());
+  const buckets = list.filter((name) => name !== "");
+  if (buckets.length > 0) return buckets;
+  if (url?.bucket) return [url.bucket];
+  throw new BadRequest("at least one bucket name must be specified");
+}
+
+function keysOf(options: S3Options, url: S3Url | undefined): StaticKeys | undefined {
+  const { access_key_id: id = "", secret_access_key: secret = "", session_token: token } = options;
+  if ((id === "") !== (secret === "")) {
+    throw new BadRequest("must supply both an Access Key ID and Secret Access Key or neither");
+  }
+  if (id === "") return url?.keys;
+  return { accessKeyId: id, secretAccessKey: secret, ...(token && { sessionToken: token }) };
+}
+
+function encryptionOf({ sse, sse_encryption: old }: S3Options): Encryption | undefined {
+  const type = sse?.type || (old ? "SSE-S3" : "");
+  if (type === "") return undefined;
+  if (type === "SSE-S3") return { kind: "s3" };
+  if (type !== "SSE-KMS") throw new BadRequest("unsupported S3 SSE type");
+  const context = sse?.kms_encryption_context || undefined;
+  return {
+    kind: "kms",
+    keyId: sse?.kms_key_id || undefined,
+    context: context === undefined ? undefined : contextHeader(context),
+  };
+}
+
+/** The header is base64 of a JSON object of texts. */
+function contextHeader(json: string): string {
+  let pairs: unknown;
+  try {
+    pairs = JSON.parse(json);
+  } catch (cause) {
+    throw new BadRequest("unable to parse KMS encryption context", { cause });
+  }
+  if (typeof pairs !== "object" || pairs === null || Array.isArray(pairs)) {
+    throw new BadRequest("unable to parse KMS encryption context");
+  }
+  const text = JSON.stringify(pairs);
+  return toBase64(utf8(text));
+}
+
+function httpOf({ http_config: http = {} }: S3Options): HttpClientSettings {
+  const { cert_file: certFile, key_file: keyFile } = http;
+  if (!certFile !== !keyFile)
+    throw new BadRequest("an S3 client certificate needs both the certificate and its key");
+  return {
+    timeoutMs: http.timeout || Number.POSITIVE_INFINITY,
+    silenceMs: http.response_header_timeout || SILENCE_MS,
+    idleMs: http.idle_conn_timeout || IDLE_MS,
+    verify: !http.insecure_skip_verify,
+    caFile: http.ca_file || undefined,
+    ...(certFile && keyFile && { clientCertificate: { certFile, keyFile } }),
+    ...(http.server_name && { serverName: http.server_name }),
+  };
+}
+
+function withScheme(endpoint: string, insecure: boolean): string {
+  const text = /^https?:\/\//i.test(endpoint)
+    ? endpoint
+    : `${insecure ? "http" : "https"}://${endpoint}`;
+  return text.replace(/\/+$/, "");
+}
+
+/** A bucket's name goes before a host's name, not before a number or a bare word; over TLS it may hold no dot. */
+function needsPath(endpoint: string | undefined, buckets: readonly string[], insecure: boolean) {
+  const dotted = buckets.some((name) => name.includes("."));
+  if (endpoint === undefined) return dotted && !insecure;
+  const { hostname, protocol } = new URL(endpoint);
+  if (hostname.includes(":") || /^[\d.]+$/.test(hostname) || !hostname.includes(".")) return true;
+  return dotted && protocol === "https:";
+}

@@ -1,0 +1,132 @@
+/** An older index rewritten in place: the same lines before and after, and after a kill at any call. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  bucketOver,
+  copyOf,
+  linesOf,
+  type SmallBucketOptions,
+  smallBucket,
+} from "../../../fixtures/repair/small-bucket.ts";
+import { portableCodecs } from "../../lib/compress/codecs.ts";
+import { Unavailable } from "../../model/errors.ts";
+import { DAY_MS, type Schema } from "../../model/schema.ts";
+import { MemoryObjectStore } from "../../sim/store.ts";
+import { isBoltKey } from "../tsdb/table.ts";
+import type { Finding } from "./finding.ts";
+import { type MigrateIndexOptions, migrateIndex } from "./migrate-index.ts";
+
+const BOLT: SmallBucketOptions = { store: "boltdb-shipper", schema: "v11" };
+
+/** As the configuration has it afterwards. */
+function asTsdb(schema: Schema): Schema {
+  return schema.map((period) => ({ ...period, store: "tsdb", tableMs: DAY_MS }));
+}
+
+async function migrated(
+  store: MemoryObjectStore,
+  schema: Schema,
+  more: Partial<MigrateIndexOptions> = {},
+) {
+  const findings: Finding[] = [];
+  const report = await migrateIndex({
+    store,
+    schema,
+    chunks: bucketOver(store, { schema }).chunks,
+    codecs: portableCodecs,
+    indexPrefix: "index/",
+    onFinding: (finding) => void findings.push(finding),
+    ...more,
+  });
+  return { report, findings };
+}
+
+async function indexKeys(store: MemoryObjectStore): Promise<string[]> {
+  const keys: string[] = [];
+  for await (const { key } of store.list("index/")) keys.push(key);
+  return keys;
+}
+
+async function allLines(store: MemoryObjectStore, schema: Schema | undefined) {
+  const bucket = bucketOver(store, schema && { schema });
+  const answers = [await linesOf(bucket, "team-a"), await linesOf(bucket, "team-b")];
+  assert.deepEqual(
+    answers.flatMap(({ warnings }) => warnings),
+    [],
+  );
+  return answers.map(({ lines }) => lines);
+}
+
+test("tables of a day and of a week become tsdb and give the same lines", async () => {
+  for (const tableDays of [1, 7] as const) {
+    const { objects, schema } = await smallBucket({ ...BOLT, tableDays });
+    assert.ok((await indexKeys(objects)).every(isBoltKey));
+    const before = await allLines(objects, schema);
+    assert.deepEqual(
+      before.map(({ length }) => length),
+      [120, 60],
+    );
+    assert.deepEqual(await allLines(objects, undefined), before);
+    const { report, findings } = await migrated(objects, schema);
+    assert.deepEqual(findings, []);
+    assert.deepEqual([report.complete, report.damaged], [true, 0]);
+    assert.ok(!(await indexKeys(objects)).some(isBoltKey));
+    assert.deepEqual(await allLines(objects, asTsdb(schema)), before);
+    const again = await migrated(objects, asTsdb(schema));
+    assert.equal(again.report.tables, 0);
+  }
+});
+
+test("a kill at any call changes no answer, and the next run ends the work", async () => {
+  const { objects, schema } = await smallBucket(BOLT);
+  const before = await allLines(objects, schema);
+  for (let nth = 1, isKilled = true; isKilled; nth++) {
+    const store = await copyOf(objects);
+    store.faults.add({ op: "*", nth, stop: true });
+    isKilled = await migrated(store, schema).then(
+      () => false,
+      (error) => error instanceof Unavailable,
+    );
+    store.faults.clear();
+    store.restart();
+    for (const known of [schema, asTsdb(schema)]) {
+      assert.deepEqual(await allLines(store, known), before, `killed at call ${nth}`);
+    }
+    await migrated(store, schema);
+    assert.equal((await indexKeys(store)).length, 4);
+    assert.deepEqual(await allLines(store, asTsdb(schema)), before);
+    assert.ok(nth < 100);
+  }
+});
+
+test("a chunk that is gone stays named and is told of in each of its tables; a damaged file keeps its table as it was", async () => {
+  const { objects, schema, chunks } = await smallBucket(BOLT);
+  await objects.delete(chunks[0]!);
+  const { findings } = await migrated(await copyOf(objects), schema);
+  assert.deepEqual(
+    findings.map(({ kind }) => kind),
+    ["missing", "missing"],
+  );
+  const [first] = await indexKeys(objects);
+  await objects.put(first!, (await objects.get(first!))!.subarray(0, 500));
+  const damaged = await migrated(objects, schema);
+  assert.deepEqual([damaged.report.damaged, damaged.report.tables], [1, 1]);
+  assert.ok((await indexKeys(objects)).includes(first!));
+});
+
+test("the files of boltdb, which were never uploaded, become tables of the bucket", async () => {
+  const { objects, schema } = await smallBucket(BOLT);
+  const before = await allLines(objects, schema);
+  const folder = new MemoryObjectStore();
+  for (const key of await indexKeys(objects)) {
+    const packed = (await objects.get(key))!;
+    const bytes = await portableCodecs.decompress(1, packed, { sizeMax: 1 << 20 });
+    await folder.put(key.split("/")[1]!, bytes);
+    await objects.delete(key);
+  }
+  const local = { folder, tables: [{ prefix: "index_", days: 1 as const }] };
+  const { report } = await migrated(objects, asTsdb(schema), { local });
+  assert.equal(report.tables, 2);
+  assert.deepEqual(await allLines(objects, asTsdb(schema)), before);
+  assert.deepEqual((await folder.folders("")).objects, []);
+});

@@ -1,0 +1,98 @@
+/** The bucket that migrate.ts copies into, and the index files that name what was put there. */
+import { sameBytes } from "../../lib/bytes/same.ts";
+import type { ChunkRef } from "../../model/chunk-ref.ts";
+import { Corrupt } from "../../model/errors.ts";
+import type { Labels } from "../../model/labels.ts";
+import { DAY_MS, indexVersionOf, type Schema } from "../../model/schema.ts";
+import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
+import type { ChunkStore } from "../store/chunks/chunks.ts";
+import type { SegmentWriter } from "../store/segments/writer.ts";
+import { IndexReader } from "../tsdb/reader.ts";
+import { compactedFileName, indexKey, tablesFor } from "../tsdb/table.ts";
+import { IndexWriter } from "../tsdb/writer.ts";
+import { readIndex, seriesOf } from "./index-walk.ts";
+
+export interface MigrateTarget {
+  readonly objects: ObjectStore;
+  readonly chunks: ChunkStore;
+  readonly segmentWriter?: SegmentWriter | undefined;
+  readonly indexPrefix: string;
+  readonly schema: Schema;
+}
+
+export interface Written {
+  readonly labels: Labels;
+  readonly fingerprint: bigint;
+  readonly ref: ChunkRef;
+}
+
+interface Writing {
+  readonly target: MigrateTarget;
+  readonly codecs: Codecs;
+}
+
+/** A file of the tenant for every table that the chunks touch. Gives the lines that these name, each once. */
+export async function writeIndex(
+  tenant: string,
+  written: readonly Written[],
+  { target, codecs }: Writing,
+): Promise<number> {
+  const writers = new Map<string, { writer: IndexWriter; day: number }>();
+  for (const { labels, fingerprint, ref } of written) {
+    for (const { name, number, period } of tablesFor(target.schema, ref.fromMs, ref.throughMs)) {
+      let table = writers.get(name);
+      if (table === undefined) {
+        table = { writer: new IndexWriter({ version: indexVersionOf(period) }), day: number };
+        writers.set(name, table);
+      }
+      table.writer.add(labels, fingerprint, [ref]);
+    }
+  }
+  let lines = 0;
+  for (const [table, { writer, day }] of writers) {
+    const bytes = writer.finish();
+    const key = await putIndex(table, tenant, bytes, { target, codecs });
+    const place = { key, size: 0, table, tenant, day, days: 1 as const, file: key };
+    const reader = await readIndex(place, { ...target, store: target.objects, codecs });
+    for (const { chunks } of reader === undefined ? [] : seriesOf(reader, place)) {
+      for (const { fromMs, entries } of chunks)
+        if (Math.floor(fromMs / DAY_MS) === day) lines += entries;
+    }
+  }
+  return lines;
+}
+
+/**
+ * The key of the file, which has its time from its content: a run that comes again finds what an
+ * earlier one wrote. Another file of that name stays, and this one has the name of the next second.
+ */
+async function putIndex(
+  table: string,
+  tenant: string,
+  bytes: Uint8Array,
+  { target, codecs }: Writing,
+): Promise<string> {
+  const reader = IndexReader.open(bytes);
+  for (let seconds = Math.floor(reader.throughMs / 1000); ; seconds++) {
+    const key = indexKey(target.indexPrefix, table, compactedFileName(seconds, reader), tenant);
+    const stored = await target.objects.get(key);
+    if (stored === undefined) {
+      await target.objects.put(key, await codecs.compress(ENCODINGS.gzip, bytes));
+      return key;
+    }
+    if (await isOf(stored, bytes, codecs)) return key;
+  }
+}
+
+async function isOf(stored: Uint8Array, bytes: Uint8Array, codecs: Codecs): Promise<boolean> {
+  try {
+    const limit = { sizeMax: bytes.length };
+    const content = await codecs.decompress(ENCODINGS.gzip, stored, limit);
+    return sameBytes(content, bytes);
+  } catch (error) {
+    // Damaged, or larger than the limit.
+    if (error instanceof Corrupt) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,155 @@
+/** Builds an index segment from stored chunks. FORMAT.md describes the result. */
+import { release } from "../../lib/bytes/release.ts";
+import type { Block } from "../../model/block.ts";
+import { Corrupt } from "../../model/errors.ts";
+import type { Codecs } from "../../ports/codecs.ts";
+import { readBlock, readSymbols, readTable } from "../chunk/decode.ts";
+import {
+  type ChunkEntry,
+  type ChunkLocation,
+  ChunkTable,
+  type SegmentChunkRef,
+} from "./chunk-table.ts";
+import { encodeFooter, type GroupEntry, MAX_GROUP_ROWS } from "./footer.ts";
+import { type DecodedChunk, GroupBuilder, type Pause } from "./group-builder.ts";
+import { IdIndexBuilder } from "./id-index-builder.ts";
+import { type Section, SectionWriter } from "./section-writer.ts";
+import { blockTimestamps } from "./timestamps.ts";
+
+/** A segment is full at any of these. They bound the builder's memory and the footer's size. */
+const FULL_ROWS = 4_000_000;
+const FULL_ID_ENTRIES = 4_000_000;
+const FULL_BYTES = 48 << 20;
+const FULL_SECTIONS = 1 << 16;
+const FULL_CHUNKS = 1 << 16;
+/** A chunk is decoded as a whole. One that is larger, uncompressed, is not indexed. */
+const MAX_CHUNK_BYTES = 128 << 20;
+
+export interface SegmentInput {
+  readonly fingerprint: bigint;
+  readonly ref: SegmentChunkRef;
+  /** `ChunkObject.chunk`. */
+  readonly chunk: Uint8Array;
+}
+
+export interface BuiltSegment {
+  readonly bytes: Uint8Array;
+  readonly footerSize: number;
+  readonly rows: number;
+  /** Positions of the inputs whose blocks cannot be decoded. The segment does not list them. */
+  readonly damaged: number[];
+}
+
+/** Takes chunks one at a time, best in the order of `clusterChunks`, and keeps none of their bytes. */
+export class SegmentBuilder {
+  readonly #codecs: Codecs;
+  readonly #pause: Pause;
+  readonly #sections = new SectionWriter();
+  readonly #ids = new IdIndexBuilder();
+  readonly #groups: GroupEntry<Section>[] = [];
+  readonly #chunks: ChunkEntry[] = [];
+  readonly #damaged: number[] = [];
+  #group: GroupBuilder | undefined;
+  #inputs = 0;
+  #rows = 0;
+
+  constructor(codecs: Codecs, pause: Pause = () => {}) {
+    this.#pause = pause;
+    this.#codecs = codecs;
+  }
+
+  /** True when the caller should finish this segment and start another. */
+  get isFull(): boolean {
+    return (
+      this.#rows >= FULL_ROWS ||
+      this.#ids.entries >= FULL_ID_ENTRIES ||
+      this.#sections.size >= FULL_BYTES ||
+      this.#sections.count >= FULL_SECTIONS ||
+      this.#chunks.length >= FULL_CHUNKS
+    );
+  }
+
+  async add({ fingerprint, ref, chunk }: SegmentInput): Promise<void> {
+    const position = this.#inputs++;
+    let decoded: DecodedChunk | undefined;
+    try {
+      decoded = await decodeChunk(chunk, this.#codecs);
+    } catch (error) {
+      if (!(error instanceof Corrupt)) throw error;
+      this.#damaged.push(position);
+      return;
+    }
+    if (decoded === undefined) {
+      this.#chunks.push({ fingerprint, ref, location: undefined });
+      return;
+    }
+    if (!this.#group?.hasRoomFor(decoded)) await this.#finishGroup();
+    this.#chunks.push({ fingerprint, ref, location: await this.#index(decoded) });
+    for (const { text } of decoded.blocks) if (text.buffer !== chunk.buffer) release(text);
+  }
+
+  async #index(chunk: DecodedChunk): Promise<ChunkLocation> {
+    this.#group ??= new GroupBuilder(this.#ids, this.#pause);
+    const nonEmpty = chunk.blocks.filter(({ rows }) => rows > 0);
+    const last = nonEmpty.at(-1)!;
+    const location = {
+      group: this.#groups.length,
+      ordinal: this.#group.chunks,
+      firstRow: this.#group.rows,
+      rows: chunk.timestamps.offsets.length,
+      firstBlock: this.#ids.blockRows.length,
+      blocks: chunk.blocks.length,
+      minTime: nonEmpty[0]!.times[0]!,
+      maxTime: last.times[last.rows - 1]!,
+    };
+    await this.#group.add(chunk);
+    this.#rows += location.rows;
+    return location;
+  }
+
+  async #finishGroup(): Promise<void> {
+    if (this.#group === undefined) return;
+    this.#groups.push(await this.#group.finish(this.#sections, this.#codecs));
+    this.#group = undefined;
+  }
+
+  async finish(): Promise<BuiltSegment> {
+    await this.#finishGroup();
+    const { pages, slotsPerPage } = await this.#ids.finish(this.#rows, this.#pause);
+    const [firstPage] = pages.map((page) => this.#sections.add("ids", page));
+    const offsets = this.#sections.layOut();
+    const ids = { firstPage: firstPage?.number ?? 0, pages: pages.length, slotsPerPage };
+    const footer = await encodeFooter(
+      {
+        directory: { groups: this.#groups, ids },
+        offsets,
+        blockRows: new Uint32Array(this.#ids.blockRows.view()),
+        coverage: new Uint8Array(this.#ids.coverage.view()),
+        chunks: ChunkTable.from(this.#chunks),
+      },
+      this.#codecs,
+    );
+    const bytes = this.#sections.write(footer);
+    return { bytes, footerSize: footer.length, rows: this.#rows, damaged: this.#damaged };
+  }
+}
+
+/** Undefined for a chunk that cannot be indexed. Throws Corrupt. */
+async function decodeChunk(chunk: Uint8Array, codecs: Codecs): Promise<DecodedChunk | undefined> {
+  const table = readTable(chunk);
+  const symbols = await readSymbols(chunk, table, codecs);
+  const blocks: Block[] = [];
+  let bytes = symbols.reduce((sum, symbol) => sum + symbol.length, 0);
+  let rows = 0;
+  for (const meta of table.blocks) {
+    const block = await readBlock(chunk, table, meta, symbols, codecs);
+    // Queries find a row by its stored position, which decoding has changed here.
+    if (block.scattered) return undefined;
+    blocks.push(block);
+    bytes += block.text.length;
+    rows += block.rows;
+    if (bytes > MAX_CHUNK_BYTES || rows > MAX_GROUP_ROWS) return undefined;
+  }
+  const timestamps = blockTimestamps(blocks);
+  return timestamps && { blocks, timestamps, bytes };
+}

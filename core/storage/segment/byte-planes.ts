@@ -1,0 +1,82 @@
+/** Unsigned integers as four byte planes, lowest first. Unused high planes are empty. */
+import { Corrupt } from "../../model/errors.ts";
+import type { Codes } from "../../ports/chunk-index.ts";
+
+export const PLANES = 4;
+
+export function splitPlanes(values: Int32Array): Uint8Array[] {
+  const used = usedBits(values) | 1;
+  return [0, 8, 16, 24].map((shift) =>
+    used >>> shift === 0 ? new Uint8Array(0) : extractPlane(values, shift),
+  );
+}
+
+function usedBits(values: Int32Array): number {
+  let used = 0;
+  for (let at = 0; at < values.length; at++) used |= values[at]!;
+  return used;
+}
+
+function extractPlane(values: Int32Array, shift: number): Uint8Array {
+  const plane = new Uint8Array(values.length);
+  for (let at = 0; at < values.length; at++) plane[at] = values[at]! >> shift;
+  return plane;
+}
+
+/** Joins the planes from `parts[first]` on into the narrowest array that holds them. */
+export function joinPlanes(
+  parts: readonly Uint8Array[],
+  first: number,
+  count = parts[first]!.length,
+): Codes {
+  const low = parts[first]!;
+  if (low.length !== count) throw new Corrupt(`section has ${low.length} of ${count} values`);
+  if (parts[first + 1]!.length === 0) return low;
+  if (parts[first + 2]!.length === 0) return joinTwo(low, parts[first + 1]!);
+  return joinFour(...fullPlanes(parts, first, count));
+}
+
+/** The running sums, modulo 2^32, of the values in the planes from `parts[first]` on. */
+export function sumPlanes(
+  parts: readonly Uint8Array[],
+  first: number,
+  count = parts[first]!.length,
+): Uint32Array {
+  return sumFour(...fullPlanes(parts, first, count));
+}
+
+type Planes = [Uint8Array, Uint8Array, Uint8Array, Uint8Array];
+
+function fullPlanes(parts: readonly Uint8Array[], first: number, count: number): Planes {
+  let zeros: Uint8Array | undefined;
+  const plane = (index: number) => {
+    const part = parts[first + index]!;
+    if (part.length === count) return part;
+    if (index > 0 && part.length === 0) return (zeros ??= new Uint8Array(count));
+    throw new Corrupt(`section has ${part.length} of ${count} values`);
+  };
+  return [plane(0), plane(1), plane(2), plane(3)];
+}
+
+function joinTwo(low: Uint8Array, high: Uint8Array): Uint16Array {
+  const values = new Uint16Array(low.length);
+  for (let at = 0; at < low.length; at++) values[at] = low[at]! | (high[at]! << 8);
+  return values;
+}
+
+function joinFour(a: Uint8Array, b: Uint8Array, c: Uint8Array, d: Uint8Array): Uint32Array {
+  const values = new Uint32Array(a.length);
+  for (let at = 0; at < a.length; at++) {
+    values[at] = a[at]! | (b[at]! << 8) | (c[at]! << 16) | (d[at]! << 24);
+  }
+  return values;
+}
+
+function sumFour(a: Uint8Array, b: Uint8Array, c: Uint8Array, d: Uint8Array): Uint32Array {
+  const sums = new Uint32Array(a.length);
+  for (let at = 0, sum = 0; at < a.length; at++) {
+    sum = (sum + (a[at]! | (b[at]! << 8) | (c[at]! << 16) | (d[at]! << 24))) | 0;
+    sums[at] = sum;
+  }
+  return sums;
+}

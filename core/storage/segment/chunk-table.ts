@@ -1,0 +1,94 @@
+/** The chunks of a segment as fixed-width columns, sorted by checksum and searched without parsing. */
+import type { ChunkRef } from "../../model/chunk-ref.ts";
+
+export type SegmentChunkRef = Pick<ChunkRef, "fromMs" | "throughMs" | "checksum">;
+
+export interface ChunkLocation {
+  readonly group: number;
+  /** Position among the chunks of its group. */
+  readonly ordinal: number;
+  readonly firstRow: number;
+  readonly rows: number;
+  readonly firstBlock: number;
+  readonly blocks: number;
+  readonly minTime: bigint;
+  readonly maxTime: bigint;
+}
+
+export interface ChunkEntry {
+  readonly fingerprint: bigint;
+  readonly ref: SegmentChunkRef;
+  /** Undefined for a chunk that cannot be indexed. It is stored with zero rows. */
+  readonly location: ChunkLocation | undefined;
+}
+
+const ENTRY_BYTES = 68;
+const LOCATION_COLUMNS = ["group", "ordinal", "firstRow", "rows", "firstBlock", "blocks"] as const;
+
+export class ChunkTable {
+  readonly bytes: Uint8Array;
+  readonly count: number;
+  readonly fingerprint: BigUint64Array;
+  readonly minTime: BigInt64Array;
+  readonly maxTime: BigInt64Array;
+  readonly fromMs: Float64Array;
+  readonly throughMs: Float64Array;
+  readonly checksum: Int32Array;
+  readonly group: Int32Array;
+  readonly ordinal: Int32Array;
+  readonly firstRow: Int32Array;
+  readonly rows: Int32Array;
+  readonly firstBlock: Int32Array;
+  readonly blocks: Int32Array;
+
+  constructor(buffer: ArrayBuffer) {
+    const count = (buffer.byteLength / ENTRY_BYTES) | 0;
+    this.bytes = new Uint8Array(buffer);
+    this.count = count;
+    this.fingerprint = new BigUint64Array(buffer, 0, count);
+    this.minTime = new BigInt64Array(buffer, 8 * count, count);
+    this.maxTime = new BigInt64Array(buffer, 16 * count, count);
+    this.fromMs = new Float64Array(buffer, 24 * count, count);
+    this.throughMs = new Float64Array(buffer, 32 * count, count);
+    this.checksum = new Int32Array(buffer, 40 * count, count);
+    this.group = new Int32Array(buffer, 44 * count, count);
+    this.ordinal = new Int32Array(buffer, 48 * count, count);
+    this.firstRow = new Int32Array(buffer, 52 * count, count);
+    this.rows = new Int32Array(buffer, 56 * count, count);
+    this.firstBlock = new Int32Array(buffer, 60 * count, count);
+    this.blocks = new Int32Array(buffer, 64 * count, count);
+  }
+
+  static from(entries: readonly ChunkEntry[]): ChunkTable {
+    const table = new ChunkTable(new ArrayBuffer(ENTRY_BYTES * entries.length));
+    const sorted = [...entries].sort((a, b) => (a.ref.checksum | 0) - (b.ref.checksum | 0));
+    for (const [at, { fingerprint, ref, location }] of sorted.entries()) {
+      table.fingerprint[at] = fingerprint;
+      for (const name of ["fromMs", "throughMs", "checksum"] as const) table[name][at] = ref[name];
+      if (location === undefined) continue;
+      table.minTime[at] = location.minTime;
+      table.maxTime[at] = location.maxTime;
+      for (const name of LOCATION_COLUMNS) table[name][at] = location[name];
+    }
+    return table;
+  }
+
+  /** The chunk's position in the table, or -1. */
+  find(fingerprint: bigint, ref: SegmentChunkRef): number {
+    const { checksum, count } = this;
+    const target = ref.checksum | 0;
+    let at = 0;
+    // Without a branch on the comparison, which random checksums would mispredict half of the time.
+    for (let size = count; size > 0; size >>= 1)
+      at += ((size + 1) >> 1) * Number(checksum[at + (size >> 1)]! < target);
+    for (; at < count && checksum[at] === target; at++) {
+      if (
+        this.fromMs[at] === ref.fromMs &&
+        this.throughMs[at] === ref.throughMs &&
+        this.fingerprint[at] === fingerprint
+      )
+        return at;
+    }
+    return -1;
+  }
+}

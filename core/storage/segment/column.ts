@@ -1,0 +1,121 @@
+/** The stored form of a dictionary column. */
+import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { matchesAt } from "../../logql/stages/find-bytes.ts";
+import { Corrupt } from "../../model/errors.ts";
+import {
+  type Codes,
+  type Column,
+  FIRST_VALUE,
+  type RowSet,
+  UNKNOWN,
+} from "../../ports/chunk-index.ts";
+import { joinPlanes, PLANES, splitPlanes, sumPlanes } from "./byte-planes.ts";
+import { newBitmap } from "./row-set.ts";
+
+export interface ColumnData {
+  /** The rows that are not ABSENT, ascending, and their codes. */
+  readonly rows: Int32Array;
+  readonly codes: Int32Array;
+  /**
+   * If not zero, values from this code on occur once each, in row order. Their rows all have the
+   * code NEXT_VALUE, which compresses to almost nothing.
+   */
+  readonly firstSingle: number;
+  readonly text: Uint8Array;
+  /** Differences between consecutive `Column.offsets`, starting from zero. */
+  readonly sizes: Int32Array;
+}
+
+export const NEXT_VALUE = FIRST_VALUE;
+
+/** A column with values in less than this share of its row range lists its rows. */
+const SPARSE_SHARE = 1 / 8;
+const SHORT_GAP = 16;
+
+const TEXT = 1;
+const SIZES = 2;
+const CODES = SIZES + PLANES;
+const ROW_GAPS = CODES + PLANES;
+
+export function encodeColumn({ rows, codes, firstSingle, text, sizes }: ColumnData): Uint8Array[] {
+  const firstRow = rows[0]!;
+  const span = rows[rows.length - 1]! - firstRow + 1;
+  const header = new ByteWriter(32);
+  header.uvarint(firstRow);
+  header.uvarint(firstSingle);
+  const parts = [header.view(), text, ...splitPlanes(sizes)];
+  if (rows.length < SPARSE_SHARE * span) {
+    const gaps = rows.map((row, at) => (at === 0 ? 0 : row - rows[at - 1]!));
+    return [...parts, ...splitPlanes(codes), ...splitPlanes(gaps)];
+  }
+  const dense = spread(rows, codes, span);
+  if (sizes.length === FIRST_VALUE + 1) fillShortGaps(dense, rows);
+  return [...parts, ...splitPlanes(dense)];
+}
+
+/** For a column without values. Blocks with UNKNOWN rows are read anyway, and long runs take no space. */
+function fillShortGaps(dense: Int32Array, rows: Int32Array): void {
+  for (let at = 1; at < rows.length; at++) {
+    if (rows[at]! - rows[at - 1]! > SHORT_GAP) continue;
+    for (let row = rows[at - 1]! + 1; row < rows[at]!; row++) dense[row - rows[0]!] = UNKNOWN;
+  }
+}
+
+function spread(rows: Int32Array, codes: Int32Array, span: number): Int32Array {
+  const dense = new Int32Array(span);
+  for (let at = 0; at < rows.length; at++) dense[rows[at]! - rows[0]!] = codes[at]!;
+  return dense;
+}
+
+export function decodeColumn(parts: readonly Uint8Array[], rows: number): Column {
+  const header = new ByteCursor(parts[0]!);
+  const firstRow = header.uvarint() | 0;
+  const firstSingle = header.uvarint() | 0;
+  const text = parts[TEXT]!;
+  const offsets = sumPlanes(parts, SIZES);
+  if (offsets.at(-1) !== text.length) throw new Corrupt("column values do not fill their text");
+  const stored = joinPlanes(parts, CODES);
+  if (stored.length === rows && firstSingle === 0) return { codes: stored, text, offsets };
+  const codes = newCodes(rows, offsets.length - 1);
+  let end = firstRow + stored.length;
+  if (parts.length === ROW_GAPS) codes.set(stored, firstRow);
+  else {
+    const rowOffsets = sumPlanes(parts, ROW_GAPS, stored.length);
+    for (let at = 0; at < rowOffsets.length; at++) codes[firstRow + rowOffsets[at]!] = stored[at]!;
+    end = rows;
+  }
+  if (firstSingle > 0) numberSingles(codes, firstRow, end, firstSingle);
+  return { codes, text, offsets };
+}
+
+function newCodes(rows: number, codeCount: number): Codes {
+  if (codeCount <= 1 << 8) return new Uint8Array(rows);
+  return codeCount <= 1 << 16 ? new Uint16Array(rows) : new Uint32Array(rows);
+}
+
+function numberSingles(codes: Codes, from: number, end: number, next: number): void {
+  for (let row = from; row < end; row++) if (codes[row] === NEXT_VALUE) codes[row] = next++;
+}
+
+export function unknownColumn(rows: number): Column {
+  return {
+    codes: new Uint8Array(rows).fill(UNKNOWN),
+    text: new Uint8Array(0),
+    offsets: new Uint32Array(FIRST_VALUE + 1),
+  };
+}
+
+/** The rows known to have this value. */
+export function rowsWithValue({ codes, text, offsets }: Column, value: Uint8Array): RowSet {
+  const matches = new Uint8Array(offsets.length);
+  for (let code = FIRST_VALUE; code + 1 < offsets.length; code++) {
+    const start = offsets[code]!;
+    if (offsets[code + 1]! - start === value.length && matchesAt(text, value, start))
+      matches[code] = 1;
+  }
+  if (!matches.includes(1)) return "none";
+  const bitmap = newBitmap(codes.length);
+  for (let row = 0; row < codes.length; row++) bitmap[row >> 5]! |= matches[codes[row]!]! << row;
+  return bitmap;
+}

@@ -1,0 +1,141 @@
+/**
+ * Computes and encodes digests: sums of entry hashes per time cell, which let replicas be compared
+ * without reading their lines. The hash and the encoding are stored and sent between processes.
+ */
+import { viewOf } from "../../lib/bytes/copy.ts";
+import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import type { Block, MetadataColumn } from "../../model/block.ts";
+import type { Digests } from "../../model/digests.ts";
+import { Corrupt } from "../../model/errors.ts";
+import { TextBuffer } from "./text-buffer.ts";
+import { blockTimestamps } from "./timestamps.ts";
+
+/** The least average rows per cell. Where replicas differ, the text of a whole cell is read. */
+const CELL_ROWS = 64;
+const SHIFT_MAX = 40;
+
+/** The blocks must be deduplicated. Returns undefined if `blockTimestamps` does. */
+export function computeDigests(
+  blocks: readonly Block[],
+  timestamps = blockTimestamps(blocks),
+): Digests | undefined {
+  if (timestamps === undefined) return undefined;
+  const { baseMs: startMs, offsets: times } = timestamps;
+  let shift = 0;
+  while (times.at(-1)! / 2 ** shift > Math.max(1, times.length / CELL_ROWS)) shift++;
+  const widthMs = 2 ** shift;
+  const firstCell = Math.floor(startMs / widthMs);
+  const offsetMs = startMs - firstCell * widthMs;
+  const sums = new Int32Array(2 * (Math.floor((offsetMs + times.at(-1)!) / widthMs) + 2));
+  const pairs = new PairHashes();
+  let at = 0;
+  for (const { rows, times: blockTimes, text, starts, ends, metadata } of blocks) {
+    const lanes = new Int32Array(blockTimes.buffer, blockTimes.byteOffset, 2 * rows);
+    const view = viewOf(text);
+    for (let row = 0; row < rows; row++) {
+      hash[0] = lanes[2 * row]!;
+      hash[1] = lanes[2 * row + 1]!;
+      if (metadata !== undefined) pairs.add(metadata, row);
+      mixIn(view, starts[row]!, ends[row]!);
+      const cell = Math.floor((offsetMs + times[at++]!) / widthMs);
+      sums[2 * cell + 2] = (sums[2 * cell + 2]! + hash[0]!) | 0;
+      sums[2 * cell + 3] = (sums[2 * cell + 3]! + hash[1]!) | 0;
+    }
+  }
+  for (let at = 2; at < sums.length; at++) sums[at]! += sums[at - 2]!;
+  return { widthMs, firstCell, sums };
+}
+
+export function encodeDigests({ widthMs, firstCell, sums }: Digests): Uint8Array {
+  const out = new ByteWriter(16 + 4 * sums.length);
+  out.u8(Math.round(Math.log2(widthMs)));
+  out.varint64(BigInt(firstCell));
+  for (let at = 2; at < sums.length; at++) out.u32((sums[at]! - sums[at - 2]!) >>> 0);
+  return out.view();
+}
+
+/** Throws Corrupt. */
+export function decodeDigests(encoded: Uint8Array): Digests {
+  const cursor = new ByteCursor(encoded);
+  const shift = cursor.u8();
+  const firstCell = Number(cursor.varint64());
+  if (shift > SHIFT_MAX || cursor.left % 8 !== 0)
+    throw new Corrupt(`digests of ${cursor.left} bytes claim cells of 2^${shift} ms`);
+  const sums = new Int32Array(cursor.left / 4 + 2);
+  for (let at = 2; at < sums.length; at++) sums[at] = sums[at - 2]! + cursor.u32();
+  return { widthMs: 2 ** shift, firstCell, sums };
+}
+
+/** Scratch: the two lanes of the hash that is being made. */
+const hash = new Int32Array(2);
+
+/** Every step is invertible, so entries that differ in a single word never collide. */
+function mixIn(text: DataView, start: number, end: number): void {
+  let a = Math.imul(hash[0]!, 0x85ebca77);
+  let b = hash[1]!;
+  let at = start;
+  for (let word = end - start, left = (word + 3) >> 2; ; left--) {
+    a = Math.imul(a ^ word, 0x9e3779b1);
+    a ^= a >>> 15;
+    b = Math.imul(b ^ a, 0x85ebca77);
+    b ^= b >>> 13;
+    if (left === 0) break;
+    word = at + 4 <= end ? text.getInt32(at, true) : lastWord(text, at, end);
+    at += 4;
+  }
+  for (let round = 0; round < 2; round++) {
+    a = Math.imul(a ^ b, 0xc2b2ae3d);
+    a ^= a >>> 16;
+    b = Math.imul(b ^ a, 0x27d4eb2f);
+    b ^= b >>> 15;
+  }
+  hash[0] = a;
+  hash[1] = b;
+}
+
+function lastWord(text: DataView, start: number, end: number): number {
+  let word = 0;
+  for (let at = start; at < end; at++) word |= text.getUint8(at) << (8 * (at - start));
+  return word;
+}
+
+/** Adds the hashes of a row's metadata pairs, so that their order does not matter. */
+class PairHashes {
+  readonly #buffer = new TextBuffer();
+  #symbols: readonly string[] | undefined;
+  /** By value symbol: the name symbol it last came with, plus one, and both lanes of that pair. */
+  #cache = new Int32Array(0);
+
+  add({ symbols, firsts, pairs }: MetadataColumn, row: number): void {
+    if (symbols !== this.#symbols) {
+      this.#symbols = symbols;
+      this.#cache = new Int32Array(3 * (symbols.length + 1));
+    }
+    const cache = this.#cache;
+    let a = hash[0]!;
+    let b = hash[1]!;
+    for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
+      const name = Math.min(pairs[2 * pair]!, symbols.length);
+      const value = Math.min(pairs[2 * pair + 1]!, symbols.length);
+      if (cache[3 * value] !== name + 1) {
+        hash[0] = 1;
+        hash[1] = 1;
+        this.#mixText(symbols[name] ?? "");
+        this.#mixText(symbols[value] ?? "");
+        cache[3 * value] = name + 1;
+        cache[3 * value + 1] = hash[0];
+        cache[3 * value + 2] = hash[1];
+      }
+      a = (a + cache[3 * value + 1]!) | 0;
+      b = (b + cache[3 * value + 2]!) | 0;
+    }
+    hash[0] = a;
+    hash[1] = b;
+  }
+
+  #mixText(text: string): void {
+    const size = this.#buffer.encode(text);
+    mixIn(this.#buffer.view, 0, size);
+  }
+}

@@ -1,0 +1,191 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { rounds } from "../../../fixtures/rounds.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
+import type { Label } from "../../model/labels.ts";
+import { ABSENT, UNKNOWN } from "../../ports/chunk-index.ts";
+import { Random } from "../../sim/random.ts";
+import { cell, compareFields, hasRow, listRows } from "./testing/compare.ts";
+import { HEX, randomText, randomUuid, times } from "./testing/random-text.ts";
+import { access, indexChunks, toEntries } from "./testing/segments.ts";
+
+const KEYS = ["a", "b", "a_b", "a.b", "\\u0061", "1x", "é", "", "level", "msg", "c", "d", "e", "f"];
+const PIECES = [
+  "x",
+  "y z",
+  "é",
+  "\ufffd",
+  "\ufeff",
+  "\\n",
+  '\\"',
+  "\\\\",
+  "\\u00e9",
+  "\\ud83d",
+  "\\ude00",
+  "\\'",
+  "=",
+  "}",
+  "7",
+];
+const DAMAGE = [...utf8('{}[]",:= \\1'), 0xff, 0xc3];
+
+function randomLine(random: Random): Uint8Array {
+  const text = () => randomText(random, PIECES, random.int(0, 3));
+  const space = () => (random.chance(0.1) ? " " : "");
+  const value = (depth: number): string => {
+    if (depth < 3 && random.chance(0.15)) return object(depth + 1);
+    return random.pick([
+      `"${text()}"`,
+      `"${text()}"`,
+      `${random.int(-9, 900)}`,
+      "1e+3",
+      "null",
+      "true",
+      '[1,{"a":2}]',
+    ]);
+  };
+  const object = (depth: number): string =>
+    `{${times(random.int(0, 5), () => `${space()}"${random.pick(KEYS)}"${space()}:${space()}${value(depth)}${space()}`)}}`;
+  const pair = () =>
+    random.pick(KEYS) +
+    random.pick(["", "=", `=${text()}`, `="${text()}"`, `=${random.int(0, 900)}ms`]);
+  const bytes = utf8(random.chance(0.5) ? object(0) : times(random.int(0, 5), pair).join(" "));
+  while (random.chance(0.25)) bytes[random.int(0, bytes.length)] = random.pick(DAMAGE);
+  return random.chance(0.15) ? bytes.subarray(0, random.int(0, bytes.length)) : bytes;
+}
+
+test("shapes and values equal what the json and logfmt stages yield", async () => {
+  for (let seed = 0; seed < rounds(2); seed++) {
+    const random = new Random(seed);
+    const chunks = times(3, () => toEntries(times(600, () => randomLine(random))));
+    const { group } = await indexChunks(chunks);
+    const { json, logfmt, known, unknown } = await compareFields(group, chunks.flat());
+    assert.ok(json > 1400 && logfmt > 1400 && known > 1200, `seed ${seed}`);
+    assert.equal(unknown, 0);
+  }
+});
+
+test("lines that no shape describes exactly have none", async () => {
+  const json = [
+    ' {"a":1}',
+    '{"a":1,"\\u0061":null}',
+    '{"a":{"b" 1}}',
+    '{"a":1x}',
+    `${'{"":'.repeat(200)}1${"}".repeat(200)}`,
+  ];
+  const logfmt = [
+    "a.b=1 a_b=2",
+    "1a _1a=1",
+    "é=1 ü",
+    'a="\\x"',
+    "\ufffd=1",
+    "\ufffd a=1",
+    times(1100, (key) => `k${key}=1`).join(" "),
+  ];
+  const { group } = await indexChunks([toEntries([...json, ...logfmt])]);
+  const shaped = async (parser: "jsonShapes" | "logfmtShapes") => {
+    const { codes, shapes } = await group[parser](access);
+    return Array.from(codes, (code) => shapes[code] !== undefined);
+  };
+  assert.deepEqual(
+    await shaped("jsonShapes"),
+    times(group.rows, (row) => row >= json.length),
+  );
+  assert.deepEqual(
+    await shaped("logfmtShapes"),
+    times(group.rows, (row) => row < json.length),
+  );
+});
+
+test("a JSON shape has the first byte's kind and every member in line order", async () => {
+  const { group } = await indexChunks([
+    toEntries(['{"a":{"b":null},"c":[{"d":1}],"e":1}', "[1]", '"a"', "", " x"]),
+  ]);
+  const { codes, shapes } = await group.jsonShapes(access);
+  assert.deepEqual(
+    Array.from(codes, (code) => shapes[code]!.start),
+    ["object", "array", "string", "empty", "other"],
+  );
+  assert.deepEqual(
+    shapes[codes[0]!]!.fields.map(({ path, type, column }) => `${path} ${type} ${column}`),
+    ["a object -1", "a,b null -1", "c array -1", "e scalar 0"],
+  );
+});
+
+test("unique IDs are dropped per chunk and long values per row, while unique numbers are kept", async () => {
+  const random = new Random(1);
+  const chunks = [
+    times(700, () => `id=${randomUuid(random)} took=${random.fraction()}ms`),
+    times(
+      700,
+      (row) => `id=${row === 5 ? "x".repeat(5000) : row % 7} size=${random.int(0, 900)}kB`,
+    ),
+    times(2700, (row) => (row % 9 === 0 ? `rare=${row}` : "")),
+  ].map(toEntries);
+  const { group } = await indexChunks(chunks);
+  const { known, unknown } = await compareFields(group, chunks.flat());
+  assert.deepEqual({ known, unknown }, { known: 2399, unknown: 701 });
+});
+
+test("a name with unique values in one stream keeps the values of the next", async () => {
+  const random = new Random(2);
+  const ids = times(1300, () => randomUuid(random));
+  const chunks = [ids, times(100, (row) => `a longer name ${row % 3}`)].map((values) =>
+    toEntries(values.map((value) => `id="${value}"`)).map((entry, row) => ({
+      ...entry,
+      metadata: [["id", values[row]!] as const],
+    })),
+  );
+  const { group } = await indexChunks(chunks);
+  const { known, unknown } = await compareFields(group, chunks.flat());
+  assert.deepEqual({ known, unknown }, { known: 100, unknown: 1300 });
+  for (let row = 1000; row < 1300; row++)
+    assert.ok(hasRow(await group.searchMetadata("id", ids[row]!, access), row));
+});
+
+test("lines after the key limit is reached have no shape", async () => {
+  const entries = toEntries(
+    times(450, (row) => `{${times(10, (key) => `"k${row}_${key}":null`)}}`),
+  );
+  const { group } = await indexChunks([entries]);
+  assert.equal((await compareFields(group, entries)).json, 409);
+});
+
+test("every metadata pair is found, in a column or not", async () => {
+  for (const extraNames of [3, 700]) {
+    const random = new Random(extraNames);
+    const entries = toEntries(times(700, () => "")).map((entry, row) => {
+      const metadata: Label[] = [
+        [`name${row % extraNames}`, "info"],
+        ["trace", randomText(random, HEX, 32)],
+      ];
+      while (random.chance(0.4))
+        metadata.push(["level", random.pick(["info", "", "é\ufffd", "x".repeat(1100)])]);
+      return { ...entry, metadata };
+    });
+    const { group } = await indexChunks([entries.slice(0, 300), entries.slice(300)]);
+    const levels = (await group.metadata("level", access))!;
+    for (const [row, { metadata }] of entries.entries()) {
+      for (const [name, value] of metadata) {
+        assert.ok(hasRow(await group.searchMetadata(name, value, access), row));
+        assert.ok([value, UNKNOWN].includes(cell((await group.metadata(name, access))!, row)));
+      }
+      const level = metadata[2]?.[1];
+      assert.equal(
+        cell(levels, row),
+        metadata.length > 3 || level?.length === 1100 ? UNKNOWN : (level ?? ABSENT),
+      );
+    }
+    const trace = entries[60]!.metadata[1]![1];
+    assert.deepEqual(
+      listRows(await group.searchMetadata("trace", trace, access), 700),
+      times(50, (row) => 50 + row),
+    );
+    assert.equal(await group.searchMetadata("other", trace, access), "none");
+    assert.equal((await group.metadataNames(access))?.length, extraNames === 3 ? 5 : undefined);
+    assert.equal(
+      (await group.metadata("other", access))?.codes[0],
+      extraNames === 3 ? undefined : UNKNOWN,
+    );
+  }
+});

@@ -1,0 +1,126 @@
+/** The footer of a segment: its row groups, sections, blocks and chunks. */
+import { viewOf } from "../../lib/bytes/copy.ts";
+import { crc32c } from "../../lib/bytes/crc32c.ts";
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { Corrupt } from "../../model/errors.ts";
+import type { Codecs } from "../../ports/codecs.ts";
+import { ChunkTable } from "./chunk-table.ts";
+import { decodeParts, encodeParts } from "./section-codec.ts";
+
+/** "LKX" and the format version. */
+const MAGIC = 0x4c4b5801;
+export const CHECKSUM_BYTES = 4;
+/** The footer's size and the magic number. */
+const TRAILER_BYTES = 8;
+export const MAX_GROUP_ROWS = 1 << 21;
+
+/** `S` refers to a section: by number once it is stored. */
+export interface GroupEntry<S = number> {
+  readonly rows: number;
+  readonly baseMs: number;
+  readonly firstBlock: number;
+  /** The id schemes that cover every block. */
+  readonly coverage: number;
+  readonly timestamps: S;
+  readonly lengths: S;
+  readonly digests: S;
+  readonly json: S;
+  readonly logfmt: S;
+  /** Null for a column without a known value. */
+  readonly fields: readonly (S | null)[];
+  readonly metadata: readonly MetadataEntry<S>[];
+  readonly hasAllMetadata: boolean;
+  /** Set if some metadata names are not listed, and all of those are stored in normalized form. */
+  readonly hasNormalizedOverflow?: true;
+  readonly terms: S;
+  readonly postings: readonly S[];
+  readonly gramFilter: S | null;
+  readonly markers: number;
+}
+
+export interface MetadataEntry<S = number> {
+  readonly name: string;
+  readonly column: S;
+  /** Whether some values are in the column, and whether some are in the id index instead. */
+  readonly hasValues: boolean;
+  readonly hasKeys: boolean;
+}
+
+export interface Footer<S = number> {
+  readonly directory: {
+    readonly groups: readonly GroupEntry<S>[];
+    readonly ids: {
+      readonly firstPage: number;
+      readonly pages: number;
+      readonly slotsPerPage: number;
+    };
+  };
+  /** Section s is the bytes `[offsets[s], offsets[s + 1])`, ending with its checksum. */
+  readonly offsets: Uint32Array;
+  readonly blockRows: Uint32Array;
+  readonly coverage: Uint8Array;
+  readonly chunks: ChunkTable;
+}
+
+export async function encodeFooter(
+  footer: Footer<{ toJSON(): number }>,
+  codecs: Codecs,
+): Promise<Uint8Array> {
+  const arrays = [footer.offsets, footer.blockRows, footer.coverage, footer.chunks.bytes];
+  const parts = arrays.map(
+    (array) => new Uint8Array(array.buffer, array.byteOffset, array.byteLength),
+  );
+  const body = await encodeParts([utf8(JSON.stringify(footer.directory)), ...parts], codecs);
+  const out = new ByteWriter(body.length + CHECKSUM_BYTES + TRAILER_BYTES);
+  out.raw(body);
+  out.u32(crc32c(body));
+  out.u32(out.size + TRAILER_BYTES);
+  out.u32(MAGIC);
+  return out.view();
+}
+
+/** The size of the footer with its trailer, from the last bytes of a segment. */
+export function readFooterSize(tail: Uint8Array, segmentSize: number): number {
+  if (tail.length < TRAILER_BYTES || viewOf(tail).getUint32(tail.length - 4) !== MAGIC) {
+    throw new Corrupt("not an index segment of a known version");
+  }
+  const size = viewOf(tail).getUint32(tail.length - TRAILER_BYTES);
+  if (size < TRAILER_BYTES || size > segmentSize) throw new Corrupt(`footer claims ${size} bytes`);
+  return size;
+}
+
+/** A section without its checksum. Throws Corrupt if they disagree. */
+export function checkSection(section: Uint8Array): Uint8Array {
+  const size = section.length - CHECKSUM_BYTES;
+  if (size < 0 || crc32c(section, 0, size) !== viewOf(section).getUint32(size)) {
+    throw new Corrupt("checksum mismatch");
+  }
+  return section.subarray(0, size);
+}
+
+export async function decodeFooter(
+  stored: Uint8Array,
+  segmentSize: number,
+  codecs: Codecs,
+): Promise<{ footer: Footer; memoryBytes: number }> {
+  const parts = await decodeParts(checkSection(stored.subarray(0, -TRAILER_BYTES)), codecs);
+  const aligned = (index: number) => new Uint8Array(parts[index]!).buffer;
+  const footer: Footer = {
+    directory: JSON.parse(fromUtf8(parts[0]!)),
+    offsets: new Uint32Array(aligned(1)),
+    blockRows: new Uint32Array(aligned(2)),
+    coverage: parts[3]!,
+    chunks: new ChunkTable(aligned(4)),
+  };
+  if (footer.offsets.at(-1) !== segmentSize - stored.length)
+    throw new Corrupt("sections do not end at the footer");
+  for (const { rows } of footer.directory.groups) {
+    if (!(rows > 0 && rows <= MAX_GROUP_ROWS)) throw new Corrupt(`row group claims ${rows} rows`);
+  }
+  // Parsed, the directory takes about three times its text.
+  return {
+    footer,
+    memoryBytes: parts.reduce((sum, part) => sum + part.length, 2 * parts[0]!.length),
+  };
+}

@@ -1,0 +1,194 @@
+/** Turns the chunks of one row group into its sections. */
+import { viewOf } from "../../lib/bytes/copy.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { type Block, lineBytes } from "../../model/block.ts";
+import type { Timestamps } from "../../ports/chunk-index.ts";
+import type { Codecs } from "../../ports/codecs.ts";
+import { EQUALS } from "./byte-classes.ts";
+import { splitPlanes } from "./byte-planes.ts";
+import { NO_VALUE } from "./column-builder.ts";
+import { computeDigests, encodeDigests } from "./digests.ts";
+import type { GroupEntry, MetadataEntry } from "./footer.ts";
+import type { IdIndexBuilder } from "./id-index-builder.ts";
+import { IntList } from "./int-list.ts";
+import { JsonShapes } from "./json-shapes.ts";
+import { LogfmtShapes } from "./logfmt-shapes.ts";
+import { MetadataBuilder } from "./metadata-builder.ts";
+import { encodeParts } from "./section-codec.ts";
+import type { Section, SectionKind, SectionWriter } from "./section-writer.ts";
+import { FieldColumns } from "./shapes.ts";
+import { TermIndexBuilder } from "./term-index-builder.ts";
+import { MAX_SPAN_MS } from "./timestamps.ts";
+
+const TARGET_ROWS = 1 << 16;
+/** Bounds the builder's memory when lines or metadata are large. */
+const TARGET_BYTES = 32 << 20;
+/** All field columns together may take this share of the line bytes. The largest are dropped first. */
+const FIELDS_SHARE = 1 / 8;
+const FIELD_ALLOWANCE_BYTES = 64 << 10;
+
+/** Awaited between steps of a few milliseconds, so that other work on the thread can run. */
+export type Pause = () => Promise<void> | void;
+
+export interface DecodedChunk {
+  readonly blocks: readonly Block[];
+  readonly timestamps: Timestamps;
+  /** Uncompressed size of blocks and symbols. */
+  readonly bytes: number;
+}
+
+export class GroupBuilder {
+  readonly #ids: IdIndexBuilder;
+  readonly #pause: Pause;
+  readonly #firstBlock: number;
+  readonly #metadata: MetadataBuilder;
+  readonly #fields = new FieldColumns();
+  readonly #json = new JsonShapes(this.#fields);
+  readonly #logfmt = new LogfmtShapes(this.#fields);
+  readonly #terms = new TermIndexBuilder();
+  readonly #lengths = new IntList();
+  readonly #timestamps: Timestamps[] = [];
+  readonly #chunkEnds: number[] = [];
+  readonly #digests = new ByteWriter();
+  readonly #digestSizes = [0];
+  #minMs = Number.POSITIVE_INFINITY;
+  #maxMs = Number.NEGATIVE_INFINITY;
+  #bytes = 0;
+  #lineBytes = 0;
+
+  constructor(ids: IdIndexBuilder, pause: Pause) {
+    this.#pause = pause;
+    this.#ids = ids;
+    this.#firstBlock = ids.blockRows.length;
+    this.#metadata = new MetadataBuilder(ids);
+  }
+
+  get rows(): number {
+    return this.#lengths.length;
+  }
+
+  get chunks(): number {
+    return this.#chunkEnds.length;
+  }
+
+  hasRoomFor({ timestamps: { baseMs, offsets }, bytes }: DecodedChunk): boolean {
+    const spanMs = Math.max(this.#maxMs, baseMs + offsets.at(-1)!) - Math.min(this.#minMs, baseMs);
+    // A stream with unbounded keys should not leave all streams after it without shapes.
+    const isSaturated = (this.#json.isFull || this.#logfmt.isFull) && this.rows >= TARGET_ROWS / 4;
+    return (
+      this.rows + offsets.length <= TARGET_ROWS &&
+      this.#bytes + bytes <= TARGET_BYTES &&
+      spanMs <= MAX_SPAN_MS &&
+      !isSaturated
+    );
+  }
+
+  async add({ blocks, timestamps, bytes }: DecodedChunk): Promise<void> {
+    for (const block of blocks) {
+      const view = viewOf(block.text);
+      const size = lineBytes(block);
+      this.#lineBytes += size;
+      this.#addLines(block, view);
+      this.#metadata.addBlock(block, this.#ids.addBlock(block, view, size));
+      await this.#pause();
+    }
+    const digests = encodeDigests(computeDigests(blocks, timestamps)!);
+    this.#digests.raw(digests);
+    this.#digestSizes.push(digests.length);
+    this.#timestamps.push(timestamps);
+    this.#chunkEnds.push(this.rows);
+    this.#minMs = Math.min(this.#minMs, timestamps.baseMs);
+    this.#maxMs = Math.max(this.#maxMs, timestamps.baseMs + timestamps.offsets.at(-1)!);
+    this.#bytes += bytes;
+  }
+
+  #addLines({ rows, text, starts, ends }: Block, view: DataView): void {
+    for (let row = 0; row < rows; row++) {
+      const start = starts[row]!;
+      const end = ends[row]!;
+      this.#lengths.push(end - start);
+      const classes = this.#terms.addLine(text, view, start, end);
+      this.#json.addLine(text, view, start, end);
+      this.#logfmt.addLine(text, view, start, end, (classes & EQUALS) !== 0);
+    }
+  }
+
+  async finish(out: SectionWriter, codecs: Codecs): Promise<GroupEntry<Section>> {
+    const write = async (kind: SectionKind, parts: Uint8Array[]) =>
+      out.add(kind, await encodeParts(parts, codecs));
+    const terms = this.#terms.finish(this.#lineBytes);
+    const coverage = this.#ids.coverage.view().subarray(this.#firstBlock);
+    return {
+      rows: this.rows,
+      baseMs: this.#minMs,
+      firstBlock: this.#firstBlock,
+      coverage: coverage.reduce((all, flags) => all & flags),
+      timestamps: await write("timestamps", splitPlanes(this.#timeDeltas())),
+      lengths: await write("lengths", splitPlanes(this.#lengths.view())),
+      digests: await write("digests", [
+        this.#digests.view(),
+        ...splitPlanes(Int32Array.from(this.#digestSizes)),
+      ]),
+      json: await write("json", this.#json.shapes.encode()),
+      logfmt: await write("logfmt", this.#logfmt.shapes.encode()),
+      fields: await this.#writeFields(out, codecs),
+      metadata: await this.#writeMetadata(out, codecs),
+      hasAllMetadata: this.#metadata.isComplete,
+      ...(!this.#metadata.isComplete &&
+        this.#metadata.isOverflowNormalized && { hasNormalizedOverflow: true }),
+      terms: await write("terms", terms.dictionary),
+      postings: terms.pages.map((page) => out.add("postings", page)),
+      gramFilter: terms.filter.length === 0 ? null : out.add("gramFilter", terms.filter),
+      markers: terms.markers,
+    };
+  }
+
+  /** Differences between consecutive rows, modulo 2^32. */
+  #timeDeltas(): Int32Array {
+    const deltas = new Int32Array(this.rows);
+    let row = 0;
+    let previousMs = this.#minMs;
+    for (const { baseMs, offsets } of this.#timestamps) {
+      deltas[row++] = baseMs - previousMs;
+      for (let at = 1; at < offsets.length; at++) deltas[row++] = offsets[at]! - offsets[at - 1]!;
+      previousMs = baseMs + offsets.at(-1)!;
+    }
+    return deltas;
+  }
+
+  async #writeFields(out: SectionWriter, codecs: Codecs): Promise<(Section | null)[]> {
+    const { builders, names } = this.#fields;
+    const encoded: { column: number; bytes: Uint8Array }[] = [];
+    for (const [column, builder] of builders.entries()) {
+      await this.#pause();
+      const ids = builder.affordableIds(this.#chunkEnds);
+      if (hasValues(ids))
+        encoded.push({ column, bytes: await encodeParts(builder.encode(ids), codecs) });
+    }
+    const sections = new Array<Section | null>(builders.length).fill(null);
+    let budget = FIELD_ALLOWANCE_BYTES + FIELDS_SHARE * this.#lineBytes;
+    for (const { column, bytes } of encoded.sort((a, b) => a.bytes.length - b.bytes.length)) {
+      budget -= bytes.length;
+      if (budget >= 0) sections[column] = out.add("field", bytes, names[column]);
+    }
+    return sections;
+  }
+
+  async #writeMetadata(out: SectionWriter, codecs: Codecs): Promise<MetadataEntry<Section>[]> {
+    const entries: MetadataEntry<Section>[] = [];
+    for (const [name, builder] of this.#metadata.columns) {
+      await this.#pause();
+      const ids = builder.affordableIds(this.#chunkEnds);
+      const hasKeys = ids.includes(NO_VALUE);
+      if (hasKeys) this.#metadata.hashDropped(name, ids);
+      const column = out.add("metadata", await encodeParts(builder.encode(ids), codecs), name);
+      entries.push({ name, column, hasValues: hasValues(ids), hasKeys });
+    }
+    return entries;
+  }
+}
+
+function hasValues(ids: Int32Array): boolean {
+  for (let at = 0; at < ids.length; at++) if (ids[at] !== NO_VALUE) return true;
+  return false;
+}

@@ -1,0 +1,182 @@
+/** A row group of a stored segment. */
+import { utf8 } from "../../lib/bytes/text.ts";
+import { mayBeRewritten, metadataName } from "../../lib/labels/metadata-name.ts";
+import type { Digests } from "../../model/digests.ts";
+import { groupBy } from "../../model/maps.ts";
+import type {
+  Codes,
+  Column,
+  IndexAccess,
+  JsonShape,
+  LogfmtShape,
+  RowGroup,
+  RowMatch,
+  RowSet,
+  Shapes,
+  Timestamps,
+} from "../../ports/chunk-index.ts";
+import { joinPlanes, sumPlanes } from "./byte-planes.ts";
+import { decodeColumn, rowsWithValue, unknownColumn } from "./column.ts";
+import { decodeDigests } from "./digests.ts";
+import type { GroupEntry, MetadataEntry } from "./footer.ts";
+import type { IdIndex } from "./id-index.ts";
+import { intersect, union } from "./row-set.ts";
+import type { SectionReader } from "./section-reader.ts";
+import { decodeShapes } from "./shapes.ts";
+import { TermIndex } from "./term-index.ts";
+import { MARKERS } from "./terms.ts";
+
+const LOWER_K = 0x6b;
+const LOWER_S = 0x73;
+const NO_MATCH: RowMatch = { possible: "none", certain: "none" };
+
+export class GroupReader implements RowGroup {
+  readonly rows: number;
+  readonly #entry: GroupEntry;
+  readonly #sections: SectionReader;
+  readonly #ids: IdIndex;
+  readonly #terms: TermIndex;
+  #metadataByName: Map<string, MetadataEntry[]> | undefined;
+
+  constructor(entry: GroupEntry, sections: SectionReader, ids: IdIndex) {
+    this.rows = entry.rows;
+    this.#entry = entry;
+    this.#sections = sections;
+    this.#ids = ids;
+    this.#terms = new TermIndex(entry, sections);
+  }
+
+  timestamps(access: IndexAccess): Promise<Timestamps> {
+    return this.#sections.decoded(this.#entry.timestamps, access, (parts) => {
+      const offsets = sumPlanes(parts, 0, this.rows);
+      return { value: { baseMs: this.#entry.baseMs, offsets }, bytes: offsets.byteLength };
+    });
+  }
+
+  lengths(access: IndexAccess): Promise<Codes> {
+    return this.#sections.decoded(this.#entry.lengths, access, (parts) => {
+      const value = joinPlanes(parts, 0, this.rows);
+      return { value, bytes: value.byteLength };
+    });
+  }
+
+  async digests(ordinal: number, access: IndexAccess): Promise<Digests> {
+    const { encoded, offsets } = await this.#sections.decoded(
+      this.#entry.digests,
+      access,
+      (parts) => {
+        const value = { encoded: parts[0]!, offsets: sumPlanes(parts, 1) };
+        return { value, bytes: value.encoded.length + value.offsets.byteLength };
+      },
+    );
+    return decodeDigests(encoded.subarray(offsets[ordinal], offsets[ordinal + 1]));
+  }
+
+  async metadataNames(): Promise<readonly string[] | undefined> {
+    return this.#entry.hasAllMetadata ? [...this.#metadata.keys()] : undefined;
+  }
+
+  async metadata(name: string, access: IndexAccess): Promise<Column | undefined> {
+    const entries = this.#metadata.get(name);
+    if (entries === undefined && this.#entry.hasAllMetadata) return undefined;
+    const isOneColumn = entries?.length === 1 && !this.#mayHaveUnlistedSpelling(name);
+    return await this.#column(isOneColumn ? entries[0]!.column : null, access);
+  }
+
+  /** A segment has the names that its chunks store. Queries use the normalized ones. */
+  get #metadata(): ReadonlyMap<string, readonly MetadataEntry[]> {
+    this.#metadataByName ??= groupBy(this.#entry.metadata, ({ name }) => metadataName(name));
+    return this.#metadataByName;
+  }
+
+  /** A name without a column is only known by the hash of its stored spelling. */
+  #mayHaveUnlistedSpelling(name: string): boolean {
+    const { hasAllMetadata, hasNormalizedOverflow } = this.#entry;
+    return !hasAllMetadata && !hasNormalizedOverflow && mayBeRewritten(name);
+  }
+
+  jsonShapes(access: IndexAccess): Promise<Shapes<JsonShape>> {
+    return this.#shapes(this.#entry.json, access);
+  }
+
+  logfmtShapes(access: IndexAccess): Promise<Shapes<LogfmtShape>> {
+    return this.#shapes(this.#entry.logfmt, access);
+  }
+
+  field(column: number, access: IndexAccess): Promise<Column> {
+    return this.#column(this.#entry.fields[column] ?? null, access);
+  }
+
+  async searchLines(
+    literal: Uint8Array,
+    ignoreCase: boolean,
+    access: IndexAccess,
+  ): Promise<RowMatch> {
+    const ascii = this.#searchAscii(literal, ignoreCase, access);
+    if (!ignoreCase || !(literal.includes(LOWER_K) || literal.includes(LOWER_S)))
+      return await ascii;
+    const [match, folding] = await Promise.all([
+      ascii,
+      this.#terms.marked(MARKERS.folding, access),
+    ]);
+    return { certain: match.certain, possible: union(match.possible, folding) };
+  }
+
+  async #searchAscii(
+    literal: Uint8Array,
+    ignoreCase: boolean,
+    access: IndexAccess,
+  ): Promise<RowMatch> {
+    const lookup = this.#ids.searchLines(this.#entry, literal, access);
+    if (lookup === undefined) return await this.#terms.search(literal, ignoreCase, false, access);
+    // An id rules out nearly every group, and their dictionaries are then never read.
+    const blocks = await lookup;
+    if (blocks === "none") return NO_MATCH;
+    const { possible } = await this.#terms.search(literal, ignoreCase, true, access);
+    return { possible: intersect(blocks, possible), certain: "none" };
+  }
+
+  async searchMetadata(name: string, value: string, access: IndexAccess): Promise<RowSet> {
+    if (this.#mayHaveUnlistedSpelling(name)) return "all";
+    const entries = this.#metadata.get(name) ?? [];
+    const lookups: Promise<RowSet>[] = [];
+    if (!this.#entry.hasAllMetadata && !entries.some((entry) => entry.name === name))
+      lookups.push(this.#ids.searchPair(this.#entry, name, value, access));
+    for (const entry of entries) {
+      if (entry.hasKeys) lookups.push(this.#ids.searchPair(this.#entry, entry.name, value, access));
+      if (!entry.hasValues) continue;
+      lookups.push(
+        this.#column(entry.column, access).then((column) => rowsWithValue(column, utf8(value))),
+      );
+    }
+    return (await Promise.all(lookups)).reduce(union, "none");
+  }
+
+  escapedRows(access: IndexAccess): Promise<RowSet> {
+    return this.#terms.marked(MARKERS.escaped, access);
+  }
+
+  #shapes<Shape>(section: number, access: IndexAccess): Promise<Shapes<Shape>> {
+    return this.#sections.decoded(section, access, (parts) => {
+      const value = decodeShapes<Shape>(parts, this.rows);
+      return { value, bytes: value.codes.byteLength + 6 * parts[0]!.length };
+    });
+  }
+
+  #column(section: number | null, access: IndexAccess): Promise<Column> {
+    const { rows } = this;
+    if (section === null) {
+      return this.#sections.cached(`unknown ${rows}`, access, async () => ({
+        value: unknownColumn(rows),
+        bytes: rows,
+      }));
+    }
+    return this.#sections.decoded(section, access, (parts) => {
+      const value = decodeColumn(parts, rows);
+      return {
+        value,
+        bytes: value.codes.byteLength + value.text.length + value.offsets.byteLength,
+      };
+    });
+  }
+}

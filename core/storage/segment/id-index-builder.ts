@@ -1,0 +1,131 @@
+/** Builds a segment's id index: a sorted set of (key slot, block) entries, split into pages by slot. */
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import type { Block } from "../../model/block.ts";
+import { chooseOrder, GolombWriter } from "./golomb.ts";
+import { hashGram } from "./hash.ts";
+import { findTokens, keySlot, SCHEMES, type Scheme } from "./id-keys.ts";
+import { IntList } from "./int-list.ts";
+
+/** Looking up an absent key yields one false block in this many rows. */
+const ROWS_PER_FALSE_BLOCK = 20_000_000;
+const PAGE_ENTRIES = 512;
+const PAGES_PER_STEP = 64;
+const MAX_ENTRY = 2 ** 29;
+const KEY_ALLOWANCE = 8;
+const HEAD_START = 0.2;
+const RECENT_BITS = 13;
+
+export class IdIndexBuilder {
+  /** By block: its rows, and the flags of the schemes that cover it. */
+  readonly blockRows = new IntList();
+  readonly coverage = new IntList();
+  readonly #keys = new IntList();
+  readonly #blocks = new IntList();
+  readonly #tokens = new IntList();
+  /** A direct-mapped cache of a key and its position in `#keys`, which removes most duplicates early. */
+  readonly #recent = new Int32Array(2 << RECENT_BITS);
+
+  get entries(): number {
+    return this.#keys.length;
+  }
+
+  add(key: number, block: number): void {
+    const slot = 2 * (key >>> (32 - RECENT_BITS));
+    if (this.#recent[slot] === key) {
+      // The entry may have been rolled back since.
+      const at = this.#recent[slot + 1]!;
+      if (at < this.entries && this.#keys.values[at] === key && this.#blocks.values[at] === block)
+        return;
+    }
+    this.#recent[slot] = key;
+    this.#recent[slot + 1] = this.entries;
+    this.#keys.push(key);
+    this.#blocks.push(block);
+  }
+
+  /** Indexes the lines of a block and returns its number. */
+  addBlock(block: Block, view: DataView, lineBytes: number): number {
+    let coverage = 0;
+    for (const scheme of SCHEMES) {
+      const before = this.entries;
+      const budget = lineBytes / scheme.bytesPerKey;
+      if (this.#addLines(scheme, block, view, budget)) coverage |= scheme.flag;
+      else this.#keys.length = this.#blocks.length = before;
+    }
+    this.coverage.push(coverage);
+    this.blockRows.push(block.rows);
+    return this.blockRows.length - 1;
+  }
+
+  #addLines(
+    scheme: Scheme,
+    { rows, text, starts, ends }: Block,
+    view: DataView,
+    budget: number,
+  ): boolean {
+    const { gram, stride } = scheme;
+    const tokens = this.#tokens;
+    const free = this.entries + KEY_ALLOWANCE;
+    for (let row = 0; row < rows; row++) {
+      tokens.length = 0;
+      findTokens(scheme, text, starts[row]!, ends[row]!, tokens);
+      for (let token = 0; token < tokens.length; token += 2) {
+        const last = tokens.values[token + 1]! - gram;
+        for (let at = tokens.values[token]! + stride - 1; at <= last; at += stride) {
+          this.add(hashGram(view, at, gram), this.blockRows.length);
+        }
+      }
+      // A block that is far ahead of its budget is given up early.
+      if (this.entries - free > budget * Math.min(1, HEAD_START + (row + 1) / rows)) return false;
+    }
+    return true;
+  }
+
+  async finish(
+    rows: number,
+    pause: () => Promise<void> | void,
+  ): Promise<{ slotsPerPage: number; pages: Uint8Array[] }> {
+    if (this.entries === 0) return { slotsPerPage: 0, pages: [] };
+    const blocks = this.blockRows.length;
+    const slots = Math.min((ROWS_PER_FALSE_BLOCK * this.entries) / rows, 2 ** 30);
+    const pageCount =
+      Math.ceil(Math.max(this.entries / PAGE_ENTRIES, (slots * blocks) / MAX_ENTRY)) | 0;
+    const slotsPerPage = Math.ceil(slots / pageCount) | 0;
+    const lists = Array.from({ length: pageCount }, () => new IntList());
+    this.#distribute(lists, slotsPerPage);
+    const pages: Uint8Array[] = [];
+    for (const list of lists) {
+      if (pages.length % PAGES_PER_STEP === 0) await pause();
+      pages.push(encodePage(list.view().sort()));
+    }
+    return { slotsPerPage, pages };
+  }
+
+  #distribute(pages: readonly IntList[], slotsPerPage: number): void {
+    for (let at = 0; at < this.entries; at++) {
+      const slot = keySlot(this.#keys.values[at]!, pages.length * slotsPerPage);
+      const page = (slot / slotsPerPage) | 0;
+      pages[page]!.push(
+        (slot - page * slotsPerPage) * this.blockRows.length + this.#blocks.values[at]!,
+      );
+    }
+  }
+}
+
+/** Overwrites the sorted entries with their gaps. */
+function encodePage(entries: Int32Array): Uint8Array {
+  let count = 0;
+  for (let at = 0, previous = -1; at < entries.length; at++) {
+    const entry = entries[at]!;
+    if (entry > previous) entries[count++] = entry - previous - 1;
+    previous = entry;
+  }
+  const { order } = chooseOrder(entries, count);
+  const out = new ByteWriter(16 + 3 * count);
+  out.uvarint(count);
+  out.u8(order);
+  const codes = new GolombWriter(out);
+  for (let at = 0; at < count; at++) codes.write(entries[at]!, order);
+  codes.finish();
+  return out.view();
+}

@@ -1,0 +1,103 @@
+/** Finds the blocks that may have an id. One lookup serves all row groups of a segment. */
+import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import type { IndexAccess, RowSet } from "../../ports/chunk-index.ts";
+import type { Footer, GroupEntry } from "./footer.ts";
+import { GolombReader } from "./golomb.ts";
+import { hashString } from "./hash.ts";
+import { findTokens, keySlot, pairKey, SCHEMES, searchKeys } from "./id-keys.ts";
+import { IntList } from "./int-list.ts";
+import { addRange, intersect, newBitmap } from "./row-set.ts";
+import type { SectionReader } from "./section-reader.ts";
+
+const MAX_TOKENS = 3;
+
+export class IdIndex {
+  readonly #footer: Footer;
+  readonly #sections: SectionReader;
+
+  constructor(footer: Footer, sections: SectionReader) {
+    this.#footer = footer;
+    this.#sections = sections;
+  }
+
+  /** A superset of the rows that contain the literal in any ASCII case; undefined if it has no id. */
+  searchLines(
+    group: GroupEntry,
+    literal: Uint8Array,
+    access: IndexAccess,
+  ): Promise<RowSet> | undefined {
+    const tokens = new IntList();
+    for (const scheme of SCHEMES) {
+      findTokens(scheme, literal, 0, literal.length, tokens);
+      if (tokens.length === 0) continue;
+      const lookups: Promise<RowSet>[] = [];
+      for (let at = Math.max(0, tokens.length - 2 * MAX_TOKENS); at < tokens.length; at += 2) {
+        const keys = searchKeys(scheme, literal, tokens.values[at]!, tokens.values[at + 1]!);
+        lookups.push(this.#search(group, keys, scheme.flag, access));
+      }
+      return Promise.all(lookups).then((sets) => sets.reduce(intersect));
+    }
+    return undefined;
+  }
+
+  /** A superset of the rows that have the pair and are UNKNOWN in its column. */
+  searchPair(group: GroupEntry, name: string, value: string, access: IndexAccess): Promise<RowSet> {
+    return this.#search(group, [[pairKey(hashString(name), hashString(value))]], 0, access);
+  }
+
+  /** The rows of blocks that have all keys of one alternative, or whose coverage lacks `flag`. */
+  async #search(
+    group: GroupEntry,
+    alternatives: number[][],
+    flag: number,
+    access: IndexAccess,
+  ): Promise<RowSet> {
+    const found = await this.#sections.cached(`ids ${alternatives.join(" ")}`, access, async () => {
+      const lists = await Promise.all(
+        alternatives.map((keys) => this.#blocksWithAll(keys, access)),
+      );
+      const value = new Set(lists.flat());
+      return { value, bytes: 32 * value.size };
+    });
+    if (found.size === 0 && (group.coverage & flag) === flag) return "none";
+    const { blockRows, coverage } = this.#footer;
+    let bitmap: Int32Array | undefined;
+    for (let block = group.firstBlock, row = 0; row < group.rows; row += blockRows[block++]!) {
+      if ((coverage[block]! & flag) === flag && !found.has(block)) continue;
+      bitmap ??= newBitmap(group.rows);
+      addRange(bitmap, row, Math.min(group.rows, row + blockRows[block]!));
+    }
+    return bitmap ?? "none";
+  }
+
+  async #blocksWithAll(keys: readonly number[], access: IndexAccess): Promise<number[]> {
+    const { firstPage, pages, slotsPerPage } = this.#footer.directory.ids;
+    if (pages === 0) return [];
+    const slots = keys.map((key) => keySlot(key, pages * slotsPerPage));
+    const loaded = await Promise.all(
+      slots.map((slot) => this.#sections.raw(firstPage + Math.floor(slot / slotsPerPage), access)),
+    );
+    const blocksAt = (index: number) =>
+      findBlocks(loaded[index]!, slots[index]! % slotsPerPage, this.#footer.blockRows.length);
+    let blocks = blocksAt(0);
+    for (let index = 1; index < slots.length && blocks.length > 0; index++) {
+      const others = new Set(blocksAt(index));
+      blocks = blocks.filter((block) => others.has(block));
+    }
+    return blocks;
+  }
+}
+
+function findBlocks(page: Uint8Array, slot: number, blockCount: number): number[] {
+  const cursor = new ByteCursor(page);
+  const count = cursor.uvarint();
+  const order = cursor.u8();
+  const codes = new GolombReader(page, cursor.at);
+  const blocks: number[] = [];
+  for (let at = 0, block = -1 - slot * blockCount; at < count; at++) {
+    block += codes.read(order) + 1;
+    if (block >= blockCount) break;
+    if (block >= 0) blocks.push(block);
+  }
+  return blocks;
+}

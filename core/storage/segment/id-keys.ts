@@ -1,0 +1,88 @@
+/** Which keys the id index holds for a line or a metadata pair, and which a search looks up. */
+import { viewOf } from "../../lib/bytes/copy.ts";
+import { ALPHANUMERIC, CLASSES, CONNECTOR, DIGIT } from "./byte-classes.ts";
+import { hashGram, mix } from "./hash.ts";
+import type { IntList } from "./int-list.ts";
+
+/**
+ * A token is a maximal run of `alphabet` that has a digit. Its keys are the grams at offsets
+ * `stride - 1`, `2 * stride - 1`, …, so any `gram + stride - 1` bytes of it contain one.
+ */
+export interface Scheme {
+  /** Set in a block's coverage if the index has all its keys of this scheme. */
+  readonly flag: number;
+  readonly alphabet: number;
+  readonly gram: number;
+  readonly stride: number;
+  /** The budget: a block may have one distinct key per this many line bytes. */
+  readonly bytesPerKey: number;
+}
+
+export const SCHEMES: readonly Scheme[] = [
+  // UUIDs, hashes and long numbers.
+  { flag: 1, alphabet: ALPHANUMERIC, gram: 8, stride: 5, bytesPerKey: 12 },
+  // Addresses, host names and short ids.
+  { flag: 2, alphabet: ALPHANUMERIC | CONNECTOR, gram: 6, stride: 3, bytesPerKey: 96 },
+];
+
+export function pairKey(nameHash: number, valueHash: number): number {
+  return mix(mix(nameHash, valueHash), 0);
+}
+
+/** Appends the start and end of each token that is long enough to have a key. */
+export function findTokens(
+  { alphabet, gram, stride }: Scheme,
+  text: Uint8Array,
+  start: number,
+  end: number,
+  out: IntList,
+): void {
+  const minSize = gram + stride - 1;
+  for (let from = start; from + minSize <= end; ) {
+    // Scanning backwards from where the shortest token would end skips most bytes.
+    let at = from + minSize - 1;
+    let seen = 0;
+    for (; at >= from && (CLASSES[text[at]!]! & alphabet) !== 0; at--) seen |= CLASSES[text[at]!]!;
+    if (at < from) {
+      for (at = from + minSize; at < end && (CLASSES[text[at]!]! & alphabet) !== 0; at++) {
+        seen |= CLASSES[text[at]!]!;
+      }
+      if ((seen & DIGIT) !== 0) {
+        out.push(from);
+        out.push(at);
+      }
+    }
+    from = at + 1;
+  }
+}
+
+const MAX_KEYS_PER_ALIGNMENT = 3;
+
+/**
+ * The keys to look up for a token of a literal: a matching block has all keys of at least one list.
+ * A token at the start of the literal may begin earlier in the line, so it has a list per alignment.
+ */
+export function searchKeys(
+  { gram, stride }: Scheme,
+  literal: Uint8Array,
+  start: number,
+  end: number,
+): number[][] {
+  const view = viewOf(literal);
+  const alignments: number[][] = [];
+  for (let offset = start === 0 ? 0 : stride - 1; offset < stride; offset++) {
+    const last = Math.floor((end - gram - start - offset) / stride);
+    const step = Math.max(1, Math.ceil(last / (MAX_KEYS_PER_ALIGNMENT - 1)));
+    const keys: number[] = [];
+    for (let index = last; index >= 0; index -= step) {
+      keys.push(hashGram(view, start + offset + index * stride, gram));
+    }
+    alignments.push(keys);
+  }
+  return alignments;
+}
+
+/** Keys are scaled down to `pages * slots` slots. */
+export function keySlot(key: number, slotCount: number): number {
+  return Math.floor(((key >>> 0) / 2 ** 32) * slotCount) | 0;
+}

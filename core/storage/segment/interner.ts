@@ -1,0 +1,84 @@
+import { copyBytes, grown, viewOf } from "../../lib/bytes/copy.ts";
+import { hashBytes } from "./hash.ts";
+
+/** Keeps time linear when hashes collide. Beyond it a string gets a new id on every call. */
+const MAX_PROBES = 128;
+
+/** Numbers byte strings in order of first appearance, without creating an object for each. */
+export class Interner {
+  count = 0;
+  /** String i is `bytes[offsets[i], offsets[i + 1])`. */
+  bytes = new Uint8Array(64);
+  view = viewOf(this.bytes);
+  offsets = new Int32Array(9);
+  /** `hashBytes` of each string, plus its tag. */
+  hashes = new Int32Array(8);
+  /** Open addressing; an id plus one, or zero. */
+  #slots = new Int32Array(16);
+  #shift = 28;
+
+  /** Equal bytes with different tags (0 to 3) are different strings. */
+  intern(text: DataView, start: number, end: number, tag: number): number {
+    const hash = hashBytes(text, start, end) | tag;
+    const slots = this.#slots;
+    let slot = hash >>> this.#shift;
+    for (let probe = 0; probe < MAX_PROBES; probe++) {
+      const id = slots[slot]! - 1;
+      if (id < 0) break;
+      if (this.hashes[id] === hash && this.#equals(id, text, start, end)) return id;
+      slot = (slot + 1) & (slots.length - 1);
+    }
+    slots[slot] = this.count + 1;
+    return this.#append(text, start, end, hash);
+  }
+
+  size(id: number): number {
+    return this.offsets[id + 1]! - this.offsets[id]!;
+  }
+
+  #equals(id: number, text: DataView, start: number, end: number): boolean {
+    const { view } = this;
+    const from = this.offsets[id]!;
+    const size = end - start;
+    if (this.offsets[id + 1]! - from !== size) return false;
+    if (size < 4) {
+      for (let at = 0; at < size; at++) {
+        if (view.getUint8(from + at) !== text.getUint8(start + at)) return false;
+      }
+      return true;
+    }
+    for (let at = 0; at < size - 4; at += 4) {
+      if (view.getInt32(from + at, true) !== text.getInt32(start + at, true)) return false;
+    }
+    return view.getInt32(from + size - 4, true) === text.getInt32(end - 4, true);
+  }
+
+  #append(text: DataView, start: number, end: number, hash: number): number {
+    const id = this.count++;
+    const from = this.offsets[id]!;
+    const to = from + end - start;
+    if (to > this.bytes.length) {
+      this.bytes = grown(this.bytes, 2 * to);
+      this.view = viewOf(this.bytes);
+    }
+    copyBytes(text, start, end, this.view, from);
+    this.offsets[id + 1] = to;
+    this.hashes[id] = hash;
+    if (this.count === this.hashes.length) this.#grow();
+    return id;
+  }
+
+  #grow(): void {
+    const hashes = (this.hashes = grown(this.hashes, 4 * this.count));
+    this.offsets = grown(this.offsets, hashes.length + 1);
+    const slots = (this.#slots = new Int32Array(2 * hashes.length));
+    const shift = (this.#shift -= 2);
+    for (let id = 0; id < this.count; id++) {
+      let slot = hashes[id]! >>> shift;
+      for (let probe = 0; probe < MAX_PROBES && slots[slot] !== 0; probe++) {
+        slot = (slot + 1) & (slots.length - 1);
+      }
+      slots[slot] = id + 1;
+    }
+  }
+}

@@ -1,0 +1,198 @@
+/** Walks lines as the `json` stage does, and records their shapes and values. */
+import {
+  blockEnd,
+  CLOSE_OBJECT,
+  COLON,
+  COMMA,
+  JSON_DETAILS,
+  NO_END,
+  OPEN_ARRAY,
+  OPEN_OBJECT,
+  QUOTE,
+  skipSpace,
+  stringEnd,
+  TOKEN_NULL,
+  TOKEN_UNKNOWN,
+  tokenEnd,
+  tokenKind,
+} from "../../logql/stages/json-scan.ts";
+import { unescapeText } from "../../logql/stages/json-unescape.ts";
+import { type Key, KeyTable, newKeyBudget } from "../../logql/stages/key-cache.ts";
+import type { JsonShape } from "../../ports/chunk-index.ts";
+import { JSON_ESCAPES, UNESCAPED } from "./column-builder.ts";
+import { type FieldColumns, MAX_KEY_BYTES, MAX_KEYS, ShapesBuilder } from "./shapes.ts";
+
+const VARIANTS: Omit<JsonShape, "fields">[] = [];
+const variant = (start: JsonShape["start"], error?: string) => VARIANTS.push({ start, error }) - 1;
+
+const NO_SHAPE = -1;
+const VALID = variant("object");
+const ARRAY_LINE = variant("array");
+const STRING_LINE = variant("string");
+const EMPTY_LINE = variant("empty");
+const OTHER_LINE = variant("other");
+const OBJECT_ERROR = variant("object", JSON_DETAILS.object);
+const ARRAY_ERROR = variant("object", JSON_DETAILS.array);
+const MALFORMED = variant("object", JSON_DETAILS.malformed);
+const STRING_ERROR = variant("object", JSON_DETAILS.string);
+const TOKEN_ERROR = variant("object", JSON_DETAILS.unknown);
+const ESCAPE_ERROR = variant("object", JSON_DETAILS.escape);
+
+const TYPES = ["scalar", "null", "object", "array"] as const;
+const SCALAR = 0;
+const NULL = 1;
+const OBJECT = 2;
+const ARRAY = 3;
+
+const NUMBER_BYTES = new Uint8Array(256);
+for (const char of "0123456789+-.eE") NUMBER_BYTES[char.charCodeAt(0)] = 1;
+
+interface Path {
+  readonly keys: readonly string[];
+  /** The field number for each of TYPES, or -1. */
+  readonly fields: number[];
+  members: KeyTable | undefined;
+  lastRow: number;
+}
+
+export class JsonShapes {
+  readonly shapes: ShapesBuilder<JsonShape>;
+  readonly #columns: FieldColumns;
+  readonly #paths: Path[] = [];
+  /** Different escapes can spell the same path. */
+  readonly #pathIds = new Map<string, number>();
+  readonly #budget = newKeyBudget();
+  readonly #root = this.#newTable([]);
+  /** The offset past the value read last. */
+  #past = 0;
+
+  constructor(columns: FieldColumns) {
+    this.#columns = columns;
+    this.shapes = new ShapesBuilder(columns, VARIANTS);
+  }
+
+  get isFull(): boolean {
+    return this.#paths.length === MAX_KEYS || this.shapes.isFull;
+  }
+
+  addLine(text: Uint8Array, view: DataView, start: number, end: number): void {
+    this.shapes.endRow(this.#scanLine(text, start, end), view);
+  }
+
+  #scanLine(text: Uint8Array, start: number, end: number): number {
+    if (start === end) return EMPTY_LINE;
+    const first = text[start];
+    if (first === OPEN_OBJECT) return this.#scanObject(this.#root, text, start + 1, end);
+    if (first === OPEN_ARRAY) return ARRAY_LINE;
+    if (first === QUOTE) return STRING_LINE;
+    const at = skipSpace(text, start, end);
+    return at < end && text[at] === OPEN_OBJECT ? NO_SHAPE : OTHER_LINE;
+  }
+
+  #scanObject(keys: KeyTable, text: Uint8Array, start: number, end: number): number {
+    keys.restart();
+    let at = skipSpace(text, start, end);
+    if (at >= end) return MALFORMED;
+    while (text[at] !== CLOSE_OBJECT) {
+      const outcome = this.#scanMember(keys, text, at, end);
+      if (outcome !== VALID) return outcome;
+      at = skipSpace(text, this.#past, end);
+      if (at >= end) return ARRAY_ERROR;
+      if (text[at] === CLOSE_OBJECT) break;
+      if (text[at] !== COMMA) return OBJECT_ERROR;
+      at = skipSpace(text, at + 1, end);
+      if (at >= end) return ARRAY_ERROR;
+    }
+    this.#past = at + 1;
+    return VALID;
+  }
+
+  #scanMember(keys: KeyTable, text: Uint8Array, quote: number, end: number): number {
+    if (text[quote] !== QUOTE) return OBJECT_ERROR;
+    let key = keys.predict(text, quote + 1, end, QUOTE);
+    if (key === undefined) {
+      const closing = stringEnd(text, quote + 1, end);
+      if (closing === NO_END) return MALFORMED;
+      key = keys.find(text, quote + 1, closing < 0 ? ~closing : closing);
+    }
+    if (key.isInvalid) return ESCAPE_ERROR;
+    if (!key.wanted) return NO_SHAPE;
+    const path = this.#paths[key.id]!;
+    if (path.lastRow === this.shapes.row) return NO_SHAPE;
+    path.lastRow = this.shapes.row;
+    let at = skipSpace(text, quote + key.bytes.length + 2, end);
+    if (at >= end || text[at] !== COLON) return MALFORMED;
+    at = skipSpace(text, at + 1, end);
+    return at < end ? this.#scanValue(path, text, at, end) : MALFORMED;
+  }
+
+  #scanValue(path: Path, text: Uint8Array, start: number, end: number): number {
+    const first = text[start]!;
+    if (first === QUOTE) {
+      const closing = stringEnd(text, start + 1, end);
+      if (closing === NO_END) return STRING_ERROR;
+      this.#past = (closing < 0 ? ~closing : closing) + 1;
+      return this.#addField(
+        path,
+        SCALAR,
+        start + 1,
+        this.#past - 1,
+        closing < 0 ? JSON_ESCAPES : UNESCAPED,
+      );
+    }
+    if (first === OPEN_ARRAY) {
+      this.#past = blockEnd(text, start, end);
+      return this.#past < 0 ? ARRAY_ERROR : this.#addField(path, ARRAY, 0, 0, 0);
+    }
+    if (first === OPEN_OBJECT) {
+      const past = blockEnd(text, start, end);
+      if (past < 0) return OBJECT_ERROR;
+      if (this.#addField(path, OBJECT, 0, 0, 0) !== VALID) return NO_SHAPE;
+      path.members ??= this.#newTable(path.keys);
+      const outcome = this.#scanObject(path.members, text, start + 1, past);
+      return outcome === VALID && this.#past === past ? VALID : NO_SHAPE;
+    }
+    const past = (this.#past = tokenEnd(text, start, end));
+    const kind = tokenKind(text, start, past);
+    if (kind === TOKEN_UNKNOWN) return TOKEN_ERROR;
+    if (NUMBER_BYTES[first] === 1) {
+      for (let at = start + 1; at < past; at++) if (NUMBER_BYTES[text[at]!] === 0) return NO_SHAPE;
+    }
+    return this.#addField(path, kind === TOKEN_NULL ? NULL : SCALAR, start, past, UNESCAPED);
+  }
+
+  #addField(
+    { keys, fields }: Path,
+    type: number,
+    start: number,
+    end: number,
+    form: number,
+  ): number {
+    if (fields[type]! < 0) {
+      const column = type === SCALAR ? this.#columns.create(keys.join("_")) : -1;
+      fields[type] = this.shapes.defineField({ path: keys, type: TYPES[type]!, column });
+    }
+    return this.shapes.addField(fields[type]!, start, end, form) ? VALID : NO_SHAPE;
+  }
+
+  #newTable(parent: readonly string[]): KeyTable {
+    return new KeyTable((bytes): Key => {
+      const key = unescapeText(bytes, 0, bytes.length);
+      // U+FFFD may stand for any invalid byte, so such a key has no exact path.
+      const id = key === undefined || key.includes("\ufffd") ? -1 : this.#pathId([...parent, key]);
+      return { bytes, id, wanted: id >= 0, isInvalid: key === undefined, inner: undefined };
+    }, this.#budget);
+  }
+
+  #pathId(keys: readonly string[]): number {
+    const name = JSON.stringify(keys);
+    const existing = this.#pathIds.get(name);
+    if (existing !== undefined) return existing;
+    // The size limit also keeps the depth below the one at which the stage stops entering objects.
+    if (this.#paths.length === MAX_KEYS || name.length > MAX_KEY_BYTES) return -1;
+    this.#pathIds.set(name, this.#paths.length);
+    return (
+      this.#paths.push({ keys, fields: TYPES.map(() => -1), members: undefined, lastRow: -1 }) - 1
+    );
+  }
+}

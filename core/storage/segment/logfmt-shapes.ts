@@ -1,0 +1,125 @@
+/** Scans lines as the `logfmt` stage does, and records their shapes and values. */
+import { utf8 } from "../../lib/bytes/text.ts";
+import { type Key, KeyTable, newKeyBudget } from "../../logql/stages/key-cache.ts";
+import { logfmtKey } from "../../logql/stages/logfmt.ts";
+import { LogfmtScanner } from "../../logql/stages/logfmt-scan.ts";
+import type { LogfmtShape } from "../../ports/chunk-index.ts";
+import { isAscii, LOGFMT_ESCAPES, UNESCAPED } from "./column-builder.ts";
+import { mix } from "./hash.ts";
+import { IntList } from "./int-list.ts";
+import { type FieldColumns, MAX_KEY_BYTES, MAX_KEYS, ShapesBuilder } from "./shapes.ts";
+
+const VARIANTS = [{ isLoose: false }, { isLoose: true }];
+const NO_SHAPE = -1;
+const STRICT = 0;
+const LOOSE = 1;
+
+const BACKSLASH = 0x5c;
+const UNDERSCORE = 0x5f;
+const SANITIZED = Uint8Array.from({ length: 128 }, (_, byte) =>
+  /\w/.test(String.fromCharCode(byte)) ? byte : UNDERSCORE,
+);
+
+export class LogfmtShapes {
+  readonly shapes: ShapesBuilder<LogfmtShape>;
+  readonly #columns: FieldColumns;
+  readonly #scanner = new LogfmtScanner();
+  readonly #keys = new KeyTable((bytes) => this.#newKey(bytes), newKeyBudget());
+  /** By field: its name, and the last row that had it. */
+  readonly #names: string[] = [];
+  readonly #lastRows = new Int32Array(MAX_KEYS).fill(-1);
+  /** By hash, so that bare words are looked up without becoming strings. */
+  readonly #fields = new Map<number, number>();
+  readonly #bareWords = new IntList();
+
+  constructor(columns: FieldColumns) {
+    this.#columns = columns;
+    this.shapes = new ShapesBuilder(columns, VARIANTS);
+  }
+
+  get isFull(): boolean {
+    return this.#names.length === MAX_KEYS || this.shapes.isFull;
+  }
+
+  addLine(text: Uint8Array, view: DataView, start: number, end: number, hasEquals: boolean): void {
+    this.shapes.endRow(hasEquals ? this.#scanLine(text, start, end) : LOOSE, view);
+  }
+
+  #scanLine(text: Uint8Array, start: number, end: number): number {
+    const scanner = this.#scanner;
+    const { row } = this.shapes;
+    let variant = STRICT;
+    scanner.start(text, start, end);
+    this.#keys.restart();
+    this.#bareWords.length = 0;
+    while (scanner.next()) {
+      if (scanner.error !== undefined) variant = LOOSE;
+      else if (scanner.valueStart === scanner.keyEnd) {
+        variant = LOOSE;
+        if (!this.#addBareWord(text, scanner.keyStart, scanner.keyEnd)) return NO_SHAPE;
+      } else if (!this.#addPair(text, row)) return NO_SHAPE;
+    }
+    for (let at = 0; at < this.#bareWords.length; at++) {
+      const field = this.#fields.get(this.#bareWords.values[at]!);
+      if (field !== undefined && this.#lastRows[field] === row) return NO_SHAPE;
+    }
+    return variant;
+  }
+
+  #addPair(text: Uint8Array, row: number): boolean {
+    const { keyStart, keyEnd, valueStart, valueEnd, escaped } = this.#scanner;
+    const { id } = this.#keys.find(text, keyStart, keyEnd);
+    if (id < 0 || this.#lastRows[id] === row) return false;
+    this.#lastRows[id] = row;
+    if (
+      escaped &&
+      hasRareEscape(text, valueStart, valueEnd) &&
+      this.#scanner.unescape() === undefined
+    )
+      return false;
+    return this.shapes.addField(id, valueStart, valueEnd, escaped ? LOGFMT_ESCAPES : UNESCAPED);
+  }
+
+  /** False if the word is an invalid key. */
+  #addBareWord(text: Uint8Array, start: number, end: number): boolean {
+    if (isAscii(text, start, end)) {
+      this.#bareWords.push(hashName(text, start, end));
+      return true;
+    }
+    const { name, isInvalid } = logfmtKey(text.subarray(start, end));
+    this.#bareWords.push(hashName(utf8(name), 0, name.length));
+    return !isInvalid;
+  }
+
+  #newKey(bytes: Uint8Array): Key {
+    const { name, isInvalid } = logfmtKey(bytes);
+    const id = isInvalid || name === "" || name.length > MAX_KEY_BYTES ? -1 : this.#fieldId(name);
+    return { bytes, id, wanted: id >= 0, isInvalid, inner: undefined };
+  }
+
+  #fieldId(name: string): number {
+    const hash = hashName(utf8(name), 0, name.length);
+    const existing = this.#fields.get(hash);
+    if (existing !== undefined) return this.#names[existing] === name ? existing : -1;
+    if (this.#names.length === MAX_KEYS) return -1;
+    this.#fields.set(hash, this.#names.push(name) - 1);
+    return this.shapes.defineField({ name, column: this.#columns.create(name) });
+  }
+}
+
+/** A hash of the sanitized name of an ASCII key. */
+function hashName(text: Uint8Array, start: number, end: number): number {
+  let hash = text[start]! >= 0x30 && text[start]! <= 0x39 ? mix(0, UNDERSCORE) : 0;
+  for (let at = start; at < end; at++) hash = mix(hash, SANITIZED[text[at]!]!);
+  return hash;
+}
+
+/** Whether there is an escape other than `\"`, `\\`, `\n` and `\t`, which are always valid. */
+function hasRareEscape(text: Uint8Array, start: number, end: number): boolean {
+  for (let at = start; at < end; at++) {
+    if (text[at] !== BACKSLASH) continue;
+    const next = text[++at];
+    if (next !== 0x22 && next !== BACKSLASH && next !== 0x6e && next !== 0x74) return true;
+  }
+  return false;
+}

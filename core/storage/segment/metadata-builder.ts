@@ -1,0 +1,116 @@
+/** Collects the structured metadata of a row group. Every pair ends up in a column or the id index. */
+import { metadataName } from "../../lib/labels/metadata-name.ts";
+import type { Block } from "../../model/block.ts";
+import { ColumnBuilder, NO_VALUE, VERBATIM } from "./column-builder.ts";
+import { hashBytes, hashString } from "./hash.ts";
+import type { IdIndexBuilder } from "./id-index-builder.ts";
+import { pairKey } from "./id-keys.ts";
+import { IntList } from "./int-list.ts";
+import { TextBuffer } from "./text-buffer.ts";
+
+const MAX_NAMES = 512;
+const MAX_NAME_LENGTH = 256;
+
+interface Name {
+  readonly column: ColumnBuilder | undefined;
+  readonly hash: number;
+}
+
+export class MetadataBuilder {
+  readonly columns = new Map<string, ColumnBuilder>();
+  /** False once a name got no column. */
+  isComplete = true;
+  /** False once a name that queries spell differently got no column. */
+  isOverflowNormalized = true;
+  readonly #ids: IdIndexBuilder;
+  readonly #buffer = new TextBuffer();
+  /** By row, the number of its block in the segment. */
+  readonly #blocks = new IntList();
+  #symbols: readonly string[] | undefined;
+  /** By name symbol. */
+  #symbolNames: (Name | undefined)[] = [];
+  /** By value symbol: the name symbol it last came with, plus one, and its id in that column. */
+  #symbolValues = new Int32Array(0);
+
+  constructor(ids: IdIndexBuilder) {
+    this.#ids = ids;
+  }
+
+  addBlock({ rows, metadata }: Block, block: number): void {
+    const firstRow = this.#blocks.length;
+    for (let row = 0; row < rows; row++) this.#blocks.push(block);
+    if (metadata === undefined) return;
+    const { symbols, firsts, pairs } = metadata;
+    if (symbols !== this.#symbols) {
+      this.#symbols = symbols;
+      this.#symbolNames = new Array(symbols.length + 1).fill(undefined);
+      this.#symbolValues = new Int32Array(2 * (symbols.length + 1));
+    }
+    for (let row = 0; row < rows; row++) {
+      for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
+        const name = Math.min(pairs[2 * pair]!, symbols.length);
+        const value = Math.min(pairs[2 * pair + 1]!, symbols.length);
+        this.#addPair(symbols, firstRow + row, name, value);
+      }
+    }
+  }
+
+  /** Moves the values that `keptIds` leaves out of a column to the id index. */
+  hashDropped(name: string, keptIds: Int32Array): void {
+    const { rows, ids, values } = this.columns.get(name)!;
+    const nameHash = hashString(name);
+    for (let at = 0; at < keptIds.length; at++) {
+      const id = ids.values[at]!;
+      if (id === keptIds[at]) continue;
+      this.#addKey(nameHash, values.hashes[id]!, rows.values[at]!);
+    }
+  }
+
+  #addPair(symbols: readonly string[], row: number, name: number, value: number): void {
+    const { column, hash } = (this.#symbolNames[name] ??= this.#name(symbols[name] ?? ""));
+    const text = symbols[value] ?? "";
+    if (column === undefined || this.#isRepeated(column, hash, row)) {
+      this.#addKey(hash, hashString(text, this.#buffer), row);
+      return;
+    }
+    const cache = this.#symbolValues;
+    if (cache[2 * value] === name + 1) {
+      column.add(row, cache[2 * value + 1]!);
+      return;
+    }
+    const size = this.#buffer.encode(text);
+    const id = column.intern(this.#buffer.view, 0, size, VERBATIM);
+    column.add(row, id);
+    if (id === NO_VALUE) this.#addKey(hash, hashBytes(this.#buffer.view, 0, size), row);
+    else {
+      cache[2 * value] = name + 1;
+      cache[2 * value + 1] = id;
+    }
+  }
+
+  /** Whether the row has the name already. If so, its earlier value moves to the id index. */
+  #isRepeated({ rows, ids, values }: ColumnBuilder, nameHash: number, row: number): boolean {
+    const last = rows.length - 1;
+    if (last < 0 || rows.values[last] !== row) return false;
+    const earlier = ids.values[last]!;
+    if (earlier !== NO_VALUE) this.#addKey(nameHash, values.hashes[earlier]!, row);
+    ids.values[last] = NO_VALUE;
+    return true;
+  }
+
+  #addKey(nameHash: number, valueHash: number, row: number): void {
+    this.#ids.add(pairKey(nameHash, valueHash), this.#blocks.values[row]!);
+  }
+
+  #name(name: string): Name {
+    const isAllowed =
+      name !== "" && name.length <= MAX_NAME_LENGTH && this.columns.size < MAX_NAMES;
+    if (isAllowed && !this.columns.has(name)) this.columns.set(name, new ColumnBuilder());
+    const column = this.columns.get(name);
+    if (column === undefined) {
+      this.isComplete = false;
+      this.isOverflowNormalized &&= name === "" || metadataName(name) === name;
+    }
+    return { column, hash: hashString(name, this.#buffer) };
+  }
+}

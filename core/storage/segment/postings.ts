@@ -1,0 +1,113 @@
+/** A posting list: the rows that have a term, as gaps, runs or a bitmap, whichever is smallest. */
+import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import type { ByteWriter } from "../../lib/bytes/writer.ts";
+import { Corrupt } from "../../model/errors.ts";
+import { chooseOrder, GolombReader, GolombWriter } from "./golomb.ts";
+import { addRange } from "./row-set.ts";
+
+const GAPS = 0;
+const RUNS = 1;
+const BITMAP = 2;
+
+export class PostingsEncoder {
+  readonly #gaps: Int32Array;
+  readonly #runGaps: Int32Array;
+  readonly #runLengths: Int32Array;
+
+  constructor(maxRows: number) {
+    this.#gaps = new Int32Array(maxRows);
+    this.#runGaps = new Int32Array(maxRows);
+    this.#runLengths = new Int32Array(maxRows);
+  }
+
+  /** Writes `rows[from, end)`: at least one row, strictly ascending. */
+  write(out: ByteWriter, rows: Int32Array, from: number, end: number): void {
+    const count = end - from - 1;
+    const runs = this.#measure(rows, from, end);
+    const gaps = chooseOrder(this.#gaps, count);
+    const runGaps = chooseOrder(this.#runGaps, runs - 1);
+    const runLengths = chooseOrder(this.#runLengths, runs);
+    const runBits = runGaps.bits + runLengths.bits + 8;
+    out.uvarint(rows[from]!);
+    if (rows[end - 1]! - rows[from]! + 32 < Math.min(gaps.bits, runBits)) {
+      writeBitmap(out, rows, from, end);
+      return;
+    }
+    const codes = new GolombWriter(out);
+    if (gaps.bits <= runBits) {
+      out.uvarint(4 * count + GAPS);
+      if (count > 0) out.u8(gaps.order);
+      for (let at = 0; at < count; at++) codes.write(this.#gaps[at]!, gaps.order);
+    } else {
+      out.uvarint(4 * runs + RUNS);
+      out.u8(runGaps.order);
+      out.u8(runLengths.order);
+      for (let run = 0; run < runs; run++) {
+        if (run > 0) codes.write(this.#runGaps[run - 1]!, runGaps.order);
+        codes.write(this.#runLengths[run]!, runLengths.order);
+      }
+    }
+    codes.finish();
+  }
+
+  /** Fills the three arrays and returns the number of runs. */
+  #measure(rows: Int32Array, from: number, end: number): number {
+    let run = 0;
+    let length = 0;
+    for (let at = from + 1; at < end; at++) {
+      const gap = rows[at]! - rows[at - 1]! - 1;
+      this.#gaps[at - from - 1] = gap;
+      if (gap === 0) length++;
+      else {
+        this.#runGaps[run] = gap - 1;
+        this.#runLengths[run++] = length;
+        length = 0;
+      }
+    }
+    this.#runLengths[run] = length;
+    return run + 1;
+  }
+}
+
+function writeBitmap(out: ByteWriter, rows: Int32Array, from: number, end: number): void {
+  const first = rows[from]! >> 5;
+  const last = rows[end - 1]! >> 5;
+  out.uvarint(4 * (last - first + 1) + BITMAP);
+  for (let word = first, at = from; word <= last; word++) {
+    let bits = 0;
+    while (at < end && rows[at]! >> 5 === word) bits |= 1 << rows[at++]!;
+    out.u32le(bits);
+  }
+}
+
+/** Adds the rows of the list at `offset` to the bitmap. */
+export function addPostings(bitmap: Int32Array, page: Uint8Array, offset: number): void {
+  const cursor = new ByteCursor(page, offset);
+  let row = cursor.uvarint() | 0;
+  const header = cursor.uvarint();
+  const count = header >>> 2;
+  if ((header & 3) === BITMAP) {
+    for (let word = 0; word < count; word++) bitmap[(row >> 5) + word]! |= cursor.u32le();
+    return;
+  }
+  bitmap[row >> 5]! |= 1 << row;
+  if (count === 0) return;
+  const gapOrder = cursor.u8();
+  if ((header & 3) === GAPS) {
+    const codes = new GolombReader(page, cursor.at);
+    for (let at = 0; at < count; at++) {
+      row += codes.read(gapOrder) + 1;
+      bitmap[row >> 5]! |= 1 << row;
+    }
+    return;
+  }
+  const lengthOrder = cursor.u8();
+  const codes = new GolombReader(page, cursor.at);
+  for (let run = 0; run < count; run++) {
+    if (run > 0) row += codes.read(gapOrder) + 1;
+    const end = row + codes.read(lengthOrder) + 1;
+    if (row < 0 || end > 32 * bitmap.length) throw new Corrupt(`postings reach row ${end}`);
+    addRange(bitmap, row, end);
+    row = end;
+  }
+}

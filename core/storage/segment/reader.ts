@@ -1,0 +1,111 @@
+/** Opens a stored index segment and finds chunks in it. */
+import type { Digests } from "../../model/digests.ts";
+import type { IndexAccess, IndexedChunk } from "../../ports/chunk-index.ts";
+import type { SegmentChunkRef } from "./chunk-table.ts";
+import { decodeFooter, type Footer, readFooterSize } from "./footer.ts";
+import { GroupReader } from "./group-reader.ts";
+import { IdIndex } from "./id-index.ts";
+import type { SegmentSource } from "./section-reader.ts";
+import { damageError, readExactly, SectionReader } from "./section-reader.ts";
+
+const GUESSED_FOOTER_BYTES = 64 << 10;
+
+/** Rejects with Corrupt if the footer is damaged or of an unknown version. */
+export async function openSegment(source: SegmentSource, access: IndexAccess): Promise<Segment> {
+  const readTail = (length: number) => readExactly(source, source.size - length, length, access);
+  const tail = await readTail(Math.min(source.size, source.footerSize ?? GUESSED_FOOTER_BYTES));
+  const size = readFooterSize(tail, source.size);
+  const stored = size <= tail.length ? tail.subarray(-size) : await readTail(size);
+  try {
+    const { footer, memoryBytes } = await decodeFooter(stored, source.size, source.codecs);
+    return new Segment(source, footer, memoryBytes);
+  } catch (error) {
+    throw damageError(source, "footer", error);
+  }
+}
+
+export class Segment {
+  readonly rows: number;
+  /** Memory held outside the section cache. */
+  readonly memoryBytes: number;
+  readonly #footer: Footer;
+  readonly #sections: SectionReader;
+  readonly #groups: readonly GroupReader[];
+
+  constructor(source: SegmentSource, footer: Footer, memoryBytes: number) {
+    this.#footer = footer;
+    this.#sections = new SectionReader(source, footer.offsets);
+    const ids = new IdIndex(footer, this.#sections);
+    this.#groups = footer.directory.groups.map(
+      (entry) => new GroupReader(entry, this.#sections, ids),
+    );
+    this.rows = this.#groups.reduce((sum, { rows }) => sum + rows, 0);
+    this.memoryBytes = memoryBytes;
+  }
+
+  find(fingerprint: bigint, ref: SegmentChunkRef): IndexedChunk | undefined {
+    const { chunks } = this.#footer;
+    const at = chunks.find(fingerprint, ref);
+    if (at < 0 || chunks.rows[at] === 0) return undefined;
+    const group = this.#groups[chunks.group[at]!];
+    return group && new LocatedChunk(this.#footer, at, group);
+  }
+
+  /** Every listed chunk. Those that are not indexed have zero rows. */
+  chunks(): { fingerprint: bigint; ref: SegmentChunkRef; rows: number }[] {
+    const { fingerprint, fromMs, throughMs, checksum, rows } = this.#footer.chunks;
+    return Array.from(fingerprint, (fingerprint, at) => ({
+      fingerprint,
+      ref: { fromMs: fromMs[at]!, throughMs: throughMs[at]!, checksum: checksum[at]! >>> 0 },
+      rows: rows[at]!,
+    }));
+  }
+
+  /** Reads the whole segment and rejects with Corrupt if a section is damaged. */
+  verify(access: IndexAccess): Promise<void> {
+    return this.#sections.verify(access);
+  }
+}
+
+/** A query locates thousands of chunks, so whatever allocates is read on demand. */
+class LocatedChunk implements IndexedChunk {
+  // Only declared, because field initializers are slow until they are compiled.
+  declare readonly group: GroupReader;
+  declare private readonly footer: Footer;
+  declare private readonly at: number;
+
+  constructor(footer: Footer, at: number, group: GroupReader) {
+    this.group = group;
+    this.footer = footer;
+    this.at = at;
+  }
+
+  get firstRow(): number {
+    return this.footer.chunks.firstRow[this.at]!;
+  }
+
+  get rows(): number {
+    return this.footer.chunks.rows[this.at]!;
+  }
+
+  get blocks(): number {
+    return this.footer.chunks.blocks[this.at]!;
+  }
+
+  get blockRows(): ArrayLike<number> {
+    const first = this.footer.chunks.firstBlock[this.at]!;
+    return this.footer.blockRows.subarray(first, first + this.blocks);
+  }
+
+  get minTime(): bigint {
+    return this.footer.chunks.minTime[this.at]!;
+  }
+
+  get maxTime(): bigint {
+    return this.footer.chunks.maxTime[this.at]!;
+  }
+
+  digests(access: IndexAccess): Promise<Digests> {
+    return this.group.digests(this.footer.chunks.ordinal[this.at]!, access);
+  }
+}

@@ -1,0 +1,79 @@
+/** Set operations on rows. `union` and `intersect` never modify their arguments. */
+import type { RowSet } from "../../ports/chunk-index.ts";
+
+export function newBitmap(rows: number): Int32Array {
+  return new Int32Array((rows + 31) >> 5);
+}
+
+/** Adds the rows [from, end). */
+export function addRange(bitmap: Int32Array, from: number, end: number): void {
+  for (let row = from; row < end; ) {
+    const count = Math.min(32 - (row & 31), end - row);
+    bitmap[row >> 5]! |= (-1 >>> (32 - count)) << row;
+    row += count;
+  }
+}
+
+/** Returns `a` itself if `b` adds nothing to it. */
+export function union(a: RowSet, b: RowSet): RowSet {
+  if (a === "all" || b === "none" || a === b) return a;
+  if (b === "all" || a === "none") return b;
+  const result = new Int32Array(a.length);
+  let added = 0;
+  for (let at = 0; at < a.length; at++) {
+    result[at] = a[at]! | b[at]!;
+    added |= b[at]! & ~a[at]!;
+  }
+  return added === 0 ? a : result;
+}
+
+export function intersect(a: RowSet, b: RowSet): RowSet {
+  if (a === "none" || b === "all" || a === b) return a;
+  if (b === "none" || a === "all") return b;
+  const result = new Int32Array(a.length);
+  let any = 0;
+  for (let at = 0; at < a.length; at++) any |= result[at] = a[at]! & b[at]!;
+  return any === 0 ? "none" : result;
+}
+
+export function complement(set: RowSet): RowSet {
+  if (typeof set === "string") return set === "all" ? "none" : "all";
+  return set.map((word) => ~word);
+}
+
+export function hasRow(set: RowSet, row: number): boolean {
+  return typeof set === "string" ? set === "all" : (set[row >> 5]! & (1 << (row & 31))) !== 0;
+}
+
+/** The bits of a word that lie in [first, end). */
+function maskedWord(bitmap: Int32Array, index: number, first: number, end: number): number {
+  let word = bitmap[index]!;
+  if (index === first >> 5) word &= -1 << (first & 31);
+  if (index === end >> 5) word &= ~(-1 << (end & 31));
+  return word;
+}
+
+export function countRows(set: RowSet, first: number, end: number): number {
+  if (typeof set === "string") return set === "all" ? end - first : 0;
+  let count = 0;
+  for (let index = first >> 5; index << 5 < end; index++)
+    for (let word = maskedWord(set, index, first, end); word !== 0; word &= word - 1) count++;
+  return count;
+}
+
+/** Writes the set's rows in [first, end) to `out` from `at` on. Returns the next position. */
+export function listRows(
+  set: RowSet,
+  first: number,
+  end: number,
+  out: Uint32Array | number[],
+  at: number,
+) {
+  if (set === "all") for (let row = first; row < end; row++) out[at++] = row;
+  if (typeof set === "string") return at;
+  for (let index = first >> 5; index << 5 < end; index++) {
+    for (let word = maskedWord(set, index, first, end); word !== 0; word &= word - 1)
+      out[at++] = (index << 5) + 31 - Math.clz32(word & -word);
+  }
+  return at;
+}

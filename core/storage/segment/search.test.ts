@@ -1,0 +1,155 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { rounds } from "../../../fixtures/rounds.ts";
+import { Random } from "../../sim/random.ts";
+import { binaryText, listRows, searchChecker } from "./testing/compare.ts";
+import { BASE62, HEX, LOWER, randomText, randomUuid, times } from "./testing/random-text.ts";
+import { access, indexChunks, toEntries } from "./testing/segments.ts";
+
+const PIECES = [
+  "error",
+  "Error",
+  "dead",
+  "BEEF",
+  "a",
+  "task",
+  "ta\u017f\u212a",
+  "größe",
+  " ",
+  " ",
+  " ",
+  "-",
+  "=",
+  ".",
+  "\n",
+  "1",
+  "42",
+  '":"',
+  "_",
+];
+
+const CORPORA: Record<string, (random: Random, row: number) => string> = {
+  "few words": (random) => randomText(random, PIECES, random.int(0, 12)),
+  punctuation: (random) => randomText(random, 'ax  ==1"-', random.int(0, 14)),
+  "runs of rows": (random, row) =>
+    `${PIECES[(row >> 5) % 8]}${random.chance(0.02) ? "" : ", steady state"}`,
+  ids: (random) => {
+    const id = random.pick([
+      randomUuid(random),
+      randomText(random, BASE62, random.int(6, 30)),
+      randomText(random, HEX, 32),
+    ]);
+    return `request served by upstream, ${random.pick(PIECES)}${id}${randomText(random, PIECES, 3)}`;
+  },
+  addresses: (random, row) =>
+    `connection closed by peer 10.${row >> 6}.17.${random.int(98, 102)} user_${row >> 4}0x`,
+  "free text": (random) => times(14, () => random.pick(PIECES.slice(0, 8))).join(" "),
+  "random words": (random) =>
+    `${randomText(random, PIECES, 4)} ${times(5, () => randomText(random, LOWER, random.int(3, 8))).join(" ")}${"#".repeat(60)}`,
+  blobs: (random) => randomText(random, BASE62, 90) + randomText(random, PIECES, 4),
+};
+
+async function indexLines(lines: readonly string[]) {
+  const entries = toEntries(lines);
+  const indexed = await indexChunks([entries]);
+  return { ...indexed, search: searchChecker(indexed.group, entries) };
+}
+
+for (const [name, makeLine] of Object.entries(CORPORA)) {
+  test(`searchLines agrees with a naive search: ${name}`, async () => {
+    for (let seed = 0; seed < rounds(1); seed++) {
+      const random = new Random(seed);
+      const lines = times(1000, (row) => makeLine(random, row));
+      const { search } = await indexLines(lines);
+      await search("task", true);
+      for (let round = 0; round < 100; round++) {
+        const line = binaryText(random.pick(lines) || "x");
+        const start = random.int(0, line.length);
+        const literal = line.slice(start, start + random.int(1, random.pick([6, 16, 50])));
+        await search(literal);
+        if (!/[\x80-\xff]/.test(literal)) await search(literal, true);
+      }
+    }
+  });
+}
+
+test("words, parts of words and phrases are exact", async () => {
+  const random = new Random(1);
+  const messages = [
+    "Connection refused",
+    "connection reset",
+    "refused connection",
+    "level=error app=db",
+    "level=info error=db",
+    '{"level":"error","at":"a.Main"}',
+  ];
+  const { search } = await indexLines(
+    times(300, () => `${random.pick(messages)} (${randomUuid(random)})`),
+  );
+  for (const literal of [
+    "connection",
+    "fuse",
+    "ion refused",
+    "t",
+    "absent",
+    "level=error",
+    "info error",
+    '"level":"error"',
+    ".Main",
+  ]) {
+    for (const ignoreCase of [false, true]) {
+      const { certain, possible } = await search(literal, ignoreCase);
+      assert.equal(certain, possible, literal);
+    }
+  }
+});
+
+test("searching for an ID selects one block, or none if it is absent", async () => {
+  const random = new Random(2);
+  const ids = times(1500, (row) =>
+    row % 2 === 0 ? randomUuid(random) : randomText(random, HEX, 32),
+  );
+  const { search, source } = await indexLines(
+    ids.map((id) => `finished processing the request ${id}`),
+  );
+  source.reads.length = 0;
+  assert.equal((await search(ids[700]!)).possible, 50);
+  assert.ok(source.reads.length === 1 && source.reads[0]! < 2000);
+  for (let at = 0; at <= 20; at++) {
+    assert.equal((await search(ids[701]!.slice(at, at + 12))).possible, 50);
+    assert.equal((await search(randomText(random, HEX, 12))).possible, 0);
+  }
+});
+
+test("addresses are indexed where they are few", async () => {
+  const random = new Random(3);
+  const { search } = await indexLines(times(1000, (row) => CORPORA["addresses"]!(random, row)));
+  assert.ok((await search("10.3.17.100")).possible <= 150);
+  assert.equal((await search("192.168.0.1")).possible, 0);
+});
+
+test("random text stays within the budgets and leaves common words exact", async () => {
+  const random = new Random(4);
+  const lines = times(
+    3000,
+    (row) =>
+      `${row % 9 === 0 ? "unavailable" : "ok"}, ${randomText(random, BASE62, 22)} ${"#".repeat(100)}`,
+  );
+  const { search, built } = await indexLines(lines);
+  assert.deepEqual(await search("unavailable"), { certain: 334, matching: 334, possible: 334 });
+  assert.equal((await search("exception")).possible, 0);
+  assert.ok(built.bytes.length < lines.join("").length / 5);
+});
+
+test("escapedRows has the rows that escape a name character", async () => {
+  const { group } = await indexLines([
+    "\\u0041",
+    "x\\u003A",
+    "\\u002d\\n",
+    "\\u003c",
+    "\\u00e9",
+    "u0041",
+    "\\u004",
+  ]);
+  assert.deepEqual(listRows(await group.escapedRows(access), group.rows), [0, 1, 2]);
+});

@@ -1,0 +1,146 @@
+/** The contents of a compressed section: byte arrays, each compressed with its own statistics. */
+import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { Corrupt, Unavailable } from "../../model/errors.ts";
+import { type Codecs, ENCODINGS, type Encoding } from "../../ports/codecs.ts";
+
+const MAX_SECTION_BYTES = 128 << 20;
+const MAX_PARTS = 32;
+const MIN_COMPRESSED_BYTES = 96;
+const MAX_ALPHABET = 16;
+const NO_ALPHABET = new Uint8Array(0);
+
+export async function encodeParts(
+  parts: readonly Uint8Array[],
+  codecs: Codecs,
+): Promise<Uint8Array> {
+  const out = new ByteWriter();
+  for (const part of parts) {
+    out.uvarint(part.length);
+    if (part.length === 0) continue;
+    const alphabet = part.length < MIN_COMPRESSED_BYTES ? NO_ALPHABET : findAlphabet(part);
+    out.u8(alphabet.length);
+    out.raw(alphabet);
+    const packed = alphabet.length === 0 ? part : pack(part, alphabet);
+    const { encoding, bytes } = await compress(packed, codecs);
+    out.u8(encoding);
+    out.uvarint(bytes.length);
+    out.raw(bytes);
+  }
+  return out.take();
+}
+
+/** The parts share no memory with the section. */
+export async function decodeParts(section: Uint8Array, codecs: Codecs): Promise<Uint8Array[]> {
+  const cursor = new ByteCursor(section);
+  const parts: Uint8Array[] = [];
+  for (let total = 0; cursor.left > 0; ) {
+    const size = cursor.uvarint();
+    total += size;
+    if (total > MAX_SECTION_BYTES || parts.length === MAX_PARTS) {
+      throw new Corrupt(`section claims ${total} bytes in ${parts.length + 1} parts`);
+    }
+    if (size === 0) {
+      parts.push(NO_ALPHABET);
+      continue;
+    }
+    const alphabet = cursor.take(cursor.u8());
+    const sizeMax = Math.ceil((size * symbolBits(alphabet)) / 8);
+    const encoding = cursor.u8() as Encoding;
+    const stored = cursor.take(cursor.uvarint());
+    const result =
+      encoding === ENCODINGS.none
+        ? new Uint8Array(stored)
+        : codecs.decompress(encoding, stored, { sizeMax, sizeHint: sizeMax });
+    const packed = result instanceof Promise ? await result : result;
+    if (packed.length !== sizeMax)
+      throw new Corrupt(`part has ${packed.length} of ${sizeMax} bytes`);
+    parts.push(alphabet.length === 0 ? packed : unpack(packed, alphabet, size));
+  }
+  return parts;
+}
+
+/** With zstd where the runtime writes it, else deflate; not at all if that saves too little. */
+async function compress(
+  plain: Uint8Array,
+  codecs: Codecs,
+): Promise<{ encoding: Encoding; bytes: Uint8Array }> {
+  const uncompressed = { encoding: ENCODINGS.none, bytes: plain };
+  if (plain.length < MIN_COMPRESSED_BYTES) return uncompressed;
+  let encoding: Encoding = ENCODINGS.zstd;
+  let bytes: Uint8Array;
+  try {
+    bytes = await codecs.compress(encoding, plain);
+  } catch (error) {
+    if (!(error instanceof Unavailable)) throw error;
+    encoding = ENCODINGS.flate;
+    bytes = await codecs.compress(encoding, plain);
+  }
+  return bytes.length < 0.97 * plain.length ? { encoding, bytes } : uncompressed;
+}
+
+/**
+ * The distinct bytes, if they are few. On digits and small codes a compressor wastes bits on
+ * chance matches; with several symbols in a byte it comes close to their entropy.
+ */
+function findAlphabet(part: Uint8Array): Uint8Array {
+  const seen = new Uint8Array(256);
+  const alphabet: number[] = [];
+  for (let at = 0; at < part.length; at++) {
+    const byte = part[at]!;
+    if (seen[byte] === 1) continue;
+    seen[byte] = 1;
+    if (alphabet.push(byte) > MAX_ALPHABET) return NO_ALPHABET;
+  }
+  return Uint8Array.from(alphabet);
+}
+
+function symbolBits({ length }: Uint8Array): number {
+  if (length === 0) return 8;
+  if (length === 1) return 0;
+  return length <= 4 ? 2 : 4;
+}
+
+function pack(part: Uint8Array, alphabet: Uint8Array): Uint8Array {
+  const bits = symbolBits(alphabet);
+  const packed = new Uint8Array(Math.ceil((part.length * bits) / 8));
+  if (bits === 0) return packed;
+  const symbols = new Uint8Array(256);
+  for (let symbol = 0; symbol < alphabet.length; symbol++) symbols[alphabet[symbol]!] = symbol;
+  for (let at = 0, bit = 0; at < part.length; at++, bit += bits) {
+    packed[bit >> 3]! |= symbols[part[at]!]! << (bit & 7);
+  }
+  return packed;
+}
+
+function unpack(packed: Uint8Array, alphabet: Uint8Array, size: number): Uint8Array {
+  const bits = symbolBits(alphabet);
+  if (bits === 0) return new Uint8Array(size).fill(alphabet[0]!);
+  const symbols = new Uint8Array(MAX_ALPHABET);
+  symbols.set(alphabet);
+  const words = bits === 2 ? unpackQuarters(packed, symbols) : unpackHalves(packed, symbols);
+  return new Uint8Array(words.buffer, 0, size);
+}
+
+function unpackQuarters(packed: Uint8Array, symbols: Uint8Array): Int32Array {
+  const table = new Int32Array(256);
+  for (let byte = 0; byte < 256; byte++) {
+    table[byte] =
+      symbols[byte & 3]! |
+      (symbols[(byte >> 2) & 3]! << 8) |
+      (symbols[(byte >> 4) & 3]! << 16) |
+      (symbols[byte >> 6]! << 24);
+  }
+  const words = new Int32Array(packed.length);
+  for (let at = 0; at < packed.length; at++) words[at] = table[packed[at]!]!;
+  return words;
+}
+
+function unpackHalves(packed: Uint8Array, symbols: Uint8Array): Uint16Array {
+  const table = new Uint16Array(256);
+  for (let byte = 0; byte < 256; byte++)
+    table[byte] = symbols[byte & 15]! | (symbols[byte >> 4]! << 8);
+  const words = new Uint16Array(packed.length);
+  for (let at = 0; at < packed.length; at++) words[at] = table[packed[at]!]!;
+  return words;
+}

@@ -1,0 +1,170 @@
+/** Reads the sections of a segment: coalesced into few requests, verified, decoded and cached. */
+
+import type { CacheRegion, Sized } from "../../lib/cache/cache.ts";
+import { Corrupt } from "../../model/errors.ts";
+import type { IndexAccess } from "../../ports/chunk-index.ts";
+import type { Codecs } from "../../ports/codecs.ts";
+import { checkSection } from "./footer.ts";
+import { decodeParts } from "./section-codec.ts";
+
+const DEFAULT_MAX_GAP = 32 << 10;
+const MAX_READ_BYTES = 8 << 20;
+/** Callers reach a read through different numbers of awaits, so a batch stays open for so many microtasks. */
+const BATCH_MICROTASKS = 8;
+const CACHE_ENTRY_BYTES = 256;
+
+export interface SegmentSource {
+  /** Prefix of the segment's cache keys. */
+  readonly id: string;
+  readonly size: number;
+  /** `BuiltSegment.footerSize`. With it, opening takes exactly one read. */
+  readonly footerSize?: number | undefined;
+  /** Several queries may wait for one read, so it must not stop on `access.signal`. */
+  read(offset: number, length: number, access: IndexAccess): Promise<Uint8Array>;
+  readonly codecs: Codecs;
+  /** For decoded sections. */
+  readonly cache?: CacheRegion<unknown>;
+  /** The most unneeded bytes to read between two ranges in order to save a request. */
+  readonly maxGap?: number | undefined;
+  /** Called when a section of an open segment turns out to be damaged or gone. */
+  onDamage?(error: Corrupt): void;
+}
+
+interface Request {
+  readonly start: number;
+  readonly end: number;
+  readonly access: IndexAccess;
+  resolve(bytes: Uint8Array): void;
+  reject(error: unknown): void;
+}
+
+export class SectionReader {
+  readonly #source: SegmentSource;
+  readonly #offsets: Uint32Array;
+  #batch: Request[] = [];
+
+  constructor(source: SegmentSource, offsets: Uint32Array) {
+    this.#source = source;
+    this.#offsets = offsets;
+  }
+
+  /** Concurrent callers share one call of `load`. Failures are not cached. */
+  cached<T>(name: string | number, access: IndexAccess, load: () => Promise<Sized<T>>): Promise<T> {
+    if (access.signal?.aborted) return Promise.reject(access.signal.reason);
+    const { cache, id } = this.#source;
+    const key = `${id}#${name}`;
+    const hit = cache?.get(key) as T | undefined;
+    if (hit !== undefined) {
+      access.stats.segmentCacheHits++;
+      return Promise.resolve(hit);
+    }
+    const entry = () =>
+      load().then(({ value, bytes }) => ({ value, bytes: bytes + CACHE_ENTRY_BYTES }));
+    return cache ? (cache.load(key, entry) as Promise<T>) : load().then(({ value }) => value);
+  }
+
+  /** A section that is stored uncompressed. */
+  raw(section: number, access: IndexAccess): Promise<Uint8Array> {
+    return this.cached(section, access, async () => {
+      // A view would keep the whole coalesced range in memory.
+      const value = new Uint8Array(await this.#read(section, access));
+      return { value, bytes: value.length };
+    });
+  }
+
+  /** A section made of parts. */
+  decoded<T>(
+    section: number,
+    access: IndexAccess,
+    decode: (parts: Uint8Array[]) => Sized<T>,
+  ): Promise<T> {
+    return this.cached(section, access, async () => {
+      const stored = await this.#read(section, access);
+      try {
+        return decode(await decodeParts(stored, this.#source.codecs));
+      } catch (error) {
+        throw this.#damaged(this.#offsets[section]!, error);
+      }
+    });
+  }
+
+  /** Checks every checksum, bypassing the cache. */
+  async verify(access: IndexAccess): Promise<void> {
+    const count = this.#offsets.length - 1;
+    for (let section = 0; section < count; ) {
+      access.signal?.throwIfAborted();
+      const limit = this.#offsets[section]! + MAX_READ_BYTES;
+      const reads = [this.#read(section++, access)];
+      while (section < count && this.#offsets[section + 1]! <= limit)
+        reads.push(this.#read(section++, access));
+      await Promise.all(reads);
+    }
+  }
+
+  #read(section: number, access: IndexAccess): Promise<Uint8Array> {
+    return new Promise((resolve, reject) => {
+      const start = this.#offsets[section]!;
+      const end = this.#offsets[section + 1]!;
+      if (!(start < end && end <= this.#source.size)) throw this.#damaged(start, "no such section");
+      if (this.#batch.push({ start, end, access, resolve, reject }) === 1) void this.#sendBatch();
+    });
+  }
+
+  async #sendBatch(): Promise<void> {
+    for (let tick = 0; tick < BATCH_MICROTASKS; tick++) await undefined;
+    const batch = this.#batch.sort((a, b) => a.start - b.start);
+    this.#batch = [];
+    const maxGap = this.#source.maxGap ?? DEFAULT_MAX_GAP;
+    for (let first = 0, at = 1; at <= batch.length; at++) {
+      const next = batch[at];
+      const joins =
+        next !== undefined &&
+        next.start - batch[at - 1]!.end <= maxGap &&
+        next.end - batch[first]!.start <= MAX_READ_BYTES;
+      if (joins) continue;
+      void this.#fetch(batch.slice(first, at));
+      first = at;
+    }
+  }
+
+  async #fetch(requests: readonly Request[]): Promise<void> {
+    const { start, access } = requests[0]!;
+    let bytes: Uint8Array;
+    try {
+      bytes = await readExactly(this.#source, start, requests.at(-1)!.end - start, access);
+    } catch (error) {
+      for (const request of requests) request.reject(error);
+      if (error instanceof Corrupt) this.#source.onDamage?.(error);
+      return;
+    }
+    for (const request of requests) {
+      try {
+        request.resolve(checkSection(bytes.subarray(request.start - start, request.end - start)));
+      } catch (error) {
+        request.reject(this.#damaged(request.start, error));
+      }
+    }
+  }
+
+  #damaged(offset: number, cause: unknown): Corrupt {
+    const error = damageError(this.#source, `section at ${offset}`, cause);
+    this.#source.onDamage?.(error);
+    return error;
+  }
+}
+
+export function damageError({ id }: SegmentSource, location: string, cause: unknown): Corrupt {
+  const reason = cause instanceof Error ? cause.message : cause;
+  return new Corrupt(`index segment ${id}: ${location}: ${reason}`, { cause });
+}
+
+export async function readExactly(
+  source: SegmentSource,
+  offset: number,
+  length: number,
+  access: IndexAccess,
+): Promise<Uint8Array> {
+  const bytes = await source.read(offset, length, access);
+  if (bytes.length === length) return bytes;
+  throw damageError(source, `range at ${offset}`, `got ${bytes.length} of ${length} bytes`);
+}

@@ -1,0 +1,77 @@
+/** Collects the sections of a segment and lays them out so that related ones are adjacent. */
+import { crc32c } from "../../lib/bytes/crc32c.ts";
+import { compareText } from "../../lib/bytes/text.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { CHECKSUM_BYTES } from "./footer.ts";
+
+/** In file order. Kinds that one query tends to need together are neighbors. */
+const KINDS = [
+  "digests",
+  "lengths",
+  "field",
+  "json",
+  "logfmt",
+  "metadata",
+  "timestamps",
+  "terms",
+  "postings",
+  "gramFilter",
+  "ids",
+] as const;
+export type SectionKind = (typeof KINDS)[number];
+
+export class Section {
+  readonly rank: number;
+  readonly name: string;
+  readonly bytes: Uint8Array;
+  /** Assigned by `SectionWriter.layOut`. */
+  number = -1;
+
+  constructor(kind: SectionKind, name: string, bytes: Uint8Array) {
+    this.rank = KINDS.indexOf(kind);
+    this.name = name;
+    this.bytes = bytes;
+  }
+
+  toJSON(): number {
+    return this.number;
+  }
+}
+
+export class SectionWriter {
+  readonly #sections: Section[] = [];
+  size = 0;
+
+  get count(): number {
+    return this.#sections.length;
+  }
+
+  /** Sections of equal kind and name stay in the order in which they were added. */
+  add(kind: SectionKind, bytes: Uint8Array, name = ""): Section {
+    const section = new Section(kind, name, bytes);
+    this.#sections.push(section);
+    this.size += bytes.length + CHECKSUM_BYTES;
+    return section;
+  }
+
+  /** Numbers the sections and returns their offsets. */
+  layOut(): Uint32Array {
+    this.#sections.sort((a, b) => a.rank - b.rank || compareText(a.name, b.name));
+    const offsets = new Uint32Array(this.#sections.length + 1);
+    for (const [number, section] of this.#sections.entries()) {
+      section.number = number;
+      offsets[number + 1] = offsets[number]! + section.bytes.length + CHECKSUM_BYTES;
+    }
+    return offsets;
+  }
+
+  write(footer: Uint8Array): Uint8Array {
+    const out = new ByteWriter(this.size + footer.length);
+    for (const { bytes } of this.#sections) {
+      out.raw(bytes);
+      out.u32(crc32c(bytes));
+    }
+    out.raw(footer);
+    return out.view();
+  }
+}

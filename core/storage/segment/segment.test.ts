@@ -1,0 +1,235 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { rounds } from "../../../fixtures/rounds.ts";
+import { viewOf } from "../../lib/bytes/copy.ts";
+import { crc32c } from "../../lib/bytes/crc32c.ts";
+import { toHex, utf8 } from "../../lib/bytes/text.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { portableCodecs } from "../../lib/compress/codecs.ts";
+import { blockOf, type TestEntry } from "../../logql/stages/testing/blocks.ts";
+import { Corrupt } from "../../model/errors.ts";
+import type { Labels } from "../../model/labels.ts";
+import { msCeilOf } from "../../model/time.ts";
+import type { IndexedChunk } from "../../ports/chunk-index.ts";
+import { Random } from "../../sim/random.ts";
+import { SegmentBuilder } from "./builder.ts";
+import { clusterChunks } from "./cluster-chunks.ts";
+import { computeDigests, encodeDigests } from "./digests.ts";
+import { decodeFooter } from "./footer.ts";
+import { GolombReader, GolombWriter } from "./golomb.ts";
+import { openSegment } from "./reader.ts";
+import { hasRow } from "./testing/compare.ts";
+import { times } from "./testing/random-text.ts";
+import { access, indexChunks, makeChunk, memorySource, toEntries } from "./testing/segments.ts";
+
+const DAY = 86_400_000_000_000n;
+
+function sample(rows: number, day = 0): TestEntry[] {
+  const lines = times(rows, (row) =>
+    row % 3 === 0
+      ? `{"n":${row}}`
+      : `msg="disk full" id=${day === 0 ? `00123456789ab${row % 2}` : `0123${day}789abcd`}`,
+  );
+  return toEntries(lines).map(({ line, time }, row) => ({
+    line,
+    time: time + BigInt(day) * DAY,
+    metadata: [["level", `é${row % 3}`]],
+  }));
+}
+
+/** Between them, these read every section of a segment of `sample` rows. */
+function readAll(chunk: IndexedChunk): Promise<unknown>[] {
+  const { group } = chunk;
+  return [
+    chunk.digests(access),
+    group.timestamps(access),
+    group.lengths(access),
+    group.metadata("level", access),
+    group.jsonShapes(access),
+    group.logfmtShapes(access),
+    ...times(3, (column) => group.field(column, access)),
+    group.searchLines(utf8("disk"), false, access),
+    group.searchLines(utf8("0123456789ab"), false, access),
+  ];
+}
+
+test("chunks keep their rows, times, lengths and digests across groups", async () => {
+  const random = new Random(1);
+  const chunks = times(30, (chunk) => {
+    let time = BigInt(chunk - 5) * 8n * DAY;
+    return times(random.int(1, 130), (row) => {
+      time += BigInt(random.pick([0, 1, 999_999, 1e6, random.int(0, 1e13)]));
+      return {
+        time,
+        line: "x".repeat(chunk === 9 && row === 0 ? 70_000 : random.int(0, 20 * chunk)),
+      };
+    });
+  });
+  const { located, segment } = await indexChunks(chunks);
+  assert.ok(new Set(located.map(({ group }) => group)).size >= 5);
+  assert.equal(segment.rows, chunks.flat().length);
+  for (const [index, entries] of chunks.entries()) {
+    const { group, firstRow, rows, minTime, maxTime, blockRows } = located[index]!;
+    const { baseMs, offsets } = await group.timestamps(access);
+    const lengths = await group.lengths(access);
+    assert.deepEqual(
+      times(rows, (row) => `${baseMs + offsets[firstRow + row]!} ${lengths[firstRow + row]}`),
+      entries.map(({ time, line }) => `${msCeilOf(time)} ${line.length}`),
+    );
+    assert.deepEqual([minTime, maxTime], [entries[0]!.time, entries.at(-1)!.time]);
+    assert.deepEqual(
+      Array.from(blockRows),
+      times(Math.ceil(rows / 50), (block) => Math.min(50, rows - 50 * block)),
+    );
+    assert.deepEqual(await located[index]!.digests(access), computeDigests([blockOf(entries)]));
+  }
+});
+
+test("digests keep the encoding that other processes compare", () => {
+  assert.equal(
+    toHex(encodeDigests(computeDigests([blockOf(sample(130))])!)),
+    "06c0d6fcf3c501a81c98dd07ca16e13a3c38ec7e42181e",
+  );
+});
+
+test("chunks that cannot be indexed are listed, damaged ones are not", async () => {
+  const damaged = makeChunk(sample(9));
+  damaged.chunk[60]! ^= 1;
+  const overlapping = makeChunk([...sample(50), ...sample(5)]);
+  const tooLong = makeChunk([...sample(1), ...sample(1, 50)]);
+  const inputs = [makeChunk(sample(3)), makeChunk([]), overlapping, tooLong, damaged];
+  const builder = new SegmentBuilder(portableCodecs);
+  for (const input of inputs) await builder.add(input);
+  const built = await builder.finish();
+  assert.deepEqual(built.damaged, [4]);
+  const segment = await openSegment(memorySource(built.bytes), access);
+  for (const [at, { fingerprint, ref }] of inputs.entries()) {
+    assert.equal(segment.find(fingerprint, ref)?.rows, at === 0 ? 3 : undefined);
+    assert.equal(
+      segment
+        .chunks()
+        .some(
+          (listed) => listed.fingerprint === fingerprint && listed.ref.checksum === ref.checksum,
+        ),
+      at < 4,
+    );
+    assert.equal(segment.find(1n, ref), undefined);
+  }
+  assert.deepEqual(segment.chunks().find(({ rows }) => rows > 0)!.ref, inputs[0]!.ref);
+  const empty = await new SegmentBuilder(portableCodecs).finish();
+  assert.deepEqual(
+    (await openSegment({ ...memorySource(empty.bytes), footerSize: 8 }, access)).chunks(),
+    [],
+  );
+});
+
+test("streams are clustered by their coarsest labels", () => {
+  const chunks = ["a y 2", "b x 1", "c y 1", "a y 1", "d x 1"].map((name) => {
+    const labels: Labels = [
+      ["pod", name[0]!],
+      ["service", name[2]!],
+    ];
+    return { name, labels, ref: { fromMs: Number(name[4]) } };
+  });
+  assert.deepEqual(
+    clusterChunks(chunks).map(({ name }) => name),
+    ["b x 1", "d x 1", "a y 1", "a y 2", "c y 1"],
+  );
+});
+
+test("reads are coalesced across groups, and cached", async () => {
+  const { located, source } = await indexChunks(times(4, (group) => sample(60, 100 * group)));
+  source.reads.length = 0;
+  for (let round = 0; round < 2; round++) await Promise.all(located.flatMap(readAll));
+  assert.equal(source.reads.length, 2);
+  const stats = { ...access.stats, segmentCacheHits: 0 };
+  await located[0]!.group.lengths({ stats });
+  assert.equal(stats.segmentCacheHits, 1);
+  for (const [at, { group }] of located.entries()) {
+    const { possible } = await group.searchLines(utf8("=0123200789abcd"), false, access);
+    assert.equal(hasRow(possible, 1) && hasRow(possible, 55), at === 2);
+  }
+});
+
+test("a store failure is propagated and not cached", async () => {
+  const { group, source } = await indexChunks([sample(5)]);
+  const { read } = source;
+  source.read = () => Promise.reject(new Error("offline"));
+  await assert.rejects(group.lengths(access), { name: "Error", message: "offline" });
+  assert.deepEqual(source.damage, []);
+  source.read = read;
+  await assert.rejects(group.lengths({ ...access, signal: AbortSignal.abort() }), {
+    name: "AbortError",
+  });
+  assert.equal((await group.lengths(access)).length, 5);
+});
+
+test("a flipped bit or a truncation gives Corrupt and never another result", async () => {
+  const { built, inputs, located } = await indexChunks([sample(120)]);
+  const expected = await Promise.all(readAll(located[0]!));
+  const random = new Random(1);
+  for (let round = 0; round < rounds(80); round++) {
+    const at = random.int(0, built.bytes.length);
+    await assert.rejects(openSegment(memorySource(built.bytes.subarray(0, at)), access), Corrupt);
+    const bytes = built.bytes.slice();
+    bytes[at]! ^= 1 << random.int(0, 8);
+    const source = memorySource(bytes);
+    if (at >= bytes.length - built.footerSize) {
+      await assert.rejects(openSegment(source, access), Corrupt);
+      continue;
+    }
+    const segment = await openSegment(source, access);
+    const results = await Promise.allSettled(
+      readAll(segment.find(inputs[0]!.fingerprint, inputs[0]!.ref)!),
+    );
+    for (const [index, result] of results.entries()) {
+      if (result.status === "rejected") assert.ok(result.reason instanceof Corrupt);
+      else assert.deepEqual(result.value, expected[index]);
+    }
+    assert.ok(source.damage.length > 0);
+    await assert.rejects(segment.verify(access), Corrupt);
+  }
+});
+
+test("garbage under a valid checksum fails with nothing but Corrupt", async () => {
+  const { built, inputs } = await indexChunks([sample(120)]);
+  const { footer } = await decodeFooter(
+    built.bytes.subarray(-built.footerSize),
+    built.bytes.length,
+    portableCodecs,
+  );
+  const random = new Random(2);
+  let failures = 0;
+  for (let round = 0; round < rounds(80); round++) {
+    const bytes = built.bytes.slice();
+    const section = random.int(0, footer.offsets.length - 1);
+    const start = footer.offsets[section]!;
+    const end = footer.offsets[section + 1]! - 4;
+    bytes.set(random.bytes(3), random.int(start, end));
+    viewOf(bytes).setUint32(end, crc32c(bytes, start, end));
+    const segment = await openSegment(memorySource(bytes), access);
+    for (const result of await Promise.allSettled(
+      readAll(segment.find(inputs[0]!.fingerprint, inputs[0]!.ref)!),
+    )) {
+      if (result.status === "fulfilled") continue;
+      assert.ok(result.reason instanceof Corrupt, result.reason);
+      failures++;
+    }
+  }
+  assert.ok(failures > rounds(20));
+});
+
+test("Golomb codes round-trip at every width and order", () => {
+  const random = new Random(3);
+  const codes = times(3000, () => ({
+    value: random.int(0, 2 ** random.int(0, 31)),
+    order: random.int(0, 30),
+  }));
+  const out = new ByteWriter();
+  const writer = new GolombWriter(out);
+  for (const { value, order } of codes) writer.write(value, order);
+  writer.finish();
+  const reader = new GolombReader(out.view(), 0);
+  for (const { value, order } of codes) assert.equal(reader.read(order), value);
+  assert.throws(() => reader.read(0), Corrupt);
+});

@@ -1,0 +1,286 @@
+/** Builds a row group's term index: a dictionary of terms, and the rows that have each. */
+import { hexValue } from "../../lib/bytes/ascii.ts";
+import { grown, viewOf } from "../../lib/bytes/copy.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import {
+  ALPHANUMERIC,
+  CLASSES,
+  CONNECTOR,
+  HEX_NEIGHBOR,
+  LETTER,
+  NON_HEX,
+  SPECIAL,
+} from "./byte-classes.ts";
+import { splitPlanes } from "./byte-planes.ts";
+import { mix } from "./hash.ts";
+import { IntList } from "./int-list.ts";
+import { Interner } from "./interner.ts";
+import { PostingsEncoder } from "./postings.ts";
+import {
+  addGrams,
+  FILTER_GRAM,
+  findTerms,
+  findWords,
+  MARKER_COUNT,
+  MARKERS,
+  PAGE_BYTES,
+  type TermSink,
+} from "./terms.ts";
+
+/** Budgets, as shares of the line bytes. Every search reads the dictionary, so it must stay small. */
+const DICTIONARY_SHARE = 1 / 32;
+const FILTER_SHARE = 1 / 32;
+const POSTINGS_SHARE = 1 / 8;
+const ALLOWANCE_BYTES = 32 << 10;
+const TERM_OVERHEAD = 4;
+
+export interface EncodedTerms {
+  readonly dictionary: Uint8Array[];
+  readonly pages: Uint8Array[];
+  readonly filter: Uint8Array;
+  /** Bit m is set if marker m has rows. */
+  readonly markers: number;
+}
+
+export class TermIndexBuilder implements TermSink {
+  readonly #terms = new Interner();
+  /** The distinct terms of each row, row after row, and where each row ends. */
+  #occurrences = new IntList();
+  #rowEnds = new IntList();
+  /** By term: the last row that had it, plus one, and the number of rows that have it. */
+  #lastRows = new Int32Array(1024);
+  #counts = new Int32Array(1024);
+  /** The current line. */
+  #text: Uint8Array = new Uint8Array(0);
+  #view = viewOf(this.#text);
+  #lineStart = 0;
+  #lineEnd = 0;
+
+  constructor() {
+    // A marker's text is a control character, which no search looks up.
+    for (let marker = 0; marker < MARKER_COUNT; marker++) {
+      this.#terms.intern(viewOf(Uint8Array.of(marker)), 0, 1, 0);
+    }
+  }
+
+  /** Returns the union of the classes of the line's bytes. */
+  addLine(text: Uint8Array, view: DataView, start: number, end: number): number {
+    this.#text = text;
+    this.#view = view;
+    this.#lineStart = start;
+    this.#lineEnd = end;
+    const seen = findTerms(text, start, end, this);
+    if ((seen & SPECIAL) !== 0) this.#markSpecial(text, start, end);
+    this.#rowEnds.push(this.#occurrences.length);
+    return seen;
+  }
+
+  /** Leaves out the letters of hex ids, which would fill the dictionary. */
+  addTerm(start: number, end: number, classes: number): void {
+    if ((classes & NON_HEX) === 0) {
+      this.#add(MARKERS.hex);
+      return;
+    }
+    const text = this.#text;
+    const from = start > this.#lineStart ? skipHexWord(text, start, 1) : start;
+    const to = end < this.#lineEnd ? skipHexWord(text, end - 1, -1) + 1 : end;
+    if (to - from < end - start) this.#add(MARKERS.hex);
+    this.#add(this.#terms.intern(this.#view, from, to, 0));
+  }
+
+  #markSpecial(text: Uint8Array, start: number, end: number): void {
+    for (let at = start; at + 1 < end; at++) {
+      const byte = text[at]!;
+      if ((CLASSES[byte]! & SPECIAL) === 0) continue;
+      const next = text[at + 1];
+      if (
+        (byte === 0xc5 && next === 0xbf) ||
+        (byte === 0xe2 && next === 0x84 && text[at + 2] === 0xaa)
+      ) {
+        this.#add(MARKERS.folding);
+      } else if (next === 0x75 && at + 6 <= end && text[at + 2] === 0x30 && text[at + 3] === 0x30) {
+        const char = (16 * hexValue(text[at + 4]!) + hexValue(text[at + 5]!)) & 0xff;
+        if (char === 0x3a || (CLASSES[char]! & (ALPHANUMERIC | CONNECTOR)) !== 0)
+          this.#add(MARKERS.escaped);
+      }
+    }
+  }
+
+  #add(term: number): void {
+    if (term >= this.#counts.length) {
+      this.#counts = grown(this.#counts);
+      this.#lastRows = grown(this.#lastRows);
+    }
+    const stamp = this.#rowEnds.length + 1;
+    if (this.#lastRows[term] === stamp) return;
+    this.#lastRows[term] = stamp;
+    this.#counts[term]!++;
+    this.#occurrences.push(term);
+  }
+
+  finish(lineBytes: number): EncodedTerms {
+    const dictionaryBudget = ALLOWANCE_BYTES + DICTIONARY_SHARE * lineBytes;
+    const postingsBudget = ALLOWANCE_BYTES + POSTINGS_SHARE * lineBytes;
+    let filter: Uint8Array = new Uint8Array(0);
+    if (this.#rareCount(dictionaryBudget, postingsBudget) > 0) {
+      // Half of the dictionary is left for the words that splitting adds.
+      this.#replaceRare(this.#rareCount(dictionaryBudget / 2, postingsBudget), (term) =>
+        this.#split(term),
+      );
+      const rare = this.#rareCount(dictionaryBudget, postingsBudget);
+      if (rare > 0) {
+        filter = this.#buildFilter(rare, FILTER_SHARE * lineBytes);
+        this.#replaceRare(rare, () => this.#add(MARKERS.dropped));
+      }
+    }
+    return { ...this.#encode(), filter };
+  }
+
+  /** The least of 0, 1, 3, 7, … such that the terms in more rows than that fit the budgets. */
+  #rareCount(dictionaryBudget: number, postingsBudget: number): number {
+    for (let rare = 0; ; rare = 2 * rare + 1) {
+      let textBytes = 0;
+      let postingBits = 0;
+      for (let term = MARKER_COUNT; term < this.#terms.count; term++) {
+        const count = this.#counts[term]!;
+        if (count <= rare) continue;
+        textBytes += this.#terms.size(term) + TERM_OVERHEAD;
+        postingBits += count * (1 + Math.clz32(count) - Math.clz32(this.#rowEnds.length));
+      }
+      if (textBytes <= dictionaryBudget && postingBits <= 8 * postingsBudget) return rare;
+    }
+  }
+
+  /** Adds all rows again, calling `replace` for each term that is in `rare` rows or fewer. */
+  #replaceRare(rare: number, replace: (term: number) => void): void {
+    const occurrences = this.#occurrences.values;
+    const rowEnds = this.#rowEnds.view();
+    const counts = this.#counts;
+    this.#occurrences = new IntList();
+    this.#rowEnds = new IntList();
+    this.#counts = new Int32Array(counts.length);
+    this.#lastRows.fill(0);
+    for (let row = 0, at = 0; row < rowEnds.length; row++) {
+      for (; at < rowEnds[row]!; at++) {
+        const term = occurrences[at]!;
+        if (term < MARKER_COUNT || counts[term]! > rare) this.#add(term);
+        else replace(term);
+      }
+      this.#rowEnds.push(this.#occurrences.length);
+    }
+  }
+
+  #split(term: number): void {
+    const { bytes, view, offsets } = this.#terms;
+    findWords(bytes, offsets[term]!, offsets[term + 1]!, (start, end) => {
+      const isWhole = end - start === this.#terms.size(term);
+      if (!isWhole) this.#add(MARKERS.split);
+      this.#add(isWhole ? term : this.#terms.intern(view, start, end, 0));
+    });
+  }
+
+  /** Empty if the budget allows less than two bits per gram, which would rule out nothing. */
+  #buildFilter(rare: number, budget: number): Uint8Array {
+    const { view, offsets, count } = this.#terms;
+    const dropped = new IntList();
+    let grams = 0;
+    for (let term = MARKER_COUNT; term < count; term++) {
+      if (this.#counts[term] === 0 || this.#counts[term]! > rare) continue;
+      dropped.push(term);
+      grams += Math.max(0, this.#terms.size(term) - FILTER_GRAM + 1);
+    }
+    if (grams > 4 * budget) return new Uint8Array(0);
+    const filter = new Uint8Array(1 + Math.min(grams, Math.floor(budget)));
+    for (const term of dropped.view()) addGrams(filter, view, offsets[term]!, offsets[term + 1]!);
+    return filter;
+  }
+
+  #encode(): Omit<EncodedTerms, "filter"> {
+    const { bytes, offsets, count } = this.#terms;
+    const ends = startOffsets(this.#counts, count);
+    const rows = invert(this.#occurrences.view(), this.#rowEnds.view(), ends);
+    const postings = new PostingPages(rows, this.#rowEnds.length);
+    const text = new ByteWriter();
+    const sizes = new IntList();
+    const steps = new IntList();
+    let markers = 0;
+    for (let term = 0, previous = 0; term < count; term++) {
+      const rowCount = this.#counts[term]!;
+      if (rowCount === 0 && term >= MARKER_COUNT) continue;
+      if (rowCount > 0 && term < MARKER_COUNT) markers |= 1 << term;
+      writeCodePoints(text, bytes, offsets[term]!, offsets[term + 1]!);
+      text.u8(0x0a);
+      sizes.push(this.#terms.size(term) + 1);
+      const address = rowCount === 0 ? previous : postings.add(ends[term]! - rowCount, ends[term]!);
+      steps.push(address - previous);
+      previous = address;
+    }
+    const dictionary = [text.view(), ...splitPlanes(sizes.view()), ...splitPlanes(steps.view())];
+    return { dictionary, pages: postings.pages.map((page) => page.take()), markers };
+  }
+}
+
+/** Steps inwards over the word at a term's edge if it looks like part of an id. The term has a NON_HEX letter. */
+function skipHexWord(text: Uint8Array, edge: number, step: number): number {
+  if ((CLASSES[text[edge - step]!]! & HEX_NEIGHBOR) === 0) return edge;
+  let at = edge;
+  while ((CLASSES[text[at]!]! & (LETTER | NON_HEX)) === LETTER) at += step;
+  return (CLASSES[text[at]!]! & LETTER) === 0 ? at : edge;
+}
+
+/** Writes each byte as the code point of that number, so that a reader can search one native string. */
+function writeCodePoints(out: ByteWriter, bytes: Uint8Array, start: number, end: number): void {
+  for (let at = start; at < end; at++) {
+    const byte = bytes[at]!;
+    if (byte < 0x80) out.u8(byte);
+    else out.u16(0xc080 | ((byte >> 6) << 8) | (byte & 0x3f));
+  }
+}
+
+function startOffsets(counts: Int32Array, terms: number): Int32Array {
+  const starts = new Int32Array(terms);
+  for (let term = 1; term < terms; term++) starts[term] = starts[term - 1]! + counts[term - 1]!;
+  return starts;
+}
+
+/** The rows of each term, term after term. Moves each of `offsets` from a term's start to its end. */
+function invert(occurrences: Int32Array, rowEnds: Int32Array, offsets: Int32Array): Int32Array {
+  const rows = new Int32Array(occurrences.length);
+  for (let row = 0, at = 0; row < rowEnds.length; row++) {
+    for (const end = rowEnds[row]!; at < end; at++) rows[offsets[occurrences[at]!]!++] = row;
+  }
+  return rows;
+}
+
+/** Writes posting lists into pages. Terms that always occur together share one list. */
+class PostingPages {
+  readonly pages: ByteWriter[] = [];
+  readonly #rows: Int32Array;
+  readonly #encoder: PostingsEncoder;
+  /** The latest list for each combination of first row, middle row and length. */
+  readonly #written = new Map<number, { from: number; end: number; address: number }>();
+
+  constructor(rows: Int32Array, rowCount: number) {
+    this.#rows = rows;
+    this.#encoder = new PostingsEncoder(rowCount);
+  }
+
+  /** Returns the address of the list `rows[from, end)`. */
+  add(from: number, end: number): number {
+    const rows = this.#rows;
+    const key = mix(mix(mix(0, end - from), rows[from]!), rows[(from + end) >> 1]!);
+    const existing = this.#written.get(key);
+    if (existing !== undefined && existing.end - existing.from === end - from) {
+      let at = from;
+      while (at < end && rows[at] === rows[existing.from + at - from]) at++;
+      if (at === end) return existing.address;
+    }
+    let page = this.pages.at(-1);
+    if (page === undefined || page.size >= PAGE_BYTES)
+      this.pages.push((page = new ByteWriter(PAGE_BYTES)));
+    const address = (this.pages.length - 1) * PAGE_BYTES + page.size;
+    this.#encoder.write(page, rows, from, end);
+    this.#written.set(key, { from, end, address });
+    return address;
+  }
+}

@@ -1,0 +1,170 @@
+/** Substring search over a row group's terms. */
+import { viewOf } from "../../lib/bytes/copy.ts";
+import { lowerBound } from "../../lib/bytes/lower-bound.ts";
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import type { IndexAccess, RowMatch, RowSet } from "../../ports/chunk-index.ts";
+import { CLASSES, NON_HEX } from "./byte-classes.ts";
+import { PLANES, sumPlanes } from "./byte-planes.ts";
+import type { GroupEntry } from "./footer.ts";
+import { addPostings } from "./postings.ts";
+import { intersect, newBitmap, union } from "./row-set.ts";
+import type { SectionReader } from "./section-reader.ts";
+import { FILTER_GRAM, findTerms, findWords, MARKERS, mayHaveGrams, PAGE_BYTES } from "./terms.ts";
+
+/** Only the longest phrases of a literal, and the longest words of a phrase, are looked up. */
+const MAX_LOOKUPS = 6;
+
+interface Dictionary {
+  /** Every term, followed by a newline, with one character per byte. */
+  readonly text: string;
+  lowerText?: string;
+  readonly ends: Uint32Array;
+  readonly addresses: Uint32Array;
+}
+
+export class TermIndex {
+  readonly #group: GroupEntry;
+  readonly #sections: SectionReader;
+
+  constructor(group: GroupEntry, sections: SectionReader) {
+    this.#group = group;
+    this.#sections = sections;
+  }
+
+  /** Folds ASCII only. `skipHex` ignores phrases of hex letters, when the id index has done better. */
+  async search(
+    literal: Uint8Array,
+    ignoreCase: boolean,
+    skipHex: boolean,
+    access: IndexAccess,
+  ): Promise<RowMatch> {
+    const terms: Uint8Array[] = [];
+    findTerms(literal, 0, literal.length, {
+      addTerm(start, end, classes) {
+        if (!skipHex || (classes & NON_HEX) !== 0) terms.push(literal.subarray(start, end));
+      },
+    });
+    const phrases = longest(terms);
+    if (phrases[0]?.length === literal.length)
+      return await this.#searchPhrase(literal, ignoreCase, access);
+    const matches = await Promise.all(
+      phrases.map((phrase) => this.#searchPhrase(phrase, ignoreCase, access)),
+    );
+    return {
+      possible: matches.map(({ possible }) => possible).reduce(intersect, "all"),
+      certain: "none",
+    };
+  }
+
+  async marked(marker: number, access: IndexAccess): Promise<RowSet> {
+    if (!this.#hasMarker(marker)) return "none";
+    const { addresses } = await this.#dictionary(access);
+    return await this.#readPostings([addresses[marker]!], access);
+  }
+
+  #hasMarker(marker: number): boolean {
+    return (this.#group.markers & (1 << marker)) !== 0;
+  }
+
+  async #searchPhrase(
+    phrase: Uint8Array,
+    ignoreCase: boolean,
+    access: IndexAccess,
+  ): Promise<RowMatch> {
+    const words: Uint8Array[] = [];
+    findWords(phrase, 0, phrase.length, (start, end) => words.push(phrase.subarray(start, end)));
+    if (words[0]!.length === phrase.length)
+      return await this.#searchWord(phrase, ignoreCase, access);
+    // Only marked rows can have the phrase outside a term. Hex words are left out at its edges only.
+    const causes: number[] = [MARKERS.split, MARKERS.dropped];
+    if (isHex(words[0]!) || isHex(words.at(-1)!)) causes.push(MARKERS.hex);
+    const needed = causes.some((marker) => this.#hasMarker(marker)) ? longest(words) : [];
+    const [certain, marked, matches] = await Promise.all([
+      this.#rowsContaining(phrase, ignoreCase, access),
+      Promise.all(causes.map((marker) => this.marked(marker, access))),
+      Promise.all(needed.map((word) => this.#searchWord(word, ignoreCase, access))),
+    ]);
+    const others = matches.map(({ possible }) => possible).reduce(intersect, marked.reduce(union));
+    return { certain, possible: union(certain, others) };
+  }
+
+  async #searchWord(word: Uint8Array, ignoreCase: boolean, access: IndexAccess): Promise<RowMatch> {
+    const lookups = [this.#rowsContaining(word, ignoreCase, access)];
+    if (isHex(word)) lookups.push(this.marked(MARKERS.hex, access));
+    if (this.#hasMarker(MARKERS.dropped)) lookups.push(this.#searchDropped(word, access));
+    const sets = await Promise.all(lookups);
+    return { certain: sets[0]!, possible: sets.reduce(union) };
+  }
+
+  async #searchDropped(word: Uint8Array, access: IndexAccess): Promise<RowSet> {
+    const { gramFilter } = this.#group;
+    if (gramFilter !== null && word.length >= FILTER_GRAM) {
+      if (!mayHaveGrams(await this.#sections.raw(gramFilter, access), viewOf(word))) return "none";
+    }
+    return await this.marked(MARKERS.dropped, access);
+  }
+
+  async #rowsContaining(
+    needle: Uint8Array,
+    ignoreCase: boolean,
+    access: IndexAccess,
+  ): Promise<RowSet> {
+    return await this.#readPostings(
+      findLists(await this.#dictionary(access), needle, ignoreCase),
+      access,
+    );
+  }
+
+  async #readPostings(addresses: readonly number[], access: IndexAccess): Promise<RowSet> {
+    if (addresses.length === 0) return "none";
+    const { postings, rows } = this.#group;
+    const offsetsByPage = new Map<number, Set<number>>();
+    for (const address of addresses) {
+      const page = Math.floor(address / PAGE_BYTES);
+      offsetsByPage.set(page, (offsetsByPage.get(page) ?? new Set()).add(address % PAGE_BYTES));
+    }
+    const bitmap = newBitmap(rows);
+    await Promise.all(
+      Array.from(offsetsByPage, async ([page, offsets]) => {
+        const bytes = await this.#sections.raw(postings[page]!, access);
+        for (const offset of offsets) addPostings(bitmap, bytes, offset);
+      }),
+    );
+    return bitmap;
+  }
+
+  #dictionary(access: IndexAccess): Promise<Dictionary> {
+    return this.#sections.decoded(this.#group.terms, access, (parts) => {
+      const text = fromUtf8(parts[0]!);
+      const ends = sumPlanes(parts, 1);
+      const addresses = sumPlanes(parts, 1 + PLANES, ends.length);
+      return { value: { text, ends, addresses }, bytes: 2 * text.length + 8 * ends.length };
+    });
+  }
+}
+
+/** The posting list addresses of the terms that contain the needle. */
+function findLists(dictionary: Dictionary, needle: Uint8Array, ignoreCase: boolean): number[] {
+  const { ends, addresses } = dictionary;
+  // Below U+0100, lowering keeps every offset and turns nothing else into an ASCII letter.
+  const text = ignoreCase
+    ? (dictionary.lowerText ??= dictionary.text.toLowerCase())
+    : dictionary.text;
+  const needleText = needle.reduce((chars, byte) => chars + String.fromCharCode(byte), "");
+  const lists: number[] = [];
+  for (let term = 0, from = 0; term < ends.length; from = ends[term++]!) {
+    const at = text.indexOf(needleText, from);
+    if (at < 0) break;
+    term = lowerBound(ends, at + 1, term, ends.length - 1);
+    lists.push(addresses[term]!);
+  }
+  return lists;
+}
+
+function longest(runs: readonly Uint8Array[]): Uint8Array[] {
+  return [...runs].sort((a, b) => b.length - a.length).slice(0, MAX_LOOKUPS);
+}
+
+function isHex(word: Uint8Array): boolean {
+  return word.every((byte) => (CLASSES[byte]! & NON_HEX) === 0);
+}

@@ -1,0 +1,99 @@
+/** Chunks and segments in memory, for tests. */
+import { crc32c } from "../../../lib/bytes/crc32c.ts";
+import { utf8 } from "../../../lib/bytes/text.ts";
+import { ByteWriter } from "../../../lib/bytes/writer.ts";
+import { MemoryCache } from "../../../lib/cache/cache.ts";
+import { portableCodecs } from "../../../lib/compress/codecs.ts";
+import type { TestEntry } from "../../../logql/stages/testing/blocks.ts";
+import type { Corrupt } from "../../../model/errors.ts";
+import { newScanStats } from "../../../model/stats.ts";
+import { msCeilOf, msOf } from "../../../model/time.ts";
+import type { IndexAccess } from "../../../ports/chunk-index.ts";
+import { ENCODINGS } from "../../../ports/codecs.ts";
+import { writeChunk } from "../../chunk/encode.ts";
+import { SymbolTable } from "../../chunk/symbols.ts";
+import { SegmentBuilder, type SegmentInput } from "../builder.ts";
+import { openSegment } from "../reader.ts";
+
+export const access: IndexAccess = { stats: newScanStats() };
+
+export function toBytes(line: string | Uint8Array): Uint8Array {
+  return typeof line === "string" ? utf8(line) : line;
+}
+
+export function toEntries(lines: readonly (string | Uint8Array)[]): TestEntry[] {
+  return lines.map((line, row) => ({
+    line,
+    time: 1_700_000_000_000_000_000n + 700_001n * BigInt(row),
+  }));
+}
+
+/** Writes the entries as they are, without the sorting and deduplication of an ingester. */
+export function makeChunk(entries: readonly TestEntry[], blockRows = 50): SegmentInput {
+  const symbols = new SymbolTable();
+  const tail = new ByteWriter();
+  const blocks = Array.from({ length: Math.ceil(entries.length / blockRows) }, (_, block) => {
+    const rows = entries.slice(block * blockRows, (block + 1) * blockRows);
+    const out = new ByteWriter();
+    for (const { time, line, metadata = [] } of rows) {
+      const bytes = toBytes(line);
+      out.varint64(time);
+      out.uvarint(bytes.length);
+      out.raw(bytes);
+      tail.reset();
+      tail.uvarint(metadata.length);
+      for (const pair of metadata) for (const text of pair) tail.uvarint(symbols.intern(text));
+      out.uvarint(tail.size);
+      out.append(tail);
+    }
+    return {
+      rows: rows.length,
+      minTime: rows[0]!.time,
+      maxTime: rows.at(-1)!.time,
+      uncompressedSize: out.size,
+      packed: out.view(),
+    };
+  });
+  const chunk = writeChunk({
+    format: 4,
+    encoding: ENCODINGS.none,
+    symbols: { count: symbols.list.length, packed: symbols.encode() },
+    blocks,
+  });
+  const ref = {
+    fromMs: msOf(entries[0]?.time ?? 0n),
+    throughMs: msCeilOf(entries.at(-1)?.time ?? 0n),
+    checksum: crc32c(chunk),
+  };
+  return { fingerprint: 2n ** 64n - 1n, ref, chunk };
+}
+
+/** A source that records its reads and the damage reported to it. */
+export function memorySource(bytes: Uint8Array, codecs = portableCodecs) {
+  const reads: number[] = [];
+  const damage: Corrupt[] = [];
+  return {
+    id: "test",
+    size: bytes.length,
+    codecs,
+    cache: new MemoryCache().region<unknown>("segments", { maxBytes: 2 ** 30 }),
+    reads,
+    damage,
+    onDamage: (error: Corrupt) => damage.push(error),
+    read: async (offset: number, length: number): Promise<Uint8Array> => {
+      reads.push(length);
+      return bytes.slice(offset, offset + length);
+    },
+  };
+}
+
+export async function indexChunks(chunks: readonly (readonly TestEntry[])[]) {
+  const inputs = chunks.map((entries) => makeChunk(entries));
+  const builder = new SegmentBuilder(portableCodecs);
+  for (const input of inputs) await builder.add(input);
+  const built = await builder.finish();
+  const source = memorySource(built.bytes);
+  const segment = await openSegment(source, access);
+  const located = inputs.map(({ fingerprint, ref }) => segment.find(fingerprint, ref)!);
+  return { inputs, built, source, segment, located, group: located[0]!.group };
+}

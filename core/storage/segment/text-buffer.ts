@@ -1,0 +1,20 @@
+import { viewOf } from "../../lib/bytes/copy.ts";
+import { encodeInto } from "../../logql/stages/decode-text.ts";
+
+/** Holds one string at a time as UTF-8, in reused memory. */
+export class TextBuffer {
+  #bytes = new Uint8Array(256);
+  view = viewOf(this.#bytes);
+
+  /** Returns the size in bytes. May replace `view`. */
+  encode(text: string): number {
+    if (3 * text.length > this.#bytes.length) {
+      this.#bytes = new Uint8Array(6 * text.length);
+      this.view = viewOf(this.#bytes);
+    }
+    const bytes = this.#bytes;
+    let bits = 0;
+    for (let at = 0; at < text.length; at++) bits |= bytes[at] = text.charCodeAt(at);
+    return bits < 0x80 ? text.length : encodeInto(text, bytes);
+  }
+}

@@ -1,0 +1,34 @@
+/** Row timestamps as milliseconds, rounded up, relative to a base. */
+import type { Block } from "../../model/block.ts";
+import { msCeilOf, nsOf } from "../../model/time.ts";
+import type { Timestamps } from "../../ports/chunk-index.ts";
+
+/** About 49 days. In nanoseconds this is below 2^53, so differences are exact as doubles. */
+export const MAX_SPAN_MS = 0xffffffff;
+
+/** Undefined if the blocks have no rows, overlap, or span more than `MAX_SPAN_MS`. */
+export function blockTimestamps(all: readonly Block[]): Timestamps | undefined {
+  const blocks = all.filter(({ rows }) => rows > 0);
+  if (blocks.length === 0) return undefined;
+  let last = blocks[0]!.times[0]!;
+  const baseMs = msCeilOf(last);
+  let count = 0;
+  for (const { rows, times } of blocks) {
+    if (times[0]! < last) return undefined;
+    last = times[rows - 1]!;
+    count += rows;
+  }
+  if (msCeilOf(last) - baseMs > MAX_SPAN_MS) return undefined;
+  const baseLow = Number(BigInt.asUintN(32, nsOf(baseMs)));
+  const baseHigh = Number(nsOf(baseMs) >> 32n);
+  const offsets = new Uint32Array(count);
+  let at = 0;
+  for (const { rows, times } of blocks) {
+    const lanes = new Int32Array(times.buffer, times.byteOffset, 2 * rows);
+    for (let row = 0; row < rows; row++) {
+      const ns = (lanes[2 * row + 1]! - baseHigh) * 2 ** 32 + ((lanes[2 * row]! >>> 0) - baseLow);
+      offsets[at++] = Math.ceil(ns / 1e6);
+    }
+  }
+  return { baseMs, offsets };
+}

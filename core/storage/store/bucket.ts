@@ -1,0 +1,203 @@
+/**
+ * One bucket with everything to read it and, when its schema is known, to write it. Of a schema whose
+ * periods lie in several stores it has those of its own; core/storage/store/objects/buckets.ts puts such buckets together.
+ */
+
+import { MemoryCache } from "../../lib/cache/cache.ts";
+import type { ChunkRef } from "../../model/chunk-ref.ts";
+import type { LimitsOf } from "../../model/limits.ts";
+import {
+  DAY_MS,
+  isBolt,
+  periodsWithin,
+  type Schema,
+  type SchemaPeriod,
+} from "../../model/schema.ts";
+import { NS_PER_SECOND } from "../../model/time.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Codecs } from "../../ports/codecs.ts";
+import type { Journal } from "../../ports/journal.ts";
+import type { LogSource } from "../../ports/log-source.ts";
+import { type Meter, UNMETERED } from "../../ports/meter.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
+import { overlaps, UNBOUNDED_WINDOW } from "../tsdb/chunk-list.ts";
+import {
+  boltIngesterName,
+  ingesterFileName,
+  tableNamed,
+  tableNumber,
+  tablesFor,
+} from "../tsdb/table.ts";
+import { ChunkStore, type KeyForm } from "./chunks/chunks.ts";
+import { IndexFiles, type IndexKeeping } from "./index/index-files.ts";
+import { buildHeadFile, IndexHead } from "./index/index-head.ts";
+import { Indexes } from "./index/indexes.ts";
+import { packIndex } from "./index/stored-index.ts";
+import { counted, meteredSource, meteredStore } from "./metered.ts";
+import { failFastStore } from "./objects/fail-fast.ts";
+import type { StartBuild } from "./segments/build.ts";
+import { type CatalogSettings, SegmentCatalog } from "./segments/catalog.ts";
+import { SegmentWriter } from "./segments/writer.ts";
+import type { ChunkSink, IndexEntry, StoredChunk } from "./sink.ts";
+import { StoreSource } from "./source.ts";
+
+export interface SegmentSettings extends CatalogSettings {
+  /** Without it segments are read and none are written. */
+  readonly startBuild?: StartBuild;
+  /** Puts and index uploads do not wait for segments. */
+  readonly inBackground?: boolean;
+}
+
+export interface BucketOptions {
+  readonly objects: ObjectStore;
+  /** Where index files are, when they are not with the chunks (`shared_store`). */
+  readonly indexObjects?: ObjectStore;
+  readonly codecs: Codecs;
+  readonly clock: Clock;
+  readonly limits: LimitsOf;
+  readonly journal: Journal;
+  /** Undefined for a bucket of which only the name is known: it can be read. */
+  readonly schema?: Schema;
+  /** Those of the schema's periods that lie here; all of them when left out. */
+  readonly periods?: ReadonlySet<SchemaPeriod>;
+  readonly form: KeyForm;
+  /** Where index tables lie: `index/`. */
+  readonly indexPrefix: string;
+  /** How index files are kept. */
+  readonly keeping?: IndexKeeping;
+  readonly segments?: SegmentSettings;
+  readonly meter?: Meter;
+  /** The cache of the process. Without it the bucket has its own. */
+  readonly memory?: MemoryCache;
+  /** Queries do without what the store does not give while it is away. */
+  readonly impatient?: boolean;
+  /** Bytes of chunks that stay in memory for the next query; none when left out. */
+  readonly cacheBytes?: number | undefined;
+  /** Names this process in index files: `<instance>-<start in nanoseconds>`. */
+  readonly uploader: string;
+}
+
+export class Bucket implements ChunkSink {
+  readonly source: LogSource;
+  readonly span: StoreSource["span"];
+  readonly schema: Schema | undefined;
+  readonly objects: ObjectStore;
+  readonly indexObjects: ObjectStore;
+  readonly indexPrefix: string;
+  readonly files: IndexFiles;
+  readonly chunks: ChunkStore;
+  readonly segments: SegmentCatalog;
+  readonly segmentWriter: SegmentWriter | undefined;
+  readonly #options: BucketOptions;
+  readonly #head = new IndexHead();
+  readonly #owns = (period: SchemaPeriod) => this.#options.periods?.has(period) ?? true;
+  #lastUpload = 0;
+
+  constructor(options: BucketOptions) {
+    const { objects, codecs, clock, journal, limits, schema, form, cacheBytes } = options;
+    const { meter = UNMETERED, memory = new MemoryCache() } = options;
+    this.#options = options;
+    this.schema = schema;
+    this.objects = objects;
+    this.indexObjects = options.indexObjects ?? objects;
+    this.indexPrefix = options.indexPrefix;
+
+    const forQueries = (store: ObjectStore) => (options.impatient ? failFastStore(store) : store);
+    const common = { objects: forQueries(objects), codecs, clock, journal, meter, memory };
+    const name = "loki_boltdb_shipper_request_duration_seconds";
+    this.files = new IndexFiles({
+      ...common,
+      ...options.keeping,
+      objects: meteredStore(forQueries(this.indexObjects), { meter, clock, name }),
+      prefix: this.indexPrefix,
+    });
+    this.chunks = new ChunkStore({ ...common, form, schema, cacheBytes });
+    const isLocal = form === "filesystem";
+    this.segments = new SegmentCatalog({ ...common, ...options.segments, isLocal });
+
+    const { files, chunks, segments } = this;
+    const { enabled = true, startBuild, inBackground = false } = options.segments ?? {};
+    if (enabled && startBuild !== undefined) {
+      this.segmentWriter = new SegmentWriter({
+        ...common,
+        objects,
+        chunks,
+        startBuild,
+        inBackground,
+        onWritten: (partition) => segments.invalidate(partition),
+      });
+    }
+
+    const isWanted = this.ownsTable.bind(this);
+    const indexes = new Indexes({ files, head: this.#head, isWanted, meter });
+    const source = new StoreSource({ chunks, indexes, segments, codecs, clock, limits, meter });
+    this.source = meteredSource(source, common);
+    this.span = source.span.bind(source);
+  }
+
+  /** Whether a chunk of this time is to lie here, named by a table of this bucket. */
+  takes(time: Pick<ChunkRef, "fromMs" | "throughMs">): boolean {
+    return this.schema === undefined || periodsWithin(this.schema, time).some(this.#owns);
+  }
+
+  /** Whether a table is this bucket's and overlaps the window. Without a schema all tables are its. */
+  ownsTable(name: string, window = UNBOUNDED_WINDOW): boolean {
+    if (this.schema !== undefined) {
+      const table = tableNamed(this.schema, name);
+      return table !== undefined && this.#owns(table.period) && overlaps(table, window);
+    }
+    const number = tableNumber(name);
+    if (number === undefined) return false;
+    // Older indexes also had tables of a week.
+    return [DAY_MS, 7 * DAY_MS].some((tableMs) =>
+      overlaps({ fromMs: number * tableMs, throughMs: (number + 1) * tableMs - 1 }, window),
+    );
+  }
+
+  /** The same bucket, to be written with this schema. */
+  withSchema(schema: Schema): Bucket {
+    return new Bucket({ ...this.#options, schema });
+  }
+
+  async put(chunk: StoredChunk): Promise<void> {
+    await this.chunks.put(chunk);
+    this.remember(chunk);
+    await this.segmentWriter?.add(chunk);
+  }
+
+  /** Names a chunk that was put in the next index file, and to queries from now on. */
+  remember(chunk: IndexEntry): void {
+    if (this.schema === undefined) return;
+    const tables = tablesFor(this.schema, chunk.ref.fromMs, chunk.ref.throughMs);
+    const own = tables.filter(({ period }) => this.#owns(period));
+    for (const table of own) this.#head.add(table, chunk);
+    this.#options.meter?.observe("loki_chunk_store_index_entries_per_chunk", own.length);
+  }
+
+  async uploadIndex(): Promise<void> {
+    const { uploader, codecs, schema, journal, meter = UNMETERED } = this.#options;
+    if (schema === undefined) return;
+    const keys: string[] = [];
+    await this.#head.flush(async (tables) => {
+      const build = () => tables.map((head) => ({ table: head.table, bytes: buildHeadFile(head) }));
+      const files = await counted(meter, "loki_tsdb_build_index_attempts_total", build);
+      journal.log("info", "uploading tables", { count: files.length });
+      for (const { table, bytes } of files) {
+        const fileName = isBolt(table.period) ? boltIngesterName : ingesterFileName;
+        const packed = await packIndex(bytes, { table, schema }, codecs);
+        const name = fileName(this.#nextName(), uploader);
+        keys.push(await this.files.upload(table.name, name, bytes, packed));
+      }
+    });
+    // The caller now drops its copy of the lines, or tells the compactor that it can find them.
+    if (this.#options.form !== "filesystem") await this.files.waitUntilListed(keys);
+    await this.segmentWriter?.flush();
+  }
+
+  /** Whole seconds, never the same twice: a name that came again would replace the file before. */
+  #nextName(): number {
+    const seconds = Number(this.#options.clock.now() / NS_PER_SECOND);
+    this.#lastUpload = Math.max(this.#lastUpload + 1, seconds);
+    return this.#lastUpload;
+  }
+}

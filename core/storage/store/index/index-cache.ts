@@ -1,0 +1,127 @@
+/**
+ * Index files kept in a folder of this machine, decompressed, so that each is fetched from the bucket
+ * once and outlives the process:
+ *
+ *     index_19658/1700000123-host-1.tsdb.5f3a09c1            a file of all tenants
+ *     index_19658/fake/1700000456-compactor-….tsdb.90be1177   a file of one
+ *
+ * The end of a name is the CRC-32C of the whole file: a file that is torn, flipped or cut is known
+ * when it is read, and fetched again. The folder is only a cache: whatever it refuses is logged and
+ * the bucket is asked.
+ */
+import { crc32c } from "../../../lib/bytes/crc32c.ts";
+import { Corrupt, Unavailable } from "../../../model/errors.ts";
+import { groupBy } from "../../../model/maps.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { Journal } from "../../../ports/journal.ts";
+import type { ObjectStore } from "../../../ports/object-store.ts";
+import { listKeys } from "../objects/list-keys.ts";
+
+export interface IndexCacheOptions {
+  /** The folder, as a store of its own. */
+  readonly folder: ObjectStore;
+  readonly clock: Clock;
+  readonly journal: Journal;
+  /** Tables that nobody asked for so long are removed. */
+  readonly ttlMs: number;
+}
+
+const CACHED = /^((?:[^/]+\/){1,2}[^/]+\.tsdb)\.([0-9a-f]{8})$/;
+/** Names come from whoever writes to the bucket: what could be more than a name is not cached. */
+const SAFE_NAME = /^[\w!*'()+=@,-][\w.!*'()+=@,-]{0,180}$/;
+
+export class IndexCache {
+  readonly #options: IndexCacheOptions;
+  /** When each table was last queried. */
+  readonly #usedMs = new Map<string, number>();
+  #listing: Promise<Map<string, string>> | undefined;
+
+  constructor(options: IndexCacheOptions) {
+    this.#options = options;
+  }
+
+  /** Undefined when the file is absent or damaged. `path` is `<table>/[<tenant>/]<file>.tsdb`. */
+  async get(path: string): Promise<Uint8Array | undefined> {
+    const name = (await this.#names()).get(path);
+    if (name === undefined) return undefined;
+    const bytes = await this.#forgiving(() => this.#options.folder.get(name));
+    if (bytes !== undefined && fileName(path, bytes) === name) return bytes;
+    const fields = { file: name, bytes: bytes?.length ?? 0 };
+    this.#options.journal.log("warn", "cached index file is damaged, fetching it again", fields);
+    await this.remove([path]);
+    return undefined;
+  }
+
+  /** Keeps a file's table from expiring, also while the file is served from memory. */
+  use(path: string): void {
+    this.#usedMs.set(tableOf(path), this.#options.clock.nowMs());
+  }
+
+  async has(path: string): Promise<boolean> {
+    return (await this.#names()).has(path);
+  }
+
+  async put(path: string, bytes: Uint8Array): Promise<void> {
+    const names = await this.#names();
+    const name = fileName(path, bytes);
+    if (names.get(path) === name || !path.split("/").every((part) => SAFE_NAME.test(part))) return;
+    if (names.has(path)) await this.remove([path]);
+    if (await this.#forgiving(() => this.#options.folder.put(name, bytes))) names.set(path, name);
+    this.use(path);
+  }
+
+  /** The paths of the cached files, by table. */
+  async tables(): Promise<Map<string, string[]>> {
+    return groupBy((await this.#names()).keys(), tableOf);
+  }
+
+  async remove(paths: readonly string[]): Promise<void> {
+    const names = await this.#names();
+    for (const path of paths) {
+      const name = names.get(path);
+      names.delete(path);
+      if (name !== undefined) await this.#forgiving(() => this.#options.folder.delete(name));
+    }
+  }
+
+  /** Removes the tables that have not been queried for `ttlMs`. */
+  async expire(): Promise<void> {
+    const { clock, journal, ttlMs } = this.#options;
+    for (const [table, paths] of await this.tables()) {
+      if ((this.#usedMs.get(table) ?? 0) > clock.nowMs() - ttlMs) continue;
+      this.#usedMs.delete(table);
+      await this.remove(paths);
+      const fields = { "table-name": table, files: paths.length };
+      journal.log("info", "cleaned up unused index table", fields);
+    }
+  }
+
+  /** File names by path. What an earlier process left counts as used now. */
+  #names(): Promise<Map<string, string>> {
+    const list = () => listKeys(this.#options.folder, "", CACHED);
+    this.#listing ??= this.#forgiving(list).then((names = []) => {
+      for (const name of names) this.use(name);
+      return new Map(names.map((name) => [CACHED.exec(name)![1]!, name]));
+    });
+    return this.#listing;
+  }
+
+  /** A full or broken disk costs the cache, not the query. */
+  async #forgiving<T>(work: () => Promise<T>): Promise<T | undefined> {
+    try {
+      return await work();
+    } catch (error) {
+      if (!(error instanceof Unavailable) && !(error instanceof Corrupt)) throw error;
+      this.#options.journal.log("warn", "index cache", { err: error.message });
+      return undefined;
+    }
+  }
+}
+
+function tableOf(path: string): string {
+  return path.slice(0, path.indexOf("/"));
+}
+
+function fileName(path: string, bytes: Uint8Array): string {
+  return `${path}.${crc32c(bytes).toString(16).padStart(8, "0")}`;
+}

@@ -1,0 +1,155 @@
+/** What is kept open counts with its decoded series, and stays within the bound. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MemoryCache } from "../../../lib/cache/cache.ts";
+import { portableCodecs } from "../../../lib/compress/codecs.ts";
+import { labelsOf } from "../../../lib/labels/labels.ts";
+import { Unavailable } from "../../../model/errors.ts";
+import { SINGLE_TENANT } from "../../../model/tenant.ts";
+import { UNMETERED } from "../../../ports/meter.ts";
+import { SimClock } from "../../../sim/clock.ts";
+import { MemoryObjectStore } from "../../../sim/store.ts";
+import { IndexWriter } from "../../tsdb/writer.ts";
+import { IndexFiles } from "./index-files.ts";
+import type { OpenIndex } from "./open-index.ts";
+
+const FILES = ["a", "b", "c"];
+const SERIES = 200;
+const EVERYTHING = { tenant: SINGLE_TENANT, matchers: [], fromMs: 0, throughMs: 100 };
+
+/** Files of as many bytes each, and what the gauge of open bytes says. */
+async function given(readersBytes: number, memory = new MemoryCache()) {
+  const gauge = { bytes: 0 };
+  const files = new IndexFiles({
+    objects: new MemoryObjectStore(),
+    codecs: portableCodecs,
+    clock: new SimClock(0n),
+    prefix: "index/",
+    readersBytes,
+    memory,
+    meter: { ...UNMETERED, gauge: (_, bytes) => (gauge.bytes = bytes) },
+  });
+  for (const name of FILES) {
+    const writer = new IndexWriter({ version: 3 });
+    for (let at = 0; at < SERIES; at++) {
+      const chunk = { fromMs: 1, throughMs: 2, checksum: at, kb: 1, entries: 1 };
+      writer.add(labelsOf({ app: `${name}-${at}` }), BigInt(at), [chunk]);
+    }
+    await files.upload("index_1", `${SINGLE_TENANT}/${name}.tsdb`, writer.finish());
+  }
+  const key = (name: string) => `index/index_1/${SINGLE_TENANT}/${name}.tsdb.gz`;
+  const open = async (name: string) => (await files.open(key(name)))!;
+  const decode = (name: string, file: OpenIndex) =>
+    files.use(key(name), file, () => file.find(EVERYTHING, []));
+  return { files, open, decode, gauge };
+}
+
+test("decoded series count, and the files used longest ago make room for them", async () => {
+  const sizes = await given(1 << 30);
+  const one = await sizes.open("a");
+  const plain = one.bytes;
+  for (let round = 0; round < 2; round++) sizes.decode("a", one);
+  assert.ok(one.bytes > plain);
+  assert.equal(sizes.gauge.bytes, one.bytes);
+
+  // Room for all three as they are, and for one of them decoded beside another.
+  const bound = Math.max(4 * plain, one.bytes + plain);
+  const { open, decode, gauge } = await given(bound);
+  for (let round = 0; round < 4; round++) {
+    for (const name of FILES) {
+      const file = await open(name);
+      for (let asked = 0; asked < 2; asked++) decode(name, file);
+      assert.equal(file.bytes, one.bytes, `${name} is decoded`);
+      assert.ok(gauge.bytes <= bound, `${gauge.bytes} of ${bound} bytes`);
+      assert.ok(gauge.bytes >= file.bytes);
+    }
+  }
+});
+
+test("a file that was let go of while it is looked at does not count when it is decoded", async () => {
+  const { open, decode, gauge } = await given(1);
+  const old = await open("a");
+  const young = await open("b");
+  assert.equal(gauge.bytes, young.bytes);
+  for (let asked = 0; asked < 2; asked++) decode("a", old);
+  assert.equal(gauge.bytes, young.bytes);
+});
+
+test("a file that fills the cache budget and the listings do not evict each other", async () => {
+  const { files, open } = await given(1 << 30, new MemoryCache(1000));
+  const listing = await files.folder("index_1");
+  const file = await open("a");
+  assert.ok((await files.folder("index_1")) === listing, "listed again");
+  assert.ok((await open("a")) === file, "downloaded again");
+});
+
+/** A table with a file of tenant `t` and a common one, which `compact` replaces. */
+async function compactable() {
+  const clock = new SimClock();
+  const state = { listings: 0, beforeResponse: async (_folder: string) => {} };
+  const objects = new (class extends MemoryObjectStore {
+    override async folders(prefix: string) {
+      state.listings++;
+      const listing = await super.folders(prefix);
+      await state.beforeResponse(prefix);
+      return listing;
+    }
+  })();
+  for (const key of ["t/old.tsdb", "common.tsdb"])
+    await objects.put(`i/d/${key}`, Uint8Array.of(1));
+  const files = new IndexFiles({ objects, codecs: portableCodecs, clock, prefix: "i/" });
+  const compact = async (tenant = "t") => {
+    for await (const { key } of objects.list("")) await objects.delete(key);
+    await objects.put(`i/d/${tenant}/new.tsdb`, Uint8Array.of(1));
+  };
+  return { clock, state, files, compact };
+}
+
+test("a new listing of a table is not combined with an older one of the tenant's folder", async () => {
+  const { clock, state, files, compact } = await compactable();
+  await files.list("d", "other");
+  await clock.advance(30_000);
+  assert.deepEqual(await files.list("d", "t"), ["i/d/t/old.tsdb", "i/d/common.tsdb"]);
+  assert.equal(state.listings, 2);
+  await compact();
+  await clock.advance(31_000);
+  await files.list("d", "other");
+  await clock.advance(1);
+  assert.deepEqual(await files.list("d", "t"), ["i/d/t/new.tsdb"]);
+  await files.folder("d", { fresh: true });
+  await files.list("d", "t");
+  assert.equal(state.listings, 5, "an unchanged table keeps the folder's listing");
+});
+
+test("a slow listing of the tenant's folder from before a compaction is not shared", async () => {
+  const { clock, state, files, compact } = await compactable();
+  state.beforeResponse = (folder) => clock.sleep(folder === "i/d/t/" ? 1000 : 0);
+  const before = files.list("d", "t");
+  await clock.advance(1);
+  await compact();
+  await files.folder("d", { fresh: true });
+  const after = files.list("d", "t");
+  await clock.advance(5000);
+  assert.deepEqual(await before, ["i/d/t/old.tsdb", "i/d/common.tsdb"]);
+  assert.deepEqual(await after, ["i/d/t/new.tsdb"]);
+});
+
+test("an outdated listing of the tenant's folder is reported when the store fails", async () => {
+  const { state, files, compact } = await compactable();
+  await files.list("d", "t");
+  await compact();
+  await files.folder("d", { fresh: true });
+  state.beforeResponse = () => Promise.reject(new Unavailable("no response"));
+  const reasons: string[] = [];
+  await files.list("d", "t", { lagging: ({ why }) => reasons.push(why.message) });
+  assert.deepEqual(reasons, ["no response"]);
+});
+
+test("a file that is uploaded and replaced during a listing does not vanish from it", async () => {
+  const { state, files, compact } = await compactable();
+  state.beforeResponse = async () => {
+    await files.upload("d", "upload.tsdb", Uint8Array.of(1));
+    await compact("new");
+  };
+  assert.ok((await files.list("d", "new")).includes("i/d/upload.tsdb.gz"));
+});

@@ -1,0 +1,217 @@
+/**
+ * Index files of a bucket: what there is, and readers of those in use, within a bound of bytes. A file
+ * is fetched once however many ask for it at once; with a cache on disk, once for good.
+ */
+
+import { type CacheRegion, MemoryCache, type Sized } from "../../../lib/cache/cache.ts";
+import type { SchemaVersion } from "../../../model/schema.ts";
+import { type Codecs, ENCODINGS } from "../../../ports/codecs.ts";
+import type { Journal } from "../../../ports/journal.ts";
+import { type Meter, UNMETERED } from "../../../ports/meter.ts";
+import { IndexReader } from "../../tsdb/reader.ts";
+import { GZIP_SUFFIX, isBoltKey, parseIndexKey, TENANT_LABEL } from "../../tsdb/table.ts";
+import { counted } from "../metered.ts";
+import { unreadable } from "../unreadable.ts";
+import type { IndexCache } from "./index-cache.ts";
+import { type Freshness, type Listing, Listings, type ListingsOptions } from "./listings.ts";
+import { OpenIndex } from "./open-index.ts";
+import { fetchStoredIndex } from "./stored-index.ts";
+
+/** Files or listings that one query or sync requests at once. */
+export const CONCURRENT_FETCHES = 8;
+/** Default limit of open files: their decompressed bytes and decoded series. */
+const READERS_BYTES = 256 << 20;
+/** Bounds of the wait until uploads are listed. */
+const LISTED_WAIT_MS = 60_000;
+const LISTED_POLL_MS = 1000;
+const LISTED_FAILURES_MAX = 4;
+
+/** How index files are kept; each has a default. */
+export interface IndexKeeping {
+  readonly listingMs?: number;
+  readonly readersBytes?: number;
+  readonly cache?: IndexCache;
+  /** Called with the gzipped file once the bucket has it. Must not reject. */
+  readonly onUpload?: (table: string, name: string, stored: Uint8Array) => Promise<void>;
+}
+
+export interface IndexFilesOptions extends IndexKeeping, ListingsOptions {
+  readonly codecs: Codecs;
+  /** Where tables lie: `index/`. */
+  readonly prefix: string;
+  readonly memory?: MemoryCache;
+  readonly journal?: Journal;
+  readonly meter?: Meter;
+}
+
+export class IndexFiles {
+  readonly #options: IndexFilesOptions;
+  readonly #listings: Listings;
+  readonly #readers: CacheRegion<OpenIndex>;
+
+  constructor(options: IndexFilesOptions) {
+    this.#options = options;
+    this.#listings = new Listings(options);
+    const { memory = new MemoryCache(), readersBytes: maxBytes = READERS_BYTES } = options;
+    this.#readers = memory.region("index", { maxBytes, keepsOversized: true });
+  }
+
+  /** Table names, newest first. */
+  async tables(freshness?: Freshness): Promise<string[]> {
+    return (await this.#listings.of(this.#options.prefix, freshness)).folders.toReversed();
+  }
+
+  /** Lists `<table>` or `<table>/<tenant>`. */
+  folder(path: string, freshness?: Freshness): Promise<Listing> {
+    return this.#listings.of(`${this.#options.prefix}${path}/`, freshness);
+  }
+
+  /** The keys of a table's files that can hold series of the tenant. */
+  list(table: string, tenant: string, freshness?: Freshness): Promise<readonly string[]> {
+    return this.#listings.withSubfolder(`${this.#options.prefix}${table}/`, tenant, freshness);
+  }
+
+  /** The tenants that have a folder in a table, or series in its common files. */
+  async tenants(table: string): Promise<string[]> {
+    const { folders, keys } = await this.folder(table);
+    const tenants = new Set(folders);
+    for await (const [, { reader }] of this.readable(keys)) {
+      for (const tenant of reader.labelValues(TENANT_LABEL)) tenants.add(tenant);
+    }
+    return [...tenants];
+  }
+
+  /** Skips files that are gone or unreadable, which only queries report. */
+  async *readable(keys: readonly string[]): AsyncGenerator<[string, OpenIndex]> {
+    for (const key of keys) {
+      const file = await this.open(key).catch(unreadable);
+      if (file instanceof OpenIndex) yield [key, file];
+    }
+  }
+
+  /** Undefined when the compactor has replaced the file; the next listing says by what. */
+  async open(key: string): Promise<OpenIndex | undefined> {
+    const { cache, meter } = this.#options;
+    cache?.use(this.cachePath(key));
+    const file = this.#readers.get(key) ?? (await this.#readers.load(key, () => this.#read(key)));
+    meter?.gauge("lokits_index_open_bytes", this.#readers.bytes);
+    return file;
+  }
+
+  /** Runs a lookup and accounts for what it has decoded. Returns the damage that it met. */
+  use(key: string, file: OpenIndex, lookup: (file: OpenIndex, key: string) => void) {
+    const before = file.bytes;
+    try {
+      return void lookup(file, key);
+    } catch (error) {
+      return unreadable(error);
+    } finally {
+      if (file.bytes !== before && this.#readers.peek(key) === file) {
+        this.#readers.set(key, file, file.bytes);
+        this.#options.meter?.gauge("lokits_index_open_bytes", this.#readers.bytes);
+      }
+    }
+  }
+
+  /** The schema of a boltdb-shipper file's entries; undefined when it is gone or a tsdb file. */
+  async boltSchemaOf(key: string): Promise<SchemaVersion | undefined> {
+    return isBoltKey(key) ? (await fetchStoredIndex({ key }, this.#options))?.schema : undefined;
+  }
+
+  /** Writes an index file and returns its key. `packed` is what the bucket gets of it, when that is not the same compressed. */
+  async upload(
+    table: string,
+    name: string,
+    bytes: Uint8Array,
+    packed?: Uint8Array,
+  ): Promise<string> {
+    const { codecs, prefix, objects, meter = UNMETERED, cache } = this.#options;
+    const stored = packed ?? (await codecs.compress(ENCODINGS.gzip, bytes));
+    const key = `${prefix}${table}/${name}${GZIP_SUFFIX}`;
+    const put = () => objects.put(key, stored);
+    await counted(meter, "loki_tsdb_shipper_tables_upload_operation_total", put);
+    this.#listings.add(key);
+    await this.#options.onUpload?.(table, name, stored);
+    await cache?.put(this.cachePath(key), bytes);
+    return key;
+  }
+
+  /**
+   * Waits until other processes can find uploaded files. It gives up with a warning rather than an error:
+   * the files are stored, and a writer may lack the permission to list.
+   */
+  async waitUntilListed(keys: readonly string[]): Promise<void> {
+    const { clock, journal } = this.#options;
+    const deadlineMs = clock.ticksMs() + LISTED_WAIT_MS;
+    const pending = [...keys];
+    let errors: unknown[] = [];
+    while (pending.length > 0 && errors.length < LISTED_FAILURES_MAX) {
+      try {
+        if (await this.#isListedOrReplaced(pending.at(-1)!)) pending.pop();
+        else if (clock.ticksMs() >= deadlineMs) break;
+        else await clock.sleep(LISTED_POLL_MS);
+        errors = [];
+      } catch (error) {
+        errors.push(error);
+      }
+    }
+    if (pending.length === 0) return;
+    journal?.log("warn", "an uploaded index file is not listed yet; other processes may miss it", {
+      file: pending.at(-1),
+      err: errors.at(-1) ?? "the store's listing lags by more than a minute",
+    });
+  }
+
+  async #isListedOrReplaced(key: string): Promise<boolean> {
+    const { objects } = this.#options;
+    for await (const listed of objects.list(key, { impatient: true }))
+      if (listed.key === key) return true;
+    return (
+      (await objects.get(key, { range: { offset: 0, size: 0 }, impatient: true })) === undefined
+    );
+  }
+
+  /** Forgets listings and readers, so that the next look asks the store. */
+  forget(): void {
+    this.#listings.clear();
+    this.#readers.clear();
+  }
+
+  /** A file's path in the disk cache, which holds uncompressed tsdb files whatever the bucket has. */
+  cachePath(key: string): string {
+    const path = key.slice(this.#options.prefix.length).replace(/\.gz$/, "");
+    return path.endsWith(".tsdb") ? path : `${path}.tsdb`;
+  }
+
+  /** Fetches a file from the bucket and puts it into the disk cache. */
+  async download(key: string): Promise<IndexReader | undefined> {
+    const { objects, codecs, cache, clock, prefix, journal } = this.#options;
+    const startMs = clock.ticksMs();
+    const { table, tenant } = parseIndexKey(prefix, key) ?? {};
+    const found = await fetchStoredIndex({ key, tenant }, { objects, codecs });
+    if (found === undefined) {
+      this.#listings.gone(key, `${prefix}${table}/`);
+      return undefined;
+    }
+    journal?.log(cache === undefined ? "debug" : "info", "downloaded file", {
+      "table-name": table,
+      file: key,
+      bytes: found.stored.length,
+      duration: `${Math.round(clock.ticksMs() - startMs)}ms`,
+    });
+    // A damaged file throws before it is cached, and may be intact at the next download.
+    const reader = IndexReader.open(found.bytes);
+    await cache?.put(this.cachePath(key), found.bytes);
+    return reader;
+  }
+
+  async #read(key: string): Promise<Sized<OpenIndex> | undefined> {
+    const { cache, prefix } = this.#options;
+    const cached = await cache?.get(this.cachePath(key));
+    const reader = cached ? IndexReader.open(cached) : await this.download(key);
+    if (reader === undefined) return undefined;
+    const common = parseIndexKey(prefix, key)?.tenant === undefined;
+    const value = new OpenIndex(reader, { common, bytesMax: this.#readers.maxBytes });
+    return { value, bytes: value.bytes };
+  }
+}

@@ -1,0 +1,91 @@
+/**
+ * The index of chunks that this process has stored and not yet uploaded an index file for. It
+ * becomes one multi-tenant file per table, as in Loki's ingesters.
+ */
+
+import { labelsKey } from "../../../lib/labels/labels.ts";
+import { matchesAll } from "../../../lib/labels/matcher.ts";
+import type { ChunkRef } from "../../../model/chunk-ref.ts";
+import { getOrInsert } from "../../../model/maps.ts";
+import { indexVersionOf } from "../../../model/schema.ts";
+import type { Tenant } from "../../../model/tenant.ts";
+import { overlaps } from "../../tsdb/chunk-list.ts";
+import { type IndexedSeries, orderChunks } from "../../tsdb/series-cache.ts";
+import { type Table, withTenant } from "../../tsdb/table.ts";
+import { IndexWriter } from "../../tsdb/writer.ts";
+import type { IndexEntry } from "../sink.ts";
+import type { IndexSelect } from "./open-index.ts";
+
+interface HeadSeries extends IndexedSeries {
+  readonly chunks: ChunkRef[];
+}
+
+interface HeadTable {
+  readonly table: Table;
+  /** By tenant, then by fingerprint and labels, since fingerprints may collide. */
+  readonly tenants: Map<Tenant, Map<string, HeadSeries>>;
+}
+
+export class IndexHead {
+  readonly #tables = new Map<string, HeadTable>();
+  /** Tables that take no more chunks and stay queryable until their upload has ended. */
+  readonly #uploading = new Set<HeadTable>();
+
+  add(table: Table, { tenant, labels, fingerprint, ref }: IndexEntry): void {
+    const { tenants } = getOrInsert(this.#tables, table.name, () => ({
+      table,
+      tenants: new Map(),
+    }));
+    const series = getOrInsert(tenants, tenant, () => new Map());
+    const key = `${fingerprint} ${labelsKey(labels)}`;
+    const stream = { labels, fingerprint };
+    getOrInsert(series, key, () => ({ stream, chunks: [] })).chunks.push(ref);
+  }
+
+  /** A stream is returned once for each of its tables. */
+  find(select: IndexSelect): IndexedSeries[] {
+    const found: IndexedSeries[] = [];
+    for (const { table, tenants } of [...this.#uploading, ...this.#tables.values()]) {
+      if (!overlaps(table, select)) continue;
+      for (const { stream, chunks } of tenants.get(select.tenant)?.values() ?? []) {
+        if (!matchesAll(select.matchers, stream.labels)) continue;
+        const inside = chunks.filter((ref) => overlaps(ref, select));
+        if (inside.length > 0) found.push({ stream, chunks: orderChunks(inside) });
+      }
+    }
+    return found;
+  }
+
+  /** Hands all tables to `upload`. If it fails, their chunks are part of the next flush. */
+  async flush(upload: (tables: readonly HeadTable[]) => Promise<void>): Promise<void> {
+    const tables = [...this.#tables.values()];
+    this.#tables.clear();
+    for (const table of tables) this.#uploading.add(table);
+    try {
+      if (tables.length > 0) await upload(tables);
+    } catch (error) {
+      for (const table of tables) this.#restore(table);
+      throw error;
+    } finally {
+      for (const table of tables) this.#uploading.delete(table);
+    }
+  }
+
+  #restore({ table, tenants }: HeadTable): void {
+    for (const [tenant, series] of tenants) {
+      for (const { stream, chunks } of series.values()) {
+        for (const ref of chunks) this.add(table, { ...stream, tenant, ref });
+      }
+    }
+  }
+}
+
+export function buildHeadFile({ table, tenants }: HeadTable): Uint8Array {
+  const writer = new IndexWriter({ version: indexVersionOf(table.period) });
+  for (const [tenant, series] of tenants) {
+    for (const { stream, chunks } of series.values()) {
+      writer.add(withTenant(stream.labels, tenant), stream.fingerprint, chunks);
+    }
+  }
+  return writer.finish();
+}

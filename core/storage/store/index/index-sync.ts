@@ -1,0 +1,107 @@
+/**
+ * Keeps a bucket's index files at hand: at the start those of the days that queries must be ready for,
+ * then again and again what is new in the tables that are here; what the bucket has no more goes, and
+ * so do tables that nobody asks for.
+ */
+
+import { pooled } from "../../../lib/concurrency/pooled.ts";
+import { DAY_MS } from "../../../model/schema.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { Journal } from "../../../ports/journal.ts";
+import type { Meter } from "../../../ports/meter.ts";
+import { parseIndexKey, tableNumber } from "../../tsdb/table.ts";
+import { counted } from "../metered.ts";
+import type { IndexCache } from "./index-cache.ts";
+import { CONCURRENT_FETCHES, type IndexFiles } from "./index-files.ts";
+
+const CLEANUP_MS = 3_600_000;
+
+export interface IndexSyncOptions {
+  readonly files: IndexFiles;
+  readonly cache: IndexCache;
+  readonly clock: Clock;
+  readonly journal: Journal;
+  readonly meter: Meter;
+  readonly resyncMs: number;
+  readonly ready: ReadyDays;
+}
+
+/** Days before today whose tables are fetched before anybody asks; 0 for none. Asked anew in each round. */
+export interface ReadyDays {
+  /** Of one tenant's own files. */
+  of(tenant: string): number;
+  /** Of the tenant who has most: of files that are all tenants' together. */
+  most(): number;
+}
+
+export class IndexSync {
+  readonly #options: IndexSyncOptions;
+
+  constructor(options: IndexSyncOptions) {
+    this.#options = options;
+  }
+
+  /** Until the signal is aborted. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock, cache, resyncMs } = this.#options;
+    let cleanedMs = clock.ticksMs();
+    while (!signal.aborted) {
+      await this.sync();
+      if (clock.ticksMs() - cleanedMs >= CLEANUP_MS) {
+        await cache.expire();
+        cleanedMs = clock.ticksMs();
+      }
+      await clock.sleep(resyncMs, signal);
+    }
+  }
+
+  /** One round. A failure is logged; the next round may have more luck. */
+  async sync(): Promise<void> {
+    const { files, cache, clock, journal, meter } = this.#options;
+    const startMs = clock.ticksMs();
+    await counted(meter, "loki_tsdb_shipper_tables_sync_operation_total", async () => {
+      const cached = await cache.tables();
+      const stored = new Set(await files.tables({ fresh: true }));
+      for (const [table, paths] of cached) if (!stored.has(table)) await cache.remove(paths);
+      for (const table of stored) {
+        const paths = cached.get(table) ?? [];
+        if (paths.length > 0 || this.#mustBeReady(table)) await this.#syncTable(table, paths);
+      }
+      const seconds = (clock.ticksMs() - startMs) / 1000;
+      meter.gauge("loki_tsdb_shipper_tables_download_operation_duration_seconds", seconds);
+    }).catch((err) => journal.log("error", "syncing index tables failed", { err }));
+  }
+
+  /** The files of those tenants that asked for the table, or for whom it must be here before they do. */
+  async #syncTable(table: string, cached: readonly string[]): Promise<void> {
+    const { files, cache, journal } = this.#options;
+    const { folders, keys } = await files.folder(table, { fresh: true });
+    const here = new Set(cached.map((path) => parseIndexKey("", path)?.tenant));
+    const wanted = [...keys];
+    for (const tenant of folders) {
+      if (!here.has(tenant) && !this.#mustBeReady(table, tenant)) continue;
+      wanted.push(...(await files.folder(`${table}/${tenant}`, { fresh: true })).keys);
+    }
+    journal.log("debug", "listed files", { "table-name": table, count: wanted.length });
+    await pooled(wanted, CONCURRENT_FETCHES, async (file) => {
+      try {
+        if (!(await cache.has(files.cachePath(file)))) await files.download(file);
+      } catch (err) {
+        // One bad file must not stop the others.
+        journal.log("error", "downloading an index file failed", { file, err });
+      }
+    });
+    const listed = new Set(wanted.map((key) => files.cachePath(key)));
+    await cache.remove(cached.filter((path) => !listed.has(path)));
+  }
+
+  /** For the tenant; for anybody when it is left out. */
+  #mustBeReady(table: string, tenant?: string): boolean {
+    const { clock, ready } = this.#options;
+    const days = tenant === undefined ? ready.most() : ready.of(tenant);
+    if (days <= 0) return false;
+    const today = Math.floor(clock.nowMs() / DAY_MS);
+    const day = tableNumber(table);
+    return day !== undefined && day >= today - days && day <= today;
+  }
+}

@@ -1,0 +1,158 @@
+/** Listings that are kept, renewed beside those who ask, and that lag. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Away, Unavailable } from "../../../model/errors.ts";
+import type { CallOptions, Folders, GetOptions } from "../../../ports/object-store.ts";
+import { SimClock, settle } from "../../../sim/clock.ts";
+import { MemoryObjectStore } from "../../../sim/store.ts";
+import { type Lag, Listings } from "./listings.ts";
+
+const MINUTE = 60_000;
+
+/** A store that can be away, hang, and list what was there before. */
+class OddStore extends MemoryObjectStore {
+  readonly asked: string[] = [];
+  mode: "well" | "hangs" | "away" = "well";
+  readonly #old = new Map<string, Folders>();
+
+  /** From now on a folder is listed so, until the store has caught up. */
+  answer(folder: string, listing: Folders): void {
+    this.#old.set(folder, listing);
+  }
+
+  async lag(...folders: string[]): Promise<void> {
+    for (const folder of folders) this.answer(folder, await super.folders(folder));
+  }
+
+  catchUp(): void {
+    this.#old.clear();
+  }
+
+  override async folders(prefix: string, options?: CallOptions): Promise<Folders> {
+    this.asked.push(`list ${prefix}`);
+    if (this.mode === "hangs") return await new Promise(() => {});
+    if (this.mode === "away") throw new Away("no answer");
+    return this.#old.get(prefix) ?? (await super.folders(prefix, options));
+  }
+
+  override async get(key: string, options?: GetOptions): Promise<Uint8Array | undefined> {
+    this.asked.push(`get ${key}`);
+    return await super.get(key, options);
+  }
+}
+
+async function given(...keys: string[]) {
+  const clock = new SimClock();
+  const store = new OddStore({ nowMs: () => clock.nowMs() });
+  for (const key of keys) await store.put(key, new Uint8Array(1));
+  // What is there is old.
+  await clock.advance(60 * MINUTE);
+  const listings = new Listings({ objects: store, clock });
+  const lags: Lag[] = [];
+  const files = async (folder = "index/t_1/") => {
+    const { keys: found } = await listings.of(folder, {
+      lagging: (lag) => lags.push(lag),
+    });
+    return found.map((key) => key.slice(folder.length, -".tsdb".length)).join(" ");
+  };
+  const asked = () => store.asked.splice(0);
+  return { clock, store, listings, lags, files, asked };
+}
+
+test("a listing is renewed beside those who ask, who do not wait for it", async () => {
+  const { clock, store, files, asked } = await given("index/t_1/a.tsdb");
+  assert.equal(await files(), "a");
+  await store.put("index/t_1/b.tsdb", new Uint8Array(1));
+  await clock.advance(59_000);
+  assert.equal(await files(), "a");
+  assert.deepEqual(asked(), ["list index/t_1/"]);
+  await clock.advance(2000);
+  assert.equal(await files(), "a");
+  await settle();
+  assert.equal(await files(), "a b");
+  store.mode = "hangs";
+  await clock.advance(MINUTE + 1);
+  assert.deepEqual([await files(), await files()], ["a b", "a b"]);
+  assert.equal(asked().length, 2);
+});
+
+test("after a time in which nobody asked, the next one waits for what is true", async () => {
+  const { clock, store, files, lags } = await given("index/t_1/a.tsdb");
+  await files();
+  await store.put("index/t_1/b.tsdb", new Uint8Array(1));
+  await clock.advance(10 * MINUTE);
+  assert.equal(await files(), "a b");
+  assert.deepEqual(lags, []);
+});
+
+test("while the store is away the last listing stays, and its age is told; then all is well", async () => {
+  const { clock, store, files, lags } = await given("index/t_1/a.tsdb");
+  await files();
+  await clock.advance(7 * MINUTE);
+  store.mode = "away";
+  assert.equal(await files(), "a");
+  assert.deepEqual(
+    lags.splice(0).map(({ ms, why }) => [ms, why.message]),
+    [[7 * MINUTE, "no answer"]],
+  );
+  await assert.rejects(files("index/t_2/"), Unavailable);
+  store.mode = "well";
+  await store.put("index/t_1/b.tsdb", new Uint8Array(1));
+  assert.equal(await files(), "a b");
+  assert.equal(await files("index/t_2/"), "");
+  assert.deepEqual(lags, []);
+});
+
+test("what was written here, or seen, stays known until a listing that lags has caught up", async () => {
+  const { clock, store, listings, files } = await given("index/t_1/a.tsdb");
+  assert.equal(await files(), "a");
+  assert.deepEqual((await listings.of("index/")).folders, ["t_1"]);
+  await store.lag("index/", "index/t_1/", "index/t_2/");
+  for (const key of ["index/t_1/b.tsdb", "index/t_2/c.tsdb"]) {
+    await store.put(key, new Uint8Array(1));
+    listings.add(key);
+  }
+  for (let minute = 0; minute < 5; minute++) {
+    assert.deepEqual((await listings.of("index/")).folders, ["t_1", "t_2"], `minute ${minute}`);
+    assert.deepEqual([await files(), await files("index/t_2/")], ["a b", "c"], `minute ${minute}`);
+    await clock.advance(2 * MINUTE);
+  }
+  store.catchUp();
+  assert.deepEqual([await files(), await files("index/t_2/")], ["a b", "c"]);
+  // Seen in one listing and not in the next: copies of the store take turns.
+  const before = await store.folders("index/t_1/");
+  await store.put("index/t_1/d.tsdb", new Uint8Array(1));
+  await clock.advance(2 * MINUTE);
+  assert.equal(await files(), "a b d");
+  store.answer("index/t_1/", before);
+  await clock.advance(2 * MINUTE);
+  assert.equal(await files(), "a b d");
+});
+
+test("a young file that was removed is looked for once and then forgotten, an old one is not looked for", async () => {
+  const { clock, store, listings, files, asked } = await given("index/t_1/a.tsdb");
+  await store.put("index/t_1/b.tsdb", new Uint8Array(1));
+  listings.add("index/t_1/b.tsdb");
+  assert.equal(await files(), "a b");
+  // A compactor replaces both.
+  await store.put("index/t_1/c.tsdb", new Uint8Array(1));
+  for (const name of ["a", "b"]) await store.delete(`index/t_1/${name}.tsdb`);
+  await clock.advance(3 * MINUTE);
+  asked();
+  assert.equal(await files(), "c");
+  assert.deepEqual(asked(), ["list index/t_1/", "get index/t_1/b.tsdb"]);
+  await clock.advance(3 * MINUTE);
+  assert.equal(await files(), "c");
+  assert.deepEqual(asked(), ["list index/t_1/"]);
+});
+
+test("a file that is gone is in no answer any more, be it that the store is away", async () => {
+  const { store, listings, files } = await given("index/t_1/a.tsdb", "index/t_1/b.tsdb");
+  assert.equal(await files(), "a b");
+  listings.gone("index/t_1/a.tsdb", "index/t_1/");
+  store.mode = "away";
+  assert.equal(await files(), "b");
+  store.mode = "well";
+  await store.delete("index/t_1/a.tsdb");
+  assert.equal(await files(), "b");
+});

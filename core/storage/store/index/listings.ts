@@ -1,0 +1,236 @@
+/**
+ * Cached listings of index folders. A listing is valid for a minute, and for another minute it is
+ * served while it is refreshed. While the store is unavailable the last one stands in.
+ *
+ * An eventually consistent store may omit a recent file, even one that it has listed before. Such a
+ * file stays listed until a request for it finds it gone.
+ *
+ * The compactor moves series from a table's files to its tenants' folders. A folder's listing is therefore
+ * complete only if it was requested after the last change was seen in the table's.
+ */
+
+import { type CacheRegion, MemoryCache, type Sized } from "../../../lib/cache/cache.ts";
+import { Unavailable } from "../../../model/errors.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { ObjectStore } from "../../../ports/object-store.ts";
+import { isIndexKey } from "../../tsdb/table.ts";
+
+/** The same as in Loki's list cache. Uploads of this process show at once. */
+export const LISTING_MS = 60_000;
+/** How long after its upload a file may be missing from a listing. */
+export const RECENT_MS = 600_000;
+const CACHE_BYTES = 32 << 20;
+const NAME_BYTES = 150;
+
+/** Both are sorted. */
+export interface Listing {
+  readonly folders: readonly string[];
+  readonly keys: readonly string[];
+}
+
+export interface Freshness {
+  /** Bypasses the cache, also when the store fails. */
+  readonly fresh?: boolean;
+  /** Shortens the validity of a cached listing. */
+  readonly maxAgeMs?: number | undefined;
+  /** Called when an expired listing stands in. */
+  readonly lagging?: (lag: Lag) => void;
+}
+
+export interface Lag {
+  readonly ms: number;
+  readonly why: Unavailable;
+}
+
+export interface ListingsOptions {
+  readonly objects: ObjectStore;
+  readonly clock: Clock;
+  readonly listingMs?: number;
+}
+
+interface Entry {
+  listing: Listing;
+  readonly requestedMs: number;
+  /** Numbers the requests in the order in which they were sent. */
+  readonly request: number;
+  /** The last request that was sent before the folder was first seen with these files. */
+  readonly changedAfter: number;
+  /** Known to be outdated, so it only stands in when the store fails. */
+  readonly isInvalid?: boolean;
+  /** Why the last refresh failed. */
+  failure?: Unavailable;
+}
+
+export class Listings {
+  readonly #options: ListingsOptions;
+  readonly #cache: CacheRegion<Entry>;
+  /** Upload times of recent files, by key. */
+  readonly #recent = new Map<string, number>();
+  /** For each request in flight, the files that this process has uploaded meanwhile. */
+  readonly #concurrentUploads = new Set<string[]>();
+  #requests = 0;
+
+  constructor(options: ListingsOptions) {
+    this.#options = options;
+    // Outside the shared budget, where a large index file and its listings would evict each other.
+    const memory = new MemoryCache();
+    this.#cache = memory.region("index_listings", { maxBytes: CACHE_BYTES, keepsOversized: true });
+  }
+
+  /** `folder` ends in "/". Throws Unavailable if there is no listing to stand in. */
+  async of(folder: string, freshness?: Freshness): Promise<Listing> {
+    return (await this.#entry(folder, freshness)).listing;
+  }
+
+  /** The keys in a subfolder and in its parent, without losing what moved from the parent to it. */
+  async withSubfolder(
+    folder: string,
+    name: string,
+    freshness?: Freshness,
+  ): Promise<readonly string[]> {
+    const { listing, changedAfter } = await this.#entry(folder, freshness);
+    if (!listing.folders.includes(name)) return listing.keys;
+    const subfolder = await this.#entry(`${folder}${name}/`, freshness, changedAfter);
+    return [...subfolder.listing.keys, ...listing.keys];
+  }
+
+  /** The result of a request later than `after`, unless it is reported as lagging. */
+  async #entry(
+    folder: string,
+    { fresh, maxAgeMs, lagging }: Freshness = {},
+    after = 0,
+  ): Promise<Entry> {
+    const { clock, listingMs = LISTING_MS } = this.#options;
+    const cached = this.#cache.get(folder);
+    if (fresh || cached === undefined) return await this.#refresh(folder, after);
+    const ttlMs = Math.min(maxAgeMs ?? LISTING_MS, listingMs);
+    const ageMs = clock.nowMs() - cached.requestedMs;
+    if (cached.isInvalid || cached.request <= after || ageMs >= 2 * ttlMs) {
+      return await this.#refresh(folder, after).catch((error: unknown) => {
+        if (!(error instanceof Unavailable)) throw error;
+        lagging?.({ ms: ageMs, why: error });
+        return cached;
+      });
+    }
+    if (ageMs >= ttlMs) {
+      if (cached.failure !== undefined) lagging?.({ ms: ageMs, why: cached.failure });
+      this.#refresh(folder).catch(() => {});
+    }
+    return cached;
+  }
+
+  /** Lists a file that this process has uploaded. */
+  add(key: string): void {
+    this.#recent.set(key, this.#options.clock.nowMs());
+    this.#expireRecent();
+    for (const uploads of this.#concurrentUploads) uploads.push(key);
+    for (const folder of this.#cache.keys()) {
+      const cached = key.startsWith(folder) && this.#cache.peek(folder);
+      if (cached) cached.listing = withFiles(folder, cached.listing, [key]);
+    }
+  }
+
+  /** A listed file is gone, and its replacement may be anywhere below the folder `within`. */
+  gone(key: string, within: string): void {
+    this.#recent.delete(key);
+    for (const folder of this.#cache.keys().filter((name) => name.startsWith(within))) {
+      const cached = this.#cache.peek(folder);
+      // A refresh in flight may be outdated too.
+      this.#cache.delete(folder);
+      if (cached === undefined) continue;
+      const listing = { ...cached.listing, keys: cached.listing.keys.filter((own) => own !== key) };
+      this.#cache.set(folder, { ...cached, listing, isInvalid: true }, listingBytes(listing));
+    }
+  }
+
+  clear(): void {
+    this.#cache.clear();
+  }
+
+  async #refresh(folder: string, after = 0): Promise<Entry> {
+    try {
+      for (;;) {
+        // This may join a request in flight that was sent too early.
+        const entry = (await this.#cache.load(folder, () => this.#load(folder)))!;
+        if (entry.request > after) return entry;
+      }
+    } catch (error) {
+      const cached = this.#cache.peek(folder);
+      if (cached !== undefined && error instanceof Unavailable) cached.failure = error;
+      throw error;
+    }
+  }
+
+  async #load(folder: string): Promise<Sized<Entry>> {
+    const requestedMs = this.#options.clock.nowMs();
+    const request = ++this.#requests;
+    const uploads: string[] = [];
+    this.#concurrentUploads.add(uploads);
+    try {
+      const listed = await this.#list(folder);
+      // These stay even if they are gone, because the response is older than their replacement.
+      const listing = withFiles(
+        folder,
+        listed,
+        uploads.filter((key) => key.startsWith(folder)),
+      );
+      const last = this.#cache.peek(folder);
+      const isUnchanged =
+        last && !last.isInvalid && last.listing.keys.join() === listing.keys.join();
+      const changedAfter = isUnchanged ? last.changedAfter : this.#requests;
+      return {
+        value: { listing, requestedMs, request, changedAfter },
+        bytes: listingBytes(listing),
+      };
+    } finally {
+      this.#concurrentUploads.delete(uploads);
+    }
+  }
+
+  async #list(folder: string): Promise<Listing> {
+    const { folders, objects } = await this.#options.objects.folders(folder);
+    const keys = new Set<string>();
+    for (const { key, modifiedMs = 0 } of objects.filter(({ key }) => isIndexKey(key))) {
+      keys.add(key);
+      this.#recent.set(key, Math.max(modifiedMs, this.#recent.get(key) ?? 0));
+    }
+    this.#expireRecent();
+    const recent = () => [...this.#recent.keys()].filter((key) => key.startsWith(folder));
+    const omitted = recent().filter((key) => !keys.has(key) && !key.includes("/", folder.length));
+    await Promise.all(omitted.map((key) => this.#probe(key)));
+    return withFiles(folder, { folders, keys: [...keys] }, recent());
+  }
+
+  async #probe(key: string): Promise<void> {
+    try {
+      const found = await this.#options.objects.get(key, { range: { offset: 0, size: 0 } });
+      if (found === undefined) this.#recent.delete(key);
+    } catch (error) {
+      // An outage is no proof that the file is gone.
+      if (!(error instanceof Unavailable)) throw error;
+    }
+  }
+
+  #expireRecent(): void {
+    const oldestMs = this.#options.clock.nowMs() - RECENT_MS;
+    for (const [key, uploadedMs] of this.#recent) {
+      if (uploadedMs <= oldestMs) this.#recent.delete(key);
+    }
+  }
+}
+
+/** Adds files from any depth below the folder to its listing. */
+function withFiles(folder: string, listing: Listing, files: readonly string[]): Listing {
+  const folders = new Set(listing.folders);
+  const keys = new Set(listing.keys);
+  for (const key of files) {
+    const slash = key.indexOf("/", folder.length);
+    if (slash < 0) keys.add(key);
+    else folders.add(key.slice(folder.length, slash));
+  }
+  return { folders: [...folders].sort(), keys: [...keys].sort() };
+}
+
+function listingBytes({ folders, keys }: Listing): number {
+  return NAME_BYTES * (1 + folders.length + keys.length);
+}

@@ -1,0 +1,72 @@
+/**
+ * Parts of a tenant's streams by their fingerprints, as frontends divide queries: `3_of_16`, or
+ * the bounds themselves where Loki 3.x weighs parts. In a boltdb-shipper period `3_of_16` divides
+ * by series ID instead; `resolveShards` marks such shards.
+ */
+
+import type { StreamId } from "../../../model/block.ts";
+import { BadRequest } from "../../../model/errors.ts";
+import { isBolt, periodAt, type Schema } from "../../../model/schema.ts";
+import { msOf } from "../../../model/time.ts";
+import type { LogSource } from "../../../ports/log-source.ts";
+import { computeRowShard, computeSeriesId } from "../../boltdb/series-id.ts";
+
+const FINGERPRINTS = 2n ** 64n;
+
+/** The first and last fingerprint. Throws BadRequest for an unknown form. */
+export function parseShard(text: string): { min: bigint; max: bigint } {
+  const [, number, count] = NUMBERED.exec(text) ?? [];
+  if (count !== undefined && BigInt(number!) < BigInt(count)) {
+    const width = FINGERPRINTS / BigInt(count);
+    const min = BigInt(number!) * width;
+    // What a division leaves over is the last one's.
+    const isLast = BigInt(number!) + 1n === BigInt(count);
+    return { min, max: isLast ? FINGERPRINTS - 1n : min + width - 1n };
+  }
+  // Not read as JSON: its numbers end at 2^53.
+  const bounds = /"bounds":\{"min":(\d{1,20}),"max":(\d{1,20})\}/.exec(text);
+  if (bounds === null) throw new BadRequest(`invalid shard value: ${text}`);
+  return { min: BigInt(bounds[1]!), max: BigInt(bounds[2]!) };
+}
+
+const BY_SERIES_ID = "series-id:";
+const NUMBERED = /^(\d{1,9})_of_(\d{1,9})$/;
+
+/** Call it once per query, so that all sources and all reads divide the streams in the same way. */
+export function resolveShards(
+  shards: readonly string[] | undefined,
+  schema: Schema | undefined,
+  start: bigint,
+): readonly string[] {
+  if (shards === undefined) return [];
+  if (!isBolt(periodAt(schema ?? [], msOf(start)))) return shards;
+  return shards.map((text) => (NUMBERED.test(text) ? BY_SERIES_ID + text : text));
+}
+
+function compileShard(text: string): (stream: StreamId) => boolean {
+  if (!text.startsWith(BY_SERIES_ID)) {
+    const { min, max } = parseShard(text);
+    return ({ fingerprint }) => fingerprint >= min && fingerprint <= max;
+  }
+  const numbered = text.slice(BY_SERIES_ID.length);
+  const [, index = 0, count = 0] = NUMBERED.exec(numbered)?.map(Number) ?? [];
+  if (index >= count) throw new BadRequest(`invalid shard value: ${numbered}`);
+  return ({ labels }) => Number(computeRowShard(computeSeriesId(labels), count)) === index;
+}
+
+/** Those streams of a source that are in one of the shards; all where there are none. */
+export function inShards(source: LogSource, shards: readonly string[]): LogSource {
+  if (shards.length === 0) return source;
+  const tests = shards.map(compileShard);
+  const wants = (stream: StreamId) => tests.some((contains) => contains(stream));
+  const isWanted = ({ stream }: { stream: StreamId }) => wants(stream);
+  return {
+    streams: async (select) =>
+      (await source.streams({ ...select, wants, shards })).filter(isWanted),
+    series: async (select) => (await source.series(select)).filter(wants),
+    volume: async (select) => (await source.volume(select)).filter(isWanted),
+    // Requests for label names and values are never sharded.
+    labelNames: (select) => source.labelNames(select),
+    labelValues: (select, name) => source.labelValues(select, name),
+  };
+}

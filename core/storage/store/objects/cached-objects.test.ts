@@ -1,0 +1,68 @@
+/** Caches spare the store its requests, and nothing that they say is taken on trust. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { crc32c } from "../../../lib/bytes/crc32c.ts";
+import { utf8 } from "../../../lib/bytes/text.ts";
+import { EmbeddedCache } from "../../../lib/cache/embedded-cache.ts";
+import { Metrics } from "../../../server/telemetry/metrics.ts";
+import { SimClock } from "../../../sim/clock.ts";
+import { MemoryObjectStore } from "../../../sim/store.ts";
+import { filesystemKey } from "../../chunk/keys.ts";
+import { cachedObjects } from "./cached-objects.ts";
+
+const BYTES = utf8("the bytes of an object");
+const KEY = `fake/c3a8d9abf646ef12/18bcfe56800:18bcfe56be8:${crc32c(BYTES).toString(16)}`;
+const INDEX = "index/index_19658/1-a-1.tsdb.gz";
+
+function given(hasWritten = false) {
+  const cache = new EmbeddedCache({ bytesMax: 1 << 20, ttlMs: 0, clock: new SimClock() });
+  const [store, meter] = [new MemoryObjectStore(), new Metrics()];
+  const caches = hasWritten ? { written: cache } : { chunks: cache, index: cache };
+  return { cache, store, meter, cached: cachedObjects(store, { ...caches, meter }) };
+}
+
+for (const [name, key] of [
+  [KEY, KEY],
+  [filesystemKey(KEY), KEY],
+  [INDEX, `lokits-index:1:${INDEX}`],
+] as const) {
+  test(`${name} is read from the store once, and again when the cache has other bytes`, async () => {
+    const { cache, store, cached } = given();
+    await store.put(name, BYTES);
+    await cache.put(key, utf8("something else"));
+    assert.deepEqual(await cached.get(name), BYTES);
+    await store.delete(name);
+    assert.deepEqual(await cached.get(name), BYTES);
+    await cache.put(key, new Uint8Array());
+    assert.equal(await cached.get(name), undefined);
+  });
+}
+
+test("each range of an index segment is read from the store once", async () => {
+  const { store, cached } = given();
+  const name = "lokits/segments/fake/19658/1-2-3-4-ab.seg";
+  const read = (offset: number) => cached.get(name, { range: { offset, size: 2 } });
+  await store.put(name, BYTES);
+  await read(1);
+  await store.delete(name);
+  assert.deepEqual([await read(1), await read(2)], [BYTES.slice(1, 3), undefined]);
+});
+
+test("what may change under its name is not kept", async () => {
+  const { store, cached } = given();
+  const name = "index/delete_requests/delete_requests.gz";
+  await cached.put(name, BYTES);
+  await cached.get(name);
+  await store.delete(name);
+  assert.equal(await cached.get(name), undefined);
+});
+
+test("a replica's chunk is not sent again, unless the store has lost it", async () => {
+  for (const { store, cached, meter } of [given(), given(true)]) {
+    for (let replica = 0; replica < 3; replica++) await cached.put(KEY, BYTES);
+    await store.delete(KEY);
+    await cached.put(KEY, BYTES);
+    assert.deepEqual(await store.get(KEY), BYTES);
+    assert.match(meter.print(), /^loki_chunk_store_deduped_chunks_total 2$/m);
+  }
+});

@@ -1,0 +1,100 @@
+/**
+ * A store behind caches that processes share. Only what never changes under its name is kept: chunks, under the keys that
+ * Loki's roles use too, ranges of index segments, and tsdb index files. A cache is not believed: its bytes are held against a checksum, and a chunk
+ * that it says a replica has stored is looked for in the store.
+ */
+import { shared } from "../../../lib/bytes/copy.ts";
+import { crc32c } from "../../../lib/bytes/crc32c.ts";
+import { ByteCursor } from "../../../lib/bytes/cursor.ts";
+import { ByteWriter } from "../../../lib/bytes/writer.ts";
+import type { Cache } from "../../../ports/cache.ts";
+import type { Meter } from "../../../ports/meter.ts";
+import type { GetOptions, ObjectStore, PutOptions } from "../../../ports/object-store.ts";
+import { fromFilesystemKey, parseChunkKey } from "../../chunk/keys.ts";
+import { SEGMENTS_PREFIX } from "../segments/keys.ts";
+
+export interface ObjectCaches {
+  readonly chunks?: Cache | undefined;
+  readonly index?: Cache | undefined;
+  /** Knows which chunks are stored, without their bytes; where there is none, `chunks` is asked. */
+  readonly written?: Cache | undefined;
+  readonly meter: Meter;
+}
+
+const INDEX_PREFIX = "lokits-index:1:";
+const WRITTEN_PREFIX = "lokits-written:";
+
+export function cachedObjects(store: ObjectStore, caches: ObjectCaches): ObjectStore {
+  const { chunks, index, written, meter } = caches;
+
+  async function getChunk(cache: Cache, name: string, options: GetOptions) {
+    const chunk = chunkNamed(name);
+    if (chunk === undefined) return await store.get(name, options);
+    const [known] = await cache.get([chunk.key]);
+    if (known !== undefined && crc32c(known) === chunk.checksum)
+      return options.shared ? shared(known) : new Uint8Array(known);
+    const bytes = await store.get(name, options);
+    if (bytes !== undefined) void cache.put(chunk.key, bytes);
+    return bytes;
+  }
+
+  /** Kept behind its checksum. */
+  async function getChecked(cache: Cache, name: string, options: GetOptions) {
+    const { range } = options;
+    const key = INDEX_PREFIX + name + (range ? `:${range.offset}+${range.size}` : "");
+    const [known] = await cache.get([key]);
+    if (known && known.length > 4 && new ByteCursor(known).u32() === crc32c(known.subarray(4)))
+      return new Uint8Array(known.subarray(4));
+    const bytes = await store.get(name, options);
+    if (bytes === undefined) return undefined;
+    const out = new ByteWriter(4 + bytes.length);
+    out.u32(crc32c(bytes));
+    out.raw(bytes);
+    void cache.put(key, out.view());
+    return bytes;
+  }
+
+  async function put(name: string, bytes: Uint8Array, options: PutOptions = {}) {
+    const key = options.ifAbsent ? undefined : chunkNamed(name)?.key;
+    if (key === undefined) return await store.put(name, bytes, options);
+    const [said] = (await (written?.get([WRITTEN_PREFIX + key]) ?? chunks?.get([key]))) ?? [];
+    const range = { offset: bytes.length - 1, size: 2 };
+    if (said !== undefined && (await store.get(name, { ...options, range }))?.length === 1) {
+      meter.count("loki_chunk_store_deduped_chunks_total", 1);
+      meter.count("loki_chunk_store_deduped_bytes_total", bytes.length);
+      return true;
+    }
+    await store.put(name, bytes, options);
+    // Not before: Loki's ingesters do not store a chunk that the cache has.
+    void chunks?.put(key, bytes);
+    void written?.put(WRITTEN_PREFIX + key, new Uint8Array());
+    return true;
+  }
+
+  return {
+    get: (name, options = {}) => {
+      if (chunks !== undefined && name.startsWith(SEGMENTS_PREFIX))
+        return getChecked(chunks, name, options);
+      if (options.range !== undefined) return store.get(name, options);
+      const isIndex = name.endsWith(".tsdb.gz");
+      const cache = isIndex ? index : chunks;
+      const get = isIndex ? getChecked : getChunk;
+      return cache === undefined ? store.get(name, options) : get(cache, name, options);
+    },
+    put,
+    list: (prefix, options) => store.list(prefix, options),
+    folders: (prefix, options) => store.folders(prefix, options),
+    delete: (name, options) => store.delete(name, options),
+  };
+}
+
+/** Undefined for other objects. */
+function chunkNamed(name: string): { readonly key: string; readonly checksum: number } | undefined {
+  try {
+    const key = name.includes(":") ? name : fromFilesystemKey(name);
+    const chunk = parseChunkKey(key);
+    return chunk && { key, checksum: chunk.checksum };
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,143 @@
+/** Opens what a span holds, wherever that came from: its blocks, each decoded when it is read. */
+
+import { release } from "../../lib/bytes/release.ts";
+import type { Block } from "../../model/block.ts";
+import { Corrupt } from "../../model/errors.ts";
+import { addWarning, type ScanStats } from "../../model/stats.ts";
+import type { Codecs } from "../../ports/codecs.ts";
+import type { BlockHandle, HeldBlock, RowSelection, SpanData } from "../../ports/log-source.ts";
+import type { BlockMeta } from "../chunk/decode.ts";
+import {
+  type BlockCodecs,
+  decodeBlock,
+  openSymbols,
+  readBlock,
+  readCompressedSymbols,
+  readSymbols,
+  readTable,
+} from "../chunk/decode.ts";
+import { takeRows } from "../chunk/prefilter.ts";
+import { decodeSharedSymbols, withSymbols } from "../chunk/shared-symbols.ts";
+import { compactSymbols } from "../chunk/sort.ts";
+
+export interface OpenOptions {
+  readonly codecs: Codecs;
+  /** Those that decode blocks, where they are others. */
+  readonly blockCodecs?: BlockCodecs;
+  readonly stats?: ScanStats | undefined;
+}
+
+/** Damage costs its own lines, not the query: the statistics name it, and there are no blocks. */
+export async function openSpan(data: SpanData, options: OpenOptions): Promise<BlockHandle[]> {
+  if (data.kind === "held") return data.blocks.map((block) => heldHandle(block, options));
+  const { name } = data;
+  try {
+    return chunkHandles(data, options);
+  } catch (error) {
+    if (!(error instanceof Corrupt)) throw error;
+    if (options.stats !== undefined) addWarning(options.stats, `chunk ${name}: ${error.message}`);
+    return [];
+  }
+}
+
+function chunkHandles(
+  { name, chunk, selection }: Extract<SpanData, { kind: "chunk" }>,
+  { codecs, blockCodecs = codecs, stats }: OpenOptions,
+): BlockHandle[] {
+  const table = readTable(chunk);
+  if (stats !== undefined) stats.chunksDownloaded++;
+  // Damage is told now, and once. They are decoded for the first block that is: a query with a limit opens more chunks than it reads.
+  if (table.symbols !== undefined && table.blocks.length > 0)
+    readCompressedSymbols(chunk, table.symbols);
+  let symbols: ReturnType<typeof readSymbols> | undefined;
+  let lookup: ReturnType<typeof openSymbols> | undefined;
+  const decode = async (meta: BlockMeta, rows: RowSelection[number]): Promise<Block> => {
+    const own = rows === "all" ? blockCodecs : selecting(codecs, rows, chunk);
+    if (rows !== "all" && rows.length <= SPARSE_SHARE * meta.rows) {
+      lookup ??= openSymbols(chunk, table, codecs);
+      const symbol = await lookup;
+      return compactSymbols(await readBlock(chunk, table, meta, [], own), symbol);
+    }
+    symbols ??= readSymbols(chunk, table, codecs);
+    return await readBlock(chunk, table, meta, await symbols, own);
+  };
+  const blame = (error: unknown): never => {
+    throw error instanceof Corrupt ? new Corrupt(`chunk ${name}: ${error.message}`) : error;
+  };
+  return table.blocks.flatMap((meta, index) => {
+    const selected = selection?.[index] ?? "all";
+    if (selected !== "all" && selected.length === 0) return [];
+    const { minTime, maxTime, rows, size, uncompressedSize: bytes } = meta;
+    const read = () => {
+      if (stats !== undefined) {
+        stats.blocksRead++;
+        stats.compressedBytes += size;
+        stats.decompressedLines += rows;
+        stats.decompressedBytes += bytes;
+      }
+      return decode(meta, selected).catch(blame);
+    };
+    return { minTime, maxTime, rows, bytes, read };
+  });
+}
+
+/** Up to this share of a block's rows, their symbols are decoded one by one. */
+const SPARSE_SHARE = 1 / 8;
+
+/** Codecs that keep only these rows of a block, and free the rest at once. */
+function selecting(codecs: Codecs, rows: readonly number[], chunk: Uint8Array): BlockCodecs {
+  return {
+    ...codecs,
+    sift({ text }, tail) {
+      const taken = takeRows(text, rows, tail);
+      if (text.buffer !== chunk.buffer) release(text);
+      return taken;
+    },
+  };
+}
+
+function heldHandle(
+  block: HeldBlock,
+  { codecs, blockCodecs = codecs, stats }: OpenOptions,
+): BlockHandle {
+  const { minTime, maxTime, rows, bytes, symbols } = block;
+  const read = () => {
+    if (stats !== undefined) {
+      stats.headLines += rows;
+      stats.headBytes += bytes;
+    }
+    const content = symbols
+      ? withSymbols(block.content, decodeSharedSymbols(symbols))
+      : block.content;
+    if (!("packed" in content)) return content;
+    const { packed, ...rest } = content;
+    return decodeBlock(packed, { rows, uncompressedSize: bytes }, { ...rest, codecs: blockCodecs });
+  };
+  return { minTime, maxTime, rows, bytes, read };
+}
+
+/** A damaged block costs its own lines, not the query: the result names it. */
+export async function readOrWarn(
+  handle: BlockHandle,
+  stats: ScanStats,
+): Promise<Block | undefined> {
+  try {
+    return await handle.read();
+  } catch (error) {
+    if (!(error instanceof Corrupt)) throw error;
+    addWarning(stats, error.message);
+    return undefined;
+  }
+}
+
+/** Of a block that is decoded, and has rows. */
+export function handleOf(block: Block): BlockHandle {
+  const { times, rows, text } = block;
+  const [minTime, maxTime] = [times[0]!, times[rows - 1]!];
+  return { minTime, maxTime, rows, bytes: text.length, read: () => block };
+}
+
+/** Of a block in memory, as plain data. */
+export function heldBlock({ minTime, maxTime, rows, bytes, content }: BlockHandle): HeldBlock {
+  return { minTime, maxTime, rows, bytes, content: content!() };
+}

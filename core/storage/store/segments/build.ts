@@ -1,0 +1,177 @@
+/** Builds and stores the segments for a set of chunks. Flush, catch-up, merge and rewrite all end here. */
+import { crc32c } from "../../../lib/bytes/crc32c.ts";
+import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import { pooled } from "../../../lib/concurrency/pooled.ts";
+import type { ChunkRef } from "../../../model/chunk-ref.ts";
+import { Corrupt } from "../../../model/errors.ts";
+import type { Labels } from "../../../model/labels.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { Codecs } from "../../../ports/codecs.ts";
+import type { Journal } from "../../../ports/journal.ts";
+import type { Meter } from "../../../ports/meter.ts";
+import type { ObjectStore } from "../../../ports/object-store.ts";
+import { decodeObject } from "../../chunk/object.ts";
+import { type BuiltSegment, SegmentBuilder, type SegmentInput } from "../../segment/builder.ts";
+import { clusterChunks } from "../../segment/cluster-chunks.ts";
+import type { ChunkStore } from "../chunks/chunks.ts";
+import type { ChunkPlace } from "../sink.ts";
+import { partitionDay, segmentKey } from "./keys.ts";
+
+/** One segment under construction, possibly on another thread. */
+export interface SegmentBuild {
+  /** Resolves to true when the segment is full. */
+  add(inputs: readonly SegmentInput[]): Promise<boolean>;
+  finish(): Promise<BuiltSegment>;
+  /** Releases a build that will not be finished. */
+  cancel(): void;
+}
+
+/** `expectedKb` is the uncompressed size of the chunks, 0 if unknown. */
+export type StartBuild = (expectedKb: number) => SegmentBuild;
+
+/** Builds on this thread. With a clock it yields to other work. */
+export function startInlineBuild(codecs: Codecs, clock?: Clock): SegmentBuild {
+  const pacer = clock && new Pacer(clock, undefined, "background");
+  const builder = new SegmentBuilder(codecs, () => pacer?.step());
+  return {
+    async add(inputs) {
+      for (const input of inputs) await builder.add(input);
+      return builder.isFull;
+    },
+    finish: () => builder.finish(),
+    cancel() {},
+  };
+}
+
+export interface SourceChunk extends ChunkPlace {
+  readonly labels: Labels;
+  /** The chunk without its object header, if it need not be fetched. */
+  readonly bytes?: Uint8Array | undefined;
+}
+
+export interface BuildContext {
+  readonly objects: ObjectStore;
+  readonly chunks: ChunkStore;
+  readonly startBuild: StartBuild;
+  readonly codecs: Codecs;
+  readonly clock: Clock;
+  readonly journal: Journal;
+  readonly meter: Meter;
+  readonly signal?: AbortSignal | undefined;
+  /** Called for each chunk that is read, with the reason if it is unusable. */
+  readonly onChunk?: ((chunk: ChunkPlace, problem?: string) => void) | undefined;
+}
+
+/** The bound of a segment: 512 MiB of lines, 2 million lines or 16,384 chunks. */
+export const MAX_SEGMENT_WEIGHT = 512 << 10;
+/** Chunks that are in memory, and sent to the builder, at once. */
+const BATCH_WEIGHT = 8 << 10;
+const CONCURRENT_FETCHES = 16;
+
+/** In KiB of lines. Loki's older index has no sizes. */
+export function chunkWeight({ kb, entries }: ChunkRef): number {
+  return entries === 0 && kb === 0 ? 512 : Math.max(kb, entries / 4, 32);
+}
+
+/**
+ * Yields the chunks of each segment once it is stored. The chunks must be of one partition; missing
+ * and damaged ones are left out. The segments are dated after `newerThanMs`, whatever the clock says.
+ */
+export async function* writeSegments(
+  chunks: readonly SourceChunk[],
+  context: BuildContext,
+  newerThanMs = 0,
+): AsyncGenerator<readonly SourceChunk[]> {
+  // Splitting by time lets a short query read few of the segments of a large day.
+  const byTime = chunks.toSorted((a, b) => a.ref.throughMs - b.ref.throughMs);
+  for (const group of splitByWeight(byTime, MAX_SEGMENT_WEIGHT)) {
+    const batches = splitByWeight(clusterChunks(group), BATCH_WEIGHT);
+    while (batches.length > 0) {
+      const written = await writeSegment(batches, context, newerThanMs);
+      if (written.length > 0) yield written;
+    }
+  }
+}
+
+/** Consumes batches until the segment is full. */
+async function writeSegment(
+  batches: SourceChunk[][],
+  context: BuildContext,
+  newerThanMs: number,
+): Promise<SourceChunk[]> {
+  const { objects, clock, meter, signal } = context;
+  const build = context.startBuild(batches.flat().reduce((sum, { ref }) => sum + ref.kb, 0));
+  const added: SourceChunk[] = [];
+  let isFull = false;
+  let built: BuiltSegment | undefined;
+  try {
+    while (batches.length > 0 && !isFull) {
+      signal?.throwIfAborted();
+      const batch = batches.shift()!;
+      const inputs = await pooled(batch, CONCURRENT_FETCHES, (chunk) => readInput(chunk, context));
+      added.push(...batch.filter((_, i) => inputs[i] !== undefined));
+      isFull = await build.add(inputs.filter((input) => input !== undefined));
+    }
+    if (added.length === 0) return [];
+    built = await build.finish();
+  } finally {
+    if (built === undefined) build.cancel();
+  }
+  for (const at of built.damaged.toReversed())
+    reportUnusable(added.splice(at, 1)[0]!, "a block cannot be decoded", context);
+  if (added.length === 0) return [];
+  const ends = added.map(({ ref }) => ref.throughMs);
+  const name = {
+    tenant: added[0]!.tenant,
+    day: partitionDay(added[0]!.ref),
+    createdMs: Math.max(Math.floor(clock.nowMs()), newerThanMs + 1),
+    firstEndMs: Math.min(...ends),
+    lastEndMs: Math.max(...ends),
+    footerSize: built.footerSize,
+    isFull,
+  };
+  await objects.put(segmentKey(name, crc32c(built.bytes)), built.bytes, signal && { signal });
+  meter.count("lokits_segments_written_total", 1);
+  meter.count("lokits_segment_written_bytes_total", built.bytes.length);
+  return added;
+}
+
+function reportUnusable(chunk: ChunkPlace, err: string, context: BuildContext): void {
+  context.journal.log("warn", "chunk is not indexed", { key: context.chunks.keyOf(chunk), err });
+  context.onChunk?.(chunk, err);
+}
+
+/** Bypasses the chunk cache, which belongs to queries. */
+async function readInput(
+  source: SourceChunk,
+  context: BuildContext,
+): Promise<SegmentInput | undefined> {
+  const { chunks, signal, onChunk } = context;
+  const { fingerprint, ref, bytes } = source;
+  if (bytes !== undefined) return { fingerprint, ref, chunk: bytes };
+  try {
+    const object = await chunks.part(source, undefined, signal);
+    if (object === undefined) throw new Corrupt("the chunk is missing");
+    const { chunk } = decodeObject(object, { checksum: ref.checksum });
+    onChunk?.(source);
+    return { fingerprint, ref, chunk };
+  } catch (error) {
+    if (!(error instanceof Corrupt)) throw error;
+    reportUnusable(source, error.message, context);
+    return undefined;
+  }
+}
+
+function splitByWeight(chunks: readonly SourceChunk[], maxWeight: number): SourceChunk[][] {
+  const groups: SourceChunk[][] = [];
+  let weight = Number.POSITIVE_INFINITY;
+  for (const chunk of chunks) {
+    weight += chunkWeight(chunk.ref);
+    if (weight > maxWeight) {
+      groups.push([]);
+      weight = chunkWeight(chunk.ref);
+    }
+    groups.at(-1)!.push(chunk);
+  }
+  return groups;
+}

@@ -1,0 +1,228 @@
+/** Finds the segments that cover chunks: one listing per partition and one read per footer, both cached. */
+import type { CacheRegion, MemoryCache } from "../../../lib/cache/cache.ts";
+import { pooled } from "../../../lib/concurrency/pooled.ts";
+import { unlessAborted } from "../../../lib/concurrency/unless-aborted.ts";
+import { Corrupt, Unavailable } from "../../../model/errors.ts";
+import type {
+  ChunkIndex,
+  ChunkKey,
+  IndexAccess,
+  IndexedChunk,
+} from "../../../ports/chunk-index.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { Codecs } from "../../../ports/codecs.ts";
+import type { Journal } from "../../../ports/journal.ts";
+import type { Meter } from "../../../ports/meter.ts";
+import type { ObjectStore } from "../../../ports/object-store.ts";
+import { openSegment, type Segment } from "../../segment/reader.ts";
+import type { SegmentSource } from "../../segment/section-reader.ts";
+import { listSegments, SegmentGone, segmentSource } from "./files.ts";
+import {
+  DAMAGED_SUFFIX,
+  type Partition,
+  partitionDay,
+  partitionPrefix,
+  type SegmentFile,
+} from "./keys.ts";
+
+export interface CatalogSettings {
+  /** With false no chunk is covered and the store is never asked. */
+  readonly enabled?: boolean;
+  /** Limit of decoded sections in the cache. */
+  readonly cacheBytes?: number;
+  /** Whether damage is recorded in the store, for the compactor to repair. */
+  readonly marksDamage?: boolean;
+}
+
+export interface CatalogOptions extends CatalogSettings {
+  readonly objects: ObjectStore;
+  /** A request costs little on a local disk, so fewer unneeded bytes are read to save one. */
+  readonly isLocal: boolean;
+  readonly memory: MemoryCache;
+  readonly codecs: Codecs;
+  readonly clock: Clock;
+  readonly journal: Journal;
+  readonly meter: Meter;
+}
+
+const LISTING_TTL_MS = 60_000;
+/** A listing that leaves chunks uncovered expires sooner. */
+const INCOMPLETE_LISTING_TTL_MS = 5000;
+const DEFAULT_CACHE_BYTES = 32 << 20;
+const FOOTER_CACHE_BYTES = 64 << 20;
+const LISTING_CACHE_BYTES = 8 << 20;
+const LISTING_ENTRY_BYTES = 300;
+const REMOTE_GAP_BYTES = 512 << 10;
+const CONCURRENT_PARTITIONS = 16;
+const CONCURRENT_FOOTERS = 32;
+
+interface Listing {
+  readonly files: readonly SegmentFile[];
+  readonly listedMs: number;
+}
+
+/** The keys of one partition: their positions among all keys, and their `throughMs`. */
+interface PartitionKeys extends Partition {
+  readonly positions: number[];
+  readonly endsMs: number[];
+}
+
+export class SegmentCatalog implements ChunkIndex {
+  readonly #options: CatalogOptions;
+  readonly #listings: CacheRegion<Listing>;
+  readonly #footers: CacheRegion<Segment>;
+  readonly #sections: CacheRegion<unknown>;
+  readonly #damaged = new Set<string>();
+
+  constructor(options: CatalogOptions) {
+    const { memory, cacheBytes = DEFAULT_CACHE_BYTES } = options;
+    this.#options = options;
+    this.#listings = memory.region("segment_listings", { maxBytes: LISTING_CACHE_BYTES });
+    this.#footers = memory.region("segment_footers", { maxBytes: FOOTER_CACHE_BYTES });
+    this.#sections = memory.region("segments", { maxBytes: cacheBytes });
+  }
+
+  /** Segments that this process has found damaged since it started. */
+  get damagedCount(): number {
+    return this.#damaged.size;
+  }
+
+  async locate(
+    keys: readonly ChunkKey[],
+    access: IndexAccess,
+  ): Promise<(IndexedChunk | undefined)[]> {
+    const { enabled = true, meter } = this.#options;
+    const { signal } = access;
+    signal?.throwIfAborted();
+    const results = new Array<IndexedChunk | undefined>(keys.length).fill(undefined);
+    if (!enabled) return results;
+    let covered = 0;
+    const find = (segment: Segment, file: SegmentFile, { positions, endsMs }: PartitionKeys) => {
+      const { firstEndMs, lastEndMs } = file;
+      let found = 0;
+      for (let i = 0; i < positions.length; i++) {
+        const at = positions[i]!;
+        if (endsMs[i]! < firstEndMs || endsMs[i]! > lastEndMs || results[at] !== undefined)
+          continue;
+        results[at] = segment.find(keys[at]!.fingerprint, keys[at]!.ref);
+        if (results[at] !== undefined) found++;
+      }
+      return found;
+    };
+    const done = pooled(groupByPartition(keys), CONCURRENT_PARTITIONS, async (partition) => {
+      let found = 0;
+      let searched: Listing | undefined;
+      for (const ttlMs of [LISTING_TTL_MS, INCOMPLETE_LISTING_TTL_MS]) {
+        const listing = await this.#list(partitionPrefix(partition), ttlMs, access);
+        if (listing === searched) break;
+        searched = listing;
+        const files = listing.files.filter((file) =>
+          partition.endsMs.some((ms) => file.firstEndMs <= ms && ms <= file.lastEndMs),
+        );
+        const segments = await pooled(files, CONCURRENT_FOOTERS, (it) => this.#open(it, access));
+        for (const [at, segment] of segments.entries())
+          if (segment !== undefined) found += find(segment, files[at]!, partition);
+        if (found === partition.positions.length) break;
+      }
+      covered += found;
+    });
+    // Listings and footers are shared between queries, so a cancelled one only stops waiting.
+    await (signal ? unlessAborted(signal, done) : done);
+    signal?.throwIfAborted();
+    meter.count("lokits_segment_lookups_total", covered, { result: "covered" });
+    meter.count("lokits_segment_lookups_total", keys.length - covered, { result: "uncovered" });
+    return results;
+  }
+
+  /** The segments of a partition have changed. */
+  invalidate(partition: Partition): void {
+    this.#listings.delete(partitionPrefix(partition));
+  }
+
+  /** While the store fails, the last listing stands in. */
+  async #list(prefix: string, ttlMs: number, { stats, signal }: IndexAccess): Promise<Listing> {
+    const { clock } = this.#options;
+    signal?.throwIfAborted();
+    const cached = this.#listings.get(prefix);
+    if (cached !== undefined && clock.ticksMs() - cached.listedMs < ttlMs) return cached;
+    const listing = await this.#listings.load(prefix, async () => {
+      stats.segmentRequests++;
+      const files = await listSegments(prefix, this.#options).catch((error: unknown) => {
+        this.#logFailure(prefix, error);
+        return cached?.files ?? [];
+      });
+      const value = { files, listedMs: clock.ticksMs() };
+      return { value, bytes: LISTING_ENTRY_BYTES * (files.length + 1) };
+    });
+    return listing!;
+  }
+
+  async #open(file: SegmentFile, { stats, signal }: IndexAccess): Promise<Segment | undefined> {
+    signal?.throwIfAborted();
+    if (file.isMarkedDamaged || this.#damaged.has(file.key)) return undefined;
+    const cached = this.#footers.get(file.key);
+    if (cached !== undefined) return cached;
+    return await this.#footers.load(file.key, async () => {
+      try {
+        const value = await openSegment(this.#source(file), { stats });
+        return { value, bytes: value.memoryBytes };
+      } catch (error) {
+        if (error instanceof Corrupt) this.#discard(file, error);
+        else this.#logFailure(file.key, error);
+        return undefined;
+      }
+    });
+  }
+
+  #source(file: SegmentFile): SegmentSource {
+    return {
+      ...segmentSource(file, this.#options),
+      cache: this.#sections,
+      onDamage: (error) => this.#discard(file, error),
+      ...(!this.#options.isLocal && { maxGap: REMOTE_GAP_BYTES }),
+    };
+  }
+
+  #discard(file: SegmentFile, error: Corrupt): void {
+    const { objects, journal, meter, marksDamage } = this.#options;
+    const { key } = file;
+    this.#footers.delete(key);
+    if (error instanceof SegmentGone) {
+      this.invalidate(file);
+      return;
+    }
+    if (this.#damaged.has(key)) return;
+    this.#damaged.add(key);
+    meter.count("lokits_segments_damaged_total", 1);
+    journal.log("warn", "index segment is damaged, its chunks are scanned", {
+      key,
+      err: error.message,
+    });
+    if (!marksDamage) return;
+    objects
+      .put(key + DAMAGED_SUFFIX, new Uint8Array())
+      .catch((err) => journal.log("warn", "failed to mark index segment for repair", { key, err }));
+  }
+
+  /** An outage is reported by the store client, and by the chunk reads that follow. */
+  #logFailure(key: string, err: unknown): void {
+    const level = err instanceof Unavailable ? "debug" : "warn";
+    this.#options.journal.log(level, "failed to read index segments", { key, err });
+  }
+}
+
+function groupByPartition(keys: readonly ChunkKey[]): PartitionKeys[] {
+  const partitions = new Map<string, PartitionKeys>();
+  let last: PartitionKeys | undefined;
+  keys.forEach(({ tenant, ref }, position) => {
+    const day = partitionDay(ref);
+    if (last?.day !== day || last.tenant !== tenant) {
+      const name = `${day}/${tenant}`;
+      last = partitions.get(name) ?? { tenant, day, positions: [], endsMs: [] };
+      partitions.set(name, last);
+    }
+    last.positions.push(position);
+    last.endsMs.push(ref.throughMs);
+  });
+  return [...partitions.values()];
+}

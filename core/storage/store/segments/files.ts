@@ -1,0 +1,76 @@
+/** Lists, opens and removes the segment objects of a store. */
+import { Corrupt } from "../../../model/errors.ts";
+import { newScanStats } from "../../../model/stats.ts";
+import type { Codecs } from "../../../ports/codecs.ts";
+import type { ObjectInfo, ObjectStore } from "../../../ports/object-store.ts";
+import { openSegment, type Segment } from "../../segment/reader.ts";
+import type { SegmentSource } from "../../segment/section-reader.ts";
+import { DAMAGED_SUFFIX, parseListing, type SegmentFile } from "./keys.ts";
+
+export interface SegmentStorage {
+  readonly objects: ObjectStore;
+  readonly codecs: Codecs;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** A listed segment has been replaced. Readers fall back as for damage, but nothing is wrong. */
+export class SegmentGone extends Corrupt {}
+
+export async function listSegments(
+  prefix: string,
+  { objects, signal }: Omit<SegmentStorage, "codecs">,
+): Promise<SegmentFile[]> {
+  const listed: ObjectInfo[] = [];
+  for await (const info of objects.list(prefix, signal && { signal })) listed.push(info);
+  return parseListing(listed);
+}
+
+/** Range reads of a segment, without a cache. */
+export function segmentSource(
+  file: SegmentFile,
+  { objects, codecs, signal }: SegmentStorage,
+): SegmentSource {
+  return {
+    id: file.key,
+    size: file.size,
+    footerSize: file.footerSize,
+    codecs,
+    async read(offset, size, { stats }) {
+      stats.segmentRequests++;
+      const bytes = await objects.get(file.key, {
+        range: { offset, size },
+        ...(signal && { signal }),
+      });
+      if (bytes === undefined) throw new SegmentGone(`segment ${file.key} was removed`);
+      stats.segmentRequestBytes += bytes.length;
+      return bytes;
+    },
+  };
+}
+
+/** Opens a segment for maintenance, or says why it is unusable. `verifies` reads every section. */
+export async function inspectSegment(
+  file: SegmentFile,
+  storage: SegmentStorage,
+  verifies = false,
+): Promise<Segment | Corrupt> {
+  if (file.isMarkedDamaged) return new Corrupt("a query found the segment damaged");
+  const access = { stats: newScanStats(), signal: storage.signal };
+  try {
+    const segment = await openSegment(segmentSource(file, storage), access);
+    if (verifies) await segment.verify(access);
+    return segment;
+  } catch (error) {
+    if (error instanceof Corrupt) return error;
+    throw error;
+  }
+}
+
+/** The marker goes first: without its segment nothing would ever remove it. */
+export async function removeSegment(
+  file: SegmentFile,
+  { objects, signal }: SegmentStorage,
+): Promise<void> {
+  if (file.isMarkedDamaged) await objects.delete(file.key + DAMAGED_SUFFIX, signal && { signal });
+  await objects.delete(file.key, signal && { signal });
+}

@@ -1,0 +1,91 @@
+/**
+ * Object keys of index segments:
+ * `lokits/segments/<tenant>/<day>/<created>-<first end>-<last end>-<footer size>-<crc32c>[-full].seg`.
+ * A key says enough to choose a segment from a listing and to read its footer with one request.
+ */
+import type { ChunkRef } from "../../../model/chunk-ref.ts";
+import { DAY_MS } from "../../../model/schema.ts";
+import type { ObjectInfo } from "../../../ports/object-store.ts";
+
+export const SEGMENTS_PREFIX = "lokits/segments/";
+/** An empty object under a segment's key with this suffix tells other processes of its damage. */
+export const DAMAGED_SUFFIX = ".damaged";
+
+/** The chunks of a tenant that end on one UTC day. No segment spans two partitions. */
+export interface Partition {
+  readonly tenant: string;
+  /** Days since 1970. */
+  readonly day: number;
+}
+
+export interface SegmentName extends Partition {
+  readonly createdMs: number;
+  /** Range of the `throughMs` of its chunks. */
+  readonly firstEndMs: number;
+  readonly lastEndMs: number;
+  readonly footerSize: number;
+  /** The builder reached its memory bound, so a merge would gain nothing. */
+  readonly isFull: boolean;
+}
+
+export interface SegmentFile extends SegmentName {
+  readonly key: string;
+  readonly size: number;
+  readonly isMarkedDamaged: boolean;
+}
+
+/** By the end of a chunk, because both flushing and retention follow it. */
+export function partitionDay(ref: Pick<ChunkRef, "throughMs">): number {
+  return Math.floor(ref.throughMs / DAY_MS);
+}
+
+export function partitionPrefix({ tenant, day }: Partition): string {
+  return `${SEGMENTS_PREFIX}${tenant}/${day}/`;
+}
+
+export function segmentKey(name: SegmentName, checksum: number): string {
+  const dayMs = name.day * DAY_MS;
+  const numbers = [
+    name.createdMs,
+    name.firstEndMs - dayMs,
+    name.lastEndMs - dayMs,
+    name.footerSize,
+  ];
+  return `${partitionPrefix(name)}${numbers.join("-")}-${checksum.toString(16)}${name.isFull ? "-full" : ""}.seg`;
+}
+
+const KEY = /^lokits\/segments\/([^/]+)\/(-?\d+)\/(\d+)-(\d+)-(\d+)-(\d+)-[0-9a-f]+(-full)?\.seg$/;
+
+/** The segments in a listing, newest first: a merged one precedes its inputs. */
+export function parseListing(objects: readonly ObjectInfo[]): SegmentFile[] {
+  const keys = new Set(objects.map(({ key }) => key));
+  const files: SegmentFile[] = [];
+  for (const { key, size } of objects) {
+    const match = KEY.exec(key);
+    if (match === null) continue;
+    const day = Number(match[2]);
+    files.push({
+      key,
+      size,
+      tenant: match[1]!,
+      day,
+      createdMs: Number(match[3]),
+      firstEndMs: day * DAY_MS + Number(match[4]),
+      lastEndMs: day * DAY_MS + Number(match[5]),
+      footerSize: Number(match[6]),
+      isFull: match[7] !== undefined,
+      isMarkedDamaged: keys.has(key + DAMAGED_SUFFIX),
+    });
+  }
+  return files.sort((a, b) => b.createdMs - a.createdMs);
+}
+
+export interface ChunkIdentity {
+  readonly fingerprint: bigint;
+  readonly ref: Pick<ChunkRef, "fromMs" | "throughMs" | "checksum">;
+}
+
+/** Unique within a tenant. */
+export function chunkId({ fingerprint, ref }: ChunkIdentity): string {
+  return [fingerprint, ref.fromMs, ref.throughMs, ref.checksum].join(":");
+}

@@ -1,0 +1,240 @@
+/**
+ * Makes the segments of a partition agree with the tsdb index: covers new chunks, merges small
+ * segments, and replaces those that are damaged or describe a chunk that the index no longer names.
+ *
+ * There is no state besides the objects. Replacements are stored before their inputs are removed, and
+ * a chunk belongs to the newest segment that lists it, so the work can be killed at any step.
+ */
+import { startedAhead } from "../../../lib/concurrency/started-ahead.ts";
+import { Corrupt } from "../../../model/errors.ts";
+import { DAY_MS } from "../../../model/schema.ts";
+import type { ChunkPlace } from "../sink.ts";
+import {
+  type BuildContext,
+  chunkWeight,
+  MAX_SEGMENT_WEIGHT,
+  type SourceChunk,
+  type StartBuild,
+  writeSegments,
+} from "./build.ts";
+import {
+  inspectSegment,
+  listSegments,
+  removeSegment,
+  SegmentGone,
+  type SegmentStorage,
+} from "./files.ts";
+import { chunkId, type Partition, partitionPrefix, type SegmentFile } from "./keys.ts";
+
+export interface ReconcilePolicy {
+  /**
+   * How long other processes get to finish their part: an ingester to upload the index that names
+   * the chunks of its segment, or to flush the rest of a day. 0 does all work at once.
+   */
+  readonly graceMs: number;
+  readonly merges: boolean;
+  /** Leaves partitions alone that have nothing to remove. */
+  readonly onlyPurges?: boolean;
+  /** Reads every section instead of the footers only. */
+  readonly verifies?: boolean;
+  readonly dryRun?: boolean | undefined;
+  readonly onUncovered?: (chunk: ChunkPlace) => void;
+  /** An uncovered chunk has got a segment. */
+  readonly onCovered?: () => void;
+  readonly onChunk?: BuildContext["onChunk"];
+}
+
+export interface ReconcileContext
+  extends ReconcilePolicy,
+    SegmentStorage,
+    Omit<BuildContext, "startBuild"> {
+  /** Without it segments are only removed. */
+  readonly startBuild: StartBuild | undefined;
+  /** The partition's chunks according to the index, possibly with repeats. Iterated twice. */
+  readonly indexedChunks: () => AsyncIterable<SourceChunk>;
+  /** Ids of chunks that a writer is about to cover. */
+  readonly pending: ReadonlySet<string>;
+  /** Called after each stored segment; false ends the work. */
+  readonly onWritten: () => boolean;
+}
+
+export interface SegmentCounts {
+  chunks: number;
+  /** Chunks that had no usable segment, their uncompressed size, and how many of them have one now. */
+  missing: number;
+  missingKb: number;
+  made: number;
+  /** Chunks that a segment described and the index does not name. */
+  strays: number;
+  /** Segments. */
+  written: number;
+  removed: number;
+}
+
+export function emptyCounts(): SegmentCounts {
+  return { chunks: 0, missing: 0, missingKb: 0, made: 0, strays: 0, written: 0, removed: 0 };
+}
+
+/** While a day is being written, this many segments of similar size are merged. */
+const MERGE_FAN_IN = 8;
+/** Chunks whose labels are in memory at once. */
+const CHUNKS_PER_ROUND = 65_536;
+const CONCURRENT_FOOTERS = 8;
+
+interface SegmentState {
+  readonly file: SegmentFile;
+  /** Ids of the indexed chunks that no newer segment lists, and their weight. */
+  readonly owned: string[];
+  weight: number;
+  strays: number;
+  isDamaged: boolean;
+}
+
+/** `isSettled` means that there is nothing to do until the index or the segments change. */
+export async function reconcile(
+  partition: Partition,
+  context: ReconcileContext,
+): Promise<{ counts: SegmentCounts; isSettled: boolean }> {
+  const { clock, graceMs, dryRun } = context;
+  const counts = emptyCounts();
+  const { segments, uncovered } = await survey(partition, context, counts);
+  const newestMs = segments[0]?.file.createdMs ?? 0;
+  const hasAged = (sinceMs: number) => graceMs === 0 || clock.nowMs() - sinceMs >= graceMs;
+
+  const invalid = segments.filter(
+    ({ isDamaged, strays, file }) => isDamaged || (strays > 0 && hasAged(file.createdMs)),
+  );
+  if (context.onlyPurges && invalid.length === 0) return { counts, isSettled: false };
+  const valid = segments.filter(({ isDamaged, strays }) => !isDamaged && strays === 0);
+  const superseded = valid.filter(({ owned }) => owned.length === 0);
+  const small = valid.filter(
+    ({ file, weight }) => weight > 0 && weight < MAX_SEGMENT_WEIGHT / 2 && !file.isFull,
+  );
+  const missing = new Set([...uncovered].filter((id) => !context.pending.has(id)));
+  const wanted = new Set([...missing, ...invalid.flatMap(({ owned }) => owned)]);
+
+  const isFinal = hasAged(Math.max(newestMs, (partition.day + 1) * DAY_MS));
+  // A one-off run has no later visit to merge what it adds now.
+  const mergeable = graceMs === 0 && wanted.size > 0 ? small : chooseMerge(small, isFinal);
+  const merged = context.merges ? mergeable : [];
+  for (const { owned } of merged) for (const id of owned) wanted.add(id);
+
+  const remove = async (states: readonly SegmentState[]) => {
+    if (dryRun) return;
+    for (const { file } of states) await removeSegment(file, context);
+    counts.removed += states.length;
+  };
+  let isComplete = false;
+  try {
+    isComplete = await cover({ wanted, missing, newestMs, counts }, context);
+  } finally {
+    // Deleted lines must go even when the store is too full for a replacement.
+    if (isComplete || context.onlyPurges || context.startBuild === undefined) await remove(invalid);
+  }
+  // With a grace period the inputs of a merge stay until the next visit, when other processes have
+  // listed the replacement. One with an unreadable chunk would never be superseded.
+  const goesNow = ({ owned }: SegmentState) => graceMs === 0 || owned.some((id) => wanted.has(id));
+  if (isComplete) await remove(merged.filter(goesNow));
+  await remove(superseded);
+
+  const isTidy = valid.length === segments.length && superseded.length === 0 && small.length < 2;
+  const isIdle = isComplete && counts.written === 0 && missing.size === uncovered.size;
+  return { counts, isSettled: isTidy && isIdle };
+}
+
+/** Assigns each indexed chunk to the newest segment that lists it. */
+async function survey(partition: Partition, context: ReconcileContext, counts: SegmentCounts) {
+  const files = await listSegments(partitionPrefix(partition), context);
+  const weights = new Map<string, number>();
+  for await (const chunk of context.indexedChunks())
+    weights.set(chunkId(chunk), chunkWeight(chunk.ref));
+  counts.chunks = weights.size;
+  const uncovered = new Set(weights.keys());
+  const segments: SegmentState[] = [];
+  const inspect = (file: SegmentFile) => inspectSegment(file, context, context.verifies);
+  for await (const [file, segment] of startedAhead(
+    files,
+    context.verifies ? 1 : CONCURRENT_FOOTERS,
+    inspect,
+  )) {
+    if (segment instanceof SegmentGone) continue;
+    const state: SegmentState = { file, owned: [], weight: 0, strays: 0, isDamaged: false };
+    segments.push(state);
+    if (segment instanceof Corrupt) {
+      state.isDamaged = true;
+      if (!file.isMarkedDamaged) context.meter.count("lokits_segments_damaged_total", 1);
+      context.journal.log("warn", "index segment is damaged", {
+        key: file.key,
+        err: segment.message,
+      });
+      continue;
+    }
+    for (const id of segment.chunks().map(chunkId)) {
+      const weight = weights.get(id);
+      if (weight === undefined) state.strays++;
+      else if (uncovered.delete(id)) {
+        state.owned.push(id);
+        state.weight += weight;
+      }
+    }
+    counts.strays += state.strays;
+  }
+  return { segments, uncovered };
+}
+
+/** Before the final merge a segment at least triples with each merge, so a chunk is rebuilt few times. */
+function chooseMerge(small: readonly SegmentState[], isFinal: boolean): readonly SegmentState[] {
+  if (isFinal) return small.length > 1 ? small : [];
+  const chosen = small.toSorted((a, b) => a.weight - b.weight);
+  let total = chosen.reduce((sum, { weight }) => sum + weight, 0);
+  while (chosen.length > 0 && 3 * chosen.at(-1)!.weight > total) total -= chosen.pop()!.weight;
+  return chosen.length >= MERGE_FAN_IN ? chosen : [];
+}
+
+interface CoverJob {
+  /** Ids of the chunks to index. Those that get a segment are removed. */
+  readonly wanted: Set<string>;
+  /** The wanted chunks that have no segment at present. */
+  readonly missing: ReadonlySet<string>;
+  readonly newestMs: number;
+  readonly counts: SegmentCounts;
+}
+
+/** Whether every wanted chunk was tried. */
+async function cover(
+  { wanted, missing, newestMs, counts }: CoverJob,
+  context: ReconcileContext,
+): Promise<boolean> {
+  if (wanted.size === 0) return true;
+  let startBuild = context.dryRun ? undefined : context.startBuild;
+  let untried = wanted.size;
+  const write = async (round: readonly SourceChunk[]) => {
+    if (startBuild === undefined) return;
+    for await (const written of writeSegments(round, { ...context, startBuild }, newestMs)) {
+      counts.written++;
+      for (const id of written.map(chunkId)) {
+        if (!wanted.delete(id) || !missing.has(id)) continue;
+        counts.made++;
+        context.onCovered?.();
+      }
+      if (context.onWritten() || wanted.size === 0) continue;
+      startBuild = undefined;
+      return;
+    }
+    untried -= round.length;
+  };
+  const unseen = new Set(wanted);
+  const round: SourceChunk[] = [];
+  for await (const chunk of context.indexedChunks()) {
+    const id = chunkId(chunk);
+    if (!unseen.delete(id)) continue;
+    if (missing.has(id)) {
+      counts.missing++;
+      counts.missingKb += chunk.ref.kb;
+      context.onUncovered?.(chunk);
+    }
+    if (round.push(chunk) === CHUNKS_PER_ROUND) await write(round.splice(0));
+  }
+  await write(round);
+  return untried === 0;
+}

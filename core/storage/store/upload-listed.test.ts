@@ -1,0 +1,52 @@
+/** Index uploads to a store whose listings lag. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MemoryObjectStore } from "../../sim/store.ts";
+import { DAY_0, World } from "../compactor/testing/world.ts";
+
+class LaggingStore extends MemoryObjectStore {
+  lags = true;
+
+  override async *list(prefix: string) {
+    if (!this.lags) yield* super.list(prefix);
+  }
+}
+
+async function pendingUpload() {
+  const objects = new LaggingStore();
+  const world = new World({ nowMs: DAY_0, objects });
+  const lines = [{ timeMs: DAY_0, line: "one" }];
+  let isDone = false;
+  void world.store([{ tenant: "t", labels: { app: "a" }, lines }]).then(() => {
+    isDone = true;
+  });
+  const isDoneAfter = (ms: number) => world.clock.advance(ms).then(() => isDone);
+  assert.equal(await isDoneAfter(10_000), false);
+  return { objects, isDoneAfter };
+}
+
+test("an index upload ends when the store lists the file", async () => {
+  const { objects, isDoneAfter } = await pendingUpload();
+  objects.lags = false;
+  assert.equal(await isDoneAfter(2000), true);
+});
+
+test("an index upload ends when the compactor has already replaced the file", async () => {
+  const { objects, isDoneAfter } = await pendingUpload();
+  for (const { key } of (await objects.folders("index/index_19658/")).objects)
+    await objects.delete(key);
+  assert.equal(await isDoneAfter(2000), true);
+});
+
+test("an index upload succeeds without the permission to list", async () => {
+  const { objects, isDoneAfter } = await pendingUpload();
+  objects.lags = false;
+  objects.faults.add({ op: "list", error: "AccessDenied" });
+  assert.equal(await isDoneAfter(2000), true);
+});
+
+test("an index upload waits a minute at most", async () => {
+  const { isDoneAfter } = await pendingUpload();
+  assert.equal(await isDoneAfter(45_000), false);
+  assert.equal(await isDoneAfter(10_000), true);
+});

@@ -1,0 +1,137 @@
+/**
+ * One tenant's deduplicated series from many index files, with labels as string IDs and chunks in a
+ * ChunkLog.
+ */
+import { grown } from "../../lib/bytes/copy.ts";
+import type { ChunkColumns } from "./chunk-columns.ts";
+import { ChunkLog, NO_RECORD } from "./chunk-log.ts";
+import type { RawSeries } from "./series-walk.ts";
+
+export class MergedTenant {
+  /** The strings by ID; append-only and shared by all tenants. */
+  readonly texts: readonly string[];
+  readonly #log = new ChunkLog();
+  #count = 0;
+  #high = new Uint32Array(256);
+  #low = new Uint32Array(256);
+  /** Series s has the labels `#pairs[2 * #firsts[s]]` up to `#pairs[2 * #firsts[s + 1]]`. */
+  #firsts = new Uint32Array(257);
+  #pairs = new Uint32Array(2048);
+  #records = new Float64Array(256);
+  /** Open addressing by fingerprint: the number of a series plus one, 0 for a free slot. */
+  #slots = new Uint32Array(1024);
+
+  constructor(texts: readonly string[]) {
+    this.texts = texts;
+  }
+
+  get seriesCount(): number {
+    return this.#count;
+  }
+
+  /** Adds the chunks of a series. Its identity are the fingerprint and the labels. */
+  add(raw: RawSeries, pairs: Uint32Array, count: number): void {
+    const series = this.#findOrAdd(raw, pairs, count);
+    this.#records[series] = this.#log.append(this.#records[series]!, raw);
+    if (this.#log.isFull) this.#compactLog();
+  }
+
+  getFingerprint(series: number): bigint {
+    return (BigInt(this.#high[series]!) << 32n) | BigInt(this.#low[series]!);
+  }
+
+  /** Numbers of texts: name, value, name, value. */
+  getPairs(series: number): Uint32Array {
+    return this.#pairs.subarray(2 * this.#firsts[series]!, 2 * this.#firsts[series + 1]!);
+  }
+
+  /**
+   * Removes a series' chunks, sorted and deduplicated. Calling in fingerprint order frees memory
+   * progressively.
+   */
+  takeChunks(series: number, chunks: ChunkColumns): void {
+    if (!this.#log.isCompacted) this.#compactLog();
+    this.#log.take(this.#records[series]!, chunks);
+    this.#records[series] = NO_RECORD;
+  }
+
+  #compactLog(): void {
+    const [high, low] = [this.#high, this.#low];
+    const series = new Uint32Array(this.#count);
+    let count = 0;
+    for (let number = 0; number < this.#count; number++) {
+      if (this.#log.isOpen(this.#records[number]!)) series[count++] = number;
+    }
+    const ordered = series.subarray(0, count);
+    ordered.sort((a, b) => high[a]! - high[b]! || low[a]! - low[b]!);
+    this.#log.compact(ordered, this.#records);
+  }
+
+  #findOrAdd(raw: RawSeries, pairs: Uint32Array, count: number): number {
+    const { fingerprintHigh: high, fingerprintLow: low } = raw;
+    const mask = this.#slots.length - 1;
+    let slot = mixFingerprint(high, low) & mask;
+    for (; ; slot = (slot + 1) & mask) {
+      const series = this.#slots[slot]! - 1;
+      if (series < 0) break;
+      if (
+        this.#low[series] === low &&
+        this.#high[series] === high &&
+        this.#hasLabels(series, pairs, count)
+      )
+        return series;
+    }
+    const series = this.#append(high, low, pairs, count);
+    this.#slots[slot] = series + 1;
+    if (2 * this.#count > this.#slots.length) this.#rehash();
+    return series;
+  }
+
+  #hasLabels(series: number, pairs: Uint32Array, count: number): boolean {
+    const first = 2 * this.#firsts[series]!;
+    if (2 * this.#firsts[series + 1]! - first !== 2 * count) return false;
+    for (let index = 0; index < 2 * count; index++) {
+      if (this.#pairs[first + index] !== pairs[index]) return false;
+    }
+    return true;
+  }
+
+  #append(high: number, low: number, pairs: Uint32Array, count: number): number {
+    const series = this.#count++;
+    this.#reserve(count);
+    const first = this.#firsts[series]!;
+    this.#high[series] = high;
+    this.#low[series] = low;
+    this.#pairs.set(pairs.subarray(0, 2 * count), 2 * first);
+    this.#firsts[series + 1] = first + count;
+    this.#records[series] = NO_RECORD;
+    return series;
+  }
+
+  #reserve(count: number): void {
+    if (this.#count >= this.#high.length) {
+      this.#high = grown(this.#high);
+      this.#low = grown(this.#low);
+      this.#records = grown(this.#records);
+      this.#firsts = grown(this.#firsts);
+    }
+    const end = 2 * (this.#firsts[this.#count - 1]! + count);
+    while (end > this.#pairs.length) this.#pairs = grown(this.#pairs);
+  }
+
+  #rehash(): void {
+    const slots = new Uint32Array(2 * this.#slots.length);
+    const mask = slots.length - 1;
+    for (let series = 0; series < this.#count; series++) {
+      let slot = mixFingerprint(this.#high[series]!, this.#low[series]!) & mask;
+      while (slots[slot] !== 0) slot = (slot + 1) & mask;
+      slots[slot] = series + 1;
+    }
+    this.#slots = slots;
+  }
+}
+
+/** A fingerprint is a hash already; a file may still bring ones that were made to collide. */
+function mixFingerprint(high: number, low: number): number {
+  return Math.imul(high ^ Math.imul(low, 0x9e3779b1), 0x85ebca6b) >>> 0;
+}

@@ -1,0 +1,207 @@
+/**
+ * Reads an in-memory index file, resolving matchers to series and chunks. Shared tables are
+ * verified on open; series and postings lists are verified when read.
+ */
+import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import type { CompiledMatcher } from "../../lib/labels/matcher.ts";
+import type { ChunkRef } from "../../model/chunk-ref.ts";
+import { Corrupt } from "../../model/errors.ts";
+import type { Labels } from "../../model/labels.ts";
+import { UNBOUNDED_WINDOW } from "./chunk-list.ts";
+import { type FingerprintTable, readFingerprints } from "./fingerprints.ts";
+import { HEADER_BYTES, type IndexVersion, MAGIC } from "./layout.ts";
+import { Postings } from "./postings.ts";
+import { lowerBound, RefSet, type Refs } from "./refs.ts";
+import { readSection } from "./section.ts";
+import { select } from "./select.ts";
+import { SeriesCache } from "./series-cache.ts";
+import { SeriesCursor } from "./series-cursor.ts";
+import { type FingerprintRange, getShardRange, type Shard } from "./shard.ts";
+import { SymbolTable } from "./symbols.ts";
+import { readToc, type Toc } from "./toc.ts";
+
+export interface SeriesRefs {
+  readonly labels: Labels;
+  readonly fingerprint: bigint;
+  readonly chunks: ChunkRef[];
+}
+
+export interface SeriesOptions {
+  /** Only series of this shard, by index and count or by bounds of fingerprints. */
+  readonly shard?: Shard | FingerprintRange;
+}
+
+export class IndexReader {
+  readonly version: IndexVersion;
+  /** Checksum of the table of contents; part of the name of a compacted file. */
+  readonly checksum: number;
+  /** The time range of all chunks, in Unix milliseconds, inclusive. */
+  readonly fromMs: number;
+  readonly throughMs: number;
+  /** The file itself. */
+  readonly bytes: Uint8Array;
+  /** The number of distinct label names and values. */
+  readonly symbolCount: number;
+  readonly #toc: Toc;
+  readonly #symbols: SymbolTable;
+  readonly #postings: Postings;
+  readonly #fingerprints: FingerprintTable;
+
+  /** Takes a whole, decompressed file and keeps a view of it. Throws Corrupt. */
+  static open(bytes: Uint8Array): IndexReader {
+    return new IndexReader(bytes);
+  }
+
+  private constructor(bytes: Uint8Array) {
+    this.version = readHeader(bytes);
+    const { toc, checksum } = readToc(bytes);
+    this.checksum = checksum;
+    this.fromMs = toc.fromMs;
+    this.throughMs = toc.throughMs;
+    this.bytes = bytes;
+    this.#toc = toc;
+    this.#symbols = new SymbolTable(readSection(bytes, toc.symbols, "symbol table"), this.version);
+    this.symbolCount = this.#symbols.count;
+    this.#postings = new Postings(bytes, readSection(bytes, toc.postingsTable, "postings table"));
+    this.#fingerprints = readFingerprints(bytes, toc.fingerprintOffsets);
+    this.#verifyVersion();
+  }
+
+  /** Held in memory, roughly: the file, its tables, and the texts that were asked for so far. */
+  get heldBytes(): number {
+    return this.bytes.length + this.#symbols.heldBytes + this.#postings.heldBytes;
+  }
+
+  /** Series that match and have chunks with `fromMs <= chunk.throughMs && throughMs > chunk.fromMs`. */
+  *series(
+    matchers: readonly CompiledMatcher[],
+    fromMs: number,
+    throughMs: number,
+    options: SeriesOptions = {},
+  ): Generator<SeriesRefs> {
+    const window = { fromMs, throughMs };
+    for (const cursor of this.#walk(matchers, options)) {
+      const chunks = cursor.chunks(window);
+      if (chunks.length === 0) continue;
+      yield { labels: cursor.labels(), fingerprint: cursor.fingerprint, chunks };
+    }
+  }
+
+  /** Yields the matching series with all their chunks, including series that have none. */
+  *wholeSeries(matchers: readonly CompiledMatcher[] = []): Generator<SeriesRefs> {
+    for (const cursor of this.#walk(matchers, {})) {
+      const chunks = cursor.chunks(UNBOUNDED_WINDOW);
+      yield { labels: cursor.labels(), fingerprint: cursor.fingerprint, chunks };
+    }
+  }
+
+  /** In byte order. With matchers, the names that matching series have, at whatever time. */
+  labelNames(matchers: readonly CompiledMatcher[] = []): string[] {
+    const names = this.#postings.names();
+    if (matchers.length === 0) return names;
+    const seen = new Set<string>();
+    for (const cursor of this.#walk(matchers, {})) {
+      for (const [name] of cursor.labels()) seen.add(name);
+    }
+    return names.filter((name) => seen.has(name));
+  }
+
+  /** In byte order. With matchers, the values that matching series have, at whatever time. */
+  labelValues(name: string, matchers: readonly CompiledMatcher[] = []): string[] {
+    const values = this.#postings.values(name);
+    if (matchers.length === 0) return [...values];
+    const refs = this.select(matchers);
+    // Fast path: every series matches, as in a single-tenant file.
+    if (refs.length === this.#postings.all().length) return [...values];
+    const wanted = new RefSet(refs);
+    return values.filter((_, index) => wanted.intersects(this.#postings.listAt(name, index)));
+  }
+
+  /** Number of series that match, at whatever time. */
+  seriesCount(matchers: readonly CompiledMatcher[] = []): number {
+    return this.select(matchers).length;
+  }
+
+  /** References of the series that match, at whatever time, ascending. */
+  select(matchers: readonly CompiledMatcher[]): Refs {
+    const { refs, untested } = select(this.#postings, matchers);
+    if (untested.length === 0) return refs;
+    const cursor = this.#cursor();
+    return refs.filter((reference) => {
+      cursor.seek(reference);
+      return cursor.passes(untested);
+    });
+  }
+
+  /** A cache that grows until it takes `bytesMax` with this file. Labels called `hidden` are left out. */
+  seriesCache(bytesMax: number, hidden?: string): SeriesCache {
+    const isFull = (bytes: number) => this.heldBytes + bytes >= bytesMax;
+    return new SeriesCache(this.#cursor(), this.#symbols, { isFull, hidden });
+  }
+
+  /** Reads every series and every postings list, so that damage anywhere is Corrupt now and not later. */
+  prove(): void {
+    for (const cursor of this.#walk([], {})) {
+      cursor.labels();
+      cursor.chunks(UNBOUNDED_WINDOW);
+    }
+    for (const name of this.#postings.names()) {
+      for (let index = 0; index < this.#postings.valueCount(name); index++) {
+        this.#postings.listAt(name, index);
+      }
+    }
+  }
+
+  /** Yields one reused cursor, positioned at each series in turn. */
+  *#walk(
+    matchers: readonly CompiledMatcher[],
+    { shard }: SeriesOptions,
+  ): Generator<SeriesCursor, void> {
+    const refs = this.select(matchers);
+    const cursor = this.#cursor();
+    if (shard === undefined) {
+      for (const reference of refs) {
+        cursor.seek(reference);
+        yield cursor;
+      }
+      return;
+    }
+    const range = "of" in shard ? getShardRange(shard) : shard;
+    // Version 1 has references of another kind, so there the table is no help.
+    const bounds =
+      this.version === 1 ? { from: 0, end: Infinity } : this.#fingerprints.bounds(range);
+    for (let at = lowerBound(refs, bounds.from); at < refs.length; at++) {
+      if (refs[at]! >= bounds.end) return;
+      cursor.seek(refs[at]!);
+      if (cursor.fingerprint >= range.low && cursor.fingerprint <= range.high) yield cursor;
+    }
+  }
+
+  #cursor(): SeriesCursor {
+    return new SeriesCursor(this.bytes, this.#toc, this.version, this.#symbols);
+  }
+
+  /**
+   * The version byte has no checksum, but the first series fails to decode under a wrong version.
+   */
+  #verifyVersion(): void {
+    const [first] = this.#postings.all();
+    if (first === undefined) return;
+    const cursor = this.#cursor();
+    cursor.seek(first);
+    cursor.labels();
+    cursor.chunks(UNBOUNDED_WINDOW);
+  }
+}
+
+function readHeader(bytes: Uint8Array): IndexVersion {
+  if (bytes.length < HEADER_BYTES) throw new Corrupt(`index file has ${bytes.length} bytes`);
+  const cursor = new ByteCursor(bytes);
+  const magic = cursor.u32();
+  if (magic !== MAGIC) throw new Corrupt(`index magic is ${magic.toString(16)}`);
+  const version = cursor.u8();
+  if (version !== 1 && version !== 2 && version !== 3) {
+    throw new Corrupt(`index version is ${version}`);
+  }
+  return version;
+}

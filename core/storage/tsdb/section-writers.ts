@@ -1,0 +1,163 @@
+/** Writes the index sections before and after the series, in file order. See FORMAT.md. */
+
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { FINGERPRINT_STEP, LABEL_INDEX_KEYS, LIST_ALIGN, POSTINGS_KEYS } from "./layout.ts";
+import { pad, writeSection } from "./section.ts";
+import type { PendingSeries, RankedPair } from "./series-writer.ts";
+
+/** Symbols as they are written, with their lengths: symbol s is `bytes[starts[s], starts[s + 1])`. */
+export interface EncodedSymbols {
+  readonly count: number;
+  readonly bytes: Uint8Array;
+  readonly starts: Uint32Array;
+}
+
+/** Encodes every symbol once; the tables that repeat them copy the bytes. */
+export function encodeSymbols(symbols: readonly string[]): EncodedSymbols {
+  const out = new ByteWriter(16 * symbols.length + 16);
+  const starts = new Uint32Array(symbols.length + 1);
+  symbols.forEach((symbol, index) => {
+    out.string(symbol);
+    starts[index + 1] = out.size;
+  });
+  return { count: symbols.length, bytes: out.view(), starts };
+}
+
+export function writeSymbols(out: ByteWriter, symbols: EncodedSymbols): void {
+  writeSection(out, () => {
+    out.u32(symbols.count);
+    out.raw(symbols.bytes);
+  });
+}
+
+function writeSymbol(out: ByteWriter, { bytes, starts }: EncodedSymbols, symbol: number): void {
+  out.slice(bytes, starts[symbol]!, starts[symbol + 1]!);
+}
+
+/** The pairs of a name: `first` up to, not including, `end`. */
+export interface NamePairs {
+  readonly nameSymbol: number;
+  readonly first: number;
+  end: number;
+}
+
+export function groupPairsByName(pairs: readonly RankedPair[]): NamePairs[] {
+  const names: NamePairs[] = [];
+  pairs.forEach(({ nameSymbol }, rank) => {
+    const last = names.at(-1);
+    if (last?.nameSymbol === nameSymbol) last.end++;
+    else names.push({ nameSymbol, first: rank, end: rank + 1 });
+  });
+  return names;
+}
+
+/** Gives back where each list starts. */
+export function writeLabelIndices(
+  out: ByteWriter,
+  names: readonly NamePairs[],
+  pairs: readonly RankedPair[],
+): number[] {
+  return names.map(({ first, end }) => {
+    pad(out, LIST_ALIGN);
+    const at = out.size;
+    writeSection(out, () => {
+      out.u32(1);
+      out.u32(end - first);
+      for (let rank = first; rank < end; rank++) out.u32(pairs[rank]!.valueSymbol);
+    });
+    return at;
+  });
+}
+
+/** Gives back where each list starts: first that of all series, then those of the pairs. */
+export function writePostings(
+  out: ByteWriter,
+  series: readonly PendingSeries[],
+  refs: Uint32Array,
+  pairCount: number,
+): Float64Array {
+  const { firsts, members } = seriesByPair(series, refs, pairCount);
+  const lists = new Float64Array(pairCount + 1);
+  const writeList = (list: Uint32Array): number => {
+    pad(out, LIST_ALIGN);
+    const at = out.size;
+    writeSection(out, () => {
+      out.u32(list.length);
+      for (const reference of list) out.u32(reference);
+    });
+    return at;
+  };
+  lists[0] = writeList(refs);
+  for (let pair = 0; pair < pairCount; pair++) {
+    lists[pair + 1] = writeList(members.subarray(firsts[pair]!, firsts[pair + 1]!));
+  }
+  return lists;
+}
+
+/** Series sorted into pairs by counting: pair p has `members[firsts[p]]` up to `firsts[p + 1]`, ascending. */
+function seriesByPair(
+  series: readonly PendingSeries[],
+  refs: Uint32Array,
+  pairCount: number,
+): { firsts: Uint32Array; members: Uint32Array } {
+  const firsts = new Uint32Array(pairCount + 1);
+  for (const { pairs } of series) for (const pair of pairs) firsts[pair + 1]!++;
+  for (let pair = 0; pair < pairCount; pair++) firsts[pair + 1]! += firsts[pair]!;
+  const members = new Uint32Array(firsts[pairCount]!);
+  const next = firsts.slice();
+  series.forEach(({ pairs }, ordinal) => {
+    for (const pair of pairs) members[next[pair]!++] = refs[ordinal]!;
+  });
+  return { firsts, members };
+}
+
+export function writeLabelIndicesTable(
+  out: ByteWriter,
+  names: readonly NamePairs[],
+  lists: readonly number[],
+  symbols: EncodedSymbols,
+): void {
+  writeSection(out, () => {
+    out.u32(names.length);
+    names.forEach(({ nameSymbol }, index) => {
+      out.uvarint(LABEL_INDEX_KEYS);
+      writeSymbol(out, symbols, nameSymbol);
+      out.uvarint(lists[index]!);
+    });
+  });
+}
+
+export function writePostingsTable(
+  out: ByteWriter,
+  pairs: readonly RankedPair[],
+  lists: Float64Array,
+  symbols: EncodedSymbols,
+): void {
+  writeSection(out, () => {
+    out.u32(lists.length);
+    out.uvarint(POSTINGS_KEYS);
+    out.string("");
+    out.string("");
+    out.uvarint(lists[0]!);
+    pairs.forEach(({ nameSymbol, valueSymbol }, rank) => {
+      out.uvarint(POSTINGS_KEYS);
+      writeSymbol(out, symbols, nameSymbol);
+      writeSymbol(out, symbols, valueSymbol);
+      out.uvarint(lists[rank + 1]!);
+    });
+  });
+}
+
+export function writeFingerprints(
+  out: ByteWriter,
+  series: readonly PendingSeries[],
+  refs: Uint32Array,
+): void {
+  writeSection(out, () => {
+    out.u32(Math.ceil(series.length / FINGERPRINT_STEP));
+    for (let ordinal = 0; ordinal < series.length; ordinal += FINGERPRINT_STEP) {
+      out.size64(refs[ordinal]!);
+      out.u64(series[ordinal]!.fingerprint);
+    }
+  });
+}

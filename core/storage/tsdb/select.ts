@@ -1,0 +1,97 @@
+/** Resolves matchers to series by uniting, intersecting and subtracting postings lists. */
+import type { CompiledMatcher } from "../../lib/labels/matcher.ts";
+import type { Postings } from "./postings.ts";
+import { intersect, type Refs, subtract, union } from "./refs.ts";
+
+/**
+ * The cost of testing a candidate series, relative to testing a value. A matcher is deferred to the
+ * candidates when that is cheaper than scanning its values.
+ */
+const CANDIDATE_COST = 4;
+
+export interface SelectedRefs {
+  readonly refs: Refs;
+  /** Matchers that the series of `refs` have yet to pass. */
+  readonly untested: readonly CompiledMatcher[];
+}
+
+/**
+ * A matcher that accepts a missing label excludes series; any other includes them. Direct lookups
+ * run first, since they are cheap and narrow the candidates.
+ */
+export function select(postings: Postings, matchers: readonly CompiledMatcher[]): SelectedRefs {
+  const direct = matchers.filter((matcher) => getLookupValues(matcher) !== undefined);
+  const scanned = matchers.filter((matcher) => getLookupValues(matcher) === undefined);
+
+  let refs: Refs | undefined;
+  const keep = direct
+    .filter((matcher) => !matcher.matchesEmpty)
+    .map((matcher) => lookUpPostings(postings, matcher));
+  for (const list of keep.sort((a, b) => a.length - b.length)) {
+    refs = refs === undefined ? list : intersect(refs, list);
+    if (refs.length === 0) return { refs, untested: [] };
+  }
+
+  const untested: CompiledMatcher[] = [];
+  for (const matcher of scanned.sort((a, b) => Number(a.matchesEmpty) - Number(b.matchesEmpty))) {
+    const count = postings.valueCount(matcher.name);
+    if (refs !== undefined && refs.length * CANDIDATE_COST < count) untested.push(matcher);
+    else if (matcher.matchesEmpty) refs = subtract(refs ?? postings.all(), scan(postings, matcher));
+    else {
+      const list = scan(postings, matcher);
+      refs = refs === undefined ? list : intersect(refs, list);
+    }
+  }
+
+  refs ??= postings.all();
+  for (const matcher of direct) {
+    if (matcher.matchesEmpty) refs = subtract(refs, lookUpPostings(postings, matcher));
+  }
+  return { refs, untested };
+}
+
+/** The lists of the values that a matcher names: `=` and `!=` of one, `=~` and `!~` of literals. */
+function lookUpPostings(postings: Postings, matcher: CompiledMatcher): Refs {
+  const values = new Set(getLookupValues(matcher));
+  return union([...values].map((value) => postings.list(matcher.name, value)));
+}
+
+/**
+ * Unites the postings of the matching values, or of the non-matching ones if the matcher accepts a
+ * missing label.
+ */
+function scan(postings: Postings, matcher: CompiledMatcher): Refs {
+  const { name, matchesEmpty } = matcher;
+  const lists: Refs[] = [];
+  postings.values(name).forEach((value, index) => {
+    if (matcher.test(value) !== matchesEmpty) lists.push(postings.listAt(name, index));
+  });
+  return union(lists);
+}
+
+/**
+ * The values whose lists decide a matcher, undefined when all values must be tried: those that pass
+ * when a missing label does not, those that fail when it does.
+ */
+function getLookupValues({ op, value, matchesEmpty }: CompiledMatcher): string[] | undefined {
+  switch (op) {
+    case "=":
+      return matchesEmpty ? undefined : [value];
+    case "!=":
+      return matchesEmpty ? [value] : undefined;
+    case "=~":
+      return matchesEmpty ? undefined : parseLiterals(value);
+    case "!~":
+      return matchesEmpty ? parseLiterals(value) : undefined;
+  }
+}
+
+const LITERALS =
+  /^(?:[^\\.+*?()|[\]{}^$]|\\[\\.+*?()|[\]{}^$-])+(?:\|(?:[^\\.+*?()|[\]{}^$]|\\[\\.+*?()|[\]{}^$-])+)*$/su;
+
+/** The texts that a pattern such as `a|b\.c` stands for, undefined when it is more than literals. */
+function parseLiterals(pattern: string): string[] | undefined {
+  if (!LITERALS.test(pattern)) return undefined;
+  const parts = pattern.match(/(?:[^\\|]|\\.)+/gsu) ?? [];
+  return parts.map((part) => part.replace(/\\(.)/gsu, "$1"));
+}

@@ -1,0 +1,130 @@
+/**
+ * The series of an index file, each decoded when a query first selects it. Later queries share the
+ * same objects, so a series whose chunks are all in range costs them no allocation.
+ */
+
+import type { StreamId } from "../../model/block.ts";
+import type { ChunkRef } from "../../model/chunk-ref.ts";
+import type { Label, Labels } from "../../model/labels.ts";
+import { overlaps, UNBOUNDED_WINDOW, type Window } from "./chunk-list.ts";
+import type { Refs } from "./refs.ts";
+import type { SeriesCursor } from "./series-cursor.ts";
+import type { SymbolTable } from "./symbols.ts";
+
+/** Heap sizes, as scripts/bench/index-memory.ts measures them. */
+const SERIES_BYTES = 300;
+const CHUNK_BYTES = 72;
+const PAIR_BYTES = 8;
+const LABEL_BYTES = 96;
+
+export interface IndexedSeries {
+  readonly stream: StreamId;
+  readonly chunks: readonly ChunkRef[];
+}
+
+/** A window that overlaps these bounds, the latest start and the earliest end, overlaps every chunk. */
+interface CachedSeries extends IndexedSeries, Window {}
+
+interface SeriesCacheOptions {
+  /** Once it is full, further series are decoded by each query. */
+  readonly isFull: (bytes: number) => boolean;
+  /** A label name to leave out. */
+  readonly hidden: string | undefined;
+}
+
+export class SeriesCache {
+  readonly #cursor: SeriesCursor;
+  readonly #labels: LabelPool;
+  readonly #options: SeriesCacheOptions;
+  readonly #series = new Map<number, CachedSeries>();
+  #bytes = 0;
+
+  constructor(cursor: SeriesCursor, symbols: SymbolTable, options: SeriesCacheOptions) {
+    this.#cursor = cursor;
+    this.#labels = new LabelPool(symbols);
+    this.#options = options;
+  }
+
+  get bytes(): number {
+    return this.#bytes + LABEL_BYTES * this.#labels.count;
+  }
+
+  /** Appends the series that have chunks in the window, with those chunks. Throws Corrupt. */
+  read(refs: Refs, window: Window, found: IndexedSeries[]): void {
+    const isInside = (ref: ChunkRef) => overlaps(ref, window);
+    for (let at = 0; at < refs.length; at++) {
+      const whole = this.#series.get(refs[at]!) ?? this.#decode(refs[at]!, window);
+      const series = overlaps(whole, window)
+        ? whole
+        : { stream: whole.stream, chunks: whole.chunks.filter(isInside) };
+      if (series.chunks.length > 0) found.push(series);
+    }
+  }
+
+  #decode(reference: number, window: Window): CachedSeries {
+    const { isFull, hidden } = this.#options;
+    const isCached = !isFull(this.bytes);
+    const cursor = this.#cursor;
+    cursor.seek(reference);
+    const all = isCached ? this.#labels.labels(cursor.pairs) : cursor.labels();
+    const labels = hidden === undefined ? all : all.filter((label) => label[0] !== hidden);
+    const chunks = orderChunks(cursor.chunks(isCached ? UNBOUNDED_WINDOW : window));
+    const series = {
+      // `known` is set later, and adding a property to so many objects is slow.
+      stream: { labels, fingerprint: cursor.fingerprint, known: 0 },
+      chunks,
+      fromMs: chunks.at(-1)?.fromMs ?? 0,
+      throughMs: chunks.reduce((end, ref) => Math.min(end, ref.throughMs), Infinity),
+    };
+    if (isCached) {
+      this.#series.set(reference, series);
+      this.#bytes += SERIES_BYTES + PAIR_BYTES * labels.length + CHUNK_BYTES * chunks.length;
+    }
+    return series;
+  }
+}
+
+/** Sorts by start, end and checksum and removes duplicates, in place. Most lists are sorted already. */
+export function orderChunks(chunks: ChunkRef[]): ChunkRef[] {
+  let count = 1;
+  for (let at = 1; at < chunks.length; at++) {
+    const order = compareChunks(chunks[count - 1]!, chunks[at]!);
+    if (order > 0) return orderChunks(chunks.sort(compareChunks));
+    if (order < 0) chunks[count++] = chunks[at]!;
+  }
+  if (count < chunks.length) chunks.length = count;
+  return chunks;
+}
+
+function compareChunks(a: ChunkRef, b: ChunkRef): number {
+  return a.fromMs - b.fromMs || a.throughMs - b.throughMs || a.checksum - b.checksum;
+}
+
+/** One object for each pair of symbols, however many series have it. */
+class LabelPool {
+  count = 0;
+  readonly #symbols: SymbolTable;
+  readonly #byName = new Map<number, Map<number, Label>>();
+
+  constructor(symbols: SymbolTable) {
+    this.#symbols = symbols;
+  }
+
+  labels(pairs: Uint32Array): Labels {
+    const labels = new Array<Label>(pairs.length / 2);
+    for (let at = 0; at < pairs.length; at += 2)
+      labels[at / 2] = this.#of(pairs[at]!, pairs[at + 1]!);
+    return labels;
+  }
+
+  #of(name: number, value: number): Label {
+    let byValue = this.#byName.get(name);
+    if (byValue === undefined) this.#byName.set(name, (byValue = new Map()));
+    let label = byValue.get(value);
+    if (label === undefined) {
+      byValue.set(value, (label = [this.#symbols.text(name), this.#symbols.text(value)]));
+      this.count++;
+    }
+    return label;
+  }
+}

@@ -1,0 +1,96 @@
+/** Writes the series section of an index file. See FORMAT.md. */
+import { crc32c } from "../../lib/bytes/crc32c.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import type { ChunkRef } from "../../model/chunk-ref.ts";
+import { ChunkColumns } from "./chunk-columns.ts";
+import { ChunkListWriter } from "./chunk-list.ts";
+import { SERIES_ALIGN } from "./layout.ts";
+import { pad } from "./section.ts";
+
+/**
+ * A series to be written. Its label pairs are numbered by arrival, then renumbered by rank for
+ * writing.
+ */
+export interface PendingSeries {
+  readonly pairs: Uint32Array;
+  readonly fingerprint: bigint;
+  /** The upper 53 bits of the fingerprint as a double, which decides nearly every comparison. */
+  readonly rank: number;
+}
+
+/** A label pair by its symbols. Its rank is its place among all pairs, ordered by name and value. */
+export interface RankedPair {
+  readonly nameSymbol: number;
+  readonly valueSymbol: number;
+}
+
+/** Bounds of chunks as Loki keeps them: 0 stands for none yet. */
+export interface ChunkBounds {
+  fromMs: number;
+  throughMs: number;
+}
+
+/** Writes series one after the other, each where the one before it ends. */
+export class SeriesWriter {
+  readonly bounds: ChunkBounds = { fromMs: 0, throughMs: 0 };
+  readonly #pairs: readonly RankedPair[];
+  readonly #lists: ChunkListWriter;
+  readonly #body = new ByteWriter(4096);
+
+  constructor(version: 2 | 3, pairs: readonly RankedPair[]) {
+    this.#pairs = pairs;
+    this.#lists = new ChunkListWriter(version);
+  }
+
+  /** The chunks must be sorted and `out` must be aligned. */
+  write(
+    out: ByteWriter,
+    { fingerprint, pairs }: Pick<PendingSeries, "fingerprint" | "pairs">,
+    chunks: ChunkColumns,
+  ): void {
+    const body = this.#body;
+    body.reset();
+    body.u64(fingerprint);
+    body.uvarint(pairs.length);
+    for (const pair of pairs) {
+      body.uvarint(this.#pairs[pair]!.nameSymbol);
+      body.uvarint(this.#pairs[pair]!.valueSymbol);
+    }
+    this.#lists.write(body, chunks);
+    this.#extendBounds(chunks);
+    const bytes = body.view();
+    out.uvarint(bytes.length);
+    out.raw(bytes);
+    out.u32(crc32c(bytes));
+  }
+
+  #extendBounds({ fromMs, throughMs, count }: ChunkColumns): void {
+    const { bounds } = this;
+    for (let index = 0; index < count; index++) {
+      const from = fromMs[index]!;
+      const through = throughMs[index]!;
+      if (bounds.fromMs === 0 || from < bounds.fromMs) bounds.fromMs = from;
+      if (bounds.throughMs === 0 || through > bounds.throughMs) bounds.throughMs = through;
+    }
+  }
+}
+
+export function writeSeries(
+  out: ByteWriter,
+  version: 2 | 3,
+  series: readonly (PendingSeries & { readonly chunks: readonly ChunkRef[] })[],
+  pairs: readonly RankedPair[],
+): ChunkBounds & { refs: Uint32Array } {
+  const refs = new Uint32Array(series.length);
+  const writer = new SeriesWriter(version, pairs);
+  const columns = new ChunkColumns();
+  series.forEach((entry, ordinal) => {
+    columns.clear();
+    columns.addAll(entry.chunks);
+    columns.sortUnique();
+    pad(out, SERIES_ALIGN);
+    refs[ordinal] = out.size / SERIES_ALIGN;
+    writer.write(out, entry, columns);
+  });
+  return { refs, ...writer.bounds };
+}

@@ -1,0 +1,88 @@
+/**
+ * Decodes, sorts and merges index strings. A single-byte region, as label text usually is, is
+ * decoded once and sliced, which is ten times faster than a TextDecoder call per string.
+ */
+import { compareText } from "../../lib/bytes/text.ts";
+
+const SURROGATES = /[\ud800-\udfff]/;
+
+// A text may start with U+FEFF, which a decoder would otherwise drop.
+const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** The heap size of a string slice, which shares its parent's characters. */
+export const SLICE_BYTES = 32;
+
+export class TextRegion {
+  readonly #bytes: Uint8Array;
+  readonly #start: number;
+  readonly #end: number;
+  /**
+   * The decoded region if it has one character per byte, "" if not, and undefined before first use.
+   */
+  #whole: string | undefined;
+
+  constructor(bytes: Uint8Array, start: number, end: number) {
+    this.#bytes = bytes;
+    this.#start = start;
+    this.#end = end;
+  }
+
+  /** Held in memory besides the bytes. */
+  get heldBytes(): number {
+    return this.#whole?.length ?? 0;
+  }
+
+  /** The text of bytes[from, to), which lie inside the region. */
+  text(from: number, to: number): string {
+    this.#whole ??= this.#decode();
+    if (this.#whole === "") return DECODER.decode(this.#bytes.subarray(from, to));
+    // Offsets that the JIT has seen as doubles would keep it from optimizing the call.
+    return this.#whole.slice((from - this.#start) | 0, (to - this.#start) | 0);
+  }
+
+  /**
+   * UTF-8 never has fewer bytes than UTF-16 units, so equal lengths mean one unit per byte. That
+   * includes invalid bytes, each of which is then one U+FFFD.
+   */
+  #decode(): string {
+    const text = DECODER.decode(this.#bytes.subarray(this.#start, this.#end));
+    return text.length === this.#end - this.#start ? text : "";
+  }
+}
+
+/** Sorts texts by their bytes, in place. */
+export function sortByBytes(texts: string[]): string[] {
+  // Without surrogates, UTF-16 order equals byte order, and the native sort is fastest.
+  return texts.some((text) => SURROGATES.test(text)) ? texts.sort(compareText) : texts.sort();
+}
+
+/** Merges sorted lists and removes duplicates. */
+export function mergeSortedStrings(lists: readonly string[][]): string[] {
+  const nonEmpty = lists.filter((list) => list.length > 0);
+  // Fast path: a single list is already sorted and distinct.
+  if (nonEmpty.length <= 1) return nonEmpty[0] ?? [];
+  // Files from other writers may order their values differently.
+  if (!nonEmpty.every(isAscending)) return sortByBytes([...new Set(nonEmpty.flat())]);
+  return nonEmpty.sort((a, b) => a.length - b.length).reduce(merge);
+}
+
+function isAscending(texts: readonly string[]): boolean {
+  for (let index = 1; index < texts.length; index++) {
+    if (compareText(texts[index - 1]!, texts[index]!) >= 0) return false;
+  }
+  return true;
+}
+
+function merge(a: readonly string[], b: readonly string[]): string[] {
+  const all: string[] = [];
+  let [at, other] = [0, 0];
+  while (at < a.length && other < b.length) {
+    const order = compareText(a[at]!, b[other]!);
+    all.push(order <= 0 ? a[at]! : b[other]!);
+    if (order <= 0) at++;
+    if (order >= 0) other++;
+  }
+  while (at < a.length) all.push(a[at++]!);
+  while (other < b.length) all.push(b[other++]!);
+  return all;
+}

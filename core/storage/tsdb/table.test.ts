@@ -1,0 +1,164 @@
+/** Tables, names and keys. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { labelsOf } from "../../lib/labels/labels.ts";
+import { DAY_MS, type Schema, type SchemaPeriod } from "../../model/schema.ts";
+import {
+  compactedFileName,
+  indexKey,
+  ingesterFileName,
+  parseFileName,
+  parseIndexKey,
+  tableNamed,
+  tableNumber,
+  tablesFor,
+  withoutTenant,
+  withTenant,
+} from "./table.ts";
+
+const SCHEMA: Schema = [
+  period(19000, { schema: "v11", store: "boltdb-shipper", indexPrefix: "old_" }),
+  period(19650, { schema: "v12" }),
+  period(19660, { schema: "v13", indexPrefix: "new_" }),
+];
+
+test("tablesFor() gives every table that a time touches", () => {
+  const check = (fromMs: number, throughMs: number, expected: string[]) =>
+    assert.deepEqual(
+      tablesFor(SCHEMA, fromMs, throughMs).map(({ name }) => name),
+      expected,
+    );
+  check(1698462000000, 1698462000000, ["index_19658"]);
+  check(1698462000000, 1698721092001, ["index_19658", "index_19659", "new_19660", "new_19661"]);
+  check(19658 * DAY_MS, 19659 * DAY_MS - 1, ["index_19658"]);
+  check(19658 * DAY_MS, 19659 * DAY_MS, ["index_19658", "index_19659"]);
+  check(19659 * DAY_MS + 5, 19659 * DAY_MS, ["index_19659"]);
+  check(19649 * DAY_MS, 19650 * DAY_MS, ["old_19649", "index_19650"]);
+  // The first period reaches back.
+  check(18998 * DAY_MS, 18999 * DAY_MS, ["old_18998", "old_18999"]);
+  check(1698721092001, 1698462000000, []);
+});
+
+test("tableNamed() knows the tables of the schema's periods", () => {
+  const table = tableNamed(SCHEMA, "index_19658");
+  assert.deepEqual(table, tablesFor(SCHEMA, 19658 * DAY_MS, 19658 * DAY_MS)[0]);
+  assert.deepEqual([table?.fromMs, table?.throughMs], [19658 * DAY_MS, 19659 * DAY_MS - 1]);
+  assert.equal(tableNamed(SCHEMA, "new_19660")?.period.schema, "v13");
+  const assertRejected = (name: string) => assert.equal(tableNamed(SCHEMA, name), undefined, name);
+  assertRejected("index_19660");
+  assertRejected("new_19658");
+  assert.equal(tableNamed(SCHEMA, "old_19100")?.period.store, "boltdb-shipper");
+  assertRejected("old_19650");
+  assertRejected("index_18000");
+  assertRejected("delete_requests");
+  assert.equal(tableNumber("loki_index_19658"), 19658);
+  assert.equal(tableNumber("logs219658"), 19658);
+  assert.equal(tableNumber("index_0"), 0);
+  assert.equal(tableNumber("index_-1"), -1);
+  assert.equal(tableNumber("loki-index-19658"), 19658);
+  assert.equal(tableNumber("delete_requests"), undefined);
+});
+
+test("tableNamed() knows tables of a week, and those that earlier releases made beside an older index", () => {
+  const home = SCHEMA[2]!;
+  const late = { indexPrefix: "new_late_", home };
+  const week = { ...SCHEMA[0]!, tableMs: 7 * DAY_MS, late };
+  const table = tableNamed([week, home], "old_2808");
+  assert.deepEqual([table?.fromMs, table?.throughMs], [19656 * DAY_MS, 19663 * DAY_MS - 1]);
+  assert.equal(tableNamed([week, home], "new_late_19100")?.period, home);
+  assert.equal(tableNamed([week, home], "new_late_19660"), undefined);
+});
+
+test("ingesterFileName() sanitizes the node name", () => {
+  const check = (node: string, expected: string) =>
+    assert.equal(ingesterFileName(7, node), expected);
+  check("rack1/node2-5", "7-rack1_node2-5.tsdb");
+  check("../../größe 100%?#-5", "7-.._.._gr__e_100___-5.tsdb");
+  check(`${"x".repeat(300)}-5`, `7-${"x".repeat(126)}-5.tsdb`);
+});
+
+test("parseFileName() distinguishes ingester and compactor files", () => {
+  const check = (name: string, expected: unknown) => {
+    assert.deepEqual(parseFileName(name), expected, name);
+    assert.deepEqual(parseFileName(`${name}.gz`), expected, `${name}.gz`);
+  };
+  const compacted = (checksum: number, timeMs = 1795418191000) => ({
+    kind: "compacted",
+    timeMs,
+    fromMs: 1,
+    throughMs: 2,
+    checksum,
+  });
+  check("1795418191-compactor-1-2-abc.tsdb", compacted(0xabc));
+  check("1795418191-compactor-1-2-7fffffff.tsdb", compacted(0x7fffffff));
+  check("1795418191-compactor-1-2-80000000.tsdb", compacted(0x80000000));
+  check("1795418191-compactor-1-2-deadbeef.tsdb", compacted(0xdeadbeef));
+  check("1795418191000000000-compactor-1-2-0.tsdb", compacted(0));
+  check("1795417988-vm-1795417988073092358.tsdb", {
+    kind: "ingester",
+    timeMs: 1795417988000,
+    node: "vm-1795417988073092358",
+  });
+  check("1-compactor-1-2.tsdb", { kind: "ingester", timeMs: 1000, node: "compactor-1-2" });
+  check("1-compactor-1-2-xyz.tsdb", { kind: "ingester", timeMs: 1000, node: "compactor-1-2-xyz" });
+  check("x.tsdb", undefined);
+  check("x-y.tsdb", undefined);
+  check("1-x", undefined);
+  check("", undefined);
+});
+
+test("names are written as Loki writes them", () => {
+  assert.equal(
+    ingesterFileName(1795417988, "vm-1795417988073092358"),
+    "1795417988-vm-1795417988073092358.tsdb",
+  );
+  assert.equal(
+    compactedFileName(1795418191, {
+      fromMs: 1698462000000,
+      throughMs: 1698721092001,
+      checksum: 0xf3e81cc0,
+    }),
+    "1795418191-compactor-1698462000000-1698721092001-f3e81cc0.tsdb",
+  );
+});
+
+test("parseIndexKey() inverts indexKey()", () => {
+  const check = (key: string, table: string, file: string, tenant?: string) => {
+    assert.equal(indexKey("index/", table, file, tenant), key);
+    assert.deepEqual(parseIndexKey("index/", key), { table, tenant, file: `${file}.gz` });
+  };
+  check("index/index_19658/1-a.tsdb.gz", "index_19658", "1-a.tsdb");
+  check("index/index_19658/fake/1-a.tsdb.gz", "index_19658", "1-a.tsdb", "fake");
+  const assertRejected = (key: string) =>
+    assert.equal(parseIndexKey("index/", key), undefined, key);
+  assertRejected("index/a");
+  assertRejected("index/a/b/c/d");
+  assertRejected("index/a//b");
+  assertRejected("chunks/a/b");
+});
+
+test("withTenant() puts the label in its place and withoutTenant() takes it away", () => {
+  const check = (labels: Record<string, string>, expected: string[]) => {
+    const with_ = withTenant(labelsOf(labels), "fake");
+    assert.deepEqual(
+      with_.map(([name]) => name),
+      expected,
+    );
+    assert.deepEqual(withoutTenant(with_), labelsOf(labels));
+  };
+  check({}, ["__loki_tenant__"]);
+  check({ app: "x" }, ["__loki_tenant__", "app"]);
+  check({ A: "x", __aa__: "y", z: "1" }, ["A", "__aa__", "__loki_tenant__", "z"]);
+});
+
+function period(day: number, rest: Partial<SchemaPeriod>): SchemaPeriod {
+  return {
+    fromMs: day * DAY_MS,
+    schema: "v12",
+    store: "tsdb",
+    objectStore: "filesystem",
+    indexPrefix: "index_",
+    tableMs: DAY_MS,
+    ...rest,
+  };
+}

@@ -1,0 +1,226 @@
+/**
+ * Names and keys of index tables and files. A table covers a day. Ingesters upload multi-tenant
+ * files and the compactor writes per-tenant files; a file's folder, not its name, determines which
+ * it is.
+ */
+import { compareText } from "../../lib/bytes/text.ts";
+import { type CompiledMatcher, compileMatcher } from "../../lib/labels/matcher.ts";
+import type { Labels } from "../../model/labels.ts";
+import { reachOf, type Schema, type SchemaPeriod } from "../../model/schema.ts";
+
+/** In multi-tenant files each series has this label, which its fingerprint excludes. */
+export const TENANT_LABEL = "__loki_tenant__";
+
+/** The folder beside the tables where delete requests are kept. */
+export const DELETE_REQUESTS = "delete_requests";
+
+const SUFFIX = ".tsdb";
+/** Ends the names of compressed files. */
+export const GZIP_SUFFIX = ".gz";
+
+export interface Table {
+  /** `index_19658` */
+  readonly name: string;
+  /** Days since 1970 for tables of a day, weeks for those of a week. */
+  readonly number: number;
+  readonly period: SchemaPeriod;
+  /** The time range in Unix milliseconds, inclusive. */
+  readonly fromMs: number;
+  readonly throughMs: number;
+}
+
+/** The tables of [fromMs, throughMs], both inclusive, oldest first. A chunk is indexed in every table that it touches. */
+export function tablesFor(schema: Schema, fromMs: number, throughMs: number): Table[] {
+  return schema.flatMap((period, index) => {
+    const reach = reachOf(schema, index);
+    const first = Math.floor(Math.max(fromMs, reach.fromMs) / period.tableMs);
+    const final = Math.floor(Math.min(throughMs, reach.endMs - 1) / period.tableMs);
+    const count = Math.max(0, final - first + 1);
+    return Array.from({ length: count }, (_, at) => createTable(period, first + at));
+  });
+}
+
+/** The table of this name, undefined when the schema has no period whose table it could be. */
+export function tableNamed(schema: Schema, name: string): Table | undefined {
+  const number = tableNumber(name);
+  if (number === undefined) return undefined;
+  for (const [index, period] of schema.entries()) {
+    const { late } = period;
+    const isLate = late !== undefined && name === `${late.indexPrefix}${number}`;
+    if (!isLate && name !== `${period.indexPrefix}${number}`) continue;
+    const table = { ...createTable(isLate ? late.home : period, number), name };
+    const { fromMs, endMs } = reachOf(schema, index);
+    if (table.throughMs >= fromMs && table.fromMs < endMs) return table;
+  }
+  return undefined;
+}
+
+/**
+ * The number at the end of a table's name: its last five digits, since a prefix may end in digits too, or
+ * fewer for days before 1997, where clocks that were never set put their lines. Before 1970 it has a sign.
+ */
+export function tableNumber(name: string): number | undefined {
+  const digits = /(?:(?<=_)-\d{1,5}|\d{5}|(?<!\d)\d{1,4})$/.exec(name);
+  return digits === null ? undefined : Number(digits[0]);
+}
+
+function createTable(period: SchemaPeriod, number: number): Table {
+  const fromMs = number * period.tableMs;
+  return {
+    name: `${period.indexPrefix}${number}`,
+    number,
+    period,
+    fromMs,
+    throughMs: fromMs + period.tableMs - 1,
+  };
+}
+
+/** What the name of an index file says. */
+export type IndexFileName =
+  | { readonly kind: "bolt"; readonly timeMs: number; readonly node: string }
+  | {
+      readonly kind: "ingester";
+      readonly timeMs: number;
+      readonly node: string;
+    }
+  | {
+      readonly kind: "compacted";
+      readonly timeMs: number;
+      readonly fromMs: number;
+      readonly throughMs: number;
+      readonly checksum: number;
+    };
+
+/**
+ * A file name keeps this many trailing characters of the node name, which ends with its start time.
+ */
+const NODE_MAX = 128;
+
+/**
+ * `1795417988-vm-1795417988073092358.tsdb`, of a file that an ingester began at that second. A node may be
+ * called anything; here a slash would be a folder, in which no query looks.
+ */
+export function ingesterFileName(unixSeconds: number, node: string): string {
+  return `${unixSeconds}-${sanitizeNodeName(node)}${SUFFIX}`;
+}
+
+function sanitizeNodeName(node: string): string {
+  return node.replace(/[^\w.-]/g, "_").slice(-NODE_MAX);
+}
+
+/** `1795418191-compactor-1698462000000-1698721092001-f3e81cc0.tsdb` */
+export function compactedFileName(
+  unixSeconds: number,
+  file: { readonly fromMs: number; readonly throughMs: number; readonly checksum: number },
+): string {
+  const { fromMs, throughMs, checksum } = file;
+  return `${unixSeconds}-compactor-${fromMs}-${throughMs}-${checksum.toString(16)}${SUFFIX}`;
+}
+
+/**
+ * `vm-1797607627501175782-1797607638` of an ingester, `compactor-1797607660` and `compactor-1797607660.r` of a compactor:
+ * names that a file of the older index has.
+ */
+const BOLT = /^(?:(compactor)-(\d{9,19})(?:\.r)?|(.+)-(\d{9,19}))$/s;
+
+/** `vm-1797607627501175782-1797607638`, of an ingester's file that began at that second. */
+export function boltIngesterName(unixSeconds: number, node: string): string {
+  return `${sanitizeNodeName(node)}-${unixSeconds}`;
+}
+
+export function boltCompactedName(unixSeconds: number): string {
+  return `compactor-${unixSeconds}`;
+}
+
+/** Table numbers from this value are days; as weeks they would be in the next century. */
+const FIRST_DAY = 7305;
+
+/**
+ * Infers a table's length without a schema. BoltDB indexes had weekly tables, whose numbers would
+ * be days before 1990.
+ */
+export function tableDays(key: string, number: number): 1 | 7 {
+  return number < FIRST_DAY && isBoltKey(key) ? 7 : 1;
+}
+
+/** Whether a key in a table's folder is that of an index file, of either kind. */
+export function isIndexKey(key: string): boolean {
+  return /\.tsdb(\.gz)?$/.test(key) || isBoltKey(key);
+}
+
+/** Whether a key names a BoltDB index file. */
+export function isBoltKey(key: string): boolean {
+  return parseFileName(key.slice(key.lastIndexOf("/") + 1))?.kind === "bolt";
+}
+
+/** Reads a file name, with or without `.gz`; undefined when it is no index file's. */
+export function parseFileName(name: string): IndexFileName | undefined {
+  const plain = name.endsWith(GZIP_SUFFIX) ? name.slice(0, -GZIP_SUFFIX.length) : name;
+  if (!plain.endsWith(SUFFIX)) return parseBoltName(plain);
+  const stem = plain.slice(0, -SUFFIX.length);
+  const compacted = /^(\d{1,19})-compactor-(\d{1,16})-(\d{1,16})-([0-9a-f]{1,8})$/.exec(stem);
+  if (compacted !== null) {
+    return {
+      kind: "compacted",
+      timeMs: parseTimestampMs(compacted[1]!),
+      fromMs: Number(compacted[2]),
+      throughMs: Number(compacted[3]),
+      checksum: Number.parseInt(compacted[4]!, 16),
+    };
+  }
+  const ingester = /^(\d{1,19})-(.*)$/s.exec(stem);
+  if (ingester === null) return undefined;
+  return { kind: "ingester", timeMs: parseTimestampMs(ingester[1]!), node: ingester[2]! };
+}
+
+function parseBoltName(name: string): IndexFileName | undefined {
+  const found = BOLT.exec(name);
+  if (found === null) return undefined;
+  const [, compactor, compacted, node = compactor!, begun = compacted!] = found;
+  return { kind: "bolt", timeMs: parseTimestampMs(begun), node };
+}
+
+/** Up to ten digits are seconds (Loki 2.9.1), more are nanoseconds (3.x). */
+function parseTimestampMs(digits: string): number {
+  return digits.length <= 10 ? Number(digits) * 1000 : Math.floor(Number(digits) / 1e6);
+}
+
+/** `index/index_19658/` */
+export function tablePrefix(prefix: string, table: string): string {
+  return `${prefix}${table}/`;
+}
+
+/** `index/index_19658/file.tsdb.gz`, or `index/index_19658/tenant/file.tsdb.gz` for a file of one tenant. */
+export function indexKey(prefix: string, table: string, file: string, tenant?: string): string {
+  const folder = tenant === undefined ? "" : `${tenant}/`;
+  return `${tablePrefix(prefix, table)}${folder}${file}${GZIP_SUFFIX}`;
+}
+
+/** The parts of a key below `prefix`, undefined when it has too few or too many. */
+export function parseIndexKey(
+  prefix: string,
+  key: string,
+): { table: string; tenant: string | undefined; file: string } | undefined {
+  if (!key.startsWith(prefix)) return undefined;
+  const parts = key.slice(prefix.length).split("/");
+  if (parts.length < 2 || parts.length > 3 || parts.includes("")) return undefined;
+  const [table, middle, last] = parts as [string, string, string?];
+  return last === undefined
+    ? { table, tenant: undefined, file: middle }
+    : { table, tenant: middle, file: last };
+}
+
+/** Adds the tenant label of multi-tenant files. */
+export function withTenant(labels: Labels, tenant: string): Labels {
+  const at = labels.findIndex(([name]) => compareText(name, TENANT_LABEL) > 0);
+  return labels.toSpliced(at < 0 ? labels.length : at, 0, [TENANT_LABEL, tenant]);
+}
+
+export function withoutTenant(labels: Labels): Labels {
+  return labels.filter(([name]) => name !== TENANT_LABEL);
+}
+
+/** The extra matcher needed to query a multi-tenant file. */
+export function tenantMatcher(tenant: string): CompiledMatcher {
+  return compileMatcher({ name: TENANT_LABEL, op: "=", value: tenant });
+}

@@ -1,0 +1,67 @@
+/**
+ * Verifies every byte of an index file: sections are contiguous, padding is zero and all checksums
+ * match. Bucket checks need this because a reader verifies only what it uses.
+ */
+import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { Corrupt } from "../../model/errors.ts";
+import { CHECKSUM_BYTES, HEADER_BYTES, LIST_ALIGN, SERIES_ALIGN, TOC_BYTES } from "./layout.ts";
+import { readSection, verifyChecksum } from "./section.ts";
+import { readToc } from "./toc.ts";
+
+/** Throws Corrupt. Takes a file that IndexReader opens. */
+export function verifyLayout(bytes: Uint8Array): void {
+  // Files of version 1 have no writer any more, and were not laid out by these rules.
+  if (bytes[HEADER_BYTES - 1] === 1) return;
+  const { toc } = readToc(bytes);
+  const section = (at: number, name: string) => readSection(bytes, at, name).end + CHECKSUM_BYTES;
+  const checkAdjacent = (end: number, next: number, name: string) => {
+    if (end !== next) throw new Corrupt(`${name} ends at ${end}, what follows begins at ${next}`);
+  };
+  checkAdjacent(HEADER_BYTES, toc.symbols, "header");
+  checkAdjacent(section(toc.symbols, "symbol table"), toc.series, "symbol table");
+  verifyList(bytes, { from: toc.series, end: toc.labelIndices, align: SERIES_ALIGN }, (at) => {
+    const head = new ByteCursor(bytes, at);
+    const size = head.uvarint();
+    if (head.at + size + CHECKSUM_BYTES > toc.labelIndices) {
+      throw new Corrupt(`series at ${at} claims ${size} bytes, series end at ${toc.labelIndices}`);
+    }
+    verifyChecksum(bytes, head.at, head.at + size, "series");
+    return head.at + size + CHECKSUM_BYTES;
+  });
+  verifyList(bytes, { from: toc.labelIndices, end: toc.postings, align: LIST_ALIGN }, (at) =>
+    section(at, "label index"),
+  );
+  verifyList(bytes, { from: toc.postings, end: toc.labelIndicesTable, align: LIST_ALIGN }, (at) =>
+    section(at, "postings list"),
+  );
+  checkAdjacent(
+    section(toc.labelIndicesTable, "label index table"),
+    toc.postingsTable,
+    "label index table",
+  );
+  checkAdjacent(
+    section(toc.postingsTable, "postings table"),
+    toc.fingerprintOffsets,
+    "postings table",
+  );
+  const end = section(toc.fingerprintOffsets, "fingerprint table");
+  checkAdjacent(end, bytes.length - TOC_BYTES, "fingerprint table");
+}
+
+/** Verifies items aligned to `align`. `verifyItem` returns an item's end offset. */
+function verifyList(
+  bytes: Uint8Array,
+  { from, end, align }: { from: number; end: number; align: number },
+  verifyItem: (at: number) => number,
+): void {
+  let at = from;
+  while (at < end) {
+    const start = Math.min(end, align * Math.ceil(at / align));
+    for (; at < start; at++) {
+      if (bytes[at] !== 0) throw new Corrupt(`byte ${at} between lists is ${bytes[at]}, not 0`);
+    }
+    if (at === end) return;
+    at = verifyItem(at);
+    if (at > end) throw new Corrupt(`a list ends at ${at}, after the lists at ${end}`);
+  }
+}

@@ -1,0 +1,121 @@
+/**
+ * Writes the index file of a merged tenant piece by piece, so that a file of hundreds of megabytes is
+ * never whole in memory. The bytes are those of core/storage/tsdb/writer.ts for the same content.
+ */
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { ChunkColumns } from "./chunk-columns.ts";
+import { MAGIC, SERIES_ALIGN } from "./layout.ts";
+import type { MergedTenant } from "./merged-tenant.ts";
+import { pad } from "./section.ts";
+import { encodeSymbols, writeSymbols } from "./section-writers.ts";
+import { type PendingSeries, type RankedPair, SeriesWriter } from "./series-writer.ts";
+import { sortByBytes } from "./strings.ts";
+import { writeTrailer } from "./trailer.ts";
+import { compareSeries } from "./writer.ts";
+
+/** The fields of the file's name, and its series and chunk counts. */
+export interface WrittenIndex {
+  readonly fromMs: number;
+  readonly throughMs: number;
+  readonly checksum: number;
+  readonly series: number;
+  readonly chunks: number;
+}
+
+/** Receives a part of the file. The bytes are valid until it resolves. */
+export type Sink = (piece: Uint8Array) => void | Promise<void>;
+
+const FLUSH_BYTES = 1 << 20;
+
+/** Consumes the merged chunks, freeing memory as the file grows. */
+export async function writeIndex(
+  merged: MergedTenant,
+  version: 2 | 3,
+  sink: Sink,
+): Promise<WrittenIndex> {
+  const { symbols, pairs, series } = sortContents(merged);
+  const encoded = encodeSymbols(symbols);
+  const out = new ByteWriter(64 * 1024);
+  /** The file offset of `out`, always a multiple of 16 so that padding is unaffected. */
+  let base = 0;
+  out.u32(MAGIC);
+  out.u8(version);
+  const symbolsAt = out.size;
+  writeSymbols(out, encoded);
+  const seriesAt = out.size;
+
+  const refs = new Uint32Array(series.length);
+  const writer = new SeriesWriter(version, pairs);
+  const columns = new ChunkColumns();
+  let chunks = 0;
+  for (const [ordinal, entry] of series.entries()) {
+    merged.takeChunks(entry.number, columns);
+    chunks += columns.count;
+    pad(out, SERIES_ALIGN);
+    if (out.size >= FLUSH_BYTES) {
+      base += out.size;
+      await sink(out.view());
+      out.reset();
+    }
+    refs[ordinal] = (base + out.size) / SERIES_ALIGN;
+    writer.write(out, entry, columns);
+  }
+
+  writeTrailer(out, { encoded, pairs, series, refs, symbolsAt, seriesAt, ...writer.bounds }, base);
+  const last = out.view();
+  // The checksum of the table of contents ends the file.
+  const checksum = new DataView(last.buffer).getUint32(last.length - 4);
+  await sink(last);
+  return { ...writer.bounds, chunks, checksum, series: series.length };
+}
+
+/** A series in the order of the file: its labels by rank, and its number in the merge. */
+type RankedSeries = PendingSeries & { readonly number: number };
+
+/** Symbols in byte order, label pairs in the order of their symbols, series by fingerprint and labels. */
+function sortContents(merged: MergedTenant): {
+  symbols: string[];
+  pairs: RankedPair[];
+  series: RankedSeries[];
+} {
+  const numbers = new Set<number>();
+  const pairsByKey = new Map<number, { name: number; value: number; rank: number }>();
+  for (let number = 0; number < merged.seriesCount; number++) {
+    const labelIds = merged.getPairs(number);
+    for (let index = 0; index < labelIds.length; index += 2) {
+      const [name, value] = [labelIds[index]!, labelIds[index + 1]!];
+      const key = packPair(name, value);
+      if (pairsByKey.has(key)) continue;
+      pairsByKey.set(key, { name, value, rank: 0 });
+      numbers.add(name).add(value);
+    }
+  }
+  const symbols = sortByBytes([...numbers].map((number) => merged.texts[number]!));
+  const symbolOf = new Map(symbols.map((symbol, index) => [symbol, index]));
+  const symbolBy = (number: number) => symbolOf.get(merged.texts[number]!)!;
+  const ranked = [...pairsByKey.values()]
+    .map((pair) => ({
+      pair,
+      nameSymbol: symbolBy(pair.name),
+      valueSymbol: symbolBy(pair.value),
+    }))
+    .sort((a, b) => a.nameSymbol - b.nameSymbol || a.valueSymbol - b.valueSymbol);
+  ranked.forEach(({ pair }, rank) => {
+    pair.rank = rank;
+  });
+  const series = Array.from({ length: merged.seriesCount }, (_, number): RankedSeries => {
+    const labelIds = merged.getPairs(number);
+    const pairs = new Uint32Array(labelIds.length / 2);
+    for (let pair = 0; pair < pairs.length; pair++) {
+      pairs[pair] = pairsByKey.get(packPair(labelIds[2 * pair]!, labelIds[2 * pair + 1]!))!.rank;
+    }
+    const fingerprint = merged.getFingerprint(number);
+    return { number, pairs, fingerprint, rank: Number(fingerprint >> 11n) };
+  });
+  return { symbols, pairs: ranked, series: series.sort(compareSeries) };
+}
+
+/** One number for two, each below 2^26. */
+function packPair(name: number, value: number): number {
+  return name * 2 ** 26 + value;
+}

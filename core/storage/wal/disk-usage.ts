@@ -1,0 +1,14 @@
+import type { LogDisk } from "../../ports/log-disk.ts";
+import { parseCheckpoint, parseSegmentNames } from "./layout.ts";
+
+/** Returns the bytes on disk of all segments and checkpoints. */
+export async function measureWalSize(disk: LogDisk): Promise<number> {
+  const names = await disk.list("");
+  const files = parseSegmentNames(names).map(({ name }) => name);
+  for (const folder of names.filter((name) => parseCheckpoint(name) !== undefined)) {
+    files.push(...(await disk.list(folder)).map((name) => `${folder}/${name}`));
+  }
+  let bytes = 0;
+  for (const file of files) bytes += await disk.size(file);
+  return bytes;
+}

@@ -1,0 +1,154 @@
+/**
+ * Encodes and decodes the rows of an entries record. Timestamps are deltas from the record's first
+ * entry, computed in 32-bit halves because a BigInt per row would dominate the cost.
+ */
+import { viewOf } from "../../lib/bytes/copy.ts";
+import type { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { lanesOf } from "../../lib/bytes/lanes.ts";
+import { TextCache } from "../../lib/bytes/text-cache.ts";
+import type { ByteWriter } from "../../lib/bytes/writer.ts";
+import type { Block, MetadataColumn } from "../../model/block.ts";
+import { Corrupt } from "../../model/errors.ts";
+
+/** Writes the streams of one record. */
+export class RowWriter {
+  readonly #out: ByteWriter;
+  readonly #baseLow: number;
+  readonly #baseHigh: number;
+  readonly #delta = new Uint32Array(2);
+  /** The streams of a push share their text. */
+  #text: Uint8Array | undefined;
+  #view: DataView | undefined;
+
+  constructor(out: ByteWriter, base: bigint) {
+    this.#out = out;
+    [this.#baseLow, this.#baseHigh] = splitLanes(base);
+  }
+
+  /** Writes the count and the rows of one stream: all, or those of a selection in its order. */
+  write(rows: Block, selection: Uint32Array | undefined): void {
+    const { text, starts, ends, metadata } = rows;
+    if (text !== this.#text) this.#view = viewOf((this.#text = text));
+    const out = this.#out;
+    const delta = this.#delta;
+    const lanes = lanesOf(rows.times);
+    const pairs = metadata && new PairWriter(metadata);
+    const count = selection === undefined ? rows.rows : selection.length;
+    out.uvarint(count);
+    for (let index = 0; index < count; index++) {
+      const row = selection === undefined ? index : selection[index]!;
+      const low = lanes[2 * row]!;
+      delta[0] = low - this.#baseLow;
+      delta[1] = lanes[2 * row + 1]! - this.#baseHigh - (low < this.#baseLow ? 1 : 0);
+      out.varint64From(delta, 0);
+      out.uvarint(ends[row]! - starts[row]!);
+      out.copy(this.#view!, starts[row]!, ends[row]!);
+      if (pairs === undefined) out.u8(0);
+      else pairs.write(out, row);
+    }
+  }
+}
+
+/** Encodes each symbol once. Later uses copy it from the output, neighboring symbols in one go. */
+class PairWriter {
+  readonly #column: MetadataColumn;
+  /** Start and end of each symbol in the output; an end of 0 before its first use. */
+  readonly #bounds: number[];
+
+  constructor(column: MetadataColumn) {
+    this.#column = column;
+    this.#bounds = new Array<number>(2 * column.symbols.length + 2).fill(0);
+  }
+
+  write(out: ByteWriter, row: number): void {
+    const { symbols, firsts, pairs } = this.#column;
+    const bounds = this.#bounds;
+    const end = 2 * firsts[row + 1]!;
+    out.uvarint(firsts[row + 1]! - firsts[row]!);
+    for (let at = 2 * firsts[row]!; at < end; ) {
+      const symbol = Math.min(pairs[at++]!, symbols.length);
+      let stop = bounds[2 * symbol + 1]!;
+      if (stop === 0) {
+        bounds[2 * symbol] = out.size;
+        out.string(symbols[symbol] ?? "");
+        bounds[2 * symbol + 1] = out.size;
+        continue;
+      }
+      while (at < end && bounds[2 * pairs[at]!] === stop) stop = bounds[2 * pairs[at++]! + 1]!;
+      out.append(out, bounds[2 * symbol], stop);
+    }
+  }
+}
+
+/** Reads the count and the rows of one stream. Lines stay where they are in the cursor's bytes. */
+export function readRows(cursor: ByteCursor, base: bigint, options: { metadata: boolean }): Block {
+  const count = cursor.uvarint();
+  // A row takes at least two bytes. Checking first keeps a corrupt count from allocating memory.
+  if (count > cursor.left / 2) throw new Corrupt(`${count} entries in ${cursor.left} bytes`);
+  const times = new BigInt64Array(count);
+  const lanes = lanesOf(times);
+  const starts = new Uint32Array(count);
+  const ends = new Uint32Array(count);
+  const metadata = options.metadata ? new PairReader(count) : undefined;
+  const [baseLow, baseHigh] = splitLanes(base);
+
+  for (let row = 0; row < count; row++) {
+    cursor.varint64Into(lanes, row);
+    const low = lanes[2 * row]! + baseLow;
+    lanes[2 * row] = low;
+    lanes[2 * row + 1] = lanes[2 * row + 1]! + baseHigh + (low > 0xffffffff ? 1 : 0);
+    const size = cursor.uvarint();
+    starts[row] = cursor.at;
+    cursor.skip(size);
+    ends[row] = cursor.at;
+    metadata?.read(cursor, row);
+  }
+  const block: Block = { rows: count, times, text: cursor.bytes, starts, ends };
+  const column = metadata?.column();
+  return column === undefined ? block : { ...block, metadata: column };
+}
+
+/** Most names and values are those of the row before. */
+const STRING_CACHE = new TextCache();
+
+/** Gathers the structured metadata of rows: names and values in one table of symbols. */
+class PairReader {
+  readonly #firsts: Uint32Array;
+  readonly #symbols = new Map<string, number>();
+  readonly #pairs: number[] = [];
+
+  constructor(rows: number) {
+    this.#firsts = new Uint32Array(rows + 1);
+  }
+
+  read(cursor: ByteCursor, row: number): void {
+    const pairs = this.#pairs;
+    for (let left = 2 * cursor.uvarint(); left > 0; left--) {
+      const size = cursor.uvarint();
+      cursor.skip(size);
+      pairs.push(this.#intern(STRING_CACHE.read(cursor.bytes, cursor.at - size, cursor.at)));
+    }
+    this.#firsts[row + 1] = pairs.length >> 1;
+  }
+
+  /** The column, or undefined when no row has any. */
+  column(): MetadataColumn | undefined {
+    if (this.#pairs.length === 0) return undefined;
+    return {
+      symbols: [...this.#symbols.keys()],
+      firsts: this.#firsts,
+      pairs: new Uint32Array(this.#pairs),
+    };
+  }
+
+  #intern(symbol: string): number {
+    const existing = this.#symbols.get(symbol);
+    if (existing !== undefined) return existing;
+    this.#symbols.set(symbol, this.#symbols.size);
+    return this.#symbols.size - 1;
+  }
+}
+
+function splitLanes(value: bigint): [low: number, high: number] {
+  return [Number(BigInt.asUintN(32, value)), Number(BigInt.asUintN(32, value >> 32n))];
+}

@@ -1,0 +1,47 @@
+/** Splits records into fragments that never cross a page boundary. */
+import { crc32c } from "../../lib/bytes/crc32c.ts";
+import type { ByteWriter } from "../../lib/bytes/writer.ts";
+import { FRAGMENT, FRAGMENT_DATA_MAX, FRAGMENT_HEADER_SIZE, PAGE_SIZE } from "./layout.ts";
+
+/**
+ * Appends a record's fragments to `out`, laid out for segment offset `offset`, and returns the next
+ * offset. The record is copied once.
+ */
+export function frameRecord(out: ByteWriter, offset: number, record: Uint8Array): number {
+  const size = record.length;
+  let start = 0;
+  let begun = false;
+  do {
+    // A page with just a header left takes a fragment without data, as Prometheus writes it.
+    const free = PAGE_SIZE - (offset % PAGE_SIZE) - FRAGMENT_HEADER_SIZE;
+    const end = Math.min(start + free, size);
+    out.u8(fragmentType(begun, end === size));
+    out.u16(end - start);
+    out.u32(crc32c(record, start, end));
+    out.slice(record, start, end);
+    offset += FRAGMENT_HEADER_SIZE + end - start;
+    start = end;
+    begun = true;
+    const rest = PAGE_SIZE - (offset % PAGE_SIZE);
+    if (rest < FRAGMENT_HEADER_SIZE) offset = padPage(out, offset);
+  } while (start < size);
+  return offset;
+}
+
+/** Pads the current page with zeros and returns the offset of the next. */
+export function padPage(out: ByteWriter, offset: number): number {
+  const rest = (PAGE_SIZE - (offset % PAGE_SIZE)) % PAGE_SIZE;
+  out.zeros(rest);
+  return offset + rest;
+}
+
+/** An upper bound on a record's framed size, at any offset. */
+export function framedSizeMax(size: number): number {
+  const fragments = Math.ceil(size / FRAGMENT_DATA_MAX) + 1;
+  return size + (fragments + 1) * FRAGMENT_HEADER_SIZE;
+}
+
+function fragmentType(begun: boolean, complete: boolean): number {
+  if (begun) return complete ? FRAGMENT.last : FRAGMENT.middle;
+  return complete ? FRAGMENT.full : FRAGMENT.first;
+}

@@ -1,0 +1,139 @@
+/**
+ * Encodes and decodes series and entries records. Entries are written as type 5, like Loki's, and
+ * read in all three versions. Checkpoint records are in checkpoint-record.ts.
+ */
+import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import type { ByteWriter } from "../../lib/bytes/writer.ts";
+import type { Block } from "../../model/block.ts";
+import { Corrupt } from "../../model/errors.ts";
+import type { Label, Labels } from "../../model/labels.ts";
+import { type CheckpointSeries, decodeCheckpointSeries } from "./checkpoint-record.ts";
+import { RowWriter, readRows } from "./entries.ts";
+import { RECORD } from "./layout.ts";
+
+/** The streams that a push created. */
+export interface SeriesRecord {
+  readonly kind: "series";
+  readonly tenant: string;
+  readonly series: readonly { readonly ref: bigint; readonly labels: Labels }[];
+}
+
+/** The entries that a push brought, by stream. */
+export interface EntriesRecord {
+  readonly kind: "entries";
+  readonly tenant: string;
+  readonly groups: readonly EntriesGroup[];
+}
+
+export interface EntriesGroup {
+  /** The (mapped) fingerprint from the stream's series record or checkpoint. */
+  readonly ref: bigint;
+  /** The stream's total entry count after these were appended; 0 in records of type 2. */
+  readonly counter: number;
+  /** In arrival order, which need not be time order. `text` is the record itself. */
+  readonly rows: Block;
+}
+
+export type WalRecord = SeriesRecord | EntriesRecord | CheckpointSeries;
+
+/** The type byte of the Prometheus series record nested in Loki's. */
+const PROMETHEUS_SERIES = 1;
+
+export function encodeSeries(out: ByteWriter, record: Omit<SeriesRecord, "kind">): void {
+  out.u8(RECORD.series);
+  out.string(record.tenant);
+  out.u8(PROMETHEUS_SERIES);
+  for (const { ref, labels } of record.series) {
+    out.u64(ref);
+    out.uvarint(labels.length);
+    for (const [name, value] of labels) {
+      out.string(name);
+      out.string(value);
+    }
+  }
+}
+
+/** What one stream adds to an entries record. */
+export interface EntriesToLog {
+  readonly ref: bigint;
+  /** The stream's total entry count after these are appended. */
+  readonly counter: number;
+  readonly rows: Block;
+  /** Indexes of the rows that were accepted, in the order to log them; absent means all. */
+  readonly selection?: Uint32Array;
+}
+
+/**
+ * Writes an entries record of type 5 and returns its entry count. As in Loki, empty streams are
+ * omitted, and nothing is written if all are empty.
+ */
+export function encodeEntries(
+  out: ByteWriter,
+  tenant: string,
+  groups: Iterable<EntriesToLog>,
+): number {
+  let entries = 0;
+  let writer: RowWriter | undefined;
+  for (const { ref, counter, rows, selection } of groups) {
+    const count = selection === undefined ? rows.rows : selection.length;
+    if (count === 0) continue;
+    if (writer === undefined) {
+      const base = rows.times[selection === undefined ? 0 : selection[0]!]!;
+      out.u8(RECORD.entries3);
+      out.string(tenant);
+      out.u64(base);
+      writer = new RowWriter(out, base);
+    }
+    entries += count;
+    out.u64(ref);
+    out.size64(counter);
+    writer.write(rows, selection);
+  }
+  return entries;
+}
+
+/** Decodes any record. The result shares memory with `bytes`. Throws Corrupt. */
+export function decodeRecord(bytes: Uint8Array): WalRecord {
+  const cursor = new ByteCursor(bytes);
+  const type = cursor.u8();
+  switch (type) {
+    case RECORD.series:
+      return readSeries(cursor);
+    case RECORD.entries1:
+    case RECORD.entries2:
+    case RECORD.entries3:
+      return readEntries(cursor, type);
+    case RECORD.checkpoint:
+      return decodeCheckpointSeries(bytes);
+    default:
+      throw new Corrupt(`unknown record type: ${type}`);
+  }
+}
+
+function readSeries(cursor: ByteCursor): SeriesRecord {
+  const tenant = cursor.string();
+  const type = cursor.u8();
+  if (type !== PROMETHEUS_SERIES) throw new Corrupt(`series record holds type ${type}`);
+  const series: { ref: bigint; labels: Labels }[] = [];
+  while (cursor.left > 0) {
+    const ref = cursor.u64();
+    const count = cursor.uvarint();
+    const labels: Label[] = [];
+    for (let index = 0; index < count; index++) labels.push([cursor.string(), cursor.string()]);
+    series.push({ ref, labels });
+  }
+  return { kind: "series", tenant, series };
+}
+
+function readEntries(cursor: ByteCursor, type: number): EntriesRecord {
+  const tenant = cursor.string();
+  const base = cursor.i64();
+  const groups: EntriesGroup[] = [];
+  while (cursor.left > 0) {
+    const ref = cursor.u64();
+    const counter = type === RECORD.entries1 ? 0 : cursor.size64();
+    const rows = readRows(cursor, base, { metadata: type === RECORD.entries3 });
+    groups.push({ ref, counter, rows });
+  }
+  return { kind: "entries", tenant, groups };
+}

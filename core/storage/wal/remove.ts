@@ -1,0 +1,30 @@
+/** Removes WAL files. A failure is logged, and the file is left for the next attempt. */
+import type { Journal } from "../../ports/journal.ts";
+import type { LogDisk } from "../../ports/log-disk.ts";
+import { parseCheckpoint, parseSegmentNames } from "./layout.ts";
+
+/** Removes the segments up to `through` and the checkpoints before it. */
+export async function removeThrough(
+  disk: LogDisk,
+  through: number,
+  journal: Journal,
+): Promise<void> {
+  const names = await disk.list("");
+  // In order, so that a crash midway leaves segments without a gap.
+  for (const { name, index } of parseSegmentNames(names)) {
+    if (index <= through) await removeOrWarn(disk, name, journal);
+  }
+  for (const name of names) {
+    const checkpoint = parseCheckpoint(name);
+    if (checkpoint !== undefined && checkpoint.index < through)
+      await removeOrWarn(disk, name, journal);
+  }
+}
+
+export async function removeOrWarn(disk: LogDisk, name: string, journal: Journal): Promise<void> {
+  try {
+    await disk.remove(name);
+  } catch (error) {
+    journal.log("warn", "wal file cannot be removed", { name, err: String(error) });
+  }
+}

@@ -1,0 +1,207 @@
+/**
+ * Replays a WAL: the latest checkpoint, then the segments after it. Readable records go to the
+ * visitor in log order, and damage is reported with its location. Damage never ends a replay, but a
+ * disk error does.
+ */
+import { snappyDecodeBlock } from "../../lib/compress/snappy.ts";
+import { Corrupt } from "../../model/errors.ts";
+import type { LogDisk } from "../../ports/log-disk.ts";
+import { latestCheckpoint } from "./checkpoint.ts";
+import type { Damage } from "./damage.ts";
+import {
+  parseSegmentNames,
+  RECORD_SIZE_MAX,
+  SNAPPY_FLAG,
+  segmentName,
+  ZSTD_FLAG,
+} from "./layout.ts";
+import { decodeRecord, type WalRecord } from "./record.ts";
+import { type RawRecord, readSegment } from "./segment-reader.ts";
+
+/** Where a record was read: "checkpoint.000002/00000000", 32768. */
+export interface RecordLocation {
+  readonly segment: string;
+  readonly offset: number;
+}
+
+/**
+ * Receives a record and may retain its bytes. A returned promise is awaited, and an error ends the
+ * replay.
+ */
+export type RecordVisitor = (record: WalRecord, location: RecordLocation) => void | Promise<void>;
+
+export interface ReplayOptions {
+  readonly onDamage?: (damage: Damage) => void;
+  /** Called about once per megabyte with the bytes read and the total. */
+  readonly onProgress?: (done: number, total: number) => void;
+  readonly signal?: AbortSignal;
+}
+
+export interface ReplayReport {
+  /** Name of the checkpoint that was read. */
+  readonly checkpoint: string | undefined;
+  /** Segments read, those of the checkpoint among them. */
+  readonly segments: number;
+  readonly bytes: number;
+  /** Records given to the visitor. */
+  readonly records: number;
+  /** How often each kind of damage was met. */
+  readonly corrupt: number;
+  readonly torn: number;
+  readonly holes: number;
+  /** The first cases of damage, up to REPORTED_DAMAGE_MAX. */
+  readonly damage: readonly Damage[];
+}
+
+const REPORTED_DAMAGE_MAX = 100;
+
+export async function replay(
+  disk: LogDisk,
+  visit: RecordVisitor,
+  options: ReplayOptions = {},
+): Promise<ReplayReport> {
+  const run = new Replay(disk, visit, options);
+  const checkpoint = await latestCheckpoint(disk);
+  const covered = checkpoint?.index ?? -1;
+  const inCheckpoint = checkpoint === undefined ? [] : await listSegments(disk, checkpoint.name, 0);
+  const segments = await listSegments(disk, "", 0);
+  const after = segments.filter(({ index }) => index > covered);
+  await run.addToTotal([...inCheckpoint, ...after]);
+
+  run.reportHoles(inCheckpoint, 0, checkpoint === undefined ? "" : `${checkpoint.name}/`);
+  for (const segment of inCheckpoint) await run.replaySegment(segment);
+  // Data lost from a damaged checkpoint may still be in the segments that it covers. Entries that
+  // were restored are recognized by their counters.
+  if (run.damaged) {
+    const before = segments.filter(({ index }) => index <= covered);
+    await run.addToTotal(before);
+    for (const segment of before) await run.replaySegment(segment);
+  }
+  run.reportHoles(after, covered + 1, "");
+  for (const segment of after) await run.replaySegment(segment);
+  return run.report(checkpoint?.name);
+}
+
+interface SegmentFile {
+  readonly path: string;
+  readonly index: number;
+}
+
+async function listSegments(disk: LogDisk, folder: string, from: number): Promise<SegmentFile[]> {
+  const segments = parseSegmentNames(await disk.list(folder));
+  const prefix = folder === "" ? "" : `${folder}/`;
+  return segments
+    .filter(({ index }) => index >= from)
+    .map(({ name, index }) => ({ path: prefix + name, index }));
+}
+
+/** The state and counters of one replay. */
+class Replay {
+  readonly #disk: LogDisk;
+  readonly #visit: RecordVisitor;
+  readonly #options: ReplayOptions;
+  readonly #sizes = new Map<string, number>();
+  #total = 0;
+  #done = 0;
+  #segments = 0;
+  #records = 0;
+  readonly #counts = { corrupt: 0, torn: 0, hole: 0 };
+  readonly #damage: Damage[] = [];
+
+  constructor(disk: LogDisk, visit: RecordVisitor, options: ReplayOptions) {
+    this.#disk = disk;
+    this.#visit = visit;
+    this.#options = options;
+  }
+
+  get damaged(): boolean {
+    return this.#damage.length > 0;
+  }
+
+  /** Adds the segments' sizes to the progress total. */
+  async addToTotal(segments: readonly SegmentFile[]): Promise<void> {
+    for (const { path } of segments) {
+      const size = await this.#disk.size(path);
+      this.#sizes.set(path, size);
+      this.#total += size;
+    }
+  }
+
+  /** Reports indexes missing before or between segments. */
+  reportHoles(segments: readonly SegmentFile[], first: number, prefix: string): void {
+    let next = first;
+    for (const { path, index } of segments) {
+      if (index > next) {
+        const names =
+          index === next + 1
+            ? segmentName(next)
+            : `${segmentName(next)} to ${segmentName(index - 1)}`;
+        this.#reportDamage({
+          kind: "hole",
+          segment: path,
+          offset: 0,
+          what: `${prefix}${names} missing before it`,
+        });
+      }
+      next = index + 1;
+    }
+  }
+
+  async replaySegment({ path }: SegmentFile): Promise<void> {
+    const size = this.#sizes.get(path) ?? 0;
+    const { signal, onProgress } = this.#options;
+    const source = {
+      size,
+      read: (offset: number, count: number) => this.#disk.read(path, offset, count),
+    };
+    const visitor = {
+      record: (raw: RawRecord) => this.#visitRecord(raw, path),
+      damage: (damage: Omit<Damage, "segment">) => this.#reportDamage({ ...damage, segment: path }),
+      progress: (done: number) => onProgress?.(this.#done + done, this.#total),
+    };
+    await readSegment(source, visitor, signal);
+    this.#done += size;
+    this.#segments++;
+  }
+
+  report(checkpoint: string | undefined): ReplayReport {
+    const { corrupt, torn, hole } = this.#counts;
+    return {
+      checkpoint,
+      segments: this.#segments,
+      bytes: this.#done,
+      records: this.#records,
+      corrupt,
+      torn,
+      holes: hole,
+      damage: this.#damage,
+    };
+  }
+
+  #visitRecord(raw: RawRecord, segment: string): void | Promise<void> {
+    let record: WalRecord;
+    try {
+      record = decodeRecord(decompressRecord(raw));
+    } catch (error) {
+      if (!(error instanceof Corrupt)) throw error;
+      this.#reportDamage({ kind: "corrupt", segment, offset: raw.offset, what: error.message });
+      return;
+    }
+    this.#records++;
+    return this.#visit(record, { segment, offset: raw.offset });
+  }
+
+  #reportDamage(damage: Damage): void {
+    this.#counts[damage.kind]++;
+    if (this.#damage.length < REPORTED_DAMAGE_MAX) this.#damage.push(damage);
+    this.#options.onDamage?.(damage);
+  }
+}
+
+function decompressRecord({ bytes, flags }: RawRecord): Uint8Array {
+  if (flags === 0) return bytes;
+  if (flags === SNAPPY_FLAG) return snappyDecodeBlock(bytes, RECORD_SIZE_MAX);
+  if (flags === ZSTD_FLAG)
+    throw new Corrupt(`zstd record of ${bytes.length} bytes is not supported`);
+  throw new Corrupt(`record has compression flags ${flags}`);
+}

@@ -1,0 +1,297 @@
+/** Tests group commit, failure handling and the resulting files, on a simulated disk and clock. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import { Bug, LimitExceeded, Unavailable } from "../../model/errors.ts";
+import type { LogDisk, LogFile } from "../../ports/log-disk.ts";
+import { SimClock, settle } from "../../sim/clock.ts";
+import { SimDisk } from "../../sim/disk.ts";
+import { type Fault, Faults } from "../../sim/faults.ts";
+import { PAGE_SIZE, parseSegmentNames, RECORD_SIZE_MAX } from "./layout.ts";
+import { readSegment } from "./segment-reader.ts";
+import { type WalOptions, WalWriter } from "./writer.ts";
+
+/** A disk with 1 ms writes and 10 ms syncs that records its operations. */
+class SlowDisk implements LogDisk {
+  readonly #disk: LogDisk;
+  readonly #clock: SimClock;
+  readonly operations: string[] = [];
+
+  constructor(disk: LogDisk, clock: SimClock) {
+    this.#disk = disk;
+    this.#clock = clock;
+  }
+
+  async append(path: string): Promise<LogFile> {
+    const file = await this.#disk.append(path);
+    return {
+      write: async (bytes) => {
+        await this.#clock.sleep(1);
+        this.operations.push(`write ${path}`);
+        await file.write(bytes);
+      },
+      sync: async () => {
+        await this.#clock.sleep(10);
+        this.operations.push(`sync ${path}`);
+        await file.sync();
+      },
+      close: () => file.close(),
+    };
+  }
+
+  list = (folder: string) => this.#disk.list(folder);
+  size = (path: string) => this.#disk.size(path);
+  space = () => this.#disk.space();
+  read = (path: string, offset: number, size: number) => this.#disk.read(path, offset, size);
+  rename = (source: string, target: string) => this.#disk.rename(source, target);
+  remove = (path: string) => this.#disk.remove(path);
+}
+
+async function openWal(options: Partial<WalOptions> = {}, ...faults: Fault[]) {
+  const clock = new SimClock();
+  const disk = new SimDisk({ faults: new Faults(faults) });
+  const journal: string[] = [];
+  const wal = await WalWriter.open(disk, {
+    sync: "commit",
+    clock,
+    journal: { log: (level, message) => void journal.push(`${level} ${message}`) },
+    ...options,
+  });
+  return { clock, disk, wal, journal };
+}
+
+/** The texts of all records, by segment. */
+async function readContents(disk: LogDisk): Promise<Record<string, string[]>> {
+  const content: Record<string, string[]> = {};
+  for (const { name } of parseSegmentNames(await disk.list(""))) {
+    const texts: string[] = [];
+    content[name] = texts;
+    const size = await disk.size(name);
+    const source = { size, read: (at: number, count: number) => disk.read(name, at, count) };
+    await readSegment(source, {
+      record: ({ bytes }) => void texts.push(fromUtf8(bytes)),
+      damage: ({ kind }) => void texts.push(`(${kind})`),
+    });
+  }
+  return content;
+}
+
+test("log() makes a segment and leaves its last page open", async () => {
+  const { wal, disk } = await openWal();
+  await wal.log(utf8("one"));
+  await wal.log([utf8("two"), utf8("three")]);
+  assert.deepEqual(await readContents(disk), { "00000000": ["one", "two", "three"] });
+  assert.equal(await disk.size("00000000"), 3 * 7 + 11);
+  await wal.close();
+  assert.equal(await disk.size("00000000"), PAGE_SIZE);
+});
+
+test("open() writes nothing and continues after the last segment or checkpoint", async () => {
+  const { disk, clock } = await openWal();
+  for (const path of ["00000002", "checkpoint.000007/00000000", "checkpoint.000008.tmp/00000000"]) {
+    await disk.append(path);
+  }
+  const wal = await WalWriter.open(disk, { sync: "commit", clock });
+  assert.deepEqual((await disk.list("")).sort(), ["00000002", "checkpoint.000007"]);
+  await wal.log(utf8("one"));
+  assert.deepEqual((await readContents(disk))["00000008"], ["one"]);
+});
+
+test("records logged during a commit share the next one", async () => {
+  const { disk, clock } = await openWal();
+  const slow = new SlowDisk(disk, clock);
+  const wal = await WalWriter.open(slow, { sync: "commit", clock });
+  const done: string[] = [];
+  const log = (text: string) => void wal.log(utf8(text)).then(() => done.push(text));
+  log("a");
+  await clock.advance(5);
+  for (const text of ["b", "c", "d"]) log(text);
+  await clock.advance(5);
+  assert.deepEqual(done, []);
+  await clock.advance(1);
+  assert.deepEqual(done, ["a"]);
+  log("e");
+  await clock.advance(11);
+  assert.deepEqual(done, ["a", "b", "c", "d"]);
+  await clock.advance(11);
+  assert.deepEqual(done, ["a", "b", "c", "d", "e"]);
+  assert.deepEqual(slow.operations, Array(3).fill(["write 00000000", "sync 00000000"]).flat());
+  assert.deepEqual(await readContents(disk), { "00000000": ["a", "b", "c", "d", "e"] });
+});
+
+test("in commit mode, a resolved log() survives power loss", async () => {
+  const { wal, disk } = await openWal();
+  await wal.log(utf8("one"));
+  disk.crash("power");
+  assert.deepEqual(await readContents(disk), { "00000000": ["one"] });
+});
+
+test("in interval mode, records are synced together periodically", async () => {
+  const { disk, clock } = await openWal();
+  const slow = new SlowDisk(disk, clock);
+  const wal = await WalWriter.open(slow, { sync: "interval", syncIntervalMs: 100, clock });
+  const logged = Promise.all([wal.log(utf8("a")), wal.log(utf8("b"))]);
+  await clock.advance(1);
+  await logged;
+  assert.deepEqual(slow.operations, ["write 00000000"]);
+  await clock.advance(110);
+  assert.deepEqual(slow.operations, ["write 00000000", "sync 00000000"]);
+  await clock.advance(1000);
+  assert.deepEqual(slow.operations.length, 2);
+  const closed = wal.close();
+  await clock.advance(1000);
+  await closed;
+  assert.equal(clock.sleepers, 0);
+});
+
+test("in never mode, only finished segments are synced", async () => {
+  const { disk, clock } = await openWal();
+  const slow = new SlowDisk(disk, clock);
+  const wal = await WalWriter.open(slow, { sync: "never", clock });
+  const rolled = wal.log(utf8("a")).then(() => wal.roll());
+  await clock.advance(1000);
+  assert.equal(await rolled, 0);
+  assert.deepEqual(slow.operations, ["write 00000000", "write 00000000", "sync 00000000"]);
+});
+
+test("a record never crosses a segment", async () => {
+  const { wal, disk } = await openWal({ segmentSize: 2 * PAGE_SIZE });
+  const sizes = [30_000, 30_000, 200_000, 10];
+  await Promise.all(sizes.map((size, index) => wal.log(new Uint8Array(size).fill(65 + index))));
+  await wal.close();
+  const content = await readContents(disk);
+  assert.deepEqual(
+    Object.values(content).map((texts) => texts.map((text) => text.length)),
+    [[30_000, 30_000], [200_000], [10]],
+  );
+});
+
+test("roll() gives the index of a finished segment, a new one each time", async () => {
+  const { wal, disk } = await openWal();
+  await wal.log(utf8("one"));
+  assert.equal(await wal.roll(), 0);
+  await wal.log(utf8("two"));
+  assert.equal(await wal.roll(), 1);
+  assert.equal(await wal.roll(), 2);
+  assert.deepEqual(await readContents(disk), {
+    "00000000": ["one"],
+    "00000001": ["two"],
+    "00000002": [],
+    "00000003": [],
+  });
+});
+
+test("truncate() removes what a checkpoint covers and no more", async () => {
+  const { wal, disk } = await openWal();
+  for (const text of ["one", "two", "three"]) {
+    await wal.log(utf8(text));
+    await wal.roll();
+  }
+  for (const name of ["checkpoint.000000", "checkpoint.000001", "checkpoint.000000.tmp"]) {
+    await disk.append(`${name}/00000000`);
+  }
+  await wal.truncate(1);
+  assert.deepEqual((await disk.list("")).sort(), ["00000002", "00000003", "checkpoint.000001"]);
+  await assert.rejects(wal.truncate(3), Bug);
+});
+
+test("a failed write rejects its batch, and the next write starts a new segment", async () => {
+  const { wal, disk, journal } = await openWal({}, { op: "write", nth: 2, part: 0.5 });
+  await wal.log(utf8("one"));
+  const failed = await Promise.allSettled([wal.log(utf8("two")), wal.log(utf8("three"))]);
+  for (const result of failed) {
+    assert.ok(result.status === "rejected" && result.reason instanceof Unavailable);
+  }
+  await wal.log(utf8("four"));
+  assert.deepEqual(await readContents(disk), {
+    "00000000": ["one", "two", "(torn)"],
+    "00000001": ["four"],
+  });
+  assert.deepEqual(journal, ["error wal cannot be written", "info wal can be written again"]);
+});
+
+test("a failed sync rejects its batch, and the next write starts a new segment", async () => {
+  const { wal, disk } = await openWal({}, { op: "sync", nth: 2 });
+  await wal.log(utf8("one"));
+  await assert.rejects(wal.log(utf8("two")), Unavailable);
+  await wal.log(utf8("three"));
+  disk.crash("power");
+  const content = await readContents(disk);
+  assert.equal(content["00000000"]![0], "one");
+  assert.deepEqual(content["00000001"], ["three"]);
+});
+
+test("a full disk rejects every log() and leaves no trail of segments", async () => {
+  const { wal, disk, journal } = await openWal();
+  await wal.log(utf8("one"));
+  disk.faults.add({ op: "write", error: "ENOSPC", part: 0.3 });
+  for (let tries = 0; tries < 5; tries++) {
+    await assert.rejects(wal.log(utf8("two")), { name: "Unavailable", message: /^ENOSPC/ });
+  }
+  disk.faults.add({ op: "append", error: "ENOSPC" });
+  await assert.rejects(wal.log(utf8("two")), Unavailable);
+  await assert.rejects(wal.roll(), Unavailable);
+  disk.faults.clear();
+  await wal.log(utf8("three"));
+  assert.deepEqual(await readContents(disk), {
+    "00000000": ["one", "(torn)"],
+    "00000001": ["three"],
+  });
+  assert.equal(journal.length, 2);
+});
+
+test("a failed segment that cannot be removed keeps its index", async () => {
+  const { wal, disk } = await openWal({}, { op: "write", nth: 1, part: 0.5 }, { op: "remove" });
+  await assert.rejects(wal.log(utf8("one")), Unavailable);
+  await wal.log(utf8("two"));
+  assert.deepEqual(await readContents(disk), { "00000000": ["(torn)"], "00000001": ["two"] });
+});
+
+test("failing to finish a full segment does not fail the next batch", async () => {
+  const { wal, disk } = await openWal(
+    { segmentSize: PAGE_SIZE },
+    { op: "write", nth: 2, error: "ENOSPC" },
+  );
+  await wal.log(new Uint8Array(20_000).fill(65));
+  await wal.log(new Uint8Array(20_000).fill(66));
+  assert.deepEqual(Object.keys(await readContents(disk)), ["00000000", "00000001"]);
+});
+
+test("close() waits for pending records and rejects later ones", async () => {
+  const { wal, disk } = await openWal({ segmentSize: PAGE_SIZE });
+  const logged = Array.from({ length: 10 }, () => wal.log(new Uint8Array(30_000).fill(65)));
+  await wal.close();
+  await Promise.all(logged);
+  await assert.rejects(wal.log(utf8("late")), /wal is stopped/);
+  await assert.rejects(wal.roll(), /wal is stopped/);
+  await wal.close();
+  assert.equal(Object.keys(await readContents(disk)).length, 10);
+});
+
+test("continuous logging does not starve roll()", async () => {
+  const { disk, clock } = await openWal();
+  const wal = await WalWriter.open(new SlowDisk(disk, clock), { sync: "commit", clock });
+  let running = true;
+  const writer = async () => {
+    while (running) await wal.log(utf8("line"));
+  };
+  const writers = [writer(), writer(), writer()];
+  await clock.advance(50);
+  let rolled: number | undefined;
+  void wal.roll().then((index) => {
+    rolled = index;
+  });
+  await clock.advance(50);
+  assert.equal(rolled, 0);
+  running = false;
+  await clock.advance(100);
+  await Promise.all(writers);
+  await settle();
+});
+
+test("an oversized record is rejected before any write", async () => {
+  const { wal, disk } = await openWal();
+  const large = new Uint8Array(RECORD_SIZE_MAX + 1);
+  await assert.rejects(wal.log(large), LimitExceeded);
+  assert.deepEqual(await disk.list(""), []);
+});

@@ -1,8 +1,0 @@
-import type { ObjectStore } from "../../ports/object-store.ts";
-
-/** The keys below a prefix that match a pattern, in order. */
-export async function listKeys(store: ObjectStore, prefix: string, like = /^/): Promise<string[]> {
-  const keys: string[] = [];
-  for await (const { key } of store.list(prefix)) if (like.test(key)) keys.push(key);
-  return keys;
-}

@@ -1,0 +1,84 @@
+/**
+ * What a stream with a line or two costs in memory, its labels and all indexes included. Pushed as clients
+ * do, so that a text that keeps a whole request alive shows. `bun scripts/bench/stream-memory.ts [streams] [lines]`
+ */
+import { heapStats } from "bun:jsc";
+import { Distributor } from "../../core/ingest/distributor/distributor.ts";
+import { Ingester } from "../../core/ingest/ingester/ingester.ts";
+import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
+import { utf8 } from "../../core/lib/bytes/text.ts";
+import { portableCodecs } from "../../core/lib/compress/codecs.ts";
+import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
+import { DAY_MS } from "../../core/model/schema.ts";
+import { SINGLE_TENANT } from "../../core/model/tenant.ts";
+import { SILENT } from "../../core/ports/journal.ts";
+import { UNMETERED } from "../../core/ports/meter.ts";
+import { SimClock } from "../../core/sim/clock.ts";
+
+const [streams = 50_000, lines = 1] = process.argv.slice(2).map(Number);
+const START = 1_700_000_000_000_000_000n;
+const STREAMS_A_PUSH = 500;
+/** Pushed before anything is measured: code that is compiled on the way is no stream's. */
+const WARM_UP = 10_000;
+const COLLECTIONS = 5;
+const COLLECTION_MS = 30;
+
+const bytes = await streamMemory();
+console.log(`${bytes.toFixed(0)} bytes a stream of ${lines} lines, over ${streams} streams`);
+
+/** Bytes a stream, as the allocator counts them: what the collector could not give back is in it. */
+async function streamMemory(): Promise<number> {
+  const clock = new SimClock(START);
+  const limits = { of: () => ({ ...DEFAULT_LIMITS, maxGlobalStreamsPerUser: 0 }) };
+  const parts = { limits, codecs: portableCodecs, clock, journal: SILENT, meter: UNMETERED };
+  const schema = [
+    {
+      ...{ fromMs: 0, schema: "v13" as const, store: "tsdb" as const, objectStore: "memory" },
+      ...{ indexPrefix: "index_", tableMs: DAY_MS },
+    },
+  ];
+  const ingester = new Ingester({ ...parts, schema, settings: DEFAULT_INGESTER });
+  const distributor = new Distributor({ ...parts, pusher: ingester, bodyBytesMax: 1 << 30 });
+
+  async function push(first: number, end: number): Promise<void> {
+    for (let line = 0; line < lines; line++) {
+      for (let from = first; from < end; from += STREAMS_A_PUSH) {
+        const bodies = Array.from({ length: STREAMS_A_PUSH }, (_, at) => streamAt(from + at, line));
+        const bytes = utf8(JSON.stringify({ streams: bodies }));
+        const type = { contentType: "application/json", contentEncoding: "" };
+        await distributor.push(SINGLE_TENANT, { bytes, ...type });
+        // Within the tenant's rate.
+        await clock.advance(1000);
+      }
+    }
+  }
+
+  await push(0, WARM_UP);
+  const before = await allocated();
+  await push(WARM_UP, WARM_UP + streams);
+  const bytes = (await allocated()) - before;
+  const { streamCount } = ingester.instance(SINGLE_TENANT);
+  if (streamCount !== WARM_UP + streams) throw new Error(`${streamCount} streams are there`);
+  return bytes / streams;
+}
+
+function streamAt(number: number, line: number) {
+  const stream = { app: "checkout", job: "bad", request_id: `${number.toString(16)}-request` };
+  return { stream, values: [[String(START + BigInt(number + line)), `checkout seq=${number}`]] };
+}
+
+interface AllocatorStats {
+  readonly mimalloc: Readonly<
+    Record<"malloc_normal" | "malloc_huge", { readonly current: number }>
+  >;
+}
+
+/** Code that is compiled, or thrown away, on other threads meanwhile counts as well: so there is time for it. */
+async function allocated(): Promise<number> {
+  for (let run = 0; run < COLLECTIONS; run++) {
+    Bun.gc(true);
+    await Bun.sleep(COLLECTION_MS);
+  }
+  const { mimalloc } = heapStats() as unknown as AllocatorStats;
+  return mimalloc.malloc_normal.current + mimalloc.malloc_huge.current;
+}

@@ -1,0 +1,113 @@
+/** Every form in which the sources are shipped, each with the page inside. `bun scripts/build/bundles.ts FOLDER` writes npm's. */
+import { join, relative, resolve } from "node:path";
+import type { BuildConfig, BuildOutput, BunPlugin, CompileBuildOptions } from "bun";
+import { buildPage } from "../../cmd/ui/build.ts";
+
+const cmd = resolve(import.meta.dirname, "../../cmd");
+const PROGRAM = join(cmd, "lokits.ts");
+/** With its bytecode the program starts in half the time. */
+const FOR_BUN = { target: "bun", format: "cjs", bytecode: true } as const;
+
+/** The one function of the language that we use and Node 20 lacks. */
+const FOR_NODE_20 =
+  "Promise.withResolvers??=function(){const all={};all.promise=new this((resolve,reject)=>Object.assign(all,{resolve,reject}));return all};";
+
+let page: Promise<BunPlugin> | undefined;
+
+/** What an npm package has in `dist/bundle`. */
+export async function writeBundles(folder: string): Promise<void> {
+  await build({ ...FOR_BUN, entrypoints: [PROGRAM], outdir: folder });
+  await writeQueryBundle(join(folder, "query"));
+  await writePortable(join(folder, "portable"));
+  await Bun.write(join(folder, "worker.mjs"), await bundleWorker());
+}
+
+/**
+ * The program with nothing but `query` on files and servers: Bun reads all of a bundle before it runs any of it.
+ * `cmd/program.mjs` starts it only for command lines that need no more, and checks only the listed sources for changes.
+ */
+export async function writeQueryBundle(outdir: string): Promise<void> {
+  const plugin: BunPlugin = {
+    name: "query",
+    setup(builder) {
+      builder.onResolve({ filter: /^\.\/.*\.ts$/ }, ({ path, importer, kind }) => {
+        const isUnused =
+          importer === join(cmd, "cli/commands.ts")
+            ? path !== "./query/query.ts"
+            : ["./bucket.ts", "./background-thread.ts"].includes(path);
+        return kind === "dynamic-import" && isUnused ? { path, external: true } : undefined;
+      });
+      // Ohm builds grammars of its own when it is imported, and a text search never parses with it.
+      builder.onLoad({ filter: /ohm-js[\\/]index\.mjs$/ }, () => ({
+        contents:
+          'export const makeRecipe = (recipe) => require("./src/main.js").makeRecipe(recipe);',
+        loader: "js",
+      }));
+    },
+  };
+  const { metafile } = await build({
+    ...FOR_BUN,
+    entrypoints: [PROGRAM],
+    outdir,
+    plugins: [plugin],
+    metafile: true,
+  });
+  const sources = Object.keys(metafile!.inputs)
+    .map((path) => relative(join(cmd, ".."), path))
+    .filter((path) => /^(cmd|core|adapters)\b/.test(path));
+  await Bun.write(join(outdir, "sources.txt"), sources.join("\n"));
+}
+
+/** The program and the library for any runtime; each loads only the pieces that it needs. */
+export async function writePortable(outdir: string): Promise<void> {
+  const entrypoints = [PROGRAM, join(cmd, "library/library.ts")];
+  await build({
+    entrypoints,
+    target: "node",
+    format: "esm",
+    splitting: true,
+    banner: FOR_NODE_20,
+    outdir,
+  });
+  // So that the folder runs wherever it is copied to.
+  await Bun.write(join(outdir, "package.json"), '{"type":"module"}\n');
+}
+
+/** The edge worker as one text. What a platform brings is left to it. */
+export async function bundleWorker(): Promise<string> {
+  const entrypoints = [join(cmd, "worker.ts")];
+  const { outputs } = await build({
+    entrypoints,
+    target: "browser",
+    format: "esm",
+    external: ["node:*", "crypto"],
+  });
+  return await outputs[0]!.text();
+}
+
+/** One executable. It takes no settings of Bun's from the folder that it is run in. */
+export async function compile(options: CompileBuildOptions): Promise<void> {
+  const compile = { ...options, autoloadBunfig: false, autoloadDotenv: false };
+  // Bytecode is made by the Bun of this machine, and is trusted on its platform alone.
+  const bytecode = options.executablePath === undefined;
+  await build({ ...FOR_BUN, bytecode, entrypoints: [PROGRAM], compile });
+}
+
+async function build(config: BuildConfig): Promise<BuildOutput> {
+  page ??= pagePlugin();
+  // Whitespace goes, but not names: they stand in errors.
+  const minify = { syntax: true, whitespace: true };
+  return await Bun.build({ ...config, minify, plugins: [await page, ...(config.plugins ?? [])] });
+}
+
+async function pagePlugin(): Promise<BunPlugin> {
+  const contents = `export const builtPage = async () => (${JSON.stringify(await buildPage())});`;
+  return {
+    name: "page",
+    setup(builder) {
+      builder.onLoad({ filter: /server[\\/]built-page\.ts$/ }, () => ({ contents, loader: "js" }));
+    },
+  };
+}
+
+if (import.meta.main) await writeBundles(process.argv[2] ?? "dist/bundle");

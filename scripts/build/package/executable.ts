@@ -1,0 +1,89 @@
+/** One executable for each platform that Bun compiles for, and the archive in which it is handed on. */
+import { createHash } from "node:crypto";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+// Few machines have a program that writes zip files.
+import { zipSync } from "fflate";
+import { VERSION } from "../../../cmd/platform/version.ts";
+import { compile } from "../bundles.ts";
+import { npmPack, Stage, tool } from "./files.ts";
+import { lockedPackages, notices } from "./notices.ts";
+
+export const PLATFORMS = [
+  "linux-x64",
+  "linux-arm64",
+  "linux-x64-musl",
+  "linux-arm64-musl",
+  "darwin-x64",
+  "darwin-arm64",
+  "windows-x64",
+  "windows-arm64",
+] as const;
+
+export type Platform = (typeof PLATFORMS)[number];
+
+export const HOST = hostPlatform();
+
+function hostPlatform(): Platform {
+  const isMusl =
+    existsSync("/proc/self/maps") && readFileSync("/proc/self/maps", "utf8").includes("ld-musl");
+  return `${process.platform.replace("win32", "windows")}-${process.arch}${isMusl ? "-musl" : ""}` as Platform;
+}
+
+export function isGlibcLinux(platform: Platform): boolean {
+  return /^linux-\w+$/.test(platform);
+}
+
+export interface Executable extends Disposable {
+  readonly platform: Platform;
+  readonly path: string;
+}
+
+export async function executable(platform: Platform): Promise<Executable> {
+  using fetched = new Stage();
+  const foreign = platform !== HOST && {
+    target: `bun-${platform}` as const,
+    executablePath: bunFor(platform, fetched),
+  };
+  const stage = new Stage();
+  // By this name the program knows that it can start threads of itself (cmd/platform/workers.ts); it may be renamed later.
+  const path = join(stage.path, `lokits${suffixOf(platform)}`);
+  await compile({ outfile: path, ...foreign });
+  return { platform, path, [Symbol.dispose]: () => stage[Symbol.dispose]() };
+}
+
+/** Another platform's Bun, as the lock file names it, from the registry that npm is set to. */
+function bunFor(platform: Platform, { path }: Stage): string {
+  const name = `@oven/bun-${platform.replace("arm64", "aarch64")}`;
+  const { version, integrity } = lockedPackages()[`node_modules/${name}`]!;
+  const file = npmPack([`${name}@${version}`], path);
+  const sum = `sha512-${createHash("sha512")
+    .update(readFileSync(join(path, file)))
+    .digest("base64")}`;
+  if (sum !== integrity) throw new Error(`${name} has the checksum ${sum}, want ${integrity}`);
+  tool(["tar", "-xzf", file], path);
+  return join(path, `package/bin/bun${suffixOf(platform)}`);
+}
+
+function suffixOf(platform: Platform): string {
+  return platform.startsWith("windows") ? ".exe" : "";
+}
+
+export async function archive({ platform, path }: Executable, out: string): Promise<string> {
+  using stage = new Stage();
+  stage.copy(path, basename(path), 0o755);
+  stage.copy("LICENSE", "LICENSE");
+  stage.write("NOTICES", notices());
+  const names = [basename(path), "LICENSE", "NOTICES"];
+  const isZip = platform.startsWith("windows");
+  const file = join(out, `lokits-${VERSION}-${platform}.${isZip ? "zip" : "tar.gz"}`);
+  if (isZip)
+    writeFileSync(
+      file,
+      zipSync(
+        Object.fromEntries(names.map((name) => [name, readFileSync(join(stage.path, name))])),
+      ),
+    );
+  else tool(["tar", "--owner=0", "--group=0", "-czf", file, ...names], stage.path);
+  return file;
+}

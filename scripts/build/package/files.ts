@@ -1,0 +1,74 @@
+/** What the makers of all packages need: a folder to put one together in, other people's tools, checksums. */
+import { spawnSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdir, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { dirname, join, resolve } from "node:path";
+
+export const ROOT = resolve(import.meta.dirname, "../../..");
+
+// Whoever installs a package may read it, whatever its maker keeps from others.
+process.umask(0o022);
+
+/** A folder that is gone at the end of its block. */
+export class Stage implements Disposable {
+  readonly path = mkdtempSync(join(tmpdir(), "lokits-package-"));
+
+  constructor() {
+    chmodSync(this.path, 0o755);
+  }
+
+  write(name: string, content: string | Uint8Array, mode = 0o644): void {
+    const path = join(this.path, name);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, content, { mode });
+  }
+
+  /** `source` may be named from the repository's root. */
+  copy(source: string, name: string, mode?: number): void {
+    this.write(name, readFileSync(resolve(ROOT, source)), mode);
+  }
+
+  [Symbol.dispose](): void {
+    rmSync(this.path, { recursive: true, force: true });
+  }
+}
+
+/** What a program prints. Throws with its own words when it fails. */
+export function tool([name = "", ...args]: readonly string[], cwd = ROOT): string {
+  const { status, stdout, stderr, error } = spawnSync(name, args, {
+    cwd,
+    encoding: "utf8",
+    maxBuffer: 64 << 20,
+  });
+  if (error !== undefined)
+    throw new Error(`${name} is needed, and does not start: ${error.message}`);
+  if (status !== 0)
+    throw new Error(`${name} ${args.join(" ")} left with ${status}:\n${stdout}${stderr}`);
+  return stdout;
+}
+
+/** `npm pack` with these words; gives the name of the file. */
+export function npmPack(words: readonly string[], cwd: string): string {
+  return tool(["npm", "pack", "--loglevel=error", ...words], cwd)
+    .trim()
+    .split("\n")
+    .at(-1)!;
+}
+
+/** As `sha256sum --check` reads them. */
+export async function writeChecksums(folder: string): Promise<void> {
+  const names = (await readdir(folder)).filter((name) => /^lokits.*\.(tgz|gz|zip|deb)$/.test(name));
+  const sum = (name: string) =>
+    createHash("sha256")
+      .update(readFileSync(join(folder, name)))
+      .digest("hex");
+  await writeFile(
+    join(folder, "SHA256SUMS"),
+    names
+      .sort()
+      .map((name) => `${sum(name)}  ${name}\n`)
+      .join(""),
+  );
+}

@@ -1,0 +1,36 @@
+/** The values for Loki's charts name this release, and set what a server takes beside the chart's configuration. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { parse } from "yaml";
+import { VERSION } from "../../../cmd/platform/version.ts";
+import { loadConfig } from "../../../core/config/load.ts";
+
+const read = (name: string) => readFileSync(join(import.meta.dirname, name), "utf8");
+
+test("the values name this release's image", () => {
+  for (const chart of ["loki", "loki-distributed"])
+    assert.equal(parse(read(`helm/${chart}.yaml`)).loki.image.tag, VERSION);
+});
+
+test("their variables give Loki 3's defaults and open the route of the chart's hook", async () => {
+  const variables: { name: string; value: string }[] = parse(read("helm/loki.yaml")).write.extraEnv;
+  const { config } = await loadConfig({
+    args: ["-config.file=../../../fixtures/config/newer-chart.yaml", "-target=write"],
+    readFile: async (name) => read(name),
+    env: Object.fromEntries(variables.map(({ name, value }) => [name, value])),
+    nowMs: Date.now(),
+  });
+  assert.equal(config.bool("limits_config.discover_log_levels"), true);
+  assert.equal(config.text("server.admin_routes"), "open");
+});
+
+test("the values turn off the workloads that lokits does not need", () => {
+  const values = parse(read("helm/loki.yaml"));
+  for (const role of ["bloomBuilder", "bloomGateway", "bloomPlanner"])
+    assert.equal(values[role].replicas, 0);
+  const older = parse(read("helm/loki-distributed.yaml"));
+  for (const block of [values.loki.ui, values.tableManager, older.tableManager])
+    assert.equal(block.enabled, false);
+});

@@ -1,0 +1,111 @@
+/** What every installed package must do, for a user who can write nowhere but into the folder of data. */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { chmodSync, mkdirSync, readdirSync } from "node:fs";
+import { join, relative } from "node:path";
+import { eventually } from "../../../cmd/testing/external-programs.ts";
+import { pushLines } from "../../../cmd/testing/process.ts";
+import { freePort } from "../../integration/free-port.ts";
+import { type Stage, tool } from "./files.ts";
+
+export const withoutRoot =
+  process.platform === "linux" && process.getuid?.() === 0
+    ? false
+    : "only root on Linux can become another user";
+
+/** The words before a command of the user nobody, who has no home and none of our variables. */
+export function asNobody(path = "/usr/bin:/bin"): string[] {
+  return [
+    "setpriv",
+    "--reuid=65534",
+    "--regid=65534",
+    "--clear-groups",
+    "env",
+    "-i",
+    `PATH=${path}`,
+    "HOME=/nonexistent",
+  ];
+}
+
+/** A new folder that everybody may write to. */
+export function dataFolder(stage: Stage, name = "data"): string {
+  const path = join(stage.path, name);
+  mkdirSync(path, { recursive: true });
+  chmodSync(path, 0o777);
+  return path;
+}
+
+export function filesOf(folder: string): string[] {
+  const entries = readdirSync(folder, { recursive: true, withFileTypes: true });
+  return entries
+    .filter((entry) => !entry.isDirectory())
+    .map(({ parentPath, name }) => relative(folder, join(parentPath, name)))
+    .sort();
+}
+
+export interface Installed {
+  readonly lokits: readonly string[];
+  /** Where the package has its own words for them. */
+  readonly serve?: readonly string[];
+  readonly health?: readonly string[];
+  readonly cwd: string;
+}
+
+/** Serves, takes a line, shows the page, stops in order, and finds the line after the next start. */
+export async function mainJob(installed: Installed): Promise<void> {
+  const {
+    lokits,
+    cwd,
+    serve = [...lokits, "serve"],
+    health = [...lokits, "serve", "-health"],
+  } = installed;
+  await whileServing(serve, cwd, async (url) => {
+    assert.equal(
+      tool([...health, `-server.http-listen-port=${new URL(url).port}`], cwd),
+      "lokits is healthy\n",
+    );
+    await pushLines(url, { app: "shop" }, [[BigInt(Date.now()) * 1_000_000n, "it works"]]);
+    const page = await (await fetch(url, { headers: { accept: "text/html" } })).text();
+    const [script] = /page\/main-\w+\.js/.exec(page) ?? assert.fail(page);
+    assert.match(await (await fetch(`${url}/${script}`)).text(), /function/);
+  });
+  await whileServing(serve, cwd, async (url) => {
+    assert.equal(
+      tool([...lokits, "query", '{app="shop"}', "--addr", url, "-o", "raw"], cwd),
+      "it works\n",
+    );
+  });
+}
+
+async function whileServing(
+  [name, ...args]: readonly string[],
+  cwd: string,
+  use: (url: string) => Promise<void>,
+): Promise<void> {
+  const port = await freePort();
+  const url = `http://127.0.0.1:${port}`;
+  const child = spawn(name!, [...args, `-server.http-listen-port=${port}`], {
+    cwd,
+    stdio: ["ignore", "ignore", "pipe"],
+  });
+  let log = "";
+  child.stderr.on("data", (piece) => (log += piece));
+  const gone = once(child, "close");
+  try {
+    await eventually(
+      async () => assert.ok(log.includes("lokits started") || child.exitCode !== null, log),
+      600,
+    );
+    assert.equal(child.exitCode, null, log);
+    await eventually(async () =>
+      assert.equal(await (await fetch(`${url}/ready`)).text(), "ready\n"),
+    );
+    await use(url);
+  } finally {
+    child.kill();
+    await gone;
+  }
+  assert.equal(child.exitCode, 0, log);
+  assert.doesNotMatch(log, /level=error/);
+}

@@ -1,0 +1,149 @@
+/**
+ * Installations by npm, run on the oldest Node that package.json promises. `npm run test:packages` runs this; it needs npm's
+ * registry. What is cloned is the last commit.
+ */
+import assert from "node:assert/strict";
+import { existsSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { testedRuntime } from "../../../cmd/testing/process.ts";
+import manifest from "../../../package.json" with { type: "json" };
+import { npmPack, ROOT, Stage, tool } from "./files.ts";
+import { asNobody, dataFolder, filesOf, mainJob, withoutRoot as skip } from "./main-job.ts";
+
+const withoutGit = skip || (!existsSync(join(ROOT, ".git")) && "this is no clone");
+const NPM = ["npm", "--no-audit", "--no-fund", "--prefer-offline", "--no-update-notifier"];
+const INSTALLED_MB_MAX = 220;
+
+const oldest = new Stage();
+const OLDEST_BIN = join(oldest.path, "node_modules/.bin");
+before(() => {
+  // With the npm that it came with.
+  const names = [`node-linux-${process.arch}@${manifest.engines.node.slice(2)}.0`, "npm@9.8.1"];
+  if (!skip) tool([...NPM, "install", "--prefix", oldest.path, ...names]);
+});
+after(() => oldest[Symbol.dispose]());
+
+test("a clone installs small and for every engine; it, and its npm pack, do the main job", {
+  skip: withoutGit,
+}, async () => {
+  using stage = new Stage();
+  const clone = join(stage.path, "clone");
+  tool(["git", "clone", "--quiet", ROOT, clone]);
+  tool(
+    [
+      "env",
+      `PATH=${OLDEST_BIN}:${process.env["PATH"]}`,
+      ...NPM,
+      "ci",
+      "--omit=dev",
+      "--engine-strict",
+    ],
+    clone,
+  );
+  // Bytes of the files: the blocks that they take depend on the file system.
+  const [, bytes] = /(\d+)\ttotal/.exec(tool(["du", "-sbc", "node_modules", "dist"], clone))!;
+  const sizeMb = Math.ceil(Number(bytes) / 1e6);
+  console.log(`npm ci --omit=dev installs ${sizeMb} MB`);
+  assert.ok(sizeMb <= INSTALLED_MB_MAX, `${sizeMb} MB`);
+  await mainJob({
+    lokits: [...asNobody(OLDEST_BIN), "node", join(clone, "cmd/launch.mjs")],
+    cwd: dataFolder(stage),
+  });
+  await whileInstalled(join(clone, npmPack([], clone)));
+});
+
+test("an installation from a git URL does the main job", { skip: withoutGit }, async () => {
+  using stage = new Stage();
+  tool(["git", "clone", "--quiet", "--bare", ROOT, stage.path]);
+  await whileInstalled(`git+file://${stage.path}`);
+});
+
+for (const runtime of ["node", "deno"]) {
+  test(`the sources do the main job on ${runtime}`, async () => {
+    using stage = new Stage();
+    await mainJob({
+      lokits: [...testedRuntime(runtime), join(ROOT, "cmd/lokits.ts")],
+      cwd: stage.path,
+    });
+  });
+}
+
+const PROGRAM = `
+import * as lokits from "lokits";
+import worker from "lokits/worker";
+
+console.log([...Object.keys(lokits).sort(), typeof worker.fetch, typeof worker.scheduled].join(" "));
+for (const logs of [await lokits.openBucket("lokits-demo"), lokits.openFiles("*.tgz", { labels: { app: "payments" } })])
+  for await (const { line } of logs.lines('{app="payments"} |= "has expired"', { limit: 1 })) console.log(line);
+`;
+
+test("our own package brings nothing but Bun, does the main job, and is a typed library on every runtime", {
+  skip,
+}, async () => {
+  using out = new Stage();
+  const file = tool([
+    process.execPath,
+    "scripts/build/package.ts",
+    "npm",
+    "--out",
+    out.path,
+  ]).trim();
+  await whileInstalled(file, (project) => {
+    const { path } = project;
+    const names = readdirSync(join(path, "node_modules")).filter((name) => !name.startsWith("."));
+    assert.deepEqual(names.sort(), ["@oven", "bun", "lokits"]);
+    tool(["npx", "--no", "--offline", "lokits", "demo"], path);
+    project.write("app.log", "fine\nthe key has expired\n");
+    tool(["tar", "-czf", "logs.tgz", "app.log"], path);
+    project.write("program.mjs", PROGRAM);
+    const runtimes = [
+      [join(OLDEST_BIN, "node")],
+      ...["node", "deno", "bun"].map((name) => testedRuntime(name)),
+    ];
+    for (const runtime of runtimes) {
+      assert.deepEqual(
+        tool([...runtime, "program.mjs"], path)
+          .trim()
+          .split("\n"),
+        [
+          "openBucket openFiles openServer function function",
+          '{"level":"warn","msg":"the certificate of pay.example has expired"}',
+          "the key has expired",
+        ],
+      );
+    }
+    project.write("typed.mts", `${PROGRAM}// @ts-expect-error\nlokits.openServer(3100);\n`);
+    tool(
+      [
+        join(ROOT, "node_modules/.bin/tsc"),
+        "--noEmit",
+        "--strict",
+        "--module",
+        "nodenext",
+        "typed.mts",
+      ],
+      path,
+    );
+  });
+});
+
+/** Installed by root in an empty project, used by nobody, and removed without a trace. */
+async function whileInstalled(source: string, more?: (project: Stage) => void): Promise<void> {
+  using project = new Stage();
+  const modules = join(project.path, "node_modules");
+  project.write("package.json", "{}");
+  tool([...NPM, "install", "--no-package-lock", source], project.path);
+  const cwd = dataFolder(project);
+  // Somebody else's settings for Bun, in the folder where lokits is called.
+  project.write("data/bunfig.toml", 'preload = ["./absent.js"]\n');
+  project.write("data/.env", "LOKITS_TARGET=absent\n");
+  await mainJob({ lokits: [...asNobody(OLDEST_BIN), join(modules, ".bin/lokits")], cwd });
+  more?.(project);
+  tool([...NPM, "uninstall", "lokits"], project.path);
+  assert.deepEqual(
+    filesOf(modules).filter((name) => name !== ".package-lock.json"),
+    [],
+  );
+  assert.ok(filesOf(join(cwd, "lokits-data")).length > 0);
+}

@@ -1,0 +1,27 @@
+/** The npm package. Its bundles have every library inside, so unlike that of `npm pack` it installs nothing but Bun. */
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import manifest from "../../../package.json" with { type: "json" };
+import { writeBundles } from "../bundles.ts";
+import { npmPack, ROOT, Stage } from "./files.ts";
+import { notices } from "./notices.ts";
+
+const BUNDLES = "dist/bundle";
+const DOCS = "docs";
+
+export async function npmPackage(out: string): Promise<string> {
+  using stage = new Stage();
+  const { name, version, description, license, type, engines, bin, exports, files } = manifest;
+  // Another release of Bun would pass over the bytecode.
+  const dependencies = { bun: Bun.version };
+  const own = { name, version, description, license, type, engines, bin, exports, dependencies };
+  stage.write("package.json", `${JSON.stringify(own, undefined, 2)}\n`);
+  const pages = readdirSync(join(ROOT, DOCS), { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(".md"))
+    .map((name) => join(DOCS, name));
+  for (const file of [...files, ...pages, "README.md", "LICENSE"])
+    if (file !== BUNDLES && file !== DOCS) stage.copy(file, file);
+  stage.write("NOTICES", notices());
+  await writeBundles(join(stage.path, BUNDLES));
+  return join(out, npmPack([`--pack-destination=${out}`], stage.path));
+}

@@ -1,0 +1,35 @@
+/** What package.json promises of Node, the locked packages keep: npm warns of each that does not. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { test } from "node:test";
+
+const root = resolve(import.meta.dirname, "../..");
+
+interface Locked {
+  readonly version?: string;
+  readonly engines?: { readonly node?: string } | readonly string[];
+}
+
+function read<T>(name: string): T {
+  return JSON.parse(readFileSync(join(root, name), "utf8")) as T;
+}
+
+test("every locked package takes the oldest Node that package.json promises, and the later ones", () => {
+  const { engines } = read<{ engines: { node: string } }>("package.json");
+  const oldest = /^>=(\d+)\.(\d+)$/.exec(engines.node);
+  assert.ok(oldest, `engines.node is ${engines.node}, and this test knows >=20.6 only`);
+  const versions = [`${oldest[1]}.${oldest[2]}.0`, "22.0.0", "24.0.0", "26.0.0"];
+  const { packages } = read<{ packages: Record<string, Locked> }>("package-lock.json");
+  const refused = Object.entries(packages).flatMap(([path, { version, engines = {} }]) => {
+    const range = "node" in engines ? engines.node : undefined;
+    if (range === undefined) return [];
+    const without = versions.filter((node) => !Bun.semver.satisfies(node, range));
+    return without.map((node) => `${path} ${version} wants ${range}, not ${node}`);
+  });
+  assert.deepEqual(refused, []);
+});
+
+test("the lock file names no host: packages come from the registry that npm is set to", () => {
+  assert.doesNotMatch(readFileSync(join(root, "package-lock.json"), "utf8"), /"resolved": "http/);
+});

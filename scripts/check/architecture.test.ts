@@ -1,0 +1,33 @@
+/** The architecture page matches the tree. */
+import assert from "node:assert/strict";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { test } from "node:test";
+
+const root = resolve(import.meta.dirname, "../..");
+const page = readFileSync(join(root, "docs/architecture.md"), "utf8");
+const list = (folder: string) => readdirSync(join(root, folder), { withFileTypes: true });
+
+test("every path on the architecture page exists", () => {
+  const paths = Array.from(page.matchAll(/`([\w.]+\/[\w./-]*)`/g), ([, path]) => path!);
+  const missing = paths.filter((path) => !existsSync(join(root, path)));
+  assert.deepEqual(missing, []);
+});
+
+test("the architecture page names every folder of core and adapters", () => {
+  const folders = [...list("core"), ...list("adapters")].filter((it) => it.isDirectory());
+  const missing = folders.map(({ name }) => name).filter((name) => !page.includes(`\`${name}\``));
+  assert.deepEqual(missing, []);
+});
+
+test("a stage is known only to the files that the architecture page lists", () => {
+  // Its own file, generated code, and the lists of all keywords.
+  const exempt = /(test|decolorize|gen|advice|pretty)\.ts$|testing\//;
+  const unlisted = ["core/logql", "core/query/engine"]
+    .flatMap((folder) =>
+      readdirSync(join(root, folder), { recursive: true }).map((name) => `${folder}/${name}`),
+    )
+    .filter((path) => path.endsWith(".ts") && !exempt.test(path) && !page.includes(path))
+    .filter((path) => /["'{ ]decolorize["': ]/i.test(readFileSync(join(root, path), "utf8")));
+  assert.deepEqual(unlisted, []);
+});

@@ -1,0 +1,111 @@
+/**
+ * Checks the layer order of docs/architecture.md, and that no files import each other in a cycle.
+ * Type-only and dynamic imports count too: they also tie files together for a reader.
+ */
+import { readdirSync, readFileSync } from "node:fs";
+import { dirname, join, relative, resolve } from "node:path";
+
+/**
+ * The order of each folder's children, from low to high. A child imports only from earlier groups;
+ * children in one group are independent.
+ */
+const ORDER: Readonly<Record<string, string>> = {
+  "": "core < adapters < cmd < fixtures scripts",
+  core: "model < ports < lib < config logql sim < storage cluster < analysis < ingest < query < server < agent ruler",
+  "core/lib": "bytes concurrency go < cache compress net text < regex < labels template",
+  "core/logql": "syntax < stages",
+  "core/storage": "chunk tsdb wal objstore < boltdb segment deletes < store < repair < compactor",
+  "core/analysis": "logfile patterns < summary",
+  "core/cluster": "rpc < memberlist < ring",
+  "core/ingest": "codec ingester < distributor < inbox",
+  "core/query": "engine < frontend < scheduler remote",
+  "core/server": "auth telemetry < http < routes grpc settings lifecycle",
+  cmd: "platform < terminal ui < stores client < server < agent edge < cli < library",
+};
+
+const VISIBLE_TO_ADAPTERS = ["core/model/", "core/ports/", "core/lib/", "core/storage/objstore/"];
+
+/** Folders that group several adapters. Files directly in them are shared by the group. */
+const ADAPTER_FOLDER = /^adapters\/(?:(?:runtime|objstore|cluster)\/(?:[^/]+\/)?|[^/]+\/)/;
+
+/** Tests may import from any layer, because they use the production wiring. */
+const TEST_CODE = /\.(test|contract)\.ts$|\/testing\/|^cmd\/(e2e|ui\/cases)\//;
+
+/** Entry points are above all layers, except those that `platform` itself starts or reads. */
+const ENTRY_POINT = /^cmd\/[^/]+$/;
+const PLATFORM_ENTRY_POINTS = ["cmd/program.mjs", "cmd/thread.ts", "cmd/background-thread.ts"];
+
+const root = resolve(import.meta.dirname, "../..");
+const graph = readImportGraph();
+const problems = findCycles(graph).map((cycle) => `cycle: ${cycle.join(" -> ")}`);
+for (const [from, targets] of graph) {
+  if (TEST_CODE.test(from) || /^(scripts|fixtures)\//.test(from)) continue;
+  for (const to of targets) {
+    const violation = checkAdapter(from, to) ?? checkOrder(from, to);
+    if (violation !== undefined) problems.push(`${from} imports ${to}: ${violation}`);
+  }
+}
+for (const problem of problems) console.error(problem);
+console.log(`layers: ${problems.length === 0 ? "no" : problems.length} violations`);
+process.exit(problems.length === 0 ? 0 : 1);
+
+function checkAdapter(from: string, to: string): string | undefined {
+  if (!from.startsWith("adapters/")) return undefined;
+  const targetFolder = ADAPTER_FOLDER.exec(to)?.[0];
+  if (targetFolder !== undefined && !from.startsWith(targetFolder))
+    return "adapters must not import each other";
+  if (to.startsWith("core/") && !VISIBLE_TO_ADAPTERS.some((folder) => to.startsWith(folder)))
+    return `adapters may import only ${VISIBLE_TO_ADAPTERS.join(", ")}`;
+  return undefined;
+}
+
+/** Compares the two paths in the folder where they diverge. */
+function checkOrder(from: string, to: string): string | undefined {
+  if (TEST_CODE.test(to)) return "production code must not import test code";
+  if (ENTRY_POINT.test(from) || to === "package.json") return undefined;
+  const source = from.split("/");
+  const target = (PLATFORM_ENTRY_POINTS.includes(to) ? "cmd/platform/" : to).split("/");
+  const depth = source.findIndex((name, index) => name !== target[index]);
+  const groups = ORDER[source.slice(0, depth).join("/")]?.split(" < ");
+  if (groups === undefined) return undefined;
+  const rank = (path: string[]) =>
+    groups.findIndex((group) => group.split(" ").includes(path[depth]!));
+  const unlisted = [source, target].find((path) => rank(path) < 0);
+  if (unlisted !== undefined) return `${unlisted[depth]} has no layer; add it to ORDER`;
+  return rank(target) < rank(source) ? undefined : `${target[depth]} is not below ${source[depth]}`;
+}
+
+/** Returns one cycle for each import that closes one. */
+function findCycles(graph: ReadonlyMap<string, readonly string[]>): string[][] {
+  const cycles: string[][] = [];
+  const visited = new Set<string>();
+  const path: string[] = [];
+  const visit = (file: string): void => {
+    const start = path.indexOf(file);
+    if (start >= 0) cycles.push([...path.slice(start), file]);
+    if (start >= 0 || visited.has(file)) return;
+    path.push(file);
+    for (const target of graph.get(file) ?? []) visit(target);
+    path.pop();
+    visited.add(file);
+  };
+  for (const file of graph.keys()) visit(file);
+  return cycles;
+}
+
+function readImportGraph(): Map<string, string[]> {
+  const graph = new Map<string, string[]>();
+  for (const folder of ["core", "adapters", "cmd", "scripts", "fixtures"]) {
+    for (const name of readdirSync(join(root, folder), { recursive: true, encoding: "utf8" })) {
+      if (!/\.tsx?$/.test(name)) continue;
+      const file = join(root, folder, name);
+      const text = readFileSync(file, "utf8");
+      const imports = text.matchAll(/(?:from|import)\s*\(?\s*"(\.{1,2}\/[^"]+)"/g);
+      graph.set(
+        relative(root, file),
+        Array.from(imports, ([, path]) => relative(root, resolve(dirname(file), path!))),
+      );
+    }
+  }
+  return graph;
+}

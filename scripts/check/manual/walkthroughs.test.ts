@@ -1,0 +1,111 @@
+/**
+ * Runs pages of the manual in bash, as a reader would. `sh` blocks run in order, a YAML block that begins with a
+ * file name is saved, and an `output` block is what the block before it must print. Only ports and paths change.
+ */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { mkdir, writeFile } from "node:fs/promises";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { text as readText } from "node:stream/consumers";
+import { test } from "node:test";
+import { skipIfMissing } from "../../../cmd/testing/external-programs.ts";
+import { inFolder, program } from "../../../cmd/testing/process.ts";
+import { INSTALLED } from "../../integration/emulator.ts";
+import { freePort } from "../../integration/free-port.ts";
+import { WITHOUT_MINIO } from "../../integration/minio.ts";
+import { type CodeBlock, codeBlocks } from "./pages.ts";
+
+const MINIO = join(INSTALLED, "minio/bin");
+/** Ends a wait loop that never succeeds, before the test runner gives up and leaves the servers behind. */
+const TIMEOUT_MS = 110_000;
+
+function toScript(blocks: readonly CodeBlock[]): string {
+  const steps = blocks.map(({ info, text, file }) => {
+    if (file !== undefined) return `cat > ${file} <<'END'\n${text}END\n`;
+    if (info === "output") return `diff - .stdout >&2 <<'END'\n${text}END\n`;
+    return info === "sh" ? `{\n${text}} > .stdout\n` : "";
+  });
+  return steps.join("");
+}
+
+const page = (name: string) => toScript(codeBlocks(`docs/${name}.md`));
+
+/** Alerts sent to port 9093 are written to alerts.json. */
+function walk(...steps: string[]): Promise<void> {
+  return inFolder(async (cwd) => {
+    const receiver = createServer(async (request, response) => {
+      await writeFile(join(cwd, "alerts.json"), await readText(request), { flag: "a" });
+      response.end();
+    });
+    await once(receiver.listen(0, "127.0.0.1"), "listening");
+    const address = `127.0.0.1:${await freePort()}`;
+    const script = steps
+      .join("\n")
+      .replaceAll(/(127\.0\.0\.1|lokits):3100/g, address)
+      .replaceAll("127.0.0.1:9000", `127.0.0.1:${await freePort()}`)
+      .replaceAll("127.0.0.1:9093", `127.0.0.1:${(receiver.address() as AddressInfo).port}`)
+      .replaceAll(/ \/(var\/log|state|etc\/lokits)\b/g, ` ${cwd}/$1`);
+    await mkdir(join(cwd, "bin"));
+    await writeFile(join(cwd, "bin/lokits"), `#!/bin/sh\nexec '${program().join("' '")}' "$@"\n`, {
+      mode: 0o755,
+    });
+    const shell = spawn("bash", ["-exo", "pipefail", "-c", script], {
+      cwd,
+      detached: true,
+      timeout: TIMEOUT_MS,
+      stdio: ["ignore", "ignore", "pipe"],
+      env: {
+        PATH: `${cwd}/bin:${MINIO}:${process.env["PATH"]}`,
+        HOME: cwd,
+        LOKI_ADDR: `http://${address}`,
+        LOKITS_LISTEN: address,
+        MINIO_BROWSER: "off",
+        MINIO_UPDATE: "off",
+        AWS_EC2_METADATA_DISABLED: "true",
+      },
+    });
+    const log = readText(shell.stderr);
+    const [code] = await once(shell, "exit");
+    try {
+      process.kill(-shell.pid!, "SIGKILL");
+    } catch {
+      // The page left no background process.
+    }
+    receiver.close();
+    assert.equal(code, 0, await log);
+  });
+}
+
+const waitForLine = (selector: string, line: string) =>
+  `until curl -sG $LOKI_ADDR/loki/api/v1/query_range --data-urlencode 'query=${selector}' | grep '"${line}"'; do sleep 0.3; done`;
+
+test("getting started, backup and restore, both agent configurations, sizing", () =>
+  walk(
+    page("getting-started"),
+    page("backup"),
+    `lokits query '{app="hello"}' --store copy -o raw | grep -x 'it works'`,
+    "mkdir -p /var/log/shop /var/log/pods/shop_web-1_0a1b/nginx /state /etc/lokits",
+    "echo 'from a file' > /var/log/shop/a.log",
+    page("sending-logs"),
+    waitForLine('{app="shop"}', "from a file"),
+    'echo "$(date -u +%FT%TZ) stdout F from a pod" > /var/log/pods/shop_web-1_0a1b/nginx/0.log',
+    "echo token > /etc/lokits/shipper.token",
+    toScript(codeBlocks("docs/kubernetes.md").filter(({ file }) => file === "agent.yaml")),
+    "lokits ingest -config.file=agent.yaml -server.disable &",
+    waitForLine('{namespace="shop",pod="web-1",container="nginx"}', "from a pod"),
+    page("sizing"),
+  ));
+
+test(
+  "a server on MinIO with retention, authentication, an alert and a restored backup",
+  { skip: !existsSync(join(MINIO, "mc")) && WITHOUT_MINIO },
+  () => walk(page("production"), "until grep 'ERROR card declined' alerts.json; do sleep 1; done"),
+);
+
+test("alerting", () => walk(page("alerting"), "grep Timeouts .stdout"));
+
+test("monitoring", { skip: skipIfMissing("promtool") }, () => walk(page("monitoring")));

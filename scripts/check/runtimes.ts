@@ -1,0 +1,77 @@
+/**
+ * The tests of the command line and of the server, with the program on Node and on Deno. Bun runs the tests themselves.
+ *
+ *   npm run test:runtimes [-- --on deno] [FILE or FOLDER …]
+ */
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { writePortable } from "../build/bundles.ts";
+
+/** Every command, and what of a server depends on its runtime. */
+const TESTS = [
+  "cmd/client/client.test.ts",
+  "cmd/client/tls.test.ts",
+  "cmd/cli/compact/bucket-tools.test.ts",
+  "cmd/cli/compact/compact.test.ts",
+  "cmd/cli/hash-password/hash-password.test.ts",
+  "cmd/agent/run.test.ts",
+  "cmd/cli/ingest/ingest.test.ts",
+  "cmd/cli/query/file-cases.test.ts",
+  "cmd/cli/query/query.test.ts",
+  "cmd/e2e/gateway.test.ts",
+  "cmd/e2e/health.test.ts",
+  "cmd/e2e/s3.test.ts",
+  "cmd/e2e/serve.test.ts",
+  "cmd/e2e/tls.test.ts",
+  "cmd/cli/tail/tail.test.ts",
+];
+
+/** These run on the runtime itself. */
+const ADAPTER_TESTS: Readonly<Record<string, readonly string[]>> = {
+  node: ["--test", "--test-force-exit", "adapters/runtime/node/*.test.ts"],
+  deno: ["test", "-A", "--no-check", "--no-lock", "adapters/runtime/node"],
+};
+
+const { values, positionals } = parseArgs({
+  options: { on: { type: "string", multiple: true, default: ["node", "deno"] } },
+  allowPositionals: true,
+});
+const cwd = resolve(import.meta.dirname, "../..");
+const files = (positionals.length > 0 ? positionals : TESTS).map((name) => resolve(cwd, name));
+
+// The bundle is what a package ships, and Node starts it several times as fast as the sources.
+const folder = await mkdtemp(join(tmpdir(), "lokits-runtimes-"));
+try {
+  await writePortable(folder);
+  await Promise.all(values.on.map(testOn));
+} finally {
+  await rm(folder, { recursive: true });
+}
+
+async function testOn(runtime: string): Promise<void> {
+  const env = { LOKITS_BINARY: join(folder, "lokits.js"), TESTED_RUNTIME: runtime };
+  await run(
+    `the program on ${runtime}`,
+    ["bun", "test", "--timeout", "120000", "--only-failures", ...files],
+    env,
+  );
+  if (positionals.length === 0)
+    await run(`adapters/runtime/node on ${runtime}`, [runtime, ...ADAPTER_TESTS[runtime]!]);
+}
+
+/** Prints at the end, so that the runtimes do not speak at once. */
+async function run(title: string, [name, ...args]: string[], more = {}): Promise<void> {
+  const env = { ...process.env, NO_COLOR: "1", ...more };
+  const child = Bun.spawn([join(cwd, "node_modules/.bin", name!), ...args], {
+    cwd,
+    env,
+    stderr: "pipe",
+  });
+  const said = await Promise.all(
+    [child.stdout, child.stderr].map((each) => new Response(each).text()),
+  );
+  console.log(`== ${title}\n${said.join("")}`);
+  if ((await child.exited) !== 0) process.exitCode = 1;
+}

@@ -1,0 +1,11 @@
+/** Writes the settings reference in docs/reference/. A test fails when it is out of date. */
+import { writeFileSync } from "node:fs";
+import { resolve } from "node:path";
+import { ignoredPage, referencePage } from "../../core/config/reference.ts";
+
+const pages = { "settings.md": referencePage(), "ignored-settings.md": ignoredPage() };
+for (const [name, text] of Object.entries(pages)) {
+  const file = resolve(import.meta.dirname, "../../docs/reference", name);
+  writeFileSync(file, text);
+  console.log(`wrote ${file}`);
+}

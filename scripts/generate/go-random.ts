@@ -1,0 +1,78 @@
+/**
+ * Writes the state that Go's older generator of chance begins with, core/cluster/ring/random-state.gen.ts. It is that of an
+ * additive generator, s(n) = s(n-607) + s(n-273), after 7.8e12 steps from the seed 1: too many to take, but s(n) is a sum of
+ * the first terms with the coefficients of z^n modulo z^607 - z^334 - 1.
+ */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { nextSeed } from "../../core/cluster/ring/go-random.ts";
+import { toBase64 } from "../../core/lib/bytes/text.ts";
+
+const LENGTH = 607;
+const TAP = 273;
+const STEPS = 7_800_000_000_000n;
+const wrap = (value: bigint) => BigInt.asUintN(64, value);
+
+/** Two polynomials below z^607, multiplied. */
+function product(a: readonly bigint[], b: readonly bigint[]): bigint[] {
+  const out = new Array<bigint>(2 * LENGTH - 1).fill(0n);
+  for (const [i, x] of a.entries()) {
+    if (x !== 0n) for (const [j, y] of b.entries()) out[i + j] = out[i + j]! + x * y;
+  }
+  for (let power = out.length - 1; power >= LENGTH; power--) {
+    const over = wrap(out[power]!);
+    out[power - LENGTH] = out[power - LENGTH]! + over;
+    out[power - TAP] = out[power - TAP]! + over;
+  }
+  return out.slice(0, LENGTH).map(wrap);
+}
+
+function powerOfZ(exponent: bigint): bigint[] {
+  const one = new Array<bigint>(LENGTH).fill(0n);
+  let [result, square] = [one.with(0, 1n), one.with(1, 1n)];
+  for (let left = exponent; left > 0n; left >>= 1n) {
+    if (left & 1n) result = product(result, square);
+    square = product(square, square);
+  }
+  return result;
+}
+
+function seeded(): bigint[] {
+  const state: bigint[] = [];
+  let x = 1;
+  for (let at = -20; at < LENGTH; at++) {
+    x = nextSeed(x);
+    if (at < 0) continue;
+    const high = BigInt(x) << 20n;
+    x = nextSeed(x);
+    const middle = BigInt(x) << 10n;
+    x = nextSeed(x);
+    state.push(high ^ middle ^ BigInt(x));
+  }
+  return state;
+}
+
+/** Where the generator keeps its term of this number: it goes backwards. */
+const placeOf = (term: bigint) =>
+  Number((((BigInt(LENGTH - TAP - 1) - term) % BigInt(LENGTH)) + BigInt(LENGTH)) % BigInt(LENGTH));
+
+const first = seeded();
+const terms = Array.from({ length: 2 * LENGTH }, (_, term) => first[placeOf(BigInt(term))]!);
+for (let term = LENGTH; term < terms.length; term++)
+  terms[term] = wrap(terms[term - LENGTH]! + terms[term - TAP]!);
+
+const coefficients = powerOfZ(STEPS);
+const state = new BigUint64Array(LENGTH);
+for (let term = 0; term < LENGTH; term++) {
+  let sum = 0n;
+  for (const [power, factor] of coefficients.entries()) sum += factor * terms[term + power]!;
+  state[placeOf(STEPS + BigInt(term))] = wrap(sum);
+}
+
+const text = toBase64(new Uint8Array(state.buffer));
+const path = join(import.meta.dirname, "../../core/cluster/ring/random-state.gen.ts");
+writeFileSync(
+  path,
+  `/** Made by scripts/generate/go-random.ts: 607 numbers of 64 bits, the lowest byte first, in base64. */\nexport const RANDOM_STATE =\n  "${text}";\n`,
+);
+console.log(`wrote ${path}`);

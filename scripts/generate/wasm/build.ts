@@ -1,0 +1,31 @@
+/** `npm run wasm` assembles the kernels. The result is committed, so an install needs no assembler. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import loadWabt from "wabt";
+import { CRC32C_FUNCTION } from "./crc32c.ts";
+import { FOLD_FUNCTION, FOLD_REACH } from "./crc32c-fold.ts";
+import { LINE_COUNT } from "./line-count.ts";
+import { DECODE } from "./snappy-decode.ts";
+import { ENCODE } from "./snappy-encode.ts";
+
+export const KERNELS_FILE = join(import.meta.dirname, "../../../core/lib/bytes/kernels.gen.ts");
+
+export async function generateKernels(): Promise<string> {
+  const wabt = await loadWabt();
+  const assemble = (name: string, ...functions: string[]) => {
+    const text = `(module (memory (export "memory") 1) ${functions.join("\n")})`;
+    const module = wabt.parseWat(name, text);
+    module.validate();
+    const base64 = Buffer.from(module.toBinary({}).buffer).toString("base64");
+    return `export const ${name}: string = "${base64}";\n`;
+  };
+  return [
+    "/** Generated from scripts/generate/wasm by `npm run wasm`. Do not edit. */\n",
+    `export const FOLD_REACH = ${FOLD_REACH};\n`,
+    assemble("CRC32C_WASM", CRC32C_FUNCTION, FOLD_FUNCTION),
+    assemble("SNAPPY_WASM", CRC32C_FUNCTION, DECODE, ENCODE),
+    assemble("LINE_COUNT_WASM", LINE_COUNT),
+  ].join("");
+}
+
+if (import.meta.main) writeFileSync(KERNELS_FILE, await generateKernels());

@@ -1,0 +1,50 @@
+/** The loop of core/analysis/logfile/line-counter.ts. */
+import { FLAG, LITERAL_MAX, NEWLINE } from "../../../core/analysis/logfile/line-counter.ts";
+
+/** Offsets of the first, middle and last byte of the literal. */
+const PROBES = [
+  "(i32.const 0)",
+  "(i32.shr_u (local.get $length) (i32.const 1))",
+  "(i32.sub (local.get $length) (i32.const 1))",
+];
+
+const [first, middle, last] = PROBES.map(
+  (offset, index) =>
+    `(i8x16.eq (local.get $byte${index}) (v128.or (local.get $case${index}) (v128.load (i32.add (local.get $at) ${offset}))))`,
+);
+
+export const LINE_COUNT = `
+    (func $count (export "count") (param $at i32) (param $end i32) (param $length i32) (result i32)
+      (local $count i32) (local $hits i32) (local $hit i32) (local $index i32) (local $seen v128)
+      ${PROBES.map((_, index) => `(local $byte${index} v128) (local $case${index} v128)`).join(" ")}
+      ${PROBES.map(
+        (offset, index) => `
+        (local.set $byte${index} (i8x16.splat (i32.load8_u ${offset})))
+        (local.set $case${index} (i8x16.splat (i32.load8_u offset=${LITERAL_MAX} ${offset})))`,
+      ).join("")}
+      (block $done (loop $scan
+        (br_if $done (i32.ge_u (local.get $at) (local.get $end)))
+        (local.set $seen (v128.or (local.get $seen) (v128.load (local.get $at))))
+        (local.set $hits (i8x16.bitmask (v128.and ${first} (v128.and ${middle} ${last}))))
+        (local.set $at (i32.add (local.get $at) (i32.const 16)))
+        (loop $candidates
+          (br_if $scan (i32.eqz (local.get $hits)))
+          (local.set $hit (i32.add (i32.sub (local.get $at) (i32.const 16)) (i32.ctz (local.get $hits))))
+          (local.set $hits (i32.and (local.get $hits) (i32.sub (local.get $hits) (i32.const 1))))
+          (local.set $index (i32.const 0))
+          (loop $compare
+            (br_if $candidates (i32.ne (i32.load8_u (local.get $index))
+              (i32.or (i32.load8_u offset=${LITERAL_MAX} (local.get $index))
+                (i32.load8_u (i32.add (local.get $hit) (local.get $index))))))
+            (local.set $index (i32.add (local.get $index) (i32.const 1)))
+            (br_if $compare (i32.ne (local.get $index) (local.get $length)))))
+        (local.set $count (i32.add (local.get $count) (i32.const 1)))
+        ;; Continue at the end of the line.
+        (loop $rest
+          (local.set $hits (i8x16.bitmask (i8x16.eq (v128.load (local.get $hit)) (i8x16.splat (i32.const ${NEWLINE})))))
+          (local.set $at (i32.add (local.get $hit) (i32.ctz (local.get $hits))))
+          (local.set $hit (i32.add (local.get $hit) (i32.const 16)))
+          (br_if $rest (i32.eqz (local.get $hits))))
+        (br $scan)))
+      (i32.store8 (i32.const ${FLAG}) (i32.ne (i8x16.bitmask (local.get $seen)) (i32.const 0)))
+      (local.get $count))`;

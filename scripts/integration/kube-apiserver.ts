@@ -1,0 +1,76 @@
+/** A real Kubernetes API server on loopback, without nodes or controllers. `.ci/run` installs it. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { TestCertificates } from "../../adapters/runtime/bun/testing/certificates.ts";
+import { INSTALLED } from "./emulator.ts";
+import { freePort } from "./free-port.ts";
+
+const PROGRAM = join(INSTALLED, "kubernetes/bin/kube-apiserver");
+
+export const WITHOUT_KUBE_APISERVER =
+  !(existsSync(PROGRAM) && Bun.which("etcd") && Bun.which("openssl")) &&
+  "there is no kube-apiserver, etcd or openssl";
+
+export interface KubeApiserver {
+  readonly url: string;
+  /** As the administrator. Rejects unless the answer is a success. */
+  call(method: string, path: string, body?: object): Promise<string>;
+  stop(): Promise<void>;
+}
+
+/** Its CA is `ca.pem` in the folder. */
+export async function startKubeApiserver(folder: string): Promise<KubeApiserver> {
+  const certificates = new TestCertificates(folder);
+  certificates.authority("ca");
+  certificates.issue("api", "ca");
+  writeFileSync(join(folder, "tokens.csv"), "admin-token,admin,1,system:masters\n");
+  const port = await freePort();
+  const url = `https://127.0.0.1:${port}`;
+  const etcd = `http://127.0.0.1:${await freePort()}`;
+  const etcdFlags = `--data-dir=etcd --listen-client-urls=${etcd} --advertise-client-urls=${etcd}
+    --listen-peer-urls=http://127.0.0.1:${await freePort()}`;
+  const flags = `--etcd-servers=${etcd} --bind-address=127.0.0.1 --advertise-address=127.0.0.1 --secure-port=${port}
+    --tls-cert-file=api.pem --tls-private-key-file=api.key --token-auth-file=tokens.csv --authorization-mode=RBAC
+    --service-account-key-file=api.pem --service-account-signing-key-file=api.key --service-account-issuer=${url}
+    --service-cluster-ip-range=10.96.0.0/16 --endpoint-reconciler-type=none --disable-admission-plugins=ServiceAccount`;
+  let log = "";
+  const start = (program: string, args: string) => {
+    const child = spawn(program, args.split(/\s+/), {
+      cwd: folder,
+      stdio: ["ignore", "ignore", "pipe"],
+    });
+    child.stderr.on("data", (text) => (log = (log + text).slice(-2000)));
+    process.once("exit", () => child.kill("SIGKILL"));
+    return child;
+  };
+  const children = [start("etcd", etcdFlags), start(PROGRAM, flags)];
+  const exits = children.map((child) => once(child, "exit"));
+  const stop = async () => {
+    for (const child of children) child.kill("SIGKILL");
+    await Promise.all(exits);
+  };
+  const call: KubeApiserver["call"] = async (method, path, body) => {
+    const type = method === "PATCH" ? "application/merge-patch+json" : "application/json";
+    const response = await fetch(url + path, {
+      method,
+      headers: { Authorization: "Bearer admin-token", "Content-Type": type },
+      body: body === undefined ? null : JSON.stringify(body),
+      tls: { ca: certificates.text("ca.pem") },
+    });
+    const text = await response.text();
+    if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${text}`);
+    return text;
+  };
+  const deadline = Date.now() + 100_000;
+  while ((await call("GET", "/readyz").catch(() => "")) !== "ok") {
+    if (Date.now() > deadline || children.some(({ exitCode }) => exitCode !== null)) {
+      await stop();
+      throw new Error(`kube-apiserver did not start: ${log}`);
+    }
+    await sleep(250);
+  }
+  return { url, call, stop };
+}

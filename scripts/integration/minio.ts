@@ -1,0 +1,78 @@
+/** A real MinIO. The test keys have only the four actions that the reference deployment's policy grants. */
+import { execFile } from "node:child_process";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { Signer, UNSIGNED_PAYLOAD } from "../../adapters/objstore/s3/sign.ts";
+import { nativeDigests } from "../../adapters/runtime/bun/digests.ts";
+import { eventually } from "../../cmd/testing/external-programs.ts";
+import { INSTALLED, startEmulator } from "./emulator.ts";
+import { freePort } from "./free-port.ts";
+import type { S3Service } from "./s3-service.ts";
+
+export const WITHOUT_MINIO = "MinIO is not installed (.ci/run does it)";
+
+const ROOT = { accessKeyId: "rootuser", secretAccessKey: "rootsecret" };
+const USER = { accessKeyId: "loki", secretAccessKey: "lokisecret" };
+const POLICY = {
+  Version: "2012-10-17",
+  Statement: [
+    {
+      Effect: "Allow",
+      Action: ["s3:ListBucket", "s3:PutObject", "s3:GetObject", "s3:DeleteObject"],
+      Resource: ["arn:aws:s3:::*"],
+    },
+  ],
+};
+
+/** Undefined where it is not installed. */
+export async function startMinio(): Promise<Required<S3Service> | undefined> {
+  const folder = await mkdtemp(join(tmpdir(), "lokits-minio-"));
+  const address = `127.0.0.1:${await freePort()}`;
+  const endpoint = `http://${address}`;
+  const env = {
+    HOME: folder,
+    MINIO_ROOT_USER: ROOT.accessKeyId,
+    MINIO_ROOT_PASSWORD: ROOT.secretAccessKey,
+    MINIO_BROWSER: "off",
+    MINIO_UPDATE: "off",
+    MC_HOST_test: `http://${ROOT.accessKeyId}:${ROOT.secretAccessKey}@${address}`,
+  };
+  const server = await startEmulator(
+    "minio/bin/minio",
+    ["server", "--address", address, join(folder, "data")],
+    endpoint,
+    env,
+  );
+  const close = async () => {
+    await server?.close();
+    await rm(folder, { recursive: true, force: true });
+  };
+  if (server === undefined) return void (await close());
+  const admin = (...args: string[]) =>
+    promisify(execFile)(join(INSTALLED, "minio/bin/mc"), ["admin", ...args], { env });
+  await writeFile(join(folder, "policy.json"), JSON.stringify(POLICY));
+  // It listens before it has loaded its users.
+  await eventually(
+    async () => void (await admin("policy", "create", "test", "loki", join(folder, "policy.json"))),
+  );
+  await admin("user", "add", "test", USER.accessKeyId, USER.secretAccessKey);
+  await admin("policy", "attach", "test", "loki", "--user", USER.accessKeyId);
+  const makeBucket = async (name: string) => {
+    const request = {
+      method: "PUT",
+      url: new URL(`${endpoint}/${name}`),
+      headers: {},
+      bodyHash: UNSIGNED_PAYLOAD,
+    };
+    const headers = new Signer("s3", nativeDigests).sign(request, {
+      keys: ROOT,
+      region: "us-east-1",
+      timeMs: Date.now(),
+    });
+    const { status } = await fetch(request.url, { method: "PUT", headers });
+    if (status !== 200) throw new Error(`MinIO made no bucket ${name}: status ${status}`);
+  };
+  return { name: "MinIO", endpoint, keys: USER, makeBucket, close };
+}

@@ -1,0 +1,181 @@
+/** What every store over the network is put to, on a server that we did not write: the port's contract, and faults. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setTimeout } from "node:timers/promises";
+import { systemClock } from "../../adapters/runtime/bun/clock.ts";
+import { systemRandom } from "../../adapters/runtime/bun/random.ts";
+import { Unavailable } from "../../core/model/errors.ts";
+import { objectStoreContract } from "../../core/ports/object-store.contract.ts";
+import type { ObjectStore } from "../../core/ports/object-store.ts";
+import { Random } from "../../core/sim/random.ts";
+import type { RemoteSettings, RemoteWorld } from "../../core/storage/objstore/open.ts";
+import { startFaultyProxy } from "./faulty-proxy.ts";
+import { restingClock } from "./resting-clock.ts";
+
+export const world: RemoteWorld = { clock: systemClock, random: systemRandom };
+
+/** How long a store is patient; the rest of its settings are the service's. */
+export type Patience = Pick<RemoteSettings, "http" | "backoff">;
+
+export interface RemoteService {
+  readonly title: string;
+  /** `http://127.0.0.1:41234` */
+  readonly endpoint: string;
+  /** The name of a bucket that is there and empty. */
+  newBucket(): Promise<string>;
+  open(bucket: string, how?: OpenHow): ObjectStore;
+  /** Whether a GET of this path asks for the bytes of an object. */
+  isObject?(path: string): boolean;
+}
+
+export interface OpenHow {
+  /** Another way to the same service. */
+  readonly endpoint?: string;
+  readonly patience?: Patience;
+  readonly around?: RemoteWorld;
+}
+
+const MIB = 1024 * 1024;
+const NO_LIMIT = { timeoutMs: Number.POSITIVE_INFINITY, silenceMs: 30_000 };
+const QUICK: Patience = { http: NO_LIMIT, backoff: { minMs: 5, maxMs: 50, triesMax: 3 } };
+
+export function remoteStoreTests(service: RemoteService): void {
+  const { title, newBucket, open } = service;
+
+  objectStoreContract(title, async () => open(await newBucket()));
+
+  test(`${title}: an object above 8 MiB is sent in parts and read whole and in ranges`, async () => {
+    const store = open(await newBucket());
+    const bytes = new Random(1).bytes(17 * MIB + 5);
+    assert.equal(await store.put("big", bytes), true);
+    assert.deepEqual(await Array.fromAsync(store.list(""), sizeOf), [["big", bytes.length]]);
+    assertSame(await store.get("big"), bytes);
+    const range = { offset: 8 * MIB - 3, size: 10 };
+    assertSame(await store.get("big", { range }), bytes.subarray(8 * MIB - 3, 8 * MIB + 7));
+    assert.equal(await store.put("big", bytes, { ifAbsent: true }), false);
+  });
+
+  test(`${title}: a bucket that is not there is Unavailable, and no secret is told`, async () => {
+    const store = open("nobody-made-this", { patience: QUICK });
+    for (const work of [
+      () => store.get("fake/a"),
+      () => store.put("fake/a", new Uint8Array(1)),
+      () => store.folders(""),
+    ]) {
+      await assert.rejects(work(), (error: unknown) => {
+        assert.ok(error instanceof Unavailable, String(error));
+        assert.match(error.message, /nobody-made-this: NoSuchBucket.*\(status 404\)/);
+        return true;
+      });
+    }
+  });
+
+  test(`${title}: a proxy's 404 does not mean that the object is absent`, async () => {
+    const faults = { slowDown: 0, silence: 0, reset: 0, flip: 0 };
+    const proxy = await startFaultyProxy(service.endpoint, faults, 1);
+    try {
+      const store = open(await newBucket(), { endpoint: proxy.endpoint, patience: QUICK });
+      await store.put("fake/chunk", new Uint8Array(3));
+      const objectsOnly = (path: string) => /^[^?]*chunk/.test(path);
+      for (const isUnrouted of [objectsOnly, () => true]) {
+        proxy.isUnrouted = isUnrouted;
+        await assert.rejects(store.get("fake/chunk"), Unavailable);
+        for (const size of [0, 1])
+          await assert.rejects(
+            store.get("fake/chunk", { range: { offset: 0, size } }),
+            Unavailable,
+          );
+        await assert.rejects(store.delete("fake/chunk"), Unavailable);
+      }
+      await assert.rejects(store.folders(""), Unavailable);
+    } finally {
+      await proxy.close();
+    }
+  });
+
+  test(`${title}: whoever calls an operation off does not wait for a store that hangs`, async () => {
+    const faults = { slowDown: 0, silence: 1, reset: 0, flip: 0 };
+    const proxy = await startFaultyProxy(service.endpoint, faults, 1);
+    try {
+      // One request at a time: the others wait in line, and leave it too.
+      const around = { ...world, requestsMax: 1 };
+      const store = open(await newBucket(), { endpoint: proxy.endpoint, around });
+      const stop = new AbortController();
+      const { signal } = stop;
+      const works = [
+        store.get("a", { signal }),
+        store.put("a", new Uint8Array(1), { signal }),
+        store.put("b", new Uint8Array(9 * MIB), { signal, ifAbsent: true }),
+        store.delete("a", { signal }),
+        store.folders("", { signal }),
+        Array.fromAsync(store.list("", { signal })),
+      ].map((work) => assert.rejects(work, /that is enough/));
+      while (proxy.requests.length === 0) await setTimeout(1);
+      stop.abort(new Error("that is enough"));
+      await Promise.all(works);
+    } finally {
+      await proxy.close();
+    }
+  });
+
+  test(`${title}: under SlowDown, silence, broken connections and flipped bits nothing is lost`, async () => {
+    const faults = { slowDown: 0.3, silence: 0.1, reset: 0.05, flip: 0.1 };
+    const proxy = await startFaultyProxy(service.endpoint, faults, 11, service.isObject);
+    // A server that a busy machine makes slow is not a silent one.
+    using clock = restingClock(() => proxy.isAtWork());
+    try {
+      const bucket = await newBucket();
+      const store = open(bucket, {
+        endpoint: proxy.endpoint,
+        patience: {
+          http: { ...NO_LIMIT, silenceMs: 8000 },
+          backoff: { minMs: 100, maxMs: 3000, triesMax: 20 },
+        },
+        around: { ...world, clock, requestsMax: 16 },
+      });
+      await exercise(store);
+      const listed = await Array.fromAsync(open(bucket).list(""), ({ key }) => key);
+      const own = listed.filter((key) => !key.startsWith("lokits/"));
+      assert.deepEqual(own, ["big", ...KEPT]);
+      const { slowDown, silence, reset, flip } = proxy.spoilt;
+      const counts = JSON.stringify(proxy.spoilt);
+      assert.ok(slowDown > 20 && silence > 5 && reset > 2 && flip > 1, counts);
+    } finally {
+      await proxy.close();
+    }
+  });
+}
+
+const KEPT = Array.from({ length: 60 }, (_, index) => `kept/${String(index).padStart(2, "0")}`);
+const GONE = Array.from({ length: 20 }, (_, index) => `gone/${index}`);
+
+/** Writes, reads, lists and deletes, each answer checked. */
+async function exercise(store: ObjectStore): Promise<void> {
+  const bytesOf = (key: string) => new Random(key.length + Number(key.slice(5))).bytes(3000);
+  const big = new Random(2).bytes(9 * MIB);
+  await Promise.all([
+    store.put("big", big),
+    ...KEPT.map(async (key, index) => {
+      // Every third is ours to create: a lost answer must not make us think it another's.
+      const ifAbsent = index % 3 === 0;
+      assert.equal(await store.put(key, bytesOf(key), { ifAbsent }), true, key);
+    }),
+    ...GONE.map((key) => store.put(key, bytesOf(key))),
+  ]);
+  assert.equal(await store.put("kept/00", new Uint8Array(1), { ifAbsent: true }), false);
+  await Promise.all([
+    ...KEPT.map(async (key) => assertSame(await store.get(key), bytesOf(key))),
+    ...GONE.map((key) => store.delete(key)),
+  ]);
+  assertSame(await store.get("big"), big);
+  assert.equal(await store.get("gone/1"), undefined);
+  assert.deepEqual(await Array.fromAsync(store.list("kept/"), ({ key }) => key), KEPT);
+}
+
+export function assertSame(actual: Uint8Array | undefined, expected: Uint8Array): void {
+  assert.ok(actual !== undefined && Buffer.compare(actual, expected) === 0, "other bytes");
+}
+
+function sizeOf({ key, size }: { key: string; size: number }): [string, number] {
+  return [key, size];
+}

@@ -1,0 +1,92 @@
+/**
+ * The chart's cluster as processes, each in a network namespace of its own, behind nginx. Lines are pushed and counted while
+ * members are killed, paused and cut off; then every acknowledged line is looked for, and Loki's recorded questions are asked:
+ *
+ *   bun scripts/stress/cluster-faults.ts --minutes 10 [--cut-seconds 90] [--without query-scheduler]
+ *
+ * Needs Linux with ip, unshare, nginx and memcached. Leaves with 1 when a line is lost or there twice, or an answer is wrong.
+ */
+import { mkdtempSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { ALL_ROLES } from "../../cmd/testing/cluster.ts";
+import { readRecorded, recordedLines, replay } from "../../fixtures/golden/recordings.ts";
+import { diffWithRecording } from "../../fixtures/logql/recorded.ts";
+import { faultsOf } from "./cluster/faults.ts";
+import { Ledger } from "./cluster/ledger.ts";
+import { Network } from "./cluster/network.ts";
+import { startTopology } from "./cluster/topology.ts";
+
+const CALM_MS = 10_000;
+/** In line 0 Loki names a column that is left over from the query before. */
+const STALE_COLUMN = /text "parse error[^:]*(:.*)", want "parse error at line 0, col \d+\1"/;
+
+const { values } = parseArgs({
+  options: {
+    minutes: { type: "string", default: "10" },
+    "cut-seconds": { type: "string", default: "90" },
+    without: { type: "string", multiple: true, default: [] },
+  },
+});
+const roles = ALL_ROLES.filter((role) => !values.without.includes(role));
+const network = await Network.open(roles);
+const folder = mkdtempSync(join(tmpdir(), "lokits-faults-"));
+console.log(`data, settings and logs are in ${folder}`);
+const topology = await startTopology({ folder, roles, network });
+
+/** Pushes the lines that Loki's recorded answers are about. */
+async function pushCorpus(): Promise<boolean> {
+  const streams = recordedLines({ seed: 1, lines: 6000, pods: 3 }).map(({ labels, ts, line }) => ({
+    stream: labels,
+    values: [[ts, line]],
+  }));
+  const response = await fetch(`${topology.url}/loki/api/v1/push`, {
+    method: "POST",
+    headers: { "Content-Type": "application/json" },
+    body: JSON.stringify({ streams }),
+  });
+  if (!response.ok) console.log(`push: ${response.status} ${await response.text()}`);
+  return response.ok;
+}
+
+async function hasRecordedAnswers(): Promise<boolean> {
+  const results = await replay(
+    readRecorded("answers.json"),
+    (path) => fetch(topology.url + path),
+    diffWithRecording,
+  );
+  const failed = results.flatMap(({ difference }) => difference ?? []);
+  console.log(
+    [...failed, `${results.length - failed.length} passed, ${failed.length} failed`].join("\n"),
+  );
+  return failed.every((text) => STALE_COLUMN.test(text));
+}
+
+const ledger = new Ledger(topology.url);
+const over = new AbortController();
+const work = [ledger.write(over.signal), ledger.read(over.signal)];
+while (ledger.acknowledged < 300) await Bun.sleep(100);
+const isPushed = await pushCorpus();
+const [once, ...again] = faultsOf(topology, network, Number(values["cut-seconds"]));
+const startMs = Date.now();
+for (let turn = 0; Date.now() - startMs < 60_000 * Number(values.minutes); turn++) {
+  const [what, happens] = turn === 0 ? once! : again[(turn - 1) % again.length]!;
+  console.log(
+    `${Math.round((Date.now() - startMs) / 1000)} s, ${ledger.acknowledged} lines: ${what}`,
+  );
+  await happens();
+  await Bun.sleep(CALM_MS);
+  for (const line of ledger.takeAnswers()) console.log(`    ${line}`);
+}
+over.abort();
+await Promise.all(work);
+const { lost, twice } = await ledger.audit();
+const { acknowledged, wrong } = ledger;
+console.log(
+  `${acknowledged} acknowledged, ${lost} lost, ${twice} twice, ${wrong.length} wrong counts`,
+  ...wrong,
+);
+const isRight = await hasRecordedAnswers();
+await topology.stop();
+process.exit(isPushed && isRight && lost + twice + wrong.length === 0 ? 0 : 1);

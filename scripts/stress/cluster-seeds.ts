@@ -1,0 +1,60 @@
+/**
+ * Lets simulated clusters live through faults, one a seed, and prints what went wrong:
+ *
+ *   bun scripts/stress/cluster-seeds.ts --from 1 --count 2000
+ *   bun scripts/stress/cluster-seeds.ts --mistakes      # that each of these mistakes would be found
+ */
+import { parseArgs } from "node:util";
+import { runCluster } from "../../core/server/grpc/testing/cluster-run.ts";
+import { MISTAKES, type Mistake } from "../../core/server/grpc/testing/mistakes.ts";
+
+const SEEDS_A_MISTAKE = 400;
+
+const { values } = parseArgs({
+  options: {
+    from: { type: "string", default: "1" },
+    count: { type: "string", default: "2000" },
+    seconds: { type: "string", default: "20" },
+    mistakes: { type: "boolean", default: false },
+  },
+});
+const [from, count] = [Number(values.from), Number(values.count)];
+if (values.mistakes) process.exit((await findsAll()) ? 0 : 1);
+const totals = { acknowledged: 0, refused: 0, queries: 0, queriesFailed: 0, faults: 0 };
+let failed = 0;
+for (let seed = from; seed < from + count; seed++) {
+  try {
+    const report = await runCluster(seed, { seconds: Number(values.seconds) });
+    for (const name of ["acknowledged", "refused", "queries", "queriesFailed"] as const)
+      totals[name] += report[name];
+    totals.faults += report.faults.length;
+  } catch (error) {
+    failed++;
+    console.error(error instanceof Error ? error.message : String(error));
+  }
+  if (seed % 100 === 0) console.error(`seeds ${from} to ${seed}: ${failed} failed`);
+}
+console.log(`${count - failed} of ${count} seeds passed: ${JSON.stringify(totals)}`);
+process.exit(failed > 0 ? 1 : 0);
+
+/** Whether each mistake is found, and by which seed. */
+async function findsAll(): Promise<boolean> {
+  let all = true;
+  for (const mistake of MISTAKES) {
+    const found = await seedThatFinds(mistake);
+    all &&= found !== undefined;
+    console.log(`${mistake}: ${found === undefined ? "NOT FOUND" : `found by seed ${found}`}`);
+  }
+  return all;
+}
+
+async function seedThatFinds(mistake: Mistake): Promise<number | undefined> {
+  for (let seed = from; seed < from + Math.min(count, SEEDS_A_MISTAKE); seed++) {
+    const isFound = await runCluster(seed, { mistake }).then(
+      () => false,
+      () => true,
+    );
+    if (isFound) return seed;
+  }
+  return undefined;
+}

@@ -1,0 +1,32 @@
+/**
+ * Runs all roles of a cluster on this machine until it is stopped:
+ *
+ *   bun scripts/stress/cluster.ts --port 22100 --folder /tmp/cluster --settings limits.yaml
+ *
+ * The settings are YAML of blocks that all have, such as `limits_config`.
+ */
+import { mkdtempSync, readFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { ALL_ROLES, TestCluster } from "../../cmd/testing/cluster.ts";
+
+const { values } = parseArgs({
+  options: {
+    port: { type: "string", default: "22100" },
+    folder: { type: "string" },
+    settings: { type: "string" },
+  },
+});
+const folder = values.folder ?? mkdtempSync(join(tmpdir(), "lokits-cluster-"));
+const settings = values.settings === undefined ? "" : readFileSync(values.settings, "utf8");
+const port = Number(values.port);
+const cluster = new TestCluster({ folder, port, roles: ALL_ROLES, settings });
+const stopped = new Promise<void>((stop) => {
+  for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => stop());
+});
+console.log(`data, settings and logs are in ${folder}`);
+await cluster.start();
+for (const { name, url } of cluster.members.values()) console.log(`${name.padEnd(16)} ${url}`);
+await stopped;
+await cluster.stop();

@@ -1,0 +1,76 @@
+/** What happens to a cluster, one thing after the other. Each is over when its promise is kept. */
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { startMemcached } from "../../integration/daemon.ts";
+import type { Network } from "./network.ts";
+import type { Topology } from "./topology.ts";
+
+export type Fault = readonly [what: string, happens: () => Promise<unknown>];
+
+const INGESTERS = ["ingester-0", "ingester-1", "ingester-2"] as const;
+
+export function flush({ cluster }: Pick<Topology, "cluster">): Promise<unknown> {
+  return Promise.all(
+    INGESTERS.map((name) => fetch(`${cluster.url(name)}/flush`, { method: "POST" })),
+  );
+}
+
+export function faultsOf(topology: Topology, network: Network, cutSeconds: number): Fault[] {
+  const { cluster, folder } = topology;
+  const restart = async (
+    name: string,
+    signal: NodeJS.Signals,
+    meanwhile = (): unknown => sleep(5000),
+  ) => {
+    await cluster.end(name, signal);
+    await meanwhile();
+    await cluster.run(name);
+    await cluster.ready(name);
+  };
+  const lasting = (what: string, seconds: number, set: (isOn: boolean) => unknown): Fault => [
+    `${what} for ${seconds} s`,
+    async () => {
+      await set(true);
+      await sleep(1000 * seconds);
+      await set(false);
+    },
+  ];
+  const killed = (...names: string[]): Fault => [
+    `${names.join(" and ")} killed`,
+    () => Promise.all(names.map((name) => restart(name, "SIGKILL"))),
+  ];
+  const paused = (name: string) =>
+    lasting(`${name} paused`, 20, (isOn) =>
+      cluster.members.get(name)!.child.kill(isOn ? "SIGSTOP" : "SIGCONT"),
+    );
+  const cut = (name: string, seconds: number) =>
+    lasting(`${name} cut off`, seconds, (isOn) => network.cut(name, isOn));
+  const rolling = async () => {
+    for (const name of INGESTERS) {
+      await restart(name, "SIGTERM", () => {});
+      // In place of min_ready_duration: the others hear that it is back.
+      await sleep(3000);
+    }
+  };
+  const wipe = () => rmSync(join(folder, "ingester-2"), { recursive: true });
+  return [
+    // First, while three have every line: of one that only two took, a lost disk leaves less than a quorum.
+    ["ingester-2 loses its disk", () => restart("ingester-2", "SIGKILL", wipe)],
+    ...[killed("ingester-0"), paused("ingester-1"), killed("ingester-0", "ingester-1")],
+    ["all ingesters flush", () => flush(topology)],
+    lasting("memcached gone", 10, async (isOn) => {
+      if (isOn) await topology.memcached.stop();
+      else topology.memcached = await startMemcached(topology.memcached.address);
+    }),
+    ...[
+      cut("ingester-2", cutSeconds),
+      killed("distributor"),
+      killed("querier"),
+      killed("query-frontend"),
+    ],
+    ...(cluster.members.has("query-scheduler") ? [killed("query-scheduler")] : []),
+    ...[paused("index-gateway"), killed("compactor"), cut("querier", 20)],
+    ["rolling restart", rolling],
+  ];
+}

@@ -1,0 +1,32 @@
+/**
+ * Puts random queries over damaged lines to the engine and to the reference that the tests keep:
+ * `bun scripts/stress/compare-answers.ts --count 100000 --seed 1`. Each question follows from the seed and its number, so
+ * `--first 4711 --count 1` asks one again.
+ */
+import { parseArgs } from "node:util";
+import { compareOne } from "../../core/query/engine/testing/compare.ts";
+
+const { values } = parseArgs({
+  options: {
+    count: { type: "string", default: "100000" },
+    seed: { type: "string", default: "1" },
+    first: { type: "string", default: "0" },
+  },
+});
+const [seed, count, first] = [values.seed, values.count, values.first].map(Number) as [
+  number,
+  number,
+  number,
+];
+const outcomes = { "with an answer": 0, "with an empty one": 0, "with none": 0 };
+let different = 0;
+for (let index = first; index < first + count; index++) {
+  const { found, difference } = await compareOne(seed, index);
+  if (found === undefined) outcomes["with none"]++;
+  else outcomes[found > 0 ? "with an answer" : "with an empty one"]++;
+  if (difference === undefined) continue;
+  different++;
+  console.log(`--seed ${seed} --first ${index} --count 1: ${difference}\n`);
+}
+console.log(`${count} questions, ${different} answered otherwise than by the reference`, outcomes);
+process.exit(different > 0 ? 1 : 0);

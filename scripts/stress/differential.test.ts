@@ -1,0 +1,55 @@
+/** A short run of the differential test. `bun scripts/stress/differential.ts` runs it at length and with new seeds. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { rounds } from "../../fixtures/rounds.ts";
+import { type Answer, difference } from "./differential/answers.ts";
+import { runDifferential } from "./differential/run.ts";
+
+/** Those that need a bucket of their own take longer to prepare; `.ci/run` runs them. */
+const SETUPS = ["indexed", "threads", "unflushed", "damaged", "cluster", "frontend", "library"];
+
+test("every read path gives the answers of a plain scan", { timeout: 900_000 }, async () => {
+  const count = rounds(400);
+  const { failures, outcomes } = await runDifferential({
+    seed: 1,
+    count,
+    setups: SETUPS,
+    always: "indexed",
+    fanout: 1,
+    maxFailures: 3,
+  });
+  assert.equal(failures.join("\n\n"), "");
+  assert.ok(
+    outcomes.results > 0.6 * count,
+    `too few queries have results: ${JSON.stringify(outcomes)}`,
+  );
+});
+
+function answer(...rows: [time: number, value: string | number, labels?: string][]): Answer {
+  return { rows: rows.map(([time, value, labels = "{}"]) => ({ time: `${time}`, value, labels })) };
+}
+
+test("samples may differ by rounding, and by nothing else", () => {
+  const compare = (actual: Answer) => difference({ query: "" }, answer([1, 0.3]), actual);
+  assert.equal(compare(answer([1, 0.1 + 0.2])), undefined);
+  for (const wrong of [
+    answer(),
+    answer([1, 0.30001]),
+    answer([1, Infinity]),
+    answer([1, NaN]),
+    answer([2, 0.3]),
+    answer([1, 0.3, '{a="b"}']),
+    answer([1, 0.3], [1, 0.3]),
+  ])
+    assert.ok(compare(wrong), JSON.stringify(wrong));
+  assert.ok(difference({ query: "" }, answer(), { rows: [], error: { status: 500, message: "" } }));
+});
+
+test("lines must be the same and in order, except for a tie at the limit", () => {
+  const compare = (limit: number, actual: Answer) =>
+    difference({ query: "", limit, direction: "forward" }, answer([1, "a"], [2, "b"]), actual);
+  assert.equal(compare(2, answer([1, "a"], [2, "c"])), undefined);
+  assert.ok(compare(3, answer([1, "a"], [2, "c"])));
+  assert.ok(compare(2, answer([1, "c"], [2, "b"])));
+  assert.ok(compare(2, answer([2, "b"], [1, "a"])));
+});

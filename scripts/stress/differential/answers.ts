@@ -1,0 +1,234 @@
+/** Sends a request over HTTP or to the library, and compares two answers in all that the API defines. */
+import type { Logs } from "../../../cmd/library/types.d.ts";
+import { askCounts, type CountRoute, countLines, httpGet } from "./counts.ts";
+import type { Pairs } from "./data.ts";
+
+/** Parameters of the query API. Times are Unix nanoseconds, the step is in seconds, and only log queries have a limit. */
+export interface Request {
+  readonly query: string;
+  readonly time?: string;
+  readonly start?: string;
+  readonly end?: string;
+  readonly step?: number;
+  readonly limit?: number;
+  readonly direction?: "forward" | "backward";
+  /** Asks for stream labels, metadata and parsed labels apart. */
+  readonly categorize?: boolean;
+  /** Counts the lines of the log query with this route. */
+  readonly route?: CountRoute;
+  /** The label that the route counts by. */
+  readonly label?: string;
+}
+
+/** A log line or a sample. */
+interface Row {
+  readonly labels: string;
+  readonly time: string;
+  readonly value: string | number;
+}
+
+export interface Answer {
+  /** In the order of the response. */
+  readonly rows: readonly Row[];
+  readonly error?: { readonly status?: number; readonly message: string };
+  readonly stats?: {
+    readonly totalBytesProcessed: number;
+    readonly splits: number;
+    readonly shards: number;
+  };
+}
+
+type JsonValue = [
+  time: string | number,
+  value: string,
+  categories?: { structuredMetadata?: Pairs; parsed?: Pairs },
+];
+
+interface JsonData {
+  readonly resultType: string;
+  readonly result: { stream?: Pairs; metric?: Pairs; values?: JsonValue[]; value?: JsonValue }[];
+  readonly stats: { readonly summary: NonNullable<Answer["stats"]> };
+}
+
+/** The expected answer. Counts come from the query's lines, so that the counting routes do not check themselves. */
+export function askReference(url: string, request: Request): Promise<Answer> {
+  return request.route ? countLines(httpGet(url), request) : askServer(url, request);
+}
+
+export async function askServer(url: string, { categorize, ...request }: Request): Promise<Answer> {
+  if (request.route) return await askCounts(httpGet(url), request);
+  const params = new URLSearchParams(
+    Object.entries(request).map(([name, value]): [string, string] => [name, `${value}`]),
+  );
+  const response = await fetch(
+    `${url}/loki/api/v1/${request.time ? "query" : "query_range"}?${params}`,
+    {
+      headers: {
+        "Accept-Encoding": "identity",
+        ...(categorize && { "X-Loki-Response-Encoding-Flags": "categorize-labels" }),
+      },
+    },
+  );
+  if (!response.ok)
+    return { rows: [], error: { status: response.status, message: await response.text() } };
+  const { data } = (await response.json()) as { data: JsonData };
+  if (data.resultType === "scalar")
+    return { rows: [{ labels: "", time: "", value: Number(data.result[1]) }] };
+  const rows = data.result.flatMap(({ stream, metric, values, value: single }) => {
+    const labels = printLabels(stream ?? metric);
+    return (values ?? [single!]).map(([time, value, own]): Row => {
+      if (stream === undefined)
+        return {
+          labels,
+          time: `${Math.round(Number(time) * 1000)}`,
+          value: Number(value.replace("Inf", "Infinity")),
+        };
+      const categories = categorize
+        ? ` ${printLabels(own?.structuredMetadata)} ${printLabels(own?.parsed)}`
+        : "";
+      return { labels, time: `${time}`, value: value + categories };
+    });
+  });
+  return { rows, stats: data.stats.summary };
+}
+
+export async function askLibrary(
+  logs: Logs,
+  { query, time, start, end, step, limit, direction }: Request,
+): Promise<Answer> {
+  const rows: Row[] = [];
+  const window = { from: start!, to: end! };
+  try {
+    if (limit !== undefined) {
+      for await (const { labels, timeNs, line } of logs.lines(query, {
+        ...window,
+        limit,
+        direction: direction!,
+      }))
+        rows.push({ labels: printLabels(labels), time: `${timeNs}`, value: line.toWellFormed() });
+      return { rows };
+    }
+    for (const series of await logs.series(
+      query,
+      time ? { at: time } : { ...window, step: `${step}s` },
+    )) {
+      const labels = printLabels(series.labels);
+      for (const point of series.points)
+        rows.push({ labels, time: `${point.time.getTime()}`, value: point.value });
+    }
+    return { rows };
+  } catch (error) {
+    return { rows: [], error: { message: (error as Error).message } };
+  }
+}
+
+function printLabels(labels: Pairs = {}): string {
+  return `{${Object.keys(labels)
+    .sort()
+    .map((name) => `${name}=${JSON.stringify(labels[name]!.toWellFormed())}`)}}`;
+}
+
+/** Describes the first difference; undefined when there is none. */
+export function difference(request: Request, expected: Answer, actual: Answer): string | undefined {
+  if (expected.error !== undefined || actual.error !== undefined)
+    return isSameError(expected, actual)
+      ? undefined
+      : `expected ${summary(expected)}\nreceived ${summary(actual)}`;
+  const exact = firstDifference(expected.rows, actual.rows);
+  if (exact === undefined) return undefined;
+  return (
+    firstDifference(canonical(request, expected), canonical(request, actual)) ??
+    orderDifference(request, expected.rows, actual.rows)
+  );
+}
+
+/** An error names the first bad line or series that was met, which depends on the order of reading. */
+function isSameError({ error: expected }: Answer, { error: actual }: Answer): boolean {
+  if (expected === undefined || actual === undefined) return false;
+  return (
+    (actual.status ?? expected.status) === expected.status &&
+    actual.message.includes(expected.message.slice(0, 11))
+  );
+}
+
+function summary({ error, rows }: Answer): string {
+  return error === undefined
+    ? `${rows.length} rows`
+    : `error ${error.status ?? ""} ${error.message.slice(0, 400)}`;
+}
+
+/** Sorted. Where the limit falls among lines with one timestamp any of them may be returned, so only their number counts. */
+function canonical({ limit, direction, query }: Request, { rows }: Answer): Row[] {
+  const sorted = rows.toSorted(
+    (a, b) => compare(a.time, b.time) || compare(a.labels, b.labels) || compare(a.value, b.value),
+  );
+  if (rows.length !== limit || query.includes("| sort by")) return sorted;
+  const edge = sorted.at(direction === "forward" ? -1 : 0)!.time;
+  return sorted.map((row) =>
+    row.time === edge ? { time: edge, labels: "", value: "(at the limit)" } : row,
+  );
+}
+
+function orderDifference(
+  { query, time, direction, categorize }: Request,
+  expected: readonly Row[],
+  actual: readonly Row[],
+): string | undefined {
+  const compareBy = (view: (rows: readonly Row[]) => Row[]) => {
+    const found = firstDifference(view(expected), view(actual));
+    return found && `in another order: ${found}`;
+  };
+  if (time !== undefined && /^sort(_desc)?\(/.test(query))
+    return compareBy((rows) => rows.map((row) => ({ ...row, labels: "" })));
+  const sortKey = /.*\| sort by (\w+)/s.exec(query)?.[1];
+  if (sortKey !== undefined) {
+    const pattern = new RegExp(`[{,]${sortKey}="(.*?)"[,}]`);
+    const key = ({ labels, value }: Row) =>
+      pattern.exec(categorize ? `${labels}${value}` : labels)?.[1] ?? "";
+    // Equal numbers may be spelled differently.
+    const normalized = (text: string) =>
+      Number.isFinite(Number.parseFloat(text) + Number(text)) ? Number(text) : text;
+    const view = (rows: readonly Row[]) =>
+      rows.map((row) => ({
+        labels: categorize ? row.labels : "",
+        time: "",
+        value: normalized(key(row)),
+      }));
+    return compareBy((rows) => view(rows).sort((a, b) => compare(a.labels, b.labels)));
+  }
+  if (direction === undefined) return undefined;
+  const sign = direction === "backward" ? -1 : 1;
+  const wrong = actual.find(
+    (row, index) =>
+      actual[index - 1]?.labels === row.labels &&
+      sign * compare(actual[index - 1]!.time, row.time) > 0,
+  );
+  return wrong && `out of time order: ${printRow(wrong)}`;
+}
+
+function firstDifference(expected: readonly Row[], actual: readonly Row[]): string | undefined {
+  for (let index = 0; index < Math.max(expected.length, actual.length); index++) {
+    const [a, b] = [expected[index], actual[index]];
+    if (a && b && a.time === b.time && a.labels === b.labels && isClose(a.value, b.value)) continue;
+    return `row ${index + 1}\nexpected ${printRow(a)} (of ${expected.length})\nreceived ${printRow(b)} (of ${actual.length})`;
+  }
+  return undefined;
+}
+
+function isClose(a: string | number, b: string | number): boolean {
+  if (Object.is(a, b)) return true;
+  if (typeof a === "string" || typeof b === "string") return false;
+  return (
+    Math.abs(a - b) <= 1e-9 * Math.max(1, Math.min(Math.abs(a), Math.abs(b))) &&
+    Number.isFinite(a - b)
+  );
+}
+
+function printRow(row: Row | undefined): string {
+  if (row === undefined) return "nothing";
+  return `${row.time} ${row.labels.slice(0, 400)} ${typeof row.value === "string" ? JSON.stringify(row.value.slice(0, 400)) : row.value}`;
+}
+
+function compare<T>(a: T, b: T): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}

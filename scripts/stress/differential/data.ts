@@ -1,0 +1,354 @@
+/** Seeded logs for the differential test: regular enough to be indexed, with the irregularities that break an index. */
+import { Random } from "../../../core/sim/random.ts";
+
+export type Pairs = Readonly<Record<string, string>>;
+export type Format = "json" | "logfmt" | "access" | "packed" | "text";
+
+export interface Entry {
+  readonly time: bigint;
+  /** May contain the characters of `INVALID_BYTES`. */
+  readonly line: string;
+  readonly metadata: Pairs;
+  readonly format: Format;
+  /** What the line was made of. It guides the query generator and is not an expected result. */
+  readonly fields: Pairs;
+}
+
+export interface Stream {
+  readonly labels: Pairs;
+  readonly entries: readonly Entry[];
+}
+
+export interface Deletion {
+  readonly pod: string;
+  /** Empty for all lines. */
+  readonly contains: string;
+  readonly start: bigint;
+  readonly end: bigint;
+}
+
+export interface Dataset {
+  readonly streams: readonly Stream[];
+  readonly deletions: readonly Deletion[];
+}
+
+export const SECOND = 1_000_000_000n;
+/** The data crosses midnight, and so two index tables. */
+export const START = BigInt(Date.parse("2024-03-05T22:30:00Z") / 1000) * SECOND;
+export const SPAN_SECONDS = 3 * 3600;
+/** Private-use characters that are sent as single bytes, which are not valid UTF-8. */
+export const INVALID_BYTES: Readonly<Record<string, number>> = { "\uf8ff": 0xff, "\uf8c3": 0xc3 };
+
+export const WORDS =
+  "error ERROR Error warn fail failed fatal timeout panic exception ok kelvin session disk retry cache".split(
+    " ",
+  );
+/** The Kelvin sign and the long s fold to ASCII letters. */
+const NON_ASCII = [
+  "\u212aelvin",
+  "\u017fe\u017f\u017fion",
+  "di\u017f\u212a",
+  "o\u212a",
+  "Straße",
+  "STRAẞE",
+  "İstanbul",
+  "ΣΊΣΥΦΟΣ",
+  "σίσυφος",
+  "로그",
+  "🔥",
+  "é",
+  "e\u0301",
+];
+const LEVELS = ["info", "info", "info", "debug", "warn", "error", "ERROR", "fatal"];
+const ODD_VALUES = {
+  empty: [""],
+  backslash: ["C:\\new", "a\\tb", "\\u0041", "end\\"],
+  quotes: ['say "hi"', "a=b c", "two\nlines", "tab\there", " padded ", "{}", "\u0000"],
+  unicode: NON_ASCII,
+  invalid: ["bad\uf8ffbyte", "cut\uf8c3", "real\ufffd"],
+  long: ["x".repeat(64), "x".repeat(65), "long".repeat(80)],
+};
+const ODD_NUMBERS = [
+  "-3",
+  "+7",
+  "007",
+  "1e3",
+  "1.50",
+  "0.0",
+  "-0",
+  "0x10",
+  "1_000",
+  "n/a",
+  "",
+  "12ms",
+  " 5",
+];
+const TEXT_FIELDS = ["level", "method", "user", "path", "msg"];
+
+const QUIRKS = [
+  "quotes",
+  "unicode",
+  "invalid",
+  "long",
+  "numbers",
+  "missing",
+  "duplicates",
+  "collisions",
+  "syntax",
+  "truncated",
+  "foreign",
+] as const;
+type Quirk = (typeof QUIRKS)[number] | keyof typeof ODD_VALUES;
+
+interface Profile {
+  readonly formats: readonly Format[];
+  readonly lines: number;
+  readonly quirks: readonly Quirk[];
+  readonly padding?: number;
+}
+
+/** `maxLines` bounds each stream. */
+export function generateData(seed: number, maxLines = Infinity): Dataset {
+  const random = new Random(seed);
+  const streams: Stream[] = [];
+  const add = (app: string, profile: Profile) => {
+    const labels = {
+      app,
+      pod: `${app}-${streams.length}`,
+      env: random.pick(["prod", "prod", "dev"]),
+      workers: random.pick(["2", "8", "0.5", "16"]),
+      ...(random.chance(0.15) && { level: random.pick(LEVELS) }),
+      ...(random.chance(0.08) && { ms: "40" }),
+    };
+    const lines = Math.min(profile.lines, maxLines);
+    streams.push({ labels, entries: generateEntries(random, { ...profile, lines }) });
+  };
+  const someQuirks = () => [random.pick(QUIRKS), random.pick(QUIRKS)];
+  for (const format of ["json", "logfmt"] as const) {
+    const formats = [format];
+    add(format, { formats, lines: 2500, quirks: [] });
+    add(format, { formats, lines: 600, quirks: ["empty", "missing"] });
+    add(format, { formats, lines: 600, quirks: ["backslash"] });
+    // Few quirks in each stream: with all at once an index would give up, and nothing would be tested.
+    for (const quirk of QUIRKS)
+      add(`odd-${format}`, {
+        formats,
+        lines: random.int(100, 450),
+        quirks: random.chance(0.7) ? [quirk] : [quirk, ...someQuirks()],
+      });
+    // Enough bytes to be handed to worker threads.
+    add("bulk", { formats, lines: 1000, quirks: someQuirks(), padding: 700 });
+  }
+  for (const format of ["access", "packed", "text"] as const) {
+    add(format, { formats: [format], lines: 600, quirks: [] });
+    add(format, { formats: [format], lines: 400, quirks: ["unicode", ...someQuirks()] });
+  }
+  const formats = ["json", "logfmt", "access", "text"] as const;
+  for (let count = 0; count < 2; count++) add("mixed", { formats, lines: 500, quirks: QUIRKS });
+  for (let count = 0; count < 120; count++)
+    add("small", {
+      formats: [random.pick(formats)],
+      lines: random.int(1, 20),
+      quirks: someQuirks(),
+    });
+  for (const format of formats) add("deleted", { formats: [format], lines: 400, quirks: [] });
+
+  const deletions = streams.slice(-formats.length - 2).map(({ labels, entries }, index) => {
+    const start = (entries[0]!.time / SECOND + BigInt(random.int(0, 1800))) * SECOND;
+    const end = start + BigInt(random.int(600, 7200)) * SECOND;
+    return {
+      pod: labels["pod"]!,
+      contains: index % 3 === 0 ? "" : random.pick(["error", "GET", "u1"]),
+      start,
+      end,
+    };
+  });
+  return { streams, deletions };
+}
+
+/** The same data as if the deleted lines had never been written. */
+export function applyDeletions({ streams, deletions }: Dataset): Stream[] {
+  return streams.map(({ labels, entries }) => {
+    const own = deletions.filter(({ pod }) => pod === labels["pod"]);
+    const isDeleted = ({ time, line }: Entry) =>
+      own.some(
+        ({ start, end, contains }) => time >= start && time <= end && line.includes(contains),
+      );
+    return { labels, entries: entries.filter((entry) => !isDeleted(entry)) };
+  });
+}
+
+/** The entries between two fractions of the whole time span. */
+export function timeSlice(streams: readonly Stream[], from: number, to: number): Stream[] {
+  const at = (fraction: number) => START + BigInt(Math.round(fraction * SPAN_SECONDS)) * SECOND;
+  const [start, end] = [at(from), at(to)];
+  return streams.map(({ labels, entries }) => ({
+    labels,
+    entries: entries.filter(({ time }) => time >= start && time < end),
+  }));
+}
+
+function generateEntries(random: Random, profile: Profile): Entry[] {
+  const rate = profile.lines < 50 ? 0.2 : random.pick([0.01, 0.03, 0.15]);
+  const has = (quirk: Quirk) => profile.quirks.includes(quirk) && random.chance(rate);
+  const hasMetadata = random.chance(0.6);
+  const hasIdInMetadata = random.chance(0.5);
+  const seen = new Set<string>();
+  return generateTimes(random, profile.lines).flatMap((time) => {
+    const format = has("foreign") ? "text" : random.pick(profile.formats);
+    const pairs = generateFields(random, has);
+    const padding = Array.from({ length: profile.padding ?? 0 }, () =>
+      random.pick(["lorem", "ipsum", "dolor"]),
+    );
+    const printed = PRINTERS[format](
+      padding.length > 0 ? [...pairs, ["body", padding.join(" ")]] : pairs,
+      random,
+      has("syntax"),
+    );
+    const line = has("truncated")
+      ? [...printed].slice(0, random.int(0, printed.length)).join("")
+      : printed;
+    const metadata = {
+      ...(hasMetadata &&
+        random.chance(0.9) && { zone: `z${random.int(0, 3)}`, shard: `${random.int(0, 12)}` }),
+      ...(hasMetadata && hasIdInMetadata && { span: hex(random, 12) }),
+      ...(has("unicode") && { zone: random.pick(NON_ASCII) }),
+      ...(has("collisions") && {
+        [random.pick([
+          "level",
+          "ms",
+          "env",
+          "workers",
+          "level_extracted",
+          "id",
+        ])]: `${random.int(1, 4)}`,
+      }),
+    };
+    // Entries with the same time and line count as copies of each other, and either may be the one that stays.
+    if (seen.has(`${time} ${line}`)) return [];
+    seen.add(`${time} ${line}`);
+    return [{ time, line, metadata, format, fields: Object.fromEntries(pairs) }];
+  });
+}
+
+/** Ascending. Some are equal, and some lie on or next to the whole minutes at which windows end. */
+function generateTimes(random: Random, count: number): bigint[] {
+  const first = count < 50 ? random.int(60, SPAN_SECONDS - 600) : 60;
+  const unit = random.pick([1n, 1_000_000n, SECOND]);
+  const times: bigint[] = [];
+  while (times.length < count) {
+    const exact = START + BigInt(random.int(first * 1e9, SPAN_SECONDS * 1e9));
+    const minute = exact - (exact % (60n * SECOND));
+    if (times.length > 0 && random.chance(0.04)) times.push(times.at(-1)!);
+    else if (random.chance(0.05)) times.push(minute + random.pick([0n, 0n, 1n, -1n, 999_999n]));
+    else times.push(exact - (exact % unit));
+  }
+  return times.sort((a, b) => Number(a - b));
+}
+
+type Field = [name: string, value: string];
+
+function generateFields(random: Random, has: (quirk: Quirk) => boolean): Field[] {
+  const fields: Record<string, string> = {
+    level: random.pick(LEVELS),
+    method: random.pick(["GET", "GET", "POST", "PUT"]),
+    status: random.pick(["200", "200", "200", "204", "404", "500", "503"]),
+    ms: `${random.int(0, 5000)}`,
+    req_cost: `${random.int(0, 2000) / 8}`,
+    took: `${random.int(1, 4000) / 4}${random.pick(["ms", "ms", "s", "µs"])}`,
+    size: `${random.int(1, 900)}${random.pick(["B", "kB", "KiB"])}`,
+    user: `u${random.int(0, 20)}`,
+    path: random.pick(["/", "/healthz", "/api/v1/cart", "/api/v1/orders", "/search?q=a%20b"]),
+    addr: random.chance(0.05) ? "2001:db8::1" : `10.${random.int(0, 3)}.0.${random.int(1, 40)}`,
+    id: hex(random, 16),
+    msg: `${random.pick(WORDS)} ${random.pick(WORDS.slice(8))}`,
+  };
+  for (const name of TEXT_FIELDS) {
+    for (const [quirk, values] of Object.entries(ODD_VALUES))
+      if (has(quirk as Quirk)) fields[name] = random.pick(values);
+  }
+  if (has("numbers")) fields[random.pick(["ms", "status", "req_cost"])] = random.pick(ODD_NUMBERS);
+  if (has("numbers")) fields["took"] = random.pick(["1m2.5s", "1h", "0", "-2s", "5", "1d"]);
+  if (has("numbers")) fields["size"] = random.pick(["1.5 MB", "12", "1,024", "2mib", "big"]);
+  const pairs = Object.entries(fields).filter(() => !has("missing"));
+  const insert = (name: string) =>
+    pairs.splice(random.int(0, pairs.length + 1), 0, [name, `${random.int(1, 4)}`]);
+  if (has("duplicates"))
+    insert(random.pick(["level", "ms", "status", "id", "req.cost", "req-cost"]));
+  if (has("collisions")) insert(random.pick(["app", "env", "workers", "zone", "shard", "span"]));
+  if (has("collisions")) insert(random.pick(["level_extracted", "ms_extracted", "env_extracted"]));
+  return pairs;
+}
+
+const ODD_JSON = [
+  '"tags":["a",{"b":1}]',
+  '"user":null',
+  '"ok":true',
+  '"a b":1',
+  '"":"x"',
+  '"é":"1"',
+  '"level":{"name":"deep"}',
+  '"le\\u0076el":"escaped"',
+  '"msg":"\\ud83d"',
+  '"req":{"a":{"b":2}}',
+  '"stats":{"loss":NaN}',
+  '"msg":"\\q"',
+];
+const ODD_LOGFMT = [
+  "bare",
+  "user",
+  "=x",
+  "a==b",
+  'q="open',
+  'k"ey=1',
+  "é=1",
+  "1st=2",
+  "\t",
+  'level="warn"x',
+  'msg="\\u0065rror"',
+  "user='u 1'",
+];
+
+const PRINTERS: Record<
+  Format,
+  (pairs: readonly Field[], random: Random, isOdd: boolean) => string
+> = {
+  json(pairs, random, isOdd) {
+    const members = pairs.map(([name, value]) => {
+      let text = /^-?(0|[1-9]\d*)(\.\d+)?(e\d)?$/.test(value) ? value : JSON.stringify(value);
+      // With an escape the value is not a substring of the line.
+      if (isOdd && /^"[\w/]/.test(text) && random.chance(0.5))
+        text = `"\\u00${text.charCodeAt(1).toString(16)}${text.slice(2)}`;
+      return name === "req_cost" ? `"req":{"cost":${text}}` : `"${name}":${text}`;
+    });
+    if (!isOdd) return `{${members.join(",")}}`;
+    members.splice(random.int(0, members.length), 0, random.pick(ODD_JSON));
+    return `${random.pick(["", " "])}{${members.join(random.pick([",", " , "]))}}${random.pick(["", "", "\n", " tail"])}`;
+  },
+  logfmt(pairs, random, isOdd) {
+    const members = pairs.map(
+      ([name, value]) => `${name}=${/[\s"=\p{Cc}]/u.test(value) ? JSON.stringify(value) : value}`,
+    );
+    if (isOdd) members.splice(random.int(0, members.length), 0, random.pick(ODD_LOGFMT));
+    return members.join(" ");
+  },
+  access(pairs, _, isOdd) {
+    const { addr, user, level, method, path, status, ms, id } = Object.fromEntries(pairs);
+    return `${addr} - ${user} [${level}] "${method} ${path} HTTP/1.1" ${isOdd ? " " : ""}${status} ${ms} "${id}"`;
+  },
+  packed(pairs, random, isOdd) {
+    return JSON.stringify({
+      ...Object.fromEntries(pairs.slice(0, 4)),
+      _entry: PRINTERS.logfmt(pairs.slice(3), random, isOdd),
+    });
+  },
+  text(pairs, random, isOdd) {
+    const { level, msg, user, addr, ms, id } = Object.fromEntries(pairs);
+    if (isOdd) return random.pick(["", " ", "\tat Main.run(Main.java:12)", "[1,2]"]);
+    return `${random.chance(0.3) ? `\u001b[31m${level}\u001b[0m` : level}: ${msg} for ${user} from ${addr} in ${ms} ms (${id})`;
+  },
+};
+
+function hex(random: Random, digits: number): string {
+  return Buffer.from(random.bytes(digits / 2)).toString("hex");
+}

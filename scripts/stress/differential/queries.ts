@@ -1,0 +1,820 @@
+/**
+ * Generates requests from the whole LogQL grammar. Each is built around one real entry, so that most have a result, and
+ * around one label name, so that stages often meet on the same label.
+ */
+import { Random } from "../../../core/sim/random.ts";
+import type { Request } from "./answers.ts";
+import {
+  type Dataset,
+  type Entry,
+  type Format,
+  INVALID_BYTES,
+  type Pairs,
+  SECOND,
+  SPAN_SECONDS,
+  START,
+  type Stream,
+  WORDS,
+} from "./data.ts";
+import { optional, print, sequence, type Tree } from "./query-tree.ts";
+
+export interface GeneratedQuery {
+  readonly tree: Tree;
+  readonly request: Request;
+}
+
+/**
+ * Floating-point sums depend on their order, which is not defined. Operators that would turn a rounding error into another
+ * result (comparisons, `topk`, `%`, `-`) therefore get no "rounded" operands. Sums of "integer" values are exact.
+ */
+type Precision = "integer" | "exact" | "rounded";
+
+interface Metric {
+  readonly tree: Tree;
+  readonly precision: Precision;
+}
+
+const APP_WEIGHTS = {
+  json: 18,
+  logfmt: 22,
+  "odd-json": 14,
+  "odd-logfmt": 14,
+  access: 7,
+  packed: 3,
+  text: 4,
+  mixed: 4,
+  small: 6,
+  deleted: 5,
+  bulk: 3,
+};
+const NUMERIC = ["ms", "status", "req_cost", "workers", "shard"];
+const UNWRAPPABLE = [...NUMERIC, "took", "size"];
+/** Grouping by these gives about one series for each line. */
+const MANY_VALUES = ["ms", "req_cost", "took", "size", "id", "span"];
+const RARE_NAMES = [
+  "level_extracted",
+  "env_extracted",
+  "ms_extracted",
+  "zone_extracted",
+  "absent",
+  "bare",
+  "tags_0",
+  "level_name",
+  "__error__",
+];
+const COMPARISONS = [">", ">=", "<", "<=", "==", "!="];
+const PATTERNS = {
+  access: [
+    '<addr> - <user> [<level>] "<method> <path> <_>" <status> <ms> "<id>"',
+    '<_> - <user> [<level>] "<method> <_> <_>" <status> <ms> <_>',
+    '<_>"<method> <path> <_>',
+    "<addr> <_> <user> <_>",
+  ],
+  text: [
+    "<level>: <msg> for <user> from <addr> in <ms> ms (<id>)",
+    "<_> for <user> <_> in <ms> <_>",
+  ],
+};
+
+/** Depends on nothing but its arguments, so queries can run in any order. */
+export function generateQuery(data: Dataset, seed: number, index: number): GeneratedQuery {
+  const generator = new QueryGenerator(data, new Random((index + 1) * 2 ** 32 + seed));
+  if (index % 8 === 1) return generator.countRequest();
+  return index % 4 === 0 ? generator.singleCondition() : generator.query();
+}
+
+/** Requests that an index, worker threads and a frontend are certain to speed up. */
+export function probeRequests({ streams }: Dataset): Request[] {
+  const range = (seconds: number) => ({
+    start: `${START}`,
+    end: `${START + BigInt(seconds) * SECOND}`,
+  });
+  const { labels, entries } = streams[0]!;
+  const selector = `{pod="${labels["pod"]}"}`;
+  const firstHalf = range(SPAN_SECONDS / 2);
+  return [
+    {
+      query: `${selector} |= "${entries[100]!.fields["id"]}"`,
+      ...firstHalf,
+      limit: 10,
+      direction: "backward",
+    },
+    {
+      query: `sum by (status) (count_over_time(${selector} | json [10m]))`,
+      ...firstHalf,
+      step: 600,
+    },
+    {
+      query: 'sum(count_over_time({app="bulk"} |~ "u[0-9]+.*lorem ipsum" [3h]))',
+      time: range(SPAN_SECONDS).end,
+    },
+  ];
+}
+
+class QueryGenerator {
+  readonly #random: Random;
+  readonly #stream: Stream;
+  readonly #entry: Entry;
+  readonly #selector: Tree;
+  /** The labels that the entry probably has at the end of the stages generated so far. */
+  #labels: Pairs = {};
+  #focus = "";
+
+  constructor({ streams }: Dataset, random: Random) {
+    this.#random = random;
+    const app = this.#choose(
+      ...Object.entries(APP_WEIGHTS).map(([name, weight]) => [weight, () => name] as const),
+    );
+    this.#stream = random.pick(streams.filter(({ labels }) => labels["app"] === app));
+    const { entries } = this.#stream;
+    const unusual = random.chance(0.4)
+      ? entries.filter(({ line }) => /[^ -~µ]|\\/.test(line.slice(0, 400)))
+      : [];
+    this.#entry = random.pick(unusual.length > 0 ? unusual : entries);
+    this.#selector = this.#newSelector();
+  }
+
+  query(): GeneratedQuery {
+    const random = this.#random;
+    const isLog = random.chance(0.35);
+    const tree = isLog ? this.#logQuery() : this.#metricQuery();
+    const query = print(tree);
+    const { time } = this.#entry;
+    const seconds = (most: number) => BigInt(random.int(0, most)) * SECOND;
+    const minute = time - (time % (60n * SECOND));
+    const [start, end] = this.#choose<[bigint, bigint]>(
+      [4, () => [START, START + BigInt(SPAN_SECONDS) * SECOND]],
+      [4, () => [minute - 60n * seconds(60), minute + 60n * (SECOND + seconds(60))]],
+      [1, () => [time, time + 1n + seconds(3600)]],
+      [1, () => [time - SECOND - seconds(3600), time + random.pick([0n, 1n])]],
+    );
+    const range = { query, start: `${start}`, end: `${end}` };
+    if (isLog) {
+      const request: Request = {
+        ...range,
+        limit: random.pick([1, 3, 20, 20, 100, 100, 100, 1000]),
+        direction: random.pick(["forward", "backward"] as const),
+        ...(random.chance(0.15) && { categorize: true }),
+      };
+      return { tree, request };
+    }
+    if (random.chance(0.35) || query.startsWith("approx_topk"))
+      return {
+        tree,
+        request: {
+          query,
+          time: `${random.pick([time, minute + 60n * SECOND, time + seconds(300)])}`,
+        },
+      };
+    return {
+      tree,
+      request: { ...range, step: random.pick([60, 300, 300, 600, 900, 1800, 437, 3600]) },
+    };
+  }
+
+  /** A log query for one of the counting routes. */
+  countRequest(): GeneratedQuery {
+    const random = this.#random;
+    const tree = this.#logQuery();
+    const { time } = this.#entry;
+    // Bounds within a millisecond make the route scan the lines.
+    const center = time - (time % random.pick([600n * SECOND, SECOND, SECOND, SECOND / 1000n, 1n]));
+    const route = random.chance(0.15)
+      ? "field_counts"
+      : random.pick(["line_counts", "top_values"] as const);
+    const request: Request = {
+      route,
+      query: print(tree),
+      start: `${center - random.pick([0n, 600n, 3600n]) * SECOND}`,
+      end: `${center + random.pick([600n, 1800n]) * SECOND}`,
+      step: random.pick([60, 437, 600, 3600]),
+      label: route === "line_counts" && random.chance(0.3) ? "" : this.#name(),
+    };
+    return { tree, request };
+  }
+
+  /** Counts the lines that pass one condition. No other stage or limit can hide a line that an index loses or adds. */
+  singleCondition(): GeneratedQuery {
+    const random = this.#random;
+    const { fields, metadata, format, line, time } = this.#entry;
+    this.#labels = { ...fields, ...metadata, ...this.#stream.labels };
+    this.#focus = random.pick(this.#names());
+    const escaped = Object.keys(fields).filter((name) => !line.includes(fields[name]!));
+    const isEscaped = line.includes("\\") && escaped.length > 0;
+    const name = isEscaped ? random.pick(escaped) : this.#focus;
+    const value = quote(this.#labels[name]!);
+    const parsed = (stages: Tree) => sequence(this.#parser(format), stages, ' | __error__=""');
+    const word = () =>
+      random.pick([this.#literal(), fields["level"] ?? "", fields["method"] ?? ""]);
+    const condition = this.#choose<Tree>(
+      [2, () => this.#lineFilter()],
+      [4, () => ` |~ ${quote(this.#regex(word(), random.pick(WORDS)))}`],
+      [isEscaped ? 12 : 1, () => parsed(` | ${name}=${value}`)],
+      [1, () => parsed(sequence(" | ", this.#condition()))],
+      [
+        1,
+        () =>
+          parsed(` | label_format copy=${random.pick([name, `"{{.${name}}}"`])} | copy=${value}`),
+      ],
+    );
+    const tree = sequence(
+      "sum by (pod) (count_over_time(",
+      this.#selector,
+      optional(condition),
+      " [4h]))",
+    );
+    const end = random.pick([time, time - 1n, START + BigInt(SPAN_SECONDS) * SECOND]);
+    return { tree, request: { query: print(tree), time: `${end}` } };
+  }
+
+  #choose<T>(...options: (readonly [weight: number, make: () => T])[]): T {
+    let draw = this.#random.fraction() * options.reduce((sum, [weight]) => sum + weight, 0);
+    return (options.find(([weight]) => (draw -= weight) < 0) ?? options[0]!)[1]();
+  }
+
+  #maybe(chance: number, make: () => Tree): Tree {
+    return this.#random.chance(chance) ? optional(make()) : "";
+  }
+
+  #list(make: () => Tree): Tree {
+    return sequence(
+      make(),
+      this.#maybe(0.4, () => sequence(", ", this.#list(make))),
+    );
+  }
+
+  #newSelector(): Tree {
+    const { app, pod, env, workers } = this.#stream.labels;
+    const single = `{pod="${pod}"}`;
+    const text = this.#choose(
+      [app === "small" ? 3 : 30, () => single],
+      [45, () => `{app="${app}"}`],
+      [
+        15,
+        () =>
+          `{app="${app}", ${this.#random.pick([`env="${env}"`, `workers=~"${workers}|8"`, 'level=""', 'env!="dev"', 'pod!~".*[05]"'])}}`,
+      ],
+      [6, () => `{app=~"${app}|${this.#random.pick(["small", "mixed", "deleted", "text"])}"}`],
+      [1, () => `{env="${env}", workers="${workers}"}`],
+    );
+    return { parts: [text], simpler: text === single ? [] : [single] };
+  }
+
+  #name(among: (name: string) => boolean = () => true): string {
+    const random = this.#random;
+    if (random.chance(0.45) && among(this.#focus)) return this.#focus;
+    if (random.chance(0.07)) return random.pick(RARE_NAMES);
+    return random.pick(this.#names().filter(among));
+  }
+
+  #names(): string[] {
+    return Object.keys(this.#labels).filter((name) => /^\w+$/.test(name));
+  }
+
+  #value(name: string): string {
+    const other = this.#random.pick(this.#stream.entries);
+    return (
+      (this.#random.chance(0.15)
+        ? (other.fields[name] ?? other.metadata[name])
+        : this.#labels[name]) ?? ""
+    );
+  }
+
+  /** A text to search for, mostly one that the entry has. */
+  #literal(entry = this.#entry): string {
+    const random = this.#random;
+    const characters = [...entry.line.slice(0, 400).toWellFormed()];
+    const substring = (from: number) =>
+      characters.slice(from, from + random.pick([1, 2, 3, 4, 5, 6, 8, 12, 20, 40])).join("");
+    const unusual = characters.findIndex((character) => character > "µ" || character === "\\");
+    return this.#choose(
+      [30, () => substring(random.int(0, characters.length))],
+      [unusual < 0 ? 0 : 40, () => substring(Math.max(0, unusual - random.int(0, 5)))],
+      [30, () => random.pick(WORDS)],
+      [
+        15,
+        () => (entry.fields["id"] ?? "").slice(random.pick([0, 0, 3]), random.pick([16, 16, 11])),
+      ],
+      [10, () => random.pick(Object.values(entry.fields))],
+      [4, () => random.pick(["", "", "nowhere-to-be-found"])],
+    );
+  }
+
+  #regex(text: string, other: string): string {
+    const random = this.#random;
+    const [a, b] = [escapeRegex(text), escapeRegex(other)];
+    const folded = text.replaceAll("\u212a", "k").replaceAll("\u017f", "s");
+    const recased = random.pick([
+      text,
+      folded,
+      folded.toUpperCase(),
+      text.toLowerCase(),
+      text.replace("k", "\u212a").replace("s", "\u017f"),
+    ]);
+    return this.#choose(
+      [2, () => a],
+      [4, () => `(?i)${escapeRegex(recased)}`],
+      [
+        3,
+        () =>
+          random.pick([
+            `${a}|${b}`,
+            `(?i)(${escapeRegex(recased)}|${b})`,
+            `(?i:${b})|${a}`,
+            `${a}|`,
+          ]),
+      ],
+      [
+        4,
+        () =>
+          random.pick([
+            `.*${a}.*`,
+            `${a}.*`,
+            `${a}.+${b}`,
+            `${a}(${b})?`,
+            `(${b})*${a}`,
+            `(${b}){0,2}${a}`,
+            `^${a}`,
+            `${a}$`,
+            `\\b${a}\\b`,
+            a.replace(/\d+/, "\\d+"),
+            a.replace(/[a-f]/, "[a-f]"),
+            a.replace(/[a-z]/, "$&x?"),
+          ]),
+      ],
+      [1, () => random.pick([".*", ".+", "(?s).*", "^$", "[^ -~]", "\\d{4}"])],
+    );
+  }
+
+  #lineFilter(): Tree {
+    const random = this.#random;
+    const otherEntry = () => random.pick(this.#stream.entries);
+    const filter = (operator: string, operand: (entry: Entry) => string, orChance = 0.2) => {
+      const isNegated = random.chance(0.2);
+      const first = operand(isNegated ? otherEntry() : this.#entry);
+      return sequence(
+        ` ${isNegated ? "!" : "|"}${operator} ${first}`,
+        this.#maybe(orChance, () => ` or ${operand(otherEntry())}`),
+      );
+    };
+    return this.#choose(
+      [35, () => filter("=", (entry) => quote(this.#literal(entry)))],
+      [20, () => filter("=", () => quote(random.pick(WORDS)), 0.4)],
+      [
+        35,
+        () =>
+          filter("~", (entry) =>
+            quote(this.#regex(this.#literal(entry), this.#literal(otherEntry()))),
+          ),
+      ],
+      [7, () => filter(">", (entry) => quote(`<_>${this.#literal(entry) || " "}<_>`))],
+      [3, () => filter("=", () => this.#ip())],
+    );
+  }
+
+  #ip(): string {
+    return `ip("${this.#random.pick(["10.0.0.0/16", "10.1.0.5-10.2.0.9", "2001:db8::/32", "10.1.0.7"])}")`;
+  }
+
+  #matcher(name: string): string {
+    const value = this.#value(name);
+    return this.#choose(
+      [5, () => `${name}=${quote(value)}`],
+      [2, () => `${name}!=${quote(this.#random.pick(["", value]))}`],
+      [
+        3,
+        () =>
+          `${name}${this.#random.pick(["=~", "=~", "!~"])}${quote(this.#regex(value, this.#value(name)))}`,
+      ],
+    );
+  }
+
+  #condition(name = this.#name()): Tree {
+    const random = this.#random;
+    if (random.chance(0.15)) {
+      const [left, right] = [this.#condition(name), this.#condition()];
+      return {
+        parts: ["(", left, random.pick([" or ", " or ", " and ", ", "]), right, ")"],
+        simpler: [left, right],
+      };
+    }
+    if (random.chance(0.25)) return this.#matcher(name);
+    const compare = (operand: string) => `${name} ${random.pick(COMPARISONS)} ${operand}`;
+    if (NUMERIC.includes(name)) return compare(`${Number(this.#value(name)) || 0}`);
+    if (name === "took") return compare(random.pick(["1ms", "250ms", "1s", "1m2.5s"]));
+    if (name === "size") return compare(random.pick(["500B", "1KiB", "300kB"]));
+    if (name === "addr") return `addr ${random.pick(["=", "!="])} ${this.#ip()}`;
+    return this.#matcher(name);
+  }
+
+  #parser(format: Format): Tree {
+    const random = this.#random;
+    const field = () => this.#name((name) => name in this.#entry.fields || name === "app");
+    const path = (name: string) => (format === "json" ? name.replace("req_", "req.") : name);
+    const extractions = () =>
+      optional(
+        ` ${this.#focus}="${path(this.#focus)}", `,
+        this.#list(() => (random.chance(0.6) ? field() : `${field()}="${path(field())}"`)),
+      );
+    const regexp = () =>
+      ` | regexp ${quote(random.pick(["(?P<user>u\\d+).*?(?P<ms>\\d+)", "(?P<method>GET|POST)?.*?(?P<status>[245]0\\d)", "(?i)(?P<level>error|warn|info)"]))}`;
+    if (random.chance(0.04)) return regexp();
+    switch (format) {
+      case "json":
+        return sequence(
+          " | json",
+          this.#maybe(0.06, () => " --arrays"),
+          this.#maybe(0.15, extractions),
+        );
+      case "logfmt":
+        return sequence(
+          " | logfmt",
+          this.#maybe(0.08, () => " --strict"),
+          this.#maybe(0.22, () => " --keep-empty"),
+          this.#maybe(0.12, extractions),
+        );
+      case "packed":
+        return sequence(
+          " | unpack",
+          this.#maybe(0.6, () => " | logfmt"),
+        );
+      default:
+        return ` | pattern ${quote(random.pick(PATTERNS[format]))}`;
+    }
+  }
+
+  #template(): string {
+    const [a, b] = [this.#name(), this.#name()];
+    return quote(
+      this.#random.pick([
+        `{{.${a}}}`,
+        `{{.${a}}}`,
+        `{{.${a} | lower}}`,
+        `{{.${a}}} {{.${b}}}`,
+        `${a}={{.${b}}}`,
+        `{{if eq .${a} ""}}1{{else}}2{{end}}`,
+        `{{div 100 (len .${a})}}`,
+        "{{__line__ | trunc 12}}",
+        "{{len __line__}}",
+        `{{index . "${a}"}}`,
+        "{{__timestamp__ | unixEpoch | trunc 7}}",
+        "7",
+      ]),
+    );
+  }
+
+  #rename(): string {
+    const target = this.#name();
+    const isAlike = (name: string) =>
+      name !== target && NUMERIC.includes(name) === NUMERIC.includes(target);
+    const source = this.#random.pick([...this.#names().filter(isAlike), this.#focus]);
+    this.#labels = { ...this.#labels, [target]: this.#labels[source] ?? "" };
+    return `${target}=${source}`;
+  }
+
+  #stage(): Tree {
+    const random = this.#random;
+    const selected = () => (random.chance(0.25) ? this.#matcher(this.#name()) : this.#name());
+    // A `!=` line filter right behind a name would be read as a matcher; an empty filter between them prevents that.
+    return this.#choose<Tree>(
+      [40, () => sequence(" | ", this.#condition())],
+      [10, () => sequence(optional(' |= ""'), this.#lineFilter())],
+      [16, () => ` | label_format ${this.#rename()}`],
+      [7, () => ` | label_format ${this.#name()}=${this.#template()}`],
+      [6, () => ` | line_format ${this.#template()}`],
+      [7, () => sequence(" | drop ", this.#list(selected))],
+      [6, () => sequence(" | keep ", optional(`${this.#focus}, `), this.#list(selected))],
+      [2, () => " | decolorize"],
+      [5, () => this.#parser(random.pick(["json", "logfmt", this.#entry.format] as const))],
+    );
+  }
+
+  /** Mostly short: every stage is another reason to leave a fast path. */
+  #pipeline(purpose: "lines" | "count" | "unwrap"): Tree {
+    const random = this.#random;
+    const { fields, metadata, format, line } = this.#entry;
+    const hasParser = random.chance(purpose === "unwrap" ? 0.85 : 0.6);
+    const unparsed = { ...metadata, ...this.#stream.labels };
+    const printed = Object.entries(fields).filter(
+      ([, value]) => format === "json" || format === "logfmt" || line.includes(value),
+    );
+    const parsed = hasParser ? { ...Object.fromEntries(printed), ...unparsed } : unparsed;
+    this.#labels = parsed;
+    const favorites =
+      purpose === "unwrap"
+        ? [...UNWRAPPABLE, "ms", "ms"]
+        : [...this.#names(), "level", "user", "path", "method", "id", "span"];
+    this.#focus = random.pick(favorites.filter((name) => name in parsed));
+    this.#labels = unparsed;
+    const stages = [
+      this.#maybe({ lines: 0.6, count: hasParser ? 0.25 : 0.7, unwrap: 0.15 }[purpose], () =>
+        this.#lineFilter(),
+      ),
+      this.#maybe(0.07, () => this.#lineFilter()),
+      this.#maybe(0.06, () => this.#stage()),
+    ];
+    this.#labels = parsed;
+    if (hasParser) stages.push(optional(this.#parser(format)));
+    for (let left = random.pick([0, 0, 0, 1, 1, 1, 2, 3]); left > 0; left--)
+      stages.push(optional(this.#stage()));
+    if (hasParser && purpose !== "unwrap")
+      stages.push(
+        this.#maybe(purpose === "lines" ? 0.1 : this.#guardChance(), () =>
+          random.pick([' | __error__=""', " | drop __error__, __error_details__"]),
+        ),
+      );
+    return sequence(...stages);
+  }
+
+  /** How often a metric query filters out pipeline errors, which would otherwise be its whole result. */
+  #guardChance(): number {
+    return ["json", "logfmt"].includes(this.#stream.labels["app"]!) ? 0.3 : 0.85;
+  }
+
+  #logQuery(): Tree {
+    const random = this.#random;
+    const globalStage = () =>
+      this.#choose<Tree>(
+        [
+          1,
+          () =>
+            sequence(
+              " | distinct ",
+              this.#list(() => this.#name()),
+            ),
+        ],
+        [
+          1,
+          () =>
+            sequence(
+              " | sort by ",
+              this.#list(() => this.#name() + random.pick(["", " asc", " desc"])),
+            ),
+        ],
+        [1, () => ` | ${random.pick(["first", "last"])} ${random.pick([1, 2, 10])}`],
+      );
+    return sequence(
+      this.#selector,
+      this.#pipeline("lines"),
+      this.#maybe(0.15, globalStage),
+      this.#maybe(0.07, globalStage),
+    );
+  }
+
+  #grouping(): Tree {
+    const random = this.#random;
+    const name = () => this.#name((each) => !MANY_VALUES.includes(each) || random.chance(0.03));
+    if (random.chance(0.92)) return sequence(" by (", optional(this.#list(name)), ")");
+    return sequence(
+      ` without (${MANY_VALUES.join(", ")}, addr, msg, user, path, body, shard, `,
+      this.#list(name),
+      ")",
+    );
+  }
+
+  #range(pipeline: Tree): Tree {
+    const random = this.#random;
+    const window = sequence(
+      ` [${random.pick(["1m", "5m", "5m", "10m", "30m", "1h", "1h", "4h", "437s", "90500ms"])}]`,
+      this.#maybe(0.08, () => ` offset ${random.pick(["1m", "17m", "1h", "1500ms"])}`),
+    );
+    const selector = random.chance(0.9) ? this.#selector : this.#newSelector();
+    return random.chance(0.05)
+      ? sequence(selector, window, pipeline)
+      : sequence(selector, pipeline, window);
+  }
+
+  #count(): Metric {
+    const op = this.#random.pick([
+      "count_over_time",
+      "count_over_time",
+      "count_over_time",
+      "rate",
+      "bytes_over_time",
+      "bytes_rate",
+    ]);
+    return {
+      tree: sequence(op, "(", this.#range(this.#pipeline("count")), ")"),
+      precision: op.endsWith("rate") ? "rounded" : "integer",
+    };
+  }
+
+  #unwrapped(): Tree {
+    const pipeline = this.#pipeline("unwrap");
+    const name = this.#focus;
+    const conversion = { took: this.#random.pick(["duration", "duration_seconds"]), size: "bytes" }[
+      name
+    ];
+    return this.#range(
+      sequence(
+        pipeline,
+        ` | unwrap ${conversion === undefined ? name : `${conversion}(${name})`}`,
+        this.#maybe(0.3, () => sequence(" | ", this.#condition())),
+        this.#maybe(this.#guardChance(), () => ' | __error__=""'),
+      ),
+    );
+  }
+
+  /** A range aggregation, nearly always grouped: without that, a parser makes a series of every line. */
+  #leaf(): Metric {
+    const random = this.#random;
+    const grouped = (inner: Metric) =>
+      random.chance(0.04) ? inner : this.#aggregate(inner, random.chance(0.85) ? "sum" : undefined);
+    const statistic = (): Metric => {
+      const op = random.pick([
+        "min",
+        "max",
+        "max",
+        "first",
+        "last",
+        "quantile",
+        "avg",
+        "stddev",
+        "stdvar",
+      ]);
+      const parameter = op === "quantile" ? `${random.pick([0, 0.5, 0.95, 1])}, ` : "";
+      const tree = sequence(`${op}_over_time(${parameter}`, this.#unwrapped(), ")");
+      const precision = /avg|std/.test(op) ? "rounded" : "exact";
+      if (random.chance(0.85)) return { tree: sequence(tree, this.#grouping()), precision };
+      return this.#aggregate({ tree, precision }, random.pick(["min", "max", "sum"]));
+    };
+    const sum = (op: string) =>
+      grouped({ tree: sequence(op, "(", this.#unwrapped(), ")"), precision: "rounded" });
+    return this.#choose<Metric>(
+      [52, () => grouped(this.#count())],
+      [30, statistic],
+      [15, () => sum(random.pick(["sum_over_time", "sum_over_time", "rate"]))],
+      [1, () => sum("rate_counter")],
+      [
+        2,
+        () => ({
+          tree: sequence("absent_over_time(", this.#range(this.#pipeline("count")), ")"),
+          precision: "integer",
+        }),
+      ],
+    );
+  }
+
+  #aggregate({ tree, precision }: Metric, given?: string): Metric {
+    const sensitive =
+      precision === "rounded"
+        ? []
+        : ["stddev", "stdvar", "count_distinct", "approx_count_distinct"];
+    const op = given ?? this.#random.pick(["sum", "min", "max", "count", "avg", ...sensitive]);
+    const grouping = this.#maybe(0.75, () => this.#grouping());
+    const parts = this.#random.chance(0.8)
+      ? [op, grouping, " (", tree, ")"]
+      : [op, "(", tree, ")", grouping];
+    const isKept = op === "min" || op === "max" || (op === "sum" && precision === "integer");
+    return {
+      tree: { parts, simpler: [tree] },
+      precision: op.includes("count") ? "integer" : isKept ? precision : "rounded",
+    };
+  }
+
+  #operator(...operands: Metric[]): string {
+    const random = this.#random;
+    if (operands.some(({ precision }) => precision === "rounded")) return random.pick(["+", "*"]);
+    return random.pick([
+      "+",
+      "-",
+      "*",
+      "/",
+      "/",
+      "%",
+      random.pick(COMPARISONS),
+      `${random.pick(COMPARISONS)} bool`,
+    ]);
+  }
+
+  #binary(left: Metric, operator: string, right: Metric): Metric {
+    return {
+      tree: {
+        parts: ["(", left.tree, ` ${operator} `, right.tree, ")"],
+        simpler: [left.tree, right.tree],
+      },
+      precision:
+        left.precision === "rounded" || right.precision === "rounded" ? "rounded" : "exact",
+    };
+  }
+
+  /** Two pipelines over the same selector and window, which an engine may serve with one scan. */
+  #ratio(): Metric {
+    const random = this.#random;
+    const window = random.pick(["5m", "30m", "4h"]);
+    const grouping = random.pick(["", " by (pod)", " by (env)"]);
+    const count = (pipeline: Tree): Metric => ({
+      tree: sequence(
+        `sum${grouping} (count_over_time(`,
+        this.#selector,
+        pipeline,
+        ` [${window}]))`,
+      ),
+      precision: "integer",
+    });
+    const part = count(
+      sequence(
+        this.#maybe(0.6, () => this.#lineFilter()),
+        optional(this.#pipeline("count")),
+      ),
+    );
+    const whole = count(this.#maybe(0.3, () => this.#pipeline("count")));
+    return random.chance(0.7) ? this.#binary(part, "/", whole) : this.#binary(whole, "-", part);
+  }
+
+  #metric(depth: number): Metric {
+    const random = this.#random;
+    if (depth === 0 || random.chance(0.7)) return random.chance(0.1) ? this.#ratio() : this.#leaf();
+    const inner = this.#metric(depth - 1);
+    const wrap = (before: Tree, after: string): Metric => ({
+      tree: { parts: [before, inner.tree, after], simpler: [inner.tree] },
+      precision: inner.precision,
+    });
+    const constant = (tree: string): Metric => ({ tree, precision: "exact" });
+    const withVector = () => {
+      const other = this.#metric(depth - 1);
+      const single: Metric = {
+        tree: sequence("max(", other.tree, ")"),
+        precision: other.precision,
+      };
+      const operator = this.#operator(inner, other);
+      return this.#choose(
+        [
+          3,
+          () =>
+            this.#binary(
+              inner,
+              random.pick([
+                "or",
+                "and on ()",
+                "unless",
+                `and ignoring (${this.#name()})`,
+                `or on (${this.#name()})`,
+              ]),
+              other,
+            ),
+        ],
+        [1, () => this.#binary(inner, operator, other)],
+        [2, () => this.#binary(inner, `${operator} on () group_left ()`, single)],
+        [1, () => this.#binary(single, `${operator} on () group_right (absent)`, inner)],
+      );
+    };
+    return this.#choose(
+      [3, () => this.#aggregate(inner)],
+      [
+        inner.precision === "rounded" ? 0 : 4,
+        () =>
+          wrap(
+            sequence(
+              random.pick(["topk", "bottomk"]),
+              this.#maybe(0.3, () => this.#grouping()),
+              ` (${random.int(1, 5)}, `,
+            ),
+            ")",
+          ),
+      ],
+      [
+        2,
+        () => this.#binary(inner, this.#operator(inner), constant(random.pick(["2", "10", "0.5"]))),
+      ],
+      [1, () => this.#binary(constant("100"), this.#operator(inner), inner)],
+      [0.5, () => this.#binary(inner, "^", constant("2"))],
+      [1, () => this.#binary(inner, "or", constant("vector(0)"))],
+      [1, () => wrap("label_replace(", `, "copy", "$1", "${this.#name()}", "(.).*")`)],
+      [4, withVector],
+    );
+  }
+
+  #metricQuery(): Tree {
+    const { tree, precision } = this.#metric(2);
+    const wrap = (...parts: Tree[]): Tree => ({ parts, simpler: [tree] });
+    return this.#choose(
+      [95, () => tree],
+      [3, () => wrap(this.#random.pick(["sort(", "sort_desc("]), tree, ")")],
+      [precision === "rounded" ? 0 : 2, () => wrap("approx_topk(3, ", tree, ")")],
+      [
+        1,
+        () =>
+          sequence(
+            "variants(",
+            this.#list(() => this.#leaf().tree),
+            ") of (",
+            this.#selector,
+            " [5m])",
+          ),
+      ],
+    );
+  }
+}
+
+function quote(text: string): string {
+  return JSON.stringify(text).replace(
+    /\p{Co}/gu,
+    (character) => `\\x${INVALID_BYTES[character]!.toString(16)}`,
+  );
+}
+
+/** A regular expression must be valid UTF-8, and matches an invalid byte as U+FFFD. */
+function escapeRegex(text: string): string {
+  return text.replace(/[\\.+*?()|[\]{}^$]/g, "\\$&").replace(/\p{Co}/gu, "\ufffd");
+}

@@ -1,0 +1,213 @@
+/** Runs generated queries on one dataset against the reference and the setups, and shrinks those whose answers differ. */
+import { type Answer, askReference, difference, type Request } from "./answers.ts";
+import { generateData } from "./data.ts";
+import { type GeneratedQuery, generateQuery, probeRequests } from "./queries.ts";
+import { print, simplifications } from "./query-tree.ts";
+import { type Observed, SETUPS, type Subject, startReference } from "./setups.ts";
+import { Testbed } from "./testbed.ts";
+
+export interface RunOptions {
+  readonly seed: number;
+  readonly count: number;
+  readonly setups: readonly string[];
+  /** How many of the setups get each query, in rotation; all by default. */
+  readonly fanout?: number | undefined;
+  /** A setup that gets every query, beside those in rotation. */
+  readonly always?: string | undefined;
+  /** Lines per stream at most. Such a dataset may be too small for some paths, so there are no probes. */
+  readonly lines?: number | undefined;
+  /** Another checkout to run as the reference. */
+  readonly reference?: string | undefined;
+  /** Asked in place of generated queries. */
+  readonly request?: Request | undefined;
+  readonly clusterPort?: number | undefined;
+  readonly maxFailures: number;
+  readonly onFailure?: (text: string) => void;
+  readonly onProgress?: (queries: number) => void;
+}
+
+export interface Report {
+  readonly failures: string[];
+  /** Queries by the reference's answer. */
+  readonly outcomes: { results: number; empty: number; errors: number };
+  readonly setups: {
+    name: string;
+    compared: number;
+    ms: number;
+    evidence: Record<string, number>;
+  }[];
+}
+
+interface RunningSetup {
+  readonly name: string;
+  readonly subject: Subject;
+  readonly observed: Observed;
+  compared: number;
+  ms: number;
+}
+
+const CONCURRENT_QUERIES = 4;
+const PROBE_ATTEMPTS = 30;
+
+export async function runDifferential(options: RunOptions): Promise<Report> {
+  const testbed = new Testbed(
+    generateData(options.seed, options.lines),
+    options.seed,
+    options.clusterPort,
+  );
+  try {
+    const reference = startReference(testbed, options.reference);
+    const starting = options.setups.map(async (name): Promise<RunningSetup> => {
+      const observed = { pruned: 0, aggregated: 0, split: 0, sharded: 0 };
+      return { name, subject: await SETUPS[name]!(testbed), observed, compared: 0, ms: 0 };
+    });
+    // If one fails, the others must not start processes after the cleanup.
+    await Promise.allSettled([reference, ...starting]);
+    return await compareAll(testbed, (await reference).url, await Promise.all(starting), options);
+  } finally {
+    testbed.close();
+  }
+}
+
+async function compareAll(
+  { data, seed }: Testbed,
+  reference: string,
+  setups: readonly RunningSetup[],
+  options: RunOptions,
+): Promise<Report> {
+  const { count, maxFailures, request: given } = options;
+  const fixed = setups.filter(({ name }) => name === options.always);
+  const rotating = setups.filter(({ name }) => name !== options.always);
+  const fanout = Math.min(options.fanout ?? rotating.length, rotating.length);
+  const report: Report = {
+    failures: [],
+    outcomes: { results: 0, empty: 0, errors: 0 },
+    setups: [],
+  };
+  const fail = (text: string) => {
+    report.failures.push(text);
+    options.onFailure?.(text);
+  };
+  const compareOne = async (index: number) => {
+    const generated = given
+      ? { tree: given.query, request: given }
+      : generateQuery(data, seed, index);
+    const expected = await askReference(reference, generated.request);
+    report.outcomes[expected.error ? "errors" : expected.rows.length > 0 ? "results" : "empty"]++;
+    // The kind of a query follows from its index, so the rotation shifts each round to give every setup all kinds.
+    const first = index * fanout + Math.floor(index / (4 * rotating.length));
+    const chosen = Array.from(
+      { length: fanout },
+      (_, offset) => rotating[(first + offset) % rotating.length]!,
+    );
+    const differing: { setup: RunningSetup; found: string }[] = [];
+    for (const setup of [...fixed, ...chosen]) {
+      const found = await check(setup, generated.request, expected);
+      if (found !== undefined) differing.push({ setup, found });
+    }
+    if (differing.length === 0) return;
+    const { setup, found } = differing[0]!;
+    const shrunk = await shrink(generated, found, async (request) =>
+      check(setup, request, await askReference(reference, request)),
+    );
+    const names = differing.map((each) => each.setup.name).join(", ");
+    fail(
+      `query ${index} differs in ${names}\n${shrunk.request.query}\n${shrunk.found}\n${reproduction(options, setup.name, shrunk.request)}`,
+    );
+  };
+  const probes = await Promise.all(
+    (options.lines === undefined ? probeRequests(data) : []).map(async (request) => ({
+      request,
+      expected: await askReference(reference, request),
+    })),
+  );
+  for (const problem of await Promise.all(setups.map((setup) => probe(setup, probes, options))))
+    if (problem !== undefined) fail(problem);
+  let next = 0;
+  const lane = async () => {
+    while (next < count && report.failures.length < maxFailures) {
+      options.onProgress?.(next);
+      await compareOne(next++);
+    }
+  };
+  await Promise.all(Array.from({ length: CONCURRENT_QUERIES }, lane));
+  for (const { name, subject, observed, compared, ms } of setups) {
+    const evidence = (await subject.evidence?.(observed)) ?? {};
+    report.setups.push({ name, compared, ms, evidence });
+  }
+  return report;
+}
+
+/** Waits until a setup takes the paths that it tests: a server may still be indexing. Describes what is wrong otherwise. */
+async function probe(
+  setup: RunningSetup,
+  probes: readonly { request: Request; expected: Answer }[],
+  options: RunOptions,
+): Promise<string | undefined> {
+  if (probes.length === 0) return undefined;
+  for (let attempt = 1; ; attempt++) {
+    for (const { request, expected } of probes) {
+      if (expected.rows.length === 0) return `the reference has no result for ${request.query}`;
+      const found = await check(setup, request, expected);
+      if (found !== undefined)
+        return `a probe differs in ${setup.name}\n${found}\n${reproduction(options, setup.name, request)}`;
+    }
+    const evidence = (await setup.subject.evidence?.(setup.observed)) ?? {};
+    if (!Object.values(evidence).includes(0)) return undefined;
+    if (attempt === PROBE_ATTEMPTS)
+      return `${setup.name} does not take the paths that it tests: ${JSON.stringify(evidence)}`;
+    await Bun.sleep(1000);
+  }
+}
+
+async function check(
+  setup: RunningSetup,
+  request: Request,
+  expected: Answer,
+): Promise<string | undefined> {
+  const started = performance.now();
+  const answers = await setup.subject.ask(request).catch((cause) => {
+    throw new Error(`${setup.name} did not answer ${JSON.stringify(request)}`, { cause });
+  });
+  setup.ms += performance.now() - started;
+  if (answers.length > 0) setup.compared++;
+  const stats = answers[0]?.stats;
+  if (stats !== undefined && expected.stats !== undefined) {
+    const { observed } = setup;
+    const readLess = stats.totalBytesProcessed < expected.stats.totalBytesProcessed / 2;
+    // A query that reaches its limit stops early, with or without an index.
+    if (readLess && expected.rows.length < (request.limit ?? 0)) observed.pruned++;
+    if (readLess && request.limit === undefined && expected.rows.length > 0) observed.aggregated++;
+    if (stats.splits > 1) observed.split++;
+    if (stats.shards > 1) observed.sharded++;
+  }
+  return answers
+    .map((answer) => difference(request, expected, answer))
+    .find((found) => found !== undefined);
+}
+
+async function shrink(
+  { tree, request }: GeneratedQuery,
+  found: string,
+  test: (request: Request) => Promise<string | undefined>,
+): Promise<{ request: Request; found: string }> {
+  for (const simpler of simplifications(tree)) {
+    const candidate = { ...request, query: print(simpler) };
+    // A constant is left when both operands of an operator are gone; it reads nothing.
+    if (candidate.query === request.query || !candidate.query.includes("{")) continue;
+    const still = await test(candidate);
+    if (still !== undefined)
+      return await shrink({ tree: simpler, request: candidate }, still, test);
+  }
+  return { request, found };
+}
+
+function reproduction(
+  { seed, reference, lines }: RunOptions,
+  setup: string,
+  request: Request,
+): string {
+  const quote = (text: string) => `'${text.replaceAll("'", "'\\''")}'`;
+  const other = reference === undefined ? "" : ` --reference ${quote(reference)}`;
+  return `npx bun scripts/stress/differential.ts --seed ${seed}${lines ? ` --lines ${lines}` : ""} --setups ${setup}${other} --request ${quote(JSON.stringify(request))}`;
+}

@@ -1,0 +1,369 @@
+/** The ways of storing and reading the same lines that must all give the same answers. To add one, add a row to `SETUPS`. */
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import { join } from "node:path";
+import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
+import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
+import { openBucket } from "../../../cmd/library/library.ts";
+import { eventually, skipIfMissing } from "../../../cmd/testing/external-programs.ts";
+import type { Settings } from "../../../cmd/testing/member-settings.ts";
+import { program, testedRuntime } from "../../../cmd/testing/process.ts";
+import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
+import { SILENT } from "../../../core/ports/journal.ts";
+import { Random } from "../../../core/sim/random.ts";
+import { BucketDeleteRequests } from "../../../core/storage/deletes/bucket-home.ts";
+import { DELETES_PREFIX } from "../../../core/storage/deletes/request-objects.ts";
+import { SEGMENTS_PREFIX } from "../../../core/storage/store/segments/keys.ts";
+import { type Answer, askLibrary, askServer, type Request } from "./answers.ts";
+import { applyDeletions, SECOND, type Stream, timeSlice } from "./data.ts";
+import { post, push, readMetric, type Server, type Testbed } from "./testbed.ts";
+
+/** Numbers of queries, by what their statistics showed. */
+export interface Observed {
+  /** Log queries that read under half of the reference's bytes. */
+  pruned: number;
+  /** The same for metric queries with a result. */
+  aggregated: number;
+  split: number;
+  sharded: number;
+}
+
+export interface Subject {
+  /** Every answer is compared with the reference. None for a request that this subject cannot take. */
+  ask(request: Request): Promise<Answer[]>;
+  /** Counts that show that the paths under test were taken. A zero fails the run. */
+  evidence?(observed: Observed): Promise<Record<string, number>>;
+}
+
+const NO_INDEX = { storage_config: { skip_files: false } };
+const indexWasUsed = async ({ pruned, aggregated }: Observed) => ({ pruned, aggregated });
+
+export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subject>>> = {
+  /** Stored lines, all indexed. */
+  async indexed(testbed) {
+    return { ask: askOnce(await testbed.share(indexedServer)), evidence: indexWasUsed };
+  },
+
+  /** Stored lines without an index, scanned by worker threads. */
+  async threads(testbed) {
+    const server = await testbed.serve(copy(testbed, await testbed.share(plainBucket)), NO_INDEX);
+    return { ask: askOnce(server), evidence: async () => workerThreads(server) };
+  },
+
+  /** Lines in memory, pushed out of order. The first query may leave state behind for the second. */
+  async unflushed(testbed) {
+    const { url } = await testbed.serve(testbed.folder());
+    for (const [from, to] of [
+      [0, 0.8],
+      [0.9, 1],
+      [0.8, 0.9],
+    ] as const)
+      await push(url, timeSlice(testbed.data.streams, from, to));
+    await testbed.requestDeletions(url);
+    return {
+      ask: async (request) => [await askServer(url, request), await askServer(url, request)],
+      evidence: async () => ({
+        "chunks in memory": await readMetric(url, "loki_ingester_memory_chunks"),
+      }),
+    };
+  },
+
+  /** A server that flushed and indexed most lines itself, and has the rest, and some of the same, in memory. */
+  async live(testbed) {
+    const server = await testbed.serve(testbed.folder());
+    await push(server.url, timeSlice(testbed.data.streams, 0, 0.7));
+    await flush(server.url);
+    await push(server.url, timeSlice(testbed.data.streams, 0.68, 1));
+    await testbed.requestDeletions(server.url);
+    return { ask: askOnce(server), evidence: indexWasUsed };
+  },
+
+  /** Two replicas cut their chunks at different places, and each missed some time of half the streams. */
+  async replicas(testbed) {
+    const { streams } = testbed.data;
+    const bucket = testbed.folder();
+    const complete = streams.filter((_, index) => index % 2 === 0);
+    const others = streams.filter((_, index) => index % 2 === 1);
+    await store(testbed, bucket, [...complete, ...timeSlice(others, 0, 0.9)]);
+    const withGap = [...complete, ...timeSlice(others, 0, 0.3), ...timeSlice(others, 0.35, 1)];
+    await store(testbed, bucket, withGap, {
+      ingester: { chunk_block_size: 10_000, chunk_target_size: 40_000, chunk_encoding: "gzip" },
+    });
+    await buildIndex(testbed, bucket);
+    // With two copies in small chunks, the counting probe reads too much text to show the index.
+    return {
+      ask: askOnce(await testbed.serve(bucket)),
+      evidence: async ({ pruned }) => ({ pruned }),
+    };
+  },
+
+  /** Only the earlier chunks are indexed. */
+  async partial(testbed) {
+    const bucket = testbed.folder();
+    await store(testbed, bucket, timeSlice(testbed.data.streams, 0, 0.6));
+    await buildIndex(testbed, bucket);
+    await store(testbed, bucket, timeSlice(testbed.data.streams, 0.6, 1));
+    return { ask: askOnce(await testbed.serve(bucket)), evidence: indexWasUsed };
+  },
+
+  /** The segments of three flushes, merged by the compactor. */
+  async merged(testbed) {
+    const { bucket } = await testbed.share(flushedBucket);
+    const merged = copy(testbed, bucket);
+    await testbed.command("compact", "--store", merged);
+    const server = await testbed.serve(merged);
+    await testbed.requestDeletions(server.url);
+    const fewer = Math.max(0, countSegments(bucket) - countSegments(merged));
+    return {
+      ask: askOnce(server),
+      evidence: async (observed) => ({
+        ...(await indexWasUsed(observed)),
+        "merged segments": fewer,
+      }),
+    };
+  },
+
+  /** The compactor has processed the delete requests, and so rewritten chunks and segments. */
+  async deleted(testbed) {
+    const { bucket, configFile } = await testbed.share(flushedBucket);
+    const own = copy(testbed, bucket);
+    const requests = await addDueDeletions(testbed, own);
+    const ownConfig = join(testbed.folder(), "config.yaml");
+    writeFileSync(ownConfig, readFileSync(configFile, "utf8").replaceAll(bucket, own));
+    await testbed.command("compact", "--config.file", ownConfig);
+    const isDone = (await requests.list()).every(({ status }) => status === "processed");
+    // Without the requests nothing hides a line that a segment has kept.
+    rmSync(join(own, DELETES_PREFIX), { recursive: true });
+    return {
+      ask: askOnce(await testbed.serve(own)),
+      evidence: async (observed) => ({
+        ...(await indexWasUsed(observed)),
+        processed: Number(isDone),
+      }),
+    };
+  },
+
+  /** Every other file of the index has flipped bits or is cut short. */
+  async damaged(testbed) {
+    const random = new Random(testbed.seed);
+    const plain = await testbed.share(plainBucket);
+    const bucket = copy(testbed, await testbed.share(indexedBucket));
+    const files = readdirSync(bucket, { recursive: true, withFileTypes: true })
+      .flatMap((entry) => (entry.isFile() ? [join(entry.parentPath, entry.name)] : []))
+      .filter((file) => !existsSync(file.replace(bucket, plain)))
+      .sort()
+      .filter((_, index) => index % 2 === 0);
+    for (const file of files) {
+      const bytes = readFileSync(file);
+      for (let left = bytes.length; left > 0; left -= 50_000)
+        bytes[random.int(0, bytes.length)]! ^= 1 << random.int(0, 8);
+      writeFileSync(
+        file,
+        random.chance(0.15) ? bytes.subarray(0, random.int(0, bytes.length)) : bytes,
+      );
+    }
+    return {
+      ask: askOnce(await testbed.serve(bucket)),
+      evidence: async () => ({ "damaged files": files.length }),
+    };
+  },
+
+  /** A querier in front of three replicating ingesters, one of which has flushed the earlier lines. */
+  async cluster(testbed) {
+    const cluster = await testbed.cluster(
+      ["write-0", "write-1", "write-2", "querier", "compactor"],
+      { common: { replication_factor: 3 } },
+    );
+    const [writer, url] = [cluster.url("write-0"), cluster.url("querier")];
+    await testbed.requestDeletions(cluster.url("compactor"));
+    // Ready members may not have heard of each other yet.
+    await eventually(() => push(writer, timeSlice(testbed.data.streams, 0, 0.3)));
+    await flush(writer);
+    await push(writer, timeSlice(testbed.data.streams, 0.3, 1));
+    return {
+      ask: askOnce({ url }),
+      evidence: async () => ({
+        "chunks in memory": await readMetric(cluster.url("write-1"), "loki_ingester_memory_chunks"),
+      }),
+    };
+  },
+
+  /** A frontend that splits, shards and caches. The cache is filled by the same query, over all or a part of its range. */
+  async frontend(testbed) {
+    const { url } = await testbed.serve(testbed.folder(), {
+      target: "query-frontend",
+      frontend: { downstream_url: (await testbed.share(indexedServer)).url },
+      query_range: {
+        parallelise_shardable_queries: true,
+        cache_results: true,
+        results_cache: { cache: { embedded_cache: { enabled: true } } },
+      },
+      limits_config: { tsdb_max_bytes_per_shard: "200KB", max_entries_limit_per_query: 1000 },
+    });
+    return {
+      async ask(request) {
+        const { start, end, query } = request;
+        if (start === undefined || end === undefined) return [await askServer(url, request)];
+        if (query.length % 2 === 0)
+          return [await askServer(url, request), await askServer(url, request)];
+        const third = (BigInt(end) - BigInt(start)) / 3n;
+        await askServer(url, {
+          ...request,
+          start: `${BigInt(start) + third}`,
+          end: `${BigInt(end) - third}`,
+        });
+        return [await askServer(url, request)];
+      },
+      evidence: async ({ split, sharded }) => ({
+        split,
+        sharded,
+        "cache hits": await readMetric(url, "loki_cache_hits"),
+      }),
+    };
+  },
+
+  /** `openBucket` on the indexed bucket. */
+  async library(testbed) {
+    const logs = await openBucket(await testbed.share(indexedBucket));
+    return {
+      ask: async (request) =>
+        request.categorize || request.route ? [] : [await askLibrary(logs, request)],
+    };
+  },
+};
+
+/**
+ * A plain scan: no index, no copies, and one core, which leaves no use for worker threads. It never gets the deleted
+ * lines, so it does not share the code that hides them. `checkout` names another version to run.
+ */
+export async function startReference(testbed: Testbed, checkout?: string): Promise<Server> {
+  const command =
+    checkout === undefined ? program() : [...testedRuntime(), join(checkout, "cmd/lokits.ts")];
+  const core = skipIfMissing("taskset")
+    ? undefined
+    : /Cpus_allowed_list:\s*(\d+)/.exec(readFileSync("/proc/self/status", "utf8"))?.[1];
+  const settings = {
+    ...NO_INDEX,
+    ingester: { chunk_encoding: "none", chunk_target_size: 64 << 20 },
+  };
+  const server = await testbed.serve(
+    testbed.folder(),
+    settings,
+    core === undefined ? command : ["taskset", "-c", core, ...command],
+  );
+  await push(server.url, applyDeletions(testbed.data));
+  return server;
+}
+
+function askOnce({ url }: { readonly url: string }): Subject["ask"] {
+  return async (request) => [await askServer(url, request)];
+}
+
+/** Adds chunks without an index to a bucket, and the delete requests if it is new. */
+async function store(
+  testbed: Testbed,
+  bucket: string,
+  streams: readonly Stream[],
+  settings: Settings = {},
+): Promise<void> {
+  const isNew = readdirSync(bucket).length === 0;
+  const writer = await testbed.serve(bucket, { ...NO_INDEX, ...settings });
+  await push(writer.url, streams);
+  if (isNew) await testbed.requestDeletions(writer.url);
+  await writer.stop();
+}
+
+async function flush(url: string): Promise<void> {
+  const chunks = await readMetric(url, "loki_ingester_chunks_created_total");
+  await post(`${url}/flush`);
+  await eventually(async () => {
+    if ((await readMetric(url, "loki_ingester_chunks_flushed_total")) < chunks)
+      throw new Error("the flush does not end");
+    if ((await readMetric(url, "lokits_segment_pending_chunks")) > 0)
+      throw new Error("the flushed chunks are not indexed");
+  }, 600);
+}
+
+function buildIndex(testbed: Testbed, bucket: string): Promise<void> {
+  return testbed.command("compact", "skip-files", "--store", bucket);
+}
+
+function copy(testbed: Testbed, bucket: string): string {
+  const folder = testbed.folder();
+  cpSync(bucket, folder, { recursive: true });
+  return folder;
+}
+
+async function plainBucket(testbed: Testbed): Promise<string> {
+  const bucket = testbed.folder();
+  await store(testbed, bucket, testbed.data.streams);
+  return bucket;
+}
+
+async function indexedBucket(testbed: Testbed): Promise<string> {
+  const bucket = copy(testbed, await testbed.share(plainBucket));
+  await buildIndex(testbed, bucket);
+  return bucket;
+}
+
+/** As a server leaves it after three flushes, without delete requests. */
+async function flushedBucket(testbed: Testbed): Promise<{ bucket: string; configFile: string }> {
+  const bucket = testbed.folder();
+  // A delete request is processed only once the replaced chunks are swept.
+  const settings = { compactor: { retention_delete_delay: "0s" } };
+  const { url, stop, configFile } = await testbed.serve(bucket, settings);
+  for (const third of [0, 1, 2]) {
+    await push(url, timeSlice(testbed.data.streams, third / 3, (third + 1) / 3));
+    await flush(url);
+  }
+  await stop();
+  return { bucket, configFile };
+}
+
+function countSegments(bucket: string): number {
+  const names = readdirSync(join(bucket, SEGMENTS_PREFIX), { recursive: true, encoding: "utf8" });
+  return names.filter((name) => name.endsWith(".seg")).length;
+}
+
+/** Stored directly and backdated: a request made over HTTP is not processed within its first minute. */
+async function addDueDeletions({ data }: Testbed, bucket: string): Promise<BucketDeleteRequests> {
+  const requests = new BucketDeleteRequests({
+    objects: new DiskObjectStore(bucket),
+    clock: systemClock,
+    journal: SILENT,
+  });
+  for (const [index, { pod, contains, start, end }] of data.deletions.entries()) {
+    await requests.add([
+      {
+        tenant: SINGLE_TENANT,
+        id: `${index}`.padStart(8, "0"),
+        part: 0,
+        query: `{pod="${pod}"}${contains && ` |= "${contains}"`}`,
+        startMs: 1000 * Number(start / SECOND),
+        endMs: 1000 * Number(end / SECOND),
+        createdMs: Date.now() - 30 * 86_400_000,
+        status: "received",
+      },
+    ]);
+  }
+  return requests;
+}
+
+async function indexedServer(testbed: Testbed): Promise<Server> {
+  return await testbed.serve(copy(testbed, await testbed.share(indexedBucket)));
+}
+
+/** Threads start with their first task. Only Linux shows them, and one core has none. */
+function workerThreads({ pid }: Server): Record<string, number> {
+  const tasks = `/proc/${pid}/task`;
+  if (!existsSync(tasks) || availableParallelism() === 1) return {};
+  const isWorker = (task: string) => {
+    try {
+      return readFileSync(join(tasks, task, "comm"), "utf8").startsWith("Worker");
+    } catch {
+      // The thread has ended since the listing.
+      return false;
+    }
+  };
+  return { "worker threads": readdirSync(tasks).filter(isWorker).length };
+}

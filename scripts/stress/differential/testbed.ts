@@ -1,0 +1,232 @@
+/** The processes and folders of one differential run. Everything is done as a user would: by configuration, commands and HTTP. */
+import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { compress } from "snappyjs";
+import { stringify } from "yaml";
+import { TestCluster } from "../../../cmd/testing/cluster.ts";
+import { mergeSettings, type Settings } from "../../../cmd/testing/member-settings.ts";
+import { program } from "../../../cmd/testing/process.ts";
+import { ProtoWriter } from "../../../core/lib/bytes/proto.ts";
+import { type Dataset, type Entry, INVALID_BYTES, SECOND, type Stream } from "./data.ts";
+
+export interface Server {
+  readonly url: string;
+  readonly pid: number;
+  readonly configFile: string;
+  /** Flushes and ends it. */
+  stop(): Promise<void>;
+}
+
+/** Small blocks and chunks, no flush unless asked for, and no limit that a generated query could reach. */
+const SHARED: Settings = {
+  auth_enabled: false,
+  analytics: { reporting_enabled: false },
+  ingester: {
+    chunk_encoding: "snappy",
+    chunk_block_size: 16_384,
+    chunk_target_size: 65_536,
+    chunk_idle_period: "24h",
+    max_chunk_age: "24h",
+    wal: { enabled: false },
+    lifecycler: { min_ready_duration: "0s", final_sleep: "0s" },
+  },
+  ingester_client: { remote_timeout: "2m" },
+  querier: { query_ingesters_within: "0s" },
+  compactor: {
+    retention_enabled: true,
+    delete_request_store: "filesystem",
+    compaction_interval: "24h",
+  },
+  query_range: { align_queries_with_step: false },
+  limits_config: {
+    reject_old_samples: false,
+    allow_structured_metadata: true,
+    ingestion_rate_mb: 1000,
+    ingestion_burst_size_mb: 1000,
+    per_stream_rate_limit: "1GB",
+    per_stream_rate_limit_burst: "1GB",
+    max_query_series: 1_000_000,
+    split_queries_by_interval: "1h",
+    query_timeout: "5m",
+  },
+};
+
+export class Testbed {
+  readonly data: Dataset;
+  readonly seed: number;
+  readonly #clusterPort: number | undefined;
+  readonly #root = mkdtempSync(join(tmpdir(), "lokits-differential-"));
+  readonly #children: ChildProcess[] = [];
+  readonly #clusters: TestCluster[] = [];
+  readonly #shared = new Map<unknown, unknown>();
+
+  constructor(data: Dataset, seed: number, clusterPort?: number) {
+    this.data = data;
+    this.seed = seed;
+    this.#clusterPort = clusterPort;
+    process.once("exit", this.close);
+  }
+
+  folder(): string {
+    return mkdtempSync(join(this.#root, "data-"));
+  }
+
+  /** Calls `make` once, however many setups need its result. */
+  share<T>(make: (testbed: Testbed) => T): T {
+    if (!this.#shared.has(make)) this.#shared.set(make, make(this));
+    return this.#shared.get(make) as T;
+  }
+
+  async serve(
+    bucket: string,
+    settings: Settings = {},
+    [command, ...args] = program(),
+  ): Promise<Server> {
+    const cwd = this.folder();
+    const period = {
+      from: "2020-01-01",
+      store: "tsdb",
+      object_store: "filesystem",
+      schema: "v13",
+      index: { prefix: "index_", period: "24h" },
+    };
+    const own = {
+      server: {
+        http_listen_address: "127.0.0.1",
+        http_listen_port: 0,
+        grpc_listen_address: "127.0.0.1",
+        grpc_listen_port: 0,
+      },
+      common: {
+        instance_addr: "127.0.0.1",
+        path_prefix: cwd,
+        replication_factor: 1,
+        ring: { kvstore: { store: "inmemory" } },
+        storage: { filesystem: { chunks_directory: bucket } },
+      },
+      schema_config: { configs: [period] },
+    };
+    writeFileSync(
+      join(cwd, "config.yaml"),
+      stringify([SHARED, own, settings].reduce(mergeSettings)),
+    );
+    const child = spawn(command!, [...args, "serve", "-config.file=config.yaml"], {
+      cwd,
+      stdio: ["ignore", "ignore", "pipe"],
+      // The datasets are too small to start worker threads by themselves.
+      env: { ...process.env, LOKITS_THREAD_START_BYTES: "0" },
+    });
+    this.#children.push(child);
+    let log = "";
+    const url = await new Promise<string>((resolve, reject) => {
+      child.stderr.on("data", (bytes: Buffer) => {
+        log = log.slice(-4000) + bytes;
+        const found = /msg="lokits started" url="?([^\s"]+)/.exec(log);
+        if (found !== null) resolve(found[1]!);
+      });
+      child.once("error", reject);
+      child.once("exit", (code) => reject(new Error(`serve exited with ${code}: ${log}`)));
+    });
+    const stop = async () => {
+      child.kill();
+      const [code] = await once(child, "exit");
+      if (code !== 0) throw new Error(`serve exited with ${code}: ${log}`);
+    };
+    return { url, pid: child.pid!, configFile: join(cwd, "config.yaml"), stop };
+  }
+
+  cluster(roles: readonly string[], settings: Settings): Promise<TestCluster> {
+    const port = this.#clusterPort;
+    const cluster = new TestCluster({
+      folder: this.folder(),
+      roles,
+      settings: mergeSettings(SHARED, settings),
+      ...(port !== undefined && { port }),
+    });
+    this.#clusters.push(cluster);
+    return cluster.start();
+  }
+
+  /** Runs a lokits command, and throws when it fails. */
+  async command(...words: string[]): Promise<void> {
+    const [command, ...args] = program();
+    const running = promisify(execFile)(command!, [...args, ...words], { cwd: this.folder() });
+    this.#children.push(running.child);
+    await running;
+  }
+
+  /** They stay pending for the default cancel period of a day. */
+  async requestDeletions(url: string): Promise<void> {
+    for (const { pod, contains, start, end } of this.data.deletions) {
+      const query = `{pod="${pod}"}${contains && ` |= "${contains}"`}`;
+      await post(
+        `${url}/loki/api/v1/delete?${new URLSearchParams({ query, start: `${start / SECOND}`, end: `${end / SECOND}` })}`,
+      );
+    }
+  }
+
+  readonly close = (): void => {
+    process.off("exit", this.close);
+    const members = this.#clusters.flatMap((cluster) => [...cluster.members.values()]);
+    for (const child of [...this.#children, ...members.map((member) => member.child)])
+      child.kill("SIGKILL");
+    rmSync(this.#root, { recursive: true, force: true, maxRetries: 5 });
+  };
+}
+
+export async function post(url: string, init: RequestInit = {}): Promise<void> {
+  const response = await fetch(url, { ...init, method: "POST" });
+  const text = await response.text();
+  if (!response.ok) throw new Error(`${url}: ${response.status} ${text}`);
+}
+
+/** The sum of all series of a metric. */
+export async function readMetric(url: string, name: string): Promise<number> {
+  const text = await (await fetch(`${url}/metrics`)).text();
+  const values = [...text.matchAll(new RegExp(`^${name}(?:\\{.*\\})? (\\S+)$`, "gm"))];
+  return values.reduce((sum, [, value]) => sum + Number(value), 0);
+}
+
+const ENTRIES_PER_PUSH = 150;
+
+/** As protobuf, which can carry invalid UTF-8. */
+export async function push(url: string, streams: readonly Stream[]): Promise<void> {
+  for (
+    let first = 0;
+    streams.some(({ entries }) => first < entries.length);
+    first += ENTRIES_PER_PUSH
+  ) {
+    const request = new ProtoWriter();
+    for (const { labels, entries } of streams.filter((stream) => first < stream.entries.length)) {
+      const stream = new ProtoWriter().string(
+        1,
+        `{${Object.entries(labels).map(([name, value]) => `${name}="${value}"`)}}`,
+      );
+      for (const entry of entries.slice(first, first + ENTRIES_PER_PUSH))
+        stream.bytes(2, encodeEntry(entry));
+      request.message(1, stream);
+    }
+    await post(`${url}/loki/api/v1/push`, {
+      headers: { "Content-Type": "application/x-protobuf" },
+      body: compress(request.take()),
+    });
+  }
+}
+
+function encodeEntry({ time, line, metadata }: Entry): Uint8Array {
+  const pieces = line
+    .split(/([\ue000-\uf8ff])/)
+    .map((piece, index) =>
+      index % 2 === 1 ? Buffer.of(INVALID_BYTES[piece]!) : Buffer.from(piece),
+    );
+  const entry = new ProtoWriter()
+    .message(1, new ProtoWriter().int64(1, time / SECOND).int64(2, time % SECOND))
+    .bytes(2, Buffer.concat(pieces));
+  for (const [name, value] of Object.entries(metadata))
+    entry.message(3, new ProtoWriter().string(1, name).string(2, value));
+  return entry.take();
+}

@@ -1,0 +1,60 @@
+/**
+ * Runs the storage simulation, once for each seed, and prints the invariants that were violated:
+ *
+ *   bun scripts/stress/storage-seeds.ts --from 1 --count 2000
+ *   bun scripts/stress/storage-seeds.ts --from 17 --count 1 --trace   # every request, log line and kill
+ *   bun scripts/stress/storage-seeds.ts --mistakes                    # checks that known faults would be found
+ */
+import { parseArgs } from "node:util";
+import { findsMistake, MISTAKES } from "./storage/mistakes.ts";
+import { runStorage } from "./storage/run.ts";
+
+const SEEDS_PER_MISTAKE = 200;
+
+const { values } = parseArgs({
+  options: {
+    from: { type: "string", default: "1" },
+    count: { type: "string", default: "2000" },
+    mistakes: { type: "boolean", default: false },
+    trace: { type: "boolean", default: false },
+  },
+});
+const from = Number(values.from);
+const count = Number(values.count);
+if (!Number.isSafeInteger(from) || !Number.isSafeInteger(count) || count < 1)
+  throw new Error("--from and --count must be whole numbers, and --count at least 1");
+process.exitCode = (await (values.mistakes ? findMistakes() : runSeeds())) ? 0 : 1;
+
+async function runSeeds(): Promise<boolean> {
+  const totals: Record<string, number> = {};
+  let failed = 0;
+  for (let seed = from; seed < from + count; seed++) {
+    const { setup, counts, violations } = await runStorage(
+      seed,
+      values.trace ? { print: console.log } : {},
+    );
+    for (const [name, value] of Object.entries(counts)) totals[name] = (totals[name] ?? 0) + value;
+    if (violations.length > 0) {
+      failed++;
+      console.error(`seed ${seed}: ${JSON.stringify(setup)}`);
+      for (const { invariant, detail } of violations) console.error(`  ${invariant}: ${detail}`);
+    }
+    if (seed % 100 === 0) console.error(`seeds ${from} to ${seed}: ${failed} failed`);
+  }
+  console.log(`${count - failed} of ${count} seeds passed: ${JSON.stringify(totals)}`);
+  return failed === 0;
+}
+
+async function findMistakes(): Promise<boolean> {
+  const end = from + Math.min(count, SEEDS_PER_MISTAKE);
+  let foundAll = true;
+  for (const mistake of MISTAKES) {
+    let seed = from;
+    while (seed < end && !(await findsMistake(seed, mistake))) seed++;
+    foundAll &&= seed < end;
+    console.log(
+      `${mistake.name}: ${seed < end ? `${mistake.violates} in seed ${seed}` : "NOT FOUND"}`,
+    );
+  }
+  return foundAll;
+}

@@ -1,0 +1,358 @@
+/** The servers and commands of a simulation, put together from production parts as cmd/server does it. */
+import { sitesOf } from "../../../cmd/server/compactor/compactor.ts";
+import {
+  flushDelayMs,
+  localFlush,
+  selectingWal,
+} from "../../../cmd/server/compactor/flush-barrier.ts";
+import { startAndRepeatDeletes } from "../../../cmd/server/compactor/missed-deletes.ts";
+import { MemoryRingStore } from "../../../core/cluster/ring/memory-store.ts";
+import { DEFAULT_RING, StoredRing } from "../../../core/cluster/ring/ring.ts";
+import { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
+import { Ingester } from "../../../core/ingest/ingester/ingester.ts";
+import { IngesterLife } from "../../../core/ingest/ingester/lifecycle.ts";
+import { ReplayedSource } from "../../../core/ingest/ingester/replayed-source.ts";
+import { DEFAULT_INGESTER, type IngesterSettings } from "../../../core/ingest/ingester/settings.ts";
+import { IngesterSource } from "../../../core/ingest/ingester/source.ts";
+import { portableSearch as search } from "../../../core/lib/bytes/search.ts";
+import { DEFAULT_LIMITS } from "../../../core/model/default-limits.ts";
+import type { Limits } from "../../../core/model/limits.ts";
+import { ENCODINGS } from "../../../core/ports/codecs.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { LogSource } from "../../../core/ports/log-source.ts";
+import { UNMETERED } from "../../../core/ports/meter.ts";
+import type { RingMembers } from "../../../core/ports/ring.ts";
+import { Querier } from "../../../core/query/engine/service.ts";
+import { IngestersSource } from "../../../core/query/remote/ingesters-source.ts";
+import {
+  type FlushForDeletes,
+  flushBarrier,
+  remoteFlush,
+  serveFlush,
+} from "../../../core/server/grpc/compactor/flush-barrier.ts";
+import { serveIngester } from "../../../core/server/grpc/ingester-server/service.ts";
+import { SCHEMA_V13 } from "../../../core/server/grpc/testing/ingesters.ts";
+import { SimDisk } from "../../../core/sim/disk.ts";
+import { SimRpc } from "../../../core/sim/rpc.ts";
+import { MemoryObjectStore } from "../../../core/sim/store.ts";
+import type { FlushBarrier } from "../../../core/storage/compactor/delete-run.ts";
+import { type PassOptions, runPass } from "../../../core/storage/compactor/pass.ts";
+import { Compactor, leaveLeases, underLease } from "../../../core/storage/compactor/service.ts";
+import { ActiveDeletes } from "../../../core/storage/deletes/active.ts";
+import { BucketDeleteRequests } from "../../../core/storage/deletes/bucket-home.ts";
+import { FilteredSource } from "../../../core/storage/deletes/filtered-source.ts";
+import { Bucket } from "../../../core/storage/store/bucket.ts";
+import { withNamedChunks } from "../../../core/storage/store/chunks/named-chunks.ts";
+import { LISTING_MS } from "../../../core/storage/store/index/listings.ts";
+import { keepCopy, recallCopies } from "../../../core/storage/store/index/local-copies.ts";
+import { UploadedChunks } from "../../../core/storage/store/index/uploaded-chunks.ts";
+import { Buckets } from "../../../core/storage/store/objects/buckets.ts";
+import { startInlineBuild } from "../../../core/storage/store/segments/build.ts";
+import { CODECS, HOUR_MS, INDEX_PREFIX, MINUTE_MS, SimProcess, type World } from "./world.ts";
+
+export const RETENTION_MS = 72 * HOUR_MS;
+export const PASS_INTERVAL_MS = 8 * MINUTE_MS;
+const CANCEL_PERIOD_MS = MINUTE_MS;
+const DOWNTIME_MS = 90_000;
+const LIMITS: Limits = {
+  ...DEFAULT_LIMITS,
+  retentionPeriodMs: RETENTION_MS,
+  deletionMode: "filter-and-delete",
+};
+
+type Role = "ingester" | "querier" | "compactor";
+
+/** The roles of each server. `lokits compact` runs beside all of them. */
+export const TOPOLOGIES = {
+  single: { server: ["ingester", "querier", "compactor"] },
+  cron: { server: ["ingester", "querier"] },
+  cluster: {
+    "write-a": ["ingester"],
+    "write-b": ["ingester"],
+    "read-a": ["querier", "compactor"],
+    "read-b": ["querier", "compactor"],
+  },
+} satisfies Record<string, Record<string, Role[]>>;
+
+export interface Setup {
+  readonly topology: keyof typeof TOPOLOGIES;
+  readonly joins: boolean;
+  readonly packs: boolean;
+  readonly segments: boolean;
+}
+
+export interface Server {
+  readonly name: string;
+  readonly roles: readonly Role[];
+  readonly disk: SimDisk;
+  /** `active_index_directory`. */
+  readonly indexCopies: MemoryObjectStore;
+  walWrittenMs: number;
+  /** Undefined until it is ready. */
+  running?: Running | undefined;
+}
+
+interface Running {
+  readonly process: SimProcess;
+  readonly requests: BucketDeleteRequests;
+  readonly ingester: Ingester | undefined;
+  readonly life: IngesterLife | undefined;
+  readonly querier: Querier;
+}
+
+type Context = ReturnType<typeof openContext>;
+
+/** What every process has. */
+function openContext(process: SimProcess, setup: Setup, server?: Server) {
+  const { clock, journal, name } = process;
+  const id = `${name}-${clock.now()}`;
+  const common = {
+    clock,
+    journal,
+    search,
+    objects: process.store(),
+    codecs: CODECS,
+    schema: SCHEMA_V13,
+    limits: { of: () => LIMITS },
+    meter: UNMETERED,
+  };
+  const onUpload = async (table: string, file: string, stored: Uint8Array) => {
+    if (server === undefined || setup.topology !== "cluster") return;
+    const bytes = await CODECS.decompress(ENCODINGS.gzip, stored, { sizeMax: stored.length });
+    await keepCopy(server.indexCopies, `multitenant/${table}/${file}`, bytes, clock);
+  };
+  const bucket = new Bucket({
+    ...common,
+    form: "plain",
+    indexPrefix: INDEX_PREFIX,
+    uploader: id,
+    keeping: { onUpload },
+    segments: {
+      enabled: setup.segments,
+      startBuild: () => startInlineBuild(CODECS),
+      inBackground: server !== undefined,
+    },
+  });
+  return {
+    ...common,
+    id,
+    buckets: new Buckets([bucket]),
+    requests: new BucketDeleteRequests(common),
+  };
+}
+
+export class Deployment {
+  readonly servers: readonly Server[];
+  readonly counts = { joinedByCommand: 0, packedByCommand: 0 };
+  onReady: () => void = () => {};
+  readonly #world: World;
+  readonly #setup: Setup;
+  readonly #isClustered: boolean;
+  readonly #network: SimRpc;
+  readonly #ring: StoredRing;
+  readonly #settings: IngesterSettings;
+  readonly #onError: (error: unknown) => void;
+
+  /** `onError` is called when a server cannot start. */
+  constructor(world: World, setup: Setup, onError: (error: unknown) => void) {
+    const { clock, random } = world;
+    this.#world = world;
+    this.#setup = setup;
+    this.#onError = onError;
+    this.#isClustered = setup.topology === "cluster";
+    this.#network = new SimRpc({ clock });
+    this.servers = Object.entries<Role[]>(TOPOLOGIES[setup.topology]).map(([name, roles]) => {
+      return {
+        name,
+        roles,
+        disk: new SimDisk({ seed: random.int(0, 2 ** 31) }),
+        indexCopies: new MemoryObjectStore(),
+        walWrittenMs: 0,
+      };
+    });
+    this.#ring = this.#staticRing();
+    this.#settings = {
+      ...DEFAULT_INGESTER,
+      chunkIdlePeriodMs: 3 * MINUTE_MS,
+      maxChunkAgeMs: 10 * MINUTE_MS,
+      flushCheckPeriodMs: MINUTE_MS,
+      indexUploadPeriodMs: 4 * MINUTE_MS,
+      indexSeenMs: this.#isClustered ? 2 * LISTING_MS + 10_000 : 0,
+      wal: { ...DEFAULT_INGESTER.wal, checkpointDurationMs: 15 * MINUTE_MS },
+    };
+    for (const server of this.servers) this.#start(server).catch(onError);
+  }
+
+  withRole(role: Role): Server[] {
+    return this.servers.filter(({ roles }) => roles.includes(role));
+  }
+
+  /** One `lokits compact`. Never resolves if it is killed. */
+  async compact(): Promise<void> {
+    const process = new SimProcess(this.#world, "compact");
+    const context = openContext(process, this.#setup);
+    const byWal: FlushBarrier = async (requests) => {
+      const waiting = await selectingWal(requests, this.servers[0]!.disk, CODECS);
+      return requests.filter((request) => !waiting.has(request));
+    };
+    const barrier = this.#isClustered ? this.#barrier(context, []) : byWal;
+    const options = {
+      ...this.#passOptions(context, barrier),
+      provesAll: true,
+      buildsSegments: true,
+    };
+    await underLease(options, async (guarded) => {
+      const { joined, packed } = await runPass(guarded);
+      this.counts.joinedByCommand += joined?.chunksBefore ?? 0;
+      this.counts.packedByCommand += packed?.packed ?? 0;
+    }).catch(logTo(context.journal));
+    await leaveLeases(options);
+    process.exit();
+  }
+
+  /** A new process that reads the bucket alone and does not hide the lines of delete requests. */
+  auditor(): Querier {
+    const context = openContext(new SimProcess(this.#world, "auditor"), this.#setup);
+    return new Querier({ ...context, sources: [context.buckets.source] });
+  }
+
+  async #start(server: Server): Promise<void> {
+    const { name, roles } = server;
+    const process = new SimProcess(this.#world, name, () => this.#restart(server));
+    const context = openContext(process, this.#setup, server);
+    const { clock, buckets, requests } = context;
+    const local = roles.includes("ingester")
+      ? await this.#startIngester(server, process, context)
+      : undefined;
+    if (!process.isAlive) return;
+    const dialer = this.#network.dialer(name);
+    const peers = new PeerPool({ dialer, clock, checkMs: 0, checkTimeoutMs: 0 });
+    if (roles.includes("compactor")) {
+      const flushes = this.withRole("ingester").map(({ name: peer }): [string, FlushForDeletes] => [
+        peer,
+        local?.flush ?? ((...call) => remoteFlush(peers.at(peer))(...call)),
+      ]);
+      new Compactor({
+        ...this.#passOptions(context, this.#barrier(context, flushes)),
+        compactionIntervalMs: PASS_INTERVAL_MS,
+        retentionIntervalMs: 0,
+      }).start();
+    }
+    const active = new ActiveDeletes(context);
+    const sources = local ? [local.source, buckets.source] : this.#remoteSources(context, peers);
+    const querier = new Querier({
+      ...context,
+      sources: sources.map((source) => new FilteredSource(source, active)),
+    });
+    server.running = { process, requests, querier, ingester: local?.ingester, life: local?.life };
+    this.onReady();
+  }
+
+  #restart(server: Server): void {
+    const { clock, random } = this.#world;
+    server.running = undefined;
+    this.#network.crash(server.name);
+    clock.after(random.int(500, random.pick([2000, DOWNTIME_MS])), () => {
+      server.disk.crash("process");
+      this.#start(server).catch(this.#onError);
+    });
+  }
+
+  async #startIngester(server: Server, process: SimProcess, context: Context) {
+    const { clock, journal, buckets, requests } = context;
+    const disk = process.disk(server.disk, () => {
+      server.walWrittenMs = clock.nowMs();
+    });
+    const ingester = new Ingester({ ...context, settings: this.#settings });
+    const uploaded = new UploadedChunks(buckets, context);
+    const life = new IngesterLife(ingester, uploaded, disk);
+    const source = new ReplayedSource(new IngesterSource(ingester), life.replayed);
+    const flush = localFlush({ life, journal, patterns: undefined });
+    await recallCopies(server.indexCopies, uploaded, CODECS);
+    const recalled =
+      this.#isClustered && uploaded.recall(buckets, server.name).catch(logTo(journal));
+    await startAndRepeatDeletes({
+      life,
+      ingester,
+      openRequests: async () => requests,
+      writtenMs: server.walWrittenMs,
+      cancelPeriodMs: CANCEL_PERIOD_MS,
+      isClustered: this.#isClustered,
+      signal: new AbortController().signal,
+    });
+    await Promise.race([recalled, clock.sleep(5000)]);
+    if (process.isAlive) {
+      this.#network.listen(server.name, {
+        ...serveIngester(ingester, { ...context, source, uploaded }, undefined),
+        ...serveFlush(flush),
+      });
+    }
+    return { ingester, life, source, flush };
+  }
+
+  #remoteSources({ clock, schema, buckets }: Context, peers: PeerPool): LogSource[] {
+    const ingesters = new IngestersSource({ ring: this.#ring, peers, clock, schema });
+    const names = ingesters.chunkNames.bind(ingesters);
+    return [ingesters, withNamedChunks({ buckets, index: buckets.source, names })];
+  }
+
+  #barrier({ clock, journal }: Context, flushes: [string, FlushForDeletes][]): FlushBarrier {
+    const delayMs = flushDelayMs({ ingester: this.#settings });
+    return flushBarrier({
+      ingesters: () => new Map(flushes),
+      flushDelayMs: delayMs,
+      clock,
+      journal,
+    });
+  }
+
+  #passOptions(context: Context, barrier: FlushBarrier): PassOptions & { holder: string } {
+    const { clock, journal, meter, codecs, schema, requests } = context;
+    const { joins, packs } = this.#setup;
+    return {
+      clock,
+      journal,
+      meter,
+      codecs,
+      schema,
+      search,
+      holder: context.id,
+      random: this.#world.random,
+      sites: sitesOf(context.buckets),
+      tenantLimits: context.limits,
+      choice: { skipLatestTables: 0, tablesMax: 0, parallelism: 1 },
+      retention: { enabled: true, sizeBytes: 0, confirmed: false, tableTimeoutMs: 0 },
+      // Just above the least that the manual allows.
+      sweeping: { delayMs: (this.#isClustered ? 21 : 3) * MINUTE_MS, workers: 4 },
+      joining: { afterMs: joins ? MINUTE_MS : 0, blockSize: 512, targetSize: 4096 },
+      packing: { afterMs: packs ? MINUTE_MS : 0, codecs },
+      deletes: { requests, barrier, settings: { cancelPeriodMs: CANCEL_PERIOD_MS, batchSize: 2 } },
+    };
+  }
+
+  /** Without replication a query needs every ingester, so no replica can mask a loss. */
+  #staticRing(): StoredRing {
+    const members: RingMembers = new Map(
+      this.withRole("ingester").map(({ name }, token) => [
+        name,
+        {
+          id: name,
+          address: name,
+          zone: "",
+          state: "ACTIVE",
+          tokens: [token],
+          heartbeatSeconds: 1,
+          registeredSeconds: 1,
+        },
+      ]),
+    );
+    const store = new MemoryRingStore();
+    void store.update("ring", () => members);
+    const settings = { ...DEFAULT_RING, replicationFactor: 1, heartbeatTimeoutMs: 0 };
+    return new StoredRing({ store, key: "ring", clock: this.#world.clock, settings });
+  }
+}
+
+function logTo(journal: Journal): (err: unknown) => void {
+  return (err) => journal.log("error", "failed", { err });
+}

@@ -1,0 +1,90 @@
+/** Faults that lokits once had, put back by replacing methods. A simulation that misses them proves nothing. */
+
+import type { ObjectStore } from "../../../core/ports/object-store.ts";
+import { parseChunkKey } from "../../../core/storage/chunk/keys.ts";
+import { Lease } from "../../../core/storage/compactor/lease.ts";
+import { ListedWrites } from "../../../core/storage/compactor/listed-writes.ts";
+import { IndexFiles } from "../../../core/storage/store/index/index-files.ts";
+import { type Invariant, type Report, runStorage } from "./run.ts";
+
+export interface Mistake {
+  readonly name: string;
+  readonly violates: Invariant;
+  /** Conditions under which it shows within a few seeds. Ordinary runs draw them too. */
+  readonly setup: Partial<Report["setup"]>;
+  /** Returns the functions that undo it. */
+  install(): (() => void)[];
+}
+
+export const MISTAKES: readonly Mistake[] = [
+  {
+    name: "the sweep trusts a listing that lacks the compactor's own upload",
+    violates: "lost line",
+    setup: { topology: "cron", joins: true, packs: true, lagMs: 30_000 },
+    install() {
+      const { guard } = Lease.prototype;
+      // The store below ListedWrites. Only one process at a time holds the lease.
+      let leased: ObjectStore;
+      return [
+        patch(Lease.prototype, {
+          guard(store) {
+            leased = guard.call(this, store);
+            return leased;
+          },
+        }),
+        patch(ListedWrites.prototype, { put: (...request) => leased.put(...request) }),
+      ];
+    },
+  },
+  {
+    name: "the listings of a table and of a tenant's folder are cached separately",
+    violates: "short answer",
+    setup: { topology: "cron", lagMs: 0 },
+    install: () => [
+      patch(IndexFiles.prototype, {
+        async list(table, tenant, freshness) {
+          const { folders, keys } = await this.folder(table, freshness);
+          if (!folders.includes(tenant)) return keys;
+          return [...(await this.folder(`${table}/${tenant}`, freshness)).keys, ...keys];
+        },
+      }),
+    ],
+  },
+  {
+    name: "the compactor does not find orphaned chunks",
+    violates: "surviving text",
+    setup: { topology: "single", kill: 0.01 },
+    install() {
+      const { list } = ListedWrites.prototype;
+      return [
+        patch(ListedWrites.prototype, {
+          async *list(...request) {
+            for await (const object of list.apply(this, request))
+              if (parseChunkKey(object.key) === undefined) yield object;
+          },
+        }),
+      ];
+    },
+  },
+];
+
+/** Whether a seed violates the expected invariant with the mistake, and none without it. */
+export async function findsMistake(
+  seed: number,
+  { install, setup, violates }: Mistake,
+): Promise<boolean> {
+  const undos = install();
+  try {
+    const { violations } = await runStorage(seed, { setup });
+    if (!violations.some(({ invariant }) => invariant === violates)) return false;
+  } finally {
+    for (const undo of undos) undo();
+  }
+  return (await runStorage(seed, { setup })).violations.length === 0;
+}
+
+function patch<T extends object>(prototype: T, methods: Partial<T> & ThisType<T>): () => void {
+  const original = Object.getOwnPropertyDescriptors(prototype);
+  Object.assign(prototype, methods);
+  return () => Object.defineProperties(prototype, original);
+}

@@ -1,0 +1,36 @@
+/** A few seeds of the storage simulation; scripts/stress/storage-seeds.ts runs many. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { runStorage } from "./run.ts";
+
+const EVERYTHING = {
+  joins: true,
+  packs: true,
+  kill: 0.003,
+  failure: 0.005,
+  slow: 0.01,
+  lagMs: 5000,
+};
+
+for (const [seed, topology] of (["single", "cron", "cluster"] as const).entries()) {
+  test(`the storage invariants hold under faults: ${topology}`, async () => {
+    const { violations, counts } = await runStorage(seed, { setup: { ...EVERYTHING, topology } });
+    assert.deepEqual(violations, []);
+    for (const name of ["acknowledged", "answers", "deletes", "expired", "kills", "staleListings"])
+      assert.ok(counts[name]! > 0, `the run had no ${name}`);
+  });
+}
+
+test("a seed reproduces every request and log line", async () => {
+  const trace = async () => {
+    const lines: string[] = [];
+    await runStorage(4, {
+      setup: { ...EVERYTHING, segments: true },
+      print: (line) => lines.push(line),
+    });
+    return lines;
+  };
+  const first = await trace();
+  assert.ok(first.length > 1000);
+  assert.deepEqual(await trace(), first);
+});

@@ -1,0 +1,363 @@
+/** One seed: 40 minutes of pushes, queries, deletes and passes under faults, then recovery and an audit of the bucket. */
+
+import { labelsOf, printLabels } from "../../../core/lib/labels/labels.ts";
+import { blockOf } from "../../../core/logql/stages/testing/blocks.ts";
+import { literalTenant, type Tenant } from "../../../core/model/tenant.ts";
+import { nsOf } from "../../../core/model/time.ts";
+import type { Querier } from "../../../core/query/engine/service.ts";
+import { placeOf } from "../../../core/storage/deletes/request-objects.ts";
+import { Deployment, PASS_INTERVAL_MS, RETENTION_MS, type Setup } from "./deployment.ts";
+import { type FaultRates, HOUR_MS, INDEX_PREFIX, MINUTE_MS, NO_FAULTS, World } from "./world.ts";
+
+const FAULTY_MS = 40 * MINUTE_MS;
+const RECOVERY_MAX_MS = 6 * HOUR_MS;
+const TENANTS = ["ann", "bob"].map(literalTenant);
+/** How late the lines of each stream arrive. Those of the last expire during the run. */
+const STREAMS = [
+  { app: "live", ageMs: 0 },
+  { app: "cold", ageMs: 36 * HOUR_MS },
+  { app: "expiring", ageMs: RETENTION_MS - 15 * MINUTE_MS },
+];
+const SELECTOR = '{app=~".+"}';
+const LINE_TEXT = /line\d+ user\d+;/g;
+
+export type Invariant =
+  | "lost line"
+  | "doubled line"
+  | "short answer"
+  | "surviving text"
+  | "no recovery";
+
+export interface Violation {
+  readonly invariant: Invariant;
+  readonly detail: string;
+}
+
+export interface Report {
+  readonly setup: Setup & FaultRates;
+  readonly counts: Readonly<Record<string, number>>;
+  /** The first of each invariant. */
+  readonly violations: readonly Violation[];
+}
+
+/** A delete request takes all lines of one user, who writes no more afterwards. */
+interface User {
+  readonly name: string;
+  readonly tenant: Tenant;
+  state: "active" | "delete sent" | "delete stored" | "delete processed";
+}
+
+interface Line {
+  readonly text: string;
+  readonly user: User;
+  readonly timeMs: number;
+  isAcknowledged: boolean;
+}
+
+export interface RunOptions {
+  /** Overrides what the seed would choose. */
+  readonly setup?: Partial<Report["setup"]>;
+  readonly print?: (line: string) => void;
+}
+
+export function runStorage(seed: number, { setup, print }: RunOptions = {}): Promise<Report> {
+  return new StorageRun(new World(seed, print), setup).run();
+}
+
+class StorageRun {
+  readonly #world: World;
+  readonly #setup: Setup & FaultRates;
+  readonly #deployment: Deployment;
+  readonly #users: User[] = [];
+  readonly #lines = new Map<string, Line>();
+  readonly #violations: Violation[] = [];
+  readonly #counts = { acknowledged: 0, answers: 0, refusedQueries: 0, deletes: 0, expired: 0 };
+
+  constructor(world: World, overrides: RunOptions["setup"]) {
+    const { random } = world;
+    this.#world = world;
+    this.#setup = {
+      topology: random.pick(["single", "cron", "cluster"] as const),
+      joins: random.chance(0.7),
+      packs: random.chance(0.5),
+      segments: random.chance(0.2),
+      kill: random.pick([0, 0.003, 0.01]),
+      failure: random.pick([0, 0.005, 0.03]),
+      slow: random.pick([0, 0.01, 0.05]),
+      lagMs: random.pick([0, 0, 5000, 30_000]),
+      lagPrefix: random.pick([INDEX_PREFIX, ""]),
+      ...overrides,
+    };
+    world.faults = this.#setup;
+    world.bucket.onPut = (key) => this.#observePut(key);
+    this.#deployment = new Deployment(world, this.#setup, (error) =>
+      this.#violate("no recovery", `a server did not start: ${error}`),
+    );
+    for (const tenant of [...TENANTS, ...TENANTS, ...TENANTS]) this.#addUser(tenant);
+  }
+
+  async run(): Promise<Report> {
+    const { clock, random, counts } = this.#world;
+    const { servers } = this.#deployment;
+    this.#schedule(32, () => this.#push());
+    this.#schedule(20, () => this.#queryServer());
+    this.#schedule(3, () => this.#delete());
+    this.#schedule(this.#setup.topology === "cron" ? 6 : 2, () => this.#deployment.compact());
+    this.#schedule(3, () =>
+      random
+        .pick(servers)
+        .running?.life?.flusher.flush()
+        .catch(() => {}),
+    );
+    if (this.#setup.kill > 0) this.#schedule(2, () => random.pick(servers).running?.process.kill());
+    this.#deployment.onReady = () => void this.#queryServer();
+    await clock.advance(FAULTY_MS);
+    await this.#recover();
+    await this.#audit();
+    return {
+      setup: this.#setup,
+      counts: { ...this.#counts, ...this.#deployment.counts, ...counts },
+      violations: this.#violations,
+    };
+  }
+
+  #schedule(times: number, action: () => unknown): void {
+    const { clock, random } = this.#world;
+    for (let count = 0; count < times; count++) clock.after(random.int(1, FAULTY_MS), action);
+  }
+
+  #addUser(tenant: Tenant): void {
+    this.#users.push({ name: `user${this.#users.length}`, tenant, state: "active" });
+  }
+
+  #activeUsers(): User[] {
+    return this.#users.filter(({ state }) => state === "active");
+  }
+
+  /** Some pushes are sent twice, as by a client that retries or to a second replica. */
+  #push(): void {
+    const { clock, random, trace } = this.#world;
+    const tenant = random.pick(TENANTS);
+    const { app, ageMs } = random.pick(STREAMS);
+    const users = this.#activeUsers().filter((user) => user.tenant === tenant);
+    const lines = Array.from({ length: random.int(1, 4) }, (_, index) => {
+      const user = random.pick(users);
+      const text = `line${this.#lines.size} ${user.name};`;
+      const line = { text, user, timeMs: clock.nowMs() - ageMs - 5 + index, isAcknowledged: false };
+      this.#lines.set(text, line);
+      return line;
+    });
+    const send = async () => {
+      const { running, name } = random.pick(this.#deployment.withRole("ingester"));
+      if (running === undefined || lines.some(({ user }) => user.state !== "active")) return;
+      const labels = labelsOf({ app });
+      const rows = blockOf(lines.map(({ timeMs, text }) => ({ time: nsOf(timeMs), line: text })));
+      try {
+        await running.ingester!.push(tenant, [{ labels, labelText: printLabels(labels), rows }]);
+      } catch (error) {
+        return trace?.(`${name} refused a push: ${error}`);
+      }
+      if (!running.process.isAlive) return;
+      trace?.(`${name} acknowledged ${tenant} ${app}: ${lines.map(({ text }) => text).join(" ")}`);
+      for (const line of lines) line.isAcknowledged = true;
+    };
+    void send();
+    if (random.chance(0.2)) clock.after(random.int(1, MINUTE_MS), send);
+  }
+
+  async #delete(): Promise<void> {
+    const { clock, random } = this.#world;
+    const { running } = random.pick(this.#deployment.withRole("querier"));
+    if (running === undefined) return;
+    const user = random.pick(this.#activeUsers());
+    user.state = "delete sent";
+    this.#addUser(user.tenant);
+    const request = {
+      tenant: user.tenant,
+      id: user.name,
+      part: 0,
+      query: `${SELECTOR} |= "${user.name};"`,
+      startMs: clock.nowMs() - 2 * RETENTION_MS,
+      endMs: clock.nowMs(),
+      createdMs: clock.nowMs(),
+      status: "received",
+    } as const;
+    // Whether it was stored shows in the bucket, also when the response is lost.
+    await running.requests.add([request]).catch(() => {});
+  }
+
+  #observePut(key: string): void {
+    const { clock, random } = this.#world;
+    // Queries are most at risk while the index changes, and until cached listings expire.
+    if (key.startsWith(INDEX_PREFIX) && random.chance(0.3))
+      clock.after(random.int(0, random.pick([50, 5000, 2 * MINUTE_MS])), () => this.#queryServer());
+    this.#world.trace?.(
+      `  with ${
+        this.#linesIn(key)
+          .map(({ text }) => text)
+          .join(" ") || "no lines"
+      }`,
+    );
+    this.#checkText(key);
+    const place = placeOf(key);
+    const user = place && this.#users.find(({ name }) => name === place.id);
+    if (place === undefined || user === undefined) return;
+    if (place.name.kind === "request") user.state = "delete stored";
+    if (place.name.kind !== "done") return;
+    user.state = "delete processed";
+    this.#counts.deletes++;
+    for (const stored of this.#world.bucket.objects.keys()) this.#checkText(stored);
+  }
+
+  #checkText(key: string): void {
+    const line = this.#linesIn(key).find(isDeleted);
+    if (line !== undefined) this.#violate("surviving text", `${key} has "${line.text}"`);
+  }
+
+  #linesIn(key: string): Line[] {
+    const text = Buffer.from(this.#world.bucket.objects.get(key)!).toString("latin1");
+    return (text.match(LINE_TEXT) ?? []).flatMap((match) => this.#lines.get(match) ?? []);
+  }
+
+  async #queryServer(): Promise<void> {
+    const { random } = this.#world;
+    const { running, name } = random.pick(this.#deployment.withRole("querier"));
+    if (running === undefined) return;
+    const user = random.pick(this.#users);
+    const filter = random.chance(0.3) ? `${user.name};` : "";
+    await this.#query(running.querier, {
+      name,
+      tenant: user.tenant,
+      filter,
+      ifMissing: "short answer",
+    });
+  }
+
+  /** Checks the answer to a strict query. Returns the reason if there is none: an error or a warning. */
+  async #query(
+    querier: Querier,
+    {
+      name,
+      tenant,
+      filter,
+      ifMissing,
+    }: { name: string; tenant: Tenant; filter: string; ifMissing: Invariant },
+  ): Promise<string | undefined> {
+    const { clock, random, trace } = this.#world;
+    const expected = [...this.#lines.values()].filter(
+      (line) => line.isAcknowledged && line.user.tenant === tenant && line.text.includes(filter),
+    );
+    const deleted = expected.filter(isDeleted);
+    const query = filter === "" ? SELECTOR : `${SELECTOR} |= "${filter}"`;
+    trace?.(`${name} queries ${tenant} ${query}`);
+    const answer = await querier
+      .prepare([tenant], {
+        kind: "range",
+        query,
+        start: nsOf(clock.nowMs() - 2 * RETENTION_MS),
+        end: clock.now(),
+        stepMs: HOUR_MS,
+        interval: 0n,
+        limit: 5000,
+        direction: random.pick(["forward", "backward"] as const),
+      })
+      .run(new AbortController().signal)
+      .catch((error) => ({ result: undefined, warnings: [String(error)] }));
+    if (answer.result?.kind !== "streams" || answer.warnings.length > 0) {
+      this.#counts.refusedQueries++;
+      trace?.(`${name} refused a query: ${answer.warnings}`);
+      return answer.warnings.join("; ");
+    }
+    this.#counts.answers++;
+    const found = new Set<string>();
+    for (const { line } of answer.result.streams.flatMap(({ entries }) => entries)) {
+      if (found.has(line)) this.#violate("doubled line", `${name} returned "${line}" twice`);
+      found.add(line);
+    }
+    const missing = expected.find((line) => this.#isKept(line) && !found.has(line.text));
+    if (missing) this.#violate(ifMissing, `${name} did not return "${missing.text}"`);
+    const returned = deleted.find(({ text }) => found.has(text));
+    if (returned) this.#violate("surviving text", `${name} returned "${returned.text}"`);
+    return undefined;
+  }
+
+  #isExpired({ timeMs }: Line): boolean {
+    return timeMs <= this.#world.clock.nowMs() - RETENTION_MS;
+  }
+
+  #isKept(line: Line): boolean {
+    const { state } = line.user;
+    return (
+      line.isAcknowledged &&
+      (state === "active" || state === "delete sent") &&
+      !this.#isExpired(line)
+    );
+  }
+
+  /** Without faults, and without an operator, all pending work must come to an end. */
+  async #recover(): Promise<void> {
+    const { clock, trace } = this.#world;
+    this.#world.faults = NO_FAULTS;
+    trace?.("faults end");
+    // Two intervals let the ingesters flush, and the last lines expire.
+    for (let passes = 0; passes < 2 || this.#pendingWork() !== undefined; passes++) {
+      if (passes * PASS_INTERVAL_MS > RECOVERY_MAX_MS)
+        return this.#violate("no recovery", this.#pendingWork()!);
+      if (this.#setup.topology === "cron") void this.#deployment.compact();
+      void this.#queryServer();
+      await clock.advance(PASS_INTERVAL_MS);
+    }
+  }
+
+  #pendingWork(): string | undefined {
+    const user = this.#users.find(({ state }) => state === "delete stored");
+    if (user !== undefined) return `the delete request for ${user.name} is not processed`;
+    for (const key of this.#world.bucket.objects.keys()) {
+      const line = this.#linesIn(key).find((each) => this.#isExpired(each));
+      if (line !== undefined) return `retention left "${line.text}" in ${key}`;
+    }
+    return undefined;
+  }
+
+  /** The bucket alone has every line, and every server answers. */
+  async #audit(): Promise<void> {
+    const lines = [...this.#lines.values()].filter(({ isAcknowledged }) => isAcknowledged);
+    this.#counts.acknowledged = lines.length;
+    this.#counts.expired = lines.filter((line) => this.#isExpired(line)).length;
+    const stored = new Set(
+      [...this.#world.bucket.objects.keys()].flatMap((key) => this.#linesIn(key)),
+    );
+    const lost = lines.find((line) => this.#isKept(line) && !stored.has(line));
+    if (lost) this.#violate("lost line", `no object has "${lost.text}"`);
+
+    const readers = new Map<string, Querier | undefined>([["auditor", this.#deployment.auditor()]]);
+    for (const { name, running } of this.#deployment.withRole("querier"))
+      readers.set(name, running?.querier);
+    const failures = new Map<string, string | undefined>();
+    for (const [name, querier] of readers) {
+      for (const tenant of TENANTS) {
+        const what = `the query of ${tenant} on ${name}`;
+        failures.set(what, "no response");
+        if (querier === undefined) continue;
+        const ifMissing = name === "auditor" ? "lost line" : "short answer";
+        void this.#query(querier, { name, tenant, filter: "", ifMissing }).then((reason) =>
+          failures.set(what, reason),
+        );
+      }
+    }
+    await this.#world.clock.advance(MINUTE_MS);
+    for (const [what, reason] of failures) {
+      if (reason !== undefined) this.#violate("no recovery", `${what} failed: ${reason}`);
+    }
+  }
+
+  #violate(invariant: Invariant, detail: string): void {
+    this.#world.trace?.(`VIOLATION ${invariant}: ${detail}`);
+    if (this.#violations.some((known) => known.invariant === invariant)) return;
+    this.#violations.push({ invariant, detail: `at ${this.#world.time} ${detail}` });
+  }
+}
+
+function isDeleted({ isAcknowledged, user }: Line): boolean {
+  return isAcknowledged && user.state === "delete processed";
+}

@@ -1,0 +1,268 @@
+/** What simulated processes run on: a clock, a bucket with lagging listings, disks, and the faults of all three. */
+import { Unavailable } from "../../../core/model/errors.ts";
+import { nsOf } from "../../../core/model/time.ts";
+import type { Codecs } from "../../../core/ports/codecs.ts";
+import { type Journal, SILENT } from "../../../core/ports/journal.ts";
+import type { LogDisk } from "../../../core/ports/log-disk.ts";
+import type {
+  CallOptions,
+  Folders,
+  ObjectInfo,
+  ObjectStore,
+} from "../../../core/ports/object-store.ts";
+import { SimClock } from "../../../core/sim/clock.ts";
+import { MemberClock } from "../../../core/sim/member-clock.ts";
+import { Random } from "../../../core/sim/random.ts";
+
+export const MINUTE_MS = 60_000;
+export const HOUR_MS = 60 * MINUTE_MS;
+export const INDEX_PREFIX = "index/";
+/** Shortly before midnight, so that a table ends during the run. */
+const START_MS = Date.UTC(2024, 0, 10, 23, 45);
+const SLOW_REQUEST_MS = 4000;
+
+/** Text stays searchable in the stored bytes. Blocks are padded unless compressed hard, so packing pays off. */
+export const CODECS: Codecs = {
+  compress: (_, bytes, options) => padded(bytes, options?.hard ? 1 : 64),
+  decompress: (_, bytes) => bytes.slice(bytes[0]),
+  gzip: () => {
+    const pieces: Uint8Array[] = [];
+    return {
+      write: async (piece) => void pieces.push(piece.slice()),
+      finish: async () => padded(Buffer.concat(pieces), 1),
+    };
+  },
+};
+
+function padded(bytes: Uint8Array, padding: number): Uint8Array {
+  const result = new Uint8Array(padding + bytes.length);
+  result[0] = padding;
+  result.set(bytes, padding);
+  return result;
+}
+
+export interface FaultRates {
+  /** The probability of a kill before and after each write. */
+  readonly kill: number;
+  /** The shares of requests that fail and that are slow. */
+  readonly failure: number;
+  readonly slow: number;
+  /** Listings show a put or a delete below the prefix up to this much later. */
+  readonly lagMs: number;
+  readonly lagPrefix: string;
+}
+
+export const NO_FAULTS: FaultRates = { kill: 0, failure: 0, slow: 0, lagMs: 0, lagPrefix: "" };
+
+export class World {
+  readonly clock = new SimClock(nsOf(START_MS), () => new Promise((done) => setImmediate(done)));
+  readonly random: Random;
+  readonly bucket = new LaggingBucket(this);
+  readonly counts = { requests: 0, failedRequests: 0, kills: 0, staleListings: 0 };
+  readonly trace: ((text: string) => void) | undefined;
+  faults = NO_FAULTS;
+
+  constructor(seed: number, print?: (line: string) => void) {
+    this.random = new Random(seed);
+    this.trace = print && ((text) => print(`${this.time} ${text}`));
+  }
+
+  get time(): string {
+    return new Date(this.clock.nowMs()).toISOString().slice(11, 23);
+  }
+}
+
+interface ListingEntry {
+  readonly info: ObjectInfo;
+  readonly fromMs: number;
+  untilMs: number;
+}
+
+/** Reads and writes are consistent. Each key enters and leaves the listings with a lag of its own. */
+class LaggingBucket {
+  readonly objects = new Map<string, Uint8Array>();
+  onPut: (key: string) => void = () => {};
+  readonly #world: World;
+  readonly #entries = new Map<string, ListingEntry>();
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  put(key: string, bytes: Uint8Array): void {
+    const modifiedMs = this.#world.clock.nowMs();
+    const known = this.objects.has(key) ? this.#entries.get(key) : undefined;
+    const info = { key, size: bytes.length, modifiedMs };
+    this.#entries.set(key, {
+      info,
+      fromMs: known?.fromMs ?? this.#visibleMs(key),
+      untilMs: Infinity,
+    });
+    this.objects.set(key, bytes.slice());
+    this.onPut(key);
+  }
+
+  delete(key: string): void {
+    if (this.objects.delete(key)) this.#entries.get(key)!.untilMs = this.#visibleMs(key);
+  }
+
+  list(prefix: string): ObjectInfo[] {
+    const nowMs = this.#world.clock.nowMs();
+    const listed: ObjectInfo[] = [];
+    let isStale = false;
+    for (const { info, fromMs, untilMs } of this.#entries.values()) {
+      if (untilMs <= nowMs) this.#entries.delete(info.key);
+      else if (info.key.startsWith(prefix)) {
+        if (fromMs <= nowMs) listed.push(info);
+        isStale ||= fromMs > nowMs || untilMs < Infinity;
+      }
+    }
+    if (isStale) this.#world.counts.staleListings++;
+    return listed.sort((a, b) => (a.key < b.key ? -1 : 1));
+  }
+
+  folders(prefix: string): Folders {
+    const folders = new Set<string>();
+    const objects: ObjectInfo[] = [];
+    for (const info of this.list(prefix)) {
+      const slash = info.key.indexOf("/", prefix.length);
+      if (slash < 0) objects.push(info);
+      else folders.add(info.key.slice(prefix.length, slash));
+    }
+    return { folders: [...folders], objects };
+  }
+
+  #visibleMs(key: string): number {
+    const { clock, random, faults } = this.#world;
+    const lags = key.startsWith(faults.lagPrefix) && random.chance(0.5);
+    return clock.nowMs() + (lags ? random.int(0, faults.lagMs + 1) : 0);
+  }
+}
+
+/** One life of a process. After its end nothing that it waits for returns, so no cleanup code runs. */
+export class SimProcess {
+  readonly name: string;
+  readonly clock: MemberClock;
+  readonly journal: Journal;
+  readonly #world: World;
+  readonly #onKill: () => void;
+  #isAlive = true;
+
+  constructor(world: World, name: string, onKill: () => void = () => {}) {
+    const { trace } = world;
+    this.#world = world;
+    this.#onKill = onKill;
+    this.name = name;
+    this.clock = new MemberClock(world.clock);
+    const log: Journal["log"] = (level, message, fields = {}) => {
+      const pairs = Object.entries(fields).map(([key, value]) => `${key}=${value}`);
+      trace?.(`${name} ${level}: ${message} ${pairs.join(" ")}`);
+    };
+    this.journal = trace ? { log } : SILENT;
+  }
+
+  get isAlive(): boolean {
+    return this.#isAlive;
+  }
+
+  exit(): void {
+    this.#isAlive = false;
+    this.clock.end();
+  }
+
+  kill(): void {
+    if (!this.#isAlive) return;
+    this.#world.trace?.(`${this.name} KILLED`);
+    this.#world.counts.kills++;
+    this.exit();
+    this.#onKill();
+  }
+
+  store(): ObjectStore {
+    const { bucket } = this.#world;
+    const request = this.#request.bind(this);
+    return {
+      get: (key, options) =>
+        request("GET", key, options, () => {
+          const { offset = 0, size = Infinity } = options?.range ?? {};
+          return bucket.objects.get(key)?.slice(offset, offset + size);
+        }),
+      put: (key, bytes, options) =>
+        request("PUT", key, options, () => {
+          if (options?.ifAbsent && bucket.objects.has(key)) return false;
+          bucket.put(key, bytes);
+          return true;
+        }),
+      delete: (key, options) => request("DELETE", key, options, () => bucket.delete(key)),
+      folders: (prefix, options) => request("LIST", prefix, options, () => bucket.folders(prefix)),
+      async *list(prefix, options) {
+        const listed = await request("LIST", prefix, options, () => bucket.list(prefix));
+        yield* listed.filter(({ key }) => key > (options?.startAfter ?? ""));
+      },
+    };
+  }
+
+  /** The same disk with a possible kill before each change. */
+  disk(disk: LogDisk, onWrite: () => void): LogDisk {
+    const change = async <T>(apply: () => Promise<T>): Promise<T> => {
+      // Disk writes far outnumber those to the bucket.
+      if (this.#world.random.chance(this.#world.faults.kill / 8)) this.kill();
+      return this.#isAlive ? await apply() : await never();
+    };
+    return {
+      list: (folder) => disk.list(folder),
+      size: (path) => disk.size(path),
+      read: (path, offset, size) => disk.read(path, offset, size),
+      space: async () => undefined,
+      rename: (source, target) => change(() => disk.rename(source, target)),
+      remove: (path) => change(() => disk.remove(path)),
+      append: async (path) => {
+        const file = await change(() => disk.append(path));
+        return {
+          write: (bytes) => change(() => file.write(bytes).then(onWrite)),
+          sync: () => change(() => file.sync()),
+          close: () => file.close(),
+        };
+      },
+    };
+  }
+
+  /** A request that was sent takes effect even if the process dies meanwhile, and a failed one may have. */
+  async #request<T>(
+    method: "GET" | "LIST" | "PUT" | "DELETE",
+    key: string,
+    options: CallOptions | undefined,
+    apply: () => T,
+  ): Promise<T> {
+    const { random, faults, clock, counts, trace } = this.#world;
+    const isWrite = method === "PUT" || method === "DELETE";
+    // Most is at stake while the index changes.
+    const killRate = faults.kill * (key.startsWith(INDEX_PREFIX) ? 3 : 1);
+    const travel = () => {
+      if (isWrite && random.chance(killRate)) this.kill();
+      if (random.chance(faults.slow)) return clock.sleep(random.int(1, SLOW_REQUEST_MS));
+      return undefined;
+    };
+    options?.signal?.throwIfAborted();
+    if (!this.#isAlive) return await never();
+    counts.requests++;
+    const fails = random.chance(faults.failure);
+    const arrives = !fails || random.chance(0.5);
+    // Puts always take time. Other requests rarely do, which keeps a run cheap.
+    await (travel() ?? (method === "PUT" ? clock.sleep(random.int(1, 20)) : undefined));
+    trace?.(
+      `${this.name} ${method} ${key}${fails ? ` (${arrives ? "response" : "request"} lost)` : ""}`,
+    );
+    const result = arrives ? apply() : undefined;
+    await travel();
+    if (!this.#isAlive) return await never();
+    options?.signal?.throwIfAborted();
+    if (!fails) return result as T;
+    counts.failedRequests++;
+    throw new Unavailable(`simulated failure: ${method} ${key}`);
+  }
+}
+
+function never(): Promise<never> {
+  return new Promise(() => {});
+}
