@@ -127,14 +127,20 @@ test("objects can be read and removed on a full disk", options, async () => {
 
 const SCHEMA: Schema = [
   {
-    ...{ fromMs: 0, schema: "v13", store: "tsdb", objectStore: "filesystem" },
-    ...{ indexPrefix: "index_", tableMs: DAY_MS },
+    fromMs: 0,
+    schema: "v13",
+    store: "tsdb",
+    objectStore: "filesystem",
+    indexPrefix: "index_",
+    tableMs: DAY_MS,
   },
 ];
 const limits = {
   of: () => ({
     ...DEFAULT_LIMITS,
-    ...{ ingestionRateBytes: 1e9, ingestionBurstBytes: 1e9, perStreamRateLimit: 1e9 },
+    ingestionRateBytes: 1e9,
+    ingestionBurstBytes: 1e9,
+    perStreamRateLimit: 1e9,
     perStreamRateLimitBurst: 1e9,
   }),
 };
@@ -152,7 +158,11 @@ class Process {
     const parts = { codecs: portableCodecs, clock: this.#clock, limits, journal: SILENT };
     const objects = new DiskObjectStore(join(disk.folder, "bucket"));
     const bucket = new Bucket({
-      ...{ ...parts, objects, schema: SCHEMA, form: "filesystem", indexPrefix: "index/" },
+      ...parts,
+      objects,
+      schema: SCHEMA,
+      form: "filesystem",
+      indexPrefix: "index/",
       uploader: "u",
     });
     this.acknowledged = acknowledged;
@@ -180,8 +190,11 @@ class Process {
     const line = `${number} ${[...random.bytes(20_000)].map((byte) => (byte % 36).toString(36)).join("")}`;
     const labels = labelsOf({ app: "a" });
     const rows = {
-      ...{ rows: 1, times: BigInt64Array.of(START + BigInt(number)), text: utf8(line) },
-      ...{ starts: Uint32Array.of(0), ends: Uint32Array.of(line.length) },
+      rows: 1,
+      times: BigInt64Array.of(START + BigInt(number)),
+      text: utf8(line),
+      starts: Uint32Array.of(0),
+      ends: Uint32Array.of(line.length),
     };
     await this.ingester.push(SINGLE_TENANT, [{ labels, labelText: printLabels(labels), rows }]);
     this.acknowledged.push(line);

@@ -120,7 +120,8 @@ function offsetOfInput(): number {
 async function peeked(source: Readable): Promise<{ head: Uint8Array; rest: () => Readable }> {
   const pieces: Uint8Array[] = [];
   const iterator = source[Symbol.asyncIterator]() as AsyncIterator<Uint8Array>;
-  let [size, failure] = [0, undefined as unknown];
+  let size = 0;
+  let failure = undefined as unknown;
   while (size < HEAD_BYTES) {
     try {
       const { value, done } = await iterator.next();

@@ -116,7 +116,8 @@ function withoutBraces(pattern: string): string[] {
     else if (pattern[at] === "," && depth === 1) cuts.push(at);
     else if (pattern[at] === "}" && --depth === 0) {
       cuts.push(at);
-      const [before, after] = [pattern.slice(0, open), pattern.slice(at + 1)];
+      const before = pattern.slice(0, open);
+      const after = pattern.slice(at + 1);
       return cuts
         .slice(1)
         .flatMap((cut, index) =>

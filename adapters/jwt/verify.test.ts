@@ -201,7 +201,8 @@ async function startRotationTest() {
     },
   });
   return {
-    ...{ requests: server.requests, close: server.close },
+    requests: server.requests,
+    close: server.close,
     stale: () => stale,
     verdict: async (made: TokenOptions = {}) => {
       const verdict = await tokenVerifier.verify(await signToken(made)).catch((error) => {

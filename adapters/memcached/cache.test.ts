@@ -43,8 +43,15 @@ async function startServer(): Promise<string> {
 
 function given(servers: readonly string[], more: Partial<MemcachedOptions> = {}): MemcachedCache {
   return new MemcachedCache({
-    ...{ servers: () => servers, timeoutMs: 5000, expirationSeconds: 60, itemBytesMax: 0 },
-    ...{ batchKeys: 4, failuresMax: 2, pauseMs: 60_000, waitingBytesMax: 64 << 20, ...more },
+    servers: () => servers,
+    timeoutMs: 5000,
+    expirationSeconds: 60,
+    itemBytesMax: 0,
+    batchKeys: 4,
+    failuresMax: 2,
+    pauseMs: 60_000,
+    waitingBytesMax: 64 << 20,
+    ...more,
   });
 }
 

@@ -6,7 +6,8 @@
 /** What stands inside each element of this name, in order. */
 export function elements(xml: string, name: string): string[] {
   const found: string[] = [];
-  const [open, close] = [`<${name}>`, `</${name}>`];
+  const open = `<${name}>`;
+  const close = `</${name}>`;
   for (let at = xml.indexOf(open); at >= 0; at = xml.indexOf(open, at)) {
     const end = xml.indexOf(close, at);
     if (end < 0) break;

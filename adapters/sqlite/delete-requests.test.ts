@@ -34,15 +34,25 @@ test("the file has Loki's tables, and commits wait for the disk", async () => {
     { ...wish, part: 1, startMs: 10, endMs: 19, status: "received" },
   ]);
   const receipt = {
-    ...{ processedMs: 50, linesMatched: 1, linesRemoved: 1 },
-    ...{ chunksRemoved: 0, chunksRewritten: 1 },
+    processedMs: 50,
+    linesMatched: 1,
+    linesRemoved: 1,
+    chunksRemoved: 0,
+    chunksRewritten: 1,
   };
   await home.process("t" as Tenant, "0000000a", 0, receipt);
   const raw = openSqlite(path);
   assert.deepEqual(raw.query("SELECT * FROM requests").all(), [
     {
-      ...{ id: "0000000a", user_id: "t", created_at: 7, completed_at: null, query: "{}" },
-      ...{ start_time: 0, end_time: 19, total_shards: 2, processed_shards: 1 },
+      id: "0000000a",
+      user_id: "t",
+      created_at: 7,
+      completed_at: null,
+      query: "{}",
+      start_time: 0,
+      end_time: 19,
+      total_shards: 2,
+      processed_shards: 1,
     },
   ]);
   assert.deepEqual(raw.query("SELECT * FROM shards").all(), [

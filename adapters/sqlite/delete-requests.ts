@@ -161,7 +161,8 @@ export class SqliteDeleteRequests implements DeleteRequestList {
     }
     db.update(requests)
       .set({
-        ...{ totalShards: total, processedShards: done },
+        totalShards: total,
+        processedShards: done,
         ...(done === total && { completedAt }),
       })
       .where(eq(requests.id, id))
@@ -170,7 +171,8 @@ export class SqliteDeleteRequests implements DeleteRequestList {
 
   /** The next generation: now, but after the one before. */
   #bump(db: Writer, tenant: Tenant): void {
-    const [before, now] = [BigInt(generationOf(db, tenant) || 0), this.#clock.now()];
+    const before = BigInt(generationOf(db, tenant) || 0);
+    const now = this.#clock.now();
     const genNum = sql`CAST(${`${now > before ? now : before + 1n}`} AS INTEGER)`;
     db.insert(cacheGen)
       .values({ userId: tenant, genNum })

@@ -27,8 +27,11 @@ export function foreignParts(db: Pick<Tables, "select">): ForeignPart[] {
       // Of what Loki has processed it keeps nothing but the number.
       const first = wish.processedShards ?? 0;
       const own = waiting.map((shard, index) => ({
-        ...{ ...EMPTY, id, part: first + index },
-        ...{ startTime: shard.startTime, endTime: shard.endTime },
+        ...EMPTY,
+        id,
+        part: first + index,
+        startTime: shard.startTime,
+        endTime: shard.endTime,
       }));
       if (own.length === 0 && completedAt !== null) {
         own.push({ ...EMPTY, id, part: 0, startTime, endTime, processedAt: completedAt });

@@ -81,10 +81,8 @@ test("--store writes old lines with tenants and metadata to a bucket, and resume
   withHarness(async (harness) => {
     const store = ["--store", `file://${harness.folder}/bucket`];
     const args = ["ingest", writeConfig(harness, { scrape: STAGES }), ...store];
-    const [late, early] = [
-      "at=2024-05-02T00:00:00Z team=b id=7\n",
-      "at=2024-05-01T00:00:00Z team=b id=7\n",
-    ];
+    const late = "at=2024-05-02T00:00:00Z team=b id=7\n";
+    const early = "at=2024-05-01T00:00:00Z team=b id=7\n";
     writeFileSync(harness.log, `${late}at=2024-05-01T00:00:00Z id=7\nteam=b id=8\n`);
     assert.equal((await lokits(args)).stderr, "3 lines ingested\n");
     appendFileSync(harness.log, early);

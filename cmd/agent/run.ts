@@ -122,7 +122,8 @@ function resolveModes(
   onOutputClosed: () => void,
 ): Partial<AgentOptions> {
   const { write, paint } = openTerminal(onOutputClosed);
-  const [{ store }, isDry] = [flags, isOn(flags["dry-run"])];
+  const { store } = flags;
+  const isDry = isOn(flags["dry-run"]);
   if (isDry)
     write(
       ["Clients configured:\n", ...clients.map(printClient), ""].join("----------------------\n"),
@@ -151,7 +152,8 @@ function createMetrics(): Metrics {
  */
 async function runOnce(options: AgentOptions, signal: AbortSignal): Promise<number> {
   const bar = new Progress("ingest", { quiet: options.inspector !== undefined });
-  let [count, errors] = [0, 0];
+  let count = 0;
+  let errors = 0;
   const journal: Journal = {
     log: (level, message, fields) => {
       if (level === "error") errors++;

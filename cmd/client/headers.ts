@@ -33,8 +33,10 @@ function assertHeader(name: string, value: string): void {
 }
 
 function buildAuthorization(flags: Flags): string | undefined {
-  const [user, password] = [flags.text("username"), flags.text("password")];
-  const [token, file] = [flags.text("bearer-token"), flags.text("bearer-token-file")];
+  const user = flags.text("username");
+  const password = flags.text("password");
+  const token = flags.text("bearer-token");
+  const file = flags.text("bearer-token-file");
   const hasUser = user !== undefined || password !== undefined;
   if (hasUser && (token !== undefined || file !== undefined)) {
     throw new UsageError(

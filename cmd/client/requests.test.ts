@@ -129,7 +129,8 @@ function createPagedHandler(
     (_, index) => T0 + BigInt(Math.floor(index / perTime)),
   );
   return ({ params }: RecordedRequest): Response => {
-    const [start, end] = [BigInt(params.get("start")!), BigInt(params.get("end")!)];
+    const start = BigInt(params.get("start")!);
+    const end = BigInt(params.get("end")!);
     const found = times
       .map((time, index): [bigint, string] => [time, formatLine(index)])
       .filter(([time]) => time >= start && time < end);

@@ -31,11 +31,13 @@ function loadCaCertificate(flags: Flags): { ca?: string } {
 }
 
 function loadClientCertificate(flags: Flags): { cert?: string; key?: string } {
-  const [certFile, keyFile] = [flags.text("cert"), flags.text("key")];
+  const certFile = flags.text("cert");
+  const keyFile = flags.text("key");
   if (certFile === undefined && keyFile === undefined) return {};
   if (certFile === undefined || keyFile === undefined)
     throw new UsageError("--cert and --key are wanted together");
-  const [cert, key] = [readOptionFile("cert", certFile), readOptionFile("key", keyFile)];
+  const cert = readOptionFile("cert", certFile);
+  const key = readOptionFile("key", keyFile);
   validateTls({ cert, key }, `--cert ${certFile} and --key ${keyFile} are no pair in PEM`);
   return { cert, key };
 }

@@ -162,7 +162,8 @@ test("admin routes require the admin permission for all tenants", async () => {
   await withServer({ more: AUTH }, async ({ url }) => {
     const status = async (path: string, method: string, authorization?: string) =>
       (await sendRequest(`${url}/${path}`, { method, authorization })).status;
-    const [anna, root] = [basic("anna", PASSWORD), basic("root", PASSWORD)];
+    const anna = basic("anna", PASSWORD);
+    const root = basic("root", PASSWORD);
     for (const path of ["flush", "ingester/prepare_shutdown", "log_level?log_level=info"]) {
       assert.equal(await status(path, "POST"), 401, path);
       assert.equal(await status(path, "POST", bearer(TOKEN)), 403, path);

@@ -26,7 +26,8 @@ async function assertRoundTrip(
   const cluster = new TestCluster({ ...options, settings: { ...LIMITS, ...options.settings } });
   try {
     await cluster.start();
-    const [writer, reader] = [cluster.url(options.roles[0]!), cluster.url(options.roles.at(-1)!)];
+    const writer = cluster.url(options.roles[0]!);
+    const reader = cluster.url(options.roles.at(-1)!);
     const lines = recordedCorpus();
     const values = lines.map(({ labels, time, line }) => ({
       stream: Object.fromEntries(labels),
@@ -106,10 +107,16 @@ test("write, backend and read use mutual TLS and reject clients without a certif
       client_auth_type: "RequireAndVerifyClientCert",
     };
     const settings = {
-      ...{ legacy_read_target: false, common: { replication_factor: 1 } },
-      ...{ server: { grpc_tls_config }, memberlist: tls, compactor_grpc_client: tls },
-      ...{ ingester_client: client, frontend: client, frontend_worker: client },
-      ...{ query_scheduler: client, query_range: { cache_results: true } },
+      legacy_read_target: false,
+      common: { replication_factor: 1 },
+      server: { grpc_tls_config },
+      memberlist: tls,
+      compactor_grpc_client: tls,
+      ingester_client: client,
+      frontend: client,
+      frontend_worker: client,
+      query_scheduler: client,
+      query_range: { cache_results: true },
       storage_config: { tsdb_shipper: { index_gateway_client: client } },
     };
     await assertRoundTrip(

@@ -20,7 +20,8 @@ const skip = spawnSync("nginx", ["-v"]).error === undefined ? false : "there is 
 /** Starts a stub that echoes its name and the request. */
 function startRole(name: string) {
   return Bun.serve<string>({
-    ...{ port: 0, hostname: "127.0.0.1" },
+    port: 0,
+    hostname: "127.0.0.1",
     fetch: async (request, server) => {
       const { pathname, search } = new URL(request.url);
       const tenant = request.headers.get("x-scope-orgid") ?? "";

@@ -66,7 +66,8 @@ test("the chart's configuration serves pushes and queries as -target=all on S3",
   await s3.makeBucket("seed-loki");
   await inFolder(async (cwd) => {
     writeFileSync(join(cwd, "runtime.yaml"), "overrides: {}\n");
-    const [grpcPort, gossipPort] = [await freePort(), await freePort()];
+    const grpcPort = await freePort();
+    const gossipPort = await freePort();
     const server = await startServer(
       [
         ...[`-config.file=${CHART_CONFIG}`, "-target=all", "-server.http-listen-address=127.0.0.1"],

@@ -47,7 +47,8 @@ storage_config:
 
 async function queryLines(server: RunningServer, more = ""): Promise<Response> {
   const query = encodeURIComponent('{app=~".+"}');
-  const [start, end] = [BOUNDARY - 7200n * SECOND, BOUNDARY + 7200n * SECOND];
+  const start = BOUNDARY - 7200n * SECOND;
+  const end = BOUNDARY + 7200n * SECOND;
   const url = `${server.url}/loki/api/v1/query_range?query=${query}&start=${start}&end=${end}${more}`;
   return await fetch(url);
 }

@@ -78,7 +78,8 @@ test("a rebuild from chunks recovers the lines of a legacy index", async () => {
     await mkdir(table);
     await writeFile(join(table, "ingester-0.db"), "bolt");
 
-    const [boltdb, tsdb] = [await file("old.yaml", old), await file("new.yaml", read)];
+    const boltdb = await file("old.yaml", old);
+    const tsdb = await file("new.yaml", read);
     const rebuilt = await lokits(["compact", "rebuild", "--config.file", "old.yaml"], { cwd });
     assert.equal(rebuilt.code, 0, rebuilt.stderr);
     for (const [config, warning] of [

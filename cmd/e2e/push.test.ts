@@ -61,7 +61,8 @@ test("an aborted push stores nothing, even if the received part is valid JSON", 
     const body = (line: string) =>
       JSON.stringify({ streams: [{ stream: { app: "gone" }, values: [[String(now), line]] }] });
     for (const how of ["end", "reset"] as const) {
-      const [sized, chunked] = [body(`sized ${how}`), body(`chunked ${how}`)];
+      const sized = body(`sized ${how}`);
+      const chunked = body(`chunked ${how}`);
       const chunk = `${chunked.length.toString(16)}\r\n${chunked}\r\n`;
       await Promise.all([
         hangUp(server.url, `${head}Content-Length: ${sized.length + 1}\r\n\r\n${sized}`, how),

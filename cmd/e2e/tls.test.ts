@@ -87,11 +87,9 @@ auth:
     - {name: root, common_name: root, admin: ['*']}
 `;
   await withTlsServer({ auth }, async ({ server: { url, log }, clientTls, certificates }) => {
-    const [anna, bert, carl] = [
-      { tls: clientTls("anna") },
-      { tls: clientTls("bert") },
-      { tls: clientTls("carl") },
-    ];
+    const anna = { tls: clientTls("anna") };
+    const bert = { tls: clientTls("bert") };
+    const carl = { tls: clientTls("carl") };
     assert.equal((await sendPush(url, "line of anna", anna)).status, 204);
     assert.equal((await sendPush(url, "line of bert", bert)).status, 204);
     assert.match((await sendQuery(url, anna)).text, /line of anna/);

@@ -19,7 +19,8 @@ function request() {
 test("work of several steps keeps the request that began it, and no other, also where a step fails", async () => {
   const clock = new SimClock();
   const inFlight = new InFlight(clock);
-  const [own, other] = [request(), request()];
+  const own = request();
+  const other = request();
   void asRequest(own, async () => {
     await inFlight.keep(clock.sleep(1000));
     await clock.sleep(100);

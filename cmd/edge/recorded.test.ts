@@ -37,7 +37,8 @@ test(
       [...s3.buckets.get("loki")!.keys()].filter((key) => key.startsWith("index/"));
     const bindings = bindingsFor(s3, "loki");
     const recorded = corpusEntries(getCorpusOptions(name));
-    const [stream, time] = [{ app: "late" }, "1698470000000000001"];
+    const stream = { app: "late" };
+    const time = "1698470000000000001";
     const all = [...recorded, entryText(stream, time, "pushed")].sort();
     // Requests and triggers come to different isolates, which share the bucket alone.
     await withWorker({ bindings }, (asked) =>

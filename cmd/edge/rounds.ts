@@ -56,7 +56,13 @@ export class Rounds {
     const { objects, indexObjects: store, indexPrefix: prefix, chunks, segments } = bucket;
     return {
       ...rest,
-      ...{ codecs, clock, random, journal, meter, tenantLimits, search: bunSearch },
+      codecs,
+      clock,
+      random,
+      journal,
+      meter,
+      tenantLimits,
+      search: bunSearch,
       sites: [{ store, prefix, objects, chunks, segments }],
       schema: bucket.schema!,
       ...(rest.retention.enabled && {

@@ -76,7 +76,13 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
   metrics.onPrint((meter) => memory.report(meter));
   const unread = new Bucket({
     objects: store,
-    ...{ codecs, clock, limits, journal, meter: metrics, form: "plain", indexPrefix: "index/" },
+    codecs,
+    clock,
+    limits,
+    journal,
+    meter: metrics,
+    form: "plain",
+    indexPrefix: "index/",
     uploader: `worker-${clock.now()}`,
     memory,
     segments: { enabled: config.bool("storage_config.skip_files"), cacheBytes: CACHE_BYTES },

@@ -23,7 +23,8 @@ for (const runtime of ["deno", "bun"]) {
     const s3 = await new MockS3("S3").listen();
     await s3.makeBucket("logs");
     await inFolder(async (folder) => {
-      const [file, port] = [join(folder, "worker.mjs"), await freePort()];
+      const file = join(folder, "worker.mjs");
+      const port = await freePort();
       await writeFile(file, await workerScript());
       const variables = Object.entries(bindingsFor(s3, "logs")).map((pair) => pair.join("="));
       const flags = runtime === "deno" ? ["serve", "-Aq", "--no-lock"] : [];

@@ -40,7 +40,8 @@ test("openFiles() accepts plain text or LogQL, and rereads files for each query"
       (await Array.fromAsync(logs.lines(query, options))).map(({ line }) => line);
     const logs = library.openFiles(path, { labels: { env: "test" } });
     await assert.rejects(readLines(logs, "error"), /app\.log/);
-    const [first, second] = ["2026-12-18T10:00:00Z error one", "2026-12-18T11:00:00Z error two"];
+    const first = "2026-12-18T10:00:00Z error one";
+    const second = "2026-12-18T11:00:00Z error two";
     writeFileSync(path, `${first}\n2026-12-18T10:30:00Z fine\n`);
     assert.deepEqual(await readLines(logs, "error"), [first]);
     writeFileSync(path, `${first}\n${second}\n`);

@@ -18,7 +18,8 @@ import { resolveProxy } from "./proxy.ts";
 
 /** Returns the setting `key`, or else the content of the file named by `<key>_file`. */
 export function readSecret(settings: Item, key: string): string {
-  const [inline, file] = [asString(settings[key]), asString(settings[`${key}_file`])];
+  const inline = asString(settings[key]);
+  const file = asString(settings[`${key}_file`]);
   return inline !== "" || file === "" ? inline : decodeTextFile(file, readFileSync(file)).trim();
 }
 
@@ -86,7 +87,9 @@ export class HttpClient {
   }
 
   #transport(url: string): Transport {
-    const [tls, proxyUrl, noProxy] = [this.tls(), this.#text("proxy_url"), this.#text("no_proxy")];
+    const tls = this.tls();
+    const proxyUrl = this.#text("proxy_url");
+    const noProxy = this.#text("no_proxy");
     const usesEnvironment = this.#http[`${this.#prefix}proxy_from_environment`] === true;
     const proxyEnv = usesEnvironment
       ? process.env

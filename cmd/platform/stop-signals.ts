@@ -14,7 +14,8 @@ export const INTERRUPTED = 130;
 
 /** Calls `stop` on the first signal. Returns a function that removes the handlers. */
 export function onStop(signals: readonly StopSignal[], stop: () => void): () => void {
-  let [isStopping, isDebounceOver] = [false, false];
+  let isStopping = false;
+  let isDebounceOver = false;
   const requestStop = () => {
     if (isStopping) return;
     isStopping = true;

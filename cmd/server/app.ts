@@ -154,7 +154,10 @@ export async function startApp(settings: AppSettings): Promise<App> {
       const { rings, peers, routes } = cluster.it;
       const way = { ingester: memory?.ingester, rings, peers, meter: metrics };
       const served: Served = {
-        ...{ admin: makeAdmin(settings, { target, journal }), journal, metrics, askToStop },
+        admin: makeAdmin(settings, { target, journal }),
+        journal,
+        metrics,
+        askToStop,
         ingester: memory,
         tracer: tracing.it,
         patterns: patterns?.source(isA("query-frontend") ? frontend.it?.patterns : undefined),

@@ -221,7 +221,8 @@ test("memoryLimit() is the control group's, but never more than the machine has"
 test("memoryLimit() knows the limit of a service of systemd, and of its slice", () => {
   const limitOf = (groups: string, files: Record<string, string>) =>
     memoryLimit((path) => (path === "/proc/self/cgroup" ? groups : files[path]));
-  const [slice, own] = ["/sys/fs/cgroup/system.slice", "/system.slice/lokits.service"];
+  const slice = "/sys/fs/cgroup/system.slice";
+  const own = "/system.slice/lokits.service";
   const service = { [`${slice}/lokits.service/memory.max`]: "2097152\n" };
   assert.equal(limitOf(`0::${own}\n`, service), 2097152);
   assert.equal(limitOf(`0::${own}\n`, { ...service, [`${slice}/memory.max`]: "4096\n" }), 4096);

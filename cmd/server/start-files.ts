@@ -34,7 +34,8 @@ export interface StartProblems {
 
 export async function startProblems(settings: CheckedSettings): Promise<StartProblems> {
   const { config } = settings.loaded;
-  const [wrong, missing]: [string[], string[]] = [[], []];
+  const wrong: string[] = [];
+  const missing: string[] = [];
   let roles: readonly Role[] = [];
   for (const check of [
     async () => {

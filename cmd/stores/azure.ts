@@ -21,7 +21,8 @@ export const AZURE: RemoteOpener = {
   byAddress: async (address) => {
     const { bucket, prefix, parameters } = bucketAddress(address, ["account", "chunk_delimiter"]);
     const env = process.env;
-    const [key, connection] = [env["AZURE_STORAGE_KEY"], env["AZURE_STORAGE_CONNECTION_STRING"]];
+    const key = env["AZURE_STORAGE_KEY"];
+    const connection = env["AZURE_STORAGE_CONNECTION_STRING"];
     const { objects: store, chunkDelimiter } = await openAzure(
       {
         container_name: bucket,

@@ -4,7 +4,8 @@ import { basename, dirname, join } from "node:path";
 import type { OpenedStore } from "./opened-store.ts";
 
 export async function isInsideBucket(inner: OpenedStore, outer: OpenedStore): Promise<boolean> {
-  const [a, b] = [await placeOf(inner), await placeOf(outer)];
+  const a = await placeOf(inner);
+  const b = await placeOf(outer);
   return a !== undefined && b !== undefined && a.startsWith(b);
 }
 

@@ -105,7 +105,8 @@ export async function openConfigured(
   const problem = storesProblem(config);
   if (problem !== undefined) throw new BadRequest(problem);
   // Stores are open before there is a meter: what nobody counts yet goes nowhere.
-  let [meter, journal] = [UNMETERED, SILENT];
+  let meter = UNMETERED;
+  let journal = SILENT;
   const told: Told = {
     ...patience,
     meter: { observe: (...observation) => meter.observe(...observation) },

@@ -7,7 +7,10 @@ import type { OutputEntry } from "./output.ts";
 
 /** Maps log levels to workflow commands. Any other level is a notice. */
 const COMMANDS: Readonly<Record<string, string>> = {
-  ...{ critical: "error", fatal: "error", error: "error", warn: "warning" },
+  critical: "error",
+  fatal: "error",
+  error: "error",
+  warn: "warning",
 };
 
 export function formatAnnotation({ labels, line, number }: OutputEntry): string {

@@ -28,4 +28,6 @@ export function formatGrepLine(
 }
 
 /** The colours that grep and ripgrep use. */
-const [MAGENTA, GREEN, CYAN] = [35, 32, 36];
+const MAGENTA = 35;
+const GREEN = 32;
+const CYAN = 36;

@@ -8,10 +8,17 @@ import type { OutputEntry } from "./output.ts";
 /** Longer lines are printed as they are: a terminal shows little of them. */
 const LINE_MAX = 10_000;
 
-const [RED, YELLOW, GREY] = [31, 33, 90];
+const RED = 31;
+const YELLOW = 33;
+const GREY = 90;
 const COLOURS: Readonly<Record<string, number>> = {
-  ...{ critical: RED, fatal: RED, error: RED, warn: YELLOW, warning: YELLOW },
-  ...{ debug: GREY, trace: GREY },
+  critical: RED,
+  fatal: RED,
+  error: RED,
+  warn: YELLOW,
+  warning: YELLOW,
+  debug: GREY,
+  trace: GREY,
 };
 
 export class Highlighter {
@@ -36,7 +43,8 @@ export class Highlighter {
       .flatMap((pattern) => [...pattern.matchAll(line)])
       .filter(({ start, end }) => end > start)
       .sort((a, b) => a.start - b.start);
-    let [out, offset] = ["", 0];
+    let out = "";
+    let offset = 0;
     for (const { start, end } of matches) {
       if (end <= offset) continue;
       const from = Math.max(start, offset);

@@ -141,7 +141,9 @@ export class LineFormat {
 
 const NO_NAMES: ReadonlySet<string> = new Set();
 
-const [DIM, BLUE, RED] = [2, 34, 31];
+const DIM = 2;
+const BLUE = 34;
+const RED = 31;
 /** Bright and plain cyan, green, magenta, yellow and red. */
 const LABEL_COLOURS = [96, 36, 92, 32, 95, 35, 93, 33, 91, 31];
 

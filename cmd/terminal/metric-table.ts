@@ -100,7 +100,8 @@ function formatTimeHeaders(times: readonly number[], zone: Zone): string[] {
 /** Columns without a value stay blank. */
 function drawSparkline(values: readonly number[]): string {
   const present = values.filter((value) => !Number.isNaN(value));
-  const [low, high] = [Math.min(...present), Math.max(...present)];
+  const low = Math.min(...present);
+  const high = Math.max(...present);
   if (!Number.isFinite(low) || !Number.isFinite(high)) return "";
   return values
     .map((value) =>

@@ -17,7 +17,8 @@ export function withoutPython(...imports: string[]): string | false {
 /** Runs a program and returns its stdout. Throws with its output if it fails. */
 export async function run(command: string, args: readonly string[]): Promise<string> {
   const child = spawn(command, args, { stdio: ["ignore", "pipe", "pipe"] });
-  let [stdout, stderr] = ["", ""];
+  let stdout = "";
+  let stderr = "";
   child.stdout.on("data", (bytes: Buffer) => (stdout += bytes.toString()));
   child.stderr.on("data", (bytes: Buffer) => (stderr += bytes.toString()));
   const code = await new Promise((done) => child.once("close", done));

@@ -16,7 +16,10 @@ interface ClusterLayout {
 
 const MESSAGE_BYTES = 8_938_360;
 const PERIOD = {
-  ...{ from: "2020-01-01", store: "tsdb", object_store: "filesystem", schema: "v13" },
+  from: "2020-01-01",
+  store: "tsdb",
+  object_store: "filesystem",
+  schema: "v13",
   index: { prefix: "index_", period: "24h" },
 };
 
@@ -33,17 +36,24 @@ export function memberSettings(name: string, { folder, roles, placeOf }: Cluster
     target: name.replace(/-\d+$/, ""),
     auth_enabled: false,
     server: {
-      ...{ http_listen_address: host, http_listen_port: port },
-      ...{ grpc_listen_address: host, grpc_listen_port: port + 1 },
+      http_listen_address: host,
+      http_listen_port: port,
+      grpc_listen_address: host,
+      grpc_listen_port: port + 1,
       grpc_server_max_recv_msg_size: MESSAGE_BYTES,
       grpc_server_max_send_msg_size: MESSAGE_BYTES,
     },
     common: {
-      ...{ path_prefix: data, instance_addr: host },
-      ...{ compactor_address: url("compactor"), compactor_grpc_address: address("backend") },
+      path_prefix: data,
+      instance_addr: host,
+      compactor_address: url("compactor"),
+      compactor_grpc_address: address("backend"),
     },
     memberlist: {
-      ...{ bind_addr: [host], bind_port: port + 2, advertise_addr: host, advertise_port: port + 2 },
+      bind_addr: [host],
+      bind_port: port + 2,
+      advertise_addr: host,
+      advertise_port: port + 2,
       join_members: [address(roles[0]!, 2), address(roles[3] ?? roles.at(-1)!, 2)],
     },
     ingester: { lifecycler: { id: name, min_ready_duration: "0s" }, wal: { dir: `${data}/wal` } },
@@ -72,7 +82,8 @@ export function memberSettings(name: string, { folder, roles, placeOf }: Cluster
     storage_config: {
       filesystem: { directory: `${folder}/store` },
       tsdb_shipper: {
-        ...{ active_index_directory: `${data}/index`, cache_location: `${data}/cache` },
+        active_index_directory: `${data}/index`,
+        cache_location: `${data}/cache`,
         index_gateway_client: { server_address: address("index-gateway") || address("backend") },
       },
     },

@@ -39,7 +39,8 @@ export async function lokits(
     stdio: ["pipe", "pipe", "pipe"],
   });
   child.stdin.end(options.stdin ?? "");
-  const [stdout, stderr] = [collect(child.stdout), collect(child.stderr)];
+  const stdout = collect(child.stdout);
+  const stderr = collect(child.stderr);
   const code = await new Promise<number>((done) =>
     child.once("close", (status) => done(status ?? -1)),
   );

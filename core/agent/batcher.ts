@@ -114,7 +114,8 @@ export class Batcher {
       stream = { labels, runs: [start, start], size: 0, entries: 0, lineBytes: 0 };
       this.#streams.set(labels.text, stream);
     }
-    const [{ runs }, end] = [stream, this.#writer.size];
+    const { runs } = stream;
+    const end = this.#writer.size;
     if (runs[runs.length - 1] === start) runs[runs.length - 1] = end;
     else runs.push(start, end);
     stream.size += end - start;
@@ -140,9 +141,11 @@ export class Batcher {
   }
 
   #encodeBatch(tenant: string, streams: readonly Stream[]): Batch {
-    const [request, header] = [this.#request, new ByteWriter(16)];
+    const request = this.#request;
+    const header = new ByteWriter(16);
     request.reset();
-    let [entries, lineBytes] = [0, 0];
+    let entries = 0;
+    let lineBytes = 0;
     for (const stream of streams) {
       const { runs } = stream;
       const labels = utf8(stream.labels.without(TENANT_LABEL).text);

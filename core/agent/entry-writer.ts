@@ -48,8 +48,10 @@ export class EntryWriter {
   /** Adds rows [first, end), with timestamps one nanosecond apart from `time`. */
   addLines({ text, starts, ends }: Lines, first: number, end: number, time: bigint): void {
     this.#reserve(HEADER_BYTES_MAX * (end - first) + ends[end - 1]! - starts[first]!);
-    const [source, target] = [viewOf(text), viewOf(this.bytes)];
-    let [at, nanos] = [this.size, this.#splitTimestamp(time)];
+    const source = viewOf(text);
+    const target = viewOf(this.bytes);
+    let at = this.size;
+    let nanos = this.#splitTimestamp(time);
     for (let row = first; row < end; row++, nanos++) {
       if (nanos === 1e9) nanos = this.#splitTimestamp(this.#second + SECOND_NS);
       const size = ends[row]! - starts[row]!;

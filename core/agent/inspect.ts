@@ -39,7 +39,8 @@ export function createInspector(write: (text: string) => void, paint: Paint): In
 function printChanges(before: Snapshot, after: Snapshot, paint: Paint): string {
   let text = "";
   for (const name of new Set([...after.keys(), ...before.keys()])) {
-    const [old, now] = [before.get(name), after.get(name)];
+    const old = before.get(name);
+    const now = after.get(name);
     if (old === now) continue;
     const colour = old === undefined ? "green" : now === undefined ? "red" : "yellow";
     text += `${paint(colour, `{stages.Entry}.${name}:`)}\n`;

@@ -19,16 +19,21 @@ function createProcessor(client = "", limits = "") {
   const config = readAgentConfig(
     `clients: [{url: "http://server/push", ${client}}]\nlimits_config: {${limits}}`,
   );
-  const [wall, meter] = [{ ns: 1000n * SECOND - 2n }, new Metrics()];
+  const wall = { ns: 1000n * SECOND - 2n };
+  const meter = new Metrics();
   const clock = { now: () => wall.ns, nowMs: () => 0, ticksMs: () => 0, sleep: async () => {} };
   const job = { name: "t", pipeline: new Pipeline([]), pausedUntilMs: 0 };
   const bodies: Uint8Array[] = [];
   const processor = new EntryProcessor([job], {
-    ...{ config, clock, meter, random: new Random(1) },
+    config,
+    clock,
+    meter,
+    random: new Random(1),
     put: async (batches) => bodies.push(...batches.map(({ body }) => body)) >= 0,
   });
   const take = (lines: string, name = "t") => {
-    const [text, bounds] = [rawBytes(lines), new LineBounds()];
+    const text = rawBytes(lines);
+    const bounds = new LineBounds();
     bounds.split(text);
     return processor.processLines([{ job, labels: LabelSet.of([["job", name]]) }], {
       text,

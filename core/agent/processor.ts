@@ -96,7 +96,8 @@ export class EntryProcessor {
    * equal lines with equal timestamps.
    */
   nextTimestamp(lines = 1): bigint {
-    const [now, next] = [this.#options.clock.now(), this.#nextTime];
+    const now = this.#options.clock.now();
+    const next = this.#nextTime;
     const time = now < next && next - now < CLOCK_STEP_MAX_NS ? next : now;
     this.#nextTime = time + BigInt(lines);
     return time;

@@ -19,7 +19,9 @@ export interface QueueRecord {
 }
 
 /** These buffers are reused, because a record may have thousands of positions. */
-const [OUT, MESSAGE, TEXT] = [new ByteWriter(), new ByteWriter(), new ByteWriter()];
+const OUT = new ByteWriter();
+const MESSAGE = new ByteWriter();
+const TEXT = new ByteWriter();
 
 /** Returns the record as consecutive chunks. Batch bodies are included without copying. */
 export function encodeRecord({ seq, positions, batches }: QueueRecord): Uint8Array[] {
@@ -79,7 +81,11 @@ function readPosition(reader: ProtoReader): [string, Position] {
 }
 
 function readBatch(reader: ProtoReader): Batch {
-  let [id, tenant, entries, lineBytes, body] = ["", "", 0, 0, new Uint8Array(0)];
+  let id = "";
+  let tenant = "";
+  let entries = 0;
+  let lineBytes = 0;
+  let body = new Uint8Array(0);
   while (reader.next()) {
     if (reader.number === 1) tenant = reader.string();
     else if (reader.number === 2) entries = reader.uint();

@@ -52,7 +52,8 @@ export class QueueSegments {
    * last.
    */
   release(seq: number): { readonly size: number; readonly through: number | undefined } {
-    let [size, through] = [0, undefined as number | undefined];
+    let size = 0;
+    let through = undefined as number | undefined;
     while (this.#segments[0] !== undefined && this.#segments[0].last <= seq) {
       const segment = this.#segments.shift()!;
       size += segment.size;

@@ -57,7 +57,8 @@ function compilePipelineTest(query: LogExpr, search: ByteSearch): EntryPredicate
       streams.set(labels, stream);
     }
     const text = rawBytes(line);
-    const [starts, ends] = [Uint32Array.of(0), Uint32Array.of(text.length)];
+    const starts = Uint32Array.of(0);
+    const ends = Uint32Array.of(text.length);
     const block = { rows: 1, times: BigInt64Array.of(time), text, starts, ends };
     return stream.run(block, { first: 0, end: 1 }).rows.length > 0;
   };

@@ -63,7 +63,9 @@ test("a denied tenant blocks no other, and denied credentials lose no lines", as
     [["good", "bad", "good", "bad"], true, ["good", "good"]],
     [["good", "bad", "good"], false, []],
   ] as const) {
-    const [clock, journal, accepted] = [new SimClock(), SILENT, [] as string[]];
+    const clock = new SimClock();
+    const journal = SILENT;
+    const accepted = [] as string[];
     const queue = await Queue.open(
       { disk: new SimDisk(), clock, journal, sizeMax: 1 << 20 },
       () => {},
@@ -72,7 +74,10 @@ test("a denied tenant blocks no other, and denied credentials lose no lines", as
     for (const tenant of tenants)
       await queue.put([{ tenant, body, entries: 1, lineBytes: 1 }], new Map());
     const sender = new Sender({
-      ...{ clock, journal, random: new Random(1), meter: new Metrics() },
+      clock,
+      journal,
+      random: new Random(1),
+      meter: new Metrics(),
       config: readAgentConfig("clients: [{url: 'http://server/push'}]").clients[0]!,
       post: async (sent, { tenant }) => {
         if (!hasValidCredentials || tenant !== "good")
@@ -106,7 +111,8 @@ async function runSender(statuses: readonly number[], drops: boolean) {
     for (const line of lines) batcher.add(new Entry(labels, clock.now(), line));
     return queue.put(batcher.take(), new Map());
   };
-  const [requests, meter] = [[] as string[], new Metrics()];
+  const requests = [] as string[];
+  const meter = new Metrics();
   const sender = new Sender({
     config: config.clients[0]!,
     clock,

@@ -114,7 +114,8 @@ ${indented.join("\n")}
   );
   const scrape = config.scrapes[0]!;
   const clock = new SimClock(NOW, 10);
-  const [meter, metrics] = [new Metrics(), new PipelineMetrics(clock)];
+  const meter = new Metrics();
+  const metrics = new PipelineMetrics(clock);
   const random = new Random(1);
   const pipeline = compilePipeline(scrape.stages, {
     clock,

@@ -71,7 +71,8 @@ export class Config {
   }
 
   isDefault(path: string): boolean {
-    const [value, initial] = [this.value(path), KEYS.get(path)?.initial];
+    const value = this.value(path);
+    const initial = KEYS.get(path)?.initial;
     // An empty text is none.
     return sameValue(value, initial) || (initial === undefined && value === "");
   }

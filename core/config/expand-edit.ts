@@ -45,7 +45,10 @@ function suffixStart(value: string, pattern: string, reach: Reach): number {
 
 /** `*` is any text, `?` any letter. In linear steps: after a failure only the last star is moved. */
 function matchesPattern(text: string, pattern: string): boolean {
-  let [at, from, star, resume] = [0, 0, -1, 0];
+  let at = 0;
+  let from = 0;
+  let star = -1;
+  let resume = 0;
   while (at < text.length) {
     if (pattern[from] === "*") {
       star = from++;

@@ -161,7 +161,8 @@ function otherOf(
 function bucketOf(read: (name: string) => Value | undefined): Item {
   const bucket: Record<string, Value> = {};
   for (const [key, name] of Object.entries(NAMES)) bucket[key] = read(name) ?? "";
-  const [lookup, endpoint] = [read("bucket_lookup_type"), String(read("endpoint"))];
+  const lookup = read("bucket_lookup_type");
+  const endpoint = String(read("endpoint"));
   const isInPath = lookup === "auto" && endpoint !== "" && !HOSTED.test(endpoint);
   return {
     ...bucket,
@@ -187,7 +188,8 @@ const PLACES = [
 export function objectStoreProblems(config: Config): readonly string[] {
   if (!config.bool(USE)) return [];
   const stores = config.items("schema_config.configs").map(({ object_store: name }) => name);
-  const [place, problems] = [placeOf(config), [] as string[]];
+  const place = placeOf(config);
+  const problems = [] as string[];
   for (const [names, key] of PLACES) {
     if (!names.some((name) => stores.includes(name))) continue;
     if (config.text(`${place}.${key}`) !== "") continue;

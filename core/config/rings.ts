@@ -92,10 +92,8 @@ function applyInstance(config: Config, set: (path: string, value: Value) => void
   const address = config.text("common.instance_addr");
   const interfaces = config.list("common.instance_interface_names");
   for (const { path, names } of RINGS) {
-    const [addressPath, interfacesPath] = [
-      names["instance_addr"],
-      names["instance_interface_names"],
-    ];
+    const addressPath = names["instance_addr"];
+    const interfacesPath = names["instance_interface_names"];
     if (address !== "" && KEYS.has(`${path}.${addressPath}`))
       set(`${path}.${addressPath}`, address);
     if (interfaces.length > 0) set(`${path}.${interfacesPath}`, interfaces);

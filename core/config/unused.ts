@@ -62,14 +62,16 @@ function isWithin(path: string, block: string): boolean {
 /** Some defaults of Loki's ask for what is not here already, and the opposite is what we do. */
 function asksForMore(config: Config, path: string): boolean {
   if (path === "compactor.shared_store") {
-    const [periods, shared] = [config.items("schema_config.configs"), config.text(path)];
+    const periods = config.items("schema_config.configs");
+    const shared = config.text(path);
     return shared !== "" && periods.some(({ object_store: store }) => store !== shared);
   }
   if (path.startsWith("internal_server.") && !config.bool("internal_server.enable")) return false;
   if (path === "analytics.reporting_enabled") return config.bool(path);
   if (path.endsWith("replication_factor")) return config.number(path) > 1;
   if (path.endsWith("kvstore.store")) return config.text(path) !== "inmemory";
-  const [key, value] = [KEYS.get(path)!, config.value(path)];
+  const key = KEYS.get(path)!;
+  const value = config.value(path);
   if (value === undefined || asksForNothing(key, value)) return false;
   // A file that Loki 3.x printed has its defaults. Of a boolean the other value is all that can be asked for.
   return key.type === "bool" || !sameValue(value, key.newer);

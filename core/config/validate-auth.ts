@@ -134,7 +134,8 @@ function certificateProblems(certificates: readonly Item[]): string[] {
   return certificates.flatMap((certificate, index) => {
     const at = `certificates[${index}]`;
     const problems = itemProblems(certificate, at, CERTIFICATE_FIELDS);
-    const [altName, digest] = [String(certificate["alt_name"]), String(certificate["sha256"])];
+    const altName = String(certificate["alt_name"]);
+    const digest = String(certificate["sha256"]);
     if (altName !== "" && !ALT_NAME.test(altName)) {
       problems.push(
         `${at}.alt_name is ${quote(altName)}, want DNS:…, URI:…, email:… or IP:… without quotes and commas`,

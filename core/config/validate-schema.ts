@@ -78,10 +78,8 @@ const PREFIX_MAX = 200;
 
 /** Folders and names of tables that no store keeps as they are: what is flushed would not be found. */
 function nameProblems(period: Item): string[] {
-  const [path, prefix] = [
-    String(period["index.path_prefix"] ?? ""),
-    String(period["index.prefix"]),
-  ];
+  const path = String(period["index.path_prefix"] ?? "");
+  const prefix = String(period["index.prefix"]);
   const isPath = (text: string) => !/^\/|\\|(^|\/)(\.{0,2})\/|\0/.test(text);
   return [
     ...(path === "" || (path.endsWith("/") && isPath(path))

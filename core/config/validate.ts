@@ -173,7 +173,8 @@ function generalProblems(config: Config): string[] {
       `incompatible ingester index shards (${shards}) and period config row shard factor (${rows}) for period config at index (${index}). The ingester factor must be evenly divisible by all period config factors`,
     );
   });
-  const [level, format] = [config.text("server.log_level"), config.text("server.log_format")];
+  const level = config.text("server.log_level");
+  const format = config.text("server.log_format");
   if (!["debug", "info", "warn", "error"].includes(level)) {
     problems.push(`unrecognized log level ${quote(level)}`);
   }

@@ -18,7 +18,8 @@ export type Item = { readonly [path: string]: Value };
 export function sameValue(left: Value | undefined, right: Value | undefined): boolean {
   if (left === right) return true;
   if (typeof left !== "object" || typeof right !== "object") return false;
-  const [names, others] = [Object.keys(left), Object.keys(right)];
+  const names = Object.keys(left);
+  const others = Object.keys(right);
   if (Array.isArray(left) !== Array.isArray(right) || names.length !== others.length) return false;
   return names.every((name) => sameValue((left as Item)[name], (right as Item)[name]));
 }

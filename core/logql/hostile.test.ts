@@ -222,8 +222,10 @@ function assertLinearTime(
   size: number,
   prepare: (size: number) => () => unknown,
 ): void {
-  const [small, large] = [prepare(size), prepare(8 * size)];
-  let [smallMs, largeMs] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
+  const small = prepare(size);
+  const large = prepare(8 * size);
+  let smallMs = Number.POSITIVE_INFINITY;
+  let largeMs = Number.POSITIVE_INFINITY;
   for (let round = 0; round < 40; round++) {
     smallMs = Math.min(smallMs, measureCpuMs(small));
     largeMs = Math.min(largeMs, measureCpuMs(large));

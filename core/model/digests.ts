@@ -28,7 +28,8 @@ export function digestOf(
 ): Digest {
   const placeOf = (ms: number) =>
     Math.min(sums.length - 2, Math.max(0, 2 * (ms / widthMs - firstCell)));
-  const [from, end] = [placeOf(fromMs), placeOf(endMs)];
+  const from = placeOf(fromMs);
+  const end = placeOf(endMs);
   return { a: (sums[end]! - sums[from]!) | 0, b: (sums[end + 1]! - sums[from + 1]!) | 0 };
 }
 

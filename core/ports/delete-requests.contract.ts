@@ -47,11 +47,9 @@ export function deleteRequestsContract(name: string, make: () => Promise<GivenHo
   test(`${name}: list() gives what add() kept, oldest first, parts in order`, async () => {
     const { home } = await given();
     assert.deepEqual(await home.list(), []);
-    const [young, old, other] = [
-      wish(A, "1", 2, 2000),
-      wish(A, "2", 1, 1000),
-      wish(B, "3", 1, 1500),
-    ];
+    const young = wish(A, "1", 2, 2000);
+    const old = wish(A, "2", 1, 1000);
+    const other = wish(B, "3", 1, 1500);
     for (const parts of [young, old, other]) await home.add(parts);
     assert.deepEqual(await home.list(A), [...old, ...young]);
     assert.deepEqual(await home.list(), [...old, ...other, ...young]);
@@ -145,7 +143,8 @@ export function deleteRequestsContract(name: string, make: () => Promise<GivenHo
     const { home, again } = await given(wish(A, "a", 2), wish(A, "b", 2), wish(B, "c"));
     await home.process(A, "a", 0, RECEIPT);
     await home.cancel(A, "b");
-    const [list, generation] = [await home.list(), await home.generation(A)];
+    const list = await home.list();
+    const generation = await home.generation(A);
     await home.close();
     const later = await again();
     assert.deepEqual(await later.list(), list);

@@ -9,7 +9,8 @@ export type OpenTransport = () => Promise<GossipTransport & { readonly address: 
 /** `sizeMax`: bytes of the largest packet that surely comes. */
 export function gossipTransportContract(name: string, open: OpenTransport, sizeMax: number): void {
   test(`${name} brings packets whole, with where their sender can be reached`, async () => {
-    const [one, other] = [await open(), await open()];
+    const one = await open();
+    const other = await open();
     for (const size of [1, sizeMax]) {
       const came = new Promise<[string, Uint8Array]>((resolve) => {
         other.listen({ packet: (...packet) => resolve(packet), stream: () => {} });
@@ -24,7 +25,8 @@ export function gossipTransportContract(name: string, open: OpenTransport, sizeM
   });
 
   test(`${name} carries conversations of any length`, async () => {
-    const [one, other] = [await open(), await open()];
+    const one = await open();
+    const other = await open();
     const long = new Uint8Array(3_000_000).map((_, at) => at);
     other.listen({
       packet: () => {},
@@ -43,7 +45,8 @@ export function gossipTransportContract(name: string, open: OpenTransport, sizeM
   });
 
   test(`${name} says when nobody is there`, async () => {
-    const [one, gone] = [await open(), await open()];
+    const one = await open();
+    const gone = await open();
     await gone.close();
     one.send(gone.address, utf8("lost"));
     await assert.rejects(one.dial(gone.address), { name: "Unavailable" });
@@ -51,7 +54,8 @@ export function gossipTransportContract(name: string, open: OpenTransport, sizeM
   });
 
   test(`${name} loses a packet that it cannot send, without a failure`, async () => {
-    const [one, other] = [await open(), await open()];
+    const one = await open();
+    const other = await open();
     for (const port of ["0", "65536", ""]) {
       const to = other.address.replace(/\d+$/, port);
       assert.doesNotThrow(() => one.send(to, utf8("to no port")));

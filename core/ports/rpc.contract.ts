@@ -129,7 +129,8 @@ export function rpcContract(name: string, make: () => Promise<RpcWorld>): void {
   );
 
   test(`${name}: the server hears that a deadline has passed, and that a caller gave up`, async () => {
-    const [begun, ends] = [new Set<string>(), new Set<string>()];
+    const begun = new Set<string>();
+    const ends = new Set<string>();
     const heard = {
       unary: (request: Uint8Array, call: ServedCall) => {
         begun.add(text(request));

@@ -101,12 +101,19 @@ export function buildRulesResponse(
     activeRules: group.rules.map((status) => ({
       rule: ruleToProto(status.rule),
       state: status.rule.alert === "" ? "" : getRuleState(status),
-      ...{ health: getRuleHealth(status), lastError: status.error, ...times(status) },
+      health: getRuleHealth(status),
+      lastError: status.error,
+      ...times(status),
       alerts: status.alerts.map((alert) => ({
-        ...{ state: getAlertState(alert), value: alert.value },
-        ...{ labels: labelsToProto(alert.labels), annotations: labelsToProto(alert.annotations) },
-        ...{ activeAt: time(alert.activeAtMs), firedAt: time(alert.firedAtMs) },
-        ...{ resolvedAt: ZERO_TIME, lastSentAt: time(alert.sentAtMs), validUntil: ZERO_TIME },
+        state: getAlertState(alert),
+        value: alert.value,
+        labels: labelsToProto(alert.labels),
+        annotations: labelsToProto(alert.annotations),
+        activeAt: time(alert.activeAtMs),
+        firedAt: time(alert.firedAtMs),
+        resolvedAt: ZERO_TIME,
+        lastSentAt: time(alert.sentAtMs),
+        validUntil: ZERO_TIME,
       })),
     })),
   }));
@@ -120,20 +127,21 @@ function parseRulesResponse({ groups }: MessageOf<typeof RULES_RESPONSE>): Group
     tookMs: Number(timing.evaluationDuration ?? 0n) / 1e6,
   });
   return groups.map(({ group, activeRules, ...rest }) => ({
-    ...{ name: group!.name, namespace: group!.namespace, limit: group!.limit },
-    ...{ intervalMs: msOf(group!.interval ?? 0n), ...times(rest) },
+    name: group!.name,
+    namespace: group!.namespace,
+    limit: group!.limit,
+    intervalMs: msOf(group!.interval ?? 0n),
+    ...times(rest),
     rules: activeRules.map((status) => ({
-      ...{ rule: ruleFromProto(status.rule!), error: status.lastError, ...times(status) },
+      rule: ruleFromProto(status.rule!),
+      error: status.lastError,
+      ...times(status),
       alerts: status.alerts.map((alert) => ({
-        ...{
-          labels: labelsFromProto(alert.labels),
-          annotations: labelsFromProto(alert.annotations),
-        },
-        ...{
-          value: alert.value,
-          activeAtMs: ms(alert.activeAt) ?? 0,
-          firedAtMs: ms(alert.firedAt),
-        },
+        labels: labelsFromProto(alert.labels),
+        annotations: labelsFromProto(alert.annotations),
+        value: alert.value,
+        activeAtMs: ms(alert.activeAt) ?? 0,
+        firedAtMs: ms(alert.firedAt),
       })),
     })),
   }));

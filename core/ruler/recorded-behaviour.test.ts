@@ -20,7 +20,9 @@ interface Tenant {
 }
 
 const { tenants } = loadRecording<{ tenants: Record<string, Tenant> }>("behaviour");
-const [CHANGED, STOPPED, RESTARTED] = [12.4, 26.04, 27.54];
+const CHANGED = 12.4;
+const STOPPED = 26.04;
+const RESTARTED = 27.54;
 const ALERT = { alert: "A", expr: 'sum(count_over_time({app="probe"}[1h])) > 0' };
 const RECORD = { record: "r", expr: "vector(1)" };
 

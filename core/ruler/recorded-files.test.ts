@@ -34,7 +34,9 @@ interface Recorded {
 }
 
 /** The seconds at which Loki loaded the rules, received the corpus, and the recording ended. */
-const [BEGAN, CORPUS, END] = [-24.5, -9.2, 45.5];
+const BEGAN = -24.5;
+const CORPUS = -9.2;
+const END = 45.5;
 /** Loki had not discovered an Alertmanager before this time. */
 const DISCOVERED_AT = BEGAN + 5;
 

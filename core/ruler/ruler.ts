@@ -48,10 +48,8 @@ export class Ruler {
 
   constructor(deps: RulerDeps) {
     const { settings, clock, objects, getTenantSettings } = deps;
-    const [queries, calls] = [
-      new Semaphore(settings.queryConcurrency),
-      new Semaphore(OBJECT_CONCURRENCY),
-    ];
+    const queries = new Semaphore(settings.queryConcurrency);
+    const calls = new Semaphore(OBJECT_CONCURRENCY);
     const runQuery: RunQuery = (tenant, request) =>
       queries.through(async () => {
         // Yield first: in-memory queries never block, and thousands in a row would starve requests.

@@ -46,7 +46,8 @@ export function rulerSettings(config: Config): RulerSettings {
       .split(",")
       .map((name) => name.trim())
       .filter((name) => name !== "");
-  const [enabled, disabled] = [tenants("ruler.enabled_tenants"), tenants("ruler.disabled_tenants")];
+  const enabled = tenants("ruler.enabled_tenants");
+  const disabled = tenants("ruler.disabled_tenants");
   const externalLabels = labelsOf(
     new UntypedBlock("ruler.external_labels", config.value("ruler.external_labels")).texts(),
   );

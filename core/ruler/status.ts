@@ -39,9 +39,16 @@ export function getGroupStatus({
   rules,
 }: GroupState): GroupStatus {
   return {
-    ...{ name, namespace, limit, intervalMs, evaluatedAtMs, tookMs },
+    name,
+    namespace,
+    limit,
+    intervalMs,
+    evaluatedAtMs,
+    tookMs,
     rules: rules.map(({ rule, expression, alerts, error, evaluatedAtMs, tookMs }) => ({
-      ...{ error, evaluatedAtMs, tookMs },
+      error,
+      evaluatedAtMs,
+      tookMs,
       rule: { ...rule, expr: expression?.printed ?? rule.expr },
       alerts: [...alerts.values()].filter(isActive),
     })),
@@ -77,12 +84,12 @@ export function getRuleState({ alerts }: RuleStatus): string {
 
 export function rulesJson({ groups, warnings }: TenantStatus, filter: RuleFilter): string {
   const shown = sortGroups(filterGroups(groups, filter)).map((group) => ({
-    ...{
-      name: group.name,
-      file: group.namespace,
-      rules: group.rules.map((rule) => ruleJson(rule, filter)),
-    },
-    ...{ interval: group.intervalMs / 1000, limit: group.limit, ...timesJson(group) },
+    name: group.name,
+    file: group.namespace,
+    rules: group.rules.map((rule) => ruleJson(rule, filter)),
+    interval: group.intervalMs / 1000,
+    limit: group.limit,
+    ...timesJson(group),
   }));
   return formatSuccess({ groups: shown }, warnings);
 }
@@ -118,11 +125,16 @@ function ruleJson(status: RuleStatus, { withoutAlerts }: RuleFilter): object {
   if (rule.alert === "")
     return { ...named, labels, ...health, type: "recording", ...timesJson(status) };
   return {
-    ...{ state: getRuleState(status), ...named, duration: rule.forMs / 1000 },
+    state: getRuleState(status),
+    ...named,
+    duration: rule.forMs / 1000,
     ...(rule.keepFiringForMs > 0 && { keepFiringFor: rule.keepFiringForMs / 1000 }),
-    ...{ labels, annotations: Object.fromEntries(rule.annotations) },
+    labels,
+    annotations: Object.fromEntries(rule.annotations),
     alerts: withoutAlerts ? [] : status.alerts.map(alertJson),
-    ...{ ...health, type: "alerting", ...timesJson(status) },
+    ...health,
+    type: "alerting",
+    ...timesJson(status),
   };
 }
 

@@ -18,7 +18,9 @@ const EXPR = 'sum(count_over_time({app="x"}[2s]))';
 
 /** Creates a ring of rulers that send a heartbeat only when they join. */
 function createCluster(seed: number, { isByRule = false, size = 0, heartbeatTimeoutMs = 0 } = {}) {
-  const [harness, store, random] = [new RulerHarness(), new MemoryRingStore(), new Random(seed)];
+  const harness = new RulerHarness();
+  const store = new MemoryRingStore();
+  const random = new Random(seed);
   const groups = [0, 1, 2, 3].map((at) => ({
     name: `${at} group`,
     rules: [

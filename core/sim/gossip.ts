@@ -47,7 +47,8 @@ export class SimGossip {
     if (link(from, to) !== "open" || hearer === undefined)
       throw new Unavailable(`${to}: nobody there`);
     await clock.sleep(delayMs(from, to));
-    const [there, back] = [new Pipe(), new Pipe()];
+    const there = new Pipe();
+    const back = new Pipe();
     hearer.stream(streamOf(from, there, back));
     return streamOf(to, back, there);
   }

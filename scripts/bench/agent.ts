@@ -43,10 +43,8 @@ const LINES = Array.from(
   () =>
     `2026-12-18T10:00:00.${random.int(1e8, 1e9)}Z stdout F level=info caller=orders.go:${random.int(1, 400)} msg="order updated" user=user${random.int(0, 500)} took=${random.int(1, 900)}ms trace_id=${hex(16)}\n`,
 );
-const [written, came] = [
-  { lines: 0, bytes: 0 },
-  { lines: 0, bytes: 0 },
-];
+const written = { lines: 0, bytes: 0 };
+const came = { lines: 0, bytes: 0 };
 
 function nextLines(count: number): string {
   let text = "";
@@ -123,7 +121,8 @@ scrape_configs:
 
 /** Into each file five times a second. */
 async function write(paths: readonly string[]): Promise<void> {
-  const [files, startMs] = [paths.map((path) => openSync(path, "a")), performance.now()];
+  const files = paths.map((path) => openSync(path, "a"));
+  const startMs = performance.now();
   for (let turn = 1; turn <= 5 * Number(values.seconds); turn++) {
     for (const file of files) writeSync(file, nextLines(Number(values.rate) / 5 / files.length));
     await Bun.sleep(Math.max(0, startMs + 200 * turn - performance.now()));

@@ -38,8 +38,12 @@ const CHUNKS_A_DAY = 5;
 
 const SCHEMA: Schema = [
   {
-    ...{ fromMs: 0, schema: "v12", store: "tsdb", objectStore: "filesystem" },
-    ...{ indexPrefix: "index_", tableMs: DAY_MS },
+    fromMs: 0,
+    schema: "v12",
+    store: "tsdb",
+    objectStore: "filesystem",
+    indexPrefix: "index_",
+    tableMs: DAY_MS,
   },
 ];
 
@@ -84,12 +88,18 @@ async function work(kind: string, folder: string): Promise<void> {
   const options: PassOptions = {
     sites: [
       {
-        ...{ store, prefix: "index/", objects: store },
+        store,
+        prefix: "index/",
+        objects: store,
         chunks: new ChunkStore({ objects: store, schema: SCHEMA, form: "filesystem" }),
       },
     ],
-    ...{ schema: SCHEMA, codecs: bunCodecs, clock: systemClock, random: systemRandom },
-    ...{ journal: SILENT, meter: UNMETERED },
+    schema: SCHEMA,
+    codecs: bunCodecs,
+    clock: systemClock,
+    random: systemRandom,
+    journal: SILENT,
+    meter: UNMETERED,
     tenantLimits: { of: () => ({ ...DEFAULT_LIMITS, retentionPeriodMs: (DAYS / 2) * DAY_MS }) },
     choice: { skipLatestTables: 0, tablesMax: 0, parallelism: 1 },
     retention: { enabled: true, sizeBytes: 0, confirmed: true, tableTimeoutMs: 0 },
@@ -155,8 +165,11 @@ function mb(bytes: number): string {
 
 function seriesOf(number: number) {
   const labels = labelsOf({
-    ...{ app: `app-${number % 200}`, cluster: "prod-eu", namespace: `team-${number % 40}` },
-    ...{ container: `main-${number % 7}`, level: ["info", "warn", "error"][number % 3]! },
+    app: `app-${number % 200}`,
+    cluster: "prod-eu",
+    namespace: `team-${number % 40}`,
+    container: `main-${number % 7}`,
+    level: ["info", "warn", "error"][number % 3]!,
     pod: `pod-${number.toString(36)}-x7k2p`,
   });
   return { labels: withTenant(labels, TENANT), own: labels, fingerprint: fingerprint(labels) };
@@ -228,7 +241,10 @@ async function fillRetention(folder: string): Promise<void> {
 
 function chunkAt(fromMs: number, random: Random) {
   return {
-    ...{ fromMs, throughMs: fromMs + random.int(1000, 80_000), checksum: random.int(0, 2 ** 32) },
-    ...{ kb: random.int(1, 1500), entries: random.int(1, 10_000) },
+    fromMs,
+    throughMs: fromMs + random.int(1000, 80_000),
+    checksum: random.int(0, 2 ** 32),
+    kb: random.int(1, 1500),
+    entries: random.int(1, 10_000),
   };
 }

@@ -14,7 +14,8 @@ const { values } = parseArgs({
 });
 const LINE_BYTES = 160;
 const linesOf = (mb: string) => Math.floor((Number(mb) * 1e6) / LINE_BYTES);
-const [lines, linesAPush] = [linesOf(values.mb), linesOf(values["push-mb"])];
+const lines = linesOf(values.mb);
+const linesAPush = linesOf(values["push-mb"]);
 const startMs = Date.now() - 3_000_000;
 
 const s3 = await new MockS3("S3").listen();
@@ -59,7 +60,9 @@ async function measure(
   name: string,
   work: () => Promise<unknown>,
 ): Promise<void> {
-  let [least, most, isDone] = [Infinity, 0, false];
+  let least = Infinity;
+  let most = 0;
+  let isDone = false;
   const started = performance.now();
   const watch = async () => {
     while (!isDone) {

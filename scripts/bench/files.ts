@@ -77,7 +77,8 @@ const CASES: readonly (readonly [
 console.log("| search | lokits: wall, CPU, memory | beside it |\n|---|---|---|");
 for (const [name, ours, peer] of CASES) {
   const path = name.endsWith("gzip") ? packed! : log!;
-  const [start, whole] = [measure(ours(small!)), measure(ours(path))];
+  const start = measure(ours(small!));
+  const whole = measure(ours(path));
   const net = { ...whole!, wall: whole!.wall - start!.wall, cpu: whole!.cpu - start!.cpu };
   const other = measure(peer);
   console.log(
@@ -137,10 +138,12 @@ function writeLog(path: string, lines: number): void {
   ];
   const texts = ["request done", "cache miss", "connected to db", "retry after timeout", "paid"];
   const target = openSync(path, "w");
-  let [ms, held] = [Date.parse("2026-12-18T00:00:00Z"), [] as string[]];
+  let ms = Date.parse("2026-12-18T00:00:00Z");
+  let held = [] as string[];
   for (let line = 0; line < lines; line++) {
     ms += random.int(0, 180);
-    const [level, status] = [random.pick(levels), random.int(0, 40) === 0 ? 503 : 200];
+    const level = random.pick(levels);
+    const status = random.int(0, 40) === 0 ? 503 : 200;
     const fields = `level=${level} user=${random.int(1, 99_999)} path=/api/v1/items/${random.int(1, 9999)}`;
     held.push(
       `${new Date(ms).toISOString()} ${fields} status=${status} took=${random.int(1, 900)}ms msg="${random.pick(texts)}"\n`,

@@ -17,7 +17,9 @@ import { stolenMeter, stolenText } from "./stolen.ts";
 import { tracedBody, traceIdOf } from "./traced-records.ts";
 
 const { values } = parseArgs({ options: { records: { type: "string", default: "400000" } } });
-const [BODY_RECORDS, CONNECTIONS, RUNS] = [4000, 2, 5];
+const BODY_RECORDS = 4000;
+const CONNECTIONS = 2;
+const RUNS = 5;
 const FLAGS = ["-server.http-listen-port=0", ...NO_RATE_LIMITS];
 const ALL = '{service_name=~"shop-.+"}';
 

@@ -45,7 +45,10 @@ for (const [kind, line] of Object.entries(KINDS)) {
   const { user, system } = process.cpuUsage(started);
   const ms = (user + system) / 1000;
   const found = await store.patterns(SINGLE_TENANT, {
-    ...{ matchers: [], startMs: 0, endMs: 2e12, stepMs: 3_600_000 },
+    matchers: [],
+    startMs: 0,
+    endMs: 2e12,
+    stepMs: 3_600_000,
   });
   console.log(
     `${kind.padEnd(16)} ${((1e6 * ms) / LINES).toFixed(0).padStart(6)} ns a line, ` +

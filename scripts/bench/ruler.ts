@@ -24,7 +24,8 @@ const { values } = parseArgs({
     distinct: { type: "boolean", default: false },
   },
 });
-const [GROUPS, ROUNDS] = [Number(values.groups), Number(values.rounds)];
+const GROUPS = Number(values.groups);
+const ROUNDS = Number(values.rounds);
 const PODS = [...new Set([...corpus({ ...LOAD, lines: 5000 })].map(({ labels }) => labels["pod"]))];
 
 await inFolder((cwd) =>

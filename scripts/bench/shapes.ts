@@ -27,7 +27,8 @@ interface Step {
 
 const TIMES = 10;
 /** Above this it is no noise; what takes less than `SHORT_MS` may be. */
-const [GROWTH_MAX, SHORT_MS] = [25, 400];
+const GROWTH_MAX = 25;
+const SHORT_MS = 400;
 const WAIT_MS_MAX = 400;
 const STEP_MS_MAX = 20_000;
 const FLAGS = [
@@ -44,7 +45,8 @@ process.env["SOAK_NO_HEAP"] = "1";
 for (const name of positionals.length > 0 ? positionals : Object.keys(SHAPES)) {
   const shape = SHAPES[name];
   if (shape === undefined) throw new Error(`no shape ${name}: ${Object.keys(SHAPES).join(", ")}`);
-  const [small, large] = [await measure(shape, 1), await measure(shape, TIMES)];
+  const small = await measure(shape, 1);
+  const large = await measure(shape, TIMES);
   console.log(`${name}: ${small.peakMb} MB, ${large.peakMb} MB`);
   for (const [step, { ms, waitMs, status }] of large.steps) {
     const before = small.steps.get(step)?.ms ?? Number.NaN;

@@ -13,7 +13,8 @@ export interface Asked {
 }
 
 const WINDOW_SECONDS = 120;
-const [READY_PAUSE_MS, QUERY_PAUSE_MS] = [100, 2000];
+const READY_PAUSE_MS = 100;
+const QUERY_PAUSE_MS = 2000;
 
 const QUERIES: Readonly<Record<string, string>> = {
   needle: '{cluster="myeks"} |= "deadbeefcafe"',
@@ -34,7 +35,8 @@ await Promise.all([
 
 async function ask(name: string, urlOf: () => string, pauseMs: number): Promise<never> {
   for (;;) {
-    const [atMs, began] = [Date.now(), performance.now()];
+    const atMs = Date.now();
+    const began = performance.now();
     const response = await fetch(urlOf());
     await response.arrayBuffer();
     const tookMs = performance.now() - began;

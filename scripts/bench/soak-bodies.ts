@@ -98,7 +98,8 @@ function offsetsOf(packed: Uint8Array): Uint16Array {
     cursor.take(size).reduceRight((sum, byte) => 256 * sum + byte, 0);
   for (let at = 0; at < offsets.length; ) {
     const tag = cursor.u8();
-    const [kind, rest] = [tag & 3, tag >> 2];
+    const kind = tag & 3;
+    const rest = tag >> 2;
     if (kind === 0) {
       const size = 1 + (rest < ELEMENT_MAX ? rest : little(rest - ELEMENT_MAX + 1));
       cursor.skip(size);

@@ -55,7 +55,8 @@ const waits: Record<string, number[]> = { "/ready": ready };
 const pushed = { bytes: 0, bodies: 0 };
 /** Bytes a second; infinite at first. */
 let rate = Number.POSITIVE_INFINITY;
-let [began, sent] = [performance.now(), 0];
+let began = performance.now();
+let sent = 0;
 
 const work = Array.from({ length: CONNECTIONS }, push);
 await Bun.sleep(1000 * TOP_SECONDS);
@@ -67,13 +68,15 @@ rate = top / 2;
 server.begin();
 [began, sent] = [performance.now(), 0];
 console.log(`takes ${megabytes(top)} a second at most, gets half of that from now on`);
-const [stolenLately, stolenInAll] = [stolenMeter(), stolenMeter()];
+const stolenLately = stolenMeter();
+const stolenInAll = stolenMeter();
 for (let passed = 0; passed < seconds; ) {
   const pause = Math.min(30, seconds - passed);
   await Bun.sleep(1000 * pause);
   passed += pause;
   const recent = samples.slice(-30);
-  const [rss, late] = [mean(recent.map(({ rss }) => rss)), recent.map(({ busyMs }) => busyMs)];
+  const rss = mean(recent.map(({ rss }) => rss));
+  const late = recent.map(({ busyMs }) => busyMs);
   console.log(
     `${passed} s: resident ${rss.toFixed(0)} MB, loop kept ${Math.max(...late).toFixed(0)} ms at most, ${megabytes(pushed.bytes)} pushed; /ready ${spread(ready)}; ${(100 * stolenLately()).toFixed(0)} % stolen`,
   );

@@ -98,9 +98,11 @@ function residentMb({ pid }: ChildProcess): number | undefined {
 export function judgeGrowth(samples: readonly Sample[], warmSeconds: number): number {
   const warm = samples.filter(({ second }) => second >= warmSeconds);
   const fifth = Math.max(1, Math.floor(warm.length / 5));
-  const [first, last] = [warm.slice(0, fifth), warm.slice(-fifth)];
+  const first = warm.slice(0, fifth);
+  const last = warm.slice(-fifth);
   const line = (name: string, of: (sample: Sample) => number) => {
-    const [before, after] = [mean(first.map(of)), mean(last.map(of))];
+    const before = mean(first.map(of));
+    const after = mean(last.map(of));
     const peak = Math.max(...warm.map(of));
     console.log(
       `${name}: ${before.toFixed(0)} MB after ${warmSeconds} seconds, ${after.toFixed(0)} MB at the end (${(after / before).toFixed(2)}), at most ${peak.toFixed(0)} MB`,
@@ -112,7 +114,8 @@ export function judgeGrowth(samples: readonly Sample[], warmSeconds: number): nu
     mean(warm.slice(60 * minute, 60 * (minute + 1)).map(({ rss }) => rss)),
   );
   if (minutes.length > 1) {
-    const [least, most] = [Math.min(...minutes), Math.max(...minutes)];
+    const least = Math.min(...minutes);
+    const most = Math.max(...minutes);
     console.log(`resident, by the minute: ${least.toFixed(0)} to ${most.toFixed(0)} MB`);
   }
   if (warm.some(({ heap }) => heap > 0)) {

@@ -6,7 +6,8 @@ export function stolenMeter(read = () => readFileSync("/proc/stat", "utf8")): ()
   let before = ticksOf(read());
   return () => {
     const now = ticksOf(read());
-    const [stolen, used] = [now.stolen - before.stolen, now.used - before.used];
+    const stolen = now.stolen - before.stolen;
+    const used = now.used - before.used;
     before = now;
     return stolen === 0 ? 0 : stolen / (stolen + used);
   };

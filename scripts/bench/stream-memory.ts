@@ -33,8 +33,12 @@ async function streamMemory(): Promise<number> {
   const parts = { limits, codecs: portableCodecs, clock, journal: SILENT, meter: UNMETERED };
   const schema = [
     {
-      ...{ fromMs: 0, schema: "v13" as const, store: "tsdb" as const, objectStore: "memory" },
-      ...{ indexPrefix: "index_", tableMs: DAY_MS },
+      fromMs: 0,
+      schema: "v13" as const,
+      store: "tsdb" as const,
+      objectStore: "memory",
+      indexPrefix: "index_",
+      tableMs: DAY_MS,
     },
   ];
   const ingester = new Ingester({ ...parts, schema, settings: DEFAULT_INGESTER });

@@ -39,15 +39,21 @@ const ROUNDS = 7;
 
 const schema: Schema = [
   {
-    ...{ fromMs: 0, schema: "v13", store: "tsdb", objectStore: "memory" },
-    ...{ indexPrefix: "index_", tableMs: DAY_MS },
+    fromMs: 0,
+    schema: "v13",
+    store: "tsdb",
+    objectStore: "memory",
+    indexPrefix: "index_",
+    tableMs: DAY_MS,
   },
 ];
 const clock = new SimClock(START);
 const limits = {
   of: () => ({
     ...DEFAULT_LIMITS,
-    ...{ maxGlobalStreamsPerUser: 0, volumeEnabled: true, volumeMaxSeries: 1_000_000 },
+    maxGlobalStreamsPerUser: 0,
+    volumeEnabled: true,
+    volumeMaxSeries: 1_000_000,
   }),
 };
 const parts = { schema, limits, codecs: portableCodecs, clock, journal: SILENT };
@@ -65,13 +71,17 @@ function labelsAt(index: number) {
 }
 
 const ingester = new Ingester({
-  ...{ ...parts, meter: UNMETERED },
+  ...parts,
+  meter: UNMETERED,
   settings: { ...DEFAULT_INGESTER, chunkEncoding: "none" },
 });
 const objects = new MemoryObjectStore();
 const bucket = new Bucket({
   ...parts,
-  ...{ objects, form: "plain", indexPrefix: "index/", uploader: "u" },
+  objects,
+  form: "plain",
+  indexPrefix: "index/",
+  uploader: "u",
 });
 const life = new IngesterLife(ingester, bucket, undefined);
 await life.start();
@@ -105,8 +115,11 @@ async function pushAll(round: number): Promise<void> {
       const text = utf8(`line of stream ${done + at}`);
       const time = START + BigInt(round) * 1_000_000_000n + BigInt(done + at);
       const rows = {
-        ...{ rows: 1, times: BigInt64Array.of(time), text },
-        ...{ starts: Uint32Array.of(0), ends: Uint32Array.of(text.length) },
+        rows: 1,
+        times: BigInt64Array.of(time),
+        text,
+        starts: Uint32Array.of(0),
+        ends: Uint32Array.of(text.length),
       };
       return { labels, labelText: printLabels(labels), rows };
     });

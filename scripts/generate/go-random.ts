@@ -29,7 +29,8 @@ function product(a: readonly bigint[], b: readonly bigint[]): bigint[] {
 
 function powerOfZ(exponent: bigint): bigint[] {
   const one = new Array<bigint>(LENGTH).fill(0n);
-  let [result, square] = [one.with(0, 1n), one.with(1, 1n)];
+  let result = one.with(0, 1n);
+  let square = one.with(1, 1n);
   for (let left = exponent; left > 0n; left >>= 1n) {
     if (left & 1n) result = product(result, square);
     square = product(square, square);

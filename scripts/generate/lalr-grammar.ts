@@ -42,7 +42,8 @@ export function readGrammar(text: string, beyond: boolean): Grammar {
 function spelledOut(words: readonly string[]): string[][] {
   const index = words.findIndex((word) => word.length > 1 && word.endsWith("?"));
   if (index < 0) return [[...words]];
-  const [before, after] = [words.slice(0, index), words.slice(index + 1)];
+  const before = words.slice(0, index);
+  const after = words.slice(index + 1);
   return [
     ...spelledOut([...before, ...after]),
     ...spelledOut([...before, words[index]!.slice(0, -1), ...after]),

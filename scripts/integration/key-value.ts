@@ -10,7 +10,8 @@ export const CONSUL = existsSync(INSTALLED) ? INSTALLED : "consul";
 
 export async function startEtcd(folder: string): Promise<Daemon> {
   const port = await freePorts(2);
-  const [clients, peers] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${port + 1}`];
+  const clients = `http://127.0.0.1:${port}`;
+  const peers = `http://127.0.0.1:${port + 1}`;
   const args = [
     ...[`--data-dir=${folder}/etcd`, `--initial-cluster=default=${peers}`, "--bcrypt-cost=4"],
     ...[`--listen-client-urls=${clients}`, `--advertise-client-urls=${clients}`],

@@ -19,7 +19,9 @@ interface Asked {
 export function testListener(listen: Listen): void {
   async function ask({ query, header }: Asked): Promise<[number, string]> {
     const server = await listen({
-      ...{ hostname: "127.0.0.1", port: 0, bodyBytesMax: 1 },
+      hostname: "127.0.0.1",
+      port: 0,
+      bodyBytesMax: 1,
       fetch: ({ url, headers }) =>
         new Response(`${new URL(url).search.length} ${headers.get("x-test")?.length}`),
     });
@@ -54,7 +56,9 @@ export function testListener(listen: Listen): void {
 
   async function serve(options: Partial<ListenOptions>) {
     const server = await listen({
-      ...{ hostname: "127.0.0.1", port: 0, bodyBytesMax: 1000 },
+      hostname: "127.0.0.1",
+      port: 0,
+      bodyBytesMax: 1000,
       fetch: () => new Response("ok"),
       ...options,
     });
@@ -160,7 +164,8 @@ export function testListener(listen: Listen): void {
     timeout: 120_000,
   }, async () => {
     const server = await serve({
-      ...{ idleMs: 1000, writeMs: 1000 },
+      idleMs: 1000,
+      writeMs: 1000,
       fetch: async ({ url }) => {
         const { pathname } = new URL(url);
         if (pathname === "/large") return sized("x".repeat(64 << 20));

@@ -264,7 +264,9 @@ function claiming(open: (clock: Clock) => ObjectStore): ObjectStore {
     for (const wake of waiting) wake();
   };
   const store = open({
-    ...{ now: world.clock.now, nowMs: world.clock.nowMs, ticksMs: () => 0 },
+    now: world.clock.now,
+    nowMs: world.clock.nowMs,
+    ticksMs: () => 0,
     sleep: async (ms, signal) => {
       if (ms !== CLAIM_MS) return await world.clock.sleep(ms, signal);
       await new Promise<void>((wake) => {

@@ -18,7 +18,8 @@ const { values } = parseArgs({
     mistakes: { type: "boolean", default: false },
   },
 });
-const [from, count] = [Number(values.from), Number(values.count)];
+const from = Number(values.from);
+const count = Number(values.count);
 if (values.mistakes) process.exit((await findsAll()) ? 0 : 1);
 const totals = { acknowledged: 0, refused: 0, queries: 0, queriesFailed: 0, faults: 0 };
 let failed = 0;

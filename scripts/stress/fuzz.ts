@@ -88,7 +88,9 @@ function runThread(
   const task: Task = { seed, first, end, progress };
   return new Promise((resolve, reject) => {
     const thread = new Worker(new URL(import.meta.url), { workerData: task });
-    let [seen, sinceMs, sinceCpuMs] = [0, performance.now(), cpuMs()];
+    let seen = 0;
+    let sinceMs = performance.now();
+    let sinceCpuMs = cpuMs();
     const watch = setInterval(() => {
       const now = Atomics.load(done, 0);
       if (now !== seen) [seen, sinceMs, sinceCpuMs] = [now, performance.now(), cpuMs()];

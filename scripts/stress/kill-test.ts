@@ -131,7 +131,8 @@ async function readAll(url: string, rounds: number): Promise<Map<string, number>
 }
 
 function judge({ sent, acknowledged }: Ledger, found: ReadonlyMap<string, number>): KillReport {
-  let [lost, invented] = [0, 0];
+  let lost = 0;
+  let invented = 0;
   for (const line of acknowledged) if (!found.has(line)) lost++;
   for (const [line, count] of found) if (!sent.has(line) || count > 1) invented++;
   return { acknowledged: acknowledged.size, lost, invented };

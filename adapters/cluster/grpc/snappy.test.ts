@@ -18,8 +18,11 @@ test("the server decompresses snappy requests up to the message size limit", asy
   const sendRequest = async (text: string) => {
     const compressed = snappyFrame(Buffer.from(text));
     const call = session.request({
-      ...{ ":method": "POST", ":path": "/a.B/C", te: "trailers" },
-      ...{ "content-type": "application/grpc", "grpc-encoding": "snappy" },
+      ":method": "POST",
+      ":path": "/a.B/C",
+      te: "trailers",
+      "content-type": "application/grpc",
+      "grpc-encoding": "snappy",
     });
     let status: unknown;
     for (const event of ["response", "trailers"])

@@ -50,7 +50,8 @@ function decodeDetails(encoded: Uint8Array): RpcDetail[] {
       status.skip();
       continue;
     }
-    let [type, value] = ["", new Uint8Array(0)];
+    let type = "";
+    let value = new Uint8Array(0);
     const any = status.message();
     while (any.next()) {
       if (any.number === 1) type = any.string();

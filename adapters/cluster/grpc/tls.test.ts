@@ -26,7 +26,9 @@ test("server and client each reject a missing or untrusted certificate", {
   const listener = await listenGrpc(
     { "/a.B/Echo": { unary: async (request) => request } },
     {
-      ...{ hostname: "127.0.0.1", port: 0, ...SIZE_LIMITS },
+      hostname: "127.0.0.1",
+      port: 0,
+      ...SIZE_LIMITS,
       tls: { ...keyPair("ingester"), clientCa: read("ours.pem") },
     },
   );

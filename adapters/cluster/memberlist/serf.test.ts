@@ -93,15 +93,16 @@ async function startMember(
   const versions = [1, 5, 2, 2, 5, 4] as const;
   return new GossipMember({
     self: { name, address: transport.address, meta: encodeTags("role=one"), versions },
-    ...{
-      settings: SETTINGS,
-      envelope: new Envelope({ label: "", keyring }),
-      compress: true,
-      transport,
-    },
+    settings: SETTINGS,
+    envelope: new Envelope({ label: "", keyring }),
+    compress: true,
+    transport,
     application: { localState: () => new Uint8Array(), merge: () => {}, handleMessage: () => {} },
-    ...{ streamTimeoutMs: 10_000, clock: systemClock, random: systemRandom },
-    ...{ journal: SILENT, meter: UNMETERED },
+    streamTimeoutMs: 10_000,
+    clock: systemClock,
+    random: systemRandom,
+    journal: SILENT,
+    meter: UNMETERED,
   });
 }
 
@@ -138,7 +139,8 @@ test("serf and lokits see each other join, change, leave and die, with and witho
 
 async function runScenario(key: Uint8Array<ArrayBuffer> | undefined): Promise<void> {
   const serf = await Serf.start("serf", key);
-  const [ours, other] = [await startMember("ours", key), await startMember("other", key)];
+  const ours = await startMember("ours", key);
+  const other = await startMember("other", key);
   const serfLists = (line: string) => async () => (await serf.members()).includes(line);
   const sees = (member: GossipMember, name: string, state: string) => () =>
     member.nodes().some((node) => node.name === name && node.state === state);

@@ -168,7 +168,8 @@ async function fromWorkload(
   resource: string,
 ): Promise<NewToken> {
   const { env, readFile } = world;
-  const [clientId, tenant] = [env["AZURE_CLIENT_ID"] ?? "", env["AZURE_TENANT_ID"] ?? ""];
+  const clientId = env["AZURE_CLIENT_ID"] ?? "";
+  const tenant = env["AZURE_TENANT_ID"] ?? "";
   const authority = (env["AZURE_AUTHORITY_HOST"] || configured).replace(/\/$/, "");
   const token = await readFile(env["AZURE_FEDERATED_TOKEN_FILE"] ?? "");
   return await exchange(world, authority, tenant, resource, {

@@ -57,7 +57,8 @@ export class R2ObjectStore implements ObjectStore {
   }
 
   async folders(prefix: string, { signal }: CallOptions = {}): Promise<Folders> {
-    const [folders, objects]: [string[], ObjectInfo[]] = [[], []];
+    const folders: string[] = [];
+    const objects: ObjectInfo[] = [];
     for await (const page of this.#pages({ prefix, delimiter: "/" }, signal)) {
       for (const name of page.delimitedPrefixes) folders.push(name.slice(prefix.length, -1));
       objects.push(...page.objects.map(infoOf));

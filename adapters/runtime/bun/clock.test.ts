@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { systemClock } from "./clock.ts";
 
 test("short work has its turns before long work that has asked for many at once", async () => {
-  const [long, short] = [new AbortController().signal, new AbortController().signal];
+  const long = new AbortController().signal;
+  const short = new AbortController().signal;
   for (let turn = 0; turn < 20; turn++) await systemClock.sleep(0, long);
   let longTurns = 0;
   const all = Array.from({ length: 32 }, () => systemClock.sleep(0, long).then(() => longTurns++));

@@ -26,7 +26,8 @@ const HAS_ZSTD = typeof zlib.zstdDecompressSync === "function";
 const LEVEL = 1;
 /** Blocks of chunks lose 12 % by it at 30 MB/s; level 19 takes 17 % at 2 MB/s. */
 const LEVEL_HARD = 12;
-const [ZSTD, ZSTD_HARD] = [zstdParams(LEVEL), zstdParams(LEVEL_HARD)];
+const ZSTD = zstdParams(LEVEL);
+const ZSTD_HARD = zstdParams(LEVEL_HARD);
 
 function zstdParams(level: number): Record<number, number> {
   return {

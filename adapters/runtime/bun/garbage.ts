@@ -39,7 +39,8 @@ const LOOK_MS = 50;
 /** A run in place of other work finds all garbage, and may take so long. */
 const PAUSE_MS = 30;
 /** When it took longer it is tried again after so many times as long: soon after a near miss, as a slow machine has them. */
-const [REST_MIN, REST_MAX] = [10, 200];
+const REST_MIN = 10;
+const REST_MAX = 200;
 
 /** For a process without the engine variables: collects whenever it has grown much, until the signal is aborted. */
 export function watchGarbage(
@@ -69,7 +70,8 @@ export function watchSpares(signal: AbortSignal): void {
 }
 
 /** Of its limit: a process that has more collects at once, when it has grown by the second part since it did so last. */
-const [NEAR_PART, NEAR_GROWN_PART] = [3 / 4, 1 / 32];
+const NEAR_PART = 3 / 4;
+const NEAR_GROWN_PART = 1 / 32;
 /** Below half of it: looking often would be a fifth of what an idle process does. */
 const FAR_LOOK_MS = 400;
 

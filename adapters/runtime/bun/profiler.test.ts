@@ -53,14 +53,20 @@ test("heap() counts objects by kind", async () => {
 
 test("stacksOf() gives each place where something was seen, the innermost frame first", () => {
   const node = (id: number, functionName: string, hitCount: number, children: number[]) => ({
-    ...{ id, hitCount, children },
+    id,
+    hitCount,
+    children,
     callFrame: {
-      ...{ functionName, scriptId: "1", columnNumber: 0, lineNumber: id - 1 },
+      functionName,
+      scriptId: "1",
+      columnNumber: 0,
+      lineNumber: id - 1,
       url: `file:///x/${functionName}.ts`,
     },
   });
   const frame = (name: string, line: number) => ({
-    ...{ name: name || "(anonymous)", line },
+    name: name || "(anonymous)",
+    line,
     file: `/x/${name}.ts`,
   });
   const tree = [node(1, "(root)", 4, [2]), node(2, "a", 1, [3, 4]), node(3, "", 2, [])];

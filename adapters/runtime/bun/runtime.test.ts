@@ -72,7 +72,8 @@ test("systemClock.sleep(0) gives timers and sockets their turn", async () => {
 });
 
 test("sockets and timers have their turn after each of those who sleep for nothing", async () => {
-  let [stretches, most] = [0, 0];
+  let stretches = 0;
+  let most = 0;
   const look = setInterval(() => {
     most = Math.max(most, stretches);
     stretches = 0;

@@ -29,7 +29,9 @@ export async function listenTls(
   const { tls, hostname, port, refused, ...rest } = options;
   let front: Front | undefined;
   const inside = await listen({
-    ...{ ...rest, hostname: "127.0.0.1", port: 0 },
+    ...rest,
+    hostname: "127.0.0.1",
+    port: 0,
     fetch: (request, env) => {
       if (front !== undefined) fronts.set(env, front);
       const isOurs = front !== undefined && visitorOf(request, env) !== undefined;

@@ -26,7 +26,8 @@ interface Attached {
 
 export function listen(options: ListenOptions): Listening {
   const { hostname, port, fetch, bodyBytesMax } = options;
-  const [idleSeconds, writeSeconds] = [secondsOf(options.idleMs), secondsOf(options.writeMs)];
+  const idleSeconds = secondsOf(options.idleMs);
+  const writeSeconds = secondsOf(options.writeMs);
   // Bun's own bound is 16 KiB and this is its only switch inside of a process. Past it Bun says 431 without
   // a word, so it gets twice of what we take, and we have the word. It counts for every server of the process.
   (http as { maxHeaderSize: number }).maxHeaderSize = 2 * HEAD_BYTES_MAX;

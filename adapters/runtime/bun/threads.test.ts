@@ -46,7 +46,8 @@ test("a task that was called off lets the next ones have its thread", async () =
 test("the task of a new query goes before those of one that has had the thread", async () => {
   const one = new Threads<Sum, number>({ program, width: 1 });
   after(() => one.stop());
-  const [long, short] = [new AbortController().signal, new AbortController().signal];
+  const long = new AbortController().signal;
+  const short = new AbortController().signal;
   await one.run({ numbers: shared }, long);
   let done = 0;
   const all = Array.from({ length: 10 }, () =>

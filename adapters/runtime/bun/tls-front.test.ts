@@ -41,7 +41,11 @@ async function withServer(
   fetch: Fetch = whoIsIt,
 ): Promise<void> {
   const server = await listenTls({
-    ...{ hostname: "127.0.0.1", port: 0, bodyBytesMax: 1 << 26, tls, fetch },
+    hostname: "127.0.0.1",
+    port: 0,
+    bodyBytesMax: 1 << 26,
+    tls,
+    fetch,
   });
   try {
     await run(server, Number(new URL(server.url).port));
@@ -222,7 +226,8 @@ given(
       assert.equal(await say(port, second), "refused");
       assert.match(await say(port), /200 OK/);
     });
-    const [one, other] = ["ECDHE-ECDSA-AES256-GCM-SHA384", "ECDHE-ECDSA-AES128-GCM-SHA256"];
+    const one = "ECDHE-ECDSA-AES256-GCM-SHA384";
+    const other = "ECDHE-ECDSA-AES128-GCM-SHA256";
     await withServer(tlsOf({ ciphers: one }), async (_server, port) => {
       assert.match(await say(port, { ...second, ciphers: one }), /200 OK/);
       assert.equal(await say(port, { ...second, ciphers: other }), "refused");
@@ -232,7 +237,11 @@ given(
 
 given("a client that says nothing is let go of", async () => {
   const front = await openFront({
-    ...{ hostname: "127.0.0.1", port: 0, tls: tlsOf(), insidePort: 1, handshakeMs: 50 },
+    hostname: "127.0.0.1",
+    port: 0,
+    tls: tlsOf(),
+    insidePort: 1,
+    handshakeMs: 50,
   });
   const socket = connectPlain(front.port, "127.0.0.1");
   await new Promise((resolve) => socket.once("close", resolve));
@@ -248,7 +257,10 @@ given(
     ] as const) {
       const told: string[] = [];
       const front = await openFront({
-        ...{ hostname: "127.0.0.1", port: 0, tls: tlsOf(clients(areRequired)), insidePort: 1 },
+        hostname: "127.0.0.1",
+        port: 0,
+        tls: tlsOf(clients(areRequired)),
+        insidePort: 1,
         refused: ({ code, why }, address) => told.push(`${code} ${why} ${address}`),
       });
       assert.equal(await say(front.port, pair("late")), "refused");
@@ -375,7 +387,10 @@ given("stop() lets an answer that is under way end, and takes nobody new", async
   });
   let asked = false;
   const server = await listenTls({
-    ...{ hostname: "127.0.0.1", port: 0, bodyBytesMax: 1, tls: tlsOf() },
+    hostname: "127.0.0.1",
+    port: 0,
+    bodyBytesMax: 1,
+    tls: tlsOf(),
     fetch: async () => {
       asked = true;
       await waits;
@@ -397,7 +412,10 @@ given(
   async () => {
     const size = 4 << 20;
     const server = await listenTls({
-      ...{ hostname: "127.0.0.1", port: 0, bodyBytesMax: 1, tls: tlsOf() },
+      hostname: "127.0.0.1",
+      port: 0,
+      bodyBytesMax: 1,
+      tls: tlsOf(),
       fetch: () => new Response(new Uint8Array(size)),
     });
     const port = Number(new URL(server.url).port);

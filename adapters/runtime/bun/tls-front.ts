@@ -198,12 +198,16 @@ function optionsOf({ cert, key, clients, versionMin, ciphers }: FrontTls): TlsOp
   // Without one every authority of this machine would do.
   if (clients !== undefined) assertCertificates(clients.authority, "the clients' authority");
   return {
-    ...{ cert, key, minVersion: versionMin ?? "TLSv1.2", ALPNProtocols: ["http/1.1"] },
+    cert,
+    key,
+    minVersion: versionMin ?? "TLSv1.2",
+    ALPNProtocols: ["http/1.1"],
     ...(ciphers === undefined ? {} : { ciphers }),
     ...(clients === undefined
       ? { requestCert: false }
       : {
-          ...{ ca: clients.authority, requestCert: true },
+          ca: clients.authority,
+          requestCert: true,
           // Node and Deno would drop a stranger without a word; there it is refused once it is connected.
           rejectUnauthorized: clients.areRequired && "Bun" in globalThis,
           // A resumed session would skip the check of a certificate that has expired or whose authority is gone.

@@ -22,7 +22,8 @@ const REDIRECTS_MAX = 20;
 const WITHOUT_BODY = new Set([204, 205, 304]);
 
 export async function nodeFetch(address: string, given: FetchOptions): Promise<Response> {
-  let [url, options] = [new URL(address), given];
+  let url = new URL(address);
+  let options = given;
   for (let count = 0; count <= REDIRECTS_MAX; count++) {
     const answer = await send(url, options);
     const {

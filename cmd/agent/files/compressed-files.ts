@@ -38,7 +38,8 @@ export class CompressedFiles {
 
   /** Queues a file, unless it has been read and has not changed since. */
   add(name: string, targets: readonly FileTarget[]): void {
-    const [stat, previous] = [statOf(name), this.files.get(name)];
+    const stat = statOf(name);
+    const previous = this.files.get(name);
     if (stat?.size === previous?.size && stat?.mtimeMs === previous?.changedMs) return;
     const dueMs = this.#deps.clock.ticksMs() + (targets[0]?.decompressDelayMs ?? 0);
     if (!this.#pending.has(name)) this.#pending.set(name, { targets, dueMs });
@@ -87,7 +88,8 @@ export class CompressedFiles {
       processor.recordPosition(name, reader.positionAt(lines));
     };
     onProgress(skipped);
-    const [destinations, { encoding }] = [buildDestinations(name, targets), targets[0]!];
+    const destinations = buildDestinations(name, targets);
+    const { encoding } = targets[0]!;
     await readSequentially(await openLogs(name), {
       processor,
       destinations,

@@ -70,7 +70,8 @@ export class FileMatcher {
     const excluded = new Map<string, ReadonlySet<string>>();
     this.#valid = [];
     for (const target of this.#targets()) {
-      const [{ path, exclude }, onlyTarget] = [target, [target]];
+      const { path, exclude } = target;
+      const onlyTarget = [target];
       try {
         const excludedNames = excluded.get(exclude) ?? new Set(matching(exclude));
         excluded.set(exclude, excludedNames);

@@ -136,10 +136,12 @@ export class FileSource implements Source {
   /** Reads one block of each file that is due, and returns the time of the next poll. */
   async #pollFiles(signal: AbortSignal): Promise<number> {
     const { clock, processor, isOnce } = this.#deps;
-    const [tailers, { min, max }] = [this.#tailers.all, this.#pollMs];
+    const tailers = this.#tailers.all;
+    const { min, max } = this.#pollMs;
     const now = clock.ticksMs();
     const idleMs = Math.max(max, (1000 * tailers.size) / POLLS_PER_SECOND);
-    let [nextMs, lastYieldMs] = [now + min, now];
+    let nextMs = now + min;
+    let lastYieldMs = now;
     for (const tailer of tailers) {
       if (tailer.dueMs > now + min / 2 || (isOnce && tailer.hasCaughtUp)) continue;
       if (signal.aborted) break;
@@ -180,7 +182,9 @@ export class FileSource implements Source {
   }
 
   #read(tailer: FileTailer): "more" | "some" | "nothing" {
-    const [{ file, name }, tailers, { clock, isOnce }] = [tailer, this.#tailers, this.#deps];
+    const { file, name } = tailer;
+    const tailers = this.#tailers;
+    const { clock, isOnce } = this.#deps;
     try {
       const isActive = tailer.drainUntilMs === undefined;
       if (isActive && file.offset === 0 && file.copiedMs > 0 && file.look())

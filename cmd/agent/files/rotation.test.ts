@@ -135,7 +135,8 @@ for (const mode of ["create", "create\ncompress\ndelaycompress", "copytruncate"]
     { skip: skipWithout("/usr/sbin/logrotate") },
     () =>
       withHarness(async ({ folder, log, run, expectLines, server }) => {
-        const [config, lines] = [join(folder, "logrotate.conf"), ["first"]];
+        const config = join(folder, "logrotate.conf");
+        const lines = ["first"];
         writeFileSync(config, `${log} {\nrotate 3\n${mode}\n}\n`, { mode: 0o644 });
         writeFileSync(log, "first\n");
         const writeAndRotate = () => {

@@ -35,7 +35,8 @@ export class SavedOffsets {
         this.#promtailOffsets.set(source, offset);
         continue;
       }
-      const [position, name] = [{ ...mark, offset: Number(offset) }, rotatedFrom(source)];
+      const position = { ...mark, offset: Number(offset) };
+      const name = rotatedFrom(source);
       if (name === undefined) this.#byName.set(source, position);
       else this.#rotated.set(name, [...this.getRotated(name), position]);
       if (!position.isFinished) this.unclaimed.add(name ?? source);

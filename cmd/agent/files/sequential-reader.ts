@@ -39,7 +39,8 @@ export async function readSequentially(
   for await (const text of readBlocks(logs, encoding)) {
     bounds.split(text);
     for (let row = Math.max(0, skipped - linesBefore); row < bounds.count && !signal.aborted; ) {
-      const [starts, ends] = [bounds.starts.subarray(row), bounds.ends.subarray(row)];
+      const starts = bounds.starts.subarray(row);
+      const ends = bounds.ends.subarray(row);
       const first = linesBefore + row;
       const getOrigin = reader && ((index: number) => ({ reader, start: first + index }));
       row += processor.processLines(

@@ -64,7 +64,8 @@ export class TailerManager {
     const stat = statOf(name);
     if (stat?.isFIFO()) throw new NotText("it is a named pipe; read it with -stdin", false);
     if (stat === undefined || !stat.isFile()) return undefined;
-    const [file, savedOffsets] = [new TailedFile(name, stat), this.#savedOffsets];
+    const file = new TailedFile(name, stat);
+    const savedOffsets = this.#savedOffsets;
     if (this.#isReadUnderOtherName(file, stat)) return undefined;
     const tailer = new FileTailer(name, file, targets, this.#processor);
     const last = savedOffsets.getLast(name);

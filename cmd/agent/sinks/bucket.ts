@@ -32,7 +32,8 @@ export async function openBucketSink(
   bucket: BucketOptions,
   { config, journal }: SinkDeps,
 ): Promise<Sink> {
-  const [{ settings }, client] = [config, config.clients[0]];
+  const { settings } = config;
+  const client = config.clients[0];
   const hasPositions = config.hasPositionsFile && settings["target_config.stdin"] !== true;
   const location = hasPositions ? getPositionsLocation(settings) : undefined;
   const defaultSink = await StoreSink.open({
@@ -43,7 +44,8 @@ export async function openBucketSink(
   const unlock = location && lockPositions(location);
   const state = location ? loadPositions(location) : { clients: new Map(), positions: new Map() };
   const committed = new CommittedPositions(["bucket"], state);
-  let [last, failure] = [Promise.resolve(true), undefined as unknown];
+  let last = Promise.resolve(true);
+  let failure = undefined as unknown;
   const store = async ({ tenant, body }: Batch) => {
     if (!sinks.has(tenant)) sinks.set(tenant, defaultSink.of(tenant));
     const labelledBody = client?.externalLabels.length

@@ -26,7 +26,8 @@ export function createDirectSink({ config, journal, meter }: SinkDeps): Sink {
       isInteractive: true,
     });
   });
-  let [last, unsent] = [Promise.resolve(true), 0];
+  let last = Promise.resolve(true);
+  let unsent = 0;
   const send = async (batches: readonly Batch[]) => {
     for (const batch of batches) {
       const done = await Promise.all(

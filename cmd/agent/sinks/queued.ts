@@ -65,7 +65,9 @@ export class QueuedSink implements Sink {
   private constructor(deps: SinkDeps, state: SinkState) {
     const { queue, committed, saved, deferred } = state;
     const { isOnce = false } = deps;
-    const [{ clock, random }, { journal, meter }, { clients }] = [runtime, deps, deps.config];
+    const { clock, random } = runtime;
+    const { journal, meter } = deps;
+    const { clients } = deps.config;
     this.#deps = deps;
     this.#state = state;
     this.saved = saved;
@@ -137,7 +139,8 @@ export class QueuedSink implements Sink {
    * accepts pushes. Unsent lines stay on disk.
    */
   async close(): Promise<void> {
-    const [{ clock }, { queue, committed, unlock }] = [runtime, this.#state];
+    const { clock } = runtime;
+    const { queue, committed, unlock } = this.#state;
     const end = clock.ticksMs() + SHUTDOWN_GRACE_MS;
     const shouldWait = () =>
       clock.ticksMs() < end && this.#senders.some(({ isFailing }) => !isFailing);
@@ -155,15 +158,11 @@ export class QueuedSink implements Sink {
 
   /** Runs independently of the sources, which may be blocked until this frees queue space. */
   async #runSaveLoop(signal: AbortSignal): Promise<void> {
-    const [{ clock }, { queue, committed }, { config, meter, journal }] = [
-      runtime,
-      this.#state,
-      this.#deps,
-    ];
-    const [saveMs, sizeMax] = [
-      asMillis(config.settings["positions.sync_period"]),
-      getQueueSizeLimit(this.#deps),
-    ];
+    const { clock } = runtime;
+    const { queue, committed } = this.#state;
+    const { config, meter, journal } = this.#deps;
+    const saveMs = asMillis(config.settings["positions.sync_period"]);
+    const sizeMax = getQueueSizeLimit(this.#deps);
     meter.gauge("lokits_agent_queue_limit_bytes", sizeMax);
     for (let savedMs = clock.ticksMs(), wasFull = false; !signal.aborted; ) {
       const isHalfFull = queue.size > sizeMax / 2;
@@ -184,7 +183,8 @@ export class QueuedSink implements Sink {
   }
 
   async #save(): Promise<void> {
-    const [{ queue, committed }, { config, journal }] = [this.#state, this.#deps];
+    const { queue, committed } = this.#state;
+    const { config, journal } = this.#deps;
     try {
       savePositions(
         getPositionsLocation(config.settings),

@@ -68,7 +68,8 @@ function withDaemon(
   use: (daemon: FakeDaemon, harness: Harness, source: string) => Promise<void>,
 ): Promise<void> {
   return withHarness(async (harness) => {
-    const [daemon, socket] = [new FakeDaemon(), join(harness.folder, "daemon.sock")];
+    const daemon = new FakeDaemon();
+    const socket = join(harness.folder, "daemon.sock");
     await once(daemon.server.listen(socket), "listening");
     const source = `docker_sd_configs: [{host: "unix://${socket}", refresh_interval: 100ms, filters: [{name: label, values: [a=b]}]}]
   relabel_configs: [{action: labelmap, regex: "__meta_docker_(?:container_)?(name|log_stream|label_.*|network_scope)"}]`;

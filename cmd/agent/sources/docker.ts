@@ -88,7 +88,8 @@ export class DockerSource implements Source {
   }
 
   async #refresh(signal: AbortSignal): Promise<void> {
-    const [settings, { scrape, processor }] = [this.#settings, this.#deps];
+    const settings = this.#settings;
+    const { scrape, processor } = this.#deps;
     const filters: Record<string, string[]> = {};
     for (const { name, values } of asItems(settings["filters"]))
       (filters[asString(name)] ??= []).push(...asStrings(values));
@@ -194,7 +195,9 @@ export class DockerSource implements Source {
 
   #processLine(state: ContainerState, { stream, time, text }: DockerLine): void {
     const { processor, job, meter } = this.#deps;
-    const [labels, source, before] = [state.labels[stream], `cursor-${state.id}`, state.since];
+    const labels = state.labels[stream];
+    const source = `cursor-${state.id}`;
+    const before = state.since;
     if (time === undefined) meter.count("promtail_docker_target_parsing_errors_total", 1);
     else if (time >= before) state.since = time + 1n;
     processor.recordPosition(source, toPosition(state.since));

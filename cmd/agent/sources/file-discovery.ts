@@ -47,7 +47,8 @@ export class FileDiscovery implements Discovery {
     for (const path of this.#files.keys())
       if (!paths.has(path) && this.#files.delete(path)) this.version++;
     for (const path of paths) {
-      const [stat, cached] = [statOf(path), this.#files.get(path)];
+      const stat = statOf(path);
+      const cached = this.#files.get(path);
       const state = `${stat?.ino} ${stat?.size} ${stat?.mtimeMs}`;
       if (state === cached?.state) continue;
       const targets = await readTargets(path).catch((error) => {

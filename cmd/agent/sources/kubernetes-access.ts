@@ -29,7 +29,8 @@ const IN_CLUSTER: PodEnvironment = {
 };
 
 export function resolveApiAccess(settings: Item, { env, account } = IN_CLUSTER): ApiAccess {
-  const [server, file] = [asString(settings["api_server"]), asString(settings["kubeconfig_file"])];
+  const server = asString(settings["api_server"]);
+  const file = asString(settings["kubeconfig_file"]);
   if (server !== "" && file !== "")
     throw new Error("cannot use 'kubeconfig_file' and 'api_server' simultaneously");
   if (file !== "") return readKubeconfig(file);

@@ -56,10 +56,8 @@ for (const [index, { name }] of (JSON.parse(RECORDING) as Recorded[]).entries())
       const source = recorded.config
         .slice(recorded.config.indexOf("pipeline_stages"))
         .replace("role: pod", `role: pod, ${access}`);
-      const [start, count] = [
-        BigInt(Date.now() - 1000) * 1_000_000n,
-        recorded.streams.flatMap(({ values }) => values).length,
-      ];
+      const start = BigInt(Date.now() - 1000) * 1_000_000n;
+      const count = recorded.streams.flatMap(({ values }) => values).length;
       await run(
         async ({ agent }) => {
           await until("all came", () => server.lines.length >= count);

@@ -36,7 +36,8 @@ export async function openSources(
     return { sources: [createStdinSource({ ...deps, ...jobs[0]! })], discoveries: [] };
   }
   const host = process.env["HOSTNAME"] || hostname();
-  const [sources, scrapeJobs]: [Source[], ScrapeJob[]] = [[], []];
+  const sources: Source[] = [];
+  const scrapeJobs: ScrapeJob[] = [];
   for (const scrapeJob of jobs) {
     try {
       for await (const source of openJobSources({ ...deps, ...scrapeJob })) sources.push(source);

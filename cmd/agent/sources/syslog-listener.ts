@@ -29,10 +29,13 @@ export async function listenSyslog(
   settings: Item,
   handlers: SyslogHandlers,
 ): Promise<SyslogListener> {
-  const [address, protocol] = [asString(settings["listen_address"]), settings["listen_protocol"]];
+  const address = asString(settings["listen_address"]);
+  const protocol = settings["listen_protocol"];
   const [, name, number] = /^\[?(.*?)\]?:(\d+)$/.exec(address) ?? [];
   if (number === undefined) throw new Error(`listen_address is "${address}", want host:port`);
-  const [host, port, tls] = [name || "0.0.0.0", Number(number), readTlsOptions(settings)];
+  const host = name || "0.0.0.0";
+  const port = Number(number);
+  const tls = readTlsOptions(settings);
   if (protocol === "udp") {
     if (tls !== undefined) throw new Error("tls_config needs the listen_protocol tcp");
     const socket = createSocket({

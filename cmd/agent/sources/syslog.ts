@@ -26,15 +26,15 @@ export async function openSyslog(deps: JobSourceDeps): Promise<Source> {
   const { job, scrape, processor, journal, meter } = deps;
   const { settings, labels } = scrape.syslog!;
   const bytesMax = Math.max(0, Number(settings["max_message_length"])) || 8192;
-  const [handleMessage, resolveSender, controller] = [
-    createMessageHandler(deps),
-    createSenderResolver(deps),
-    new AbortController(),
-  ];
+  const handleMessage = createMessageHandler(deps);
+  const resolveSender = createSenderResolver(deps);
+  const controller = new AbortController();
   const connections = new Set<Promise<void>>();
-  let [datagrams, waitingBytes] = [Promise.resolve(), 0];
+  let datagrams = Promise.resolve();
+  let waitingBytes = 0;
   const read = async (chunks: AsyncIterable<Uint8Array>, peer: string) => {
-    const [frames, sender] = [new SyslogFrames(bytesMax), await resolveSender(peer)];
+    const frames = new SyslogFrames(bytesMax);
+    const sender = await resolveSender(peer);
     for await (const chunk of chunks) {
       for (const message of frames.add(chunk)) handleMessage(message, sender);
       await processor.waitForCapacity(job, controller.signal);

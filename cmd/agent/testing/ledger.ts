@@ -126,7 +126,8 @@ async function waitForLines(
   report: (text: string) => void,
 ): Promise<readonly string[]> {
   const expected = written.reduce((sum, lineCount) => sum + lineCount, 0);
-  let [found, idlePolls] = [[] as readonly string[], 0];
+  let found = [] as readonly string[];
+  let idlePolls = 0;
   while (idlePolls < 30) {
     await sleep(1000);
     const next = await queryLines(server);

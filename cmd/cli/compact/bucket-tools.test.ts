@@ -155,7 +155,8 @@ test("compact stats counts lines, streams and values by tenant and day", async (
 
 test("compact migrate preserves lines while changing encoding, schema and tenant", async () => {
   await inFolder(async (folder) => {
-    const [zstd, resume] = [join(folder, "zstd"), join(folder, "state.json")];
+    const zstd = join(folder, "zstd");
+    const resume = join(folder, "state.json");
     const bucket = join(BUCKETS, "v11-snappy");
     const run = await lokits([
       ...["compact", "migrate", "--store", bucket, "--to", zstd],

@@ -91,7 +91,8 @@ export async function assertTenants(
 }
 
 export async function openBucketFromFlags(flags: Flags, journal: Journal): Promise<Bucket> {
-  const [store, config] = [flags.text("store"), flags.text("config.file")];
+  const store = flags.text("store");
+  const config = flags.text("config.file");
   if (store === undefined && config === undefined)
     throw new UsageError("--store or --config.file is wanted");
   return await openBucket({ store, config, journal, mustExist: true });

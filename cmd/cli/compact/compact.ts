@@ -36,7 +36,8 @@ async function runCheckedPass(context: CommandContext): Promise<unknown> {
       `there is no tool "${subcommand}", want one of ${names}, or none for one pass`,
     );
   }
-  const [store, config] = [flags.text("store"), flags.text("config.file")];
+  const store = flags.text("store");
+  const config = flags.text("config.file");
   if (store !== undefined || config !== undefined)
     await openBuckets({ store, config, journal: SILENT, mustExist: true });
   return await run.run?.(context);

@@ -170,7 +170,8 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
  * duplicated.
  */
 async function assertTargetOutsideSource(flags: Flags, address: string): Promise<void> {
-  const [store, config] = [flags.text("store"), flags.text("config.file")];
+  const store = flags.text("store");
+  const config = flags.text("config.file");
   const [target] = (await storesAt({ store: address, config: undefined })).stores;
   for (const source of (await storesAt({ store, config })).stores) {
     if (!(await isInsideBucket(target!, source))) continue;
@@ -209,7 +210,8 @@ async function resolveSchema(flags: Flags, source: Bucket, target: Bucket): Prom
   const schema = isEmpty
     ? (source.schema ?? (await discoverSchema(source)))
     : await discoverSchema(target);
-  const [version, prefix] = [flags.text("schema"), flags.text("index-prefix")];
+  const version = flags.text("schema");
+  const prefix = flags.text("index-prefix");
   return schema.map((period) => ({
     ...period,
     store: "tsdb",

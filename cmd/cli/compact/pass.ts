@@ -159,7 +159,8 @@ export async function runWithLease<T>(
  * With a configuration, all its settings apply. With only a bucket, retention and deletes are off.
  */
 export async function loadPassOptions(flags: Flags, journal: Journal): Promise<LeasedOptions> {
-  const [store, config] = [flags.text("store"), flags.text("config.file")];
+  const store = flags.text("store");
+  const config = flags.text("config.file");
   if (config !== undefined) return await loadConfiguredOptions(config, store, flags, journal);
   if (store === undefined) throw new UsageError("--store or --config.file is wanted");
   if (flags.on("confirm")) throw new UsageError("--confirm is about --config.file");

@@ -100,11 +100,9 @@ async function rebuildBucket(
   flags: Flags,
   signal: AbortSignal,
 ): Promise<{ code: number; chunks: number }> {
-  const [replace, dryRun, tenants] = [
-    flags.on("replace"),
-    flags.on("dry-run"),
-    flags.list("tenant"),
-  ];
+  const replace = flags.on("replace");
+  const dryRun = flags.on("dry-run");
+  const tenants = flags.list("tenant");
   const resume = new ResumeFile<readonly string[]>(flags.text("resume"), {
     tool: "rebuild",
     store: flags.text("store"),

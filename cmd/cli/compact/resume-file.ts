@@ -29,7 +29,8 @@ export class ResumeFile<State> {
     });
     if (text === undefined) return undefined;
     const { work, state } = parse(this.#path, text);
-    const [saved, current] = [JSON.stringify(work), JSON.stringify(this.#work)];
+    const saved = JSON.stringify(work);
+    const current = JSON.stringify(this.#work);
     if (saved !== current)
       throw new UsageError(`--resume ${this.#path} is of other work: ${saved}, not ${current}`);
     return state as State;

@@ -274,7 +274,8 @@ function timeOf(
   flags: Flags,
   { modifiedMs }: { readonly modifiedMs: number },
 ): { modifiedMs: number; time?: TimeField } {
-  const [field, format] = [flags.text("timestamp-field"), flags.text("timestamp-format")];
+  const field = flags.text("timestamp-field");
+  const format = flags.text("timestamp-format");
   if (field === undefined && format === undefined) return { modifiedMs };
   if (field === undefined && !flags.on("from-json")) {
     throw new UsageError("--timestamp-format needs the --timestamp-field that it is about");

@@ -66,7 +66,8 @@ export function parseApiFlags(
 
 export async function openApi(flags: Flags, signal?: AbortSignal): Promise<LokiApi> {
   if (flags.on("stdin")) throw new UsageError("--stdin is not supported here, only by query");
-  const [store, config] = [flags.text("store"), flags.text("config.file")];
+  const store = flags.text("store");
+  const config = flags.text("config.file");
   const isLocal = store !== undefined || config !== undefined;
   const api = isLocal
     ? await openBucketApi(flags, { store, config }, signal)
@@ -134,7 +135,8 @@ async function openBucketApi(
     },
     window: () => {
       const { start, end } = parseWindow(flags, runtime.clock.now());
-      const [first, last] = [BigInt(bounds.fromMs), BigInt(bounds.throughMs + 1)];
+      const first = BigInt(bounds.fromMs);
+      const last = BigInt(bounds.throughMs + 1);
       return params(start ?? first * 1_000_000n, end ?? last * 1_000_000n);
     },
   };

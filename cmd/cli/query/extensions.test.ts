@@ -133,7 +133,8 @@ test("query falls back to pagination on a server without streaming", async () =>
     port: 0,
     fetch(request) {
       const params = new URL(request.url).searchParams;
-      const [limit, start] = [Number(params.get("limit")), Number(params.get("start"))];
+      const limit = Number(params.get("limit"));
+      const start = Number(params.get("start"));
       requests.push(`${params.get("stream") ?? "page"} ${limit}`);
       if (limit <= 0) return new Response("limit must be a positive value", { status: 400 });
       const values = lines.filter(([time]) => Number(time) >= start).slice(0, limit);

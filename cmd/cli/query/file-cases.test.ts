@@ -14,9 +14,18 @@ import type { UserQuery } from "./user-query.ts";
 const FILES = unpack("files/samples.tar.gz");
 const WORDS = { isFixed: false, ignoresCase: false, wholeWords: false, isInverted: false };
 const ALL: UserQuery = {
-  ...{ text: "", start: undefined, end: undefined, at: undefined, step: undefined },
-  ...{ interval: 0n, limit: Number.POSITIVE_INFINITY, batch: 1000, direction: "forward" },
-  ...{ isLast: true, around: undefined, explain: undefined },
+  text: "",
+  start: undefined,
+  end: undefined,
+  at: undefined,
+  step: undefined,
+  interval: 0n,
+  limit: Number.POSITIVE_INFINITY,
+  batch: 1000,
+  direction: "forward",
+  isLast: true,
+  around: undefined,
+  explain: undefined,
 };
 
 /** Returns the matching lines, their timestamps and all warnings. */
@@ -37,7 +46,8 @@ async function querySamples(
   const query = searchToLogql(text, '{filename=~".+"}', WORDS);
   const options = { zone, numbered: false, onRemark: () => {} };
   const response = await queryPlainFiles({ ...ALL, ...overrides, text: query }, files, options);
-  const [lines, times]: [string[], string[]] = [[], []];
+  const lines: string[] = [];
+  const times: string[] = [];
   for await (const batch of response.kind === "lines" ? response.lines : []) {
     for (const { line, time } of batch) {
       lines.push(line);

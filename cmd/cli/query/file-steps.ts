@@ -30,7 +30,8 @@ export function chooseSteps(
   { start, end, step: requestedStep }: Pick<UserQuery, "start" | "end" | "step">,
   { span, zone }: { span: TimeSpan; zone: Zone },
 ): FileSteps {
-  const [from, to] = [start ?? span.first, end ?? span.last];
+  const from = start ?? span.first;
+  const to = end ?? span.last;
   const length = to > from ? to - from : 0n;
   const step = requestedStep ?? deriveStep(expr, from, length);
   const offset = BigInt(zone.at(secondsOf(from)).seconds) * SECOND;

@@ -14,13 +14,26 @@ test("following a file through rotation loses and splits no line", async () => {
     writeFileSync(file, "1 ERROR\nno\n2 ERROR\nhalf ");
     const stop = new AbortController();
     const userQuery = {
-      ...{ text: '{filename=~".+"} |= "ERROR"', start: undefined, end: undefined, at: undefined },
-      ...{ step: undefined, interval: 0n, limit: 1, batch: 1, direction: "forward" as const },
-      ...{ isLast: true, around: undefined, explain: undefined },
+      text: '{filename=~".+"} |= "ERROR"',
+      start: undefined,
+      end: undefined,
+      at: undefined,
+      step: undefined,
+      interval: 0n,
+      limit: 1,
+      batch: 1,
+      direction: "forward" as const,
+      isLast: true,
+      around: undefined,
+      explain: undefined,
     };
     const { lines } = await followFiles(userQuery, [file], {
-      ...{ labels: [], zone: "UTC", numbered: false, signal: stop.signal },
-      ...{ onTrouble: assert.fail, onRemark: assert.fail },
+      labels: [],
+      zone: "UTC",
+      numbered: false,
+      signal: stop.signal,
+      onTrouble: assert.fail,
+      onRemark: assert.fail,
     });
     const found: string[] = [];
     const done = (async () => {

@@ -85,9 +85,18 @@ const FORMATS: Readonly<
 };
 
 const ALL: UserQuery = {
-  ...{ text: '{filename=~".+"}', start: undefined, end: undefined, at: undefined, step: undefined },
-  ...{ interval: 0n, limit: Number.POSITIVE_INFINITY, batch: 1000, direction: "forward" },
-  ...{ isLast: true, around: undefined, explain: undefined },
+  text: '{filename=~".+"}',
+  start: undefined,
+  end: undefined,
+  at: undefined,
+  step: undefined,
+  interval: 0n,
+  limit: Number.POSITIVE_INFINITY,
+  batch: 1000,
+  direction: "forward",
+  isLast: true,
+  around: undefined,
+  explain: undefined,
 };
 const OPTIONS = { zone: "UTC", numbered: false, onRemark: assert.fail };
 
@@ -109,7 +118,8 @@ test("every format yields correct timestamps, order across rotated files and hou
       const cuts = [0, random.int(1, 300), random.int(301, 600), random.int(601, 900), LINES];
       const encoders = [Buffer.from, Buffer.from, gzipSync, zstdCompressSync] as const;
       for (const [index, path] of paths.entries()) {
-        const [from, end] = [cuts[3 - index]!, cuts[4 - index]!];
+        const from = cuts[3 - index]!;
+        const end = cuts[4 - index]!;
         const text = [...head, ...generated.slice(from, end).map(({ line }) => line), ""].join(
           "\n",
         );
@@ -119,7 +129,10 @@ test("every format yields correct timestamps, order across rotated files and hou
         openFiles(
           paths.toSorted(() => random.int(0, 1) - 0.5),
           {
-            ...{ labels: [], zone: "UTC", onTrouble: assert.fail, onRemark: assert.fail },
+            labels: [],
+            zone: "UTC",
+            onTrouble: assert.fail,
+            onRemark: assert.fail,
           },
         );
       const response = await queryPlainFiles(ALL, await files(), OPTIONS);

@@ -16,7 +16,8 @@ const NAMES = ["065545_20261123T072545", "072545_20261123T075545", "075545_20261
 /** Serves one line every ten minutes for two hours, without streaming support. */
 function serveLines({ params }: RecordedRequest): Response {
   if (params.has("stream")) return new Response("limit must be a positive value", { status: 400 });
-  const [start, end] = [BigInt(params.get("start")!), BigInt(params.get("end")!)];
+  const start = BigInt(params.get("start")!);
+  const end = BigInt(params.get("end")!);
   const all = Array.from({ length: 12 }, (_, index): [bigint, string] => {
     return [T0 + BigInt(index) * TEN_MINUTES, `line ${index}`];
   });

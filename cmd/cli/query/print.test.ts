@@ -40,7 +40,8 @@ async function onTerminal(args: string[], env: Record<string, string> = {}): Pro
 test("colour needs a terminal without NO_COLOR, and --colored-output colours by label set", {
   skip: skipIfMissing("script"),
 }, async () => {
-  const [one, two] = [{ c: "one" }, { c: "two" }];
+  const one = { c: "one" };
+  const two = { c: "two" };
   await withFakeLoki(
     () => streamsJson([one, [T0 + 1n, "x"]], [two, [T0, "y"]]),
     async (addr) => {
@@ -49,7 +50,8 @@ test("colour needs a terminal without NO_COLOR, and --colored-output colours by 
       const text = (paintedOne: string, paintedTwo: string) =>
         `\x1b[34m${stamp}\x1b[0m ${paintedOne} x\n\x1b[34m${stamp}\x1b[0m ${paintedTwo} y\n`;
       const paint = (code: number, label: string) => `\x1b[${code}m${label}\x1b[0m`;
-      const [a, b] = ['{c="one"}', '{c="two"}'];
+      const a = '{c="one"}';
+      const b = '{c="two"}';
       assert.equal(await onTerminal(query), text(paint(31, a), paint(31, b)));
       // hi-cyan, cyan, hi-green, green, hi-magenta, magenta, hi-yellow, yellow, hi-red, red.
       const codes = [96, 36, 92, 32, 95, 35, 93, 33, 91, 31];
@@ -206,7 +208,8 @@ test("unlimited and parallel queries omit common labels too", async () => {
 });
 
 test("a page's label width includes the line that overlaps the previous page", async () => {
-  const [wide, none] = [{ app: "a", pod: "long-name" }, { app: "a" }];
+  const wide = { app: "a", pod: "long-name" };
+  const none = { app: "a" };
   await withFakeLoki(
     ({ params }) => {
       const first = streamsJson([wide, [T0 + 2n, "three"]], [none, [T0 + 3n, "four"]]);

@@ -135,10 +135,12 @@ export interface QueryInput {
 }
 
 export function buildUserQuery(flags: Flags, { text, instant, isText }: QueryInput): UserQuery {
-  const [step, interval] = [flags.text("step"), flags.text("interval")];
+  const step = flags.text("step");
+  const interval = flags.text("interval");
   const at = flags.text("now");
   const now = systemClock.now();
-  const [isForward, isBackward] = [flags.on("forward"), flags.on("backward")];
+  const isForward = flags.on("forward");
+  const isBackward = flags.on("backward");
   if (isForward && isBackward) throw new UsageError("either --forward or --backward, not both");
   // Like logcli on stdin, a file search is unlimited unless --limit is given.
   const isFollowed = flags.on("tail") || flags.on("follow");

@@ -165,7 +165,8 @@ export function getOutputMode(flags: Flags): OutputMode {
 }
 
 export function lineOptions(flags: Flags): LineOptions {
-  const [exclude, include] = [flags.list("exclude-label"), flags.list("include-label")];
+  const exclude = flags.list("exclude-label");
+  const include = flags.list("include-label");
   if (exclude.some((name) => include.includes(name)))
     throw new UsageError("--exclude-label and --include-label name the same label");
   return {

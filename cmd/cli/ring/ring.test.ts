@@ -23,7 +23,8 @@ test("a distributor finds an ingester, and lokits ring shows both", async () => 
 });
 
 async function runScenario(cwd: string, started: RunningServer[]): Promise<void> {
-  const [first, second] = [await freePort(), await freePort()];
+  const first = await freePort();
+  const second = await freePort();
   const start = async (target: string, gossip: number) => {
     const server = await startServer(
       [

@@ -151,7 +151,8 @@ async function loadRecordingRules(flags: Flags): Promise<Recording[]> {
 async function createQuerier(
   flags: Flags,
 ): Promise<(request: RangeRequest) => Promise<QueryAnswer>> {
-  const [store, config] = [flags.text("store"), flags.text("config.file")];
+  const store = flags.text("store");
+  const config = flags.text("config.file");
   if (store !== undefined || config !== undefined) {
     const { query, tenant } = await openBucketQuerier(flags, { store, config });
     return (request) => query.prepare([tenant], request).run(new AbortController().signal);

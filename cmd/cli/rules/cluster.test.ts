@@ -48,10 +48,8 @@ type Start = (target: string, ...flags: string[]) => Promise<RunningServer>;
 
 async function runScenario(hook: Webhook, start: Start): Promise<void> {
   const main = await start("distributor,ingester,querier,query-frontend");
-  const [local, remote] = [
-    await start("ruler"),
-    await start("ruler", "-ruler.evaluation.mode=remote"),
-  ];
+  const local = await start("ruler");
+  const remote = await start("ruler", "-ruler.evaluation.mode=remote");
   const gateway = await start(
     "gateway",
     `-gateway.ruler-url=${remote.url}`,
@@ -90,7 +88,8 @@ async function runScenario(hook: Webhook, start: Start): Promise<void> {
   const starts = () =>
     new Set(sent().map(({ labels, startsAt }) => `${labels["alertname"]} ${startsAt}`)).size;
   await eventuallyEquals(starts, NAMES.length);
-  const [before, count] = [await listAlerts(), sent().length];
+  const before = await listAlerts();
+  const count = sent().length;
   for (const ruler of [local, remote])
     assert.match(ruler.log(), /rule groups at work" groups=[1-9]/);
 
@@ -146,13 +145,13 @@ async function createStarter({
         join_members: [`127.0.0.1:${seedPorts[1]}`],
       },
       ruler: {
-        ...{ storage: { type: "s3", s3 }, enable_sharding: true, ring: { instance_id: name } },
-        ...{
-          evaluation_interval: "1s",
-          poll_interval: "1s",
-          resend_delay: "1h",
-          alertmanager_url: hook.url,
-        },
+        storage: { type: "s3", s3 },
+        enable_sharding: true,
+        ring: { instance_id: name },
+        evaluation_interval: "1s",
+        poll_interval: "1s",
+        resend_delay: "1h",
+        alertmanager_url: hook.url,
         evaluation: { query_frontend: { address: `dns:///127.0.0.1:${seedPorts[0]}` } },
       },
     });

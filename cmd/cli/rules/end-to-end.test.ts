@@ -119,17 +119,14 @@ function writeConfig({ cwd, hook, alertmanager, prometheus }: TestEnvironment): 
   return writeJson(join(cwd, "lokits.yaml"), {
     ...buildServerConfig(cwd),
     ruler: {
-      ...{
-        storage: { local: { writable: true } },
-        evaluation_interval: "300ms",
-        external_labels: { region: "eu" },
-      },
-      ...{
-        alertmanager_url: alertmanager,
-        enable_alertmanager_v2: true,
-        webhook_url: `${hook.url}/own`,
-      },
-      ...{ external_url: "http://grafana.test", page_url: "http://logs.test" },
+      storage: { local: { writable: true } },
+      evaluation_interval: "300ms",
+      external_labels: { region: "eu" },
+      alertmanager_url: alertmanager,
+      enable_alertmanager_v2: true,
+      webhook_url: `${hook.url}/own`,
+      external_url: "http://grafana.test",
+      page_url: "http://logs.test",
       remote_write: { enabled: true, clients: { here: { url: `${prometheus}/api/v1/write` } } },
     },
   });

@@ -31,11 +31,9 @@ export function createRemoteWriter(
   flags: Flags,
 ): ((series: AsyncIterable<MatrixSeries>) => Promise<void>) | undefined {
   if (flags.text("remote-write") === undefined) return undefined;
-  const [endpoint, network, tenant] = [
-    parseEndpointFlags(flags),
-    rulerNetwork(),
-    flags.text("org-id"),
-  ];
+  const endpoint = parseEndpointFlags(flags);
+  const network = rulerNetwork();
+  const tenant = flags.text("org-id");
   const headers = { ...WRITE_HEADERS, ...(tenant && { "x-scope-orgid": tenant }) };
   const send = async (points: readonly Point[]) => {
     const request = {

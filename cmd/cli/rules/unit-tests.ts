@@ -38,7 +38,8 @@ Examples:
 });
 
 async function run(flags: Flags): Promise<number> {
-  let [passed, failed] = [0, 0];
+  let passed = 0;
+  let failed = 0;
   const reportFailures = async (findings: readonly Finding[]) => {
     await print(findings.map((finding) => formatFinding(finding, flags.text("output"))));
     if (findings.length > 0) failed++;

@@ -70,7 +70,8 @@ export class Deployed {
   }
 
   async push(streams: readonly JsonStream[]): Promise<void> {
-    const [body, headers] = [JSON.stringify({ streams }), { "content-type": "application/json" }];
+    const body = JSON.stringify({ streams });
+    const headers = { "content-type": "application/json" };
     const pushed = await this.ask("/loki/api/v1/push", { method: "POST", headers, body });
     assert.equal(pushed.status, 204, await pushed.text());
   }

@@ -106,7 +106,8 @@ export async function openCluster(settings: AppSettings, told: ClusterTold): Pro
   void peers.run(ending.signal);
   if (isShared) told.meter.onPrint((meter) => gaugeCluster(meter, rings, gossip));
   return {
-    ...{ rings, peers },
+    rings,
+    peers,
     routes: gossip === undefined ? [] : memberlistRoutes(gossip, runtime.clock),
     serve: async (handlers) =>
       isShared || !roles.includes("distributor")

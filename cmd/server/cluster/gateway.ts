@@ -28,7 +28,8 @@ export async function startGateway(settings: AppSettings): Promise<App> {
   const authenticate = gatewayGate(entrance.gate, settings.http);
   const gateway = makeGateway({
     urlOf: (role) => config.text(URL_KEYS[role]).replace(/\/$/, ""),
-    ...{ pass, passSocket },
+    pass,
+    passSocket,
     failed: (role, err) => journal.log("warn", "a role does not answer", { role, err }),
   });
   let isLeaving = false;
@@ -47,7 +48,8 @@ export async function startGateway(settings: AppSettings): Promise<App> {
     failed: (err) => journal.log("error", "request failed", { err }),
   });
   return {
-    ...{ url: listening.url, journal },
+    url: listening.url,
+    journal,
     asked: new Promise(() => {}),
     leave: () => {
       isLeaving = true;

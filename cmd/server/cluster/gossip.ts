@@ -60,7 +60,8 @@ export async function openGossip(config: Config, told: GossipTold): Promise<Goss
     self: {
       name: nodeName(config),
       address: normalizePeerAddress(transport.address),
-      ...{ meta: new Uint8Array(), versions: VERSIONS },
+      meta: new Uint8Array(),
+      versions: VERSIONS,
     },
     settings: gossipSettings(config),
     envelope: new Envelope({
@@ -70,12 +71,19 @@ export async function openGossip(config: Config, told: GossipTold): Promise<Goss
     }),
     compress: config.bool("memberlist.compression_enabled"),
     streamTimeoutMs: ms("stream_timeout"),
-    ...{ transport, application: store, clock, random, journal, meter },
+    transport,
+    application: store,
+    clock,
+    random,
+    journal,
+    meter,
   });
   store.setBroadcaster((broadcast) => member.broadcast(broadcast));
   await join(config, member, { ...told, own: normalizePeerAddress(transport.address) });
   return {
-    ...{ member, store, rings: new GossipRingStore(store, codec, clock) },
+    member,
+    store,
+    rings: new GossipRingStore(store, codec, clock),
     close: async () => {
       await member.flushBroadcasts(ms("broadcast_timeout_for_local_updates_on_shutdown"));
       await member.leave(ms("leave_timeout"));
@@ -163,7 +171,9 @@ async function join(
       triesMax: config.number("memberlist.max_join_retries"),
       rejoinMs: config.ms("memberlist.rejoin_interval"),
     },
-    ...{ clock: runtime.clock, journal, signal },
+    clock: runtime.clock,
+    journal,
+    signal,
   };
   const isNeeded = config.bool("memberlist.abort_if_cluster_join_fails");
   void rejoinPeriodically(parts);

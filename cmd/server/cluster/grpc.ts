@@ -109,7 +109,10 @@ export async function clientTls(config: Config, client: string) {
     ["tls_ca_path", "tls_cert_path", "tls_key_path"].map(read),
   );
   return {
-    ...{ ca, cert, key, serverName: config.text(`${client}.tls_server_name`) || undefined },
+    ca,
+    cert,
+    key,
+    serverName: config.text(`${client}.tls_server_name`) || undefined,
     skipVerify: config.bool(`${client}.tls_insecure_skip_verify`),
   };
 }

@@ -45,7 +45,8 @@ export function openRings(
   const store = shared ?? new MemoryRingStore();
   const places = new Map<RingName, Lifecycler>();
   return {
-    ...{ isShared: shared !== undefined, store },
+    isShared: shared !== undefined,
+    store,
     history,
     config: (name) => ringConfig(config, name),
     members: (name) => store.read(ringConfig(config, name).key),
@@ -64,7 +65,12 @@ export function openRings(
       if (known !== undefined) return known;
       const { key, self, life: settings, tokensFile: file } = ringConfig(config, name);
       const place = new Lifecycler({
-        ...{ store, key, settings, clock, random, journal },
+        store,
+        key,
+        settings,
+        clock,
+        random,
+        journal,
         self: selfOf(self, config.number("server.grpc_listen_port")),
         tokensFile: file === "" ? undefined : tokensFile(file, journal),
       });

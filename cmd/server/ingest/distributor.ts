@@ -42,7 +42,10 @@ export function openWay(settings: AppSettings, parts: DistributorParts): WayToIn
   const own = ingester && rings.place("ingester");
   const timeoutMs = config.ms("ingester_client.remote_timeout");
   const replicated = new RingPusher({
-    ...{ ring, clock: runtime.clock, meter, retryMs: timeoutMs },
+    ring,
+    clock: runtime.clock,
+    meter,
+    retryMs: timeoutMs,
     pusherAt: ({ id, address }) =>
       local !== undefined && id === own?.id ? local : remotePusher(peers.at(address), timeoutMs),
   });

@@ -84,7 +84,13 @@ export function openIngester(settings: AppSettings, told: IngesterTold): Ingeste
       ((...rows) => {
         if (!told.hasPatternIngesters()) patterns.observe(...rows);
       }),
-    ...{ settings: own, schema, limits, codecs, clock, journal, meter },
+    settings: own,
+    schema,
+    limits,
+    codecs,
+    clock,
+    journal,
+    meter,
     ring: () => {
       const count = ingesters();
       return { ingesters: count, replicationFactor: Math.min(count, replicationFactor) };
@@ -147,7 +153,9 @@ export function ingesterPart(
       await endIngester(parts, { flush, keepsTokens: true });
     },
     unready: reasonAgainst({
-      ...{ phase: () => life.phase, clock: runtime.clock, waitMs },
+      phase: () => life.phase,
+      clock: runtime.clock,
+      waitMs,
       inRing: () => checkRingReady(rings().members("ingester"), ringCheck(config, rings())),
     }),
     state: () => STATES[life.phase.name],
@@ -173,7 +181,9 @@ async function recall(settings: AppSettings, parts: IngesterParts): Promise<void
 function ringCheck(config: Config, rings: Rings): RingCheck {
   const { heartbeatTimeoutMs } = rings.config("ingester").lookup;
   return {
-    ...{ id: rings.place("ingester").id, heartbeatTimeoutMs, clock: runtime.clock },
+    id: rings.place("ingester").id,
+    heartbeatTimeoutMs,
+    clock: runtime.clock,
     ofAll: config.bool("ingester.lifecycler.readiness_check_ring_health"),
   };
 }

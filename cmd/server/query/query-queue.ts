@@ -88,7 +88,10 @@ export async function openFrontendQueue(
     firstAddress(config.list("frontend.instance_interface_names"));
   const port = config.number("frontend.port") || config.number("server.grpc_listen_port");
   const queriers = new SchedulerClient({
-    ...{ clock, random, journal, ownAddress: joinHost(host, port) },
+    clock,
+    random,
+    journal,
+    ownAddress: joinHost(host, port),
     addresses: schedulersOf(queue.addresses, cluster, journal),
     lookupMs:
       queue.addresses === "ring" ? RING_LOOK_MS : config.ms("frontend.scheduler_dns_lookup_period"),
@@ -122,7 +125,9 @@ export async function openScheduler(
   { limits, journal, meter, signal }: Told & { readonly limits: LimitsOf; readonly meter: Metrics },
 ): Promise<Scheduler> {
   const scheduler = new Scheduler({
-    ...{ clock: runtime.clock, journal, meter },
+    clock: runtime.clock,
+    journal,
+    meter,
     limits: queueLimits(
       ...([config, "query_scheduler.max_outstanding_requests_per_tenant", limits] as const),
     ),
@@ -175,7 +180,11 @@ async function startWorker(
   const { clock, random } = runtime;
   const done = runWorker(
     {
-      ...{ queue: queue.kind, clock, random, journal, fetch },
+      queue: queue.kind,
+      clock,
+      random,
+      journal,
+      fetch,
       addresses:
         queue.kind === "scheduler"
           ? schedulersOf(addresses, cluster, journal)

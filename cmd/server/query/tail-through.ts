@@ -72,7 +72,8 @@ function batchOf({ streams = [], dropped_entries: dropped = [] }: Frame): TailBa
     values.map(([ns, line, own = {}]): TailEntry => {
       const { structuredMetadata = {}, parsed = {} } = own;
       const labels = readLabels({ ...stream, ...structuredMetadata, ...parsed });
-      const [metadata, found] = [readLabels(structuredMetadata), readLabels(parsed)];
+      const metadata = readLabels(structuredMetadata);
+      const found = readLabels(parsed);
       return { time: BigInt(ns), line, labels, metadata, parsed: found };
     }),
   );

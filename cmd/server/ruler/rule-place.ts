@@ -55,7 +55,8 @@ function newerPlace(config: Config): Open | undefined {
       : (given ?? key?.initial);
   };
   const text = (path: string) => String(read(path) ?? "");
-  const [backend, prefix] = [text("backend") || "filesystem", text("storage_prefix")];
+  const backend = text("backend") || "filesystem";
+  const prefix = text("storage_prefix");
   if (backend === "local") return folder(config, text("local.directory"));
   if (backend === "filesystem" && text("filesystem.dir") !== "") {
     return async () => ({ objects: new DiskObjectStore(`${text("filesystem.dir")}/${prefix}`) });

@@ -72,7 +72,11 @@ export async function makeRuler(
   };
   const prefix = loaded.isSet("ruler.wal.dir") ? "" : config.text("common.path_prefix");
   const ruler = new Ruler({
-    ...{ ...rulerNetwork(), store, getTenantSettings: tenantOf, sharding, journal },
+    ...rulerNetwork(),
+    store,
+    getTenantSettings: tenantOf,
+    sharding,
+    journal,
     deletes: world.deletes,
     settings: rulerSettings(config),
     meter: releaseOf(config) === "3" ? world.meter : withOlderNames(world.meter),
@@ -109,11 +113,9 @@ async function queriesOf(
       ? // A signal of its own makes each evaluation a separate job for the scheduler.
         (tenant, request) => querier.prepare([tenant], request).run(AbortSignal.any([signal]))
       : createRemoteQuerier({
-          ...{
-            getTenantSettings: tenantOf,
-            signal,
-            peers: await poolOf(config, "ruler.evaluation.query_frontend", world),
-          },
+          getTenantSettings: tenantOf,
+          signal,
+          peers: await poolOf(config, "ruler.evaluation.query_frontend", world),
           frontends: addressLookup(config.text("ruler.evaluation.query_frontend.address"), journal),
         });
   const tellsStats = config.bool("ruler.query_stats_enabled");

@@ -51,7 +51,8 @@ export function openRuler(settings: AppSettings, world: Omit<RulerWorld, "signal
   const member = config.bool("ruler.enable_sharding") ? rings.place("ruler") : undefined;
   const ending = new AbortController();
   const { signal } = ending;
-  let [isStarted, wasEmpty] = [false, false];
+  let isStarted = false;
+  let wasEmpty = false;
   let made: RunningRuler | undefined;
 
   const place = once(() => rulePlace(config)!(world));

@@ -160,7 +160,8 @@ export class ChunkWriter {
     const { labels, fingerprint } = stream;
     const chunk = await builder.close();
     const { minTime, maxTime } = builder.bounds();
-    const [fromMs, throughMs] = [msOf(minTime), msCeilOf(maxTime)];
+    const fromMs = msOf(minTime);
+    const throughMs = msCeilOf(maxTime);
     const object = encodeObject({ tenant, fingerprint, fromMs, throughMs, labels, chunk });
     const checksum = crc32c(object);
     const kb = kbOf(builder.uncompressedSize);

@@ -32,7 +32,8 @@ export async function* piecesOf(
     bounds.split(text);
     if (isMultiline) joinEvents(text, bounds, reader.clock);
     const { count, starts, ends } = bounds;
-    const [times, own] = [new BigInt64Array(count), new Uint8Array(count)];
+    const times = new BigInt64Array(count);
+    const own = new Uint8Array(count);
     reader.clock.fill(text, bounds, times, own);
     const lines = Array.from({ length: count }, (_, row) =>
       fromUtf8(text, starts[row]!, ends[row]!),

@@ -12,7 +12,8 @@ import { copyRows, sortedByTime } from "../../../core/storage/chunk/sort.ts";
 export function rowsOf(entries: readonly Entry[]): Block {
   const text = new ByteWriter(entries.reduce((size, { line }) => size + line.length, 1));
   const times = new BigInt64Array(entries.length);
-  const [starts, ends] = [new Uint32Array(entries.length), new Uint32Array(entries.length)];
+  const starts = new Uint32Array(entries.length);
+  const ends = new Uint32Array(entries.length);
   entries.forEach(({ time, line }, row) => {
     times[row] = time;
     starts[row] = text.size;
@@ -55,10 +56,12 @@ export function sliceRows(block: Block, first: number, end: number): Block {
   let size = 0;
   for (let row = first; row < end; row++) size += block.ends[row]! - block.starts[row]!;
   const text = new Uint8Array(size);
-  const [starts, ends] = [new Uint32Array(rows), new Uint32Array(rows)];
+  const starts = new Uint32Array(rows);
+  const ends = new Uint32Array(rows);
   let at = 0;
   for (let row = 0; row < rows; row++) {
-    const [from, to] = [block.starts[first + row]!, block.ends[first + row]!];
+    const from = block.starts[first + row]!;
+    const to = block.ends[first + row]!;
     text.set(block.text.subarray(from, to), at);
     starts[row] = at;
     at += to - from;

@@ -162,7 +162,8 @@ test("late rows come back from their file with their structured metadata", async
     firsts: Uint32Array.of(0, 1, 1, 2),
     pairs: Uint32Array.of(0, 1, 0, 2),
   };
-  const [file, found] = [await RunFile.open(), [] as string[]];
+  const file = await RunFile.open();
+  const found = [] as string[];
   await file.add([[0, { ...rows, metadata }]]);
   for await (const block of file.merged(0))
     for (let row = 0; row < block.rows; row++)

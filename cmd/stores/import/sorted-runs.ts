@@ -139,7 +139,8 @@ export class RunFile {
     await this.#file.read(text, 0, size, at);
     const view = new DataView(text.buffer);
     const times = new BigInt64Array(rows);
-    const [starts, ends] = [new Uint32Array(rows), new Uint32Array(rows)];
+    const starts = new Uint32Array(rows);
+    const ends = new Uint32Array(rows);
     let start = ROW_BYTES * rows;
     for (let row = 0; row < rows; row++) {
       times[row] = view.getBigInt64(ROW_BYTES * row, true);

@@ -18,7 +18,8 @@ import { Dialog } from "./dialog.tsx";
 import { Patterns } from "./patterns.tsx";
 
 const PLAIN_LINES = 5000;
-const [WIDTH_MIN, WIDTH_MAX] = [3, 120];
+const WIDTH_MIN = 3;
+const WIDTH_MAX = 120;
 
 const SHORTCUTS: readonly (readonly [keys: string, text: string])[] = [
   ["/", "Write the query"],

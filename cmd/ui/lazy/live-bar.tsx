@@ -15,11 +15,9 @@ export function LiveBar() {
     return () => started?.end();
   }, [activeSearch.value]);
   if (tail === undefined) return null;
-  const [connectionError, dropped, paused] = [
-    tail.connectionError.value,
-    tail.dropped.value,
-    isPaused.value,
-  ];
+  const connectionError = tail.connectionError.value;
+  const dropped = tail.dropped.value;
+  const paused = isPaused.value;
   return (
     <>
       <section

@@ -46,7 +46,11 @@ export function Numbers() {
   useEffect(() => {
     if (container.current === null) return;
     return chart.value?.drawChart(container.current, {
-      ...{ times, shape: shape.value, zone: zone.value.name, colours: COLOURS, point },
+      times,
+      shape: shape.value,
+      zone: zone.value.name,
+      colours: COLOURS,
+      point,
       series: columns.slice(0, CHART_SERIES_MAX).map(({ values }) => values),
       tooltip: (at) =>
         [

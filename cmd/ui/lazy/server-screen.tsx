@@ -24,7 +24,8 @@ export function ServerScreen() {
   ).value;
   const metrics = useAsync(
     async (signal) => {
-      const [before, now] = [last.current, await fetchServerMetrics(signal)];
+      const before = last.current;
+      const now = await fetchServerMetrics(signal);
       last.current = now;
       const rate = (key: "lines" | "bytes") =>
         Math.round((1000 * Math.max(0, now[key] - before![key])) / (now.atMs - before!.atMs));

@@ -55,7 +55,8 @@ export function getCompletionContext(text: string, caret: number): CompletionCon
   const brace = tokens.findLastIndex((token) => ["{", "}"].includes(tokenName(token)));
   const of = tokenName(tokens[brace]) === "{" ? "labels" : "fields";
   const selector = of === "labels" ? buildSelector(tokens.slice(brace + 1)) : "";
-  const [name, operator] = [tokens.at(-2), tokens.at(-1)];
+  const name = tokens.at(-2);
+  const operator = tokens.at(-1);
   if (name?.kind === IDENTIFIER && MATCH_OPERATORS.includes(tokenName(operator))) {
     return { ...context, wanted: { of, name: name.text, selector } };
   }

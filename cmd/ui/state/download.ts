@@ -30,7 +30,8 @@ export async function download(
   const { head, print } = FILE_FORMATS[format];
   const parts = [new Blob([head?.(columns) ?? ""])];
   const reader = new LineReader();
-  let [count, bytes] = [0, 0];
+  let count = 0;
+  let bytes = 0;
   for await (const lines of streamLines(
     { query, start, end, limit: 0, direction: "forward" },
     signal,

@@ -45,7 +45,8 @@ test("RowHeights matches a plain array while it grows and shrinks", () => {
 });
 
 test("TailBuffer deduplicates lines and evicts the oldest by count and by size", () => {
-  const [many, large] = [createLines(LIVE_LINES_MAX + 1, () => "x"), "x".repeat(1e6)];
+  const many = createLines(LIVE_LINES_MAX + 1, () => "x");
+  const large = "x".repeat(1e6);
   for (const lines of [many, createLines(100, () => large)]) {
     const buffer = new TailBuffer();
     buffer.add(lines);

@@ -16,7 +16,8 @@ const SOURCE_WIDTH_MAX = 24;
 
 /** Returns the milliseconds without lines before a row, or 0 if the gap is too short to show. */
 export function gapBefore(row: number): number {
-  const [request, before] = [activeSearch.value, rows.value[row - 1]];
+  const request = activeSearch.value;
+  const before = rows.value[row - 1];
   if (request === undefined || before === undefined || folded.value.repeats.has(before)) return 0;
   const ms = Math.abs(lineTimeMs(rows.value[row]!) - lineTimeMs(before));
   const thresholdMs = Math.max(

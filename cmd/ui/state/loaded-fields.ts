@@ -51,7 +51,10 @@ export function summarizeFields(lines: readonly Line[]): readonly FieldSummary[]
   return [...fields]
     .sort(([a, left], [b, right]) => rank(left) - rank(right) || (a < b ? -1 : 1))
     .map(([name, { origin, type, count, values }]) => ({
-      ...{ name, origin, type: type ?? "string", count },
+      name,
+      origin,
+      type: type ?? "string",
+      count,
       values: [...values].sort(([, a], [, b]) => b - a),
     }));
 }

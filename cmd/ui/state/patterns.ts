@@ -46,7 +46,9 @@ export async function loadPatterns(
 }
 
 function detectPatterns(lines: readonly Line[]): PatternSamples[] {
-  const [drain, tokens, encoder] = [new Drain({ bucketsMax: 1 }), new Tokens(), new TextEncoder()];
+  const drain = new Drain({ bucketsMax: 1 });
+  const tokens = new Tokens();
+  const encoder = new TextEncoder();
   const assignments: [Cluster, Line][] = [];
   for (const line of lines) {
     if (line.isMark || line.text === "" || line.text.length > PARSED_LENGTH_MAX) continue;
@@ -58,7 +60,9 @@ function detectPatterns(lines: readonly Line[]): PatternSamples[] {
 }
 
 function aggregatePatterns(found: readonly PatternSamples[]): Pattern[] {
-  let [first, last, total] = [Infinity, -Infinity, 0];
+  let first = Infinity;
+  let last = -Infinity;
+  let total = 0;
   for (const [time, count] of found.flatMap(({ samples }) => samples)) {
     [first, last, total] = [Math.min(first, time), Math.max(last, time), total + count];
   }

@@ -70,8 +70,18 @@ function normalizeLogTimestamp(text: string): string {
 }
 
 const UNITS: Readonly<Record<string, string>> = {
-  ...{ sec: "s", second: "s", seconds: "s", min: "m", minute: "m", minutes: "m" },
-  ...{ hour: "h", hours: "h", day: "d", days: "d", week: "w", weeks: "w" },
+  sec: "s",
+  second: "s",
+  seconds: "s",
+  min: "m",
+  minute: "m",
+  minutes: "m",
+  hour: "h",
+  hours: "h",
+  day: "d",
+  days: "d",
+  week: "w",
+  weeks: "w",
 };
 
 function relativeRange(duration: string): TimeRange | undefined {

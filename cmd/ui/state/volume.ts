@@ -51,7 +51,8 @@ activeSearch.subscribe(() => {
 });
 
 export const selectedBounds = computed((): Bounds | undefined => {
-  const [bars, ends] = [volume.value?.bars, selection.value];
+  const bars = volume.value?.bars;
+  const ends = selection.value;
   return (
     bars && ends && { start: bars[Math.min(...ends)]!.start, end: bars[Math.max(...ends)]!.end }
   );

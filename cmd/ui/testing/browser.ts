@@ -46,7 +46,8 @@ export async function openPage(
   page.on("pageerror", (error) => record(`error: ${error.stack ?? error.message}`));
   page.on("request", (request) => {
     if (request.isNavigationRequest()) return;
-    const [url, { host }] = [new URL(request.url()), new URL(page.url())];
+    const url = new URL(request.url());
+    const { host } = new URL(page.url());
     if (url.protocol !== "data:" && url.protocol !== "blob:" && url.host !== host) {
       record(`request to ${url.host}`);
     }

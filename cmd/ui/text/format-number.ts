@@ -4,7 +4,8 @@ const UNITS = ["B", "kB", "MB", "GB", "TB", "PB"];
 
 /** `812 B`, `3.8 MB`, `42 GB` */
 export function formatBytes(bytes: number): string {
-  let [size, unit] = [bytes, 0];
+  let size = bytes;
+  let unit = 0;
   while (size >= 999.5 && unit < UNITS.length - 1) [size, unit] = [size / 1000, unit + 1];
   const text = unit === 0 || size >= 99.95 ? Math.round(size) : Number(size.toPrecision(2));
   return `${text} ${UNITS[unit]}`;

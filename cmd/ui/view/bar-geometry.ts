@@ -72,7 +72,8 @@ export function buildStackedPaths(
 
 /** Returns round times in the user's zone, each with its position measured in bars. */
 export function computeTicks(bars: readonly Bar[], step: number): [number, string][] {
-  const [start, end] = [bars[0]!.start, bars.at(-1)!.end];
+  const start = bars[0]!.start;
+  const end = bars.at(-1)!.end;
   const interval = stepSeconds({ start, end }, windowWidth.value / TICK_PIXELS);
   const first = Math.floor(Number(start) / 1e9 / step) * step;
   const ticks: [number, string][] = [];

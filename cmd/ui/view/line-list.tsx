@@ -33,7 +33,9 @@ export function LineList() {
   const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
   const viewport = useRef({ scrolled: 0, height: 600, revealed: revealCount.peek() }).current;
   const { isWrapped, columns } = view.value;
-  const [all, selected, toReveal] = [rows.value, currentRow.value, revealCount.value];
+  const all = rows.value;
+  const selected = currentRow.value;
+  const toReveal = revealCount.value;
   const follows = isLive.value && !isPaused.value;
   const heights = useMemo(() => new RowHeights(ROW_HEIGHT), [all[0], foldsRepeats.value]);
   heights.resize(all.length);

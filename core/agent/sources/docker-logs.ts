@@ -20,7 +20,8 @@ export interface DockerLine {
   readonly text: string;
 }
 
-const [NEWLINE, SPACE] = [10, 32];
+const NEWLINE = 10;
+const SPACE = 32;
 const HEADER_BYTES = 8;
 const PART_BYTES = 16 << 10;
 const TIME_BYTES_MAX = 36;

@@ -14,7 +14,8 @@ function read<T>(
 ): T[] {
   const bytes = utf8(text);
   const [whole, ...others] = [bytes.length, 1, 2, 7, 64].map((size) => {
-    const [reader, found] = [createDecoder(), [] as T[]];
+    const reader = createDecoder();
+    const found = [] as T[];
     for (let at = 0; at < bytes.length; at += size)
       found.push(...reader.add(bytes.subarray(at, at + size)));
     return [...found, ...(reader.end?.() ?? [])];

@@ -48,7 +48,8 @@ export class SyslogFrames {
   }
 
   #next(): Uint8Array | undefined {
-    const [buffer, limit] = [this.#buffer, this.#bytesMax];
+    const buffer = this.#buffer;
+    const limit = this.#bytesMax;
     if (this.#toSkip === "line") {
       const end = buffer.bytes.indexOf(NEWLINE) + 1;
       buffer.take(end || buffer.bytes.length);

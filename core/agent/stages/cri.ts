@@ -96,7 +96,8 @@ function unwrap(entry: Entry): string | undefined {
   if (stream !== "stdout" && stream !== "stderr") return undefined;
   const flagsEnd = line.indexOf(" ", streamEnd + 1);
   if (flagsEnd <= streamEnd + 1) return undefined;
-  const [time, flags] = [line.slice(0, timeEnd), line.slice(streamEnd + 1, flagsEnd)];
+  const time = line.slice(0, timeEnd);
+  const flags = line.slice(streamEnd + 1, flagsEnd);
   if (SPACE.test(time) || SPACE.test(flags)) return undefined;
   const content = line.slice(flagsEnd + 1);
   entry.setExtracted("time", time);

@@ -24,7 +24,8 @@ export function replaceStage(config: YamlValue, deps: StageDeps): SimpleStage {
     let at = 0;
     for (const bounds of regex.matchBounds(text)) {
       for (let group = 1; 2 * group < bounds.length; group++) {
-        const [start, end] = [bounds[2 * group]!, bounds[2 * group + 1]!];
+        const start = bounds[2 * group]!;
+        const end = bounds[2 * group + 1]!;
         // Skip a group that did not match or lies inside one already replaced.
         if (start < 0 || end < 0 || start < at) continue;
         const replacement = render({ ...data, Value: text.slice(start, end) });

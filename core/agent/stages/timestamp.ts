@@ -157,9 +157,7 @@ function parseWithoutYear(
   const found = inYear(year);
   if (found !== undefined) return found;
   // In a non-leap year, 29 February becomes 1 March.
-  const [leap, leapDayStart] = [
-    inYear(LEAP_YEAR)!,
-    parseTime("2006-01-02", `${LEAP_YEAR}-02-29`, zone)!.ns,
-  ];
+  const leap = inYear(LEAP_YEAR)!;
+  const leapDayStart = parseTime("2006-01-02", `${LEAP_YEAR}-02-29`, zone)!.ns;
   return parseTime("2006-01-02", `${year}-03-01`, zone)!.ns + leap - leapDayStart;
 }

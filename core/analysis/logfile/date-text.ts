@@ -58,7 +58,8 @@ export class DateText extends TimeText {
 
   /** Fast path: lines of one minute begin with the same date, hour and minute. */
   #inMinute(at: number): boolean {
-    const [text, minute] = [this.text, this.#minute];
+    const text = this.text;
+    const minute = this.#minute;
     if (minute.length === 0 || at + MINUTE_SIZE + 2 > this.stop) return false;
     for (let index = MINUTE_SIZE - 1; index >= 0; index--)
       if (text[at + index] !== minute[index]) return false;
@@ -102,7 +103,9 @@ export class DateText extends TimeText {
   /** `20231028T030001` and `20231028 03:00:01`. */
   #basic(at: number): boolean {
     this.shape = "year-first";
-    const [year, month, day] = [this.number(at, 4), this.two(at + 4), this.two(at + 6)];
+    const year = this.number(at, 4);
+    const month = this.two(at + 4);
+    const day = this.two(at + 6);
     if (this.digits(at + 9) !== 6) return this.#dated(year, month, day, at + 8);
     const time = 3600 * this.two(at + 9) + 60 * this.two(at + 11) + this.two(at + 13);
     this.nanos = 0;
@@ -127,7 +130,8 @@ export class DateText extends TimeText {
     const yearAt = then + size + 1;
     if (size < 1 || size > 2 || text[then + size] !== mark || this.digits(yearAt) !== 4)
       return false;
-    const [second, year] = [this.number(then, size), this.number(yearAt, 4)];
+    const second = this.number(then, size);
+    const year = this.number(yearAt, 4);
     // Points are European; with slashes the numbers must tell. Failing that, AM or PM suggests the American order.
     const isTold = mark === DOT || first > 12 || second > 12;
     if (isTold && mark !== DOT) this.isDayFirst ??= first > 12;
@@ -250,7 +254,11 @@ export class DateText extends TimeText {
 const MINUTE_SIZE = 17;
 
 const M = 0x6d;
-const [SPACE, COMMA, DASH, DOT, SLASH] = [0x20, 0x2c, 0x2d, 0x2e, 0x2f];
+const SPACE = 0x20;
+const COMMA = 0x2c;
+const DASH = 0x2d;
+const DOT = 0x2e;
+const SLASH = 0x2f;
 
 /** What may stand between a date and its time: `T`, a blank, a colon, an underscore, a dash. */
 const BETWEEN = new Set([..."Tt :_-"].map((char) => char.charCodeAt(0)));

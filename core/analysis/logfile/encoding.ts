@@ -46,7 +46,8 @@ export async function asUtf8(stream: ByteStream): Promise<ByteStream> {
   return endsInReturns(head.subarray(0, size)) ? new Returned(whole) : whole;
 }
 
-const [NEWLINE, RETURN] = [0x0a, 0x0d];
+const NEWLINE = 0x0a;
+const RETURN = 0x0d;
 
 /** Whether lines end as those of old Macs did, or a program has drawn its progress over and over. */
 function endsInReturns(head: Uint8Array): boolean {

@@ -209,4 +209,5 @@ function mayHaveTime(text: Uint8Array, start: number, end: number): boolean {
   return false;
 }
 
-const [OPEN, SLASH] = [0x5b, 0x2f];
+const OPEN = 0x5b;
+const SLASH = 0x2f;

@@ -32,7 +32,14 @@ function parseUnixTime(input: string): bigint | undefined {
 }
 
 const UNITS: Readonly<Record<string, string>> = {
-  ...{ second: "s", sec: "s", minute: "m", min: "m", hour: "h", hr: "h", day: "d", week: "w" },
+  second: "s",
+  sec: "s",
+  minute: "m",
+  min: "m",
+  hour: "h",
+  hr: "h",
+  day: "d",
+  week: "w",
 };
 
 /** `now`, `-3h`, `3h ago`, `2 hours ago`, `90 min ago`. */

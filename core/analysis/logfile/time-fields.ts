@@ -20,7 +20,11 @@ type Range = readonly [start: number, end: number];
 const [TAB, QUOTE, COMMA, COLON, SEMICOLON, EQUALS, BACKSLASH] = [
   0x09, 0x22, 0x2c, 0x3a, 0x3b, 0x3d, 0x5c,
 ] as const;
-const [SPACE, OPEN_BRACE, CLOSE_BRACE, OPEN_LIST, CLOSE_LIST] = [0x20, 0x7b, 0x7d, 0x5b, 0x5d];
+const SPACE = 0x20;
+const OPEN_BRACE = 0x7b;
+const CLOSE_BRACE = 0x7d;
+const OPEN_LIST = 0x5b;
+const CLOSE_LIST = 0x5d;
 
 /** Offers the fields of an object that are named like a time, quotes left out, until one is accepted. */
 export function findInJson(text: Uint8Array, start: number, end: number, accept: Accept): boolean {

@@ -85,10 +85,30 @@ function withYear(
 
 /** What `strftime` and `strptime` call the elements of Go's layouts. */
 const PERCENTS: Readonly<Record<string, string>> = {
-  ...{ Y: "2006", y: "06", m: "01", d: "02", e: "_2", j: "002" },
-  ...{ b: "Jan", h: "Jan", B: "January", a: "Mon", A: "Monday" },
-  ...{ H: "15", I: "03", M: "04", S: "05", p: "PM", z: "-0700", Z: "MST" },
-  ...{ f: "999999999", L: "000", F: "2006-01-02", T: "15:04:05", R: "15:04", D: "01/02/06" },
+  Y: "2006",
+  y: "06",
+  m: "01",
+  d: "02",
+  e: "_2",
+  j: "002",
+  b: "Jan",
+  h: "Jan",
+  B: "January",
+  a: "Mon",
+  A: "Monday",
+  H: "15",
+  I: "03",
+  M: "04",
+  S: "05",
+  p: "PM",
+  z: "-0700",
+  Z: "MST",
+  f: "999999999",
+  L: "000",
+  F: "2006-01-02",
+  T: "15:04:05",
+  R: "15:04",
+  D: "01/02/06",
 };
 
 function fromPercents(name: string): string {

@@ -219,14 +219,23 @@ export class TimeText {
 
   /** Two digits, or −1. */
   protected two(at: number): number {
-    const [tens, ones] = [this.text[at]!, this.text[at + 1]!];
+    const tens = this.text[at]!;
+    const ones = this.text[at + 1]!;
     if (at + 2 > this.stop || !isDigit(tens) || !isDigit(ones)) return -1;
     return 10 * (tens - ZERO) + ones - ZERO;
   }
 }
 
-const [ZERO, A, M, P] = [0x30, 0x61, 0x6d, 0x70];
-const [SPACE, PLUS, COMMA, DASH, DOT, ZULU] = [0x20, 0x2b, 0x2c, 0x2d, 0x2e, 0x5a];
+const ZERO = 0x30;
+const A = 0x61;
+const M = 0x6d;
+const P = 0x70;
+const SPACE = 0x20;
+const PLUS = 0x2b;
+const COMMA = 0x2c;
+const DASH = 0x2d;
+const DOT = 0x2e;
+const ZULU = 0x5a;
 const SLASH = 0x2f;
 
 const REGION =

@@ -96,7 +96,8 @@ export class Cluster {
   }
 
   #isValidUtf8(index: number): boolean {
-    const [start, end] = [this.#starts[index]!, this.#ends[index]!];
+    const start = this.#starts[index]!;
+    const end = this.#ends[index]!;
     for (let at = start; at < end; at++) {
       if (this.#text[at]! >= 0x80) return !fromUtf8(this.#text, start, end).includes("\ufffd");
     }

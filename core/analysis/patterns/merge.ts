@@ -161,7 +161,8 @@ function compareSums(a: PatternSum, b: PatternSum): number {
 function toSeries({ pattern, level, steps }: PatternSum, stepMs: number): PatternSeries {
   const times = [...steps.keys()].sort((a, b) => a - b);
   if (stepMs > BUCKET_MS) {
-    const [first, last] = [times[0]!, times.at(-1)!];
+    const first = times[0]!;
+    const last = times.at(-1)!;
     times.length = 0;
     for (let time = first; time <= last; time += stepMs) times.push(time);
   }

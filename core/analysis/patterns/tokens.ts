@@ -18,15 +18,24 @@ import { LEVEL_WORDS } from "../../model/levels.ts";
 const TOKENS_MAX = 64;
 
 /** Byte classes; all other bytes are 0. */
-const [SEPARATOR, DIGIT, GREATER] = [1, 2, 3];
+const SEPARATOR = 1;
+const DIGIT = 2;
+const GREATER = 3;
 const KINDS = new Uint8Array(256);
 for (const byte of utf8(" \t\n\r\v\f=,:;\"'()[]{}|")) KINDS[byte] = SEPARATOR;
 for (const byte of utf8("0123456789")) KINDS[byte] = DIGIT;
 for (const byte of utf8(">")) KINDS[byte] = GREATER;
 
-const [MINUS, PLUS, DOT] = [0x2d, 0x2b, 0x2e];
-const [NEWLINE, SPACE, QUOTE, SLASH] = [0x0a, 0x20, 0x22, 0x2f];
-const [COLON, EQUALS, BACKSLASH] = [0x3a, 0x3d, 0x5c];
+const MINUS = 0x2d;
+const PLUS = 0x2b;
+const DOT = 0x2e;
+const NEWLINE = 0x0a;
+const SPACE = 0x20;
+const QUOTE = 0x22;
+const SLASH = 0x2f;
+const COLON = 0x3a;
+const EQUALS = 0x3d;
+const BACKSLASH = 0x5c;
 /** The separators before an unquoted JSON value, without and with a space. */
 const JSON_VALUE = (QUOTE << 8) | COLON;
 const JSON_VALUE_SPACED = (JSON_VALUE << 8) | SPACE;

@@ -159,7 +159,9 @@ export function encodePair(key: string, codec: string, value: Uint8Array): Uint8
 }
 
 export function decodePair(bytes: Uint8Array): KeyValuePair {
-  let [key, codec, value] = ["", "", new Uint8Array() as Uint8Array];
+  let key = "";
+  let codec = "";
+  let value = new Uint8Array() as Uint8Array;
   const field = new ProtoReader(bytes);
   while (field.next()) {
     if (field.number === 1) key = field.string();

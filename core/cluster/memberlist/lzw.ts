@@ -15,7 +15,8 @@ export function lzwCompress(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   const out = new BitWriter();
   /** Maps a prefix code and the next byte to the code of the longer sequence. */
   const dictionary = new Map<number, number>();
-  let [last, width] = [END, WIDTH_FIRST];
+  let last = END;
+  let width = WIDTH_FIRST;
   out.put(CLEAR, width);
   let prefix: number | undefined;
   /** Allocates the next code. Returns false if the dictionary was full and has been reset. */
@@ -63,7 +64,8 @@ const sizes = new Uint32Array(CODES);
 function expand(bytes: Uint8Array, sizeMax: number, out?: Uint8Array): number {
   const input = new BitReader(bytes);
   let size = 0;
-  let [last, width] = [END, WIDTH_FIRST];
+  let last = END;
+  let width = WIDTH_FIRST;
   let previous: { start: number; size: number } | undefined;
   for (;;) {
     const code = input.take(width);

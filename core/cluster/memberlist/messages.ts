@@ -104,8 +104,12 @@ function toFields(message: Exclude<GossipMessage, { kind: "user" }>): PackedMap 
     case "alive": {
       const { ip, port } = splitPeerAddress(message.address);
       return {
-        ...{ Incarnation: message.incarnation, Node: message.node, Addr: ip, Port: port },
-        ...{ Meta: bytesOrNil(message.meta), Vsn: Uint8Array.from(message.versions) },
+        Incarnation: message.incarnation,
+        Node: message.node,
+        Addr: ip,
+        Port: port,
+        Meta: bytesOrNil(message.meta),
+        Vsn: Uint8Array.from(message.versions),
       };
     }
     case "suspect":
@@ -139,7 +143,8 @@ const KINDS = [
 ];
 
 function fromFields(kind: (typeof KINDS)[number], fields: Fields): GossipMessage {
-  const [seq, node] = [fields.number("SeqNo"), fields.text("Node")];
+  const seq = fields.number("SeqNo");
+  const node = fields.text("Node");
   const incarnation = fields.number("Incarnation");
   switch (kind) {
     case "ping":
@@ -153,7 +158,9 @@ function fromFields(kind: (typeof KINDS)[number], fields: Fields): GossipMessage
       return { kind, seq };
     case "alive":
       return {
-        ...{ kind, incarnation, node },
+        kind,
+        incarnation,
+        node,
         address: formatPeerAddress(fields.bytes("Addr"), fields.number("Port")),
         meta: fields.bytes("Meta").slice(),
         versions: decodeVersions(fields),
@@ -167,7 +174,8 @@ function fromFields(kind: (typeof KINDS)[number], fields: Fields): GossipMessage
 }
 
 function decodeSource(fields: Fields): { readonly source?: PingSource } {
-  const [ip, port] = [fields.bytes("SourceAddr"), fields.number("SourcePort")];
+  const ip = fields.bytes("SourceAddr");
+  const port = fields.number("SourcePort");
   if (ip.length === 0 || port === 0) return {};
   return { source: { address: formatPeerAddress(ip, port), node: fields.text("SourceNode") } };
 }

@@ -32,7 +32,10 @@ function ping(context: StepContext, node: GossipNode): void {
   const { address, name } = getSelf(state);
   const message = { kind: "ping", seq, node: node.name, source: { address, node: name } } as const;
   state.probe = {
-    ...{ seq, node: node.name, expectedNacks: 0, nacks: 0 },
+    seq,
+    node: node.name,
+    expectedNacks: 0,
+    nacks: 0,
     indirectAtMs: nowMs + probeTimeoutMs,
     endMs: nowMs + probeIntervalMs * (state.healthScore + 1),
   };

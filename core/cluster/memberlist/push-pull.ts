@@ -38,8 +38,13 @@ export function encodePushPull({ join, nodes, userState }: PushPull): Uint8Array
   for (const { name, address, meta, incarnation, state, versions } of nodes) {
     const { ip, port } = splitPeerAddress(address);
     pack(out, {
-      ...{ Name: name, Addr: ip, Port: port, Meta: bytesOrNil(meta), Incarnation: incarnation },
-      ...{ State: NODE_STATES.indexOf(state), Vsn: Uint8Array.from(versions) },
+      Name: name,
+      Addr: ip,
+      Port: port,
+      Meta: bytesOrNil(meta),
+      Incarnation: incarnation,
+      State: NODE_STATES.indexOf(state),
+      Vsn: Uint8Array.from(versions),
     });
   }
   out.raw(userState);
@@ -50,7 +55,8 @@ export function encodePushPull({ join, nodes, userState }: PushPull): Uint8Array
 export function decodePushPull(bytes: Uint8Array): PushPull {
   const reader = new Unpacker(bytes, 1);
   const header = reader.map();
-  const [count, size] = [header.number("Nodes"), header.number("UserStateLen")];
+  const count = header.number("Nodes");
+  const size = header.number("UserStateLen");
   if (count > NODES_MAX || size > MESSAGE_BYTES_MAX)
     throw new Corrupt(
       `a push/pull of ${count} nodes and ${size} bytes is too large, the limits are ${NODES_MAX} and ${MESSAGE_BYTES_MAX}`,
@@ -64,7 +70,9 @@ export function decodePushPull(bytes: Uint8Array): PushPull {
     const state = NODE_STATES[fields.number("State")];
     if (state === undefined) throw new Corrupt(`unknown node state ${fields.number("State")}`);
     nodes.push({
-      ...{ name: fields.text("Name"), meta: fields.bytes("Meta").slice(), state },
+      name: fields.text("Name"),
+      meta: fields.bytes("Meta").slice(),
+      state,
       address: formatPeerAddress(fields.bytes("Addr"), fields.number("Port")),
       incarnation: fields.number("Incarnation"),
       versions: decodeVersions(fields),

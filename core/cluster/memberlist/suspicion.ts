@@ -23,7 +23,10 @@ export function newSuspicion(
   const minMs = (suspicionFactor * Math.floor(digits * 1000) * probeIntervalMs) / 1000;
   const others = suspicionFactor - 2;
   return {
-    ...{ sinceMs: nowMs, minMs, maxMs: minMs * suspicionMaxFactor, reporters: new Set([from]) },
+    sinceMs: nowMs,
+    minMs,
+    maxMs: minMs * suspicionMaxFactor,
+    reporters: new Set([from]),
     confirmationsNeeded: members - 2 < others ? 0 : others,
   };
 }

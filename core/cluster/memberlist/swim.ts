@@ -39,11 +39,24 @@ export function createInitialState(
   // Stagger the timers of members that start together.
   const stagger = (intervalMs: number) => nowMs + random.int(0, Math.max(1, intervalMs));
   const context: StepContext = {
-    ...{ nowMs, random, effects: [] },
+    nowMs,
+    random,
+    effects: [],
     state: {
-      ...{ settings, envelopeSize, self: name, nodes: new Map([[name, node]]), isLeaving: false },
-      ...{ healthScore: 0, seq: 0, order: [name], orderAt: 0, probe: undefined, relays: new Map() },
-      ...{ suspicions: new Map(), broadcasts: [], userBroadcasts: [] },
+      settings,
+      envelopeSize,
+      self: name,
+      nodes: new Map([[name, node]]),
+      isLeaving: false,
+      healthScore: 0,
+      seq: 0,
+      order: [name],
+      orderAt: 0,
+      probe: undefined,
+      relays: new Map(),
+      suspicions: new Map(),
+      broadcasts: [],
+      userBroadcasts: [],
       nextProbeMs: stagger(settings.probeIntervalMs),
       nextGossipMs: stagger(settings.gossipIntervalMs),
       nextSyncMs: stagger(settings.syncIntervalMs),

@@ -15,9 +15,13 @@ import { GossipRingStore, ringCodec } from "./gossip-store.ts";
 import { mergeRings } from "./merge.ts";
 
 const instance: InstanceDesc = {
-  ...{ id: "ingester-0", address: "10.0.0.1:9095", zone: "z1", state: "ACTIVE" },
-  ...{ tokens: [1, 300, 4_294_967_295] },
-  ...{ heartbeatSeconds: 1_700_000_000, registeredSeconds: 1_699_999_999 },
+  id: "ingester-0",
+  address: "10.0.0.1:9095",
+  zone: "z1",
+  state: "ACTIVE",
+  tokens: [1, 300, 4_294_967_295],
+  heartbeatSeconds: 1_700_000_000,
+  registeredSeconds: 1_699_999_999,
 };
 const PLAIN =
   "0a370a0a696e6765737465722d3012290a0d31302e302e302e313a393039351080e2cfaa06320801ac02ffffffff0f3a027a3140ffe1cfaa06";
@@ -105,7 +109,8 @@ test("mergeRings() gives the same ring for any order of changes", () => {
       [...ring.values()]
         .map(({ id, state, heartbeatSeconds }) => `${id} ${state} ${heartbeatSeconds}`)
         .sort();
-    const [one, other] = [mergeAll(changes), mergeAll(changes.toReversed())];
+    const one = mergeAll(changes);
+    const other = mergeAll(changes.toReversed());
     assert.deepEqual(states(one), states(other), `seed ${seed}`);
     const tokens = [...one.values()].flatMap((member) => member.tokens);
     assert.equal(new Set(tokens).size, tokens.length, `seed ${seed}: a token of two`);

@@ -64,7 +64,8 @@ export function decodeDesc(bytes: Uint8Array): RingDesc {
       field.skip();
       continue;
     }
-    let [id, value] = ["", new Uint8Array() as Uint8Array];
+    let id = "";
+    let value = new Uint8Array() as Uint8Array;
     const pair = field.message();
     while (pair.next()) {
       if (pair.number === 1) id = pair.string();
@@ -83,7 +84,11 @@ export function decodeDesc(bytes: Uint8Array): RingDesc {
 const READ_ONLY = 11;
 
 function decodeInstance(id: string, bytes: Uint8Array, tokensLeft: number): InstanceDesc {
-  let [address, zone, state, heartbeatSeconds, registeredSeconds] = ["", "", 0, 0, 0];
+  let address = "";
+  let zone = "";
+  let state = 0;
+  let heartbeatSeconds = 0;
+  let registeredSeconds = 0;
   let isReadOnly = false;
   let unknownFieldsAt: number | undefined;
   const tokens: number[] = [];
@@ -102,7 +107,13 @@ function decodeInstance(id: string, bytes: Uint8Array, tokensLeft: number): Inst
   const stateName = STATES[state];
   if (stateName === undefined) throw new Corrupt(`unknown state ${state} of instance ${id}`);
   return {
-    ...{ id, address, zone, state: stateName, tokens, heartbeatSeconds, registeredSeconds },
+    id,
+    address,
+    zone,
+    state: stateName,
+    tokens,
+    heartbeatSeconds,
+    registeredSeconds,
     ...(isReadOnly && { isReadOnly }),
     ...(unknownFieldsAt !== undefined && { unknownFields: bytes.slice(unknownFieldsAt) }),
   };

@@ -10,9 +10,14 @@ import { MemoryRingStore } from "./memory-store.ts";
 const KEY = "collectors/ring";
 
 function setup(deps: Partial<LifecyclerDeps> = {}, settings = {}) {
-  const [clock, store] = [new SimClock(), new MemoryRingStore()];
+  const clock = new SimClock();
+  const store = new MemoryRingStore();
   const member = new Lifecycler({
-    ...{ store, key: KEY, clock, random: new Random(1), journal: SILENT },
+    store,
+    key: KEY,
+    clock,
+    random: new Random(1),
+    journal: SILENT,
     self: { id: "a", address: "a:9095", zone: "" },
     settings: { ...DEFAULT_LIFECYCLER, tokenCount: 4, ...settings },
     ...deps,

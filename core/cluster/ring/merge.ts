@@ -78,7 +78,8 @@ function resolveTokenConflicts(ring: Map<string, InstanceDesc>): Map<string, Ins
 }
 
 function pickLoser(a: InstanceDesc, b: InstanceDesc): InstanceDesc {
-  const [leavesA, leavesB] = [a.state === "LEAVING", b.state === "LEAVING"];
+  const leavesA = a.state === "LEAVING";
+  const leavesB = b.state === "LEAVING";
   if (leavesA !== leavesB) return leavesA ? a : b;
   return a.id < b.id ? b : a;
 }

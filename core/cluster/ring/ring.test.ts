@@ -13,20 +13,28 @@ async function createRing(
   instances: readonly (Partial<RingInstance> & { readonly id: string })[],
   settings: Partial<RingSettings> = {},
 ) {
-  const [clock, store] = [new SimClock(), new MemoryRingStore()];
+  const clock = new SimClock();
+  const store = new MemoryRingStore();
   const heartbeatSeconds = Math.floor(clock.nowMs() / 1000);
   const full = instances.map(({ id, ...rest }, index): [string, RingInstance] => [
     id,
     {
-      ...{ id, address: `${id}:9095`, zone: "", state: "ACTIVE", tokens: [(index + 1) * 100] },
-      ...{ heartbeatSeconds, registeredSeconds: heartbeatSeconds },
+      id,
+      address: `${id}:9095`,
+      zone: "",
+      state: "ACTIVE",
+      tokens: [(index + 1) * 100],
+      heartbeatSeconds,
+      registeredSeconds: heartbeatSeconds,
       ...rest,
     },
   ]);
   const put = (members: typeof full) => store.update(KEY, () => new Map(members));
   await put(full);
   const ring = new StoredRing({
-    ...{ store, key: KEY, clock },
+    store,
+    key: KEY,
+    clock,
     settings: { ...DEFAULT_RING, ...settings },
   });
   return { ring, clock, put, full };
@@ -137,7 +145,8 @@ test("watch() reports changes but not heartbeats", async () => {
 
 test("shard() is stable per tenant and differs between tenants", async () => {
   const many = Array.from({ length: 12 }, (_, index) => ({
-    ...{ id: `i${index}`, tokens: [index * 2 ** 28] },
+    id: `i${index}`,
+    tokens: [index * 2 ** 28],
   }));
   const { ring } = await createRing(many);
   const shardIds = (tenant: string) => ids(ring.shard(tenant, 3).instances());

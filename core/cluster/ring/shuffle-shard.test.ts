@@ -9,7 +9,8 @@ import { DEFAULT_RING, StoredRing } from "./ring.ts";
 
 /** Nine instances in three zones with 16 tokens each, and one that has none yet. */
 async function createRing(zoneAware: boolean): Promise<StoredRing> {
-  const [clock, store] = [new SimClock(), new MemoryRingStore()];
+  const clock = new SimClock();
+  const store = new MemoryRingStore();
   const heartbeatSeconds = Math.floor(clock.nowMs() / 1000);
   const instances = Array.from({ length: 10 }, (_, index): [string, RingInstance] => {
     const id = `f${index}`;
@@ -44,7 +45,8 @@ const REPLICAS: readonly (readonly [token: number, plain: string, zones: string]
 ];
 
 test("shard() chooses as dskit does", async () => {
-  const [plain, zones] = [await createRing(false), await createRing(true)];
+  const plain = await createRing(false);
+  const zones = await createRing(true);
   for (const [tenant, size, expectedPlain, expectedZoned] of SHARDS) {
     assert.equal(ids(plain.shard(tenant, size).instances()), expectedPlain, `${tenant} ${size}`);
     assert.equal(
@@ -56,7 +58,8 @@ test("shard() chooses as dskit does", async () => {
 });
 
 test("replicas() chooses as dskit does", async () => {
-  const [plain, zones] = [await createRing(false), await createRing(true)];
+  const plain = await createRing(false);
+  const zones = await createRing(true);
   for (const [token, expectedPlain, expectedZoned] of REPLICAS) {
     assert.equal(ids(plain.replicas(token, "write").instances), expectedPlain);
     assert.equal(ids(zones.replicas(token, "write").instances), expectedZoned);

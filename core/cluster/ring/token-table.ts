@@ -41,7 +41,8 @@ export class TokenTable {
 
   /** Returns the index of the first token greater than the key. */
   #upperBound(key: number): number {
-    let [low, high] = [0, this.#tokens.length];
+    let low = 0;
+    let high = this.#tokens.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (this.#tokens[middle]! > key) high = middle;

@@ -124,7 +124,8 @@ export function mapOf<T, S>(
     absent,
     read: (field, before) => {
       const entry = field.message();
-      let [key, value] = ["", codec.absent];
+      let key = "";
+      let value = codec.absent;
       while (entry.next()) {
         if (entry.number === 1) key = entry.string();
         else if (entry.number === 2) value = codec.read(entry, value);

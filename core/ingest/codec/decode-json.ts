@@ -95,7 +95,8 @@ class PushReader {
     json.enter("[", "an entry");
     json.string("the timestamp");
     const { seconds, nanos } = this.#timestamp();
-    let [start, end] = [0, 0];
+    let start = 0;
+    let end = 0;
     for (let index = 1; json.more("]", index); index++) {
       if (index === 1) {
         json.string("the line");
@@ -110,7 +111,8 @@ class PushReader {
   #entry(): void {
     const json = this.#json;
     let time = 0n;
-    let [start, end] = [0, 0];
+    let start = 0;
+    let end = 0;
     json.enter("{", "an entry");
     for (let index = 0; json.more("}", index); index++) {
       const key = json.key();

@@ -202,7 +202,8 @@ class PushReader {
 
   /** Skips a field that we do not know; one of `known` numbers comes here when its wire type is wrong. */
   #skip(tag: number, end: number, known: readonly number[]): void {
-    const [number, wire] = [Math.floor(tag / 8), tag & 7];
+    const number = Math.floor(tag / 8);
+    const wire = tag & 7;
     if (known.includes(number)) {
       throw new BadRequest(`proto: wrong wireType = ${wire} for field ${number}`);
     }

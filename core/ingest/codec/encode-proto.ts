@@ -13,7 +13,8 @@ const ENTRY_BYTES = 24;
 /** Scratch, for streams that are not large: fresh memory costs as much as what is written to it. */
 const KEPT_BYTES = 512 << 10;
 let kept: ByteWriter | undefined;
-const [front, back] = [new ByteWriter(32), new ByteWriter(256)];
+const front = new ByteWriter(32);
+const back = new ByteWriter(256);
 
 export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuffer> {
   const sizes = streams.map(

@@ -114,7 +114,8 @@ export class OtlpStreams {
 
   record(record: OtlpRecord): void {
     if (this.#records++ === RECORDS_MAX) throw tooMany("records", RECORDS_MAX);
-    const [labels, metadata] = [this.#ownLabels, this.#metadata];
+    const labels = this.#ownLabels;
+    const metadata = this.#metadata;
     labels.clear();
     metadata.clear();
     this.#addAttributes(record.attributes, this.#rules.log, { labels, metadata });

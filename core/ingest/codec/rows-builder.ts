@@ -118,7 +118,8 @@ export class RowsBuilder {
 
   /** Ends a stream: its rows so far, over `text`. The next `add` begins another stream. */
   take(text: Uint8Array): Block {
-    const [first, last] = [this.#streamRow, this.#rows];
+    const first = this.#streamRow;
+    const last = this.#rows;
     const metadata = this.#takeMetadata(first, last);
     this.#streamRow = last;
     this.#streamPair = this.#pairs.count;

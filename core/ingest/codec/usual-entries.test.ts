@@ -20,7 +20,8 @@ const firstOf = ({ rows, times, text, starts, ends }: Block) =>
   rows === 0 ? undefined : [times[0], fromUtf8(text, starts[0], ends[0])];
 
 function usual(entry: Uint8Array) {
-  const [body, rows] = [message(2, entry), new RowsBuilder(1)];
+  const body = message(2, entry);
+  const rows = new RowsBuilder(1);
   const at = readUsualEntries(body, 0, body.length, rows);
   assert.equal(at, rows.rows === 0 ? 0 : body.length);
   return firstOf(rows.take(body));

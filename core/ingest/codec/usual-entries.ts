@@ -8,7 +8,11 @@
  */
 import type { RowsBuilder } from "./rows-builder.ts";
 
-const [ENTRY, TIME, SECONDS, NANOS, LINE] = [0x12, 0x0a, 0x08, 0x10, 0x12];
+const ENTRY = 0x12;
+const TIME = 0x0a;
+const SECONDS = 0x08;
+const NANOS = 0x10;
+const LINE = 0x12;
 /** Bytes from the tag of the time to the end of its seconds. */
 const SECONDS_END = 8;
 /** Of a whole entry, with a line of one byte. */

@@ -30,8 +30,13 @@ function distributing({
     },
   };
   const distributor = new Distributor({
-    ...{ pusher, clock, codecs: portableCodecs, meter: UNMETERED, journal: SILENT },
-    ...{ limits: { of: () => DEFAULT_LIMITS }, bodyBytesMax: 4 << 20 },
+    pusher,
+    clock,
+    codecs: portableCodecs,
+    meter: UNMETERED,
+    journal: SILENT,
+    limits: { of: () => DEFAULT_LIMITS },
+    bodyBytesMax: 4 << 20,
   });
   const push = (letter: string, { streams = 1, size = LINE_SIZE } = {}) => {
     const stamp = new ProtoWriter().int64(1, clock.now() / 1_000_000_000n);

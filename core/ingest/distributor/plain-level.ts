@@ -6,7 +6,11 @@ import { utf8 } from "../../lib/bytes/text.ts";
 import { LEVEL_NAMES, LEVEL_WORDS } from "../../model/levels.ts";
 
 /** What a byte may be, as bits. */
-const [OPENS, CLOSES, BEFORE_VALUE, BEGINS, OF_WORD] = [1, 2, 4, 8, 16];
+const OPENS = 1;
+const CLOSES = 2;
+const BEFORE_VALUE = 4;
+const BEGINS = 8;
+const OF_WORD = 16;
 const KINDS = new Uint8Array(256);
 function mark(kind: number, bytes: string): void {
   for (const byte of utf8(bytes)) KINDS[byte]! |= kind;
@@ -20,7 +24,9 @@ for (const [first] of LEVEL_NAMES.keys()) mark(BEGINS, first! + first!.toUpperCa
 // Some blanks are beyond ASCII.
 KINDS.fill(OPENS, 128);
 
-const [BACKSLASH, LETTER_U, LOWER] = [0x5c, 0x75, 0x20];
+const BACKSLASH = 0x5c;
+const LETTER_U = 0x75;
+const LOWER = 0x20;
 const NAMES = Array.from(LEVEL_NAMES, ([name, level]) => ({
   bytes: utf8(name),
   level,

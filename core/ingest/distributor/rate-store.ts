@@ -77,7 +77,9 @@ export class RateStore implements StreamRateBook {
     const { meter } = this.#parts;
     const expired = this.#averages.size - averages.size;
     if (expired > 0) meter.count("loki_rate_store_expired_streams_total", expired);
-    let [fastest, fastestShard, shardsMax] = [0, 0, 0];
+    let fastest = 0;
+    let fastestShard = 0;
+    let shardsMax = 0;
     for (const [key, { bytesPerSecond, pushesPerSecond, shards }] of newest) {
       if (!averages.has(key)) averages.set(key, { bytesPerSecond, pushesPerSecond });
       fastest = Math.max(fastest, bytesPerSecond);

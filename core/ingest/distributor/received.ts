@@ -30,7 +30,8 @@ export function countReceived(
 }
 
 export function weigh(streams: readonly PushStream[]): [lines: number, bytes: number] {
-  let [lines, bytes] = [0, 0];
+  let lines = 0;
+  let bytes = 0;
   for (const { rows } of streams) {
     lines += rows.rows;
     bytes += lineBytes(rows);

@@ -18,12 +18,19 @@ type Answer = (streams: readonly PushStream[], attempt: number) => Promise<void>
 const STREAMS = Array.from({ length: 20 }, (_, at) => pushStream({ n: `${at}` }, [[1n, "x"]]));
 
 async function given(answers: Readonly<Record<string, Answer>>) {
-  const [clock, store, random] = [new SimClock(), new MemoryRingStore(), new Random(1)];
+  const clock = new SimClock();
+  const store = new MemoryRingStore();
+  const random = new Random(1);
   const heartbeatSeconds = Math.floor(clock.nowMs() / 1000);
   const instances = Object.keys(answers).map((id): [string, RingInstance] => [
     id,
     {
-      ...{ id, address: id, zone: "", state: "ACTIVE", heartbeatSeconds, registeredSeconds: 0 },
+      id,
+      address: id,
+      zone: "",
+      state: "ACTIVE",
+      heartbeatSeconds,
+      registeredSeconds: 0,
       tokens: Array.from({ length: 32 }, () => random.int(0, 2 ** 32)).sort((a, b) => a - b),
     },
   ]);
@@ -32,7 +39,10 @@ async function given(answers: Readonly<Record<string, Answer>>) {
   const got = new Map<string, PushStream[]>();
   const attempts = new Map<string, number>();
   const pusher = new RingPusher({
-    ...{ ring, clock, meter: UNMETERED, retryMs: 5000 },
+    ring,
+    clock,
+    meter: UNMETERED,
+    retryMs: 5000,
     pusherAt: ({ id }) => ({
       push: async (_, streams) => {
         attempts.set(id, (attempts.get(id) ?? 0) + 1);

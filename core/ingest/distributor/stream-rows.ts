@@ -53,10 +53,8 @@ export class RowRules {
     const { limits } = this;
     if (!limits.allowStructuredMetadata) return metadataDisallowed(stream);
     const size = metadataBytes(metadata, row);
-    const [sizeMax, countMax] = [
-      limits.maxStructuredMetadataSize,
-      limits.maxStructuredMetadataEntriesCount,
-    ];
+    const sizeMax = limits.maxStructuredMetadataSize;
+    const countMax = limits.maxStructuredMetadataEntriesCount;
     if (sizeMax > 0 && size > sizeMax) return metadataTooLarge(stream, size, sizeMax);
     if (countMax > 0 && count > countMax) return metadataTooMany(stream, count, countMax);
     return undefined;

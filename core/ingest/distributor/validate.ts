@@ -43,7 +43,8 @@ export function* validate(
     yield;
   }
   validation.report(context.tenant, context.meter);
-  let [lines, bytes] = [0, 0];
+  let lines = 0;
+  let bytes = 0;
   for (const { rows } of streams) {
     lines += rows.rows;
     bytes += rateBytes(rows);

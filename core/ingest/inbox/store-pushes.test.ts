@@ -23,7 +23,8 @@ import { storePushes } from "./store-pushes.ts";
 
 const NOW_MS = 1_795_418_191_500;
 const LIMITS = { of: () => ({ ...DEFAULT_LIMITS, maxEntriesLimitPerQuery: 0 }) };
-const [A, B] = [checkTenant("team-a"), checkTenant("team-b")];
+const A = checkTenant("team-a");
+const B = checkTenant("team-b");
 
 class World {
   readonly clock = new SimClock(nsOf(NOW_MS));
@@ -40,7 +41,11 @@ class World {
     const { clock, objects } = this;
     const parts = { codecs: portableCodecs, limits: LIMITS, journal: SILENT, schema: NEW_SCHEMA };
     return new Bucket({
-      ...{ ...parts, clock, objects, form: "plain", indexPrefix: "index/" },
+      ...parts,
+      clock,
+      objects,
+      form: "plain",
+      indexPrefix: "index/",
       uploader: `u-${clock.nowMs()}`,
     });
   }

@@ -62,7 +62,8 @@ export async function storePushes(options: StorePushesOptions): Promise<StoredPu
   const { objects, budget = { pushes: Infinity, bytes: Infinity, streams: Infinity } } = options;
   const sum = { pushes: 0, lines: 0, damaged: 0 };
   let portion: string[] = [];
-  let [bytes, storedBytes] = [0, 0];
+  let bytes = 0;
+  let storedBytes = 0;
   let streamsLeft = budget.streams;
   const store = async () => {
     const stored = await storePortion(portion, streamsLeft, options);
@@ -93,7 +94,8 @@ async function storePortion(
   const settings = { ...DEFAULT_INGESTER, chunkEncoding: encoding, maxChunkAgeMs };
   const ingester = new Ingester({ ...parts, settings, journal, limits: LIMITS });
   const taken: string[] = [];
-  let [lines, damaged] = [0, 0];
+  let lines = 0;
+  let damaged = 0;
   const seen = new Set<string>();
   let remainder: { key: string; streams: PushStream[] } | undefined;
   for (const key of keys) {

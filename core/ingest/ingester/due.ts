@@ -49,7 +49,8 @@ export function* portionsOf(
   due: readonly DueStream[],
   { size, bytes }: { size: number; bytes: number },
 ): Generator<readonly DueStream[]> {
-  let [first, held] = [0, 0];
+  let first = 0;
+  let held = 0;
   for (const [index, stream] of due.entries()) {
     held += packedSize(stream);
     if (index + 1 - first < size && held < bytes) continue;

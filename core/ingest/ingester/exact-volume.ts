@@ -14,9 +14,12 @@ export function exactVolume(
   { all = false } = {},
 ): StreamVolume[] {
   const volumes: StreamVolume[] = [];
-  const [fromMs, throughMs] = [msOf(from), msOf(through)];
+  const fromMs = msOf(from);
+  const throughMs = msOf(through);
   for (const stream of ingester.find(tenant)?.index.select(matchers) ?? []) {
-    let [chunks, entries, bytes] = [0, 0, 0];
+    let chunks = 0;
+    let entries = 0;
+    let bytes = 0;
     for (const { builder, indexed } of stream.chunks) {
       // The store counts what its index has.
       if ((indexed && !all) || builder.rows === 0) continue;

@@ -17,7 +17,8 @@ const LINE = 1000;
 
 test("full chunks are stored as soon as they take as much memory as they may, and fewer after a while", async () => {
   const clock = new SimClock();
-  let [stored, uploads] = [0, 0];
+  let stored = 0;
+  let uploads = 0;
   const sink = {
     put: async () => void stored++,
     uploadIndex: async () => void uploads++,
@@ -25,8 +26,11 @@ test("full chunks are stored as soon as they take as much memory as they may, an
   const ingester = new Ingester({
     settings: {
       ...DEFAULT_INGESTER,
-      ...{ chunkEncoding: "none", chunkBlockSize: 4 * LINE, chunkTargetSize: 20 * LINE },
-      ...{ fullChunksBytes: 100 * LINE, indexUploadBytes: 50 * LINE },
+      chunkEncoding: "none",
+      chunkBlockSize: 4 * LINE,
+      chunkTargetSize: 20 * LINE,
+      fullChunksBytes: 100 * LINE,
+      indexUploadBytes: 50 * LINE,
     },
     schema: SIM_SCHEMA,
     limits: { of: () => DEFAULT_LIMITS },

@@ -5,7 +5,8 @@
 import type { Clock } from "../../ports/clock.ts";
 
 /** So much of the bound is enough once the first chunk has waited for so long. */
-const [LASTING_SHARE, LASTING_MS] = [1 / 4, 2000];
+const LASTING_SHARE = 1 / 4;
+const LASTING_MS = 2000;
 
 export class FullChunks {
   readonly #bytesMax: number;

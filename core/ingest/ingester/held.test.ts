@@ -71,7 +71,8 @@ async function take({ ingester, life, bucket, clock }: Server, step: Step): Prom
     await clock.advance(1000);
     await life.flusher.sweep();
   } else {
-    const [labels, text] = [labelsOf({ app: step.app }), utf8(step.text)];
+    const labels = labelsOf({ app: step.app });
+    const text = utf8(step.text);
     const bounds = { starts: Uint32Array.of(0), ends: Uint32Array.of(text.length) };
     const rows = { rows: 1, times: BigInt64Array.of(step.time), text, ...bounds };
     await ingester.push(SINGLE_TENANT, [{ labels, labelText: printLabels(labels), rows }]);

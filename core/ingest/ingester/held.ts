@@ -31,7 +31,9 @@ export function indexedSize(bytes: number): number {
 }
 
 function heldOf(stream: Stream): Held {
-  let [chunks, entries, bytes] = [0, 0, 0];
+  let chunks = 0;
+  let entries = 0;
+  let bytes = 0;
   let first: bigint | undefined;
   let last: bigint | undefined;
   for (const { builder, flushedMs } of stream.chunks) {

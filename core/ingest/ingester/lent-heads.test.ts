@@ -35,7 +35,12 @@ async function asking(query: string) {
   const clock = new SimClock(EPOCH + 600n * SECOND);
   const limits = { of: () => DEFAULT_LIMITS };
   const ingester = new Ingester({
-    ...{ schema: SIM_SCHEMA, limits, codecs, clock, journal: SILENT, meter: UNMETERED },
+    schema: SIM_SCHEMA,
+    limits,
+    codecs,
+    clock,
+    journal: SILENT,
+    meter: UNMETERED,
     settings: { ...DEFAULT_INGESTER, chunkEncoding: "snappy", chunkBlockSize: 7 * LINE_SIZE },
   });
   ingester.accept();
@@ -58,7 +63,8 @@ async function asking(query: string) {
   }
   const sources = [new Overtaken(ingester)];
   const querier = new Querier({ sources, limits, clock, search, workers: elsewhere(clock) });
-  const [start, end] = [EPOCH, EPOCH + 60n * SECOND];
+  const start = EPOCH;
+  const end = EPOCH + 60n * SECOND;
   const request = { kind: "range", query, start, end, stepMs: 60_000, interval: 0n } as const;
   const { result } = await querier
     .prepare([SINGLE_TENANT], { ...request, limit: 100, direction: "forward" })

@@ -40,7 +40,8 @@ export function meterFlushed(meter: Meter, chunk: FlushedChunk): void {
 
 /** Gauges of what is in memory: a walk over all streams, for whoever prints them now and then. */
 export function gaugeMemory(meter: Meter, ingester: Ingester): void {
-  let [chunks, labelBytes] = [0, 0];
+  let chunks = 0;
+  let labelBytes = 0;
   for (const instance of ingester.instances()) {
     const { tenant, streamCount } = instance;
     meter.gauge("loki_ingester_memory_streams", streamCount, { tenant });
@@ -71,7 +72,8 @@ export interface ReplayedWal {
 /** What a replay brought back; called when it is done, before any push. */
 export function meterReplay(meter: Meter, ingester: Ingester, replayed: ReplayedWal): void {
   const { bytes, entries, known, corrupt, tookMs } = replayed;
-  let [streams, chunks] = [0, 0];
+  let streams = 0;
+  let chunks = 0;
   for (const instance of ingester.instances()) {
     streams += instance.streamCount;
     for (const stream of instance.streams()) chunks += stream.chunks.length;

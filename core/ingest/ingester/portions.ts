@@ -66,7 +66,8 @@ function pieceOf(rows: Block, first: number, end: number): Block {
   const piece = sliceRows(rows, first, end);
   if (piece.metadata === undefined) return piece;
   const { symbols, firsts, pairs } = piece.metadata;
-  const [from, to] = [firsts[0]!, firsts.at(-1)!];
+  const from = firsts[0]!;
+  const to = firsts.at(-1)!;
   if (symbols.length <= 2 * (to - from)) return piece;
   const own = { firsts: firsts.map((at) => at - from), pairs: pairs.subarray(2 * from, 2 * to) };
   return compactSymbols({ ...piece, metadata: { symbols, ...own } });

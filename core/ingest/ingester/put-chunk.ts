@@ -34,7 +34,8 @@ export async function putChunk(
   const inner = await builder.close(() => pacer.step());
   await pacer.step();
   const { minTime, maxTime } = builder.bounds();
-  const [fromMs, throughMs] = [msOf(minTime), msCeilOf(maxTime)];
+  const fromMs = msOf(minTime);
+  const throughMs = msCeilOf(maxTime);
   const object = encodeObject({ tenant, fingerprint, fromMs, throughMs, labels, chunk: inner });
   release(inner);
   const ref: ChunkRef = {

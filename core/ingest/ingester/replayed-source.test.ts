@@ -12,7 +12,8 @@ test("a query waits for the replay, and no longer than whoever asks", async () =
   const replayed = new Promise<void>((done) => (resolve = done));
   const inner = { labelNames: async () => ["app"] } as Partial<LogSource> as LogSource;
   const source = new ReplayedSource(inner, replayed);
-  const [patient, impatient] = [new AbortController(), new AbortController()];
+  const patient = new AbortController();
+  const impatient = new AbortController();
   const answers: string[] = [];
   const ask = (name: string, signal: AbortSignal) =>
     source.labelNames({ ...SELECT, signal }).then(

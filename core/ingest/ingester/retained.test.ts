@@ -30,7 +30,8 @@ const LINES = Array.from({ length: 12 }, (_, at) =>
   Array.from({ length: 1000 }, () => random.int(1e9, 2e9)).reduce((a, b) => a + b, `line ${at} `),
 );
 const COUNT = 'sum(count_over_time({app="a"}[1m]))';
-const [START, END] = [EPOCH, EPOCH + 60n * SECOND];
+const START = EPOCH;
+const END = EPOCH + 60n * SECOND;
 const IDLE_MS = 1000;
 
 async function given() {
@@ -47,13 +48,19 @@ async function given() {
     return copy;
   };
   const settings = {
-    ...{ ...DEFAULT_INGESTER, chunkEncoding: "snappy" as const, chunkBlockSize: 25_000 },
-    ...{ chunkIdlePeriodMs: IDLE_MS, indexUploadBytes: 1 },
+    ...DEFAULT_INGESTER,
+    chunkEncoding: "snappy" as const,
+    chunkBlockSize: 25_000,
+    chunkIdlePeriodMs: IDLE_MS,
+    indexUploadBytes: 1,
   };
   const meter = UNMETERED;
   const ingester = new Ingester({ ...parts, codecs: { ...codecs, compress }, settings, meter });
   const bucket = new Bucket({
-    ...{ ...parts, objects: new MemoryObjectStore(), form: "plain", indexPrefix: "index/" },
+    ...parts,
+    objects: new MemoryObjectStore(),
+    form: "plain",
+    indexPrefix: "index/",
     uploader: "a",
   });
   const labels = labelsOf({ app: "a" });

@@ -33,7 +33,8 @@ export class RetainedChunks {
   async release({ pacer, empty }: Releasing): Promise<void> {
     const { settings, clock } = this.#ingester.parts;
     const nowMs = clock.nowMs();
-    const [oldest, seen] = [nowMs - settings.chunkRetainPeriodMs, nowMs - settings.indexSeenMs];
+    const oldest = nowMs - settings.chunkRetainPeriodMs;
+    const seen = nowMs - settings.indexSeenMs;
     let count = 0;
     for (const retained of this.#chunks) {
       const { stream, chunk, indexedMs } = retained;

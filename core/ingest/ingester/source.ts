@@ -107,7 +107,9 @@ export class IngesterSource implements LogSource {
         if (held.chunks > 0) volumes.push(held);
         continue;
       }
-      let [chunks, entries, bytes] = [0, 0, 0];
+      let chunks = 0;
+      let entries = 0;
+      let bytes = 0;
       for (const chunk of stream.chunks) {
         const { builder } = chunk;
         if (chunk.flushedMs !== undefined || builder.rows === 0) continue;

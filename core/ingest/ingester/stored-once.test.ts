@@ -47,7 +47,8 @@ async function boot({ disk, objects, clock }: World) {
 type Booted = Awaited<ReturnType<typeof boot>>;
 
 async function push({ ingester }: Booted, second: number): Promise<void> {
-  const [labels, text] = [labelsOf({ app: "x" }), utf8("a line")];
+  const labels = labelsOf({ app: "x" });
+  const text = utf8("a line");
   const rows = {
     rows: 1,
     times: BigInt64Array.of(START + BigInt(second) * 1_000_000_000n),
@@ -60,7 +61,8 @@ async function push({ ingester }: Booted, second: number): Promise<void> {
 
 /** Entries that statistics count, and chunks. */
 async function counted({ sources }: Booted): Promise<readonly [entries: number, chunks: number]> {
-  let [entries, chunks] = [0, 0];
+  let entries = 0;
+  let chunks = 0;
   const select = { tenant: SINGLE_TENANT, matchers: [], from: START, through: START + 10n ** 13n };
   for (const source of sources) {
     for (const volume of await source.volume(select)) {

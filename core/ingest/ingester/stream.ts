@@ -81,7 +81,8 @@ export class Stream implements StreamId {
 
   /** Whether a row repeats the entry that was taken last, in an earlier push that lasts. */
   repeatsLast(rows: Block, row: number): boolean {
-    const [pairs, lastLine] = [this.#lastPairs, this.lastLine];
+    const pairs = this.#lastPairs;
+    const lastLine = this.lastLine;
     // What chunks hold is found there as well: not to know costs no line.
     if (this.unlogged !== undefined || pairs === undefined) return false;
     if (rows.times[row] !== this.lastTime) return false;

@@ -70,7 +70,9 @@ class Tailer extends WaitingLines {
 }
 
 /** What a block, a row and a symbol take of memory beside their texts, about. */
-const [BLOCK_BYTES, ROW_BYTES, SYMBOL_BYTES] = [512, 16, 32];
+const BLOCK_BYTES = 512;
+const ROW_BYTES = 16;
+const SYMBOL_BYTES = 32;
 
 /** Lines may be empty, and their metadata large. */
 function memoryOf({ rows, text, metadata }: Block): number {

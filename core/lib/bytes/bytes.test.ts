@@ -42,14 +42,16 @@ test("uvarint64 has seven bits a byte at every size, and bits beyond 64 are drop
 test("varint64 round-trips by BigInt and by lanes", () => {
   const column = BigInt64Array.from(EDGES);
   const lanes = new Uint32Array(column.buffer);
-  const [wide, narrow] = [new ByteWriter(1), new ByteWriter(1)];
+  const wide = new ByteWriter(1);
+  const narrow = new ByteWriter(1);
   EDGES.forEach((value, row) => {
     wide.varint64(value);
     narrow.varint64From(lanes, row);
   });
   assert.equal(toHex(wide.take()), toHex(narrow.take()));
 
-  const [big, small] = [new ByteCursor(wide.take()), new ByteCursor(wide.take())];
+  const big = new ByteCursor(wide.take());
+  const small = new ByteCursor(wide.take());
   const read = new BigInt64Array(EDGES.length);
   EDGES.forEach((value, row) => {
     assert.equal(big.varint64(), value);

@@ -10,7 +10,9 @@ test("copyBytes() keeps every bit and touches nothing else, also once it is comp
   const random = new Random(1);
   const source = Uint8Array.from({ length: 60_000 }, () => random.pick(BYTES)).subarray(3);
   for (let round = 0; round < 6000; round++) {
-    const [start, size, at] = [random.int(0, 59_000), round % 600, random.int(0, 9)];
+    const start = random.int(0, 59_000);
+    const size = round % 600;
+    const at = random.int(0, 9);
     const target = new Uint8Array(size + 24).fill(7).subarray(5);
     const wanted = target.slice();
     wanted.set(source.subarray(start, start + size), at);

@@ -40,7 +40,8 @@ function addBlock(bytes: Uint8Array, start: number): void {
       (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
   }
   for (let index = 16; index < 64; index++) {
-    const [early, late] = [words[index - 15]!, words[index - 2]!];
+    const early = words[index - 15]!;
+    const late = words[index - 2]!;
     const first = turn(early, 7) ^ turn(early, 18) ^ (early >>> 3);
     const second = turn(late, 17) ^ turn(late, 19) ^ (late >>> 10);
     words[index] = (words[index - 16]! + first + words[index - 7]! + second) | 0;

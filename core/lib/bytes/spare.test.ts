@@ -59,7 +59,8 @@ test("a buffer that is lent comes back when its owner and every loan have let go
   fc.assert(
     fc.property(fc.shuffledSubarray([0, 1, 2], { minLength: 3 }), (order) => {
       const bytes = takeBuffer(SIZE);
-      const [first, second] = [new BufferLoan(), new BufferLoan()];
+      const first = new BufferLoan();
+      const second = new BufferLoan();
       assert.ok(first.add(bytes) && first.add(bytes.subarray(5)) && second.add(bytes));
       const ends = [() => returnBuffer(bytes), () => first.end(), () => second.end()];
       const isBack = order.map((at) => {
@@ -94,7 +95,8 @@ test("what a loan gave back waits for the next one, and goes when none comes", (
 });
 
 test("releaseUnwanted() leaves spare buffers while some are taken, and those in use for good", () => {
-  const [used, returned] = [takeBuffer(SIZE), takeBuffer(SIZE)];
+  const used = takeBuffer(SIZE);
+  const returned = takeBuffer(SIZE);
   const { buffer } = returned;
   returnBuffer(returned);
   releaseUnwanted();

@@ -8,7 +8,9 @@ import { release } from "./release.ts";
 import { SpareBuffers } from "./spare-buffers.ts";
 
 /** Smaller ones cost less than a look for one; larger ones are too rare to be worth their room. */
-const [SIZE_MIN, SHARED_SIZE_MIN, SIZE_MAX] = [32 << 10, 8 << 10, 2 << 20];
+const SIZE_MIN = 32 << 10;
+const SHARED_SIZE_MIN = 8 << 10;
+const SIZE_MAX = 2 << 20;
 const SPARE_BYTES_MAX = 6 << 20;
 /** A loan gives back at once what was cut while it lasted, and as much is wanted during the next. */
 const LENT_BYTES_MAX = 32 << 20;

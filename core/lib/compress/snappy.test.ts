@@ -23,7 +23,8 @@ test("snappyKernel() starts on this runtime", () => {
 
 test("the kernel and snappyjs decode each other's blocks", () => {
   for (const text of sampleInputs()) {
-    const [ours, theirs] = [snappyEncodeBlock(text), encodePortable(text)];
+    const ours = snappyEncodeBlock(text);
+    const theirs = encodePortable(text);
     for (const block of [ours, theirs]) {
       assert.deepEqual(snappyDecodeBlock(block, SIZE_MAX), text, `${text.length} bytes`);
       assert.deepEqual(decodePortable(block), text, `${text.length} bytes`);

@@ -24,7 +24,8 @@ export async function inFlight<T>(
   const failures: unknown[] = [];
   /** Begun and not yet passed, in their order. */
   const queue: { readonly item: T; done: boolean }[] = [];
-  let [active, bytes] = [0, 0];
+  let active = 0;
+  let bytes = 0;
   let wake = () => {};
 
   const begin = async (entry: { readonly item: T; done: boolean }): Promise<void> => {

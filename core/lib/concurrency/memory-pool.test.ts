@@ -7,7 +7,8 @@ const MB = 1 << 20;
 
 test("shares hold what there is, and give it back when they close", () => {
   const pool = new MemoryPool(64 * MB);
-  const [one, other] = [pool.share(), pool.share()];
+  const one = pool.share();
+  const other = pool.share();
   one.hold(40 * MB);
   assert.throws(() => other.hold(20 * MB), MemoryShort);
   assert.equal(pool.held, 40 * MB);

@@ -11,7 +11,8 @@ const MAX_UINT64 = 2 ** 64;
 /** Every spelling in lower case, and the bytes that it stands for. */
 const SIZES: ReadonlyMap<string, number> = new Map(
   ["", "k", "m", "g", "t", "p", "e"].flatMap((letter, power) => {
-    const [decimal, binary] = [1000 ** power, 1024 ** power];
+    const decimal = 1000 ** power;
+    const binary = 1024 ** power;
     const spellings: [string, number][] = [
       [letter, decimal],
       [`${letter}b`, decimal],

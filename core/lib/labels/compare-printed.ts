@@ -11,7 +11,8 @@ import { printLabels } from "./labels.ts";
 export function comparePrinted(a: Labels, b: Labels): number {
   if (a.length !== b.length) return compareText(printLabels(a), printLabels(b));
   for (let index = 0; index < a.length; index++) {
-    const [own, other] = [a[index]!, b[index]!];
+    const own = a[index]!;
+    const other = b[index]!;
     if (own === other) continue;
     if (own[0] !== other[0]) return compareText(printLabels(a), printLabels(b));
     if (own[1] === other[1]) continue;
@@ -28,7 +29,8 @@ function compareQuoted(a: string, b: string): number {
   const size = Math.min(a.length, b.length);
   let at = 0;
   while (at < size && a.charCodeAt(at) === b.charCodeAt(at)) at++;
-  const [own, other] = [printedAt(a, at), printedAt(b, at)];
+  const own = printedAt(a, at);
+  const other = printedAt(b, at);
   return own < 0 || other < 0 ? 0 : own - other;
 }
 

@@ -15,12 +15,10 @@ function given(app: string, fingerprint = LARGE): StreamId {
 test("different labels have different numbers, whatever they share", () => {
   const known = new KnownStreams();
   known.prepare(4);
-  const [one, again, other, elsewhere] = [
-    given("x"),
-    given("x"),
-    given("y"),
-    given("x", LARGE + 1n),
-  ];
+  const one = given("x");
+  const again = given("x");
+  const other = given("y");
+  const elsewhere = given("x", LARGE + 1n);
   assert.deepEqual(
     [one, again, other, elsewhere].map((stream) => known.numberOf(stream)),
     [0, 0, 1, 2],

@@ -47,7 +47,8 @@ export function sameLabels(a: Labels, b: Labels): boolean {
   if (a === b) return true;
   if (a.length !== b.length) return false;
   for (let index = 0; index < a.length; index++) {
-    const [own, other] = [a[index]!, b[index]!];
+    const own = a[index]!;
+    const other = b[index]!;
     if (own !== other && (own[0] !== other[0] || own[1] !== other[1])) return false;
   }
   return true;

@@ -104,7 +104,8 @@ export function isNullable(node: Node): boolean {
 export function sameNode(a: Node, b: Node): boolean {
   if (a === b) return true;
   if (a.kind !== b.kind) return false;
-  const [partsA, partsB] = [getChildren(a), getChildren(b)];
+  const partsA = getChildren(a);
+  const partsB = getChildren(b);
   if (partsA.length !== partsB.length || !sameAttributes(a, b)) return false;
   return partsA.every((part, index) => sameNode(part, partsB[index]!));
 }

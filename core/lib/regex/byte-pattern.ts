@@ -89,13 +89,15 @@ const NEWLINE = 0x0a;
 /** Returns a set's ASCII characters, without the newline, and whether it has others. */
 function splitAscii(node: Node): { ascii: string; hasMore: boolean } {
   const ranges = getCharRanges(node);
-  let [ascii, hasMore] = ["", false];
+  let ascii = "";
+  let hasMore = false;
   const add = (low: number, high: number) => {
     if (low <= high)
       ascii += low === high ? escapeByte(low) : `${escapeByte(low)}-${escapeByte(high)}`;
   };
   for (let index = 0; index < ranges.length; index += 2) {
-    const [low, high] = [ranges[index]!, ranges[index + 1]!];
+    const low = ranges[index]!;
+    const high = ranges[index + 1]!;
     if (high >= 0x80) hasMore = true;
     const last = Math.min(high, 0x7f);
     if (low <= NEWLINE && last >= NEWLINE) {

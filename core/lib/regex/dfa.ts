@@ -246,7 +246,8 @@ class Closure {
   /** Follows splits, and assertions whose condition holds. Gives the other instructions met, each once. */
   compute(from: readonly number[], conditions: number): number[] {
     const { ops, args, outs } = this.#program;
-    const [seen, walk] = [this.#seen, ++this.#walk];
+    const seen = this.#seen;
+    const walk = ++this.#walk;
     const found: number[] = [];
     const stack = [...from];
     for (let pc = stack.pop(); pc !== undefined; pc = stack.pop()) {

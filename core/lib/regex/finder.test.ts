@@ -60,7 +60,8 @@ function findWithRe2(source: string, input: string): RegexMatch[] {
     const groups = Array.from({ length: matcher.groupCount() + 1 }, (_, group) => {
       return matcher.group(group) ?? undefined;
     });
-    const [start, end] = [matcher.start(), matcher.end()];
+    const start = matcher.start();
+    const end = matcher.end();
     matches.push({ start, end, groups });
     from = next(input, from, { end });
   }
@@ -138,8 +139,10 @@ test("matchAll() takes linear time for patterns that scan far ahead", () => {
         assert.ok(count >= size / 2, source);
       };
     };
-    const [small, large] = [work(20_000), work(160_000)];
-    let [smallMs, largeMs] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
+    const small = work(20_000);
+    const large = work(160_000);
+    let smallMs = Number.POSITIVE_INFINITY;
+    let largeMs = Number.POSITIVE_INFINITY;
     // Each of three doublings may cost 2.5 times; quadratic work would take 64 times as long.
     for (let round = 0; round < 40 && !(round >= 2 && largeMs <= 2.5 ** 3 * smallMs); round++) {
       smallMs = Math.min(smallMs, measureCpuMs(small));

@@ -113,7 +113,8 @@ export class Sweep implements SweptText {
     dfa.begin();
     let row = dfa.rowAtEnd(text);
     for (let end = text.length; ; ) {
-      const [reach, generation] = [reaches[row]!, dfa.generation];
+      const reach = reaches[row]!;
+      const generation = dfa.generation;
       const start = dfa.sweep(text, { from: end, row, until: 0 }, rows);
       this.#segments.push({ start, end, reach, generation });
       if (start === 0) return;

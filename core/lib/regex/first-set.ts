@@ -17,7 +17,8 @@ export function firstSetFromRanges(ranges: Ranges): FirstSet {
   let ascii = 0n;
   let other = false;
   for (let index = 0; index < ranges.length; index += 2) {
-    const [low, high] = [ranges[index]!, ranges[index + 1]!];
+    const low = ranges[index]!;
+    const high = ranges[index + 1]!;
     if (high >= 128) other = true;
     if (low < 128) {
       const size = BigInt(Math.min(high, 127) - low + 1);

@@ -11,7 +11,9 @@ export interface Address {
   readonly words: readonly [number, number, number, number];
 }
 
-const [DOT, COLON, ZERO] = [0x2e, 0x3a, 0x30];
+const DOT = 0x2e;
+const COLON = 0x3a;
+const ZERO = 0x30;
 const GROUPS = 8;
 
 /** Parses text[start, end), or returns undefined if it is not an address. */

@@ -18,7 +18,8 @@ interface AddressRange {
 }
 
 const ENCODER = new TextEncoder();
-const [DOT, COLON] = [0x2e, 0x3a];
+const DOT = 0x2e;
+const COLON = 0x3a;
 
 /** A set is an address, a prefix `10.0.0.0/8`, or a range `10.0.0.1-10.0.0.9`. Throws BadRequest otherwise. */
 export function compileIp(pattern: string): IpMatcher {

@@ -184,7 +184,8 @@ function translateRune(rune: number, fold: boolean): string {
 function translateClass(ranges: Ranges): string {
   let inside = "";
   for (let index = 0; index < ranges.length; index += 2) {
-    const [low, high] = [ranges[index]!, ranges[index + 1]!];
+    const low = ranges[index]!;
+    const high = ranges[index + 1]!;
     inside += low === high ? escapeRune(low) : `${escapeRune(low)}-${escapeRune(high)}`;
   }
   return `[${inside}]`;

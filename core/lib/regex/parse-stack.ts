@@ -119,7 +119,9 @@ export class NodeStack {
    */
   #swapBar(): boolean {
     const stack = this.#items;
-    const [below, bar, top] = [stack.at(-3), stack.at(-2), stack.at(-1)!];
+    const below = stack.at(-3);
+    const bar = stack.at(-2);
+    const top = stack.at(-1)!;
     if (bar?.kind !== "|") return false;
     if (isChars(below) && isNode(top) && isOneChar(top)) {
       const list = below.kind === "chars" ? below.list : [below];

@@ -191,7 +191,8 @@ const SHORT = {
 function dumpRanges(ranges: readonly number[]): string {
   const texts: string[] = [];
   for (let index = 0; index < ranges.length; index += 2) {
-    const [low, high] = [ranges[index]!, ranges[index + 1]!];
+    const low = ranges[index]!;
+    const high = ranges[index + 1]!;
     texts.push(low === high ? low.toString(16) : `${low.toString(16)}-${high.toString(16)}`);
   }
   return texts.join(" ");

@@ -84,7 +84,8 @@ function floor(value: bigint, by: bigint): bigint {
 }
 
 function clamp(ns: bigint): bigint {
-  const [low, high] = [-(2n ** 63n), 2n ** 63n - 1n];
+  const low = -(2n ** 63n);
+  const high = 2n ** 63n - 1n;
   return ns < low ? low : ns > high ? high : ns;
 }
 

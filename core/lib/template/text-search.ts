@@ -15,7 +15,8 @@ export function includesText(text: string, part: string): boolean {
 /** As String.split does with a text that is not empty. */
 export function splitText(text: string, part: string): string[] {
   if (part.length <= SHORT) return text.split(part);
-  const [units, wanted] = [unitsOf(text), unitsOf(part)];
+  const units = unitsOf(text);
+  const wanted = unitsOf(part);
   const pieces: string[] = [];
   for (let from = 0; ; ) {
     const at = findLinear(units, wanted, { from, end: text.length });

@@ -23,7 +23,8 @@ test("a multi-string search matches exactly when one of its strings does", () =>
     const shortest = random.int(1, 7);
     const words = (letters: string, count: number) =>
       Array.from({ length: count }, () => word(letters, shortest + random.int(0, 4)));
-    const [exact, folded] = [words("abBé\0", random.int(0, 60)), words("abc", random.int(1, 5))];
+    const exact = words("abBé\0", random.int(0, 60));
+    const folded = words("abc", random.int(1, 5));
     const any = anyOf([...exact.map(contains), ...folded.map((text) => new FoldedTest(text))]);
     for (let round = 0; round < 20; round++) {
       const line = word("abcABé\0", random.int(0, 30));

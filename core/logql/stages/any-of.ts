@@ -6,7 +6,8 @@ import { MultiLiteralTest } from "./multi-literal.ts";
  * The runtime's search for one string is about twenty times faster than our loop, but is
  * case-sensitive only.
  */
-const [EXACT_MIN, FOLDED_MIN] = [16, 2];
+const EXACT_MIN = 16;
+const FOLDED_MIN = 2;
 
 export function anyOf(tests: readonly LineTest[]): LineTest {
   const exact = tests.filter((test) => test instanceof ContainsTest);

@@ -124,10 +124,8 @@ function normalize(streams: Streams[] | string): unknown {
 }
 
 function difference(actual: Streams[] | string, recording: Recording): string {
-  const [g, w] = [
-    JSON.stringify(normalize(actual)),
-    JSON.stringify(normalize(getExpected(recording))),
-  ];
+  const g = JSON.stringify(normalize(actual));
+  const w = JSON.stringify(normalize(getExpected(recording)));
   let at = 0;
   while (g[at] === w[at] && at < w.length) at++;
   return `${recording.id} ${recording.params.query}\n given …${g.slice(Math.max(0, at - 60), at + 120)}\n want  …${w.slice(Math.max(0, at - 60), at + 120)}`;

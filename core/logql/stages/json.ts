@@ -53,7 +53,12 @@ const FAILURES = [
   JSON_DETAILS.unknown,
   JSON_DETAILS.escape,
 ];
-const [NO_OBJECT, NO_ARRAY, MALFORMED, NO_STRING, UNKNOWN, BAD_ESCAPE] = [-1, -2, -3, -4, -5, -6];
+const NO_OBJECT = -1;
+const NO_ARRAY = -2;
+const MALFORMED = -3;
+const NO_STRING = -4;
+const UNKNOWN = -5;
+const BAD_ESCAPE = -6;
 
 export class JsonStage implements RowStage {
   readonly labelsOnly = false;

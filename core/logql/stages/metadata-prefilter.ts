@@ -27,7 +27,8 @@ function getFilterPairs(filter: LabelFilter): Labels[] {
     case "and":
       return [...getFilterPairs(filter.left), ...getFilterPairs(filter.right)];
     case "or": {
-      const [[left], [right]] = [getFilterPairs(filter.left), getFilterPairs(filter.right)];
+      const [left] = getFilterPairs(filter.left);
+      const [right] = getFilterPairs(filter.right);
       if (left === undefined || right === undefined) return [];
       return left.length + right.length > PAIRS_MAX ? [] : [[...left, ...right]];
     }

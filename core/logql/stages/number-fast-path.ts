@@ -54,7 +54,11 @@ export function parseFloatFast(bytes: Uint8Array, start: number, end: number): n
   return isNegative ? -value : value;
 }
 
-const [N, U, M, S, H] = [0x6e, 0x75, 0x6d, 0x73, 0x68];
+const N = 0x6e;
+const U = 0x75;
+const M = 0x6d;
+const S = 0x73;
+const H = 0x68;
 const WHOLE_MAX = 1e9;
 
 /** Seconds of a duration with one unit. */

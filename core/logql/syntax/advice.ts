@@ -56,7 +56,9 @@ const PROMQL_EQUIVALENTS: Readonly<Record<string, string>> = {
   delta: "count_over_time",
   irate: "rate",
 };
-const [PIPE, OPEN, RANGE] = [tokenKind("|"), tokenKind("("), tokenKind("RANGE")];
+const PIPE = tokenKind("|");
+const OPEN = tokenKind("(");
+const RANGE = tokenKind("RANGE");
 
 class Diagnosis {
   readonly #text: string;

@@ -85,7 +85,8 @@ function fold<Item, Connector>(
 
 function combine(left: Expr, operator: Operator, right: Expr): MetricExpr {
   const { op } = operator;
-  const [l, r] = [requireMetric(left, "left", op), requireMetric(right, "right", op)];
+  const l = requireMetric(left, "left", op);
+  const r = requireMetric(right, "right", op);
   if (isSetOp(op)) {
     rejectLiteral(l, "left", op);
     rejectLiteral(r, "right", op);

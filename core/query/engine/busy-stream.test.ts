@@ -105,10 +105,12 @@ test("each line counts once, wherever a run of chunks is cut and whoever else ha
       skips: seed % 3 > 0,
       asGiven: true,
     };
-    const [whole, parted] = [
-      await querierOf(given, MEMORY),
-      await querierOf(seed > rounds(20) ? repeated(given) : given, cut, random.int(1, 5000)),
-    ];
+    const whole = await querierOf(given, MEMORY);
+    const parted = await querierOf(
+      seed > rounds(20) ? repeated(given) : given,
+      cut,
+      random.int(1, 5000),
+    );
     for (const op of ["sum_over_time", "last_over_time"]) {
       const query = `${op}({app="x"} | logfmt | unwrap n [5s])`;
       assert.ok(isSameMatrix(await ask(parted, query), await ask(whole, query)), `${seed}: ${op}`);
@@ -118,7 +120,8 @@ test("each line counts once, wherever a run of chunks is cut and whoever else ha
 
 test("scanRanges() cuts a thousand chunks that touch into ranges of a few, without a gap", () => {
   const spans = Array.from({ length: 1000 }, (_, age) => {
-    const [low, high] = [BigInt(10 * age), BigInt(10 * age + 10)];
+    const low = BigInt(10 * age);
+    const high = BigInt(10 * age + 10);
     return {
       age,
       low,

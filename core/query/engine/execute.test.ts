@@ -102,7 +102,8 @@ test("a log query gives what sorting, filtering and cutting give", () =>
           .map((entry) => ({ entry, index: given.indexOf(entry) }))
           .sort((a, b) => {
             if (a.entry.time !== b.entry.time) return a.entry.time < b.entry.time ? -sign : sign;
-            const [x, y] = [fingerprint(a.entry.labels), fingerprint(b.entry.labels)];
+            const x = fingerprint(a.entry.labels);
+            const y = fingerprint(b.entry.labels);
             return x < y ? -1 : x > y ? 1 : (a.index - b.index) * sign;
           })
           .slice(0, limit)

@@ -119,11 +119,14 @@ test("of two fields that come to one name, the first of the line counts", async 
       { level: "r", k: 1 },
       { level_extracted: "q", level: "r" },
     ].map((own, index) => ({
-      ...{ labels: labelsOf({ app: "x" }), metadata: labelsOf({ level: "info" }) },
-      ...{ time: EPOCH + BigInt(index + 1), line: print(own) },
+      labels: labelsOf({ app: "x" }),
+      metadata: labelsOf({ level: "info" }),
+      time: EPOCH + BigInt(index + 1),
+      line: print(own),
     }));
     const cut = { ...MEMORY, flushed: 10, skips: true };
-    const [want, got] = [await querierOf(given, MEMORY), await querierOf(given, cut, 1 << 20)];
+    const want = await querierOf(given, MEMORY);
+    const got = await querierOf(given, cut, 1 << 20);
     for (const name of ["app_extracted", "level_extracted"]) {
       for (const query of [
         `sum by (${name}) (count_over_time({app="x"} | ${parser} [15s]))`,
@@ -137,11 +140,13 @@ test("of two fields that come to one name, the first of the line counts", async 
 test("streams that are counted alike keep the labels that a query asks for, and rows with an error all", async () => {
   const given = Array.from({ length: 12 }, (_, index) => ({
     labels: labelsOf({ app: "x", pod: `p${index % 3}`, ...(index % 3 === 2 && { n: "7" }) }),
-    ...{ metadata: [], time: EPOCH + BigInt(index + 1) },
+    metadata: [],
+    time: EPOCH + BigInt(index + 1),
     line: index === 11 ? '{"cut' : json({ n: index % 2, took: index, ok: true }),
   }));
   const cut = { ...MEMORY, flushed: 10, skips: true };
-  const [want, got] = [await querierOf(given, MEMORY), await querierOf(given, cut, 1 << 20)];
+  const want = await querierOf(given, MEMORY);
+  const got = await querierOf(given, cut, 1 << 20);
   for (const query of [
     'sum by (n) (count_over_time({app="x"} | json | __error__="" [15s]))',
     'sum by (n_extracted) (count_over_time({app="x"} | json | __error__="" [15s]))',

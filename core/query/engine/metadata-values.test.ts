@@ -6,7 +6,8 @@ import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { ask, EPOCH, MEMORY, querierOf, SECOND } from "../../server/routes/testing/kept-lines.ts";
 import type { TestEntry } from "./scan/memory-scanner.ts";
 
-const [STREAMS, ROWS] = [8, 400];
+const STREAMS = 8;
+const ROWS = 400;
 const STORED = { ...MEMORY, blockSize: 4096, flushed: 10, skips: true };
 
 /** The last stream has `trace_id` as a label too. */

@@ -56,12 +56,20 @@ async function pages(times: readonly bigint[], direction: Direction, limit: numb
     bytesMax: 1000,
   });
   const found: string[] = [];
-  let [cursor, count] = ["" as string | undefined, 0];
+  let cursor = "" as string | undefined;
+  let count = 0;
   while (cursor !== undefined) {
     assert.ok(++count < 200, "it comes to an end");
     const answer = await prepare([SINGLE_TENANT], {
-      ...{ kind: "range", query: '{app="x"}', start: 0n, end: 10_000n, stepMs: 1 },
-      ...{ interval: 0n, limit, direction, cursor },
+      kind: "range",
+      query: '{app="x"}',
+      start: 0n,
+      end: 10_000n,
+      stepMs: 1,
+      interval: 0n,
+      limit,
+      direction,
+      cursor,
     } as const).run(NEVER);
     assert.equal(answer.result.kind, "streams");
     const lines = answer.result.streams.flatMap(({ entries }) => entries);

@@ -67,7 +67,8 @@ for (const direction of ["forward", "backward"] as const) {
       const context = { search: portableSearch, clock: new SimClock(0n), stats: newScanStats() };
       for await (const { block } of scanner.scan(request, context)) blocks.push(block);
       if (direction === "backward") blocks.reverse();
-      const [found, wanted] = [blocks.flatMap(printed), printed(blockOf(all))];
+      const found = blocks.flatMap(printed);
+      const wanted = printed(blockOf(all));
       assert.deepEqual(found.map(Number.parseFloat), wanted.map(Number.parseFloat), `seed ${seed}`);
       // Which of two lines of one moment came first is only known where the first replica has both.
       assert.deepEqual(hasGaps ? found.sort() : found, hasGaps ? wanted.sort() : wanted);

@@ -12,7 +12,8 @@ import { MemoryScanner, type TestEntry } from "./scan/memory-scanner.ts";
 import { evaluate } from "./testing/evaluate.ts";
 
 const BASE = 1_700_002_800n * NS_PER_SECOND;
-const [SERIES, STEPS] = [100, 4000];
+const SERIES = 100;
+const STEPS = 4000;
 
 function linesOf(count: number, streams: number): TestEntry[] {
   return Array.from({ length: count }, (_, index) => ({
@@ -25,7 +26,8 @@ function linesOf(count: number, streams: number): TestEntry[] {
 
 /** By a clock on which every look comes too late. */
 async function turnsOf(query: string, lines: TestEntry[], steps = STEPS): Promise<number> {
-  let [ms, turns] = [0, 0];
+  let ms = 0;
+  let turns = 0;
   const clock: Clock = {
     now: () => BASE,
     nowMs: () => ms,
@@ -36,8 +38,13 @@ async function turnsOf(query: string, lines: TestEntry[], steps = STEPS): Promis
   await evaluate(
     parseQuery(query),
     {
-      ...{ start, end: start + BigInt(steps - 1) * NS_PER_SECOND, step: NS_PER_SECOND },
-      ...{ interval: 0n, limit: 100, direction: "forward", instant: false },
+      start,
+      end: start + BigInt(steps - 1) * NS_PER_SECOND,
+      step: NS_PER_SECOND,
+      interval: 0n,
+      limit: 100,
+      direction: "forward",
+      instant: false,
       limits: { ...DEFAULT_LIMITS, splitQueriesByIntervalMs: 0 },
     },
     { scanner: new MemoryScanner(lines), search: portableSearch, clock, stats: newScanStats() },

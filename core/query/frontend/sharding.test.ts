@@ -19,7 +19,8 @@ const OVER = ["sum", "max", "min", "avg", "count", "stddev"];
 function randomMetric(random: Random, depth = 0): string {
   if (depth < 2 && random.chance(0.15)) {
     const operator = random.pick(["+", "-", "/", "and", "or"]);
-    const [one, other] = [randomMetric(random, 2), randomMetric(random, 2)];
+    const one = randomMetric(random, 2);
+    const other = randomMetric(random, 2);
     return `sum by (app) (${one}) ${operator} sum by (app) (${other})`;
   }
   if (random.chance(0.6)) {

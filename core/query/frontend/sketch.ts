@@ -43,7 +43,10 @@ function metroHash(bytes: Uint8Array): bigint {
   let at = 0;
   let hash = u64((SEED + K2) * K0);
   if (bytes.length >= 32) {
-    let [v0, v1, v2, v3] = [hash, hash, hash, hash];
+    let v0 = hash;
+    let v1 = hash;
+    let v2 = hash;
+    let v3 = hash;
     for (; at + 32 <= bytes.length; at += 32) {
       v0 = u64(right(u64(v0 + word(at) * K0), 29n) + v2);
       v1 = u64(right(u64(v1 + word(at + 8) * K1), 29n) + v3);

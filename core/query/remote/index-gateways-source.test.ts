@@ -24,7 +24,8 @@ import { Buckets } from "../../storage/store/objects/buckets.ts";
 import { IndexGatewaysSource } from "./index-gateways-source.ts";
 import { KnownStreams } from "./known-streams.ts";
 
-const [START, END] = [1_698_807_600_000_000_000n, 1_698_809_420_000_000_000n];
+const START = 1_698_807_600_000_000_000n;
+const END = 1_698_809_420_000_000_000n;
 
 async function given({ asLoki = false } = {}) {
   const objects = new MemoryObjectStore();

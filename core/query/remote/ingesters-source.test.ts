@@ -143,7 +143,8 @@ test("who reads stream by stream gets each in one slice, and as often as it is o
   const spans = found.flatMap((stream) => stream.spans);
   assert.equal(spans.length, found.length);
   assert.ok(new Set(spans.map(({ slice }) => slice)).size > 1);
-  const [[first], [again]] = [await spans[0]!.open(), await spans[0]!.open()];
+  const [first] = await spans[0]!.open();
+  const [again] = await spans[0]!.open();
   assert.equal(again!.rows, first!.rows);
 });
 

@@ -45,7 +45,8 @@ for (const [way, [options, flushes]] of Object.entries(WAYS))
         ingesters.links.clear();
         ingesters.links.set(`ingester-${away}`, "refused");
         for (const query of QUERIES) {
-          const [ours, wanted] = [await ask(querier, query), await ask(whole, query)];
+          const ours = await ask(querier, query);
+          const wanted = await ask(whole, query);
           assert.ok(isSameMatrix(ours, wanted), `${missed} missed, ${away} away: ${query}`);
         }
         await ingesters.clock.advance(600);

@@ -32,7 +32,8 @@ async function given(indexSeenMs: number, { within = false } = {}) {
   const objects = new MemoryObjectStore();
   const all: Buckets[] = [];
   const cluster = new TestIngesters(3, {
-    ...{ now: START + 60n * SECOND, settings: { indexSeenMs, indexUploadPeriodMs: 1e9 } },
+    now: START + 60n * SECOND,
+    settings: { indexSeenMs, indexUploadPeriodMs: 1e9 },
     stored: (clock) => {
       all.push(bucketsOf(`ingester-${all.length}`, clock));
       return new UploadedChunks(all.at(-1)!, { clock, schema: SCHEMA_V13 });
@@ -59,7 +60,10 @@ async function given(indexSeenMs: number, { within = false } = {}) {
   const names = (select: Select) => source.chunkNames(select);
   const store = withNamedChunks({ buckets, index: buckets.source, names });
   const querier = new Querier({
-    ...{ sources: [source, store], limits: { of: () => limits }, clock, search: portableSearch },
+    sources: [source, store],
+    limits: { of: () => limits },
+    clock,
+    search: portableSearch,
   });
   const found = async () => {
     const range = { kind: "range", start: START, end: START + 3600n * SECOND } as const;

@@ -148,7 +148,8 @@ for (const version of RECORDED) {
     assert.ok(all.length > 40, `${all.length}`);
     for (const { request, response } of all) {
       const url = decodeURIComponent(request.url);
-      const [ours, theirs] = [meaningOf(await ask(request)), meaningOf(response)];
+      const ours = meaningOf(await ask(request));
+      const theirs = meaningOf(response);
       if (LABELS.test(url)) {
         const known = theirs as string[];
         assert.ok((ours as string[]).length > 0, url);
@@ -165,7 +166,8 @@ function typedMeaningOf({ status, prom, streams, series, labels, stats, volume }
   if (status?.code !== 0) return [status?.code, status?.message.split("{")[0]];
   const lines = streams?.data?.result.map(({ hash: _, ...stream }) => stream);
   return {
-    ...{ prom: prom?.response, series: series && { ...series, statistics: {} } },
+    prom: prom?.response,
+    series: series && { ...series, statistics: {} },
     streams: streams && { ...streams, data: lines, statistics: {} },
     labels: labels?.data.filter((text) => /^(app|pod|auth.*)$/.test(text)),
     stats: stats && [stats.headers, stats.response!.bytes > 0],

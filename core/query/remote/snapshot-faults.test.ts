@@ -94,10 +94,8 @@ test("ingesters of Loki, or of another release, are asked for their lines", asyn
 
 test("a line that fails in a stage, and a series too many, have the words of one process", async () => {
   const limits = { maxQuerySeries: 20 };
-  const [ours, lokis] = [
-    await clusterOf(replicas, { limits }),
-    await clusterOf(replicas, { limits, asLoki: true }),
-  ];
+  const ours = await clusterOf(replicas, { limits });
+  const lokis = await clusterOf(replicas, { limits, asLoki: true });
   for (const [query, words] of [
     [
       'sum by (n) (count_over_time({app="x", pod="p1"} | json [5s]))',

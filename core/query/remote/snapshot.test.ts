@@ -62,7 +62,8 @@ test("lines that replicas have alike stay where they are, also beside chunks tha
 function replicasOf(all: readonly TestEntry[], random: Random): Replica[] {
   const rarity = random.pick([4, 300, 5000, 1e6]);
   const lacking = all.map(() => random.int(0, rarity));
-  const [away, back] = [random.int(0, all.length), random.int(0, 400)];
+  const away = random.int(0, all.length);
+  const back = random.int(0, 400);
   if (random.chance(0.3)) lacking.fill(random.int(0, 3), away, away + back);
   return [0, 1, 2].map((replica) => {
     const entries = all.filter((_, index) => lacking[index] !== replica);
@@ -78,8 +79,14 @@ function deleteOf(all: readonly TestEntry[], random: Random) {
   const [startMs, endMs] = [0, 1].map(() => msOf(random.pick(all).time)).sort((a, b) => a - b);
   const text = random.pick(["", "warn"]);
   const request: DeleteRequest = {
-    ...{ id: "a", part: 0, createdMs: 0, status: "received", tenant: SINGLE_TENANT },
-    ...{ query: `{pod="p1"}${text && ` |= "${text}"`}`, startMs: startMs!, endMs: endMs! },
+    id: "a",
+    part: 0,
+    createdMs: 0,
+    status: "received",
+    tenant: SINGLE_TENANT,
+    query: `{pod="p1"}${text && ` |= "${text}"`}`,
+    startMs: startMs!,
+    endMs: endMs!,
   };
   const takes = ({ labels, time, line }: TestEntry) =>
     labels[1]![1] === "p1" && line.includes(text) && msOf(time) >= startMs! && msOf(time) <= endMs!;
@@ -92,7 +99,8 @@ test("whatever replicas lack, repeat, have stored or are to delete, answers are 
     const all = replicaEntries(random, 1500);
     const { deletes = [], left = all } = seed % 3 === 0 ? deleteOf(all, random) : {};
     const { querier, ingesters } = await clusterOf(replicasOf(all, random), {
-      ...{ deletes, hasSegments: seed % 4 !== 0 },
+      deletes,
+      hasSegments: seed % 4 !== 0,
       settings: { chunkBlockSize: random.pick([2000, 12_000]), indexSeenMs: random.pick([0, 1e5]) },
     });
     const whole = await querierOf(left, MEMORY);
@@ -101,7 +109,8 @@ test("whatever replicas lack, repeat, have stored or are to delete, answers are 
       ingesters.links.set(`ingester-${random.int(0, 4)}`, "refused");
       const start = EPOCH + BigInt(random.pick([0, 9e9, random.int(0, 2e9)]));
       const times = { start, end: start + BigInt(random.int(5, 61)) * SECOND };
-      const [ours, wanted] = [await ask(querier, query, times), await ask(whole, query, times)];
+      const ours = await ask(querier, query, times);
+      const wanted = await ask(whole, query, times);
       assert.ok(isSameMatrix(ours, wanted), `${seed}: ${query}`);
       await ingesters.clock.advance(600);
     }

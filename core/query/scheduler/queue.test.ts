@@ -39,8 +39,11 @@ function given(
   } else {
     net.listen("scheduler", scheduler.handlers());
     const scheduled = new SchedulerClient({
-      ...{ ...common, addresses: async () => ["scheduler"], concurrency: 5 },
-      ...{ ownAddress: "frontend", schedulers: pool("frontend") },
+      ...common,
+      addresses: async () => ["scheduler"],
+      concurrency: 5,
+      ownAddress: "frontend",
+      schedulers: pool("frontend"),
     });
     net.listen("frontend", scheduled.handlers());
     void scheduled.run(ending.signal);
@@ -54,8 +57,15 @@ function given(
     void queues.run(dying.signal);
     const done = runWorker(
       {
-        ...{ ...common, queue: kind, addresses: async () => [kind], id, fetch, concurrency },
-        ...{ queues, frontends: pool(id), sendBytesMax: 1000 },
+        ...common,
+        queue: kind,
+        addresses: async () => [kind],
+        id,
+        fetch,
+        concurrency,
+        queues,
+        frontends: pool(id),
+        sendBytesMax: 1000,
       },
       leaving.signal,
     );

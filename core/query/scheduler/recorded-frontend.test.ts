@@ -42,10 +42,8 @@ for (const version of RECORDED) {
     );
     assert.ok(calls.length > 0);
     for (const { messages, metadata } of calls) {
-      const [question, recorded] = [
-        messages[0]!.bytes,
-        HTTP.handle.answer.decode(messages[1]!.bytes),
-      ];
+      const question = messages[0]!.bytes;
+      const recorded = HTTP.handle.answer.decode(messages[1]!.bytes);
       const form = new URLSearchParams(fromUtf8(HTTP.handle.request.decode(question).body));
       const ask = async (tenant: string, { url = "" }) => {
         const params = new URL(url, "http://querier").searchParams;

@@ -219,7 +219,10 @@ export class AlertEvaluator {
     const { labels, annotations } = alert;
     const page = annotations.find(([name]) => name === PAGE_ANNOTATION)?.[1];
     return {
-      ...{ alert, labels, annotations, state: getAlertState(alert) },
+      alert,
+      labels,
+      annotations,
+      state: getAlertState(alert),
       startsAtMs: alert.firedAtMs!,
       endsAtMs:
         alert.resolvedAtMs ??

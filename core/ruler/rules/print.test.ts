@@ -30,13 +30,11 @@ test("a group with arbitrary strings round-trips through YAML and protobuf", () 
       keepFiringForMs: 90_000,
     };
     const group: RuleGroup = {
-      ...{
-        name: text(),
-        intervalMs: 86_400_000,
-        queryOffsetMs: 1,
-        limit: -1,
-        labels: [["null", text()]],
-      },
+      name: text(),
+      intervalMs: 86_400_000,
+      queryOffsetMs: 1,
+      limit: -1,
+      labels: [["null", text()]],
       rules: [{ ...rule, labels: [["a", ""]], annotations: [["y", text()]] }],
     };
     assert.deepEqual(readPostedGroup(printGroup(group)), { groups: [group], problems: [] });

@@ -16,7 +16,10 @@ type Pairs = MessageOf<typeof RULE>["labels"];
 export function groupToProto(group: StoredGroup): MessageInit<typeof RULE_GROUP> {
   const { name, namespace, limit, queryOffsetMs } = group;
   return {
-    ...{ name, namespace, limit, user: group.tenant },
+    name,
+    namespace,
+    limit,
+    user: group.tenant,
     interval: nsOf(group.intervalMs),
     queryOffset: queryOffsetMs > 0 ? nsOf(queryOffsetMs) : undefined,
     labels: labelsToProto(group.labels),
@@ -27,7 +30,10 @@ export function groupToProto(group: StoredGroup): MessageInit<typeof RULE_GROUP>
 export function groupFromProto(message: MessageOf<typeof RULE_GROUP>, tenant: Tenant): StoredGroup {
   const { name, namespace, limit } = message;
   return {
-    ...{ name, namespace, limit, tenant },
+    name,
+    namespace,
+    limit,
+    tenant,
     intervalMs: msOf(message.interval ?? 0n),
     queryOffsetMs: msOf(message.queryOffset ?? 0n),
     labels: labelsFromProto(message.labels),
@@ -37,7 +43,9 @@ export function groupFromProto(message: MessageOf<typeof RULE_GROUP>, tenant: Te
 
 export function ruleToProto({ alert, record, expr, ...rule }: Rule): MessageInit<typeof RULE> {
   return {
-    ...{ alert, record, expr },
+    alert,
+    record,
+    expr,
     for: nsOf(rule.forMs),
     keepFiringFor: rule.keepFiringForMs > 0 ? nsOf(rule.keepFiringForMs) : undefined,
     labels: labelsToProto(rule.labels),
@@ -47,7 +55,9 @@ export function ruleToProto({ alert, record, expr, ...rule }: Rule): MessageInit
 
 export function ruleFromProto({ alert, record, expr, ...message }: MessageOf<typeof RULE>): Rule {
   return {
-    ...{ alert, record, expr },
+    alert,
+    record,
+    expr,
     forMs: msOf(message.for ?? 0n),
     keepFiringForMs: msOf(message.keepFiringFor ?? 0n),
     labels: labelsFromProto(message.labels),

@@ -169,11 +169,10 @@ export class AlertQueue {
 function encodeAlerts(notifications: readonly AlertNotification[], version: 1 | 2): string {
   const time = (ms: number) => (version === 1 ? printNanos(nsOf(ms)) : new Date(ms).toISOString());
   const alerts = notifications.map(({ generatorUrl: generatorURL, ...notification }) => {
-    const [labels, annotations] = [
-      Object.fromEntries(notification.labels),
-      Object.fromEntries(notification.annotations),
-    ];
-    const [startsAt, endsAt] = [time(notification.startsAtMs), time(notification.endsAtMs)];
+    const labels = Object.fromEntries(notification.labels);
+    const annotations = Object.fromEntries(notification.annotations);
+    const startsAt = time(notification.startsAtMs);
+    const endsAt = time(notification.endsAtMs);
     if (version === 1) return { labels, annotations, startsAt, endsAt, generatorURL };
     return {
       ...(notification.annotations.length > 0 && { annotations }),

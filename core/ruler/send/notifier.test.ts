@@ -89,10 +89,8 @@ test("a webhook gets Alertmanager's body on firing and resolving, without its cr
     },
   });
   await harness.advanceTo(16);
-  const [webhookPosts, alertmanagerPosts] = [
-    harness.postsTo("hook.test"),
-    harness.postsTo("am.test"),
-  ];
+  const webhookPosts = harness.postsTo("hook.test");
+  const alertmanagerPosts = harness.postsTo("am.test");
   assert.deepEqual(
     webhookPosts.map(({ body }) => body),
     [alertmanagerPosts[0]!.body, alertmanagerPosts[2]!.body],

@@ -62,10 +62,8 @@ export class Notifier {
       // Mark the alerts as unsent, so that the next evaluation sends them.
       if (urls.length === 0) for (const { alert } of sent) alert.sentAtMs = undefined;
       for (const url of urls) {
-        const [key, target] = [
-          `${configured.isWebhook} ${url}`,
-          { ...configured, endpoint: { ...configured.endpoint, url } },
-        ];
+        const key = `${configured.isWebhook} ${url}`;
+        const target = { ...configured, endpoint: { ...configured.endpoint, url } };
         const queue = this.#queues.get(key) ?? new AlertQueue(this.#user, target, this.#deps);
         this.#queues.set(key, queue);
         unused.delete(key);

@@ -53,7 +53,8 @@ test("without a disk samples wait in memory, and no longer than wal.max_age", as
 test("a tenant has its own URL, headers and relabelling, and cannot impersonate another", async () => {
   const harness = new RulerHarness().setRules(RECORD, { ...RECORD, record: "dropped" });
   const main = {
-    ...{ url: "http://own.test/write", headers: { "X-Team": 7, "X-Scope-OrgID": "other" } },
+    url: "http://own.test/write",
+    headers: { "X-Team": 7, "X-Scope-OrgID": "other" },
     write_relabel_configs: [
       { source_labels: ["__name__"], regex: "r", action: "keep" },
       { target_label: "n", replacement: 1 },

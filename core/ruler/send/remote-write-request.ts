@@ -20,7 +20,8 @@ export const STALE_BITS = 0x7ff0000000000002n;
 export function encodeWriteRequest(points: readonly Point[]): Uint8Array {
   const request = new ProtoWriter();
   for (const { labels, value, timeMs } of points) {
-    const [series, sample] = [new ProtoWriter(), new ProtoWriter()];
+    const series = new ProtoWriter();
+    const sample = new ProtoWriter();
     for (const [name, text] of labels)
       series.message(1, new ProtoWriter().string(1, name).string(2, text));
     if (value === "stale") sample.fixed64(1, STALE_BITS);

@@ -82,11 +82,9 @@ export class BucketRuleStore implements RuleStore {
     for await (const { key } of this.#objects.list(prefix)) {
       const match = KEY.exec(key);
       if (match === null) continue;
-      const [tenant, namespace, group] = [
-        storedTenant(match[1]!),
-        decodeName(match[2]!),
-        decodeName(match[3]!),
-      ];
+      const tenant = storedTenant(match[1]!);
+      const namespace = decodeName(match[2]!);
+      const group = decodeName(match[3]!);
       if (tenant && namespace && group) names.push({ tenant, namespace, group });
     }
     return names;

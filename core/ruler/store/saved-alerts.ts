@@ -62,7 +62,8 @@ export class SavedAlerts {
     const { objects, journal, renewMs } = this.#deps;
     const { group } = this.#pending!;
     this.#pending = undefined;
-    const [states, atMs] = [hashStates(group), group?.atMs ?? 0];
+    const states = hashStates(group);
+    const atMs = group?.atMs ?? 0;
     if (
       this.#isNewerVersion ||
       (states === this.#stored?.states && atMs - this.#stored.atMs <= renewMs)

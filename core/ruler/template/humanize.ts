@@ -32,7 +32,8 @@ export function formatDigits(value: number): string {
 }
 
 function formatLarge(value: number, base: number, suffix: string): string {
-  let [rest, unit] = [value, ""];
+  let rest = value;
+  let unit = "";
   for (const prefix of "kMGTPEZY") {
     if (Math.abs(rest) >= base) [rest, unit] = [rest / base, prefix + suffix];
   }
@@ -40,7 +41,8 @@ function formatLarge(value: number, base: number, suffix: string): string {
 }
 
 function formatSmall(value: number): string {
-  let [rest, unit] = [value, ""];
+  let rest = value;
+  let unit = "";
   for (const prefix of "munpfazy") {
     if (Math.abs(rest) < 1) [rest, unit] = [rest * 1000, prefix];
   }

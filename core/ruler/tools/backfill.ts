@@ -43,10 +43,8 @@ export async function evaluateRange(
   { firstMs, lastMs }: BackfillRange,
   runQuery: (request: RangeRequest) => Promise<QueryResult>,
 ): Promise<MatrixSeries[]> {
-  const [start, end] = [
-    nsOf(Math.ceil(firstMs / stepMs) * stepMs),
-    nsOf(Math.floor(lastMs / stepMs) * stepMs),
-  ];
+  const start = nsOf(Math.ceil(firstMs / stepMs) * stepMs);
+  const end = nsOf(Math.floor(lastMs / stepMs) * stepMs);
   if (start > end) return [];
   const result = await runQuery({
     kind: "range",
@@ -72,7 +70,8 @@ export async function* formatOpenMetrics(
   fragments: AsyncIterable<MatrixSeries>,
 ): AsyncGenerator<string> {
   const bySeries = new Map<string, MatrixSeries[]>();
-  let [count, name] = [0, ""];
+  let count = 0;
+  let name = "";
   for await (const fragment of fragments) {
     name = labelValue(fragment.labels, METRIC_NAME);
     count += fragment.times.length;

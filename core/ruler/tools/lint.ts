@@ -54,7 +54,8 @@ function* lintRule(rule: Rule, intervalMs: number): Generator<string> {
     yield "a log query gives no numbers, so every evaluation fails: count its lines with count_over_time(… [5m])";
     return;
   }
-  const [range, interval] = [longestRange(expr), nsOf(intervalMs)];
+  const range = longestRange(expr);
+  const interval = nsOf(intervalMs);
   if (range > 0n && range < interval) {
     yield `it looks at ${printPromDuration(range)} of every ${printPromDuration(interval)}: the lines in between are never seen`;
   }

@@ -30,12 +30,10 @@ export function createMemoryQuerier(lines: readonly InputLine[], clock: Clock): 
       const compiled = matchers.map(compileMatcher);
       return all.filter(({ stream }) => matchesAll(compiled, stream.labels));
     },
-    ...{
-      labelNames: unsupported,
-      labelValues: unsupported,
-      series: unsupported,
-      volume: unsupported,
-    },
+    labelNames: unsupported,
+    labelValues: unsupported,
+    series: unsupported,
+    volume: unsupported,
   };
   const limits = { ...DEFAULT_LIMITS, maxQueryBytesRead: 0, maxQuerierBytesRead: 0 };
   const querier = new Querier({

@@ -152,7 +152,9 @@ function readCheck(yaml: YamlFields, node: YamlNode, kind: Check["kind"]): Check
     (key) => key === "exp_alerts" || fields[key] !== undefined,
   );
   return {
-    ...{ place: { line: node.line, column: node.column }, kind, name },
+    place: { line: node.line, column: node.column },
+    kind,
+    name,
     atMs: yaml.durationMs(fields.eval_time),
     error: yaml.text(fields.exp_error),
     alerts: new Map(

@@ -26,11 +26,9 @@ export function readLines(
     const labels = yaml.parsed(streamFields.labels, parseLabels) ?? [];
     for (const node of yaml.list(streamFields.lines, "lines")) {
       const fields = yaml.fields(node, "line", ["line", "at", "counts", "metadata"]);
-      const [line, metadata, atMs] = [
-        yaml.text(fields.line),
-        yaml.labels(fields.metadata),
-        yaml.durationMs(fields.at),
-      ];
+      const line = yaml.text(fields.line);
+      const metadata = yaml.labels(fields.metadata);
+      const atMs = yaml.durationMs(fields.at);
       const counts = yaml.parsed(fields.counts, parseCounts) ?? [1];
       if (counts.reduce((sum, count) => sum + count, lines.length) > LINES_MAX) {
         yaml.report(node, TOO_MANY);

@@ -21,7 +21,8 @@ async function setup() {
     "tls",
     async (read) => {
       loads++;
-      const [cert, key] = [await read("cert"), await read("key")];
+      const cert = await read("cert");
+      const key = await read("key");
       if (cert !== key) throw new Error("they do not fit");
       used = cert;
     },

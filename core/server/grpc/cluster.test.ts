@@ -17,7 +17,8 @@ test("a simulated cluster loses nothing and shows nothing twice", async () => {
 });
 
 test("the same seed gives the same run", async () => {
-  const [one, other] = [await runCluster(5, { seconds: 5 }), await runCluster(5, { seconds: 5 })];
+  const one = await runCluster(5, { seconds: 5 });
+  const other = await runCluster(5, { seconds: 5 });
   assert.deepEqual(one, other);
 });
 

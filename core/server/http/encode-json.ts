@@ -111,7 +111,8 @@ function plainPart(entries: readonly ResultEntry[], first: number): Part {
 
 /** Measured as written: labels may be far longer than their line. */
 function categorizedPart(entries: readonly ResultEntry[], first: number): Part {
-  let [text, at] = ["", first];
+  let text = "";
+  let at = first;
   for (; at < entries.length && text.length < PART_CHARS; at++)
     text += `${at === first ? "" : ","}${encodeEntry(entries[at]!, { categorize: true })}`;
   return { text, count: at - first };

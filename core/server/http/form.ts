@@ -61,13 +61,15 @@ export async function readForm(request: Request, { clock, settings }: BodyDoor):
   const type = request.headers.get("content-type") ?? "";
   if (type === "" || parseMediaType(type) !== "application/x-www-form-urlencoded") {
     await readInTime(request, settings.queryBytesMax, {
-      ...{ clock, ms: settings.readTimeoutMs },
+      clock,
+      ms: settings.readTimeoutMs,
       refusal: () => new BadRequest("http: request body too large", { status: 413 }),
     });
     return new Form(url);
   }
   const bytes = await readInTime(request, FORM_BYTES_MAX, {
-    ...{ clock, ms: settings.readTimeoutMs },
+    clock,
+    ms: settings.readTimeoutMs,
     refusal: () => new BadRequest("http: POST too large"),
   });
   return new Form(parametersOf(new TextDecoder().decode(bytes)), url);
@@ -114,7 +116,9 @@ export async function readInTime(
 ): Promise<Uint8Array<ArrayBuffer>> {
   try {
     return await withDeadline(() => readBytes(request, bytesMax, options), {
-      ...{ clock, ms, signal: request.signal },
+      clock,
+      ms,
+      signal: request.signal,
     });
   } catch (error) {
     if (!(error instanceof DOMException && error.name === "TimeoutError")) throw error;

@@ -158,7 +158,10 @@ function inPathParameter(name: string, parameters: readonly ParameterDoc[]): Tre
 function queryParameter(parameter: ParameterDoc, isForm: boolean): Tree {
   const { name, required } = parameter;
   return {
-    ...{ name, in: "query", description: textOf(parameter), schema: schemaOf(parameter) },
+    name,
+    in: "query",
+    description: textOf(parameter),
+    schema: schemaOf(parameter),
     ...(required === undefined || isForm ? {} : { required: true }),
   };
 }

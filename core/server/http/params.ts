@@ -47,7 +47,8 @@ export function linesRequest(form: Form, now: bigint): LinesRequest {
 /** Parameters that Loki does not have. Without them, a response is like Loki's. */
 function lineOptions(form: Form): Pick<RangeRequest, "cursor" | "around"> {
   const cursor = form.get("cursor");
-  const [before, after] = [form.get("before"), form.get("after")];
+  const before = form.get("before");
+  const after = form.get("after");
   return {
     ...(cursor === "" ? {} : { cursor: cursor === "true" ? "" : cursor }),
     ...(before === "" && after === "" ? {} : { around: parseAround(form) }),

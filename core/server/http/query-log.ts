@@ -63,11 +63,15 @@ export function makeQueryLog(parts: QueryLogParts): QueryLog {
     const tell = (status: number, answer?: QueryAnswer) => {
       const tookMs = clock.ticksMs() - startMs;
       const fields = {
-        ...{ caller: "metrics.go", component: "querier", org_id: tenants.join("|") },
+        caller: "metrics.go",
+        component: "querier",
+        org_id: tenants.join("|"),
         ...traceField(http.headers.get("traceparent")),
-        ...{ latency: tookMs >= SLOW_MS ? "slow" : "fast" },
+        latency: tookMs >= SLOW_MS ? "slow" : "fast",
         ...askedFields(request, clock.now()),
-        ...{ query_type: type, duration: duration(tookMs), status },
+        query_type: type,
+        duration: duration(tookMs),
+        status,
         ...answerFields(answer, tookMs),
       };
       journal.log("info", "query", withTags(fields, http.headers.get("x-query-tags")));
@@ -108,8 +112,12 @@ async function tellSlow(
   const signal = AbortSignal.timeout(PLAN_MS);
   const plan = await explain?.(tenants, request, { analyze: false, signal }).catch(() => undefined);
   journal.log("info", "slow query detected", {
-    ...{ method: http.method, host, path: pathname, time_taken: duration(tookMs) },
-    ...{ org_id: tenants.join("|"), ...Object.fromEntries(params) },
+    method: http.method,
+    host,
+    path: pathname,
+    time_taken: duration(tookMs),
+    org_id: tenants.join("|"),
+    ...Object.fromEntries(params),
     param_query: request.query.slice(0, QUERY_MAX),
     ...(plan !== undefined && { plan: plan.text.slice(0, QUERY_MAX) }),
   });

@@ -40,7 +40,8 @@ function contextOf(text: string | null): QueryManner["pieceOf"] {
     return undefined;
   }
   const { expr, from, to } = (json ?? {}) as Readonly<Record<string, unknown>>;
-  const [start, end] = [timeOf(from), timeOf(to)];
+  const start = timeOf(from);
+  const end = timeOf(to);
   if (typeof expr !== "string" || expr === "" || start === undefined || end === undefined) {
     return undefined;
   }

@@ -20,7 +20,9 @@ export async function withPush<T>(
   const pass = gate.enter();
   try {
     const bytes = await readInTime(request, settings.pushBytesMax, {
-      ...{ clock, ms: settings.readTimeoutMs, hold: pass.hold },
+      clock,
+      ms: settings.readTimeoutMs,
+      hold: pass.hold,
     });
     return await store({
       bytes,

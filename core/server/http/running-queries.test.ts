@@ -18,7 +18,8 @@ interface Listed {
 function given(query: Partial<QueryService>, journal?: Journal) {
   const clock = new SimClock(1_700_000_000_000_000_000n);
   const services = testServices({
-    ...{ clock, query: testQuery(query) },
+    clock,
+    query: testQuery(query),
     ...(journal !== undefined && { journal }),
   });
   const settings = { ...DEFAULT_HTTP_SETTINGS, authEnabled: true, slowQueryMs: 1000 };
@@ -26,7 +27,8 @@ function given(query: Partial<QueryService>, journal?: Journal) {
   const asked = async (tenant: string, path: string, method = "GET") =>
     await app.request(
       new Request(`http://x${path}`, {
-        ...{ method, headers: { "X-Scope-OrgID": tenant, "X-Query-Tags": "Source=test" } },
+        method,
+        headers: { "X-Scope-OrgID": tenant, "X-Query-Tags": "Source=test" },
       }),
     );
   const listed = async (tenant: string) =>
@@ -55,8 +57,14 @@ test("a running query is listed for its tenant alone, and ends when it is cancel
   assert.deepEqual(
     { ...found, id: "" },
     {
-      ...{ id: "", tenant: "one", query: '{a="b"}', type: "limited", range: "range" },
-      ...{ started: "2023-11-14T22:13:20.000Z", running_ms: 250, tags: "Source=test" },
+      id: "",
+      tenant: "one",
+      query: '{a="b"}',
+      type: "limited",
+      range: "range",
+      started: "2023-11-14T22:13:20.000Z",
+      running_ms: 250,
+      tags: "Source=test",
     },
   );
   assert.deepEqual(await listed("two"), []);
@@ -97,8 +105,13 @@ test("a query that took longer than the setting has a line with its plan", async
   await new Promise(setImmediate);
   assert.deepEqual(logged, [
     {
-      ...{ method: "GET", host: "x", path: "/loki/api/v1/query_range", time_taken: "1.001s" },
-      ...{ org_id: "one", param_query: '{a="b"}', plan: "reads 3 blocks" },
+      method: "GET",
+      host: "x",
+      path: "/loki/api/v1/query_range",
+      time_taken: "1.001s",
+      org_id: "one",
+      param_query: '{a="b"}',
+      plan: "reads 3 blocks",
     },
   ]);
 });

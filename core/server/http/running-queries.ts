@@ -75,8 +75,12 @@ export function runningRoutes(
     const data = queries.list(tenantsOfCall(call)).map(({ id, about, startedMs }) => {
       const { tenants, request, kind, http } = about;
       return {
-        ...{ id, tenant: tenants.join("|"), query: request.query, type: kind },
-        ...{ range: request.kind, started: new Date(startedMs).toISOString() },
+        id,
+        tenant: tenants.join("|"),
+        query: request.query,
+        type: kind,
+        range: request.kind,
+        started: new Date(startedMs).toISOString(),
         running_ms: Math.round(now - startedMs),
         tags: http.headers.get("x-query-tags") ?? "",
       };

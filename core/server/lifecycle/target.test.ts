@@ -119,7 +119,8 @@ test("a part that is not there, and parts that need each other, are mistakes of 
 test("what a part has opened is there from its start on, and for its stop", async () => {
   const closed: string[] = [];
   const file = opened({
-    ...{ name: "file", needs: [] },
+    name: "file",
+    needs: [],
     open: async () => "handle",
     close: (it) => closed.push(it),
   });

@@ -18,7 +18,8 @@ async function given(alignQueries: boolean) {
     [70, "two"],
   ]);
   const asked = async (query: string) => {
-    const [start, end] = [START + 5_000_000_000n, START + 135_000_000_000n];
+    const start = START + 5_000_000_000n;
+    const end = START + 135_000_000_000n;
     const params = { query, step: "60", start: `${start}`, end: `${end}`, limit: "10" };
     const answer = (await (await served.get("query_range", params)).json()) as Answer;
     return answer.data.result.flatMap(({ values }) => values.map(([time]) => time));

@@ -199,7 +199,8 @@ test("label endpoints leave out empty data; series do not", async () => {
       return [labelsOf({ b: "2", a: "1" })];
     },
   });
-  const [some, none] = [appOf({ query: full }), appOf()];
+  const some = appOf({ query: full });
+  const none = appOf();
   const given = async (app: ReturnType<typeof appOf>, path: string, want: string) =>
     assert.deepEqual(await ask(app, path), [200, DATA, want], path);
   await given(some, "/loki/api/v1/labels", '{"status":"success","data":["a\\u003c","b"]}\n');

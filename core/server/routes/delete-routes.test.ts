@@ -18,8 +18,11 @@ const PATH = "/loki/api/v1/delete";
 const NOW = 1_700_000_000;
 const T = "t" as Tenant;
 const RECEIPT = {
-  ...{ processedMs: 1_700_000_100_500, linesMatched: 5, linesRemoved: 4 },
-  ...{ chunksRemoved: 1, chunksRewritten: 2 },
+  processedMs: 1_700_000_100_500,
+  linesMatched: 5,
+  linesRemoved: 4,
+  chunksRemoved: 1,
+  chunksRewritten: 2,
 };
 
 function given(options: { intervalMaxMs?: number } = {}) {
@@ -32,12 +35,16 @@ function given(options: { intervalMaxMs?: number } = {}) {
     }),
   };
   const requests = new BucketDeleteRequests({
-    ...{ objects: new MemoryObjectStore(), clock, journal: SILENT },
+    objects: new MemoryObjectStore(),
+    clock,
+    journal: SILENT,
   });
   let changes = 0;
   const services = testServices({ limits, clock, metrics });
   const routes = deleteRoutes({
-    ...{ requests, services, settings: DEFAULT_HTTP_SETTINGS },
+    requests,
+    services,
+    settings: DEFAULT_HTTP_SETTINGS,
     active: async (tenant) => (await requests.list(tenant)).slice(0, 1),
     changed: () => changes++,
     intervalMaxMs: options.intervalMaxMs ?? 0,
@@ -66,8 +73,12 @@ test("POST and PUT keep a request, GET lists it", async () => {
   assert.deepEqual(await send("PUT", { ...WISH, end: "1699999999" }), [204, null, ""]);
   const [first, second] = JSON.parse((await send("GET"))[2]);
   assert.deepEqual(first, {
-    ...{ request_id: await idOf(), start_time: 1699990000, end_time: 1700000000.815 },
-    ...{ query: WISH.query, status: "received", created_at: 1700000000.815 },
+    request_id: await idOf(),
+    start_time: 1699990000,
+    end_time: 1700000000.815,
+    query: WISH.query,
+    status: "received",
+    created_at: 1700000000.815,
     cancel_until: 1700086400.815,
   });
   assert.equal(second.end_time, 1699999999);
@@ -129,11 +140,18 @@ test("a request in parts is one in the list: how far it is, and what it has remo
   assert.equal((await shown()).status, "66% Complete");
   await requests.process(T, await idOf(), 2, RECEIPT);
   assert.deepEqual(await shown(), {
-    ...{ request_id: await idOf(), start_time: 1699990000, end_time: 1700000000 },
-    ...{ query: WISH.query, status: "processed", created_at: 1700000000.815 },
+    request_id: await idOf(),
+    start_time: 1699990000,
+    end_time: 1700000000,
+    query: WISH.query,
+    status: "processed",
+    created_at: 1700000000.815,
     receipt: {
-      ...{ processed_at: 1700000100.5, lines_matched: 15, lines_removed: 12 },
-      ...{ chunks_removed: 3, chunks_rewritten: 6 },
+      processed_at: 1700000100.5,
+      lines_matched: 15,
+      lines_removed: 12,
+      chunks_removed: 3,
+      chunks_rewritten: 6,
     },
   });
 });

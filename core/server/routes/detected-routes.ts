@@ -143,7 +143,11 @@ function linesOf({ form, now }: Asking): RangeRequest {
   // Lines have no steps, but a step that is none is refused.
   parseStep(form, { start, end });
   return {
-    ...{ kind: "range", query: form.get("query"), start, end, interval: 0n },
+    kind: "range",
+    query: form.get("query"),
+    start,
+    end,
+    interval: 0n,
     // As long as the time asked for: that offends no rule.
     stepMs: Math.max(1, Number((end - start) / NS_PER_MS)),
     limit: parseLimit(form.get("line_limit")),

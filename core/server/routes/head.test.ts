@@ -25,9 +25,16 @@ function given() {
 
 /** All that any of the routes would do something with. */
 const PARAMS = new URLSearchParams({
-  ...{ query: '{a="b"}', start: "1600000000", end: "1600000001", time: "1600000000" },
-  ...{ log_level: "debug", forget: "x" },
-  ...{ flush: "true", terminate: "true", request_id: "x", force: "true" },
+  query: '{a="b"}',
+  start: "1600000000",
+  end: "1600000001",
+  time: "1600000000",
+  log_level: "debug",
+  forget: "x",
+  flush: "true",
+  terminate: "true",
+  request_id: "x",
+  force: "true",
 });
 
 test("HEAD acts on no route", async () => {

@@ -18,9 +18,15 @@ export function histogramRoutes(context: AskContext): Route[] {
     const { tenants, form, now } = await ask(context, call);
     const { query, start, end, stepMs } = linesRequest(form, now);
     const request: LinesRequest = {
-      ...{ kind: "range", query, start, end, stepMs, interval: 0n },
+      kind: "range",
+      query,
+      start,
+      end,
+      stepMs,
+      interval: 0n,
       // The newest first: that is where people look.
-      ...{ limit: Number.POSITIVE_INFINITY, direction: "backward" },
+      limit: Number.POSITIVE_INFINITY,
+      direction: "backward",
     };
     const gone = new AbortController();
     const signal = deriveSignal(call.signal, gone.signal);

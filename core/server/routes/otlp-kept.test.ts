@@ -46,8 +46,12 @@ test("ids of a wrong length, names without letters and empty names cost no line"
   const { found } = await pushed({ record: { traceId: "0102", spanId: "01", attributes } });
   assert.deepEqual([found.status, found.entries], [204, 1]);
   assert.deepEqual(found.metadata, {
-    ...{ trace_id: "0102", span_id: "01" },
-    ...{ U_c11c_c6b8: "1", U_bd80_c0b0: "2", _: "3", U_2e: "4" },
+    trace_id: "0102",
+    span_id: "01",
+    U_c11c_c6b8: "1",
+    U_bd80_c0b0: "2",
+    _: "3",
+    U_2e: "4",
   });
 });
 
@@ -80,6 +84,7 @@ test("the name of an event and the attributes that a resource lost are kept", as
     record: { eventName: "started" },
   });
   assert.deepEqual(found.metadata, {
-    ...{ event_name: "started", resource_dropped_attributes_count: "5" },
+    event_name: "started",
+    resource_dropped_attributes_count: "5",
   });
 });

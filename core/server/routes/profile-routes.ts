@@ -57,7 +57,8 @@ export function profileRoutes(profiler: Profiler, services: Services): Route[] {
     }
     busy = true;
     try {
-      const [time, startMs] = [clock.now(), clock.ticksMs()];
+      const time = clock.now();
+      const startMs = clock.ticksMs();
       const { periodUs, stacks } = await profiler.cpu(seconds * 1000, call.signal);
       const periodNs = periodUs * 1000;
       return await pprofResponse("profile", {

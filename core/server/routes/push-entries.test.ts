@@ -42,8 +42,11 @@ async function send(served: Served, { body, status }: Recorded["pushes"][number]
 /** Every entry as a text, sorted. */
 async function stored(served: Served, direction: string): Promise<string[]> {
   const params = {
-    ...{ query: '{run=~".+"}', limit: "100000", direction },
-    ...{ start: "1698462000000000000", end: "1698463000000000000" },
+    query: '{run=~".+"}',
+    limit: "100000",
+    direction,
+    start: "1698462000000000000",
+    end: "1698463000000000000",
   };
   const headers = { "X-Loki-Response-Encoding-Flags": "categorize-labels" };
   const { data } = await (await served.get("query_range", params, headers)).json();

@@ -18,7 +18,8 @@ const now = String(START);
 const MINUTE_MS = 60_000;
 
 const policy = (name: string, priority: number, matcher: Partial<Matcher>): StreamPolicy => ({
-  ...{ name, priority },
+  name,
+  priority,
   selector: [{ name: "team", op: "=", value: "", ...matcher }],
 });
 const MAPPING = [
@@ -92,7 +93,9 @@ test("policy_enforced_labels: those of all streams, and those of the policy", as
 
 test("shard_streams.time_sharding_enabled: old lines and new ones come in any order", async () => {
   const shardStreams = {
-    ...{ enabled: false, loggingEnabled: false, desiredRate: 0 },
+    enabled: false,
+    loggingEnabled: false,
+    desiredRate: 0,
     timeShardsAfterMs: 40 * MINUTE_MS,
   };
   const at = (minutes: number) => String(START - BigInt(minutes) * 60n * SECOND);

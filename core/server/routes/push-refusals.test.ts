@@ -148,7 +148,8 @@ test("each reason is counted by itself, lines and bytes, for the tenant whose th
 test("what came is counted before anything is refused, by how long it is kept", async () => {
   const selector = [{ name: "app", op: "=", value: "short" }] as const;
   const served = serve({
-    ...{ maxLineSize: 8, retentionPeriodMs: 744 * 3_600_000 },
+    maxLineSize: 8,
+    retentionPeriodMs: 744 * 3_600_000,
     retentionStream: [{ selector, priority: 1, periodMs: 24 * 3_600_000 }],
   });
   await served.push(
@@ -212,7 +213,9 @@ test("each of several streams that the ingester refuses is told, beginning with 
 
 test("max_line_size_truncate: what is cut ends with the identifier", async () => {
   const served = serve({
-    ...{ maxLineSize: 8, maxLineSizeTruncate: true, maxLineSizeTruncateIdentifier: "[cut]" },
+    maxLineSize: 8,
+    maxLineSizeTruncate: true,
+    maxLineSizeTruncateIdentifier: "[cut]",
   });
   assert.equal((await served.push(stream({ app: "a" }, [now, x(8)], [now, x(9)]))).status, 204);
   assert.deepEqual(served.samples(/^loki_mutated/), [
@@ -298,7 +301,8 @@ test("the level that is found out counts for no limit of metadata, in number nor
   const limits = { allowStructuredMetadata: true, discoverLogLevels: true };
   const served = serve({ ...limits, maxStructuredMetadataSize: size });
   assert.deepEqual(await served.push(stream({ app: "x" }, [now, "l", pairs])), {
-    ...{ status: 204, text: "" },
+    status: 204,
+    text: "",
   });
   const { text } = await served.push(stream({ app: "x" }, [now, "l", { ...pairs, one: "more" }]));
   assert.match(text, new RegExp(`too large: '${size + 7}' bytes, limit: '${size}' bytes`));

@@ -147,7 +147,9 @@ test("max_query_lookback leaves max_query_length what is left of the time", asyn
 
 test("blocked_queries: by text, by pattern, by hash, and by kind", async () => {
   const rule = { pattern: "", regex: false, types: [], hash: 0 } as const;
-  const [limited, filter, metric] = ['{app="a1"}', '{app="a1"} |= "x"', 'rate({app="a1"}[1m])'];
+  const limited = '{app="a1"}';
+  const filter = '{app="a1"} |= "x"';
+  const metric = 'rate({app="a1"}[1m])';
   const blocked = async (own: Partial<Limits["blockedQueries"][number]>) => {
     const served = await given({ blockedQueries: [{ ...rule, ...own }] });
     const found: string[] = [];

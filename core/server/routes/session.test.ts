@@ -17,7 +17,8 @@ const SIGN_IN = {
       : {
           kind: "known",
           credential: {
-            ...{ kind: "user", name: "ann" },
+            kind: "user",
+            name: "ann",
             grants: createGrants({ read: ["shop", "web"], write: ["shop"], admin: [] }),
           },
         },
@@ -43,7 +44,11 @@ test("without sign-in everybody may do everything, and parts are as the tenant h
   const told = async (tenant: string) =>
     (await app.request(PATH, { headers: { "X-Scope-OrgID": tenant } })).json();
   assert.deepEqual((await told("")).tenants, {
-    ...{ wanted: true, several: false, read: ["*"], write: ["*"], admin: ["*"] },
+    wanted: true,
+    several: false,
+    read: ["*"],
+    write: ["*"],
+    admin: ["*"],
   });
   assert.equal(partsOf(await told("big"))["volume"], true);
   assert.equal(partsOf(await told("small"))["volume"], false);

@@ -70,7 +70,9 @@ test("a label of that name is kept under another", async () => {
   const served = await given();
   const data = (await asked(served, "query_range", { query: '{app="y"}' })) as Streams;
   assert.deepEqual(data.result[0]!.stream, {
-    ...{ __tenant_id__: "b", app: "y", original___tenant_id__: "own" },
+    __tenant_id__: "b",
+    app: "y",
+    original___tenant_id__: "own",
   });
 });
 

@@ -18,14 +18,16 @@ async function given(more = "") {
   const loaded = await loadConfig({
     args: ["-config.file=c.yaml"],
     readFile: async () => CONFIG + more,
-    ...{ env: {}, nowMs: 1.7e12 },
+    env: {},
+    nowMs: 1.7e12,
   });
   const limits = new TenantLimits(loaded, async () => "overrides: {a: {max_query_series: 7}}");
   await limits.reload();
   return limitsPage(loaded, limits);
 }
 
-const [A, B] = [checkTenant("a"), checkTenant("b")];
+const A = checkTenant("a");
+const B = checkTenant("b");
 
 test("published limits are few, a tenant's own, and name the attributes that are labels", async () => {
   const page = await given();

@@ -29,7 +29,8 @@ async function given(first: string, more = "runtime_config: {file: o.yaml}\n") {
   const file = { text: first };
   const limits = new TenantLimits(await loaded(more), async () => file.text);
   await limits.reload();
-  const [clock, meter] = [new SimClock(), new Metrics()];
+  const clock = new SimClock();
+  const meter = new Metrics();
   const said: string[] = [];
   const journal: Journal = {
     log: (level, text, fields) =>

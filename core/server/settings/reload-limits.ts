@@ -16,7 +16,8 @@ export interface ReloadParts {
 /** Overrides have been read once. A file that is wrong changes nothing; each warning is said once while it holds. */
 export async function reloadLimits(limits: TenantLimits, parts: ReloadParts): Promise<void> {
   const { everyMs, clock, journal, meter, signal } = parts;
-  let [said, hash]: [readonly string[], string | undefined] = [[], undefined];
+  let said: readonly string[] = [];
+  let hash: string | undefined;
   const tell = () => {
     const { warnings } = limits.overrides;
     for (const text of warnings) if (!said.includes(text)) journal.log("warn", text);

@@ -182,8 +182,10 @@ function plainRing(config: Config, name: Exclude<RingName, "ingester">): RingCon
       forgetAfterMs: timeoutMs > 0 ? timeoutMs * FORGET_TIMEOUTS[name] : undefined,
     },
     self: {
-      ...{ id: config.text(at("instance_id")), host: config.text(at("instance_addr")) },
-      ...{ port: config.number(at("instance_port")), zone: own("instance_availability_zone") },
+      id: config.text(at("instance_id")),
+      host: config.text(at("instance_addr")),
+      port: config.number(at("instance_port")),
+      zone: own("instance_availability_zone"),
       interfaces: config.list(at("instance_interface_names")),
     },
     tokensFile: own("tokens_file_path"),

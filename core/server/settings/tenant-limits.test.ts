@@ -94,7 +94,8 @@ runtime_config: {file: overrides.yaml}
 `;
   const limits = new TenantLimits(loaded, async () => overrides);
   await limits.reload();
-  const [a, b] = [limits.of(checkTenant("a")), limits.of(checkTenant("b"))];
+  const a = limits.of(checkTenant("a"));
+  const b = limits.of(checkTenant("b"));
   assert.deepEqual([a.ingestionRateBytes, a.maxLineSize], [1.5 * 2 ** 20, 1024]);
   assert.deepEqual([b.ingestionRateBytes, b.maxLineSize], [2 * 2 ** 20, 1024]);
   assert.deepEqual(a.shardStreams, { enabled: true, loggingEnabled: false, desiredRate: 2 ** 20 });

@@ -24,7 +24,8 @@ export class ChunkIdReader {
 
   /** Returns the two 32-bit halves. */
   fingerprint(): readonly [high: number, low: number] {
-    let [high, low] = [0, 0];
+    let high = 0;
+    let low = 0;
     for (let digit = this.#digit(); digit >= 0; digit = this.#digit()) {
       high = ((high << 4) | (low >>> 28)) >>> 0;
       low = ((low << 4) | digit) >>> 0;

@@ -68,8 +68,10 @@ export class EntryList {
     const bytes = this.#bytes.view();
     const starts = this.#starts;
     const compare = (a: number, b: number) => {
-      let [left, right] = [starts[2 * a]!, starts[2 * b]!];
-      const [leftEnd, rightEnd] = [starts[2 * a + 1]!, starts[2 * b + 1]!];
+      let left = starts[2 * a]!;
+      let right = starts[2 * b]!;
+      const leftEnd = starts[2 * a + 1]!;
+      const rightEnd = starts[2 * b + 1]!;
       while (left < leftEnd && right < rightEnd) {
         const difference = bytes[left++]! - bytes[right++]!;
         if (difference !== 0) return difference;

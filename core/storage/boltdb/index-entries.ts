@@ -31,7 +31,10 @@ export interface TenantStream {
 }
 
 /** Kinds of entry. */
-const [CHUNK, SERIES, LABEL, NAMES] = [3, 7, 8, 9];
+const CHUNK = 3;
+const SERIES = 7;
+const LABEL = 8;
+const NAMES = 9;
 
 const EMPTY_VALUE = () => {};
 const DASH = (out: ByteWriter) => out.text("-");

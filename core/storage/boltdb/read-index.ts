@@ -35,7 +35,10 @@ export async function readBoltIndex(source: ByteSource, tenant?: string): Promis
 }
 
 /** Kinds of entry, by the character before the last zero byte. */
-const [CHUNK, SERIES, LABEL, NAMES] = [0x33, 0x37, 0x38, 0x39];
+const CHUNK = 0x33;
+const SERIES = 0x37;
+const LABEL = 0x38;
+const NAMES = 0x39;
 const COLON = 0x3a;
 const SLASH = 0x2f;
 /** The length of a series id. */
@@ -112,7 +115,9 @@ class IndexConverter {
     const key = new ChunkIdReader(bytes, nameAt + tenantEnd - at.keyAt + 1, at.end);
     const [high, low] = key.fingerprint();
     if (key.separator === SLASH) this.#hasFolders = true;
-    const [fromMs, throughMs, checksum] = [key.number(), key.number(), key.number()];
+    const fromMs = key.number();
+    const throughMs = key.number();
+    const checksum = key.number();
     if (!key.isValid) throw new Corrupt(`${fromUtf8(bytes, nameAt, at.end)} is no chunk`);
     this.#chunks.add(series, high, low, fromMs, throughMs, checksum);
   }
@@ -143,10 +148,8 @@ class IndexConverter {
     const label = onlyTenant === undefined ? this.#internText(TENANT_LABEL) : undefined;
     const merged = new MergedTenant(this.#texts);
     const { count } = this.#series;
-    const [labels, chunks] = [
-      this.#labels.groupByFirstColumn(count),
-      this.#chunks.groupByFirstColumn(count),
-    ];
+    const labels = this.#labels.groupByFirstColumn(count);
+    const chunks = this.#chunks.groupByFirstColumn(count);
     const list = new ByteWriter();
     for (let series = 0; series < count; series++) {
       const tenant = this.#tenants[this.#series.getTenant(series)]!;

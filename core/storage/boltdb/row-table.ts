@@ -16,7 +16,8 @@ export class RowTable {
 
   /** Takes the cells as separate arguments, to avoid allocating an array for each row. */
   add(first: number, second: number, third = 0, fourth = 0, fifth = 0, sixth = 0): void {
-    const [at, width] = [this.#width * this.#count++, this.#width];
+    const at = this.#width * this.#count++;
+    const width = this.#width;
     if (at + width > this.#cells.length) {
       const larger = grown(this.#cells);
       this.free();

@@ -34,7 +34,8 @@ export async function scanPages(source: ByteSource, visitor: PageVisitor): Promi
   const { pageSize, pages } = visitor;
   const assembler = new OverflowAssembler(visitor);
   const rest = new Uint8Array(pageSize);
-  let [buffered, number] = [0, 0];
+  let buffered = 0;
+  let number = 0;
   for await (const buffer of source()) {
     let at = 0;
     if (buffered > 0) {

@@ -112,7 +112,8 @@ function splitIntoPages(
   minElements: number,
 ): { first: number; end: number; size: number }[] {
   const pages: { first: number; end: number; size: number }[] = [];
-  let [first, size] = [0, PAGE_HEADER_BYTES];
+  let first = 0;
+  let size = PAGE_HEADER_BYTES;
   for (let at = 0; at < count; at++) {
     const elementBytes = elementSize(at);
     const isFull = size + elementBytes > PAGE_SIZE || at - first === ELEMENTS_MAX;
@@ -136,7 +137,8 @@ function writeLeaf(out: ByteWriter, plan: PagePlan, entries: EntryList): void {
   writePageHeader(out, { number, kind: LEAF, count, overflow: countPages(plan) - 1 });
   let position = ELEMENT_BYTES * count;
   for (let at = first; at < end; at++) {
-    const [keySize, valueSize] = [entries.keySize(at), entries.valueSize(at)];
+    const keySize = entries.keySize(at);
+    const valueSize = entries.valueSize(at);
     for (const value of [0, position, keySize, valueSize]) out.u32le(value);
     // A position is relative to its own element.
     position += keySize + valueSize - ELEMENT_BYTES;

@@ -161,7 +161,8 @@ test("decodeHead() rejects truncated input and unknown formats", () => {
 test("decompression bombs in blocks and symbols are rejected regardless of the declared size", async () => {
   // The frames of a stream follow one another, so 300 MiB of nothing are one frame many times.
   const stream = snappyFrame(new Uint8Array(65_536));
-  const [identifier, frame] = [stream.subarray(0, 10), stream.subarray(10)];
+  const identifier = stream.subarray(0, 10);
+  const frame = stream.subarray(10);
   const bomb = new Uint8Array(identifier.length + 4800 * frame.length);
   bomb.set(identifier);
   for (let at = identifier.length; at < bomb.length; at += frame.length) bomb.set(frame, at);

@@ -89,7 +89,8 @@ function textAt({ symbols, pairs, start }: Pairs, at: number): string {
 /** Whether each pair of one is somewhere in the other. */
 function isSubset(some: Pairs, all: Pairs): boolean {
   for (let at = 0; at < some.end - some.start; at += 2) {
-    const [name, value] = [textAt(some, at), textAt(some, at + 1)];
+    const name = textAt(some, at);
+    const value = textAt(some, at + 1);
     let other = 0;
     const end = all.end - all.start;
     while (other < end && (textAt(all, other) !== name || textAt(all, other + 1) !== value)) {

@@ -113,7 +113,8 @@ function unique(rows: readonly TestRow[]): TestRow[] {
 
 test("mergeBlocks() ignores the order of metadata pairs but not their values", () => {
   const row = (...pairs: [string, string][]): TestRow => [1n, "started", pairs];
-  const [one, reordered] = [row(["pid", "1"], ["host", "h"]), row(["host", "h"], ["pid", "1"])];
+  const one = row(["pid", "1"], ["host", "h"]);
+  const reordered = row(["host", "h"], ["pid", "1"]);
   const others = Array.from({ length: 40 }, (_, at) => row(["pid", `${at + 2}`], ["host", "h"]));
   const { block, duplicates } = mergeBlocks([
     rowsToBlock([one, ...others]),

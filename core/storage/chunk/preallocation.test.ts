@@ -28,7 +28,9 @@ function fill(builder: ChunkBuilder, count: number, line = LINE): Set<number> {
 }
 
 test("the successor of a full chunk preallocates a block and encodes the same bytes", async () => {
-  const [full, next, alone] = [createBuilder(), createBuilder(), createBuilder()];
+  const full = createBuilder();
+  const next = createBuilder();
+  const alone = createBuilder();
   fill(full, BLOCK_ROWS + 10);
   next.preallocateFrom(full);
   assert.equal(next.memoryBytes, 0);
@@ -38,7 +40,8 @@ test("the successor of a full chunk preallocates a block and encodes the same by
 });
 
 test("the successor of a small chunk stays small, and preallocation keeps existing rows", () => {
-  const [few, next] = [createBuilder(), createBuilder()];
+  const few = createBuilder();
+  const next = createBuilder();
   fill(few, 20);
   next.preallocateFrom(few);
   assert.ok(Math.max(...fill(next, 5, "short")) < 1000);

@@ -37,7 +37,8 @@ export function orderByReplicas(
   let runStart = NO_ROW;
   for (let at = 0; at < duplicateOf.length; at++) {
     const row = order === undefined ? at : order[at]!;
-    const [original, replica] = [duplicateOf[row]!, replicaByRow[row]!];
+    const original = duplicateOf[row]!;
+    const replica = replicaByRow[row]!;
     if (
       runStart !== NO_ROW &&
       (replicaByRow[runStart] !== replica || compareTimes(lanes, runStart, lanes, row) !== 0)

@@ -33,7 +33,8 @@ export function trimBlockText(block: Block): Block {
   const { rows, text } = block;
   if (block.scattered || rows === 0) return { ...block, text: text.subarray() };
   const first = block.starts[0]!;
-  const [starts, ends] = [new Uint32Array(rows), new Uint32Array(rows)];
+  const starts = new Uint32Array(rows);
+  const ends = new Uint32Array(rows);
   for (let row = 0; row < rows; row++) {
     starts[row] = block.starts[row]! - first;
     ends[row] = block.ends[row]! - first;
@@ -66,8 +67,10 @@ function compact(block: Block): Block {
 function isSliceOf(part: Block, whole: Block): boolean {
   const { first, end } = rowsWithin(whole, part.times[0]!, part.times[part.rows - 1]! + 1n);
   if (end - first !== part.rows) return false;
-  const [lanes, wholeLanes] = [lanesOf(part.times), lanesOf(whole.times)];
-  const [text, wholeText] = [viewOf(part.text), viewOf(whole.text)];
+  const lanes = lanesOf(part.times);
+  const wholeLanes = lanesOf(whole.times);
+  const text = viewOf(part.text);
+  const wholeText = viewOf(whole.text);
   const hasPairs = part.metadata !== undefined || whole.metadata !== undefined;
   for (let row = 0, other = first; other < end; row++, other++) {
     const size = part.ends[row]! - part.starts[row]!;

@@ -42,7 +42,8 @@ export class RowIndex {
   }
 
   #grow(): void {
-    const [slots, hashes] = [this.#slots, this.#hashes];
+    const slots = this.#slots;
+    const hashes = this.#hashes;
     this.#slots = new Int32Array(2 * slots.length);
     this.#hashes = new Int32Array(2 * slots.length);
     for (let slot = 0; slot < slots.length; slot++) {

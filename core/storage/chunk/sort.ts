@@ -13,7 +13,8 @@ export function sortedByTime(block: Block): Block {
 export function pickRows(block: Block, order: Uint32Array): Block {
   const rows = order.length;
   const times = new BigInt64Array(rows);
-  const [source, lanes] = [lanesOf(block.times), lanesOf(times)];
+  const source = lanesOf(block.times);
+  const lanes = lanesOf(times);
   const starts = new Uint32Array(rows);
   const ends = new Uint32Array(rows);
   let scattered = false;
@@ -51,7 +52,8 @@ export function copyRows(block: Block, rows = identityOrder(block.rows)): Block 
   let size = 0;
   for (let row = 0; row < picked.rows; row++) size += picked.ends[row]! - picked.starts[row]!;
   const text = new Uint8Array(size);
-  const [starts, ends] = [new Uint32Array(picked.rows), new Uint32Array(picked.rows)];
+  const starts = new Uint32Array(picked.rows);
+  const ends = new Uint32Array(picked.rows);
   let at = 0;
   for (let row = 0; row < picked.rows; row++) {
     text.set(block.text.subarray(picked.starts[row]!, picked.ends[row]!), at);

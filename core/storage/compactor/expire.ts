@@ -173,7 +173,8 @@ class TenantRun {
   ): Promise<ChunkRef | undefined> {
     const { tenant, table } = this.#job;
     const { deletes, chunks } = this.#parts;
-    const [from, through] = [nsOf(ref.fromMs), nsOf(ref.throughMs)];
+    const from = nsOf(ref.fromMs);
+    const through = nsOf(ref.throughMs);
     const own = this.#filter!.of(labels, from, through)!;
     const name = { tenant, fingerprint, ...ref };
     // Of a chunk that its index does not know the entries of they are counted as they go.
@@ -245,7 +246,8 @@ class TenantRun {
 
   async #flush(): Promise<void> {
     const { marker, deletes, chunks, dryRun } = this.#parts;
-    const [marks, puts] = [this.#marks, this.#puts];
+    const marks = this.#marks;
+    const puts = this.#puts;
     [this.#marks, this.#puts, this.#putBytes] = [[], [], 0];
     if (dryRun) return;
     await marker.mark(marks);

@@ -122,7 +122,8 @@ export async function readTerm(store: ObjectStore, number: number): Promise<Term
   const bytes = await store.get(keyOf(number));
   if (bytes === undefined) return undefined;
   const fields = decodeOwn(bytes);
-  const [atMs, endMs] = [wholeOf(fields, "atMs"), wholeOf(fields, "endMs")];
+  const atMs = wholeOf(fields, "atMs");
+  const endMs = wholeOf(fields, "endMs");
   const { holder } = fields;
   if (typeof holder !== "string") throw new Corrupt(`holder is ${JSON.stringify(holder)}`);
   // Nobody takes a longer one: without a checksum, a flipped digit would hold the bucket for years.

@@ -88,7 +88,8 @@ export class IndexMerge {
     const { version, symbols, each } = walkFile(bytes);
     const numberOf = this.#symbols.read(symbols, version);
     let pairs = new Uint32Array(64);
-    let [series, chunks] = [0, 0];
+    let series = 0;
+    let chunks = 0;
     each((raw) => {
       if (pairs.length < raw.refs.length) pairs = new Uint32Array(raw.refs.length);
       for (let index = 0; index < 2 * raw.pairs; index++) pairs[index] = numberOf(raw.refs[index]!);

@@ -74,7 +74,8 @@ async function swept(objects: MemoryObjectStore, schema: Schema): Promise<void> 
 
 test("chunks of old days become smaller, keep their lines, and are looked at once", async () => {
   const { objects, schema } = await given();
-  const [lines, size] = [await allLines(objects, schema), await sizeOf(objects)];
+  const lines = await allLines(objects, schema);
+  const size = await sizeOf(objects);
   const would = await packCold({ ...optionsOf(objects, schema), dryRun: true });
   assert.deepEqual([would.chunks, would.packed], [4, 0]);
   const report = await packCold(optionsOf(objects, schema));

@@ -134,7 +134,8 @@ class PackRun {
   }
 
   async #flush(): Promise<void> {
-    const [waiting, replaced] = [this.#waiting, this.#replaced];
+    const waiting = this.#waiting;
+    const replaced = this.#replaced;
     [this.#waiting, this.#replaced, this.#waitingBytes] = [[], [], 0];
     const names = [...replaced, ...waiting].map(({ tenant, fingerprint, ref }) => {
       const { fromMs, throughMs, checksum } = ref;

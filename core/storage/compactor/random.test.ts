@@ -83,7 +83,9 @@ async function fill(world: World, random: Random): Promise<TestLine[]> {
   const all: TestLine[] = [];
   let batch: Parameters<World["store"]>[0][number][] = [];
   while (all.length < LINES) {
-    const [tenant, app, env] = [random.pick(TENANTS), random.pick(APPS), random.pick(ENVS)];
+    const tenant = random.pick(TENANTS);
+    const app = random.pick(APPS);
+    const env = random.pick(ENVS);
     const count = Math.min(random.int(1, 120), LINES - all.length);
     let timeMs = DAY_0 + random.int(0, 29 * DAY_MS);
     const lines = Array.from({ length: count }, (_, index) => {

@@ -264,7 +264,8 @@ function boundsOf(
   { own, common }: TableFiles,
   tenant: Tenant,
 ): { fromMs: number; throughMs: number } {
-  let [fromMs, throughMs] = [Infinity, -Infinity];
+  let fromMs = Infinity;
+  let throughMs = -Infinity;
   for (const key of own.get(tenant) ?? []) {
     const name = parseFileName(key.slice(key.lastIndexOf("/") + 1));
     if (name?.kind !== "compacted") return { fromMs: -Infinity, throughMs: Infinity };

@@ -65,7 +65,8 @@ export async function rewriteChunk(
   }
   const chunk = await builder.close();
   const { minTime, maxTime } = builder.bounds();
-  const [fromMs, throughMs] = [msOf(minTime), msCeilOf(maxTime)];
+  const fromMs = msOf(minTime);
+  const throughMs = msCeilOf(maxTime);
   const bytes = encodeObject({ ...object, fromMs, throughMs, chunk });
   const ref: ChunkRef = {
     fromMs,

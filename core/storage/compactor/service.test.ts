@@ -64,7 +64,8 @@ test("the first pass is after one interval, then retention has its own, and the 
 
 test("of two servers one works, and the other when that one is gone", async () => {
   const { world, make, line, said } = given();
-  const [a, b] = [make("a"), make("b")];
+  const a = make("a");
+  const b = make("b");
   a.start();
   b.start();
   for (let round = 0; round < 4; round++) {
@@ -87,7 +88,8 @@ test("of two servers one works, and the other when that one is gone", async () =
 
 test("after an orderly stop the next server works with its first pass", async () => {
   const { world, make, line, said } = given();
-  const [a, b] = [make("a"), make("b")];
+  const a = make("a");
+  const b = make("b");
   a.start();
   await world.store([line(5, "old")]);
   await world.clock.advance(11 * MINUTE_MS);

@@ -242,7 +242,8 @@ export function wantedDays(
 ): Set<number> | undefined {
   const days = new Set<number>();
   for (const { fromMs, throughMs } of chunks) {
-    const [first, final] = [Math.floor(fromMs / DAY_MS), Math.floor(throughMs / DAY_MS)];
+    const first = Math.floor(fromMs / DAY_MS);
+    const final = Math.floor(throughMs / DAY_MS);
     if (final - first > DAYS_MAX) return undefined;
     for (let day = first; day <= final; day++) days.add(day);
   }

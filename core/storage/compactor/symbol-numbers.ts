@@ -100,8 +100,10 @@ function* entriesOf(lengths: Uint32Array): Generator<[number, number]> {
 }
 
 function compare(a: Table, left: number, b: Table, right: number): number {
-  let [at, other] = [a.starts[left]!, b.starts[right]!];
-  const [end, otherEnd] = [a.ends[left]!, b.ends[right]!];
+  let at = a.starts[left]!;
+  let other = b.starts[right]!;
+  const end = a.ends[left]!;
+  const otherEnd = b.ends[right]!;
   for (; at < end && other < otherEnd; at++, other++) {
     const order = a.bytes[at]! - b.bytes[other]!;
     if (order !== 0) return order;

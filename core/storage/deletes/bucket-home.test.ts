@@ -44,7 +44,8 @@ deleteRequestsContract("bucket", async () => {
 
 test("two homes on one bucket see each other's changes, and one of two cancels wins", async () => {
   const objects = new MemoryObjectStore();
-  const [one, two] = [homeOn(objects), homeOn(objects)];
+  const one = homeOn(objects);
+  const two = homeOn(objects);
   await one.add(wish("a"));
   assert.deepEqual(await two.list(), wish("a"));
   await two.process(TENANT, "a", 0, RECEIPT);
@@ -123,7 +124,9 @@ test("list() reads the objects of many requests side by side, a bounded number a
   await writer.process(TENANT, "r7", 0, RECEIPT);
   await writer.cancel(TENANT, "r8");
   const get = objects.get.bind(objects);
-  let [asked, open, most] = [0, 0, 0];
+  let asked = 0;
+  let open = 0;
+  let most = 0;
   objects.get = async (key, options) => {
     asked++;
     most = Math.max(most, ++open);

@@ -212,7 +212,8 @@ export class BucketDeleteRequests implements DeleteRequests {
 
   /** Now, but after every change so far: clocks of several writers need not agree. */
   async #nextMoment(tenant: Tenant): Promise<bigint> {
-    const [latest, now] = [await this.#changedAt(tenant), this.#parts.clock.now()];
+    const latest = await this.#changedAt(tenant);
+    const now = this.#parts.clock.now();
     return now > latest ? now : latest + 1n;
   }
 }

@@ -74,7 +74,8 @@ export class RowTest {
 
   /** Calls `found` with each row of the range that the query yields, in order. */
   run(block: Block, range: RowRange, found: (row: number) => void): void {
-    const [machine, base] = [this.#machine, this.#base];
+    const machine = this.#machine;
+    const base = this.#base;
     machine.trim();
     base.refresh();
     const selection = machine.select(block, range, base);

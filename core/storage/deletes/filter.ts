@@ -54,7 +54,8 @@ export class DeleteFilter {
         problems.push(`delete request ${request.id}: ${query}`);
         broken.push(request);
       } else {
-        const [start, end] = [nsOf(request.startMs), nsOf(request.endMs + 1)];
+        const start = nsOf(request.startMs);
+        const end = nsOf(request.endMs + 1);
         known.push({ request, query, start, end });
       }
     }

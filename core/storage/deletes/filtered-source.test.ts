@@ -168,7 +168,8 @@ test("every kind of query answers as if the lines that requests take had never c
   fc.assert(
     fc.asyncProperty(lines, rules, async (all, given) => {
       const left = all.filter((line) => !given.some((rule) => takes(rule, line)));
-      const [got, want] = [await querierOf(all, given), await querierOf(left, [])];
+      const got = await querierOf(all, given);
+      const want = await querierOf(left, []);
       assert.deepEqual(await answers(got), await answers(want));
     }),
     { seed: 5, numRuns: 30 },

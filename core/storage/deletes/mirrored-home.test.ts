@@ -42,7 +42,8 @@ function nodeOn(objects: MemoryObjectStore, disk = new MemoryObjectStore()) {
 }
 
 deleteRequestsContract("mirrored", async () => {
-  const [objects, disk] = [new MemoryObjectStore(), new MemoryObjectStore()];
+  const objects = new MemoryObjectStore();
+  const disk = new MemoryObjectStore();
   return { home: nodeOn(objects, disk).home, again: async () => nodeOn(objects, disk).home };
 });
 
@@ -61,7 +62,8 @@ test("a lost disk is filled again from the bucket", async () => {
 
 test("what another node did is here after a while", async () => {
   const objects = new MemoryObjectStore();
-  const [one, two] = [nodeOn(objects), nodeOn(objects)];
+  const one = nodeOn(objects);
+  const two = nodeOn(objects);
   await one.home.add(wish("1"));
   await one.home.add(wish("2"));
   assert.equal((await two.home.list()).length, 4);
@@ -87,7 +89,8 @@ test("reads go on while the bucket does not answer; changes and the first look d
 
 test("killed before any write of a change, here or in the bucket, a restart has all of it or nothing", async () => {
   for (const where of ["bucket", "disk"]) {
-    const [objects, disk] = [new MemoryObjectStore(), new MemoryObjectStore()];
+    const objects = new MemoryObjectStore();
+    const disk = new MemoryObjectStore();
     const { home } = nodeOn(objects, disk);
     await home.add(wish("1"));
     await home.add(wish("2"));

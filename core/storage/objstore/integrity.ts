@@ -122,7 +122,8 @@ function checkSize({ bytes, size }: ReadObject): void {
 
 function checkRange({ bytes, range: given }: ReadObject, wanted: WantedRange | undefined): void {
   const parts = given?.match(/^bytes (\d+)-(\d+)\/(\d+|\*)$/);
-  const [first, last] = [Number(parts?.[1]), Number(parts?.[2])];
+  const first = Number(parts?.[1]);
+  const last = Number(parts?.[2]);
   const total = parts?.[3] === "*" ? Number.POSITIVE_INFINITY : Number(parts?.[3]);
   const end = Math.min((wanted?.offset ?? 0) + (wanted?.size ?? 0), total);
   if (wanted?.offset !== first || last + 1 !== end || bytes.length !== end - first) {

@@ -222,7 +222,8 @@ async function sameContent(
   key: string,
 ): Promise<boolean> {
   try {
-    const [one, other] = [await unpacked(a, key), await unpacked(b, key)];
+    const one = await unpacked(a, key);
+    const other = await unpacked(b, key);
     return one.length === other.length && one.every((byte, at) => byte === other[at]);
   } catch (error) {
     if (error instanceof Corrupt) return false;

@@ -32,7 +32,8 @@ export class DistinctCount {
 
   count(): number {
     if (this.#exact !== undefined) return this.#exact.size;
-    let [sum, zeros] = [0, 0];
+    let sum = 0;
+    let zeros = 0;
     for (const rank of this.#registers!) {
       sum += 2 ** -rank;
       if (rank === 0) zeros++;

@@ -163,7 +163,8 @@ function targetsOf({ table, day, days }: IndexObject, series: readonly TenantSer
   const tenants = grouped(series, ({ tenant }) => tenant);
   const targets: Target[] = [];
   for (let next = day; next < day + days; next++) {
-    const [fromMs, endMs] = [next * DAY_MS, (next + 1) * DAY_MS];
+    const fromMs = next * DAY_MS;
+    const endMs = (next + 1) * DAY_MS;
     const isThen = (ref: ChunkRef) => ref.throughMs >= fromMs && ref.fromMs < endMs;
     for (const [tenant, own] of tenants) {
       const then = own

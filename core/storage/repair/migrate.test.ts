@@ -104,7 +104,8 @@ test("migrateBucket() copies objects as they are when nothing of them changes", 
 
 test("migrateBucket() renames tenants, leaves others out, and puts two into one", async () => {
   const source = await smallBucket();
-  const [a, b] = [await lines(source.objects, "team-a"), await lines(source.objects, "team-b")];
+  const a = await lines(source.objects, "team-a");
+  const b = await lines(source.objects, "team-b");
   const one = await migrated(source, { tenants: new Map([["team-a", "ours"]]) });
   assert.deepEqual(await lines(one.target, "ours"), a);
   for (const gone of ["team-a", "team-b"]) assert.deepEqual(await lines(one.target, gone), []);
@@ -130,7 +131,8 @@ test("migrateBucket() cuts chunks at the bounds of time, to the nanosecond", asy
     [0, 60],
     [100, 119],
   ] as const) {
-    const [from, to] = [times[first]!, times[end]!];
+    const from = times[first]!;
+    const to = times[end]!;
     const { target, report } = await migrated(source, {
       from,
       to,

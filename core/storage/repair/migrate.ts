@@ -120,8 +120,10 @@ class Migration {
     homes: TableHomes,
     onFinding: MigrateOptions["onFinding"],
   ): Promise<Map<string, Source[]>> {
-    const [known, tenants] = [new RefTable(), new Map<string, Source[]>()];
-    const [fromMs, toMs] = [msOf(this.#options.from), msOf(this.#options.to - 1n)];
+    const known = new RefTable();
+    const tenants = new Map<string, Source[]>();
+    const fromMs = msOf(this.#options.from);
+    const toMs = msOf(this.#options.to - 1n);
     for (const place of places) {
       this.#options.signal?.throwIfAborted();
       try {

@@ -55,7 +55,8 @@ export async function openBlock(
 /** What the index says of a chunk. Chunks of formats 1 and 2 do not say what they weigh: their blocks are read. */
 export async function refOf(chunk: OpenChunk, codecs: Codecs): Promise<ChunkRef> {
   const { fromMs, throughMs, checksum, table } = chunk;
-  let [entries, bytes] = [0, chunk.symbolBytes];
+  let entries = 0;
+  let bytes = chunk.symbolBytes;
   for (const meta of table.blocks) {
     entries += meta.rows;
     bytes +=

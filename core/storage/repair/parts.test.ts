@@ -51,7 +51,10 @@ test("DistinctCount is exact for few and within 3 % for many", () => {
 
 test("inFlight() keeps to its bounds, tells what is passed in order, and stops at a failure", async () => {
   const sizes = Array.from({ length: 50 }, (_, index) => ({ index, size: 1 + (index % 9) }));
-  let [active, bytes, widest, most] = [0, 0, 0, 0];
+  let active = 0;
+  let bytes = 0;
+  let widest = 0;
+  let most = 0;
   const passed: number[] = [];
   const options = {
     width: 4,

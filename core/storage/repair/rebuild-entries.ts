@@ -73,7 +73,8 @@ export class EntryReader {
   async #read(row: number): Promise<IndexEntry | undefined> {
     const { codecs, onFinding, onObject, withoutDeleted } = this.#options;
     const { chunks } = this.#plan;
-    const [id, object] = [chunks.idAt(row), chunks.objectAt(row)];
+    const id = chunks.idAt(row);
+    const object = chunks.objectAt(row);
     const bytes = await this.#options.store.get(object);
     if (bytes === undefined) return undefined;
     onObject?.(bytes.length, chunks.bytes);

@@ -72,7 +72,8 @@ async function wantedBlocks(
   { from, to }: ChunkForm,
   codecs: Codecs,
 ): Promise<{ kept: Block[]; damage: string[] }> {
-  const [kept, damage]: [Block[], string[]] = [[], []];
+  const kept: Block[] = [];
+  const damage: string[] = [];
   for (const meta of chunk.table.blocks) {
     if (meta.maxTime < from || meta.minTime >= to) continue;
     try {
@@ -89,7 +90,8 @@ async function wantedBlocks(
 /** The rows of [from, to), as views. */
 function between(block: Block, from: bigint, to: bigint): Block {
   const { times, starts, ends, metadata } = block;
-  const [first, end] = [lowerBound(times, from), lowerBound(times, to)];
+  const first = lowerBound(times, from);
+  const end = lowerBound(times, to);
   if (first === 0 && end === block.rows) return block;
   return {
     ...block,
@@ -105,7 +107,8 @@ function between(block: Block, from: bigint, to: bigint): Block {
 
 /** The first row at or after a time. */
 function lowerBound(times: BigInt64Array, time: bigint): number {
-  let [low, high] = [0, times.length];
+  let low = 0;
+  let high = times.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (times[middle]! < time) low = middle + 1;
@@ -115,7 +118,8 @@ function lowerBound(times: BigInt64Array, time: bigint): number {
 }
 
 function timesOf(blocks: readonly Block[]): { fromMs: number; throughMs: number } {
-  let [min, max] = [blocks[0]!.times[0]!, blocks[0]!.times[0]!];
+  let min = blocks[0]!.times[0]!;
+  let max = blocks[0]!.times[0]!;
   for (const { times, rows } of blocks) {
     if (times[0]! < min) min = times[0]!;
     if (times[rows - 1]! > max) max = times[rows - 1]!;

@@ -14,7 +14,12 @@ export interface ChunkId extends Pick<ChunkRef, "fromMs" | "throughMs" | "checks
 const FIRST_ROWS = 1024;
 /** Numbers of a row: tenant, fingerprint high and low, checksum, KiB, entries. */
 const WORDS = 6;
-const [TENANT, HIGH, LOW, CHECKSUM, KB, ENTRIES] = [0, 1, 2, 3, 4, 5];
+const TENANT = 0;
+const HIGH = 1;
+const LOW = 2;
+const CHECKSUM = 3;
+const KB = 4;
+const ENTRIES = 5;
 
 export class RefTable {
   readonly #tenants: string[] = [];
@@ -125,11 +130,9 @@ export class RefTable {
     this.#slots = new Uint32Array(2 * rows);
     for (let row = 0; row < this.#count; row++) {
       const at = WORDS * row;
-      const [tenant, high, low] = [
-        this.#words[at + TENANT]!,
-        this.#words[at + HIGH]!,
-        this.#words[at + LOW]!,
-      ];
+      const tenant = this.#words[at + TENANT]!;
+      const high = this.#words[at + HIGH]!;
+      const low = this.#words[at + LOW]!;
       const times = { fromMs: this.#times[2 * row]!, throughMs: this.#times[2 * row + 1]! };
       const checksum = this.#words[at + CHECKSUM]!;
       this.#slots[this.#slotOf(tenant, high, low, { ...times, checksum })] = row + 1;

@@ -113,8 +113,10 @@ class StatsWalk {
 
   async table(table: string, places: readonly IndexObject[], total: number): Promise<TableStats> {
     const sum = { chunks: 0, lines: 0, bytes: 0 };
-    const [known, streams] = [new RefTable(), new DistinctCount()];
-    let [files, indexBytes] = [0, 0];
+    const known = new RefTable();
+    const streams = new DistinctCount();
+    let files = 0;
+    let indexBytes = 0;
     for (const place of places) {
       this.#options.signal?.throwIfAborted();
       if (!this.#wants(place.tenant)) continue;

@@ -91,7 +91,8 @@ export class VerifyProgress {
 
   async save(): Promise<void> {
     const { sample, onState } = this.#options;
-    const [counts, findings] = [{ ...this.counts }, [...this.#kept]];
+    const counts = { ...this.counts };
+    const findings = [...this.#kept];
     await onState?.({ seed: sample.seed, after: this.#after, counts, findings });
   }
 

@@ -133,7 +133,8 @@ export async function readOrWarn(
 /** Of a block that is decoded, and has rows. */
 export function handleOf(block: Block): BlockHandle {
   const { times, rows, text } = block;
-  const [minTime, maxTime] = [times[0]!, times[rows - 1]!];
+  const minTime = times[0]!;
+  const maxTime = times[rows - 1]!;
   return { minTime, maxTime, rows, bytes: text.length, read: () => block };
 }
 

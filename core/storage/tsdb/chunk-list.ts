@@ -174,7 +174,10 @@ function writeMarker(
   chunks: ChunkColumns,
   page: { first: number; end: number; offset: number },
 ): void {
-  let [fromMs, throughMs, kb, entries] = [Infinity, 0, 0, 0];
+  let fromMs = Infinity;
+  let throughMs = 0;
+  let kb = 0;
+  let entries = 0;
   for (let index = page.first; index < page.end; index++) {
     fromMs = Math.min(fromMs, chunks.fromMs[index]!);
     throughMs = Math.max(throughMs, chunks.throughMs[index]!);

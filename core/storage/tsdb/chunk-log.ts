@@ -142,7 +142,8 @@ export class ChunkLog {
   }
 
   #findPage(at: number): Page {
-    let [low, high] = [0, this.#pages.length];
+    let low = 0;
+    let high = this.#pages.length;
     while (high - low > 1) {
       const middle = (low + high) >>> 1;
       if (this.#pages[middle]!.start <= at) low = middle;

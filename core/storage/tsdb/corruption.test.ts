@@ -107,7 +107,8 @@ function version1(): Uint8Array {
     out.string("a");
     out.string("b");
   });
-  const [a, b] = [symbols + 8, symbols + 10];
+  const a = symbols + 8;
+  const b = symbols + 10;
   const series = out.size;
   pad(out, 16);
   const seriesRef = out.size;

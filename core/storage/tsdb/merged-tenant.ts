@@ -56,7 +56,8 @@ export class MergedTenant {
   }
 
   #compactLog(): void {
-    const [high, low] = [this.#high, this.#low];
+    const high = this.#high;
+    const low = this.#low;
     const series = new Uint32Array(this.#count);
     let count = 0;
     for (let number = 0; number < this.#count; number++) {

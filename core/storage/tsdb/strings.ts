@@ -75,7 +75,8 @@ function isAscending(texts: readonly string[]): boolean {
 
 function merge(a: readonly string[], b: readonly string[]): string[] {
   const all: string[] = [];
-  let [at, other] = [0, 0];
+  let at = 0;
+  let other = 0;
   while (at < a.length && other < b.length) {
     const order = compareText(a[at]!, b[other]!);
     all.push(order <= 0 ? a[at]! : b[other]!);

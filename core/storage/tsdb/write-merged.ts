@@ -83,7 +83,8 @@ function sortContents(merged: MergedTenant): {
   for (let number = 0; number < merged.seriesCount; number++) {
     const labelIds = merged.getPairs(number);
     for (let index = 0; index < labelIds.length; index += 2) {
-      const [name, value] = [labelIds[index]!, labelIds[index + 1]!];
+      const name = labelIds[index]!;
+      const value = labelIds[index + 1]!;
       const key = packPair(name, value);
       if (pairsByKey.has(key)) continue;
       pairsByKey.set(key, { name, value, rank: 0 });

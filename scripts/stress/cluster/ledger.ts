@@ -7,7 +7,9 @@ const LINES_A_STREAM = 5;
 const LINE_BYTES = 300;
 const PAGE = 5000;
 const SELECTOR = '{ledger=~".+"}';
-const [PUSH_PAUSE_MS, READ_PAUSE_MS, TIMEOUT_MS] = [300, 2000, 60_000];
+const PUSH_PAUSE_MS = 300;
+const READ_PAUSE_MS = 2000;
+const TIMEOUT_MS = 60_000;
 
 interface Answer {
   readonly warnings?: readonly string[];

@@ -67,7 +67,10 @@ export async function startTopology(
   await cluster.start();
   const nginx = await startNginx(cluster, folder);
   const topology = {
-    ...{ cluster, folder, memcached, url: `http://${nginx.address}` },
+    cluster,
+    folder,
+    memcached,
+    url: `http://${nginx.address}`,
     stop: async () => {
       await Promise.all([cluster.stop("SIGKILL"), nginx.stop(), topology.memcached.stop()]);
       await s3.close();

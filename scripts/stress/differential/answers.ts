@@ -208,7 +208,8 @@ function orderDifference(
 
 function firstDifference(expected: readonly Row[], actual: readonly Row[]): string | undefined {
   for (let index = 0; index < Math.max(expected.length, actual.length); index++) {
-    const [a, b] = [expected[index], actual[index]];
+    const a = expected[index];
+    const b = actual[index];
     if (a && b && a.time === b.time && a.labels === b.labels && isClose(a.value, b.value)) continue;
     return `row ${index + 1}\nexpected ${printRow(a)} (of ${expected.length})\nreceived ${printRow(b)} (of ${actual.length})`;
   }

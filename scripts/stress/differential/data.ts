@@ -181,7 +181,8 @@ export function applyDeletions({ streams, deletions }: Dataset): Stream[] {
 /** The entries between two fractions of the whole time span. */
 export function timeSlice(streams: readonly Stream[], from: number, to: number): Stream[] {
   const at = (fraction: number) => START + BigInt(Math.round(fraction * SPAN_SECONDS)) * SECOND;
-  const [start, end] = [at(from), at(to)];
+  const start = at(from);
+  const end = at(to);
   return streams.map(({ labels, entries }) => ({
     labels,
     entries: entries.filter(({ time }) => time >= start && time < end),

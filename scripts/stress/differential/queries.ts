@@ -302,7 +302,8 @@ class QueryGenerator {
 
   #regex(text: string, other: string): string {
     const random = this.#random;
-    const [a, b] = [escapeRegex(text), escapeRegex(other)];
+    const a = escapeRegex(text);
+    const b = escapeRegex(other);
     const folded = text.replaceAll("\u212a", "k").replaceAll("\u017f", "s");
     const recased = random.pick([
       text,
@@ -392,7 +393,8 @@ class QueryGenerator {
   #condition(name = this.#name()): Tree {
     const random = this.#random;
     if (random.chance(0.15)) {
-      const [left, right] = [this.#condition(name), this.#condition()];
+      const left = this.#condition(name);
+      const right = this.#condition();
       return {
         parts: ["(", left, random.pick([" or ", " or ", " and ", ", "]), right, ")"],
         simpler: [left, right],
@@ -444,7 +446,8 @@ class QueryGenerator {
   }
 
   #template(): string {
-    const [a, b] = [this.#name(), this.#name()];
+    const a = this.#name();
+    const b = this.#name();
     return quote(
       this.#random.pick([
         `{{.${a}}}`,

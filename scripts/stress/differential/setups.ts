@@ -174,7 +174,8 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
       ["write-0", "write-1", "write-2", "querier", "compactor"],
       { common: { replication_factor: 3 } },
     );
-    const [writer, url] = [cluster.url("write-0"), cluster.url("querier")];
+    const writer = cluster.url("write-0");
+    const url = cluster.url("querier");
     await testbed.requestDeletions(cluster.url("compactor"));
     // Ready members may not have heard of each other yet.
     await eventually(() => push(writer, timeSlice(testbed.data.streams, 0, 0.3)));

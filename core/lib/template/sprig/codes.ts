@@ -21,7 +21,8 @@ export const SPRIG_CODES: FunctionTable = {
 };
 
 function adler32(bytes: Uint8Array): number {
-  let [a, b] = [1, 0];
+  let a = 1;
+  let b = 0;
   for (const byte of bytes) {
     a = (a + byte) % 65_521;
     b = (b + a) % 65_521;
@@ -33,7 +34,8 @@ const LETTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
 
 function encodeBase32(bytes: Uint8Array): string {
   let out = "";
-  let [held, bits] = [0, 0];
+  let held = 0;
+  let bits = 0;
   for (const byte of bytes) {
     held = ((held << 8) | byte) & 0xfff;
     for (bits += 8; bits >= 5; bits -= 5) out += LETTERS[(held >> (bits - 5)) & 31];
@@ -50,7 +52,8 @@ function decodeBase32(text: string): string {
     return `illegal base32 data at input byte ${wrong >= 0 ? wrong : byteSize(text)}`;
   }
   const out: number[] = [];
-  let [held, bits] = [0, 0];
+  let held = 0;
+  let bits = 0;
   for (const letter of letters) {
     held = ((held << 5) | LETTERS.indexOf(letter)) & 0xfff;
     bits += 5;

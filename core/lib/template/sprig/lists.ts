@@ -46,7 +46,8 @@ export const SPRIG_LISTS: FunctionTable = {
     const all = arrayOf(items, "slice");
     const bound = (value: Value, other: number) =>
       value === undefined ? other : Number(toInt64(value));
-    const [from, to] = [bound(start, 0), bound(end, all.length)];
+    const from = bound(start, 0);
+    const to = bound(end, all.length);
     if (from < 0 || to > all.length || from > to) {
       throw new GoError(`reflect.Value.Slice: slice index out of bounds`);
     }
@@ -56,7 +57,8 @@ export const SPRIG_LISTS: FunctionTable = {
     lists.flatMap((items) => arrayOf(items, "concat")),
   ),
   chunk: define(["int", "any"], ([{ value }, items]) => {
-    const [all, size] = [arrayOf(items, "chunk"), Math.max(1, Number(value))];
+    const all = arrayOf(items, "chunk");
+    const size = Math.max(1, Number(value));
     return Array.from({ length: Math.ceil(all.length / size) }, (_, index) =>
       all.slice(index * size, (index + 1) * size),
     );

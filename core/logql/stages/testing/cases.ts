@@ -40,8 +40,10 @@ interface Draft extends Omit<Case, "lines" | "fails"> {
 
 export function parseCases(file: string, text: string): Case[] {
   const cases: Draft[] = [];
-  let [stream, metadata]: [Labels, Labels] = [[], []];
-  let [about, input]: [string, string | undefined] = ["", undefined];
+  let stream: Labels = [];
+  let metadata: Labels = [];
+  let about: string = "";
+  let input: string | undefined;
   for (const [index, row] of text.split("\n").entries()) {
     const place = `${file}:${index + 1}`;
     const [, keyword = "", rest = ""] = /^(\S+) ?(.*)$/.exec(row) ?? [];

@@ -167,7 +167,9 @@ export function parseLogfmt(line: string, options: { strict: boolean }): Parsed 
     if (at >= line.length) return { fields };
     const { key = "", equals, quoted, open, bare } = PAIR.exec(line.slice(at))!.groups!;
     const next = at + PAIR.exec(line.slice(at))![0].length;
-    let [error, errorOffset, value]: [string | undefined, number, string] = [undefined, next, ""];
+    let error: string | undefined;
+    let errorOffset: number = next;
+    let value: string = "";
     const after = line[next];
     if (equals === undefined && after === '"') error = `unexpected '"'`;
     else if (equals !== undefined && key === "") [error, errorOffset] = ["unexpected '='", at];

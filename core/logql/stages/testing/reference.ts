@@ -44,7 +44,8 @@ export function evaluate(
 /** Moves line filters ahead of stages that do not replace the line. */
 function reorderStages(stages: readonly Stage[]): Stage[] {
   const done: Stage[] = [];
-  let [filters, others]: [Stage[], Stage[]] = [[], []];
+  let filters: Stage[] = [];
+  let others: Stage[] = [];
   for (const stage of stages) {
     (stage.kind === "line-filter" ? filters : others).push(stage);
     if (stage.kind === "line-format" || stage.kind === "unpack") {

@@ -41,7 +41,9 @@ export function* scanRanges(
   for (const { stream, spans: all } of streams) {
     let spans: OrderedSpan[] = [];
     let minTime: bigint | undefined;
-    let [high, bytes, cutBytes] = [0n, 0, bytesMax];
+    let high = 0n;
+    let bytes = 0;
+    let cutBytes = bytesMax;
     for (const next of all) {
       if (spans.length > 0 && (next.low > high || bytes >= cutBytes)) {
         const crossing = spans.filter((span) => span.high >= next.low);
@@ -83,7 +85,9 @@ export function* partitionSpans(
   for (const { spans } of streams)
     for (const { span } of spans) left += span.lineBytes ?? span.bytes;
   let ranges: ScanRange[] = [];
-  let [lineBytes, inMemory, fetches] = [0, 0, 0];
+  let lineBytes = 0;
+  let inMemory = 0;
+  let fetches = 0;
   for (const range of all) {
     ranges.push(range);
     for (const { span } of range.spans) {

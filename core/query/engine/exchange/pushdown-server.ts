@@ -49,7 +49,8 @@ export async function aggregateWindows(
     await pacer.step();
   }
   const aggregate = async (memory?: MemoryShare) => {
-    const [stats, ended] = [newScanStats(), new AbortController()];
+    const stats = newScanStats();
+    const ended = new AbortController();
     const signal = deriveSignal(options.signal, ended.signal);
     const leaves = openLeaves(plan, new Budget(memoryBytesMax, memory));
     const context = { stats, signal, search, clock, memory };

@@ -14,8 +14,12 @@ test("of a head that has room for a block, another thread gets the rows and not 
   const blocks = [{ ...times, rows: 1, bytes: head.size, content: head.block() }];
   const span = { ...times, data: { kind: "held", blocks } } as const;
   const task: FilterTask = {
-    ...{ kind: "filter", literals: [], log: parseLogQuery('{app="x"} |= "line"') },
-    ...{ from: 0n, through: 9n, lineBytes: head.size },
+    kind: "filter",
+    literals: [],
+    log: parseLogQuery('{app="x"} |= "line"'),
+    from: 0n,
+    through: 9n,
+    lineBytes: head.size,
     streams: [{ stream: { labels: [["app", "x"]], fingerprint: 1n }, spans: [span] }],
   };
   const { data } = (sharedTask(task) as FilterTask).streams[0]!.spans[0]!;

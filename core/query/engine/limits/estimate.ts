@@ -71,7 +71,8 @@ export async function checkBytesRead(
 /** 0 is no limit. */
 export function checkWhole(bytes: number, bytesMax: number): void {
   if (bytesMax <= 0 || bytes <= bytesMax) return;
-  const [query, limit] = [printBinarySize(bytes), printBinarySize(bytesMax)];
+  const query = printBinarySize(bytes);
+  const limit = printBinarySize(bytesMax);
   throw new LimitExceeded(
     "max_query_bytes_read",
     `the query would read too many bytes (query: ${query}, limit: ${limit}); ` +
@@ -81,7 +82,8 @@ export function checkWhole(bytes: number, bytesMax: number): void {
 }
 
 function splitTooLarge(bytes: number, bytesMax: number): LimitExceeded {
-  const [query, limit] = [printBinarySize(bytes), printBinarySize(bytesMax)];
+  const query = printBinarySize(bytes);
+  const limit = printBinarySize(bytesMax);
   return new LimitExceeded(
     "max_querier_bytes_read",
     `query too large to execute on a single querier: (query: ${query}, limit: ${limit}); consider adding more ` +

@@ -5,7 +5,8 @@ import { TIME_SLICE_MS } from "../../../lib/concurrency/scheduler.ts";
 import { sortInTurns } from "./sort-in-turns.ts";
 
 test("sortInTurns() sorts as sort() does, and lets others have their turns", async () => {
-  let [ticks, turns] = [0, 0];
+  let ticks = 0;
+  let turns = 0;
   const clock = {
     now: () => 0n,
     nowMs: () => 0,

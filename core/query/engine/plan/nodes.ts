@@ -136,7 +136,8 @@ function extremeLeaf(expr: VectorAggregation, leaves: LeafSet): VectorNode | und
 }
 
 function binaryNode({ op, bool, matching, ...sides }: BinaryExpr, leaves: LeafSet): Node {
-  const [left, right] = [nodeOf(sides.left, leaves), nodeOf(sides.right, leaves)];
+  const left = nodeOf(sides.left, leaves);
+  const right = nodeOf(sides.right, leaves);
   if (isSetOp(op)) {
     if (left.kind === "constant" || right.kind === "constant") {
       throw new Bug(`a number beside ${op} got past the parser`);

@@ -86,10 +86,8 @@ test("an instant query has one step at its time, to the nanosecond", () => {
 
 test("a scan covers the windows of all steps", () => {
   const { scans } = metric('rate({a="b"}[5m] offset 1m)');
-  const [from, through] = [
-    START - 360n * NS_PER_SECOND + 1n,
-    START + HOUR - 60n * NS_PER_SECOND + 1n,
-  ];
+  const from = START - 360n * NS_PER_SECOND + 1n;
+  const through = START + HOUR - 60n * NS_PER_SECOND + 1n;
   assert.deepEqual([scans[0]!.from, scans[0]!.through], [from, through]);
 });
 

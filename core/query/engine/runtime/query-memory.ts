@@ -22,13 +22,15 @@ export interface QueryMemoryParts {
 const OTHERS_PART = 1 / 4;
 const LOOK_MS = 25;
 /** After a query that held so much, bytes and part of the process, its garbage is worth the pause of a collection. */
-const [COLLECT_BYTES, COLLECT_PART] = [32 << 20, 1 / 6];
+const COLLECT_BYTES = 32 << 20;
+const COLLECT_PART = 1 / 6;
 /** Of a process that uses more than this, no further large query begins, and garbage goes at once. */
 const FULL_PART = 3 / 4;
 const RETRY = Symbol("retry");
 const RETRY_SECONDS = 10;
 /** What a part holds with three replicas of its chunks. One is fetched while two are read. */
-const [PLACE_BYTES, PLACES_MIN] = [24 << 20, 3];
+const PLACE_BYTES = 24 << 20;
+const PLACES_MIN = 3;
 
 export class QueryMemory {
   /** For parts of metric queries: the pieces of one that a frontend has cut would else take the room from each other. */

@@ -23,7 +23,8 @@ function reader(needles: readonly LiteralSet[], format: WrittenFormat = 4) {
   const { codecs } = new BlockDecoder({ codecs: portableCodecs, search }, needles);
   return async (rows: readonly TestRow[], cut = 0) => {
     const symbols = new SymbolTable();
-    const [head, given] = [new HeadBlock(format, symbols), rowsToBlock(rows)];
+    const head = new HeadBlock(format, symbols);
+    const given = rowsToBlock(rows);
     for (let row = 0; row < rows.length; row++) head.append(given, row);
     const payload = head.payload();
     const meta = { rows: head.rows, uncompressedSize: head.size };

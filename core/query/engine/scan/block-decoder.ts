@@ -57,7 +57,8 @@ export class BlockDecoder {
 
   #filtered(all: RowBytes, tail: RowTail): RowBytes {
     const rowsMax = PREFILTER_SHARE * all.rows + 1;
-    let [best, prefilters]: [RowBytes, Uint8Array[]] = [all, []];
+    let best: RowBytes = all;
+    let prefilters: Uint8Array[] = [];
     // The first block tells which is the rarest.
     for (const literal of this.#prefilters) {
       const find = (from: number) => this.#search.indexOf(all.text, literal, from);

@@ -26,7 +26,8 @@ const CHUNKS = 100;
 async function fetched(query: string, direction: "forward" | "backward", streams = 1, held = 0) {
   let count = 0;
   const spanOf = (_: unknown, at: number): Span => {
-    const [minTime, maxTime] = [BigInt(10 * at), BigInt(10 * at + 9)];
+    const minTime = BigInt(10 * at);
+    const maxTime = BigInt(10 * at + 9);
     const lines = { text: new Uint8Array(0), starts: new Uint32Array(2), ends: new Uint32Array(2) };
     const open = async () => {
       if (at < CHUNKS - held) count++;

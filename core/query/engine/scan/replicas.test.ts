@@ -54,8 +54,12 @@ async function stored(replicas: readonly { entries: TestEntry[]; chunkRows: numb
   };
   const parts = { schema: SIM_SCHEMA, limits, codecs, clock, journal: SILENT };
   const bucket = new Bucket({
-    ...{ ...parts, objects: new MemoryObjectStore(), form: "plain", indexPrefix: "index/" },
-    ...{ uploader: "a", segments: { startBuild: () => startInlineBuild(codecs) } },
+    ...parts,
+    objects: new MemoryObjectStore(),
+    form: "plain",
+    indexPrefix: "index/",
+    uploader: "a",
+    segments: { startBuild: () => startInlineBuild(codecs) },
   });
   for (const { entries, chunkRows } of replicas) {
     const settings = { ...DEFAULT_INGESTER, chunkBlockSize: 2000, chunkEncoding: "none" } as const;
@@ -81,7 +85,8 @@ async function counted(querier: Querier, query: string, time = EPOCH + 60n * SEC
 test("three replicas are counted without their text, and scanned once", async () => {
   const entries = entriesOf(new Random(1), 3000);
   const querier = await stored([700, 800, 1100].map((chunkRows) => ({ entries, chunkRows })));
-  const [count, scan] = [await counted(querier, COUNT), await counted(querier, SCAN)];
+  const count = await counted(querier, COUNT);
+  const scan = await counted(querier, SCAN);
   assert.deepEqual([count.count, scan.count], [3000, 3000]);
   assert.ok(count.decompressedBytes < scan.decompressedBytes / 5, `${count.blocksRead} blocks`);
   assert.ok(scan.decompressedLines < 4000, `${scan.decompressedLines} lines`);
@@ -134,7 +139,8 @@ test("whatever replicas lack, repeat or have in another order, answers are those
     });
     const start = EPOCH + BigInt(random.pick([0, random.int(0, 2e9)]));
     const times = { start, end: start + BigInt(random.pick([5, 61])) * SECOND };
-    const [whole, copies] = [await querierOf(all, MEMORY), await stored(replicas)];
+    const whole = await querierOf(all, MEMORY);
+    const copies = await stored(replicas);
     for (const query of [
       'sum by (side) (bytes_over_time({app="x"}[2s]))',
       'sum by (level) (sum_over_time({app="x"} | logfmt | unwrap n [7s]))',

@@ -177,7 +177,8 @@ export function takeUpTo(
   if (of.high <= high) return block;
   const isForward = window.direction === "forward";
   const cut = firstRowAt(lanesOf(block.times), block.rows, isForward ? high + 1n : -high);
-  const [early, late] = [sliceRows(block, 0, cut), sliceRows(block, cut, block.rows)];
+  const early = sliceRows(block, 0, cut);
+  const late = sliceRows(block, cut, block.rows);
   const [taken, rest] = isForward ? [early, late] : [late, early];
   if (rest.rows === 0) return block;
   const handle = handleOf(rest);

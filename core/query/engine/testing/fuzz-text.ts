@@ -202,7 +202,8 @@ class QueryWriter {
     if (kind < 0.85) return this.#binary();
     if (kind < 0.9) return `vector(${this.#pick(NUMBERS)})`;
     if (kind < 0.95) return `${this.#pick(["", "-", "+"])}${this.#pick(NUMBERS)}`;
-    const [target, source] = [quoted(this.#label()), quoted(this.#label())];
+    const target = quoted(this.#label());
+    const source = quoted(this.#label());
     return `label_replace(${this.#metric()}, ${target}, "$1\${a}x", ${source}, ${quoted(this.#pick(REGEXES))})`;
   }
 

@@ -77,7 +77,8 @@ function mean(values: readonly number[]): number {
 }
 
 function variance(values: readonly number[]): number {
-  let [mean, squares] = [0, 0];
+  let mean = 0;
+  let squares = 0;
   values.forEach((value, index) => {
     const delta = value - mean;
     mean += delta / (index + 1);
@@ -99,7 +100,8 @@ function quantile(q: number, values: readonly number[]): number {
 /** Prometheus's `rate`, step by step in seconds; `end` closes the window. */
 function rateCounter(window: readonly NaiveSample[], seconds: number, end: bigint): number {
   const secondsTo = (time: bigint) => Number(end - time) / 1e9;
-  const [first, last] = [window[0]!, window.at(-1)!];
+  const first = window[0]!;
+  const last = window.at(-1)!;
   const covered = secondsTo(first.time) - secondsTo(last.time);
   if (covered === 0) return 0;
   // After a reset the counter began at 0, so all that it shows is growth.

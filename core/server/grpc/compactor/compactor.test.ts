@@ -21,7 +21,10 @@ function given(requests: readonly DeleteRequest[], generation = "") {
   const listener = net.listen("compactor", serveCompactor(kept));
   const peer = net.dialer("querier").connect("compactor");
   const client = compactorClient({
-    ...{ transport: compactorByRpc(peer), clock, search: portableSearch, journal: SILENT },
+    transport: compactorByRpc(peer),
+    clock,
+    search: portableSearch,
+    journal: SILENT,
   });
   return { peer, client, clock, listener };
 }

@@ -37,10 +37,15 @@ function indexOf(calls: Calls): LogSource {
   }
   const known = [...streams.values()].map(({ labels, times, bytes }) => {
     const stream = { labels, fingerprint: fingerprint(labels) };
-    const [fromMs, throughMs] = [msOf(times[0]!), msCeilOf(times.at(-1)!)];
+    const fromMs = msOf(times[0]!);
+    const throughMs = msCeilOf(times.at(-1)!);
     const checksum = checksums.get(stream.fingerprint) ?? 0;
     const ref: ChunkRef = {
-      ...{ fromMs, throughMs, checksum, kb: Math.round(bytes / 1024), entries: times.length },
+      fromMs,
+      throughMs,
+      checksum,
+      kb: Math.round(bytes / 1024),
+      entries: times.length,
     };
     const span: Span = {
       stored: { tenant: "fake", fingerprint: stream.fingerprint, ref },

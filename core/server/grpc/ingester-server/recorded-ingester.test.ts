@@ -46,11 +46,19 @@ function given(of: Partial<Limits> = {}) {
     settings: DEFAULT_INGESTER,
     schema: [
       {
-        ...{ fromMs: 0, schema: "v12", store: "tsdb", objectStore: "memory" },
-        ...{ indexPrefix: "index_", tableMs: DAY_MS },
+        fromMs: 0,
+        schema: "v12",
+        store: "tsdb",
+        objectStore: "memory",
+        indexPrefix: "index_",
+        tableMs: DAY_MS,
       },
     ],
-    ...{ limits, codecs: portableCodecs, clock, journal: SILENT, meter: UNMETERED },
+    limits,
+    codecs: portableCodecs,
+    clock,
+    journal: SILENT,
+    meter: UNMETERED,
   });
   const net = new SimRpc({ clock });
   const source = new IngesterSource(ingester);
@@ -158,10 +166,8 @@ for (const [version, tenant, limits] of [
       }
       if (status !== 0 || path === STREAM_DATA.rates.path || path.startsWith("/grpc.")) continue;
       const recorded = call.messages.filter(({ by }) => by === "server").map(({ bytes }) => bytes);
-      const [ours, theirs] = [
-        meaningOf(path, await answersOf(peer, call)),
-        meaningOf(path, recorded),
-      ];
+      const ours = meaningOf(path, await answersOf(peer, call));
+      const theirs = meaningOf(path, recorded);
       asked.set(path, (asked.get(path) ?? 0) + 1);
       try {
         assert.deepEqual(ours, theirs);

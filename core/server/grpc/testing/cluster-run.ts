@@ -28,7 +28,8 @@ const STEP_MS = 1000;
 const STREAMS = 12;
 const TRIES = 8;
 /** Some runs end with faults that last until members have forgotten each other. */
-const [LASTING_CHANCE, LASTING_MS] = [0.02, 600_000];
+const LASTING_CHANCE = 0.02;
+const LASTING_MS = 600_000;
 
 export interface RunOptions {
   readonly seconds?: number;
@@ -145,7 +146,9 @@ class ClusterRun {
     const range = { start: now - 3_600_000_000_000n, end: now + 3_600_000_000_000n };
     const request: QueryRequest = {
       ...({ kind: "range", stepMs: 60_000, interval: 0n, ...range } as const),
-      ...{ query: '{app="sim"}', limit: 1_000_000, direction: "forward" },
+      query: '{app="sim"}',
+      limit: 1_000_000,
+      direction: "forward",
     };
     this.#counts.queries++;
     const signal = new AbortController().signal;
@@ -229,8 +232,10 @@ function streamOf(
   time: bigint,
   line: string,
 ): PushStream {
-  const [set, text] = [labelsOf(labels), utf8(line)];
-  const [starts, ends] = [Uint32Array.of(0), Uint32Array.of(text.length)];
+  const set = labelsOf(labels);
+  const text = utf8(line);
+  const starts = Uint32Array.of(0);
+  const ends = Uint32Array.of(text.length);
   const rows = { rows: 1, times: BigInt64Array.of(time), text, starts, ends };
   return { labels: set, labelText: printLabels(set), rows };
 }

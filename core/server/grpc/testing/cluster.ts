@@ -142,23 +142,26 @@ export class SimCluster {
     const clock = new MemberClock(this.clock);
     clock.skewMs = member.skewMs;
     const ending = new AbortController();
-    const [calls, address] = [`${host}:9095`, `${host}:7946`];
+    const calls = `${host}:9095`;
+    const address = `${host}:7946`;
     const mistake = this.#mistake;
     const codec = mistakenCodec(ringCodec(clock, 300_000), mistake);
     const store = new KeyValueStore([codec], SILENT);
     const told = { clock, random: this.random, journal: SILENT, meter: UNMETERED };
     const gossip = new GossipMember({
       self: {
-        ...{ name: `${name}-${member.boots}`, address },
-        ...{ meta: new Uint8Array(), versions: [1, 5, 2, 0, 0, 0] as const },
+        name: `${name}-${member.boots}`,
+        address,
+        meta: new Uint8Array(),
+        versions: [1, 5, 2, 0, 0, 0] as const,
       },
-      ...{
-        settings: { ...DSKIT_GOSSIP, gossipIntervalMs: 1000 },
-        envelope: new Envelope({ label: "" }),
-        compress: false,
-      },
-      ...{ streamTimeoutMs: 10_000, transport: this.#gossip.transport(address) },
-      ...{ application: store, ...told },
+      settings: { ...DSKIT_GOSSIP, gossipIntervalMs: 1000 },
+      envelope: new Envelope({ label: "" }),
+      compress: false,
+      streamTimeoutMs: 10_000,
+      transport: this.#gossip.transport(address),
+      application: store,
+      ...told,
     });
     store.setBroadcaster((broadcast) => gossip.broadcast(broadcast));
     const joining = {
@@ -167,7 +170,9 @@ export class SimCluster {
       isMember: (to: string) =>
         mistake === "nobody looks for lost members" || gossip.hasAliveMember(to),
       settings: { pauseMinMs: 1000, pauseMaxMs: 60_000, triesMax: 10, rejoinMs: 0 },
-      ...{ clock, journal: SILENT, signal: ending.signal },
+      clock,
+      journal: SILENT,
+      signal: ending.signal,
     };
     void joinOnce(joining).then(async (reached) => {
       if (reached === 0) await joinWithRetry(joining, () => {});
@@ -182,7 +187,10 @@ export class SimCluster {
     void peers.run(ending.signal);
     const limits = { of: () => SIM_LIMITS };
     const pusher = new RingPusher({
-      ...{ ring: asked, clock, meter: UNMETERED, retryMs: PUSH_TIMEOUT_MS },
+      ring: asked,
+      clock,
+      meter: UNMETERED,
+      retryMs: PUSH_TIMEOUT_MS,
       pusherAt: (instance) => {
         const way = remotePusher(peers.at(instance.address), PUSH_TIMEOUT_MS);
         return mistakenPusher(way, mistake, this.members.indexOf(this.#at(instance.address)));
@@ -203,8 +211,13 @@ export class SimCluster {
     if (role !== "ingester") return;
 
     const ingester = new Ingester({
-      ...{ settings: DEFAULT_INGESTER, schema: SIM_SCHEMA, limits, codecs: portableCodecs },
-      ...{ clock, journal: SILENT, meter: UNMETERED },
+      settings: DEFAULT_INGESTER,
+      schema: SIM_SCHEMA,
+      limits,
+      codecs: portableCodecs,
+      clock,
+      journal: SILENT,
+      meter: UNMETERED,
     });
     const life = new IngesterLife(
       ...([ingester, NO_STORE] as const),
@@ -217,10 +230,15 @@ export class SimCluster {
     });
     await life.start();
     const place = new Lifecycler({
-      ...{ store: rings, key: KEY, clock, random: this.random, journal: SILENT },
+      store: rings,
+      key: KEY,
+      clock,
+      random: this.random,
+      journal: SILENT,
       self: { id: name, address: calls, zone: "" },
       settings: {
-        ...{ ...DEFAULT_LIFECYCLER, tokenCount: 16 },
+        ...DEFAULT_LIFECYCLER,
+        tokenCount: 16,
         heartbeatPeriodMs: mistake === "there are no heartbeats" ? 0 : 5000,
       },
     });

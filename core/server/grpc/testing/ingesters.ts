@@ -29,8 +29,12 @@ import { serveIngester } from "../ingester-server/service.ts";
 
 export const SCHEMA_V13: Schema = [
   {
-    ...{ fromMs: 0, schema: "v13", store: "tsdb", objectStore: "memory" },
-    ...{ indexPrefix: "index_", tableMs: DAY_MS },
+    fromMs: 0,
+    schema: "v13",
+    store: "tsdb",
+    objectStore: "memory",
+    indexPrefix: "index_",
+    tableMs: DAY_MS,
   },
 ];
 
@@ -93,8 +97,13 @@ export class TestIngesters {
       this.members.map(({ name }, index) => [
         name,
         {
-          ...{ id: name, address: name, zone: "", state: "ACTIVE", tokens: [index * 1000] },
-          ...{ heartbeatSeconds, registeredSeconds: heartbeatSeconds },
+          id: name,
+          address: name,
+          zone: "",
+          state: "ACTIVE",
+          tokens: [index * 1000],
+          heartbeatSeconds,
+          registeredSeconds: heartbeatSeconds,
         },
       ]),
     );
@@ -106,7 +115,10 @@ export class TestIngesters {
     };
     const peers = new PeerPool({ dialer, clock, checkMs: 0, checkTimeoutMs: 0 });
     this.source = new IngestersSource({
-      ...{ ring: this.ring, peers, clock, release: RELEASE },
+      ring: this.ring,
+      peers,
+      clock,
+      release: RELEASE,
       withinMs: options.withinMs ?? 0,
       ...(options.flushedToBolt && { schema: [{ ...SCHEMA_V13[0]!, store: "boltdb-shipper" }] }),
       ...(sliceBytes !== undefined && { sliceBytes }),
@@ -137,9 +149,13 @@ export class TestIngesters {
     const { clock } = this;
     const limits = { of: () => this.limits };
     const ingester = new Ingester({
-      ...{ settings: { ...DEFAULT_INGESTER, ...settings }, schema: SCHEMA_V13, limits },
+      settings: { ...DEFAULT_INGESTER, ...settings },
+      schema: SCHEMA_V13,
+      limits,
       codecs: portableCodecs,
-      ...{ clock, journal: SILENT, meter: UNMETERED },
+      clock,
+      journal: SILENT,
+      meter: UNMETERED,
     });
     const source = new IngesterSource(ingester);
     const stored = store?.(clock);

@@ -53,14 +53,24 @@ export function replicaEntries(random: Random, count: number): TestEntry[] {
 export async function clusterOf(replicas: readonly Replica[], options: ReplicaOptions = {}) {
   const { hasSegments = true, deletes = [], tenants = [SINGLE_TENANT] } = options;
   const own = { ...DEFAULT_LIMITS, splitQueriesByIntervalMs: 0, ...options.limits };
-  const [limits, now] = [{ of: () => own }, EPOCH + 120n * SECOND];
+  const limits = { of: () => own };
+  const now = EPOCH + 120n * SECOND;
   const bucket = new Bucket({
-    ...{ schema: SCHEMA_V13, limits, codecs, clock: new SimClock(now), journal: SILENT },
-    ...{ objects: new MemoryObjectStore(), form: "plain", indexPrefix: "index/", uploader: "a" },
+    schema: SCHEMA_V13,
+    limits,
+    codecs,
+    clock: new SimClock(now),
+    journal: SILENT,
+    objects: new MemoryObjectStore(),
+    form: "plain",
+    indexPrefix: "index/",
+    uploader: "a",
     ...(hasSegments && { segments: { startBuild: () => startInlineBuild(codecs) } }),
   });
   const ingesters = new TestIngesters(replicas.length, {
-    ...{ now, sliceBytes: 8000, ...options },
+    now,
+    sliceBytes: 8000,
+    ...options,
     settings: { chunkBlockSize: 12_000, chunkEncoding: "none", ...options.settings },
   });
   for (const [index, { entries, flushes = [] }] of replicas.entries()) {

@@ -98,7 +98,8 @@ export class World {
         encoding: ENCODINGS.none,
         codecs: CODECS,
       });
-      const [fromMs, throughMs] = [lines[0]!.timeMs, lines.at(-1)!.timeMs];
+      const fromMs = lines[0]!.timeMs;
+      const throughMs = lines.at(-1)!.timeMs;
       const stream = { tenant: tenant as Tenant, labels: set, fingerprint: fingerprint(set) };
       const object = encodeObject({ ...stream, fromMs, throughMs, chunk });
       const bytes = lines.reduce((sum, { line }) => sum + line.length, 0);

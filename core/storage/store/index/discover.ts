@@ -48,7 +48,8 @@ export async function discoverSchema(bucket: Bucket): Promise<Schema> {
     if (!isAlike(period, periods.at(-1))) periods.push({ ...period, fromMs });
   };
   const walk = async (first: number, last: number): Promise<void> => {
-    const [a, b] = [await periodOf(first), await periodOf(last)];
+    const a = await periodOf(first);
+    const b = await periodOf(last);
     if (a === undefined) return;
     add(a, periods.length === 0 ? 0 : tables[first]![0] * DAY_MS);
     if (b === undefined || isAlike(a, b)) return;

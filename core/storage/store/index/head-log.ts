@@ -54,8 +54,11 @@ function readRecord(cursor: ByteCursor, log: HeadLog): void {
     const series = log.series.get(`${tenant} ${cursor.u64()}`);
     if (series === undefined) throw new Corrupt("chunks of a series that was not introduced");
     for (let left = cursor.uvarint(); left > 0; left--) {
-      const [fromMs, throughMs] = [Number(cursor.i64()), Number(cursor.i64())];
-      const [checksum, kb, entries] = [cursor.u32(), cursor.u32(), cursor.u32()];
+      const fromMs = Number(cursor.i64());
+      const throughMs = Number(cursor.i64());
+      const checksum = cursor.u32();
+      const kb = cursor.u32();
+      const entries = cursor.u32();
       const chunk = { ...series, ref: { fromMs, throughMs, checksum, kb, entries } };
       log.chunks.set(`${tenant} ${chunkId(chunk)}`, chunk);
     }

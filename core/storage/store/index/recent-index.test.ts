@@ -36,7 +36,8 @@ test("an ingester that comes back names what it uploaded in the last minutes", a
     await uploaded.put({ ...place, object: new Uint8Array(1) });
     await uploaded.uploadIndex();
   };
-  const [first, other] = [started("ingester-1"), started("ingester-10")];
+  const first = started("ingester-1");
+  const other = started("ingester-10");
   await stores(first, "old");
   await clock.advance(21 * 60_000);
   await stores(first, "new");

@@ -59,7 +59,8 @@ test("only a question that reaches back is told", async () => {
   const source = unreadSource(unreadPeriods(SCHEMA));
   const told = async (fromMs: number, throughMs: number) => {
     const stats = newScanStats();
-    const [from, through] = [nsOf(fromMs), nsOf(throughMs)];
+    const from = nsOf(fromMs);
+    const through = nsOf(throughMs);
     const select = { tenant: SINGLE_TENANT, matchers: [], from, through, stats };
     assert.deepEqual(await source.streams(select), []);
     return stats.warnings.length;

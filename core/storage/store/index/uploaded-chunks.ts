@@ -128,7 +128,8 @@ export class UploadedChunks implements ChunkSink {
 
   *#matching({ tenant, matchers, from, through }: Select): Generator<IndexEntry> {
     const compiled = matchers.filter(({ name }) => name !== METRIC_NAME).map(compileMatcher);
-    const [fromMs, throughMs] = [msOf(from), msOf(through)];
+    const fromMs = msOf(from);
+    const throughMs = msOf(through);
     const tested = new Map<Labels, boolean>();
     const seenMs = this.#parts.clock.nowMs() - SEEN_MS;
     for (const { chunks, doneMs } of this.#uploads) {

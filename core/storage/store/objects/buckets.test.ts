@@ -109,7 +109,8 @@ test("chunks and tables are in the store of their period, under its names", asyn
   const world = given();
   await store(world, "a", [-30, -20]);
   await store(world, "b", [20, 30]);
-  const [old, now] = [await keys(world.old), await keys(world.new)];
+  const old = await keys(world.old);
+  const now = await keys(world.new);
   assert.deepEqual(old.tables, [`index_${BORDER - 1}`]);
   assert.deepEqual(now.tables, [`index_${BORDER}`]);
   // v12 on a disk: the last name in base64. v12 and v13 in S3: as the key is.
@@ -122,7 +123,8 @@ test("chunks and tables are in the store of their period, under its names", asyn
 test("a chunk across the border is in both stores and its lines are in an answer once", async () => {
   const world = given();
   await store(world, "a", [-30, -1, 0, 1, 30]);
-  const [old, now] = [await keys(world.old), await keys(world.new)];
+  const old = await keys(world.old);
+  const now = await keys(world.new);
   assert.deepEqual([old.chunks.length, old.tables], [1, [`index_${BORDER - 1}`]]);
   assert.deepEqual([now.chunks.length, now.tables], [1, [`index_${BORDER}`]]);
   assert.deepEqual(await lines(world), ["a -30", "a -1", "a 0", "a 1", "a 30"]);

@@ -16,7 +16,8 @@ const INDEX = "index/index_19658/1-a-1.tsdb.gz";
 
 function given(hasWritten = false) {
   const cache = new EmbeddedCache({ bytesMax: 1 << 20, ttlMs: 0, clock: new SimClock() });
-  const [store, meter] = [new MemoryObjectStore(), new Metrics()];
+  const store = new MemoryObjectStore();
+  const meter = new Metrics();
   const caches = hasWritten ? { written: cache } : { chunks: cache, index: cache };
   return { cache, store, meter, cached: cachedObjects(store, { ...caches, meter }) };
 }

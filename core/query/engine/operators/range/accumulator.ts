@@ -53,7 +53,8 @@ export class StateWriter {
 
   /** Adds the first so many panes and numbers of two columns. */
   add(panes: Int32Array, paneCount: number, numbers: Float64Array, numberCount: number): void {
-    const [paneAt, numberAt] = [this.paneCount, this.numberCount];
+    const paneAt = this.paneCount;
+    const numberAt = this.numberCount;
     this.#reserve(paneCount, numberCount);
     // Most series have a few: loops are quicker than views.
     for (let index = 0; index < paneCount; index++) this.#panes[paneAt + index] = panes[index]!;

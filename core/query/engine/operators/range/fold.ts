@@ -81,7 +81,8 @@ const meanFold: Fold = {
   join: (state, at, later, laterAt) => {
     const before = state[at]!;
     const count = before + later[laterAt]!;
-    const [mean, next] = [state[at + 1]!, later[laterAt + 1]!];
+    const mean = state[at + 1]!;
+    const next = later[laterAt + 1]!;
     state[at] = count;
     if (isStuck(mean, next)) return;
     state[at + 1] = mean * (before / count) + next * (later[laterAt]! / count);
@@ -109,7 +110,8 @@ const varianceFold: Fold = {
     state[at + 2]! += delta * (value - state[at + 1]!);
   },
   join: (state, at, later, laterAt) => {
-    const [a, b] = [state[at]!, later[laterAt]!];
+    const a = state[at]!;
+    const b = later[laterAt]!;
     const count = a + b;
     const delta = later[laterAt + 1]! - state[at + 1]!;
     state[at] = count;

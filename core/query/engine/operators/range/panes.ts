@@ -40,13 +40,16 @@ export class Panes {
     this.baseTime = base;
     this.scale = new TimeScale(base, lastStep(steps) - steps.first + range);
     this.stepCount = steps.count;
-    const [step, size] = [this.scale.of(steps.step), this.scale.of(range)];
+    const step = this.scale.of(steps.step);
+    const size = this.scale.of(range);
     this.edges = edgesOf(step, size, steps.count);
     this.first = new Int32Array(steps.count);
     this.last = new Int32Array(steps.count);
     this.stepOf = new Int32Array(this.edges.length);
     this.live = new Uint8Array(this.edges.length);
-    let [low, high, marked] = [0, 0, 0];
+    let low = 0;
+    let high = 0;
+    let marked = 0;
     for (let index = 0; index < steps.count; index++) {
       while (this.edges[low]! < index * step) low++;
       while (this.edges[high]! < index * step + size) this.stepOf[++high] = index;
@@ -72,7 +75,8 @@ export class Panes {
 function edgesOf(step: number, size: number, count: number): Float64Array {
   const edges = new Float64Array(2 * count);
   let used = 0;
-  let [starts, ends] = [0, 0];
+  let starts = 0;
+  let ends = 0;
   while (ends < count) {
     const start = starts < count ? starts * step : Number.POSITIVE_INFINITY;
     const end = ends * step + size;

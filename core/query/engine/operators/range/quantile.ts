@@ -47,7 +47,8 @@ export class QuantileColumn implements Accumulator {
     const runs = await this.#sortedRuns(pacer);
     const window = new Window(runs, this.#quantile);
     const isLarge = this.#count > RUN_MAX;
-    let [front, end] = [0, 0];
+    let front = 0;
+    let end = 0;
     let step = runs.length === 0 ? panes.stepCount : panes.stepOf[runs[0]!.pane]!;
     for (; step < panes.stepCount; step++) {
       // What leaves goes first: where windows do not overlap, the old cut says nothing of the new values.
@@ -81,7 +82,8 @@ export class QuantileColumn implements Accumulator {
 
   #byPane(): [pane: number, values: Float64Array][] {
     const panes = this.#panes.subarray(0, this.#count);
-    let [least, most] = [0x7fffffff, -1];
+    let least = 0x7fffffff;
+    let most = -1;
     for (let row = 0; row < panes.length; row++) {
       const pane = panes[row]!;
       if (pane < least) least = pane;

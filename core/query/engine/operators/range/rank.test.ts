@@ -29,7 +29,8 @@ test("RankedRuns gives what sorting all runs together gives, while they come and
 
 test("the cut of a sliding window moves by no more than what enters and leaves", () => {
   const random = new Random(1);
-  const [size, width] = [5, 1000];
+  const size = 5;
+  const width = 1000;
   const runs = Array.from({ length: 3 * width }, () =>
     Float64Array.from({ length: size }, () => random.int(0, 1000)).sort(),
   );

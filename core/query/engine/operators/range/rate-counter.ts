@@ -66,7 +66,8 @@ export class CounterColumn implements Accumulator {
   async windows(panes: Panes, points: Points, pacer: Pacer): Promise<void> {
     const { times, values } = await this.#inOrder(pacer);
     const losses = new Losses(values);
-    let [first, end] = [0, 0];
+    let first = 0;
+    let end = 0;
     for (let step = 0; step < panes.stepCount; step++) {
       const after = panes.edges[panes.first[step]! - 1]!;
       const through = panes.edges[panes.last[step]!]!;
@@ -78,7 +79,9 @@ export class CounterColumn implements Accumulator {
         continue;
       }
       const increase = values[end - 1]! - values[first]! + losses.within(first, end);
-      const [start, last, count] = [times[first]!, times[end - 1]!, end - first];
+      const start = times[first]!;
+      const last = times[end - 1]!;
+      const count = end - first;
       const window = { after, through, start, last, count, value: values[first]!, increase };
       points.add(step, extended(window) / this.#rangeSeconds);
     }
@@ -86,10 +89,8 @@ export class CounterColumn implements Accumulator {
 
   /** By time; of equal times by the hash of the stream; within a stream as they came. */
   async #inOrder(pacer: Pacer): Promise<Samples> {
-    const [times, values] = [
-      this.#times.subarray(0, this.#count),
-      this.#values.subarray(0, this.#count),
-    ];
+    const times = this.#times.subarray(0, this.#count);
+    const values = this.#values.subarray(0, this.#count);
     // Fast path: one stream, whose blocks come one after the other.
     if (times.every((time, row) => row === 0 || times[row - 1]! < time)) return { times, values };
     const hashes = this.#hashes;
