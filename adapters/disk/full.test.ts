@@ -14,14 +14,14 @@ import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
 import { IngesterSource } from "../../core/ingest/ingester/source.ts";
 import { utf8 } from "../../core/lib/bytes/text.ts";
 import { portableCodecs } from "../../core/lib/compress/codecs.ts";
-import { labelsOf, printLabels } from "../../core/lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../core/lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
 import { Unavailable } from "../../core/model/errors.ts";
 import { DAY_MS, type Schema } from "../../core/model/schema.ts";
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
-import { SILENT } from "../../core/ports/journal.ts";
-import type { LogFile } from "../../core/ports/log-disk.ts";
-import { UNMETERED } from "../../core/ports/meter.ts";
+import { NOOP_LOGGER } from "../../core/ports/logger.ts";
+import { NOOP_METER } from "../../core/ports/meter.ts";
+import type { WalFile } from "../../core/ports/wal-disk.ts";
 import { SimClock } from "../../core/sim/clock.ts";
 import { Random } from "../../core/sim/random.ts";
 import { Bucket } from "../../core/storage/store/bucket.ts";
@@ -151,11 +151,11 @@ class Process {
   readonly life: IngesterLife;
   readonly acknowledged: string[];
   readonly #clock = new SimClock(START);
-  readonly #open: LogFile[] = [];
+  readonly #open: WalFile[] = [];
   #isDead = false;
 
   constructor(disk: SmallDisk, acknowledged: string[] = []) {
-    const parts = { codecs: portableCodecs, clock: this.#clock, limits, journal: SILENT };
+    const parts = { codecs: portableCodecs, clock: this.#clock, limits, journal: NOOP_LOGGER };
     const objects = new DiskObjectStore(join(disk.folder, "bucket"));
     const bucket = new Bucket({
       ...parts,
@@ -167,7 +167,7 @@ class Process {
     });
     this.acknowledged = acknowledged;
     const settings = { ...DEFAULT_INGESTER, chunkTargetSize: 1 << 30 };
-    this.ingester = new Ingester({ ...parts, settings, schema: SCHEMA, meter: UNMETERED });
+    this.ingester = new Ingester({ ...parts, settings, schema: SCHEMA, meter: NOOP_METER });
     const wal = new DiskLogDisk(join(disk.folder, "wal"));
     const { append } = wal;
     wal.append = async (path) => {
@@ -188,7 +188,7 @@ class Process {
 
   async push(number: number): Promise<void> {
     const line = `${number} ${[...random.bytes(20_000)].map((byte) => (byte % 36).toString(36)).join("")}`;
-    const labels = labelsOf({ app: "a" });
+    const labels = createLabels({ app: "a" });
     const rows = {
       rows: 1,
       times: BigInt64Array.of(START + BigInt(number)),

@@ -4,12 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Bug, Unavailable } from "../../core/model/errors.ts";
-import { logDiskContract } from "../../core/ports/log-disk.contract.ts";
+import { walDiskContract } from "../../core/ports/wal-disk.contract.ts";
 import { DiskLogDisk } from "./log-disk.ts";
 
 const folder = () => mkdtemp(join(tmpdir(), "lokits-wal-"));
 
-logDiskContract("disk", async () => new DiskLogDisk(await folder()));
+walDiskContract("disk", async () => new DiskLogDisk(await folder()));
 
 test("a log in a folder that is not there is empty, and made by the first append", async () => {
   const disk = new DiskLogDisk(join(await folder(), "not", "yet"));

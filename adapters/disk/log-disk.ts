@@ -5,10 +5,10 @@
 import { type FileHandle, mkdir, open, readdir, rename, rm, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { assert } from "../../core/model/errors.ts";
-import type { LogDisk, LogFile } from "../../core/ports/log-disk.ts";
+import type { WalDisk, WalFile } from "../../core/ports/wal-disk.ts";
 import { available, readRange, syncFolder, syncNewFolders, undefinedOn } from "./files.ts";
 
-export class DiskLogDisk implements LogDisk {
+export class DiskLogDisk implements WalDisk {
   readonly #root: string;
 
   constructor(root: string) {
@@ -35,7 +35,7 @@ export class DiskLogDisk implements LogDisk {
     return { total: blocks * bsize, free: bavail * bsize };
   }
 
-  async append(path: string): Promise<LogFile> {
+  async append(path: string): Promise<WalFile> {
     const full = this.#path(path);
     return available(full, openToAppend(full));
   }
@@ -59,7 +59,7 @@ export class DiskLogDisk implements LogDisk {
   }
 }
 
-async function openToAppend(path: string): Promise<LogFile> {
+async function openToAppend(path: string): Promise<WalFile> {
   const folder = dirname(path);
   const made = await mkdir(folder, { recursive: true });
   const file = await open(path, "a");
@@ -73,7 +73,7 @@ async function openToAppend(path: string): Promise<LogFile> {
   return logFile(path, file);
 }
 
-function logFile(path: string, file: FileHandle): LogFile {
+function logFile(path: string, file: FileHandle): WalFile {
   return {
     write: (bytes) => available(path, writeAll(file, bytes)),
     // The size of the file is part of what datasync makes last; its times, which nobody needs, are not.

@@ -5,7 +5,7 @@
 import { link, mkdir, open, readdir, rename, rm, rmdir, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { compareText } from "../../core/lib/bytes/text.ts";
-import { pooled } from "../../core/lib/concurrency/pooled.ts";
+import { mapConcurrent } from "../../core/lib/concurrency/map-concurrent.ts";
 import { assert } from "../../core/model/errors.ts";
 import type {
   CallOptions,
@@ -122,7 +122,7 @@ export class DiskObjectStore implements ObjectStore {
 
   /** What is known of objects; one that has gone meanwhile is left out. */
   async #infos(keys: readonly string[]): Promise<ObjectInfo[]> {
-    const infos = await pooled(keys, STATS_AT_ONCE, async (key) => {
+    const infos = await mapConcurrent(keys, STATS_AT_ONCE, async (key) => {
       const path = join(this.#root, key);
       const found = await available(key, undefinedOn(["ENOENT"], stat(path)));
       return found && { key, size: found.size, modifiedMs: Math.floor(found.mtimeMs) };

@@ -6,7 +6,7 @@
 import { createLocalJWKSet, errors, importSPKI, type JWTVerifyGetKey, jwtVerify } from "jose";
 import type { Fetch } from "../../core/lib/net/transport.ts";
 import { Unavailable } from "../../core/model/errors.ts";
-import type { TokenVerdict, TokenVerifier } from "../../core/ports/sign-in.ts";
+import type { TokenVerification, TokenVerifier } from "../../core/ports/authentication.ts";
 import { fetchBounded } from "./bounded-fetch.ts";
 import { RemoteKeys } from "./jwks-cache.ts";
 
@@ -38,7 +38,7 @@ export function joseVerifier(options: VerifyOptions): TokenVerifier {
   const { issuer, audience, algorithms, clockSkewMs, nowMs } = options;
   const getKeys = createKeyGetter(options);
   return {
-    async verify(token): Promise<TokenVerdict> {
+    async verify(token): Promise<TokenVerification> {
       try {
         const { payload } = await jwtVerify(token, await getKeys(), {
           issuer,

@@ -22,7 +22,7 @@ const open = (path: string) => new SqliteDeleteRequests(path, { clock: new SimCl
 
 deleteRequestsContract("sqlite", async () => {
   const path = newPath();
-  return { home: open(path), again: async () => open(path) };
+  return { store: open(path), reopen: async () => open(path) };
 });
 
 test("the file has Loki's tables, and commits wait for the disk", async () => {

@@ -7,7 +7,7 @@ import { and, asc, count, eq, gte, isNull, sql } from "drizzle-orm";
 import type {
   DeleteReceipt,
   DeleteRequest,
-  UnreadRequest,
+  UnreadableDeleteRequest,
 } from "../../core/model/delete-request.ts";
 import { assert, BadRequest } from "../../core/model/errors.ts";
 import { literalTenant, type Tenant } from "../../core/model/tenant.ts";
@@ -77,7 +77,7 @@ export class SqliteDeleteRequests implements DeleteRequestList {
   }
 
   /** A damaged file does not open, or its list rejects. */
-  unread(): readonly UnreadRequest[] {
+  unread(): readonly UnreadableDeleteRequest[] {
     return [];
   }
 

@@ -5,7 +5,7 @@
  * A step changes only what an earlier release does not miss, so that one can be gone back; where that
  * cannot be, `core/FORMATS.md` says so.
  */
-import { UnknownVersion } from "../../core/lib/bytes/own-json.ts";
+import { UnknownVersion } from "../../core/lib/bytes/versioned-json.ts";
 import type { SqliteFile } from "./file.ts";
 import { SCHEMA } from "./tables.ts";
 

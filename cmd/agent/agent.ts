@@ -13,7 +13,7 @@ import type { Inspector } from "../../core/agent/pipeline.ts";
 import { PipelineMetrics } from "../../core/agent/pipeline-metrics.ts";
 import { EntryProcessor, type Put } from "../../core/agent/processor.ts";
 import type { TargetStatus } from "../../core/agent/status-pages.ts";
-import type { Journal } from "../../core/ports/journal.ts";
+import type { Journal } from "../../core/ports/logger.ts";
 import { Metrics } from "../../core/server/telemetry/metrics.ts";
 import { runtime } from "../platform/runtime.ts";
 import { createJobs } from "./jobs.ts";

@@ -2,8 +2,8 @@
 
 import { asMillis, asString } from "../../core/agent/config/values.ts";
 import type { Item } from "../../core/config/value.ts";
-import type { Listening } from "../../core/ports/http-server.ts";
-import type { Journal } from "../../core/ports/journal.ts";
+import type { HttpListener } from "../../core/ports/http-server.ts";
+import type { Journal } from "../../core/ports/logger.ts";
 import { listen } from "../platform/listen.ts";
 import { readTextFile } from "../platform/text-file.ts";
 import { readTls, speaksTls } from "../server/auth/listener-tls.ts";
@@ -18,7 +18,7 @@ export async function openListener(
   settings: Item,
   handle: RequestHandler,
   journal: Journal,
-): Promise<Listening> {
+): Promise<HttpListener> {
   const config = { text: (path: string) => asString(settings[path]) };
   const prefix = `/${config.text("server.http_path_prefix")}/`.replace(/\/+/g, "/");
   const mode = config.text("server.http_tls_config.client_auth_type");

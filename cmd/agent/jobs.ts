@@ -6,8 +6,8 @@ import { PipelineMetrics } from "../../core/agent/pipeline-metrics.ts";
 import type { Job } from "../../core/agent/processor.ts";
 import type { StageDeps } from "../../core/agent/stage.ts";
 import { sprigFunctions } from "../../core/lib/template/sprig/sprig.ts";
-import { type Journal, SILENT } from "../../core/ports/journal.ts";
-import { type Meter, UNMETERED } from "../../core/ports/meter.ts";
+import { type Journal, NOOP_LOGGER } from "../../core/ports/logger.ts";
+import { type Meter, NOOP_METER } from "../../core/ports/meter.ts";
 import { runtime } from "../platform/runtime.ts";
 import { LineSplitter } from "./files/line-splitter.ts";
 import { errorMessage } from "./sources/source.ts";
@@ -38,8 +38,8 @@ export function createJobs(
 }
 
 /** Throws the errors that starting the jobs would. */
-export function checkJobs(config: AgentConfig, journal = SILENT): void {
-  createJobs(config, { journal, meter: UNMETERED, metrics: new PipelineMetrics(runtime.clock) });
+export function checkJobs(config: AgentConfig, journal = NOOP_LOGGER): void {
+  createJobs(config, { journal, meter: NOOP_METER, metrics: new PipelineMetrics(runtime.clock) });
 }
 
 function createJob({ jobName, stages }: ScrapeConfig, deps: JobDeps): Job {

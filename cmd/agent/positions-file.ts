@@ -27,8 +27,12 @@ import {
 } from "../../core/agent/positions.ts";
 import { decodeTextFile } from "../../core/config/decode-text-file.ts";
 import type { Item } from "../../core/config/value.ts";
-import { parseOwn, printOwn, UnknownVersion } from "../../core/lib/bytes/own-json.ts";
-import { type Journal, SILENT } from "../../core/ports/journal.ts";
+import {
+  formatVersionedJson,
+  parseVersionedJson,
+  UnknownVersion,
+} from "../../core/lib/bytes/versioned-json.ts";
+import { type Journal, NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { errorMessage } from "./sources/source.ts";
 
 interface SavedState {
@@ -78,7 +82,7 @@ export function lockPositions({ folder }: PositionsLocation): () => void {
 const EMPTY_STATE: SavedState = { clients: {}, sources: {}, gone: [] };
 
 /** Throws if the positions file is invalid, unless `ignoresInvalid` is set. */
-export function loadPositions(location: PositionsLocation, journal = SILENT): CommittedState {
+export function loadPositions(location: PositionsLocation, journal = NOOP_LOGGER): CommittedState {
   const { clients, sources, gone } = readState(join(location.folder, STATE_FILE), journal);
   const unlisted = new Set(gone);
   const offsets = readOffsets(location.file, location.ignoresInvalid);
@@ -110,7 +114,7 @@ export function savePositions(
     sources: Object.fromEntries(sources) as SavedState["sources"],
     gone: [...gone],
   };
-  writeAtomically(join(location.folder, STATE_FILE), printOwn({ ...saved }));
+  writeAtomically(join(location.folder, STATE_FILE), formatVersionedJson({ ...saved }));
 }
 
 const STATE_FILE = "state.json";
@@ -133,7 +137,10 @@ function writeAtomically(path: string, text: string): void {
 function readState(path: string, journal: Journal): SavedState {
   if (!existsSync(path)) return EMPTY_STATE;
   try {
-    return { ...EMPTY_STATE, ...(parseOwn(readFileSync(path, "utf8")) as Partial<SavedState>) };
+    return {
+      ...EMPTY_STATE,
+      ...(parseVersionedJson(readFileSync(path, "utf8")) as Partial<SavedState>),
+    };
   } catch (error) {
     if (error instanceof UnknownVersion) throw new Error(`${path}: ${error.message}`);
     const text = "files are known by their names alone, and what is in the queue is sent again";

@@ -43,7 +43,7 @@ export class Reloader implements ReloadableAgent {
   async reload(): Promise<void> {
     const { journal, meter } = this.#options;
     try {
-      await this.#mutex.through(() => this.#applyNewConfig());
+      await this.#mutex.run(() => this.#applyNewConfig());
     } catch (error) {
       meter.count("promtail_config_reload_fail_total", 1);
       journal.log("error", "failed to reload config", { error: errorMessage(error) });

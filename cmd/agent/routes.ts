@@ -1,7 +1,7 @@
 /** The HTTP routes of the agent's status server. */
 import { printAgentConfig } from "../../core/agent/config/config.ts";
 import { renderDiscoveryPage, renderTargetsPage } from "../../core/agent/status-pages.ts";
-import { contentTypeOf } from "../../core/server/telemetry/exposition.ts";
+import { metricsContentType } from "../../core/server/telemetry/exposition.ts";
 import type { Agent } from "./agent.ts";
 import type { RequestHandler } from "./http-server.ts";
 import { errorMessage } from "./sources/source.ts";
@@ -29,7 +29,7 @@ const PAGES = new Map<string, (agent: Agent) => Response>([
     (agent) => createResponse(200, renderDiscoveryPage(agent.targets()), HTML),
   ],
   ["/config", (agent) => createResponse(200, printAgentConfig(agent.config))],
-  ["/metrics", (agent) => createResponse(200, agent.printMetrics(), contentTypeOf("text"))],
+  ["/metrics", (agent) => createResponse(200, agent.printMetrics(), metricsContentType("text"))],
 ]);
 
 export function agentRoutes(reloader: ReloadableAgent): RequestHandler {

@@ -15,7 +15,7 @@ import { AGENT_FAMILIES } from "../../core/agent/metric-families.ts";
 import { ConfigError } from "../../core/config/config-error.ts";
 import { expandEnvironment } from "../../core/config/expand.ts";
 import { isOn } from "../../core/config/flags.ts";
-import type { Journal, Level } from "../../core/ports/journal.ts";
+import type { Journal, Level } from "../../core/ports/logger.ts";
 import { Metrics } from "../../core/server/telemetry/metrics.ts";
 import { stderrJournal } from "../platform/journal.ts";
 import { INTERRUPTED, onStop } from "../platform/stop-signals.ts";

@@ -8,7 +8,7 @@ import { Ingester } from "../../core/ingest/ingester/ingester.ts";
 import { Recovery } from "../../core/ingest/ingester/recover.ts";
 import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
 import { WalLines } from "../../core/ingest/ingester/wal-lines.ts";
-import { UNMETERED } from "../../core/ports/meter.ts";
+import { NOOP_METER } from "../../core/ports/meter.ts";
 import type { Damage } from "../../core/storage/wal/damage.ts";
 import { replay } from "../../core/storage/wal/replay.ts";
 import { stderrJournal } from "../platform/journal.ts";
@@ -120,7 +120,7 @@ async function storeWal(
     codecs,
     clock,
     journal,
-    meter: UNMETERED,
+    meter: NOOP_METER,
   });
   const flusher = new Flusher(ingester, buckets);
   const recovery = new Recovery(ingester, flusher);

@@ -6,8 +6,8 @@ import { test } from "node:test";
 import { DiskObjectStore } from "../../adapters/disk/object-store.ts";
 import { until } from "../../adapters/runtime/bun/testing/until.ts";
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
-import { nsOf } from "../../core/model/time.ts";
-import { SILENT } from "../../core/ports/journal.ts";
+import { msToNs } from "../../core/model/time.ts";
+import { NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { Metrics } from "../../core/server/telemetry/metrics.ts";
 import { BucketDeleteRequests } from "../../core/storage/deletes/bucket-home.ts";
 import { runtime } from "../platform/runtime.ts";
@@ -39,7 +39,11 @@ compactor: {working_directory: "", retention_enabled: true, delete_request_store
   );
   const args = [`-config.file=${cwd}/loki.yaml`];
   const objects = new DiskObjectStore(`${cwd}/chunks`);
-  const requests = new BucketDeleteRequests({ objects, clock: runtime.clock, journal: SILENT });
+  const requests = new BucketDeleteRequests({
+    objects,
+    clock: runtime.clock,
+    journal: NOOP_LOGGER,
+  });
   const request = (id: string, app: string) =>
     requests.add([
       {
@@ -62,7 +66,7 @@ function push(url: string, app: string): Promise<void> {
   return pushLines(
     url,
     { app },
-    Array.from({ length: 100 }, (_, at) => [nsOf(LOGGED_MS + at), line(at)]),
+    Array.from({ length: 100 }, (_, at) => [msToNs(LOGGED_MS + at), line(at)]),
   );
 }
 
@@ -80,7 +84,7 @@ test("deleting unflushed lines removes them from chunks, WAL and patterns", asyn
     await push(first.url, "wal").finally(() => first.stop("SIGKILL"));
     await request("00000001", "wal");
     await request("00000002", "other");
-    const ready = await commandBarrier(settings, SILENT)(await requests.list());
+    const ready = await commandBarrier(settings, NOOP_LOGGER)(await requests.list());
     assert.deepEqual(
       ready.map(({ id }) => id),
       ["00000002"],
@@ -132,7 +136,7 @@ test("without a compactor address, frontend and querier agree on a cache generat
     const { request, settings } = await setUp(cwd);
     const metrics = new Metrics();
     const telemetry = {
-      journal: SILENT,
+      journal: NOOP_LOGGER,
       metrics,
       meter: metrics,
       signal: new AbortController().signal,

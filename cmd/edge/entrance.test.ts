@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { workerClock as clock } from "../../adapters/runtime/web/clock.ts";
 import { httpSettings } from "../../core/server/settings/http-settings.ts";
-import { makeJournal } from "../../core/server/telemetry/journal.ts";
+import { createLogger } from "../../core/server/telemetry/logger.ts";
 import { FAMILIES } from "../../core/server/telemetry/metric-families.ts";
 import { Metrics } from "../../core/server/telemetry/metrics.ts";
 import type { Bindings } from "./bindings.ts";
@@ -32,7 +32,7 @@ async function flush(given: Bindings, headers: Record<string, string> = {}) {
   const gate = await openGate(bindings, {
     config: loaded.config,
     tenants: httpSettings(loaded),
-    journal: makeJournal({ clock, level: "error", format: "logfmt", write: () => {} }),
+    journal: createLogger({ clock, level: "error", format: "logfmt", write: () => {} }),
     meter: new Metrics(FAMILIES),
   });
   const request = new Request("http://localhost/flush", { method: "POST", headers });

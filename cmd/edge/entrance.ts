@@ -9,7 +9,7 @@ import { sha256 } from "../../core/lib/bytes/digest.ts";
 import { toHex } from "../../core/lib/bytes/text.ts";
 import { BadRequest } from "../../core/model/errors.ts";
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
-import type { Journal } from "../../core/ports/journal.ts";
+import type { Journal } from "../../core/ports/logger.ts";
 import type { Meter } from "../../core/ports/meter.ts";
 import { Authenticator } from "../../core/server/auth/authenticate.ts";
 import { createGrants } from "../../core/server/auth/grants.ts";

@@ -1,5 +1,5 @@
 /** What a request may cost where all of them share 128 MB and little time. A configuration may say less, and more. */
-import type { Limits, LimitsOf } from "../../core/model/limits.ts";
+import type { Limits, LimitsProvider } from "../../core/model/limits.ts";
 import type { Tenant } from "../../core/model/tenant.ts";
 
 const MB = 2 ** 20;
@@ -14,11 +14,11 @@ export const PUSH_BYTES = 4 * MB;
 const QUERY_BYTES_READ = 512 * MB;
 const QUERY_MEMORY = 32 * MB;
 
-export class EdgeLimits implements LimitsOf {
-  readonly #limits: LimitsOf;
+export class EdgeLimits implements LimitsProvider {
+  readonly #limits: LimitsProvider;
   readonly #known = new WeakMap<Limits, Limits>();
 
-  constructor(limits: LimitsOf) {
+  constructor(limits: LimitsProvider) {
     this.#limits = limits;
   }
 

@@ -6,9 +6,9 @@ import { workerClock as clock } from "../../adapters/runtime/web/clock.ts";
 import type { Config } from "../../core/config/config.ts";
 import { inboxBarrier } from "../../core/ingest/inbox/inbox.ts";
 import { storePushes } from "../../core/ingest/inbox/store-pushes.ts";
-import type { LimitsOf } from "../../core/model/limits.ts";
+import type { LimitsProvider } from "../../core/model/limits.ts";
 import type { DeleteRequests } from "../../core/ports/delete-requests.ts";
-import type { Journal } from "../../core/ports/journal.ts";
+import type { Journal } from "../../core/ports/logger.ts";
 import type { Meter } from "../../core/ports/meter.ts";
 import { compactorSettings } from "../../core/server/settings/compactor-settings.ts";
 import type { PassOptions } from "../../core/storage/compactor/pass.ts";
@@ -23,7 +23,7 @@ export interface RoundParts {
   readonly config: Config;
   readonly bucket: Bucket;
   readonly requests: DeleteRequests;
-  readonly limits: LimitsOf;
+  readonly limits: LimitsProvider;
   readonly journal: Journal;
   readonly meter: Meter;
 }

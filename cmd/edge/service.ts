@@ -17,7 +17,7 @@ import { deleteRoutes } from "../../core/server/routes/delete-routes.ts";
 import { httpSettings } from "../../core/server/settings/http-settings.ts";
 import { limitsPage } from "../../core/server/settings/limits-page.ts";
 import { TenantLimits } from "../../core/server/settings/tenant-limits.ts";
-import { makeJournal } from "../../core/server/telemetry/journal.ts";
+import { createLogger } from "../../core/server/telemetry/logger.ts";
 import { FAMILIES } from "../../core/server/telemetry/metric-families.ts";
 import { Metrics } from "../../core/server/telemetry/metrics.ts";
 import { ActiveDeletes } from "../../core/storage/deletes/active.ts";
@@ -58,7 +58,7 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
   await tenantLimits.reload();
   const limits = new EdgeLimits(tenantLimits);
   const metrics = new Metrics(FAMILIES);
-  const journal = makeJournal({
+  const journal = createLogger({
     clock,
     level: config.text("server.log_level") as "info",
     format: config.text("server.log_format") as "logfmt",

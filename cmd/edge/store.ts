@@ -8,7 +8,7 @@ import { NO_TOKEN } from "../../adapters/objstore/token.ts";
 import { systemRandom as random } from "../../adapters/runtime/bun/random.ts";
 import { workerClock as clock } from "../../adapters/runtime/web/clock.ts";
 import { BadRequest } from "../../core/model/errors.ts";
-import type { Journal } from "../../core/ports/journal.ts";
+import type { Journal } from "../../core/ports/logger.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import { readAzureSettings } from "../../core/storage/objstore/azure-settings.ts";
 import { portableDigests as digests } from "../../core/storage/objstore/digests.ts";

@@ -1,14 +1,14 @@
 /** This program's own log: lines on stderr, with Loki's keys. */
 
-import type { Journal, Level } from "../../core/ports/journal.ts";
-import { makeJournal } from "../../core/server/telemetry/journal.ts";
+import type { Journal, Level } from "../../core/ports/logger.ts";
+import { createLogger } from "../../core/server/telemetry/logger.ts";
 import { runtime } from "./runtime.ts";
 
 export function stderrJournal(
   level: Level = "info",
   format: "logfmt" | "json" = "logfmt",
 ): Journal {
-  return makeJournal({
+  return createLogger({
     clock: runtime.clock,
     level,
     format,

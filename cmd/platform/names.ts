@@ -1,7 +1,7 @@
 /** Other processes by the names that the configuration gives them, looked up again and again. */
 import { systemResolver } from "../../adapters/cluster/dns/resolver.ts";
 import { memberLookup } from "../../core/lib/net/members.ts";
-import type { Journal } from "../../core/ports/journal.ts";
+import type { Journal } from "../../core/ports/logger.ts";
 
 const GRPC_PORT = 9095;
 

@@ -1,13 +1,13 @@
 /** Requests to and from other services, under the names and labels that Loki's dashboards select. */
 import type { Cache } from "../../core/ports/cache.ts";
-import type { KeyValue } from "../../core/ports/key-value.ts";
-import { type Meter, UNMETERED } from "../../core/ports/meter.ts";
+import type { KeyValueStore } from "../../core/ports/key-value.ts";
+import { type Meter, NOOP_METER } from "../../core/ports/meter.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import {
   RpcFailure,
   type RpcHandler,
   type RpcHandlers,
-  type ServedCall,
+  type ServerCallContext,
 } from "../../core/ports/rpc.ts";
 import { meteredStore } from "../../core/storage/store/metered.ts";
 import { runtime } from "./runtime.ts";
@@ -65,7 +65,7 @@ function meteredHandler(route: string, handler: RpcHandler, meter: Meter): RpcHa
   };
 }
 
-function failureStatus(error: unknown, { signal }: ServedCall): string {
+function failureStatus(error: unknown, { signal }: ServerCallContext): string {
   if (signal.aborted) return "cancel";
   return error instanceof RpcFailure && error.code >= 400 ? String(error.code) : "error";
 }
@@ -96,7 +96,7 @@ export function meteredMemcached(cache: Cache, name: string, meter: Meter): Cach
   };
 }
 
-export function meteredConsul(consul: KeyValue, ring: string, meter: Meter): KeyValue {
+export function meteredConsul(consul: KeyValueStore, ring: string, meter: Meter): KeyValueStore {
   const metric = "loki_consul_request_duration_seconds";
   return {
     get: (key) => timed(meter, metric, { kv_name: ring, operation: "Get" }, consul.get(key)),
@@ -125,7 +125,7 @@ export function meteredBucket(objects: ObjectStore, meter: Meter): ObjectStore {
   };
   const name = "loki_objstore_bucket_operation_duration_seconds";
   return meteredStore(objects, {
-    meter: { ...UNMETERED, observe },
+    meter: { ...NOOP_METER, observe },
     clock: runtime.clock,
     name,
   });

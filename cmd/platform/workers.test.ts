@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { Threads } from "../../adapters/runtime/bun/threads.ts";
-import { labelsOf } from "../../core/lib/labels/labels.ts";
+import { createLabels } from "../../core/lib/labels/labels.ts";
 import { inlineExchange } from "../../core/query/engine/exchange/run-task.ts";
 import { sharedTask } from "../../core/query/engine/exchange/shared-task.ts";
 import type { TaskWorkers } from "../../core/query/engine/exchange/tasks.ts";
@@ -39,10 +39,10 @@ test("threads that start in the middle of a query do not change its result", asy
   for (let seed = 1; seed <= 30; seed++) {
     const random = new Random(seed);
     const entries = Array.from({ length: 200 }, (_, n) => ({
-      labels: labelsOf({ app: "x", pod: `${random.int(0, 7)}` }),
+      labels: createLabels({ app: "x", pod: `${random.int(0, 7)}` }),
       time: EPOCH + BigInt(random.int(0, 60)) * SECOND,
       line: `n=${n} v=${random.int(-9, 99)} level=${random.pick(["info", "warn", "error"])}`,
-      metadata: labelsOf({ trace: random.pick(["", "t0", "t1"]) }),
+      metadata: createLabels({ trace: random.pick(["", "t0", "t1"]) }),
     }));
     const tasks = { here: 0, threads: 0 };
     const counted = (where: keyof typeof tasks, workers: TaskWorkers): TaskWorkers => ({

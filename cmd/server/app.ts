@@ -7,12 +7,12 @@ import { serveCompactor } from "../../core/server/grpc/compactor/compactor-servi
 import { serveFlush } from "../../core/server/grpc/compactor/flush-barrier.ts";
 import { httpCalls } from "../../core/server/grpc/http-service.ts";
 import { serveIndex } from "../../core/server/grpc/index-gateway/index-gateway.ts";
-import { opened, type Part } from "../../core/server/lifecycle/part.ts";
-import { withinTime } from "../../core/server/lifecycle/stop-time.ts";
-import { Target } from "../../core/server/lifecycle/target.ts";
+import { defineModule, type Module } from "../../core/server/lifecycle/module.ts";
+import { ModuleManager } from "../../core/server/lifecycle/module-manager.ts";
+import { withShutdownTimeout } from "../../core/server/lifecycle/shutdown-timeout.ts";
 import { querierSources } from "../../core/server/settings/querier-sources.ts";
 import { reloadLimits } from "../../core/server/settings/reload-limits.ts";
-import type { LineJournal } from "../../core/server/telemetry/journal.ts";
+import type { LineLogger } from "../../core/server/telemetry/logger.ts";
 import type { Metrics } from "../../core/server/telemetry/metrics.ts";
 import type { Buckets } from "../../core/storage/store/objects/buckets.ts";
 import { StoreCalls } from "../../core/storage/store/objects/calls.ts";
@@ -59,7 +59,7 @@ import { openTracer } from "./telemetry/tracing.ts";
 
 export interface App {
   readonly url: string;
-  readonly journal: LineJournal;
+  readonly journal: LineLogger;
   /** Resolves when a request asked the process to end. */
   readonly asked: Promise<void>;
   /** From now on /ready says that this process is about to stop, and everything else goes on. */
@@ -88,9 +88,9 @@ export async function startApp(settings: AppSettings): Promise<App> {
   const store = new ServedStore({ config, storage, limits, uploader, roles, ...told });
   const { buckets } = store;
   const patterns = config.bool("pattern_ingester.enabled")
-    ? new Patterns(config, roles, () => cluster.it)
+    ? new Patterns(config, roles, () => cluster.instance)
     : undefined;
-  const ingesters = () => cluster.it.rings.ring("ingester").instances().length;
+  const ingesters = () => cluster.instance.rings.ring("ingester").instances().length;
   const memory = isA("ingester")
     ? openIngester(settings, {
         ...told,
@@ -98,20 +98,20 @@ export async function startApp(settings: AppSettings): Promise<App> {
         ingesters,
         patterns: patterns?.store,
         hasPatternIngesters: () => patterns?.hasPatternIngesters() === true,
-        place: () => cluster.it.rings.place("ingester"),
+        place: () => cluster.instance.rings.place("ingester"),
       })
     : undefined;
   const forQueries = queryMemory(config, metrics);
   const { promise: asked, resolve: askToStop } = Promise.withResolvers<void>();
 
-  const wal = opened({
+  const wal = defineModule({
     name: "wal",
     needs: [],
     open: () =>
       settings.ingester.wal.enabled ? lockWalFolder(settings.walDir, journal) : () => {},
     close: (release) => release(),
   });
-  const deletes = opened({
+  const deletes = defineModule({
     name: "deletes",
     // Whoever has that folder has the others.
     needs: isA("ingester") ? ["wal"] : [],
@@ -121,13 +121,13 @@ export async function startApp(settings: AppSettings): Promise<App> {
         : openDeletesElsewhere({ ...settings, storage }, { journal, metrics, signal }),
     close: (it) => it.close(),
   });
-  const tracing = opened({
+  const tracing = defineModule({
     name: "tracing",
     needs: [],
     open: () => openTracer(config),
     close: (it) => it?.close(),
   });
-  const cluster = opened({
+  const cluster = defineModule({
     name: "ring",
     needs: [],
     open: (signal) => openCluster(settings, { ...told, roles, signal }),
@@ -138,7 +138,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
     { told, roles, cluster, deletes, memory, buckets, forQueries },
   );
   // The door opens before the replay, so that /ready can tell how far it is; pushes wait behind it.
-  const server = opened({
+  const server = defineModule({
     name: "server",
     needs: [
       ...["tracing", "ring"],
@@ -151,7 +151,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
       watchGarbage(signal);
       watchSpares(signal);
       watchLimit(signal, memoryLimit());
-      const { rings, peers, routes } = cluster.it;
+      const { rings, peers, routes } = cluster.instance;
       const way = { ingester: memory?.ingester, rings, peers, meter: metrics };
       const served: Served = {
         admin: makeAdmin(settings, { target, journal }),
@@ -159,13 +159,13 @@ export async function startApp(settings: AppSettings): Promise<App> {
         metrics,
         askToStop,
         ingester: memory,
-        tracer: tracing.it,
-        patterns: patterns?.source(isA("query-frontend") ? frontend.it?.patterns : undefined),
-        routes: isA("ruler") ? [...routes, ...rules.it.routes] : routes,
+        tracer: tracing.instance,
+        patterns: patterns?.source(isA("query-frontend") ? frontend.instance?.patterns : undefined),
+        routes: isA("ruler") ? [...routes, ...rules.instance.routes] : routes,
         distributor: isA("distributor") ? openWay(settings, way) : undefined,
-        querier: isA("querier") ? querier.it : undefined,
-        frontend: isA("query-frontend") ? frontend.it?.service : undefined,
-        deletes: isA("querier") || isA("compactor") ? deletes.it : undefined,
+        querier: isA("querier") ? querier.instance : undefined,
+        frontend: isA("query-frontend") ? frontend.instance?.service : undefined,
+        deletes: isA("querier") || isA("compactor") ? deletes.instance : undefined,
         rings: ringPages(config, rings),
         retention: isA("compactor") ? retentionOf(settings, buckets) : [],
       };
@@ -175,40 +175,41 @@ export async function startApp(settings: AppSettings): Promise<App> {
   });
   const serves = (role: "query-scheduler" | "index-gateway") =>
     isA(role) || (sharesRings(config) && placesOf(settings, roles).includes(role));
-  const calling = opened({
+  const calling = defineModule({
     name: "grpc",
     needs: ["server", ...(serves("query-scheduler") ? ["scheduler"] : [])],
     open: () =>
-      cluster.it.serve({
-        ...httpCalls(server.it.answer),
+      cluster.instance.serve({
+        ...httpCalls(server.instance.answer),
         ...(memory && ingesterCalls(memory, settings, forQueries)),
-        ...(isA("query-frontend") && frontend.it?.handlers),
-        ...(serves("query-scheduler") && scheduler.it.handlers()),
+        ...(isA("query-frontend") && frontend.instance?.handlers),
+        ...(serves("query-scheduler") && scheduler.instance.handlers()),
         ...(serves("index-gateway") && serveIndex(buckets.source, schema)),
-        ...(isA("compactor") && serveCompactor(deletes.it.requests, deletes.it.isActive)),
+        ...(isA("compactor") &&
+          serveCompactor(deletes.instance.requests, deletes.instance.isActive)),
         ...(memory && serveFlush(localFlush(memory))),
         ...patterns?.handlers(),
-        ...(isA("ruler") && rules.it.handlers),
+        ...(isA("ruler") && rules.instance.handlers),
       }),
     close: (it) => it?.stop(GRPC_STOP_MS),
   });
-  const compactor = opened({
+  const compactor = defineModule({
     name: "compactor",
     needs: ["grpc", "deletes", isA("ingester") ? "ingester" : "store"],
     open: () => {
-      const { rings } = cluster.it;
-      const barrier = serverBarrier(settings, cluster.it, memory, journal);
+      const { rings } = cluster.instance;
+      const barrier = serverBarrier(settings, cluster.instance, memory, journal);
       return startCompactor(settings, {
         rings,
         buckets,
         barrier,
-        requests: deletes.it.requests,
+        requests: deletes.instance.requests,
         ...told,
       });
     },
     close: (it) => it.stop(),
   });
-  const parts: readonly Part[] = [
+  const parts: readonly Module[] = [
     ...[wal, deletes, tracing, cluster, querier, scheduler, server, calling, compactor],
     ...[frontend, rules, ruler],
     // What they do others ask them for.
@@ -216,14 +217,14 @@ export async function startApp(settings: AppSettings): Promise<App> {
       name: "query-frontend",
       needs: ["frontend", "grpc"],
       // Queriers bring the answers of running queries as calls.
-      stop: (waitMs) => frontend.it && server.it.stop(waitMs),
+      stop: (waitMs) => frontend.instance && server.instance.stop(waitMs),
     },
     { name: "query-scheduler", needs: ["scheduler", "grpc"] },
     { name: "index-gateway", needs: ["store", "grpc"] },
     workerPart(config, {
-      cluster: () => cluster.it,
-      server: () => server.it,
-      deletes: () => deletes.it,
+      cluster: () => cluster.instance,
+      server: () => server.instance,
+      deletes: () => deletes.instance,
       journal,
     }),
     { name: "store", needs: [], start: () => store.start(), stop: () => store.close() },
@@ -231,12 +232,12 @@ export async function startApp(settings: AppSettings): Promise<App> {
     { name: "runtime-config", needs: ["limits"] },
     ...(memory === undefined
       ? []
-      : [ingesterPart(settings, memory, { rings: () => cluster.it.rings, needs: ["grpc"] })]),
+      : [ingesterPart(settings, memory, { rings: () => cluster.instance.rings, needs: ["grpc"] })]),
     // Whoever is being answered is answered before their data goes away.
     {
       name: "distributor",
       needs: ["server", "limits", ...(isA("ingester") ? ["ingester"] : [])],
-      stop: (waitMs) => server.it.stop(waitMs),
+      stop: (waitMs) => server.instance.stop(waitMs),
     },
     {
       name: "limits",
@@ -247,18 +248,21 @@ export async function startApp(settings: AppSettings): Promise<App> {
       },
     },
   ];
-  const target = new Target(namesOf(settings, roles), parts, {
+  const target = new ModuleManager(namesOf(settings, roles), parts, {
     journal,
     within: async (stop) => {
       const kept = memory === undefined || (await isKept(settings, memory));
-      await withinTime({ totalMs: settings.gracefulStopMs, isKept: kept, calls, clock }, stop);
+      await withShutdownTimeout(
+        { totalMs: settings.gracefulStopMs, canRelyOnWal: kept, calls, clock },
+        stop,
+      );
     },
   });
   if (memory !== undefined && (await isPrepared(memory.marker, journal)))
     journal.log("info", "prepared for shutdown: the next stop flushes");
   await target.start();
   return {
-    url: server.it.url,
+    url: server.instance.url,
     journal,
     asked,
     leave: () => target.leave(),
@@ -272,11 +276,11 @@ const GRPC_STOP_MS = 1000;
 // The parts of a process that run queries or hand them on: querier, frontend, scheduler and rules.
 
 interface ReadingNeeds {
-  readonly told: { readonly journal: LineJournal; readonly meter: Metrics };
+  readonly told: { readonly journal: LineLogger; readonly meter: Metrics };
   readonly roles: readonly Role[];
   /** These two are open by the time a part that needs them is. */
-  readonly cluster: { readonly it: Cluster };
-  readonly deletes: { readonly it: Deletes };
+  readonly cluster: { readonly instance: Cluster };
+  readonly deletes: { readonly instance: Deletes };
   /** Undefined of a process that is no ingester. */
   readonly memory: IngesterParts | undefined;
   readonly buckets: Buckets;
@@ -294,25 +298,25 @@ function readingParts(
   } = settings;
   const { journal } = told;
   const isA = (role: Role) => roles.includes(role);
-  const querier = opened({
+  const querier = defineModule({
     name: "querier",
     needs: ["deletes", "ring"],
     open: async (signal) => {
       // Whoever answers for the index reads it.
       const index = isA("index-gateway")
         ? buckets.source
-        : await openIndex(settings, cluster.it, { buckets, journal, signal });
+        : await openIndex(settings, cluster.instance, { buckets, journal, signal });
       const withinMs = config.ms("querier.query_ingesters_within");
-      const from = sourcesOf(memory, cluster.it, {
+      const from = sourcesOf(memory, cluster.instance, {
         buckets,
         index,
         withinMs,
         schema: settings.schema,
       });
       return new Querier({
-        sources: querierSources(config, from).map(deletes.it.through),
+        sources: querierSources(config, from).map(deletes.instance.through),
         schema: settings.schema,
-        follow: follow(memory, cluster.it),
+        follow: follow(memory, cluster.instance),
         limits,
         search,
         clock,
@@ -322,46 +326,46 @@ function readingParts(
       });
     },
   });
-  const frontend = opened({
+  const frontend = defineModule({
     name: "frontend",
     needs: ["ring", "limits", ...(isA("querier") ? ["querier"] : [])],
     open: async () => {
       // A process that has lines in its memory, or knows no others, answers by itself.
       if (isA("querier") && (isA("ingester") || !sharesRings(config))) return undefined;
-      const own = isA("querier") ? querier.it : undefined;
-      return await openFrontend(settings, cluster.it, { limits, querier: own, ...told });
+      const own = isA("querier") ? querier.instance : undefined;
+      return await openFrontend(settings, cluster.instance, { limits, querier: own, ...told });
     },
     close: (it) => it?.close(),
     // Nobody is answered before there is a querier to ask.
     unready: (it) => it?.unready(),
   });
-  const scheduler = opened({
+  const scheduler = defineModule({
     name: "scheduler",
     needs: ["ring", "limits"],
     open: (signal) => openScheduler(config, { limits, signal, ...told }),
   });
-  const rules = opened({
+  const rules = defineModule({
     name: "rules",
     needs: ["deletes", evaluatesHere(config) ? "querier" : "ring"],
     open: () => {
-      const asks = evaluatesHere(config) ? querier.it : undefined;
+      const asks = evaluatesHere(config) ? querier.instance : undefined;
       return openRuler(settings, {
         ...told,
         querier: asks,
-        deletes: deletes.it.filters,
-        rings: cluster.it.rings,
+        deletes: deletes.instance.filters,
+        rings: cluster.instance.rings,
       });
     },
   });
-  const ruler: Part = {
+  const ruler: Module = {
     name: "ruler",
     needs: [
       "grpc",
       "limits",
       ...(isA("ingester") ? ["ingester"] : evaluatesHere(config) ? ["store"] : []),
     ],
-    start: () => rules.it.start(),
-    stop: (waitMs) => rules.it.stop(waitMs),
+    start: () => rules.instance.start(),
+    stop: (waitMs) => rules.instance.stop(waitMs),
   };
   return { querier, frontend, scheduler, rules, ruler };
 }

@@ -9,8 +9,8 @@ import { Config } from "../../core/config/config.ts";
 import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
 import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
 import { checkTenant } from "../../core/model/tenant.ts";
-import { SILENT } from "../../core/ports/journal.ts";
 import type { LogSource } from "../../core/ports/log-source.ts";
+import { NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { querierSources } from "../../core/server/settings/querier-sources.ts";
 import { MemoryObjectStore } from "../../core/sim/store.ts";
 import { memoryLimit } from "../platform/memory.ts";
@@ -157,7 +157,7 @@ storage_config:
     ],
   );
   assert.equal(stores[1]?.objects, stores[3]?.objects);
-  const place = { store: undefined, config: await fileOf(text), journal: SILENT };
+  const place = { store: undefined, config: await fileOf(text), journal: NOOP_LOGGER };
   await assert.rejects(openBucket(place), UsageError);
   assert.equal((await openBuckets(place)).all.length, 4);
 });

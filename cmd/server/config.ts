@@ -9,7 +9,7 @@ import { unsupportedProblems } from "../../core/config/unused.ts";
 import { DEFAULT_INGESTER, type IngesterSettings } from "../../core/ingest/ingester/settings.ts";
 import type { Schema } from "../../core/model/schema.ts";
 import { ENCODINGS, type EncodingName } from "../../core/ports/codecs.ts";
-import type { Level } from "../../core/ports/journal.ts";
+import type { Level } from "../../core/ports/logger.ts";
 import { httpSettings, type ListenerSettings } from "../../core/server/settings/http-settings.ts";
 import { storeProblem } from "../../core/server/settings/ring-settings.ts";
 import { moveAdvice, schemaOf, unreadOf } from "../../core/server/settings/schema-config.ts";

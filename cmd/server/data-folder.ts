@@ -10,7 +10,7 @@ import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { undefinedOn } from "../../adapters/disk/files.ts";
 import { DiskObjectStore } from "../../adapters/disk/object-store.ts";
-import { decodeOwn, encodeOwn } from "../../core/lib/bytes/own-json.ts";
+import { decodeVersionedJson, encodeVersionedJson } from "../../core/lib/bytes/versioned-json.ts";
 import { Corrupt } from "../../core/model/errors.ts";
 import { withKeysInError } from "../platform/error-keys.ts";
 
@@ -27,7 +27,7 @@ export async function isNewFolder(folder: string): Promise<boolean> {
     const bytes = await new DiskObjectStore(folder).get(FILE);
     if (bytes === undefined) return false;
     await withKeysInError(join(folder, FILE), () => {
-      const { defaults } = decodeOwn(bytes);
+      const { defaults } = decodeVersionedJson(bytes);
       if (defaults !== DEFAULTS) throw new Corrupt(`defaults are ${JSON.stringify(defaults)}`);
     });
     return true;
@@ -38,6 +38,6 @@ export async function isNewFolder(folder: string): Promise<boolean> {
 export async function beginFolder(folder: string): Promise<void> {
   await withKeysInError(`common.path_prefix ${folder}`, async () => {
     const store = new DiskObjectStore(folder);
-    await store.put(FILE, encodeOwn({ defaults: DEFAULTS }), { ifAbsent: true });
+    await store.put(FILE, encodeVersionedJson({ defaults: DEFAULTS }), { ifAbsent: true });
   });
 }

@@ -1,6 +1,6 @@
 /** The page's files: in the bundle and the executable as they were built with it, from sources built when first asked for. */
 import type { Config } from "../../core/config/config.ts";
-import type { Journal } from "../../core/ports/journal.ts";
+import type { Journal } from "../../core/ports/logger.ts";
 import type { PageSource } from "../../core/server/http/services.ts";
 import type { PageFiles } from "../ui/build.ts";
 

@@ -3,10 +3,10 @@
 import { bunProfiler } from "../../adapters/runtime/bun/profiler.ts";
 import { maskCommandLine } from "../../core/config/mask-command-line.ts";
 import { upgrade } from "../../core/ports/http-server.ts";
-import type { Journal } from "../../core/ports/journal.ts";
+import type { Journal } from "../../core/ports/logger.ts";
 import type { PatternSource } from "../../core/ports/patterns.ts";
 import type { QueryService } from "../../core/ports/query-service.ts";
-import type { ServedCall } from "../../core/ports/rpc.ts";
+import type { ServerCallContext } from "../../core/ports/rpc.ts";
 import type { Tracer } from "../../core/ports/tracer.ts";
 import type { Fetch } from "../../core/query/frontend/http-messages.ts";
 import type { Route } from "../../core/server/http/route.ts";
@@ -50,7 +50,7 @@ export interface Served {
 export interface Server {
   readonly url: string;
   /** Answers HTTP carried over gRPC. */
-  readonly answer: (request: Request, call: ServedCall) => Response | Promise<Response>;
+  readonly answer: (request: Request, call: ServerCallContext) => Response | Promise<Response>;
   /** The same past the frontend of this process: for what comes from a queue. */
   readonly answerQueued: Fetch;
   /** Lets nobody in any more, and waits so long for those who are being answered. May be called again. */

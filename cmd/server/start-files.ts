@@ -6,7 +6,7 @@ import type { Config } from "../../core/config/config.ts";
 import type { Role } from "../../core/config/targets.ts";
 import { enabledListeners, type ListenerBlock } from "../../core/config/tls.ts";
 import { signsIn } from "../../core/config/validate-auth.ts";
-import { SILENT } from "../../core/ports/journal.ts";
+import { NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { ringHome } from "../../core/server/settings/ring-settings.ts";
 import { withKeysInError } from "../platform/error-keys.ts";
 import { runtime } from "../platform/runtime.ts";
@@ -82,7 +82,7 @@ async function checkTls(config: Config, block: ListenerBlock): Promise<void> {
 
 async function signIn(config: Config): Promise<void> {
   if (!signsIn(config)) return;
-  const files = new SignInFiles(config, { clock: runtime.clock, journal: SILENT });
+  const files = new SignInFiles(config, { clock: runtime.clock, journal: NOOP_LOGGER });
   await withKeysInError("auth", () => files.settings(readText));
 }
 

@@ -1,9 +1,9 @@
 /** Opens buckets by an address or a configuration; their schema comes from the latter, or from what is in them. */
 
 import type { MemoryCache } from "../../core/lib/cache/cache.ts";
-import type { LimitsOf } from "../../core/model/limits.ts";
+import type { LimitsProvider } from "../../core/model/limits.ts";
 import type { Schema } from "../../core/model/schema.ts";
-import type { Journal } from "../../core/ports/journal.ts";
+import type { Journal } from "../../core/ports/logger.ts";
 import type { Meter } from "../../core/ports/meter.ts";
 import { Bucket, type SegmentSettings } from "../../core/storage/store/bucket.ts";
 import { discoverSchema } from "../../core/storage/store/index/discover.ts";
@@ -67,7 +67,7 @@ export async function writableBuckets(
 
 /** What a server needs beside its stores. */
 export interface BucketParts {
-  readonly limits: LimitsOf;
+  readonly limits: LimitsProvider;
   readonly journal: Journal;
   readonly meter?: Meter;
   readonly uploader: string;

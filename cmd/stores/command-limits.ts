@@ -1,7 +1,7 @@
 /** The limits of commands that read a bucket or files without a server. */
 
 import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
-import type { Limits, LimitsOf } from "../../core/model/limits.ts";
+import type { Limits, LimitsProvider } from "../../core/model/limits.ts";
 
 /** The user's own machine and time: only memory and the number of points are bounded. */
 const LIMITS: Limits = {
@@ -13,4 +13,4 @@ const LIMITS: Limits = {
   queryTimeoutMs: 0,
 };
 
-export const COMMAND_LIMITS: LimitsOf = { of: () => LIMITS };
+export const COMMAND_LIMITS: LimitsProvider = { of: () => LIMITS };

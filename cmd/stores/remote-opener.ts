@@ -1,6 +1,6 @@
 /** The interface that each kind of remote object store implements. */
 import type { Value } from "../../core/config/value.ts";
-import type { Journal } from "../../core/ports/journal.ts";
+import type { Journal } from "../../core/ports/logger.ts";
 import type { Meter } from "../../core/ports/meter.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import type { OpenedStore } from "./opened-store.ts";

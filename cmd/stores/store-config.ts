@@ -4,8 +4,8 @@ import { loadConfig } from "../../core/config/load.ts";
 import type { Item } from "../../core/config/value.ts";
 import { BadRequest } from "../../core/model/errors.ts";
 import type { Schema, SchemaPeriod } from "../../core/model/schema.ts";
-import { type Journal, SILENT } from "../../core/ports/journal.ts";
-import { type Meter, UNMETERED } from "../../core/ports/meter.ts";
+import { type Journal, NOOP_LOGGER } from "../../core/ports/logger.ts";
+import { type Meter, NOOP_METER } from "../../core/ports/meter.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import {
   schemaOf,
@@ -105,8 +105,8 @@ export async function openConfigured(
   const problem = storesProblem(config);
   if (problem !== undefined) throw new BadRequest(problem);
   // Stores are open before there is a meter: what nobody counts yet goes nowhere.
-  let meter = UNMETERED;
-  let journal = SILENT;
+  let meter = NOOP_METER;
+  let journal = NOOP_LOGGER;
   const told: Told = {
     ...patience,
     meter: { observe: (...observation) => meter.observe(...observation) },

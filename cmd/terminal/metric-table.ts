@@ -7,7 +7,7 @@ import { formatTime } from "../../core/lib/go/time-layout.ts";
 import type { Zone } from "../../core/lib/go/zone.ts";
 import { printLabels } from "../../core/lib/labels/labels.ts";
 import type { MatrixResult } from "../../core/model/result.ts";
-import { nsOf } from "../../core/model/time.ts";
+import { msToNs } from "../../core/model/time.ts";
 import type { MetricResult } from "./metric-format.ts";
 import { formatTextTable } from "./text-table.ts";
 
@@ -89,7 +89,7 @@ function collectTimestamps(series: MatrixResult["series"]): number[] {
 /** Includes the date only if the times span several days, and seconds only if needed. */
 function formatTimeHeaders(times: readonly number[], zone: Zone): string[] {
   const formatAll = (layout: string) =>
-    times.map((time) => formatTime(nsOf(Math.floor(time)), layout, zone));
+    times.map((time) => formatTime(msToNs(Math.floor(time)), layout, zone));
   const isOneDay = new Set(formatAll("2006-01-02")).size <= 1;
   const hasSeconds = formatAll("05").some((text) => text !== "00");
   const clock = hasSeconds ? "15:04:05" : "15:04";

@@ -5,15 +5,15 @@
 import { crc32c } from "../lib/bytes/crc32c.ts";
 import { fromUtf8 } from "../lib/bytes/text.ts";
 import { ByteWriter } from "../lib/bytes/writer.ts";
-import { Changes } from "../lib/concurrency/changes.ts";
-import type { Journal } from "../ports/journal.ts";
-import type { LogDisk } from "../ports/log-disk.ts";
+import { ChangeNotifier } from "../lib/concurrency/change-notifier.ts";
+import type { Journal } from "../ports/logger.ts";
+import type { WalDisk } from "../ports/wal-disk.ts";
 import type { Batch } from "./batcher.ts";
 import { decodeRecord, encodeRecord } from "./queue-record.ts";
 import { decodeStreams } from "./split-batch.ts";
 
 export interface DeferredOptions {
-  readonly disk: LogDisk;
+  readonly disk: WalDisk;
   readonly journal: Journal;
   readonly sizeMax: number;
 }
@@ -43,7 +43,7 @@ export class DeferredBatches {
   /** By number, oldest first. */
   readonly files = new Map<number, DeferredFile>();
   readonly streams = new Map<string, DeferredStream>();
-  readonly added = new Changes();
+  readonly added = new ChangeNotifier();
   size = 0;
 
   static async open(options: DeferredOptions): Promise<DeferredBatches> {
@@ -72,7 +72,7 @@ export class DeferredBatches {
       return false;
     }
     this.#hasWarned = false;
-    this.added.tell();
+    this.added.notify();
     return true;
   }
 

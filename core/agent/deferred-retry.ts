@@ -3,7 +3,7 @@
  * lines stay in order.
  */
 import type { Clock } from "../ports/clock.ts";
-import type { Journal } from "../ports/journal.ts";
+import type { Journal } from "../ports/logger.ts";
 import type { Batch } from "./batcher.ts";
 import type { DeferredBatches, DeferredStream } from "./deferred-batches.ts";
 import { type BatchStream, decodeStreams, subBatch } from "./split-batch.ts";

@@ -3,7 +3,7 @@
  *
  * 2: entry { 1: time { 1: seconds, 2: nanos }, 2: line, 3: metadata { 1: name, 2: value }… }
  */
-import { copyBytes, viewOf } from "../lib/bytes/copy.ts";
+import { copyBytes, toDataView } from "../lib/bytes/copy.ts";
 import { ProtoWriter } from "../lib/bytes/proto.ts";
 import { uvarintSize, writeUvarint } from "../lib/bytes/varint.ts";
 import { ByteWriter } from "../lib/bytes/writer.ts";
@@ -48,8 +48,8 @@ export class EntryWriter {
   /** Adds rows [first, end), with timestamps one nanosecond apart from `time`. */
   addLines({ text, starts, ends }: Lines, first: number, end: number, time: bigint): void {
     this.#reserve(HEADER_BYTES_MAX * (end - first) + ends[end - 1]! - starts[first]!);
-    const source = viewOf(text);
-    const target = viewOf(this.bytes);
+    const source = toDataView(text);
+    const target = toDataView(this.bytes);
     let at = this.size;
     let nanos = this.#splitTimestamp(time);
     for (let row = first; row < end; row++, nanos++) {

@@ -1,7 +1,7 @@
 /** Tests batch sizes, timestamps and limits in the entry processor. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LineBounds } from "../analysis/logfile/line-pieces.ts";
+import { LineBounds } from "../analysis/logfile/line-splitter.ts";
 import { decodeProto } from "../ingest/codec/decode-proto.ts";
 import { rawBytes, rawText } from "../lib/bytes/raw-text.ts";
 import { snappyDecodeBlock } from "../lib/compress/snappy.ts";

@@ -2,8 +2,8 @@
  * The closed segments of the queue. Only one is loaded at a time, so a long backlog uses little
  * memory.
  */
-import type { Journal } from "../ports/journal.ts";
-import type { LogDisk } from "../ports/log-disk.ts";
+import type { Journal } from "../ports/logger.ts";
+import type { WalDisk } from "../ports/wal-disk.ts";
 import { segmentName } from "../storage/wal/layout.ts";
 import { readSegment } from "../storage/wal/segment-reader.ts";
 import { decodeRecord, type QueueRecord } from "./queue-record.ts";
@@ -17,12 +17,12 @@ interface Segment {
 }
 
 export class QueueSegments {
-  readonly #disk: LogDisk;
+  readonly #disk: WalDisk;
   readonly #journal: Journal;
   /** The oldest first. */
   readonly #segments: Segment[] = [];
 
-  constructor(disk: LogDisk, journal: Journal) {
+  constructor(disk: WalDisk, journal: Journal) {
     this.#disk = disk;
     this.#journal = journal;
   }

@@ -1,7 +1,7 @@
 /** Tests the queue's ordering and durability across crashes, full disks and its size limit. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SILENT } from "../ports/journal.ts";
+import { NOOP_LOGGER } from "../ports/logger.ts";
 import { SimClock, settle } from "../sim/clock.ts";
 import { SimDisk } from "../sim/disk.ts";
 import { Queue } from "./queue.ts";
@@ -21,7 +21,7 @@ async function open(disk: SimDisk, sizeMax = 1 << 20) {
   const left: QueueRecord[] = [];
   const clock = new SimClock();
   const queue = await Queue.open(
-    { disk, clock, journal: SILENT, sizeMax, segmentSize: 200 },
+    { disk, clock, journal: NOOP_LOGGER, sizeMax, segmentSize: 200 },
     (record) => void left.push(record),
   );
   return { queue, left, clock };

@@ -7,11 +7,11 @@
  * positions are saved.
  */
 import { ByteWriter } from "../lib/bytes/writer.ts";
-import { Changes } from "../lib/concurrency/changes.ts";
+import { ChangeNotifier } from "../lib/concurrency/change-notifier.ts";
 import { Semaphore } from "../lib/concurrency/semaphore.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { Journal } from "../ports/journal.ts";
-import type { LogDisk } from "../ports/log-disk.ts";
+import type { Journal } from "../ports/logger.ts";
+import type { WalDisk } from "../ports/wal-disk.ts";
 import { parseSegmentNames, segmentName } from "../storage/wal/layout.ts";
 import { WalWriter } from "../storage/wal/writer.ts";
 import type { Batch } from "./batcher.ts";
@@ -20,7 +20,7 @@ import { encodeRecord, type QueueRecord } from "./queue-record.ts";
 import { QueueSegments } from "./queue-segments.ts";
 
 export interface QueueOptions {
-  readonly disk: LogDisk;
+  readonly disk: WalDisk;
   readonly clock: Clock;
   readonly journal: Journal;
   /** The size limit in bytes. */
@@ -64,7 +64,7 @@ export class Queue {
   readonly #segmentLock = new Semaphore(1);
   #isClosing = false;
   #hasRejected = false;
-  readonly #changes = new Changes();
+  readonly #changes = new ChangeNotifier();
 
   /** Passes the records of the previous run to `visit`, in order. */
   static async open(options: QueueOptions, visit: (record: QueueRecord) => void): Promise<Queue> {
@@ -110,13 +110,13 @@ export class Queue {
    * closes before there is space.
    */
   async put(batches: readonly Batch[], positions: ReadonlyMap<string, Position>): Promise<boolean> {
-    const write = await this.#putLock.through(async () => {
+    const write = await this.#putLock.run(async () => {
       while (!this.#hasSpace && !this.#isClosing) await this.#changes.next();
       // Once a put is rejected, later ones must be too, or their positions would skip its lines.
       this.#hasRejected ||= !this.#hasSpace;
       return this.#hasRejected
         ? undefined
-        : await this.#segmentLock.through(() => this.#add(batches, positions));
+        : await this.#segmentLock.run(() => this.#add(batches, positions));
     });
     return write !== undefined && (await write.done);
   }
@@ -141,7 +141,7 @@ export class Queue {
    */
   markSent(seq: number): void {
     this.#sent = Math.max(this.#sent, seq);
-    this.#changes.tell();
+    this.#changes.notify();
   }
 
   /**
@@ -149,21 +149,21 @@ export class Queue {
    * positions saved.
    */
   release(seq: number): Promise<void> {
-    return this.#segmentLock.through(async () => {
+    return this.#segmentLock.run(async () => {
       // Roll the open segment too, so that an idle agent uses little disk space.
       if (this.#openSize > 0 && seq >= this.#seq) await this.#roll();
       const { size, through } = this.#segments.release(seq);
       if (through === undefined) return;
       this.#size -= size;
       await this.#wal.truncate(through);
-      this.#changes.tell();
+      this.#changes.notify();
     });
   }
 
   /** Unblocks the puts that are waiting for space. */
   stopWaiting(): void {
     this.#isClosing = true;
-    this.#changes.tell();
+    this.#changes.notify();
   }
 
   close(): Promise<void> {
@@ -222,7 +222,7 @@ export class Queue {
 
   #makeReady(pending: OpenRecord): void {
     pending.isReady = true;
-    this.#changes.tell();
+    this.#changes.notify();
   }
 
   /** Finishes the open segment. */

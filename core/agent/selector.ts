@@ -1,7 +1,7 @@
 /** Compiles the selector of a `match` stage: a LogQL log query that is evaluated per line. */
 
 import { rawBytes } from "../lib/bytes/raw-text.ts";
-import { labelsOf } from "../lib/labels/labels.ts";
+import { createLabels } from "../lib/labels/labels.ts";
 import { type CompiledMatcher, compileMatcher } from "../lib/labels/matcher.ts";
 import { compileLineFilter, type LineFilter } from "../logql/stages/line-filter.ts";
 import { compilePipeline } from "../logql/stages/pipeline.ts";
@@ -53,7 +53,7 @@ function compilePipelineTest(query: LogExpr, search: ByteSearch): EntryPredicate
   return ({ labels, line, time }) => {
     let stream = streams.get(labels);
     if (stream === undefined) {
-      stream = pipeline.forStream({ labels: labelsOf(labels.labels), fingerprint: 0n });
+      stream = pipeline.forStream({ labels: createLabels(labels.labels), fingerprint: 0n });
       streams.set(labels, stream);
     }
     const text = rawBytes(line);

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { snappyDecodeBlock } from "../lib/compress/snappy.ts";
-import { SILENT } from "../ports/journal.ts";
+import { NOOP_LOGGER } from "../ports/logger.ts";
 import { Metrics } from "../server/telemetry/metrics.ts";
 import { SimClock } from "../sim/clock.ts";
 import { SimDisk } from "../sim/disk.ts";
@@ -64,7 +64,7 @@ test("a denied tenant blocks no other, and denied credentials lose no lines", as
     [["good", "bad", "good"], false, []],
   ] as const) {
     const clock = new SimClock();
-    const journal = SILENT;
+    const journal = NOOP_LOGGER;
     const accepted = [] as string[];
     const queue = await Queue.open(
       { disk: new SimDisk(), clock, journal, sizeMax: 1 << 20 },
@@ -102,7 +102,7 @@ async function runSender(statuses: readonly number[], drops: boolean) {
   drop_rate_limited_batches: ${drops}
   backoff_config: {min_period: 100ms, max_period: 1s, max_retries: 6}`);
   const queue = await Queue.open(
-    { disk: new SimDisk(), clock, journal: SILENT, sizeMax: 1 << 20 },
+    { disk: new SimDisk(), clock, journal: NOOP_LOGGER, sizeMax: 1 << 20 },
     () => {},
   );
   const labels = LabelSet.of([["job", "t"]]);
@@ -117,7 +117,7 @@ async function runSender(statuses: readonly number[], drops: boolean) {
     config: config.clients[0]!,
     clock,
     random: new Random(1),
-    journal: SILENT,
+    journal: NOOP_LOGGER,
     meter,
     post: async (body) => {
       const text = new TextDecoder("latin1").decode(snappyDecodeBlock(body, 1000));

@@ -4,7 +4,7 @@
  * streams wait is deferred, and one that gets 413 is halved.
  */
 import type { Clock, Random } from "../ports/clock.ts";
-import type { Journal } from "../ports/journal.ts";
+import type { Journal } from "../ports/logger.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { Batch } from "./batcher.ts";
 import type { ClientConfig } from "./config/client.ts";

@@ -2,7 +2,7 @@
 import type { Functions } from "../lib/template/sprig/sprig.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Clock, Random } from "../ports/clock.ts";
-import type { Journal } from "../ports/journal.ts";
+import type { Journal } from "../ports/logger.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { Entry } from "./entry.ts";
 import type { PipelineMetrics } from "./pipeline-metrics.ts";

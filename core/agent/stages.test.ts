@@ -7,7 +7,7 @@ import { rawBytes, rawText } from "../lib/bytes/raw-text.ts";
 import { portableSearch } from "../lib/bytes/search.ts";
 import { fromBase64, toBase64 } from "../lib/bytes/text.ts";
 import { sprigFunctions } from "../lib/template/sprig/sprig.ts";
-import { SILENT } from "../ports/journal.ts";
+import { NOOP_LOGGER } from "../ports/logger.ts";
 import { Metrics } from "../server/telemetry/metrics.ts";
 import { SimClock } from "../sim/clock.ts";
 import { Random } from "../sim/random.ts";
@@ -122,7 +122,7 @@ ${indented.join("\n")}
     random,
     search: portableSearch,
     meter,
-    journal: SILENT,
+    journal: NOOP_LOGGER,
     functions: sprigFunctions({ random, environment: { CASE_ENV: "from the environment" } }),
     metrics,
     openGeoIpDatabase: () => () => undefined,

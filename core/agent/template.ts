@@ -1,10 +1,10 @@
 /**
  * Compiles the Go templates of stages, with promtail's functions and the extracted values as data.
  */
-import { TemplateEffort } from "../lib/template/limits.ts";
+import { TemplateBudget } from "../lib/template/limits.ts";
 import { parseTemplate } from "../lib/template/parse.ts";
 import { runTemplate } from "../lib/template/run.ts";
-import { regexCache } from "../lib/template/template.ts";
+import { createRegexCache } from "../lib/template/template.ts";
 import type { Value } from "../lib/template/values.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { StageDeps } from "./stage.ts";
@@ -21,10 +21,10 @@ export function compileStageTemplate(
 ): RenderTemplate {
   const trees = parseTemplate(NAME, text, functions.has);
   const source = { name: NAME, text, trees };
-  const regex = regexCache();
+  const regex = createRegexCache();
   const now = () => clock.now();
   return (data) => {
-    const effort = new TemplateEffort();
+    const effort = new TemplateBudget();
     const row = { line: "", timeNs: 0n };
     try {
       return runTemplate(source, data, { row, now, regex, effort, find: functions.find });

@@ -4,7 +4,7 @@
  */
 import { quote } from "../lib/go/quote.ts";
 import { nearest } from "../lib/text/nearest.ts";
-import type { Place } from "../model/place.ts";
+import type { SourcePosition } from "../model/source-position.ts";
 import { type BlockKeys, isScalar, KEYS, type Key, keysIn, TREE, treeOf } from "./keys.ts";
 import { freeScalar, mismatch, SCALARS } from "./scalars.ts";
 import type { Item, Layer, Value } from "./value.ts";
@@ -17,7 +17,7 @@ import {
   type YamlNode,
 } from "./yaml.ts";
 
-export interface Problem extends Place {
+export interface Problem extends SourcePosition {
   /** Without its line, which `line 4: ` in front of it tells. */
   readonly text: string;
 }
@@ -28,9 +28,9 @@ export interface FileLayer {
   /** True when the text is no YAML at all, as against a wrong key or value. */
   readonly broken: boolean;
   /** Lines of the keys that are set. */
-  readonly places: ReadonlyMap<string, Place>;
+  readonly places: ReadonlyMap<string, SourcePosition>;
   /** Where a second document begins, which is not read. */
-  readonly rest?: Place | undefined;
+  readonly rest?: SourcePosition | undefined;
 }
 
 /** More than this is another kind of file; and what key was meant takes its time to find. */
@@ -62,7 +62,7 @@ export function readBlock(
 
 class Walk {
   readonly layer = new Map<string, Value>();
-  readonly places = new Map<string, Place>();
+  readonly places = new Map<string, SourcePosition>();
   readonly problems: Problem[];
 
   constructor(problems: Problem[]) {
@@ -89,7 +89,7 @@ class Walk {
     }
   }
 
-  #key(node: YamlNode, key: Key, place: Place): void {
+  #key(node: YamlNode, key: Key, place: SourcePosition): void {
     if (node.kind === "scalar" && node.tag === "null") return;
     const value = this.#value(node, key);
     if (value === undefined) return;
@@ -167,7 +167,7 @@ class Walk {
     return item;
   }
 
-  #refuse({ line, column }: Place, text: string): undefined {
+  #refuse({ line, column }: SourcePosition, text: string): undefined {
     const count = this.problems.length;
     if (count > PROBLEMS_MAX) return;
     const last = count === PROBLEMS_MAX;

@@ -4,7 +4,7 @@
  */
 import { quote } from "../lib/go/quote.ts";
 import { assert } from "../model/errors.ts";
-import type { Place } from "../model/place.ts";
+import type { SourcePosition } from "../model/source-position.ts";
 import { Config } from "./config.ts";
 import { ConfigError } from "./config-error.ts";
 import { freeValue, type Problem, readBlock } from "./file.ts";
@@ -165,7 +165,7 @@ class Reader {
     return [];
   }
 
-  #refuse({ line, column }: Place, text: string): void {
+  #refuse({ line, column }: SourcePosition, text: string): void {
     this.problems.push({ line, column, text });
   }
 }

@@ -3,7 +3,7 @@
 import { quote } from "../lib/go/quote.ts";
 import { parseNetwork } from "../lib/net/addresses.ts";
 import { storedTenant } from "../model/tenant.ts";
-import { CERTIFICATE_FIELDS, normalizeDigest } from "../ports/sign-in.ts";
+import { CERTIFICATE_FIELDS, normalizeDigest } from "../ports/authentication.ts";
 import type { Config } from "./config.ts";
 import {
   enabledListeners,

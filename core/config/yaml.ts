@@ -14,10 +14,10 @@ import {
   type Node,
   Parser,
 } from "yaml";
-import type { Place } from "../model/place.ts";
+import type { SourcePosition } from "../model/source-position.ts";
 import { type ScalarText, tagOf } from "./scalars.ts";
 
-export type YamlNode = Place &
+export type YamlNode = SourcePosition &
   (
     | ({ readonly kind: "scalar" } & ScalarText)
     | { readonly kind: "list"; readonly items: readonly YamlNode[] }
@@ -26,11 +26,11 @@ export type YamlNode = Place &
 
 export interface YamlEntry {
   readonly key: string;
-  readonly place: Place;
+  readonly place: SourcePosition;
   readonly value: YamlNode;
 }
 
-export interface YamlProblem extends Place {
+export interface YamlProblem extends SourcePosition {
   readonly text: string;
   /** Set when the text may be valid, but exceeds a limit. */
   readonly isLimit?: true;
@@ -61,7 +61,7 @@ export interface ReadYaml {
   readonly root: YamlNode | undefined;
   readonly problems: YamlProblem[];
   /** Where a second document begins, which nobody reads. */
-  readonly rest: Place | undefined;
+  readonly rest: SourcePosition | undefined;
 }
 
 /** Spaces that editors and web pages put in, and that YAML takes for letters. */
@@ -197,7 +197,11 @@ class Reader {
     this.#lines = lines;
   }
 
-  node(node: Node | null | undefined, depth: number, at: Place = { line: 1, column: 1 }): YamlNode {
+  node(
+    node: Node | null | undefined,
+    depth: number,
+    at: SourcePosition = { line: 1, column: 1 },
+  ): YamlNode {
     const place = node?.range == null ? at : placeAt(this.#lines, node.range[0]);
     if (node == null) return { kind: "scalar", text: "", tag: "null", ...place };
     if (this.endless || depth > DEPTH_MAX) return this.#stop(place, TOO_DEEP);
@@ -223,7 +227,7 @@ class Reader {
     return { kind: "scalar", text, tag: plain ? tagOf(text) : "str", ...place };
   }
 
-  #alias(name: string, depth: number, place: Place): YamlNode {
+  #alias(name: string, depth: number, place: SourcePosition): YamlNode {
     const target = this.#anchors.get(name);
     if (target === undefined) this.problems.push({ ...place, text: UNKNOWN_ANCHOR });
     else if (this.#open.has(target)) return this.#stop(place, "anchor value contains itself");
@@ -234,18 +238,18 @@ class Reader {
   }
 
   /** Nothing that is read after this means anything, so it is the only problem told. */
-  #stop(place: Place, text: string): YamlNode {
+  #stop(place: SourcePosition, text: string): YamlNode {
     if (!this.endless)
       this.problems.splice(0, Number.POSITIVE_INFINITY, { ...place, text, isLimit: true });
     this.endless = true;
     return { kind: "scalar", text: "", tag: "null", ...place };
   }
 
-  #items(node: { items: unknown[] }, depth: number, at: Place): YamlNode[] {
+  #items(node: { items: unknown[] }, depth: number, at: SourcePosition): YamlNode[] {
     return node.items.map((item) => this.node(item as Node, depth + 1, at));
   }
 
-  #entries(node: { items: unknown[] }, depth: number, at: Place): YamlEntry[] {
+  #entries(node: { items: unknown[] }, depth: number, at: SourcePosition): YamlEntry[] {
     const own: YamlEntry[] = [];
     const merged: YamlEntry[] = [];
     for (const pair of node.items as { key: Node; value: Node | null }[]) {
@@ -275,7 +279,7 @@ class Reader {
   }
 }
 
-function placeAt(lines: LineCounter, offset: number): Place {
+function placeAt(lines: LineCounter, offset: number): SourcePosition {
   const { line, col } = lines.linePos(offset);
   return { line: Math.max(line, 1), column: Math.max(col, 1) };
 }

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { cpuUsage } from "node:process";
 import { test } from "node:test";
 import { portableSearch } from "../lib/bytes/search.ts";
-import { labelsOf } from "../lib/labels/labels.ts";
+import { createLabels } from "../lib/labels/labels.ts";
 import { compileRegex } from "../lib/regex/regex.ts";
 import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { BadRequest, LimitExceeded } from "../model/errors.ts";
@@ -42,7 +42,7 @@ interface RunOptions {
 
 function createEntries(lines: readonly string[], labels = { app: "x" }): TestEntry[] {
   return lines.map((line, index) => ({
-    labels: labelsOf(labels),
+    labels: createLabels(labels),
     time: EPOCH + BigInt(index + 1) * 1_000_000n,
     line,
     metadata: [],

@@ -1,6 +1,6 @@
 /**
- * Many lines of one stream as columns: what storage yields and what stages take. Lines stay bytes in
- * one buffer; strings are made only of what is returned.
+ * Entries of one stream in columnar form, as storage yields them and stages consume them. Lines
+ * stay bytes in one buffer; only returned lines become strings.
  */
 import type { Labels } from "./labels.ts";
 
@@ -9,18 +9,23 @@ export interface Block {
   readonly rows: number;
   /** Unix nanoseconds, one per row. Hot paths look at it through 32-bit lanes: a BigInt costs 40 times as much. */
   readonly times: BigInt64Array;
-  /** The bytes that hold the lines, between whatever else the storage format puts there. */
+  /**
+   * The buffer that contains the lines, possibly with other bytes of the storage format between
+   * them.
+   */
   readonly text: Uint8Array;
   /** Offset in `text` of the first byte of each line, ascending unless `scattered`. */
   readonly starts: Uint32Array;
   /** Offset in `text` just past the last byte of each line. */
   readonly ends: Uint32Array;
-  /** True when `starts` is not ascending: a scan of the whole text may then not walk rows beside it. */
+  /**
+   * True if `starts` is not ascending, so a scan of `text` cannot advance through the rows in step.
+   */
   readonly scattered?: boolean;
   readonly metadata?: MetadataColumn;
 }
 
-/** Bytes of all lines, without what lies between them. */
+/** Returns the total size of the lines, excluding the bytes between them. */
 export function lineBytes({ rows, starts, ends }: Block): number {
   let bytes = 0;
   for (let row = 0; row < rows; row++) bytes += ends[row]! - starts[row]!;
@@ -30,7 +35,9 @@ export function lineBytes({ rows, starts, ends }: Block): number {
 /** Structured metadata of the rows of a block: pairs of indexes into a table of symbols. */
 export interface MetadataColumn {
   readonly symbols: readonly string[];
-  /** The UTF-8 size of each symbol, in a push: limits and metrics ask for it several times. */
+  /**
+   * The UTF-8 size of each symbol, cached in a push because limits and metrics need it repeatedly.
+   */
   readonly symbolSizes?: readonly number[];
   /** Row r has the pairs `firsts[r]` up to, not including, `firsts[r + 1]`; length is rows + 1. */
   readonly firsts: Uint32Array;
@@ -38,22 +45,24 @@ export interface MetadataColumn {
   readonly pairs: Uint32Array;
 }
 
-/** A block and the stream that it is of. */
+/** A block and its stream. */
 export interface StreamBlock {
   readonly stream: StreamId;
   readonly block: Block;
 }
 
-/** A stream as queries know it. One object a stream and source, so identity may serve as a cache key. */
+/**
+ * A stream in a query. Each source has one object per stream, so its identity can be a cache key.
+ */
 export interface StreamId {
   readonly labels: Labels;
   /** XXH64 of the labels (without `__name__`), or the number that a collision was mapped to. */
   readonly fingerprint: bigint;
-  /** Kept by core/lib/labels/known-streams.ts: the number of all that were found equal to this one, 0 for none yet. */
+  /** The number that `StreamNumbering` caches here, shared by equal streams; 0 if unassigned. */
   known?: number;
 }
 
-/** One log line by itself, where rows are few: tail, ingest, tests, replay. */
+/** A single log entry, used where there are few: tail, ingest, tests, replay. */
 export interface Entry {
   /** Unix nanoseconds. */
   readonly time: bigint;

@@ -1,4 +1,4 @@
-/** What an index knows of a stored chunk. */
+/** The index entry of a stored chunk. */
 export interface ChunkRef {
   /** First entry, Unix milliseconds, rounded down. */
   readonly fromMs: number;
@@ -8,6 +8,6 @@ export interface ChunkRef {
   readonly checksum: number;
   /** Uncompressed size in KiB, rounded half away from zero. */
   readonly kb: number;
-  /** 0 when the index does not know it, and the size neither: Loki's older index has none of both. */
+  /** 0 if unknown, as is `kb`. The BoltDB index stores neither. */
   readonly entries: number;
 }

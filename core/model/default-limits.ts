@@ -1,7 +1,7 @@
-/** The limits of a tenant of which no configuration says anything. */
+/** The default per-tenant limits. */
 import type { Limits } from "./limits.ts";
 
-/** Attributes of resources that are labels when nobody says otherwise. */
+/** The OTLP resource attributes that become stream labels by default. */
 export const OTLP_INDEX_LABELS: readonly string[] = [
   "service.name",
   "service.namespace",

@@ -1,15 +1,16 @@
 /**
- * A wish to delete lines: what a tenant asked for through the delete API. One wish may be split in time; its parts share an id and are done one by one.
+ * A tenant's request to delete lines. It may be split by time into parts, which share an id and are
+ * processed separately.
  */
 import type { Tenant } from "./tenant.ts";
 
 export interface DeleteRequest {
   readonly tenant: Tenant;
-  /** Eight hex digits, shared by the parts of one wish. */
+  /** Eight hex digits, shared by all parts of a request. */
   readonly id: string;
   /** Number of this part, from 0. */
   readonly part: number;
-  /** The LogQL log query as it was sent: what it yields goes. */
+  /** The LogQL log query as submitted. The lines that it matches are deleted. */
   readonly query: string;
   /** Unix milliseconds, both inclusive. */
   readonly startMs: number;
@@ -18,26 +19,26 @@ export interface DeleteRequest {
   readonly createdMs: number;
   /** `received` until the compactor has deleted every chunk that held the lines. */
   readonly status: "received" | "processed";
-  /** What was removed; of a processed part. */
+  /** The result of a processed part. */
   readonly receipt?: DeleteReceipt;
 }
 
-/** Proof of a deletion: what was found and what was done about it. */
+/** The record of what a deletion matched and removed. */
 export interface DeleteReceipt {
   /** Unix milliseconds of the run's end. */
   readonly processedMs: number;
   readonly linesMatched: number;
   readonly linesRemoved: number;
-  /** Chunks that went as a whole. */
+  /** Chunks that were removed entirely. */
   readonly chunksRemoved: number;
-  /** Chunks of which some lines were left, and so were written again under another key. */
+  /** Chunks whose remaining lines were rewritten under a new key. */
   readonly chunksRewritten: number;
 }
 
-/** A request that is kept and cannot be read: nobody knows which lines it takes. */
-export interface UnreadRequest {
+/** A stored request that cannot be read, so the lines that it covers are unknown. */
+export interface UnreadableDeleteRequest {
   readonly tenant: Tenant;
   readonly id: string;
-  /** Where it lies and what is wrong with it. */
+  /** Its location and the error. */
   readonly why: string;
 }

@@ -1,17 +1,17 @@
 /**
- * The kinds of failure. The kind decides the HTTP status, whether a retry makes sense, and how loudly
- * it is logged: the user's mistake (BadRequest, LimitExceeded), the world's (Unavailable), the disk's
- * (Corrupt), ours (Bug).
+ * The error classes. The class determines the HTTP status, whether to retry, and the log level:
+ * client errors (BadRequest, LimitExceeded), failed dependencies (Unavailable), damaged data
+ * (Corrupt), and internal errors (Bug).
  */
 
-/** What the user asked for cannot be done as asked. The message is for the user, in Loki's words where it has them. */
+/** An invalid request. The message is shown to the user, and matches Loki's where Loki has one. */
 export class BadRequest extends Error {
   override readonly name: string = "BadRequest";
-  /** HTTP status: 400 unless Loki answers something else. */
+  /** The HTTP status: 400 unless Loki uses another. */
   readonly status: number;
-  /** Of a push, the entries that this is about: the others are stored. Undefined when none is. */
+  /** For a partly stored push, the number of rejected entries. Undefined if nothing was stored. */
   readonly entries: number | undefined;
-  /** Seconds after which it is worth another try; undefined when nobody knows. */
+  /** The seconds to wait before a retry, if known. */
   readonly retryAfter: number | undefined;
 
   constructor(
@@ -30,12 +30,14 @@ export class BadRequest extends Error {
   }
 }
 
-/** A limit ended this. The message names the limit, what came and what is allowed. */
+/** A limit was exceeded. The message names the limit, the actual value and the allowed value. */
 export class LimitExceeded extends BadRequest {
   override readonly name = "LimitExceeded";
   /** The setting as written in `limits_config`, such as `max_query_series`. */
   readonly limit: string;
-  /** Loki's frontend says so, not what is behind it: its answers end without a newline. */
+  /**
+   * Whether Loki reports this from its frontend, whose error responses have no trailing newline.
+   */
   readonly atFrontend: boolean;
 
   constructor(
@@ -49,13 +51,13 @@ export class LimitExceeded extends BadRequest {
   }
 }
 
-/** The world did not answer: a store, a disk, a peer. Worth a retry. */
+/** A dependency such as a store, disk or peer did not respond. The operation can be retried. */
 export class Unavailable extends Error {
   override readonly name = "Unavailable";
 }
 
-/** All that is under way leaves no memory for so many bytes. */
-export class MemoryShort extends Unavailable {
+/** Concurrent work has left too little memory for an allocation. */
+export class MemoryExhausted extends Unavailable {
   readonly wanted: number;
 
   constructor(wanted: number) {
@@ -64,26 +66,29 @@ export class MemoryShort extends Unavailable {
   }
 }
 
-/** Another process has not done its part of a query. The lines are still to be had, from whoever has a copy. */
+/** A remote process failed its part of a query. The lines can still be read from a replica. */
 export class ReaderLost extends Unavailable {}
 
-/** A store that answers nobody now. What is known without it can be told. */
-export class Away extends Unavailable {}
+/** The object store is down for all requests. Results that do not need it can still be served. */
+export class StoreUnreachable extends Unavailable {}
 
-/** Stored bytes are not what they must be. The object is reported and skipped, never guessed at. */
+/** Stored data is invalid. The object is reported and skipped; its content is never guessed. */
 export class Corrupt extends Error {
   override readonly name = "Corrupt";
 }
 
-/** Packed bytes that hold more than their reader allows: a bomb, or a limit that is too low for what is stored. */
+/**
+ * Decompressed data exceeds its limit: a decompression bomb, or a limit too low for the stored
+ * data.
+ */
 export class TooLarge extends Corrupt {}
 
-/** A thing that cannot happen has happened: our mistake. */
+/** An internal invariant was violated. */
 export class Bug extends Error {
   override readonly name = "Bug";
 }
 
-/** States what must hold between two parts of the program. */
-export function assert(holds: boolean, message: string): asserts holds {
-  if (!holds) throw new Bug(message);
+/** Throws Bug unless the condition holds. */
+export function assert(condition: boolean, message: string): asserts condition {
+  if (!condition) throw new Bug(message);
 }

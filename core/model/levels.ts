@@ -1,9 +1,9 @@
-/** The levels that a line of a log may have, and the words that name them. */
+/** Log levels and their spellings. */
 
 /** The metadata in which Loki 3 keeps the level of a line. */
 export const DETECTED_LEVEL = "detected_level";
 
-/** From the least to the worst. */
+/** In order of increasing severity. */
 export const LEVELS: readonly string[] = [
   "trace",
   "debug",

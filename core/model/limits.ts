@@ -1,12 +1,12 @@
 /**
- * The limits of a tenant: what `limits_config` sets. Names follow the YAML keys; durations are
- * milliseconds, sizes bytes, rates bytes a second; 0 means no limit unless said.
+ * The per-tenant limits of `limits_config`. Names follow the YAML keys. Durations are milliseconds,
+ * sizes bytes, and rates bytes per second. 0 means unlimited unless stated otherwise.
  */
 import type { Matcher } from "./matcher.ts";
 import type { Tenant } from "./tenant.ts";
 
 export interface Limits {
-  // Taking lines in.
+  // Ingestion.
   readonly ingestionRateBytes: number;
   readonly ingestionBurstBytes: number;
   readonly ingestionRateStrategy: "global" | "local";
@@ -33,18 +33,20 @@ export interface Limits {
   readonly perStreamRateLimit: number;
   readonly perStreamRateLimitBurst: number;
   readonly otlp: OtlpConfig;
-  /** How deep in a line of JSON its level is looked for. */
+  /** The nesting depth to which a JSON line is searched for its level. */
   readonly logLevelFromJsonMaxDepth: number;
   /** Labels that each stream must have. */
   readonly enforcedLabels: readonly string[];
   readonly policies: StreamPolicies;
-  /** Until then pushes are refused with this status, Unix milliseconds; 0 is never. */
+  /**
+   * Until this time (Unix milliseconds) pushes are rejected with the status below; 0 disables it.
+   */
   readonly blockIngestionUntilMs: number;
   readonly blockIngestionStatusCode: number;
-  /** For tests of agents: how long each push takes at least. */
+  /** The minimum duration of a push, for testing agents. */
   readonly simulatedPushLatencyMs: number;
   readonly shardStreams: ShardStreams;
-  // Asking.
+  // Queries.
   readonly maxQuerySeries: number;
   readonly maxQueryLookbackMs: number;
   readonly maxQueryLengthMs: number;
@@ -52,30 +54,30 @@ export interface Limits {
   readonly maxQueryParallelism: number;
   /** Queriers that work for the tenant; 0 is all. */
   readonly maxQueriersPerTenant: number;
-  /** Index gateways that know the tenant's index; 0 is as many as there are replicas. */
+  /** The index gateways that serve the tenant; 0 means the replication factor. */
   readonly indexGatewayShardSize: number;
   readonly tsdbMaxQueryParallelism: number;
-  /** Queries that read more are asked in shards, each of which reads about so much; 0 is no shards. */
+  /** The target bytes per shard. Larger queries are sharded; 0 disables sharding. */
   readonly shardBytes: number;
-  /** Queries about later times than so long ago are not asked in shards. */
+  /** Queries on data more recent than this are not sharded. */
   readonly minShardingLookbackMs: number;
   readonly maxStreamsMatchersPerQuery: number;
   readonly maxConcurrentTailRequests: number;
   readonly maxEntriesLimitPerQuery: number;
   readonly maxChunksPerQuery: number;
-  /** Days before today whose index is at hand before anybody asks; 0 is none. */
+  /** The days before today whose index is preloaded; 0 means none. */
   readonly queryReadyIndexDays: number;
   readonly queryTimeoutMs: number;
   readonly splitQueriesByIntervalMs: number;
-  /** Answers about what is younger are not kept. */
+  /** Results for data more recent than this are not cached. */
   readonly maxCacheFreshnessMs: number;
-  /** The same for sizes and volumes, and for labels and series. */
+  /** The same for stats and volume results, and for label and series results. */
   readonly maxStatsCacheFreshnessMs: number;
   readonly maxMetadataCacheFreshnessMs: number;
-  /** Labels and series are cached in pieces of this length. */
+  /** Label and series results are cached in splits of this length. */
   readonly splitMetadataQueriesByIntervalMs: number;
   readonly maxQueryBytesRead: number;
-  /** Of what one querier reads at once: a piece of time of `splitQueriesByIntervalMs`. */
+  /** The limit for one split of `splitQueriesByIntervalMs` at a querier. */
   readonly maxQuerierBytesRead: number;
   readonly volumeEnabled: boolean;
   readonly volumeMaxSeries: number;
@@ -84,23 +86,23 @@ export interface Limits {
   readonly blockedQueries: readonly BlockedQuery[];
   readonly enableMultiVariantQueries: boolean;
   readonly shardAggregations: readonly string[];
-  /** Ours: bytes of memory that one query may hold. */
+  /** Not in Loki: the memory that one query may use. */
   readonly maxQueryMemoryBytes: number;
-  // Keeping.
+  // Retention and deletion.
   readonly retentionPeriodMs: number;
   readonly retentionStream: readonly RetentionRule[];
   readonly deletionMode: "disabled" | "filter-only" | "filter-and-delete";
 }
 
-/** Structured metadata to look for, and the names by which applications know it. */
+/** A structured metadata field to discover, and the names that applications use for it. */
 export interface DiscoveredField {
   readonly name: string;
   readonly names: readonly string[];
 }
 
 /**
- * Groups of a tenant's streams, by their names. Where a name is a key, `*` is for every stream (of labels) or for
- * those that are in no group (of blocking).
+ * Named groups of a tenant's streams. The key `*` means all streams in `enforcedLabels`, and
+ * streams without a policy in `blockedUntilMs`.
  */
 export interface StreamPolicies {
   readonly mapping: readonly StreamPolicy[];
@@ -109,36 +111,36 @@ export interface StreamPolicies {
   readonly blockedUntilMs: ReadonlyMap<string, number>;
 }
 
-/** Of the groups that a stream matches it is in that with the highest priority. */
+/** A stream belongs to the matching policy with the highest priority. */
 export interface StreamPolicy {
   readonly name: string;
   readonly selector: readonly Matcher[];
   readonly priority: number;
 }
 
-/** Streams that bring more than a rate are stored as several. */
+/** A stream that exceeds the desired rate is split into shards. */
 export interface ShardStreams {
   readonly enabled: boolean;
   readonly loggingEnabled: boolean;
-  /** Bytes a second of one shard. */
+  /** Bytes per second for each shard. */
   readonly desiredRate: number;
-  /** Lines that are older than this are stored in streams by their time; undefined is never. */
+  /** Lines older than this are sharded by time; undefined disables it. */
   readonly timeShardsAfterMs?: number;
 }
 
-/** Where attributes of OpenTelemetry go. */
+/** Maps OpenTelemetry attributes to labels and structured metadata. */
 export interface OtlpConfig {
-  /** The defaults come before the tenant's own: the first rule that fits counts. */
+  /** The default rules precede the tenant's. The first matching rule wins. */
   readonly resource: readonly OtlpRule[];
   readonly scope: readonly OtlpRule[];
   readonly log: readonly OtlpRule[];
   readonly severityTextAsLabel: boolean;
 }
 
-/** A label only for attributes of resources and of records. */
+/** `index_label` is valid only for resource and log record attributes. */
 export type OtlpAction = "index_label" | "structured_metadata" | "drop";
 
-/** Attributes by their names, and by a pattern of the whole name, "" for none. */
+/** Matches attributes by name, or by a regex on the whole name ("" for none). */
 export interface OtlpRule {
   readonly action: OtlpAction;
   readonly attributes: readonly string[];
@@ -160,8 +162,8 @@ export interface RetentionRule {
   readonly periodMs: number;
 }
 
-/** Asks for the limits of a tenant each time anew: they are reloaded while we run, so nobody keeps the answer. */
-export interface LimitsOf {
+/** Looks up a tenant's limits. They can be reloaded at any time, so do not cache the result. */
+export interface LimitsProvider {
   of(tenant: Tenant): Limits;
   /** The tenants that have overrides, where they can be listed. */
   overridden?(): Iterable<Tenant>;

@@ -1,4 +1,4 @@
-/** What a stream selector asks of one label. Compiling it to a test is in core/lib/labels/matcher.ts. */
+/** A stream selector's condition on one label. core/labels/matcher.ts compiles it. */
 
 export type MatchOp = "=" | "!=" | "=~" | "!~";
 
@@ -9,6 +9,9 @@ export interface Matcher {
   readonly value: string;
 }
 
-/** The label of the selector for all streams. No index knows it: `=~".*"` also matches a stream that lacks a label. */
+/**
+ * The label of the match-all selector. It is in no index: `=~".*"` also matches streams without the
+ * label.
+ */
 export const ALL_LABEL = "__all__";
 export const ALL_STREAMS = `{${ALL_LABEL}=~".*"}`;

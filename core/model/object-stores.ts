@@ -1,6 +1,6 @@
-/** Loki's words for object stores and for what they are told. */
+/** Loki's names for object store types and S3 storage classes. */
 
-/** Types of stores, in the order in which Loki names them. No named store may be called like one. */
+/** The store types, in the order of Loki's messages. A named store may not use one as its name. */
 export const OBJECT_STORES: readonly string[] = [
   "aws",
   "s3",

@@ -1,4 +1,4 @@
-/** What a push brings: streams with their rows, as decoders hand them to validation and the ingester. */
+/** The streams of a decoded push, as passed to validation and the ingester. */
 import type { Block } from "./block.ts";
 import type { Labels } from "./labels.ts";
 
@@ -7,9 +7,9 @@ export interface PushStream {
   /** Canonical text of the labels, `{app="x", env="prod"}`. */
   readonly labelText: string;
   /**
-   * The entries in the order they came, which need not be that of time: otherwise as Block says.
-   * `text` is a view of the request's (decompressed) body where the format allows, so it is only
-   * good until the push is answered; whoever keeps lines copies them.
+   * The entries in arrival order, which unlike other blocks need not be time order. `text` may be a
+   * view of the decompressed request body, so it is valid only until the push completes; copy any
+   * lines that are retained.
    */
   readonly rows: Block;
 }

@@ -1,4 +1,4 @@
-/** What a query evaluates to. Turning it into Loki's JSON is in core/server/http. */
+/** The result types of a query. The HTTP layer encodes them as Loki's JSON. */
 import type { Labels } from "./labels.ts";
 
 export type QueryResult = StreamsResult | MatrixResult | VectorResult | ScalarResult;
@@ -9,7 +9,7 @@ export interface StreamsResult {
 }
 
 export interface ResultStream {
-  /** Final labels: of the stream, of structured metadata and parsed, merged and sorted. */
+  /** The final labels: stream labels, structured metadata and parsed labels, merged and sorted. */
   readonly labels: Labels;
   readonly entries: readonly ResultEntry[];
 }
@@ -18,7 +18,7 @@ export interface ResultEntry {
   /** Unix nanoseconds. */
   readonly time: bigint;
   readonly line: string;
-  /** What of `labels` came from structured metadata and from parsers; kept for `categorize-labels`. */
+  /** The subsets of `labels` from structured metadata and from parsers, for `categorize-labels`. */
   readonly metadata?: Labels;
   readonly parsed?: Labels;
 }
@@ -46,7 +46,7 @@ export interface ScalarResult {
   readonly value: number;
 }
 
-/** What is left of an entry's labels without metadata and parsed ones. */
+/** Returns an entry's labels without its metadata and parsed labels. */
 export function streamLabels(labels: Labels, { metadata, parsed }: ResultEntry): Labels {
   const others = new Set([...(metadata ?? []), ...(parsed ?? [])].map(([name]) => name));
   return others.size === 0 ? labels : labels.filter(([name]) => !others.has(name));

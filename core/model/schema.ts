@@ -1,28 +1,31 @@
 /**
- * Periods of a schema: which chunk format, key form and index table a moment uses. From
- * `schema_config.configs` of Loki's configuration.
+ * The periods of `schema_config.configs`, which determine the chunk format, key format and index
+ * table for a timestamp.
  */
 
 export type SchemaVersion = "v9" | "v10" | "v11" | "v12" | "v13";
 
 export interface SchemaPeriod {
   /**
-   * First moment of the period, Unix milliseconds (midnight UTC). It ends where the next one starts. The
-   * first period holds for everything before it too: see `reachOf`.
+   * The start of the period in Unix milliseconds (midnight UTC). It ends where the next starts. The
+   * first period also covers all earlier times: see `periodRange`.
    */
   readonly fromMs: number;
   readonly schema: SchemaVersion;
-  /** Index type: "tsdb" and "boltdb-shipper" are those we write and read. */
+  /** The index type. "tsdb" and "boltdb-shipper" are supported. */
   readonly store: string;
-  /** Where chunks lie: "filesystem", "s3", "aws", "memory" or a named store. */
+  /** The chunk store: "filesystem", "s3", "aws", "memory" or a named store. */
   readonly objectStore: string;
   /** Table name prefix such as `index_` or `loki_index_`. */
   readonly indexPrefix: string;
   /** Length of a table, milliseconds: 24 h for tsdb. */
   readonly tableMs: number;
-  /** Rows that an older index spreads the streams of a day over; 16 when left out. */
+  /** The number of row shards in a BoltDB index; 16 by default. */
   readonly rowShards?: number;
-  /** Of an older index: where earlier releases, which did not read it, kept what came late for it. */
+  /**
+   * For a BoltDB period: where earlier releases, which lacked BoltDB support, indexed its late
+   * lines.
+   */
   readonly late?: { readonly indexPrefix: string; readonly home: SchemaPeriod };
 }
 
@@ -32,44 +35,44 @@ export type Schema = readonly SchemaPeriod[];
 export const DAY_MS = 86_400_000;
 
 /**
- * The time that a period holds for, its end not included. The first one reaches back to the beginning:
- * a line that is older than the whole schema is acknowledged, so it must have a table.
+ * Returns the half-open time range of a period. The first is unbounded in the past, because a line
+ * older than the whole schema is acknowledged and must have a table.
  */
-export function reachOf(schema: Schema, index: number): { fromMs: number; endMs: number } {
+export function periodRange(schema: Schema, index: number): { fromMs: number; endMs: number } {
   return {
     fromMs: index === 0 ? Number.NEGATIVE_INFINITY : schema[index]!.fromMs,
     endMs: schema[index + 1]?.fromMs ?? Number.POSITIVE_INFINITY,
   };
 }
 
-/** The period that a moment falls in; undefined only without any. */
+/** Returns the period of a timestamp; undefined only for an empty schema. */
 export function periodAt(schema: Schema, timeMs: number): SchemaPeriod | undefined {
   return schema.findLast((period) => period.fromMs <= timeMs) ?? schema[0];
 }
 
-/** The periods that a stretch of time touches, both ends included, oldest first. */
+/** Returns the periods that overlap an inclusive time range, oldest first. */
 export function periodsWithin(
   schema: Schema,
   { fromMs, throughMs }: { readonly fromMs: number; readonly throughMs: number },
 ): SchemaPeriod[] {
   return schema.filter((_, index) => {
-    const reach = reachOf(schema, index);
-    return reach.fromMs <= throughMs && fromMs < reach.endMs;
+    const range = periodRange(schema, index);
+    return range.fromMs <= throughMs && fromMs < range.endMs;
   });
 }
 
-/** Whether the period's tables are files of Loki's older index. */
+/** Whether the period uses the BoltDB index. */
 export function isBolt(period: SchemaPeriod | undefined): boolean {
   return period?.store === "boltdb-shipper";
 }
 
 /** Chunk format written in a period: 4 (structured metadata) from v13 on, 3 before. */
-export function chunkFormatOf(period: SchemaPeriod | undefined): 3 | 4 {
+export function getChunkFormat(period: SchemaPeriod | undefined): 3 | 4 {
   return period?.schema === "v13" ? 4 : 3;
 }
 
 /** Version of the index files written in a period. */
-export function indexVersionOf(period: SchemaPeriod | undefined): 2 | 3 {
+export function getIndexVersion(period: SchemaPeriod | undefined): 2 | 3 {
   return period?.schema === "v13" ? 3 : 2;
 }
 

@@ -1,9 +1,9 @@
 /**
- * Statistics of one query: what it read, and how long that took. Sources add to it while they work; the answer's
- * `stats` block is made of it.
+ * The statistics of one query: what it read and how long that took. Sources update them as they
+ * work, and they become the `stats` block of the response.
  */
 export interface ScanStats {
-  /** Streams of the scans, for `explain`. */
+  /** The number of streams scanned, for `explain`. */
   streams: number;
   /** Chunk references that the index gave. */
   chunksRef: number;
@@ -35,7 +35,7 @@ export interface ScanStats {
   segmentRequestBytes: number;
   /** Lines that were evaluated from index columns, without their text. */
   indexedLines: number;
-  /** Why the index did not spare reading text, with the number of chunks for each reason. */
+  /** The reasons why text had to be read despite the index, with the number of chunks for each. */
   textReasons: Record<string, number>;
   /** Entries dropped because another copy had been seen. */
   duplicates: number;
@@ -45,10 +45,10 @@ export interface ScanStats {
   warnings: string[];
 }
 
-/** So many objects are named one by one. */
+/** Warnings beyond this number are replaced by one summary. */
 const WARNINGS_MAX = 1000;
 
-/** Remembers what was left out, each text once and no more of them than anybody reads. */
+/** Records a warning about skipped data, deduplicated and bounded in number. */
 export function addWarning(stats: Pick<ScanStats, "warnings"> | undefined, text: string): void {
   if (stats === undefined) return;
   const { warnings } = stats;
@@ -60,7 +60,7 @@ export function addTextReason({ textReasons }: ScanStats, reason: string, chunks
   textReasons[reason] = (textReasons[reason] ?? 0) + chunks;
 }
 
-/** Adds what a part of the query touched. */
+/** Adds the statistics of a subquery. */
 export function addStats(sum: ScanStats, part: ScanStats): void {
   for (const [name, count] of Object.entries(part)) {
     if (typeof count === "number") (sum as unknown as Record<string, number>)[name]! += count;
@@ -70,7 +70,6 @@ export function addStats(sum: ScanStats, part: ScanStats): void {
   for (const text of part.warnings) addWarning(sum, text);
 }
 
-/** A counter that starts at nothing. */
 export function newScanStats(): ScanStats {
   return {
     streams: 0,

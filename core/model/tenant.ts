@@ -1,8 +1,7 @@
 /**
- * Tenant ids. An id becomes a path and a key prefix, so it is checked here, once, before anything
- * else sees it: the functions below are the only makers of the type. What `literalTenant` takes can be
- * pushed and stored, so everything that reads or writes stored data goes by it; `checkTenant` is the
- * narrower rule for headers that may name several tenants.
+ * Tenant ids. An id becomes a path and a key prefix, so it is validated here first, and only these
+ * functions create the type. Any id that `literalTenant` accepts can be stored, so storage code
+ * uses that rule. `checkTenant` is the stricter rule for headers that may name several tenants.
  */
 import { BadRequest } from "./errors.ts";
 
@@ -19,7 +18,7 @@ export const SINGLE_TENANT = "fake" as Tenant;
 
 const ALLOWED = /^[a-zA-Z0-9!\-_.*'()]*$/;
 
-/** Gives the id back as a Tenant, or throws BadRequest in Loki's words. */
+/** Returns the id as a Tenant, or throws BadRequest with Loki's message. */
 export function checkTenant(id: string): Tenant {
   if (id === "." || id === ".." || id === "") throw new BadRequest("invalid tenant ID");
   if (!ALLOWED.test(id)) {
@@ -35,12 +34,12 @@ export function checkTenant(id: string): Tenant {
 /** Longest id that may name a folder. */
 const FOLDER_NAME_MAX = 255;
 
-/** Visible ASCII and the space: what a header can carry everywhere, without the separators of paths. */
+/** Printable ASCII, which is safe in a header, except for path separators. */
 const LITERAL = /^[ -.0-[\]-~]+$/;
 
 /**
- * The id as Loki 2.9.1 takes it without multi-tenant queries: byte for byte, `a|b` included, unless it
- * would leave its folder. Throws BadRequest.
+ * Accepts an id literally, including `a|b`, as Loki 2.9.1 does without multi-tenant queries. Throws
+ * BadRequest if it is not a safe folder name.
  */
 export function literalTenant(id: string): Tenant {
   if (id === "." || id === ".." || !LITERAL.test(id)) throw new BadRequest("invalid tenant ID");
@@ -50,7 +49,7 @@ export function literalTenant(id: string): Tenant {
   return id as Tenant;
 }
 
-/** The tenant that a folder or an index file names; undefined for an id that none of ours can have. */
+/** Validates an id from a folder name or index file. Returns undefined if it is invalid. */
 export function storedTenant(id: string): Tenant | undefined {
   try {
     return literalTenant(id);

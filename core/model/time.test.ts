@@ -10,7 +10,7 @@ const TIMES: readonly (readonly [bigint, string])[] = [
   [1_700_000_001_000_000_000n, "2023-11-14T22:13:21Z"],
 ];
 
-test("printNanos() writes RFC 3339 without zeros at the end, whatever it wrote before", () => {
+test("printNanos() writes RFC 3339 without trailing zeros, regardless of its cached second", () => {
   for (const [before] of TIMES) {
     for (const [time, text] of TIMES) {
       printNanos(before);

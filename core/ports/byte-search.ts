@@ -1,7 +1,10 @@
-/** Finding bytes in bytes: the innermost loop of a line filter. core/lib/bytes/search.ts is the portable floor. */
+/**
+ * Substring search in bytes, the inner loop of a line filter. core/bytes/search.ts is the portable
+ * fallback.
+ */
 export interface ByteSearch {
   /** Offset of the first `needle` at or after `from`, or -1. An empty needle is found at `from`. */
   indexOf(text: Uint8Array, needle: Uint8Array, from: number): number;
-  /** Each byte as the character of that number, where the runtime has a quick way to it. */
+  /** Decodes each byte as the character with that code, if the runtime can do so quickly. */
   readonly latin1?: (bytes: Uint8Array) => string;
 }

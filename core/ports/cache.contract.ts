@@ -1,19 +1,19 @@
-/** What every cache promises. */
+/** The contract tests of the Cache port. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Cache } from "./cache.ts";
 
-/** Registers the tests. `make` gives an empty cache with room for a mebibyte, each time a new one. */
+/** `create` returns a new, empty cache with a capacity of at least 1 MiB. */
 export function cacheContract(
   name: string,
-  make: () => Promise<Cache & { close?(): unknown }>,
+  create: () => Promise<Cache & { close?(): unknown }>,
   options: { skip?: string | false } = {},
 ): void {
   const bytes = (text: string) => new TextEncoder().encode(text);
 
-  function given(run: (cache: Cache) => Promise<void>) {
+  function withCache(run: (cache: Cache) => Promise<void>) {
     return async () => {
-      const cache = await make();
+      const cache = await create();
       try {
         await run(cache);
       } finally {
@@ -25,9 +25,9 @@ export function cacheContract(
   const skip = options.skip ?? false;
 
   test(
-    `${name}: get() gives what put() brought, in the order asked for`,
+    `${name}: get() returns stored values in the order of the keys`,
     { skip },
-    given(async (cache) => {
+    withCache(async (cache) => {
       await cache.put("a", bytes("one"));
       await cache.put("b", Uint8Array.of(0, 13, 10, 255));
       await cache.put("c", new Uint8Array(0));
@@ -40,9 +40,9 @@ export function cacheContract(
   );
 
   test(
-    `${name}: a key has its newest value, whatever is in the key`,
+    `${name}: put() replaces a value, and keys may contain any characters`,
     { skip },
-    given(async (cache) => {
+    withCache(async (cache) => {
       const key = `fake:{app="x"} |= "ä b"\r\nget a:${"long ".repeat(100)}`;
       await cache.put(key, bytes("old"));
       await cache.put(key, bytes("new"));
@@ -52,9 +52,9 @@ export function cacheContract(
   );
 
   test(
-    `${name}: what is put while others are asked for comes to nobody else`,
+    `${name}: concurrent requests never receive another key's value`,
     { skip },
-    given(async (cache) => {
+    withCache(async (cache) => {
       const keys = Array.from({ length: 50 }, (_, index) => `key ${index}`);
       await Promise.all(keys.map((key) => cache.put(key, bytes(key))));
       const found = await Promise.all(keys.map((key) => cache.get([key])));

@@ -1,10 +1,10 @@
 /**
- * Bytes by key that may be gone at any time: in this process, or in memcached. Nothing is thrown: a cache that is away is one
- * that has nothing.
+ * A byte cache, in this process or in memcached. Entries may vanish at any time. It never throws:
+ * an unavailable cache behaves as an empty one.
  */
 export interface Cache {
-  /** In the order of the keys; undefined for what it does not have. The bytes are nobody's to change. */
+  /** Returns the values in the order of the keys, undefined for a miss. Do not modify the bytes. */
   get(keys: readonly string[]): Promise<readonly (Uint8Array | undefined)[]>;
-  /** Resolves when it has been sent, whether it was kept or not. The value is copied before the first wait. */
+  /** Resolves when the value has been sent, stored or not. It is copied before the first await. */
   put(key: string, value: Uint8Array): Promise<void>;
 }

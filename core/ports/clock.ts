@@ -1,14 +1,14 @@
-/** Time as a port: nothing in core asks the machine for it, so a test can hold the clock. */
+/** The Clock port. Core never reads the system time directly, so tests can control it. */
 export interface Clock {
   /** Unix nanoseconds. */
   now(): bigint;
-  /** Unix milliseconds, for whatever needs no more. */
+  /** Unix milliseconds. */
   nowMs(): number;
   /** Monotonic milliseconds, for durations. */
   ticksMs(): number;
   /**
-   * Resolves after `ms` milliseconds, or at once when the signal is aborted (it never rejects). After 0
-   * milliseconds timers that are due and sockets that have something have had their turn.
+   * Resolves after `ms` milliseconds, or as soon as the signal aborts; it never rejects. A sleep of
+   * 0 lets due timers and ready sockets run first.
    */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
   /** Absent in simulations, and where requests must not wait in a shared queue. */
@@ -32,9 +32,9 @@ export interface Scheduler {
   yield(job: Job): Promise<void>;
 }
 
-/** Chance as a port, so that a seed reproduces a run. */
+/** The randomness port, so that a seed reproduces a run. */
 export interface Random {
-  /** A whole number in [low, high). */
+  /** Returns an integer in [low, high). */
   int(low: number, high: number): number;
   /** `size` random bytes. */
   bytes(size: number): Uint8Array;

@@ -1,6 +1,6 @@
 /**
- * Compression as a port: each runtime has its own fast parts, core has a portable floor
- * (core/lib/compress). An answer may come at once or as a promise; callers await only promises.
+ * The compression port. Each runtime has its own fast codecs, and core/compress has portable
+ * fallbacks. A result may be synchronous or a promise; callers await only promises.
  */
 
 /** Encoding byte of a chunk. */
@@ -21,10 +21,10 @@ export type Encoding = (typeof ENCODINGS)[EncodingName];
 
 export interface Codecs {
   /**
-   * Compresses a whole buffer as one stream of this encoding. Empty input gives Loki's empty form:
-   * nothing for none, snappy and zstd, a real empty frame for gzip, flate and lz4.
-   * The result may share memory with the input for `none`. `hard` is a wish: the result may be an eighth smaller and take ten
-   * times as long.
+   * Compresses a buffer as one stream. As in Loki, empty input gives no bytes for none, snappy and
+   * zstd, and an empty frame for gzip, flate and lz4. For `none` the result may share memory with
+   * the input. `hard` is a hint to use a high level: the result may be an eighth smaller and take
+   * ten times as long.
    */
   compress(
     encoding: Encoding,
@@ -32,23 +32,22 @@ export interface Codecs {
     options?: { readonly hard?: boolean },
   ): Uint8Array | Promise<Uint8Array>;
 
-  /**
-   * The bytes that were compressed. Refuses with Corrupt as soon as the output would pass
-   * `sizeMax` bytes, before allocating for it, and on damaged input.
-   */
+  /** Throws Corrupt on damaged input, and before allocating output beyond `sizeMax` bytes. */
   decompress(
     encoding: Encoding,
     bytes: Uint8Array,
     options: { sizeMax: number; sizeHint?: number },
   ): Uint8Array | Promise<Uint8Array>;
 
-  /** Compresses what comes in pieces as one gzip member, in the memory of a piece and of what it gives. */
-  gzip(): PieceCompressor;
+  /**
+   * Builds one gzip member incrementally, holding only the current input and the output in memory.
+   */
+  gzip(): StreamingCompressor;
 }
 
-export interface PieceCompressor {
-  /** Takes the next piece. The bytes are the caller's again when it has resolved. */
-  write(piece: Uint8Array): Promise<void>;
-  /** Everything, compressed. Nothing is written afterwards. */
+export interface StreamingCompressor {
+  /** The caller may reuse the bytes once this resolves. */
+  write(bytes: Uint8Array): Promise<void>;
+  /** Returns the whole compressed output. No write may follow. */
   finish(): Promise<Uint8Array>;
 }

@@ -1,11 +1,17 @@
 /**
- * Delete requests, kept: by SQLite on a node with a disk, by objects in the bucket elsewhere. Whoever
- * deletes physically and whoever filters answers meanwhile read the same list.
+ * The store of delete requests: SQLite on a node with a disk, otherwise objects in the bucket. The
+ * compactor and the query-time filter read the same list.
  */
-import type { DeleteReceipt, DeleteRequest, UnreadRequest } from "../model/delete-request.ts";
+import type {
+  DeleteReceipt,
+  DeleteRequest,
+  UnreadableDeleteRequest,
+} from "../model/delete-request.ts";
 import type { Tenant } from "../model/tenant.ts";
 
-/** A `received` part whose lines no index names any more, while the replaced chunks wait for the sweep. */
+/**
+ * A `received` part whose lines are no longer indexed, while the replaced chunks await the sweep.
+ */
 export type RewrittenRequest = DeleteRequest & { readonly receipt: DeleteReceipt };
 
 export interface DeleteRequests extends DeleteRequestList {
@@ -18,21 +24,21 @@ export interface DeleteRequests extends DeleteRequestList {
   isCancelled(request: DeleteRequest): Promise<boolean>;
 }
 
-/** The part that a node also keeps on its disk. */
+/** The subset of the interface that a node's local store also implements. */
 export interface DeleteRequestList {
-  /** Keeps the parts of a new wish; they last when this resolves. Rejects with BadRequest when the id is known. */
+  /** Durably stores the parts of a new request. Rejects with BadRequest if the id exists. */
   add(parts: readonly DeleteRequest[]): Promise<void>;
 
   /** The requests of a tenant, or of all tenants; oldest first, parts in order. */
   list(tenant?: Tenant): Promise<DeleteRequest[]>;
 
-  /** What the last list of all tenants had to leave out. */
-  unread(): readonly UnreadRequest[];
+  /** The unreadable requests that the last listing of all tenants skipped. */
+  unread(): readonly UnreadableDeleteRequest[];
 
-  /** One part is done, with its receipt. Doing it again changes nothing; an unknown part is no error. */
+  /** Marks a part as processed. It is idempotent, and ignores an unknown part. */
   process(tenant: Tenant, id: string, part: number, receipt: DeleteReceipt): Promise<void>;
 
-  /** Forgets a wish's parts that are not processed. True when there were any. */
+  /** Removes the unprocessed parts of a request. Returns whether there were any. */
   cancel(tenant: Tenant, id: string): Promise<boolean>;
 
   /** Changes with every add, process and cancel of the tenant: decimal Unix nanoseconds, "" when there was none. */

@@ -1,28 +1,28 @@
-/** How members of a cluster reach each other. Addresses are texts, `10.0.0.1:7946`. */
+/** The network transport of memberlist. Addresses have the form `10.0.0.1:7946`. */
 
 export interface GossipTransport {
-  /** Sends a packet if that can be done; nobody hears whether it came. The bytes are the transport's from now on. */
+  /** Sends a packet, best effort and unacknowledged. The transport takes ownership of the bytes. */
   send(to: string, packet: Uint8Array): void;
-  /** Begins a conversation. Rejects with Unavailable when nobody is there within its time. */
+  /** Opens a stream. Rejects with Unavailable if it cannot connect within the timeout. */
   dial(to: string): Promise<GossipStream>;
-  /** Everything that comes goes there from now on, until it is closed. */
-  listen(hearer: GossipHearer): void;
+  /** Passes incoming packets and streams to the handler until the transport is closed. */
+  listen(handler: GossipHandler): void;
   close(): Promise<void>;
 }
 
-export interface GossipHearer {
+export interface GossipHandler {
   /** `from` is where the sender can be reached. */
   packet(from: string, packet: Uint8Array): void;
-  /** Somebody begins a conversation. Whoever hears it closes it. */
+  /** Accepts an incoming stream. The handler must close it. */
   stream(stream: GossipStream): void;
 }
 
 export interface GossipStream {
-  /** The address of the other side, for messages. */
+  /** The peer's address, for log and error messages. */
   readonly from: string;
-  /** The next bytes, undefined at the end. Rejects when the other side breaks off. */
+  /** Returns the next bytes, or undefined at the end. Rejects if the connection breaks. */
   read(): Promise<Uint8Array | undefined>;
   write(bytes: Uint8Array): Promise<void>;
-  /** May be called again. */
+  /** Idempotent. */
   close(): void;
 }

@@ -1,7 +1,10 @@
-/** A runtime's HTTP server, without TLS, and the bounds that each of them keeps. */
+/**
+ * The port for a runtime's HTTP server, without TLS, and the limits that every implementation
+ * enforces.
+ */
 
-/** Fails when the address is taken. */
-export type Listen = (options: ListenOptions) => Listening | Promise<Listening>;
+/** Fails if the address is in use. */
+export type Listen = (options: ListenOptions) => HttpListener | Promise<HttpListener>;
 
 export interface ListenOptions {
   readonly hostname: string;
@@ -9,26 +12,29 @@ export interface ListenOptions {
   readonly fetch: (request: Request, env: Connections) => Response | Promise<Response>;
   /** The largest request body, bytes. */
   readonly bodyBytesMax: number;
-  /** How long a connection may wait for its next request, and for a client to take more of an answer; 0 for ever. */
+  /**
+   * Timeouts for an idle connection, and for a client that stops reading a response. 0 disables
+   * one.
+   */
   readonly idleMs?: number;
   readonly writeMs?: number;
-  /** Told of an error that no handler answered. */
+  /** Called with an error that no handler caught. */
   readonly failed?: (error: Error) => void;
 }
 
-export interface Listening {
+export interface HttpListener {
   readonly url: string;
-  /** Connections with a request or a WebSocket on them now. */
+  /** The number of connections with an active request or WebSocket. */
   connections(): number;
   /**
-   * Takes no more requests, ends WebSockets, and waits for requests under way; those that take longer than
-   * `waitMs` are cut off.
+   * Stops accepting requests, closes WebSockets, and waits up to `waitMs` for requests in flight
+   * before aborting them.
    */
   stop(waitMs: number): Promise<void>;
 }
 
 /** A WebSocket whose client only listens. */
-export interface ServedSocket {
+export interface ServerSocket {
   send(text: string): Promise<void>;
   ping(): void;
   /** With ABNORMAL_CLOSURE, drops the connection without a close frame. */
@@ -36,18 +42,23 @@ export interface ServedSocket {
   readonly gone: AbortSignal;
 }
 
-export type RunSocket = (socket: ServedSocket) => Promise<void>;
+export type SocketHandler = (socket: ServerSocket) => Promise<void>;
 
-/** What a server knows of its requests beyond the standard. It gives the same object with each of them. */
+/**
+ * Runtime features beyond the standard Request. A server passes the same object with every request.
+ */
 export interface Connections {
   /** The other end of a request's connection. */
   peerOf(request: Request): { readonly address: string; readonly port: number } | undefined;
-  /** Undefined when the request is no WebSocket's; else an answer that is not sent. */
-  upgrade(request: Request, run: RunSocket): Response | undefined;
+  /**
+   * Returns a placeholder response that is never sent, or undefined if this is not a WebSocket
+   * request.
+   */
+  upgrade(request: Request, run: SocketHandler): Response | undefined;
 }
 
-/** The upgrade of core/server/http, which hands `env` on without knowing it. */
-export function upgrade(request: Request, env: unknown, run: RunSocket): Response | undefined {
+/** Upgrades a request for the HTTP layer, which treats `env` as opaque. */
+export function upgrade(request: Request, env: unknown, run: SocketHandler): Response | undefined {
   return (env as Connections).upgrade(request, run);
 }
 
@@ -57,36 +68,36 @@ export const GOING_AWAY = 1001;
 /** The close code of a connection that ended without a close frame. Grafana resumes a tail only after this one. */
 export const ABNORMAL_CLOSURE = 1006;
 
-/** Bytes that may wait for a client before `send` waits too. */
-export const WAITING_BYTES_MAX = 1 << 20;
+/** The bytes buffered for a client before `send` applies backpressure. */
+export const SEND_BUFFER_BYTES_MAX = 1 << 20;
 
-/** Bytes of a request's address and headers: Go's bound, and so Loki's. Grafana asks by GET. */
+/** The limit on a request's URL and headers, as in Go and Loki. Grafana sends queries by GET. */
 export const HEAD_BYTES_MAX = 1 << 20;
 
-/** Clients of WebSockets only listen; whatever they say is not for us, so they may not say much. */
+/** The limit on incoming WebSocket frames, which are ignored anyway. */
 export const FRAME_BYTES_MAX = 1 << 16;
 
-/** Host and port as an address has them; every address of this machine is one that it knows itself by. */
-export function authorityOf(hostname: string, port: number): string {
+/** Formats `host:port` for a URL, replacing the IPv4 wildcard address with loopback. */
+export function formatAuthority(hostname: string, port: number): string {
   const host = hostname === "" || hostname === "0.0.0.0" ? "127.0.0.1" : hostname;
   return `${host.includes(":") ? `[${host}]` : host}:${port}`;
 }
 
-/** The answer to a request that no handler is to see. */
-export function refusalOf(request: Request): Response | undefined {
-  return malformed(request) ?? tooLarge(request);
+/** Returns an error response for a request that must not reach a handler. */
+export function rejectInvalidRequest(request: Request): Response | undefined {
+  return checkHost(request) ?? checkHeadSize(request);
 }
 
-/** The answer to a request whose host is no host, or two. Without one it is of HTTP/1.0, as health checks are. */
-function malformed({ url, headers }: Request): Response | undefined {
+/** Rejects an invalid or repeated Host header. It may be absent, as in HTTP/1.0 health checks. */
+function checkHost({ url, headers }: Request): Response | undefined {
   const host = headers.get("host") ?? "";
   if (host === "" || (URL.canParse(url) && !host.includes(","))) return undefined;
   const text = "400 Bad Request: malformed Host header\n";
   return new Response(text, { status: 400, headers: { "Content-Type": "text/plain" } });
 }
 
-/** The answer to a request whose address and headers are over the bound. */
-function tooLarge({ url, headers }: Request): Response | undefined {
+/** Rejects a request whose URL and headers exceed the limit. */
+function checkHeadSize({ url, headers }: Request): Response | undefined {
   let bytes = url.length;
   for (const [name, value] of headers) bytes += name.length + value.length + ": \r\n".length;
   if (bytes <= HEAD_BYTES_MAX) return undefined;

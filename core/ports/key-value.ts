@@ -1,12 +1,18 @@
-/** Values that a server keeps for all members of a cluster: etcd, Consul. Both methods throw Unavailable when it is away. */
-export interface KeyValue {
-  /** A key that is not there has no bytes, and version 0. */
-  get(key: string): Promise<Versioned>;
-  /** Writes the bytes if the key is still of this version; false when somebody else was faster. */
-  swap(key: string, value: Versioned): Promise<boolean>;
+/**
+ * A key-value store shared by a cluster: etcd or Consul. Both methods throw Unavailable if it is
+ * unreachable.
+ */
+export interface KeyValueStore {
+  /** A missing key has empty bytes and version 0. */
+  get(key: string): Promise<VersionedValue>;
+  /**
+   * Compare-and-swap: writes the bytes if the key still has this version, and returns false
+   * otherwise.
+   */
+  swap(key: string, value: VersionedValue): Promise<boolean>;
 }
 
-export interface Versioned {
+export interface VersionedValue {
   readonly bytes: Uint8Array;
   readonly version: bigint;
 }

@@ -1,23 +1,25 @@
-/** Log files as they lie somewhere: on a disk, inside an archive, behind a pipe. */
+/** A readable log file: on disk, inside an archive, or a pipe. */
 
 export interface LogFile {
-  /** As the user knows it: `app.log`, `logs.tgz/app.log`, `standard input`. */
+  /** The display name: `app.log`, `logs.tgz/app.log`, `standard input`. */
   readonly name: string;
   /** Unix milliseconds of the last change. */
   readonly modifiedMs: number;
-  /** Bytes as they lie there; undefined where that is not known. */
+  /** The stored size in bytes, if known. */
   readonly size: number | undefined;
-  /** Begins at the start each time; a pipe can be opened only once. Rejects when it cannot be read. */
+  /** Reads from the start; a pipe can be opened only once. Rejects if the file is unreadable. */
   open(): Promise<ByteStream>;
-  /** Begins at a byte of it; where that can be done without reading what comes before. */
+  /** Reads from a byte offset. Present only if the file is seekable. */
   readonly openAt?: ((offset: number) => Promise<ByteStream>) | undefined;
 }
 
-/** Bytes one after the other, unpacked where they were packed. */
+/** The sequential content of a file, decompressed if necessary. */
 export interface ByteStream {
-  /** Puts what comes next at the front of `into`, which has space, and gives its size; 0 at the end. */
+  /**
+   * Fills the start of `into`, which is not empty, and returns the number of bytes; 0 at the end.
+   */
   read(into: Uint8Array): number | Promise<number>;
-  /** Known at the end: why there is no more, where that is a fault. `unexpected end of file` */
+  /** Set at the end if the stream ended through an error, such as `unexpected end of file`. */
   readonly fault?: string | undefined;
   close(): void;
 }

@@ -8,8 +8,8 @@ import type { Block, StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { DeleteRequest } from "../model/delete-request.ts";
 import type { Digests } from "../model/digests.ts";
-import type { Loan } from "../model/loan.ts";
 import type { Matcher } from "../model/matcher.ts";
+import type { ReadLease } from "../model/read-lease.ts";
 import type { ScanStats } from "../model/stats.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { ChunkIndex, ChunkKey } from "./chunk-index.ts";
@@ -36,7 +36,7 @@ export interface Select {
   readonly encodedPipeline?: (() => Uint8Array) | undefined;
   /** A source may omit the streams that this rejects. */
   readonly wants?: (stream: StreamId) => boolean;
-  /** The same as text, for another process: store/index/shard.ts reads it. */
+  /** The same filter as text, for another process: store/index/shard.ts parses it. */
   readonly shards?: readonly string[];
   /**
    * Spans may be `remote`. The caller must retry without it after ReaderLost, and abort the signal
@@ -45,8 +45,8 @@ export interface Select {
   readonly allowsPushdown?: boolean;
   /** Streams are read one after another, not interleaved by time. */
   readonly byStream?: boolean;
-  /** Blocks are invalid once it has ended. Without one they stay valid. */
-  readonly loan?: Loan;
+  /** Blocks are invalid once this lease has ended. Without one they stay valid. */
+  readonly loan?: ReadLease;
 }
 
 export interface LogSource {
@@ -152,19 +152,19 @@ export type SpanData = (
       readonly chunk: Uint8Array;
       readonly selection?: RowSelection | undefined;
     }
-  | { readonly kind: "held"; readonly blocks: readonly HeldBlock[] }
+  | { readonly kind: "held"; readonly blocks: readonly InMemoryBlock[] }
 ) & {
   /** Pending deletes that may hide some of its lines. */
   readonly deletes?: readonly DeleteRequest[];
 };
 
 /** An in-memory block, decoded or compressed. */
-export interface HeldBlock {
+export interface InMemoryBlock {
   readonly minTime: bigint;
   readonly maxTime: bigint;
   readonly rows: number;
   readonly bytes: number;
-  readonly content: Block | PackedRows;
+  readonly content: Block | CompressedRows;
   /** Replaces the symbols of `content` in a block from another thread. */
   readonly symbols?: SharedSymbols;
 }
@@ -175,7 +175,7 @@ export interface SharedSymbols {
   readonly bytes: Uint8Array;
 }
 
-export interface PackedRows {
+export interface CompressedRows {
   readonly packed: Uint8Array;
   readonly format: number;
   readonly encoding: Encoding;
@@ -192,7 +192,7 @@ export interface BlockHandle {
   /** Decodes the block, which may have rows outside the requested range. Throws Corrupt on damage. */
   read(): Block | Promise<Block>;
   /** What `read` decodes, where that is in memory. */
-  readonly content?: () => Block | PackedRows;
+  readonly content?: () => Block | CompressedRows;
 }
 
 export interface StreamVolume {

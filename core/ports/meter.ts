@@ -1,10 +1,10 @@
-/** Our own metrics: counters, gauges and histograms with labels. core/server/http prints them for Prometheus. */
+/** The metrics port: counters, gauges and histograms with labels. */
 export interface Meter {
   /** Adds to a counter. `meter.count("loki_distributor_lines_received_total", 3, { tenant: "fake" })` */
   count(name: string, add: number, labels?: Readonly<Record<string, string>>): void;
   /** Sets a gauge. */
   gauge(name: string, value: number, labels?: Readonly<Record<string, string>>): void;
-  /** Puts an observation into a histogram, `times` times; once when it is left out. */
+  /** Records an observation in a histogram `times` times, once by default. */
   observe(
     name: string,
     value: number,
@@ -13,5 +13,5 @@ export interface Meter {
   ): void;
 }
 
-/** A meter that keeps nothing, for tests and tools. */
-export const UNMETERED: Meter = { count() {}, gauge() {}, observe() {} };
+/** A meter that discards everything, for tests and tools. */
+export const NOOP_METER: Meter = { count() {}, gauge() {}, observe() {} };

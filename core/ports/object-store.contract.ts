@@ -1,15 +1,15 @@
-/** What every object store promises. An adapter's test calls this and adds only what is its own. */
+/** The contract tests of the ObjectStore port. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ListOptions, ObjectStore } from "./object-store.ts";
 
-/** Registers the tests. `make` gives an empty store, each time a new one. */
-export function objectStoreContract(name: string, make: () => Promise<ObjectStore>): void {
+/** `create` returns a new, empty store each time. */
+export function objectStoreContract(name: string, create: () => Promise<ObjectStore>): void {
   const bytes = (text: string) => new TextEncoder().encode(text);
 
-  /** A store that holds these keys, each with its own name as its bytes. */
-  async function given(...keys: string[]): Promise<ObjectStore> {
-    const store = await make();
+  /** Creates a store in which each object contains its own key. */
+  async function createStore(...keys: string[]): Promise<ObjectStore> {
+    const store = await create();
     for (const key of keys) await store.put(key, bytes(key));
     return store;
   }
@@ -26,8 +26,8 @@ export function objectStoreContract(name: string, make: () => Promise<ObjectStor
     return found;
   }
 
-  test(`${name}: get() gives what put() wrote, and undefined for what is not there`, async () => {
-    const store = await given("a/b/c", "d");
+  test(`${name}: get() returns what put() wrote, and undefined for a missing key`, async () => {
+    const store = await createStore("a/b/c", "d");
     assert.equal(await text(store, "a/b/c"), "a/b/c");
     assert.equal(await text(store, "d"), "d");
     assert.equal(await text(store, "a/b"), undefined);
@@ -36,7 +36,7 @@ export function objectStoreContract(name: string, make: () => Promise<ObjectStor
   });
 
   test(`${name}: put() replaces an object, by a shorter and by an empty one`, async () => {
-    const store = await given("key");
+    const store = await createStore("key");
     for (const value of ["longer than before", "short", ""]) {
       assert.equal(await store.put("key", bytes(value)), true);
       assert.equal(await text(store, "key"), value);
@@ -44,15 +44,15 @@ export function objectStoreContract(name: string, make: () => Promise<ObjectStor
   });
 
   test(`${name}: put() with ifAbsent leaves an object alone`, async () => {
-    const store = await given();
+    const store = await createStore();
     assert.equal(await store.put("a/key", bytes("first"), { ifAbsent: true }), true);
     assert.equal(await store.put("a/key", bytes("second"), { ifAbsent: true }), false);
     assert.equal(await text(store, "a/key"), "first");
     assert.deepEqual(await keys(store, ""), ["a/key"]);
   });
 
-  test(`${name}: of puts with ifAbsent at once one wins`, async () => {
-    const store = await given();
+  test(`${name}: exactly one of several concurrent ifAbsent puts succeeds`, async () => {
+    const store = await createStore();
     const names = Array.from({ length: 8 }, (_, index) => `writer ${index}`);
     const won = await Promise.all(
       names.map((value) => store.put("lock", bytes(value), { ifAbsent: true })),
@@ -61,8 +61,8 @@ export function objectStoreContract(name: string, make: () => Promise<ObjectStor
     assert.equal(await text(store, "lock"), names[won.indexOf(true)]);
   });
 
-  test(`${name}: the bytes given and got are not shared with the store`, async () => {
-    const store = await given();
+  test(`${name}: the store shares no buffers with its callers`, async () => {
+    const store = await createStore();
     const written = bytes("before");
     await store.put("key", written);
     written.fill(0);
@@ -70,8 +70,8 @@ export function objectStoreContract(name: string, make: () => Promise<ObjectStor
     assert.equal(await text(store, "key"), "before");
   });
 
-  test(`${name}: get() of a range gives what there is of it`, async () => {
-    const store = await given("0123456789");
+  test(`${name}: get() truncates a range at the end of the object`, async () => {
+    const store = await createStore("0123456789");
     assert.equal(await text(store, "0123456789", 2, 3), "234");
     assert.equal(await text(store, "0123456789", 8, 100), "89");
     assert.equal(await text(store, "0123456789", 0, 0), "");
@@ -80,20 +80,20 @@ export function objectStoreContract(name: string, make: () => Promise<ObjectStor
     assert.equal(await text(store, "other", 0, 5), undefined);
   });
 
-  test(`${name}: keys may hold what Loki's keys hold`, async () => {
+  test(`${name}: keys may contain the special characters of Loki's keys`, async () => {
     const key = "fake/c3a8d9abf646ef12/18bcfe56800:18bcfe56be8:bfe03d54";
     const odd = "it's (a) tenant!/ü b+c=d&e%20f#g?h";
-    const store = await given(key, odd);
+    const store = await createStore(key, odd);
     assert.deepEqual(await keys(store, ""), [key, odd]);
     assert.equal(await text(store, odd), odd);
   });
 
   test(`${name}: list() gives the keys that start with a prefix, in byte order`, async () => {
-    // "/" sorts after "." and before "0": folders and files of like names take turns.
+    // "/" sorts between "." and "0", so folders and files with similar names interleave.
     const sorted = ["a", "a-b", "a.b", "a/b", "a/b.c", "a/b/c", "a0", "b/a", "é", "😀"].filter(
       (key) => key !== "a" && key !== "a/b",
     );
-    const store = await given(...sorted.toReversed());
+    const store = await createStore(...sorted.toReversed());
     assert.deepEqual(await keys(store, ""), sorted);
     assert.deepEqual(await keys(store, "a"), ["a-b", "a.b", "a/b.c", "a/b/c", "a0"]);
     assert.deepEqual(await keys(store, "a/"), ["a/b.c", "a/b/c"]);
@@ -103,9 +103,9 @@ export function objectStoreContract(name: string, make: () => Promise<ObjectStor
     assert.deepEqual(await keys(store, "nothing/here/"), []);
   });
 
-  test(`${name}: list() goes on after a key, whether it is there or not`, async () => {
+  test(`${name}: list() resumes after a key, whether or not it exists`, async () => {
     const all = ["a/1", "a/2", "a/3/x", "a/3/y", "b/1"];
-    const store = await given(...all);
+    const store = await createStore(...all);
     for (const startAfter of ["", ...all, "a", "a/", "a/2x", "a/3", "a/3/", "a/3/xx", "z"]) {
       const expected = all.filter((key) => key > startAfter);
       assert.deepEqual(await keys(store, "", { startAfter }), expected, `after ${startAfter}`);
@@ -113,7 +113,7 @@ export function objectStoreContract(name: string, make: () => Promise<ObjectStor
   });
 
   test(`${name}: list() gives all of many objects, with their sizes`, async () => {
-    const store = await given();
+    const store = await createStore();
     const names = Array.from({ length: 200 }, (_, index) => `f/${String(index).padStart(3, "0")}`);
     await Promise.all(names.map((key, size) => store.put(key, new Uint8Array(size))));
     const found: [string, number][] = [];
@@ -124,8 +124,14 @@ export function objectStoreContract(name: string, make: () => Promise<ObjectStor
     );
   });
 
-  test(`${name}: folders() tells folders from objects`, async () => {
-    const store = await given("index/t_1/a", "index/t_1/fake/b", "index/t_2/c", "index/d", "other");
+  test(`${name}: folders() separates folders from objects`, async () => {
+    const store = await createStore(
+      "index/t_1/a",
+      "index/t_1/fake/b",
+      "index/t_2/c",
+      "index/d",
+      "other",
+    );
     const below = async (prefix: string) => {
       const { folders, objects } = await store.folders(prefix);
       return { folders, objects: objects.map(({ key, size }) => `${key} ${size}`) };
@@ -139,14 +145,14 @@ export function objectStoreContract(name: string, make: () => Promise<ObjectStor
     assert.deepEqual(await below("nothing/"), { folders: [], objects: [] });
   });
 
-  test(`${name}: folders() names one that has only folders, as a compacted table`, async () => {
-    const store = await given("index/t_1/fake/a", "index/t_2/b");
+  test(`${name}: folders() lists a folder that has only subfolders, like a compacted table`, async () => {
+    const store = await createStore("index/t_1/fake/a", "index/t_2/b");
     assert.deepEqual((await store.folders("index/")).folders, ["t_1", "t_2"]);
     assert.deepEqual((await store.folders("")).folders, ["index"]);
   });
 
-  test(`${name}: delete() removes an object and nothing else, and forgives an absent one`, async () => {
-    const store = await given("a/b/c", "a/b/d", "a/e");
+  test(`${name}: delete() removes only its object, and ignores a missing one`, async () => {
+    const store = await createStore("a/b/c", "a/b/d", "a/e");
     await store.delete("a/b/c");
     await store.delete("a/b/c");
     await store.delete("x/y");
@@ -158,10 +164,10 @@ export function objectStoreContract(name: string, make: () => Promise<ObjectStor
     assert.deepEqual(await keys(store, ""), ["a/b", "a/e"]);
   });
 
-  test(`${name}: puts and deletes at once in one folder all take effect`, async () => {
-    const store = await given();
+  test(`${name}: concurrent puts and deletes in one folder all take effect`, async () => {
+    const store = await createStore();
     const names = Array.from({ length: 30 }, (_, index) => `deep/er/${index % 3}/key${index}`);
-    for (let turn = 0; turn < 3; turn++) {
+    for (let round = 0; round < 3; round++) {
       await Promise.all(
         names.map(async (key) => {
           await store.put(key, bytes(key));
@@ -173,7 +179,7 @@ export function objectStoreContract(name: string, make: () => Promise<ObjectStor
   });
 
   test(`${name}: an aborted signal ends an operation before it starts`, async () => {
-    const store = await given("key");
+    const store = await createStore("key");
     const signal = AbortSignal.abort(new Error("enough"));
     await assert.rejects(store.get("key", { signal }), /enough/);
     await assert.rejects(store.put("key", bytes("x"), { signal }), /enough/);

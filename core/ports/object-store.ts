@@ -1,19 +1,18 @@
 /**
- * Where objects live: S3, a local folder, memory. Keys are `/`-separated paths without a leading
- * slash, such as `fake/c3a8d9abf646ef12/18bcfe56800:18bcfe56be8:bfe03d54`.
+ * The object storage port: S3, a local folder, or memory. Keys are `/`-separated paths without a
+ * leading slash, such as `fake/c3a8d9abf646ef12/18bcfe56800:18bcfe56be8:bfe03d54`.
  */
 export interface ObjectStore {
   /**
-   * The bytes of an object, or of a range of it; undefined when there is no such object. A range that
-   * passes the end gives what there is. The bytes are the caller's. Throws Unavailable when the store
-   * does not answer.
+   * Reads an object or a range of it; undefined if it does not exist. A range is truncated at the
+   * end of the object. The caller owns the bytes. Throws Unavailable if the store does not respond.
    */
   get(key: string, options?: GetOptions): Promise<Uint8Array | undefined>;
 
   /**
-   * Writes a whole object and makes it last: when this resolves, a crash does not lose it; when it
-   * rejects, the old object or none is there, never a part. With `ifAbsent` an object that exists is
-   * left alone and the answer is false. The store does not change `bytes` and does not keep them.
+   * Writes an object atomically and durably: once this resolves a crash does not lose it, and a
+   * failure never leaves a partial object. With `ifAbsent`, an existing object is kept and the
+   * result is false. The store neither modifies nor retains `bytes`.
    */
   put(key: string, bytes: Uint8Array, options?: PutOptions): Promise<boolean>;
 
@@ -29,7 +28,7 @@ export interface ObjectStore {
    */
   folders(prefix: string, options?: CallOptions): Promise<Folders>;
 
-  /** Removes an object. Removing what is not there is no error. */
+  /** Removes an object. A missing object is ignored. */
   delete(key: string, options?: CallOptions): Promise<void>;
 }
 
@@ -39,12 +38,12 @@ export interface Folders {
 }
 
 /**
- * Every operation rejects with the signal's reason as soon as it is aborted, be it that the store hangs.
- * What a write that was ended so has done is not known.
+ * Every operation rejects with the signal's reason as soon as it aborts, even if the store hangs.
+ * The outcome of an aborted write is unknown.
  */
 export interface CallOptions {
   readonly signal?: AbortSignal;
-  /** Do not wait for a store that is away: reject with Away as soon as that is known. */
+  /** Fail fast: reject with StoreUnreachable as soon as the store is known to be down. */
   readonly impatient?: boolean;
 }
 
@@ -58,9 +57,12 @@ export interface ObjectInfo {
 
 export interface GetOptions extends CallOptions {
   readonly range?: { readonly offset: number; readonly size: number };
-  /** Something names this object: a store whose copies lag is asked again before it is taken for gone. */
+  /**
+   * The object is referenced and should exist, so an eventually consistent store is retried on a
+   * miss.
+   */
   readonly named?: boolean;
-  /** The bytes will go to another thread: where it costs nothing they are in memory that threads share. */
+  /** The bytes will go to a worker thread, so return them in shared memory if that is free. */
   readonly shared?: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** Patterns that lines were grouped into as they came in: what `/patterns` answers. */
+/** The source of the log patterns detected at ingestion, which `/patterns` serves. */
 import type { Matcher } from "../model/matcher.ts";
 import type { Tenant } from "../model/tenant.ts";
 
@@ -12,13 +12,13 @@ export interface PatternRequest {
 }
 
 export interface PatternSeries {
-  /** Text with `<_>` where lines differ, as `|>` takes it. */
+  /** The pattern in the syntax of `|>`, with `<_>` where lines differ. */
   readonly pattern: string;
-  /** How bad its lines are, by `detected_level`; "unknown" where nobody could tell. */
+  /** The `detected_level` of its lines, or "unknown". */
   readonly level: string;
   /** Start of each step, Unix milliseconds, ascending. */
   readonly times: readonly number[];
-  /** Lines in it. */
+  /** The number of lines in each step. */
   readonly counts: readonly number[];
 }
 

@@ -1,12 +1,14 @@
-/** The memory of this process, as its runtime and system tell of it. */
+/** The memory of this process, as reported by the runtime and the operating system. */
 export interface ProcessMemory {
-  /** Bytes that it may use: of its control group, its address space or the machine, whichever has least. */
+  /**
+   * The available bytes: the smallest of the cgroup limit, the address space and physical memory.
+   */
   readonly limit: number;
-  /** Bytes that it has now. */
+  /** The bytes in use now. */
   used(): number;
   /**
-   * Lets go of garbage soon, or `atOnce`, which may hold up everybody. By itself a runtime does so when there is
-   * as much of it as there is in use, which is too late after work that held much.
+   * Requests a garbage collection; with `synchronous` it may block the event loop. The runtime
+   * itself waits until garbage equals live memory, which is too late after memory-heavy work.
    */
-  collect(atOnce: boolean): void;
+  collect(synchronous: boolean): void;
 }

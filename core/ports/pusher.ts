@@ -1,18 +1,20 @@
 /**
- * Where checked lines go: the ingester of this process, or the ring's replicas behind their quorum.
- * The distributor calls it after validation and after the tenant's rate limit.
+ * The destination of validated lines: the local ingester, or a quorum of the ring's replicas. The
+ * distributor calls it after validation and the tenant's rate limit.
  */
 import type { PushStream } from "../model/push.ts";
 import type { Tenant } from "../model/tenant.ts";
 
 export interface Pusher {
-  /** Nothing looks at the rows of a push that was answered: their memory may be given back at once. */
+  /**
+   * Set if the rows are never read after the push settles, so their buffers can be reused at once.
+   */
   readonly returnsRows?: true;
   /**
-   * Stores the rows. When this resolves they survive a crash. Throws BadRequest or LimitExceeded with
-   * Loki's status and text when entries were refused; the other entries of the push are stored all the
-   * same. Throws Unavailable when the push is to be sent again; some of it may be stored. The rows' bytes belong to the request:
-   * whoever keeps them past the promise copies them.
+   * Stores the rows durably. Throws BadRequest or LimitExceeded, with Loki's status and message, if
+   * entries were rejected; the others are still stored. Throws Unavailable if the push should be
+   * retried; part of it may be stored. The request owns the rows' bytes, so an implementation must
+   * copy what it retains.
    */
   push(tenant: Tenant, streams: readonly PushStream[]): Promise<void>;
 }

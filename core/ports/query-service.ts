@@ -1,8 +1,8 @@
 /**
- * The reading side as the HTTP API sees it: the querier of this process, or the frontend before many.
- * Times are Unix nanoseconds. Every call takes one tenant or, with multi-tenant queries, several.
- * All reject with BadRequest and LimitExceeded in Loki's words, Unavailable when the world does not
- * answer, and with the signal's reason when the caller went away.
+ * The read path as the HTTP API sees it: the local querier, or a query frontend. Times are Unix
+ * nanoseconds. Each call takes one tenant, or several for multi-tenant queries. Calls reject with
+ * BadRequest or LimitExceeded with Loki's messages, with Unavailable if a dependency is down, and
+ * with the signal's reason on cancellation.
  */
 import type { Labels } from "../model/labels.ts";
 import type { Matcher } from "../model/matcher.ts";
@@ -14,35 +14,41 @@ import type { TailBatch, TailRequest } from "./tail.ts";
 
 export interface QueryService {
   /**
-   * Parses a query and holds it against the tenants' limits, without touching data. What it throws
-   * is what Loki's frontend refuses; what `run` throws comes from behind it, and Loki ends those
-   * texts with a newline.
+   * Parses a query and checks the tenants' limits without reading data. Its errors correspond to
+   * those of Loki's frontend. Errors from `run` correspond to a querier's, which Loki ends with a
+   * newline.
    */
   prepare(tenants: readonly Tenant[], request: QueryRequest): PreparedQuery;
   /**
-   * The lines of a log query as they are found, however many there are: what is held meanwhile is a
-   * block of each stream, and nothing is read ahead of who asks. Throws at once what `prepare` throws;
-   * the batches throw what `run` throws, and time counts only while a batch is waited for.
+   * Streams the lines of a log query, without a limit on their number. It holds one block per
+   * stream and reads only as the consumer pulls. It throws the errors of `prepare` at once, and the
+   * batches throw those of `run`. The timeout counts only the time spent waiting for a batch.
    */
-  lines(tenants: readonly Tenant[], request: LinesRequest, signal: AbortSignal): LinesAnswer;
+  lines(tenants: readonly Tenant[], request: LinesRequest, signal: AbortSignal): LinesOutput;
   /** Only in a frontend: has one querier compute a count that cannot be split. */
   forwardCount?(
     tenants: readonly Tenant[],
     request: CountRequest,
     options: { warn: Warn; signal: AbortSignal },
   ): Promise<Counts>;
-  /** How a query would be done and what it would touch; analyzed, what it did touch. Throws as `run` does. */
+  /**
+   * Returns the plan and its estimates; with `analyze`, also the measured work. Throws as `run`
+   * does.
+   */
   explain(
     tenants: readonly Tenant[],
     request: QueryRequest,
     options: { analyze: boolean; signal: AbortSignal },
   ): Promise<Explanation>;
-  /** A moment's lines with their neighbours of the same stream, oldest first. 404 when there is no such line. */
+  /**
+   * Returns the lines at a timestamp with their neighbours in the stream, oldest first; 404 if
+   * there is none.
+   */
   context(
     tenants: readonly Tenant[],
     request: ContextRequest,
     signal: AbortSignal,
-  ): Promise<QueryAnswer>;
+  ): Promise<QueryOutput>;
   /** Sorted names. `matchers` may be empty. */
   labelNames(
     tenants: readonly Tenant[],
@@ -72,33 +78,33 @@ export interface QueryService {
     tenants: readonly Tenant[],
     request: VolumeRequest,
     signal: AbortSignal,
-  ): Promise<QueryAnswer>;
+  ): Promise<QueryOutput>;
   /**
-   * Entries as they come: first the newest `limit` of the past in ascending order, then live ones,
-   * each held back for `delayMs`. Ends when the signal is aborted; throws when the query is not for
-   * tailing (`only log selector is supported`) or its sources are gone. The consumer never waits for
-   * a slow client, so an implementation needs no buffer of its own beyond a batch.
+   * Yields the newest `limit` past entries in ascending order, then live ones delayed by `delayMs`,
+   * until the signal aborts. Throws for a metric query (`only log selector is supported`) or if its
+   * sources are lost. The consumer never waits for a slow client, so an implementation needs to
+   * buffer only one batch.
    */
   tail(tenant: Tenant, request: TailRequest, signal: AbortSignal): AsyncIterable<TailBatch>;
 }
 
 export type Direction = "forward" | "backward";
 
-export type QueryRequest = (RangeRequest | InstantRequest) & QueryManner;
+export type QueryRequest = (RangeRequest | InstantRequest) & QueryHints;
 
-/** What a client says about a query beside what it asks. */
-export interface QueryManner {
-  /** Of more series than a query may have the first are wanted, with a warning, not an error. */
+/** Options that accompany a query, mostly from request headers. */
+export interface QueryHints {
+  /** Over the series limit, return the first series with a warning instead of an error. */
   readonly partialSeries?: boolean;
-  /** The query of which this one is a piece: limits on time and bytes are held against all of it. */
+  /** The query that this one was split from. Limits on time and bytes apply to the whole. */
   readonly pieceOf?: { readonly query: string; readonly start: bigint; readonly end: bigint };
-  /** What is known of an earlier answer is not wanted: `Cache-Control: no-cache`. */
+  /** Bypass the results cache: `Cache-Control: no-cache`. */
   readonly isFresh?: boolean;
-  /** Only streams in one of these parts are looked at: `3_of_16`. All when there are none. */
+  /** Restricts the query to these shards, such as `3_of_16`. None means all streams. */
   readonly shards?: readonly string[];
-  /** `X-Query-Tags`, for whoever is asked in turn. */
+  /** `X-Query-Tags`, forwarded to downstream requests. */
   readonly tags?: string;
-  /** `X-Loki-Actor-Path`: whose turn in the tenant's queue it takes. */
+  /** `X-Loki-Actor-Path`: the sub-queue within the tenant's queue. */
   readonly actor?: string;
 }
 
@@ -113,28 +119,30 @@ export interface RangeRequest {
   readonly interval: bigint;
   readonly limit: number;
   readonly direction: Direction;
-  /** Asks a log query for a cursor beside its lines, and goes on after this one; "" begins. */
+  /**
+   * Resumes a log query after this cursor and requests the next one; "" starts from the beginning.
+   */
   readonly cursor?: string;
-  /** Lines of the same stream wanted before and after each line found. */
-  readonly around?: Around;
+  /** Context lines of the same stream before and after each match. */
+  readonly around?: ContextSize;
 }
 
 /** `limit` may be infinite. */
-export type LinesRequest = RangeRequest & Pick<QueryManner, "tags">;
+export type LinesRequest = RangeRequest & Pick<QueryHints, "tags">;
 
 /** Numbers of lines, earlier and later in time whatever the direction. */
-export interface Around {
+export interface ContextSize {
   readonly before: number;
   readonly after: number;
 }
 
-export interface ContextRequest extends Around {
+export interface ContextRequest extends ContextSize {
   readonly matchers: readonly Matcher[];
   /** When the line was written. */
   readonly time: bigint;
-  /** Its text, to tell it from others of that moment. */
+  /** The line's text, to distinguish it from others with the same timestamp. */
   readonly line?: string;
-  /** The FNV-1 of its text, likewise, for whoever has no room for all of it. */
+  /** The FNV-1 hash of the text, as a compact alternative to `line`. */
   readonly lineHash?: number;
 }
 
@@ -146,28 +154,28 @@ export interface InstantRequest {
   readonly direction: Direction;
 }
 
-/** Loki's kinds: numbers, lines that something is left out of or done to, all lines that a selector has. */
+/** Loki's query types: a metric query, a log query with stages, or a bare selector. */
 export type QueryKind = "metric" | "filter" | "limited";
 
 export interface PreparedQuery {
   readonly kind: QueryKind;
-  run(signal: AbortSignal): Promise<QueryAnswer>;
+  run(signal: AbortSignal): Promise<QueryOutput>;
 }
 
-export interface QueryAnswer {
+export interface QueryOutput {
   readonly result: QueryResult;
   readonly stats: QueryStats;
-  /** What was left out and why, such as damaged objects; none for a whole answer. */
+  /** What was skipped and why, such as damaged objects. Empty for a complete result. */
   readonly warnings: readonly string[];
-  /** Where the lines go on, when the request asked for it and there are more. */
+  /** The cursor of the next page, if one was requested and more lines exist. */
   readonly cursor?: string;
 }
 
-export interface LinesAnswer {
+export interface LinesOutput {
   readonly batches: AsyncIterable<readonly LineEntry[]>;
   /** Complete once the batches have been read. */
   readonly scan: ScanStats;
-  /** Where the lines go on, known once the batches have been read; undefined when there are no more. */
+  /** The cursor of the next page, available after the last batch; undefined if no lines remain. */
   cursor(): string | undefined;
 }
 
@@ -176,9 +184,9 @@ export interface LineEntry {
   readonly line: string;
   /** One object for all lines of equal labels, so identity may serve as a cache key. */
   readonly labels: EntryLabels;
-  /** With `around`: lines of one number follow each other in their stream. */
+  /** With `around`: lines of the same group are consecutive in their stream. */
   readonly group?: number;
-  /** With `around`: false for a neighbour. */
+  /** With `around`: false for a context line. */
   readonly match?: boolean;
 }
 
@@ -192,7 +200,7 @@ export interface EntryLabels {
 }
 
 export interface Explanation {
-  /** For people. */
+  /** The human-readable form. */
   readonly text: string;
   /** The same for programs: `plan`, `estimates` by scan, any `lokiDifferences` and, analyzed, `analysis`; plain JSON. */
   readonly json: Readonly<Record<string, unknown>>;
@@ -202,15 +210,15 @@ export interface QueryStats {
   readonly scan: ScanStats;
   /** Milliseconds from the start of `run` to its end. */
   readonly execMs: number;
-  /** Milliseconds spent waiting for a turn. */
+  /** Milliseconds spent in a queue. */
   readonly queueMs: number;
   readonly subqueries: number;
-  /** Pieces that the time range was cut into; 0 when it was not. */
+  /** The number of splits of the time range; 0 if it was not split. */
   readonly splits: number;
   readonly shards: number;
 }
 
-/** Told of every object that an answer had to do without, such as a damaged index file. */
+/** Called for each object that had to be skipped, such as a damaged index file. */
 export type Warn = (text: string) => void;
 
 export interface SelectorRequest {
@@ -224,7 +232,7 @@ export interface SelectorRequest {
 export interface SeriesRequest {
   readonly warn?: Warn;
   readonly groups: readonly (readonly Matcher[])[];
-  /** As `QueryManner.shards`. */
+  /** See `QueryHints.shards`. */
   readonly shards?: readonly string[];
   readonly start: bigint;
   /** Inclusive. */

@@ -1,6 +1,9 @@
-/** Names of hosts and services as addresses. */
+/** The DNS port: resolves host names and SRV records. */
 export interface Resolver {
-  /** IP addresses of a host, itself when it is one. Rejects with Unavailable when there are none. */
+  /**
+   * Resolves a host; an IP address resolves to itself. Rejects with Unavailable if there are no
+   * records.
+   */
   addresses(host: string): Promise<readonly string[]>;
   /** SRV records of a name such as `_gossip._tcp.loki`. Rejects with Unavailable when there are none. */
   services(name: string): Promise<readonly ServiceRecord[]>;

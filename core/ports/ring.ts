@@ -1,11 +1,11 @@
 /**
- * A ring: the instances of a role, such as the ingesters, and the tokens by which they share the work. Everybody who
- * sees the same ring finds the same instances for a token.
+ * A hash ring: the instances of a role, such as the ingesters, and the tokens that divide the work
+ * among them. Processes with the same view of the ring find the same instances for a token.
  *
- *   const { instances, errorsMax } = ring.replicas(tokenOf(tenant, labelText), "write");
+ *   const { instances, errorsMax } = ring.replicas(token, "write");
  */
 
-/** Each ring by the key under which Loki keeps it, below the prefix of its store. */
+/** Loki's key for each ring, relative to the prefix of the key-value store. */
 export const RING_KEYS = {
   ingester: "ring",
   distributor: "distributor",
@@ -28,81 +28,89 @@ export interface RingInstance {
   /** "" where there are no zones. */
   readonly zone: string;
   readonly state: InstanceState;
-  /** Whole numbers below 2^32, ascending. */
+  /** Integers below 2^32, ascending. */
   readonly tokens: readonly number[];
-  /** Unix seconds of the last sign of life. */
+  /** The time of the last heartbeat, in Unix seconds. */
   readonly heartbeatSeconds: number;
-  /** Unix seconds; 0 when nobody knows. */
+  /** Unix seconds; 0 if unknown. */
   readonly registeredSeconds: number;
   /** Takes no new work for as long as it is set; Loki 3.x only. */
   readonly isReadOnly?: boolean;
 }
 
-/** What an instance is wanted for decides in which states it counts as healthy. */
+/** The operation determines in which states an instance counts as healthy. */
 export type RingOperation =
   /** Only ACTIVE ones. */
   | "write"
   /** ACTIVE, PENDING and LEAVING ones. */
   | "read"
-  /** All that give signs of life. */
+  /** All instances with a recent heartbeat. */
   | "reporting";
 
-/** Healthy instances that are to be asked, all of them, and how many answers may be missing. */
+/** The healthy instances to call, and how many failures are tolerated. */
 export interface ReplicationSet {
   readonly instances: readonly RingInstance[];
-  /** So many instances may fail. */
+  /** The number of instances that may fail. */
   readonly errorsMax: number;
-  /** With zone awareness so many zones may fail instead, each with all its instances; undefined without it. */
+  /** With zone awareness, the number of whole zones that may fail instead; otherwise undefined. */
   readonly zonesFailingMax?: number;
 }
 
-/** A view of a ring as it is now. What it gives is never changed afterwards. */
+/** A live view of a ring. The values that it returns are immutable. */
 export interface Ring {
   /**
-   * Who has what belongs to a token. Throws Unavailable in Loki's words when too few are healthy for a quorum:
-   * `at least 2 live replicas required, could only find 1 - unhealthy instances: 10.0.0.1:9095`.
+   * Returns the replicas of a token. Throws Unavailable with Loki's message if too few are healthy
+   * for a quorum: `at least 2 live replicas required, could only find 1 - unhealthy instances:
+   * 10.0.0.1:9095`.
    */
   replicas(token: number, operation: RingOperation): ReplicationSet;
-  /** Who has to be asked for everything there is. Throws Unavailable: `too many unhealthy instances in the ring`. */
+  /**
+   * Returns the instances needed to cover all tokens. Throws Unavailable: `too many unhealthy
+   * instances in the ring`.
+   */
   everybody(operation: RingOperation): ReplicationSet;
-  /** Those that are healthy, however few. */
+  /** Returns the healthy instances, without a quorum check. */
   healthy(operation: RingOperation): readonly RingInstance[];
-  /** All that are in the ring, dead ones too, by id. */
+  /** Returns all instances, including unhealthy ones, sorted by id. */
   instances(): readonly RingInstance[];
   /**
-   * The part of the ring that works for a tenant: `size` instances, the same for everybody, and nearly the same after
-   * one comes or goes. The whole ring when size is 0 or not below their number.
+   * Returns a tenant's shuffle shard of `size` instances. It is deterministic, and changes little
+   * when an instance joins or leaves. It is the whole ring if `size` is 0 or at least the number of
+   * instances.
    */
   shard(tenant: string, size: number): Ring;
-  /** Calls back when instances come, go or change; a heartbeat alone is no change. Gives what ends it. */
+  /**
+   * Calls back when instances join, leave or change, but not on heartbeats. Returns an unsubscribe
+   * function.
+   */
   watch(changed: () => void): () => void;
 }
 
-/** Who registers in a ring, as the others will see it. */
-export type RingSelf = Pick<RingInstance, "id" | "address" | "zone">;
+/** The identity with which an instance registers. */
+export type RingIdentity = Pick<RingInstance, "id" | "address" | "zone">;
 
-/** The place of this process in a ring. It gives signs of life until it has left. */
-export interface RingPlace {
-  /** As the ring has it now; undefined when it is not in there. */
+/** This process's membership in a ring. It sends heartbeats until it leaves. */
+export interface RingMembership {
+  /** Its current entry in the ring; undefined if it is not registered. */
   readonly instance: RingInstance | undefined;
-  /** Resolves when the change is on its way to the others. */
+  /** Resolves when the change has begun to propagate. */
   changeState(state: InstanceState): Promise<void>;
   /** Takes the instance out of the ring. */
   leave(): Promise<void>;
 }
 
-/** What is in a ring, by id. */
+/** The instances of a ring, by id. */
 export type RingMembers = ReadonlyMap<string, RingInstance>;
 
-/** Where the members of rings are written down: gossip, or the memory of one process. */
+/** Stores the members of rings, for example through memberlist or in the memory of one process. */
 export interface RingStore {
-  /** What is known of a ring here and now, by its key; the same object until something changes. */
+  /** Returns the local view of a ring. It is the same object until something changes. */
   read(key: string): RingMembers;
   /**
-   * Gives `change` the newest members and keeps what it returns; undefined leaves all as it is. It may be called
-   * again when somebody else was faster. A member that is missing in the result has left.
+   * Calls `change` with the latest members and stores its result; undefined changes nothing. It may
+   * be called again after a conflict. A member missing from the result has left.
    */
   update(key: string, change: (members: RingMembers) => RingMembers | undefined): Promise<void>;
-  /** Calls back after every change, heartbeats too. Gives what ends it. */
+  /** Calls back after every change, including heartbeats. Returns an unsubscribe function. */
   watch(key: string, changed: () => void): () => void;
 }

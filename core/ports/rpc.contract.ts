@@ -1,4 +1,4 @@
-/** What calls between processes promise, whatever carries them. */
+/** The contract tests of an RPC transport. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -8,13 +8,13 @@ import {
   RpcFailure,
   type RpcHandlers,
   type RpcListener,
-  type ServedCall,
+  type ServerCallContext,
 } from "./rpc.ts";
 
-export interface RpcWorld extends RpcDialer {
-  /** At an address of its own choice. */
+export interface RpcTestNetwork extends RpcDialer {
+  /** Listens at an address that the transport chooses. */
   listen(handlers: RpcHandlers): Promise<RpcListener>;
-  /** Lets time pass. */
+  /** Advances time. */
   pass(ms: number): Promise<void>;
   close(): Promise<void>;
 }
@@ -22,44 +22,47 @@ export interface RpcWorld extends RpcDialer {
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (message: Uint8Array) => new TextDecoder().decode(message);
 
-async function* sent(...texts: string[]): AsyncGenerator<Uint8Array> {
-  for (const each of texts) yield bytes(each);
+async function* toMessages(...texts: string[]): AsyncGenerator<Uint8Array> {
+  for (const message of texts) yield bytes(message);
 }
 
-/** Registers the tests. `make` gives a world without listeners, each time a new one. */
-export function rpcContract(name: string, make: () => Promise<RpcWorld>): void {
-  function given(handlers: RpcHandlers, run: (world: RpcWorld, address: string) => Promise<void>) {
+/** `create` returns a new network without listeners each time. */
+export function rpcContract(name: string, create: () => Promise<RpcTestNetwork>): void {
+  function withServer(
+    handlers: RpcHandlers,
+    run: (network: RpcTestNetwork, address: string) => Promise<void>,
+  ) {
     return async () => {
-      const world = await make();
+      const network = await create();
       try {
-        await run(world, (await world.listen(handlers)).address);
+        await run(network, (await network.listen(handlers)).address);
       } finally {
-        await world.close();
+        await network.close();
       }
     };
   }
 
-  const silent = {
-    unary: (_: Uint8Array, { signal }: ServedCall) =>
+  const hangingUnary = {
+    unary: (_: Uint8Array, { signal }: ServerCallContext) =>
       new Promise<never>((_, reject) =>
         signal.addEventListener("abort", () => reject(signal.reason)),
       ),
   };
 
   test(
-    `${name}: unary() brings the request and its metadata, and the answer back`,
-    given(
+    `${name}: unary() delivers the request and metadata, and returns the response`,
+    withServer(
       {
         "/a.B/Echo": {
           unary: async (request, { metadata }) =>
             bytes(`${metadata["x-scope-orgid"]} said ${text(request)}`),
         },
       },
-      async (world, address) => {
-        const peer = world.connect(address);
+      async (network, address) => {
+        const peer = network.connect(address);
         const metadata = { "x-scope-orgid": "team|b" };
-        const answer = await peer.unary("/a.B/Echo", bytes("hello"), { metadata });
-        assert.equal(text(answer), "team|b said hello");
+        const response = await peer.unary("/a.B/Echo", bytes("hello"), { metadata });
+        assert.equal(text(response), "team|b said hello");
         const empty = await peer.unary("/a.B/Echo", new Uint8Array(0), { metadata });
         assert.equal(text(empty), "team|b said ");
         peer.close();
@@ -69,7 +72,7 @@ export function rpcContract(name: string, make: () => Promise<RpcWorld>): void {
 
   test(
     `${name}: a failure keeps its code, its text and its details`,
-    given(
+    withServer(
       {
         "/a.B/Fail": {
           unary: async () => {
@@ -81,8 +84,8 @@ export function rpcContract(name: string, make: () => Promise<RpcWorld>): void {
           unary: () => Promise.reject(new Error("boom")),
         },
       },
-      async (world, address) => {
-        const peer = world.connect(address);
+      async (network, address) => {
+        const peer = network.connect(address);
         const failure = await peer.unary("/a.B/Fail", bytes("")).catch((error) => error);
         assert.ok(failure instanceof RpcFailure);
         assert.equal(failure.code, 429);
@@ -99,73 +102,76 @@ export function rpcContract(name: string, make: () => Promise<RpcWorld>): void {
     ),
   );
 
-  test(`${name}: a call to nobody fails at once`, async () => {
-    const world = await make();
-    const listener = await world.listen({ "/a.B/Silent": silent });
+  test(`${name}: a call to an address without a listener fails at once`, async () => {
+    const network = await create();
+    const listener = await network.listen({ "/a.B/Silent": hangingUnary });
     await listener.stop(0);
-    const peer = world.connect(listener.address);
+    const peer = network.connect(listener.address);
     const call = peer.unary("/a.B/Silent", bytes(""), { timeoutMs: 60_000 });
     await assert.rejects(call, { code: RPC_CODES.unavailable });
-    await world.close();
+    await network.close();
   });
 
-  const mute = {
-    stream: async function* (_: AsyncIterable<Uint8Array>, call: ServedCall) {
-      yield await silent.unary(bytes(""), call);
+  const hangingStream = {
+    stream: async function* (_: AsyncIterable<Uint8Array>, call: ServerCallContext) {
+      yield await hangingUnary.unary(bytes(""), call);
     },
   };
 
   test(
-    `${name}: calls that a close ends are told that the peer is away`,
-    given({ "/a.B/Silent": silent, "/a.B/Mute": mute }, async (world, address) => {
-      const peer = world.connect(address);
-      const calls = [
-        peer.unary("/a.B/Silent", bytes("")),
-        peer.stream("/a.B/Mute", sent(""))[Symbol.asyncIterator]().next(),
-      ].map((call) => assert.rejects(call, PEER_CLOSED));
-      peer.close();
-      await Promise.all(calls);
-    }),
+    `${name}: closing a peer rejects its calls with PEER_CLOSED`,
+    withServer(
+      { "/a.B/Silent": hangingUnary, "/a.B/Mute": hangingStream },
+      async (network, address) => {
+        const peer = network.connect(address);
+        const calls = [
+          peer.unary("/a.B/Silent", bytes("")),
+          peer.stream("/a.B/Mute", toMessages(""))[Symbol.asyncIterator]().next(),
+        ].map((call) => assert.rejects(call, PEER_CLOSED));
+        peer.close();
+        await Promise.all(calls);
+      },
+    ),
   );
 
-  test(`${name}: the server hears that a deadline has passed, and that a caller gave up`, async () => {
-    const begun = new Set<string>();
-    const ends = new Set<string>();
-    const heard = {
-      unary: (request: Uint8Array, call: ServedCall) => {
-        begun.add(text(request));
-        call.signal.addEventListener("abort", () => ends.add(text(request)));
-        return silent.unary(request, call);
+  test(`${name}: the handler's signal aborts on a deadline and on cancellation`, async () => {
+    const started = new Set<string>();
+    const aborted = new Set<string>();
+    const recording = {
+      unary: (request: Uint8Array, call: ServerCallContext) => {
+        started.add(text(request));
+        call.signal.addEventListener("abort", () => aborted.add(text(request)));
+        return hangingUnary.unary(request, call);
       },
     };
-    await given({ "/a.B/Silent": heard }, async (world, address) => {
-      const peer = world.connect(address);
-      // On a busy machine a call may be late before it has left.
-      while (!begun.has("late")) {
+    await withServer({ "/a.B/Silent": recording }, async (network, address) => {
+      const peer = network.connect(address);
+      // On a busy machine the deadline may pass before the call is sent.
+      while (!started.has("late")) {
         const late = assert.rejects(peer.unary("/a.B/Silent", bytes("late"), { timeoutMs: 30 }), {
           code: RPC_CODES.deadlineExceeded,
         });
-        await world.pass(100);
+        await network.pass(100);
         await late;
       }
-      const giving = new AbortController();
-      const gone = assert.rejects(
-        peer.unary("/a.B/Silent", bytes("gone"), { signal: giving.signal }),
+      const controller = new AbortController();
+      const cancelled = assert.rejects(
+        peer.unary("/a.B/Silent", bytes("gone"), { signal: controller.signal }),
         /had enough/,
       );
-      while (!begun.has("gone")) await world.pass(30);
-      giving.abort(new Error("had enough"));
-      await gone;
-      for (let looks = 0; looks < 1000 && ends.size < 2; looks++) await world.pass(30);
-      assert.deepEqual([...ends], ["late", "gone"]);
+      while (!started.has("gone")) await network.pass(30);
+      controller.abort(new Error("had enough"));
+      await cancelled;
+      for (let polls = 0; polls < 1000 && aborted.size < 2; polls++) await network.pass(30);
+      assert.deepEqual([...aborted], ["late", "gone"]);
       const signal = AbortSignal.abort(new Error("never mind"));
       await assert.rejects(peer.unary("/a.B/Silent", bytes(""), { signal }), /never mind/);
     })();
   });
 
   test(
-    `${name}: stream() takes turns, and ends when both have`,
-    given(
+    `${name}: stream() interleaves requests and responses until both sides end`,
+    withServer(
       {
         "/a.B/Shout": {
           stream: async function* (requests) {
@@ -174,23 +180,24 @@ export function rpcContract(name: string, make: () => Promise<RpcWorld>): void {
           },
         },
       },
-      async (world, address) => {
-        const peer = world.connect(address);
+      async (network, address) => {
+        const peer = network.connect(address);
         const got: string[] = [];
         async function* requests() {
           yield bytes("one");
-          while (got.length < 1) await world.pass(1);
+          while (got.length < 1) await network.pass(1);
           yield bytes("two");
         }
-        for await (const answer of peer.stream("/a.B/Shout", requests())) got.push(text(answer));
+        for await (const response of peer.stream("/a.B/Shout", requests()))
+          got.push(text(response));
         assert.deepEqual(got, ["ONE", "TWO", "bye"]);
       },
     ),
   );
 
   test(
-    `${name}: a stream that fails gives what came before`,
-    given(
+    `${name}: a failing stream delivers its earlier messages`,
+    withServer(
       {
         "/a.B/Some": {
           stream: async function* () {
@@ -199,11 +206,12 @@ export function rpcContract(name: string, make: () => Promise<RpcWorld>): void {
           },
         },
       },
-      async (world, address) => {
+      async (network, address) => {
         const got: string[] = [];
         const read = async () => {
-          const peer = world.connect(address);
-          for await (const answer of peer.stream("/a.B/Some", sent("x"))) got.push(text(answer));
+          const peer = network.connect(address);
+          for await (const response of peer.stream("/a.B/Some", toMessages("x")))
+            got.push(text(response));
         };
         await assert.rejects(read(), { code: 500, message: "no more" });
         assert.deepEqual(got, ["a"]);
@@ -211,50 +219,50 @@ export function rpcContract(name: string, make: () => Promise<RpcWorld>): void {
     ),
   );
 
-  test(`${name}: who leaves a stream ends it, and what is not read is not made`, async () => {
-    let made = 0;
+  test(`${name}: a stream applies backpressure, and ends when its consumer stops`, async () => {
+    let produced = 0;
     let ended = 0;
     const endless = {
       stream: async function* () {
         try {
-          for (; ; made++) yield new Uint8Array(100_000);
+          for (; ; produced++) yield new Uint8Array(100_000);
         } finally {
           ended++;
         }
       },
     };
-    await given({ "/a.B/Endless": endless }, async (world, address) => {
-      const peer = world.connect(address);
-      for await (const _ of peer.stream("/a.B/Endless", sent("x"))) {
-        await world.pass(50);
+    await withServer({ "/a.B/Endless": endless }, async (network, address) => {
+      const peer = network.connect(address);
+      for await (const _ of peer.stream("/a.B/Endless", toMessages("x"))) {
+        await network.pass(50);
         break;
       }
-      await world.pass(50);
+      await network.pass(50);
       assert.equal(ended, 1);
-      assert.ok(made < 200, `${made} messages were made for one that was read`);
+      assert.ok(produced < 200, `${produced} messages were made for one that was read`);
     })();
   });
 
-  test(`${name}: close() ends what is under way; stop() lets it end by itself`, async () => {
+  test(`${name}: close() aborts calls in flight, and stop() rejects new ones`, async () => {
     const slow = {
       unary: async (request: Uint8Array) => {
-        await world.pass(0);
+        await network.pass(0);
         return request;
       },
     };
-    const world = await make();
-    const listener = await world.listen({ "/a.B/Silent": silent, "/a.B/Slow": slow });
-    const peer = world.connect(listener.address);
+    const network = await create();
+    const listener = await network.listen({ "/a.B/Silent": hangingUnary, "/a.B/Slow": slow });
+    const peer = network.connect(listener.address);
     const ended = assert.rejects(peer.unary("/a.B/Silent", bytes("")), (error: RpcFailure) =>
       [RPC_CODES.cancelled, RPC_CODES.unavailable].some((code) => code === error.code),
     );
-    await world.pass(30);
+    await network.pass(30);
     peer.close();
     await ended;
-    const other = world.connect(listener.address);
+    const other = network.connect(listener.address);
     assert.equal(text(await other.unary("/a.B/Slow", bytes("a"))), "a");
     await listener.stop(1000);
     await assert.rejects(other.unary("/a.B/Slow", bytes("b")), { code: RPC_CODES.unavailable });
-    await world.close();
+    await network.close();
   });
 }

@@ -1,7 +1,8 @@
 /**
- * Calls between the roles of a cluster, as gRPC has them. Messages are bytes here; core/cluster/rpc knows what they mean.
+ * The port for gRPC-style calls between processes. Messages are opaque bytes; core/rpc encodes
+ * them.
  *
- *   await peer.unary("/logproto.Pusher/Push", request, { metadata: { "x-scope-orgid": "fake" }, timeoutMs: 5000 });
+ *   await peer.unary("/logproto.Pusher/Push", request, { metadata, timeoutMs: 5000 });
  */
 
 /** Names in lower case, values in ASCII. */
@@ -9,52 +10,54 @@ export type Metadata = Readonly<Record<string, string>>;
 
 export interface CallOptions {
   readonly metadata?: Metadata;
-  /** After so long the call ends with DEADLINE_EXCEEDED; the peer is told of it. No bound when left out. */
+  /**
+   * The call fails with DEADLINE_EXCEEDED after this time, which is sent to the peer. The default
+   * is no limit.
+   */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * Another process by its address. It is connected to when it is first called, and again after a failure.
- * Calls reject with RpcFailure, and with the signal's reason when the caller gave up.
+ * A client for one address. It connects on the first call and again after a failure. Calls reject
+ * with RpcFailure, or with the signal's reason on cancellation.
  */
 export interface RpcPeer {
-  /** One message there, one back. */
   unary(path: string, request: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
   /**
-   * Messages both ways. Requests are taken as they come, and the call is half closed when they end. Nothing is
-   * sent before the first answer is asked for. Who leaves the loop over the answers cancels the call.
+   * Opens a bidirectional stream, which is half-closed when `requests` ends. Nothing is sent until
+   * the first response is pulled. Breaking out of the response loop cancels the call.
    */
   stream(
     path: string,
     requests: AsyncIterable<Uint8Array>,
     options?: CallOptions,
   ): AsyncIterable<Uint8Array>;
-  /** Ends all calls that are under way, with PEER_CLOSED. */
+  /** Rejects all calls in flight with PEER_CLOSED. */
   close(): void;
 }
 
-/** Makes peers of addresses, `10.0.0.1:9095`. Each call makes a connection of its own. */
+/** Creates a peer for an address such as `10.0.0.1:9095`. Each peer has its own connection. */
 export interface RpcDialer {
   connect(address: string): RpcPeer;
 }
 
 /** A call as its server sees it. */
-export interface ServedCall {
+export interface ServerCallContext {
   /** The caller's IP address, where the transport knows it. */
   readonly peer?: string;
   readonly metadata: Metadata;
-  /** Aborted when nobody waits for the answer any more. */
+  /** Aborts when the caller no longer waits for the response. */
   readonly signal: AbortSignal;
 }
 
-/** What they throw reaches the caller: an RpcFailure as it is, other errors with status UNKNOWN. */
+/** A thrown RpcFailure reaches the caller unchanged; other errors get the status UNKNOWN. */
 export type RpcHandler =
-  | { readonly unary: (request: Uint8Array, call: ServedCall) => Promise<Uint8Array> }
+  | { readonly unary: (request: Uint8Array, call: ServerCallContext) => Promise<Uint8Array> }
   | {
       readonly stream: (
         requests: AsyncIterable<Uint8Array>,
-        call: ServedCall,
+        call: ServerCallContext,
       ) => AsyncIterable<Uint8Array>;
     };
 
@@ -62,13 +65,13 @@ export type RpcHandler =
 export type RpcHandlers = Readonly<Record<string, RpcHandler>>;
 
 export interface RpcListener {
-  /** As peers can connect to it. */
+  /** The address that peers connect to. */
   readonly address: string;
-  /** Takes no new calls, waits so long for those under way, and ends the rest. */
+  /** Stops accepting calls, waits up to `waitMs` for those in flight, and aborts the rest. */
   stop(waitMs: number): Promise<void>;
 }
 
-/** gRPC's own codes. Loki's roles use statuses of HTTP beside them, such as 429. */
+/** gRPC status codes. Loki also uses HTTP statuses, such as 429, as codes. */
 export const RPC_CODES = {
   cancelled: 1,
   unknown: 2,
@@ -100,7 +103,7 @@ export class RpcFailure extends Error {
   }
 }
 
-/** Users read it when members hang: it was not they who called their query off. */
+/** Users see this when a member hangs, so it must not read as if they had cancelled the query. */
 export const PEER_CLOSED = new RpcFailure(
   RPC_CODES.unavailable,
   "the connection was given up: the member does not answer, or is no longer needed",

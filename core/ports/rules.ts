@@ -1,21 +1,24 @@
-/** The ruler as the HTTP API sees it. Groups travel as YAML, their state as JSON; refusals are BadRequest in Loki's words. */
+/**
+ * The ruler as the HTTP API sees it. Groups are YAML and their state is JSON. Invalid requests
+ * throw BadRequest with Loki's messages.
+ */
 import type { Tenant } from "../model/tenant.ts";
 
 export interface RuleApi {
-  /** Groups by their namespaces: all of a tenant, or those of one namespace. */
+  /** Lists a tenant's groups by namespace, optionally for one namespace only. */
   list(tenant: Tenant, namespace?: string): Promise<string>;
   get(tenant: Tenant, namespace: string, group: string): Promise<string>;
-  /** Takes one group, in place of another of its name. It is stored when this resolves. */
+  /** Creates or replaces a group. It is stored when this resolves. */
   set(tenant: Tenant, namespace: string, body: Uint8Array): Promise<void>;
-  /** One group, or all of a namespace. */
+  /** Removes one group, or a whole namespace. */
   remove(tenant: Tenant, namespace: string, group?: string): Promise<void>;
-  /** What Prometheus answers at `/api/v1/rules`, of all rulers. */
+  /** Returns the Prometheus `/api/v1/rules` response, merged from all rulers. */
   rules(tenant: Tenant, filter: RuleFilter, signal: AbortSignal): Promise<string>;
-  /** The same for `/api/v1/alerts`. */
+  /** Returns the Prometheus `/api/v1/alerts` response, merged from all rulers. */
   alerts(tenant: Tenant, signal: AbortSignal): Promise<string>;
 }
 
-/** An empty list lets everything pass. */
+/** An empty list matches everything. */
 export interface RuleFilter {
   readonly type: "alert" | "record" | undefined;
   readonly files: readonly string[];
@@ -24,17 +27,19 @@ export interface RuleFilter {
   readonly withoutAlerts?: boolean;
 }
 
-/** A folder with a folder for each tenant, and in that a file for each namespace. Names are checked by whoever calls. */
+/**
+ * Rule storage with a folder per tenant and a file per namespace. The caller validates the names.
+ */
 export interface RuleFiles {
-  /** For messages. */
+  /** Returns the path for log and error messages. */
   pathOf(tenant: string, name: string): string;
-  /** None when the folder is not there. */
+  /** Empty if the root folder does not exist. */
   tenants(): Promise<string[]>;
-  /** Files, and links to files. */
+  /** Lists files and symbolic links to files. */
   names(tenant: string): Promise<string[]>;
   /** Undefined when there is no such file. */
   read(tenant: string, name: string): Promise<Uint8Array | undefined>;
-  /** After a crash the old file or the new one is there. */
+  /** Writes atomically: a crash leaves the old file or the new one. */
   write(tenant: string, name: string, bytes: Uint8Array): Promise<void>;
   remove(tenant: string, name: string): Promise<void>;
 }

@@ -1,37 +1,37 @@
 /**
- * How fast streams come, as ingesters see it: what a distributor asks each second to know which streams to
- * divide.
+ * Per-stream ingestion rates. Distributors poll ingesters for them every second to decide which
+ * streams to shard.
  */
 import type { Tenant } from "../model/tenant.ts";
 
-/** One stream of one ingester. The shards of a stream are one here. */
+/** The rate of a stream at one ingester, summed over its shards. */
 export interface StreamRate {
   readonly tenant: Tenant;
   /** Fingerprint of the labels without `__stream_shard__`. */
   readonly stream: bigint;
-  /** Of how many shards these are the rates. */
+  /** The number of shards included. */
   readonly shards: number;
-  /** Since the rates were asked for last. */
+  /** Measured since the previous poll. */
   readonly bytesPerSecond: number;
   readonly pushesPerSecond: number;
 }
 
 export interface StreamRateSource {
-  /** The streams that came since it was asked last; each is told once. */
+  /** Returns each stream that was pushed to since the previous call, once. */
   streamRates(): Promise<readonly StreamRate[]>;
 }
 
-/** How fast a stream comes, its shards together. */
-export interface RateOf {
+/** The rate of a stream, summed over its shards. */
+export interface TotalStreamRate {
   readonly bytesPerSecond: number;
   readonly pushesPerSecond: number;
 }
 
-/** What is known of the rates, at once. */
-export interface StreamRateBook {
-  /** A stream that nobody has told of yet has no rate: 0. */
-  rateOf(tenant: Tenant, stream: bigint): RateOf;
+/** Synchronous access to the last polled rates. */
+export interface StreamRateLookup {
+  /** An unknown stream has a rate of 0. */
+  rateOf(tenant: Tenant, stream: bigint): TotalStreamRate;
 }
 
-/** The label that tells shards of a stream apart. */
+/** The label that distinguishes the shards of a stream. */
 export const STREAM_SHARD = "__stream_shard__";

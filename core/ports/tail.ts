@@ -1,9 +1,9 @@
-/** What a tail asks of the query service, and what it gets. */
+/** The request and results of a live tail. */
 import type { Labels } from "../model/labels.ts";
 
 export interface TailRequest {
   readonly query: string;
-  /** First nanosecond of the past that is wanted. */
+  /** The earliest timestamp of past entries to include, in Unix nanoseconds. */
   readonly start: bigint;
   readonly limit: number;
   readonly delayMs: number;
@@ -14,12 +14,12 @@ export interface TailBatch {
   readonly entries: readonly TailEntry[];
   /** Entries that a source had to drop before they reached us. */
   readonly dropped?: readonly DroppedEntry[];
-  /** How many it dropped beside those. */
+  /** The number of further dropped entries that are not listed. */
   readonly droppedMore?: number;
 }
 
 export interface TailEntry {
-  /** Final labels, as in a query's answer. */
+  /** The final labels, as in a query result. */
   readonly labels: Labels;
   readonly time: bigint;
   readonly line: string;

@@ -1,8 +1,8 @@
-/** Traces of our own work, for whoever collects them. */
+/** The distributed tracing port. */
 export interface Tracer {
   /**
-   * Begins a span. `parent` is the request's header `traceparent`; without one, or with one that makes no
-   * sense, a new trace begins.
+   * Starts a span. `parent` is the request's `traceparent` header; if it is missing or invalid, a
+   * new trace starts.
    */
   start(name: string, options?: SpanStart): TraceSpan;
 }
@@ -13,9 +13,9 @@ export interface SpanStart {
 }
 
 export interface TraceSpan {
-  /** 32 hex digits for the log; undefined for a span that nobody records. */
+  /** 32 hex digits, for logging; undefined if the span is not sampled. */
   readonly traceId: string | undefined;
   set(name: string, value: string | number): void;
-  /** With an error the span has failed; its text is not sent, since it may hold a secret. */
+  /** Only the fact of a failure is recorded, since an error message may contain a secret. */
   end(failed?: boolean): void;
 }

@@ -1,26 +1,25 @@
 /**
- * Where work that is plain data is done: on other threads where there are some, else right here. A task
- * and its result are values that `structuredClone` takes; bytes over a SharedArrayBuffer are not copied.
+ * Runs tasks on worker threads if there are any, and otherwise inline. Tasks and results must be
+ * accepted by `structuredClone`; bytes in a SharedArrayBuffer are not copied.
  */
 export interface Workers<Task, Result> {
-  /** Tasks that are done at the same time. */
+  /** The number of tasks that run concurrently. */
   readonly width: number;
   /**
-   * Does a task when its turn comes. Rejects with what the task threw, of the classes of
-   * core/model/errors.ts, with the signal's reason once that is aborted, and with Unavailable when the
-   * thread ended.
+   * Queues and runs a task. Rejects with the task's error (a class of core/model/errors.ts), with
+   * the signal's reason on abort, or with Unavailable if the thread exited.
    */
   run(task: Task, signal?: AbortSignal): Promise<Result>;
 }
 
-/** What does a task: runs wherever the task went. */
-export type DoTask<Task, Result> = (task: Task, signal: AbortSignal) => Promise<Result>;
+/** Executes a task on the thread that received it. */
+export type TaskHandler<Task, Result> = (task: Task, signal: AbortSignal) => Promise<Result>;
 
-/** No threads: each task is done where it was asked for. */
+/** Runs each task on the calling thread. */
 export function inlineWorkers<Task, Result>(
-  doTask: DoTask<Task, Result>,
+  handler: TaskHandler<Task, Result>,
   width = 1,
 ): Workers<Task, Result> {
   const never = new AbortController().signal;
-  return { width, run: (task, signal = never) => doTask(task, signal) };
+  return { width, run: (task, signal = never) => handler(task, signal) };
 }

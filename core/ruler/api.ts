@@ -47,14 +47,14 @@ export function createRuleApi(deps: RuleApiDeps): RuleApi {
     },
     async set(tenant, namespace, body) {
       const group = { ...parsePostedGroup(body), tenant, namespace };
-      await writeLock.through(async () => {
+      await writeLock.run(async () => {
         await checkLimits(group, deps);
         await store.set(group);
       });
       changed();
     },
     async remove(tenant, namespace, name) {
-      await writeLock.through(() => store.remove(tenant, namespace, name));
+      await writeLock.run(() => store.remove(tenant, namespace, name));
       changed();
     },
     rules: async (tenant, filter, signal) => rulesJson(await status(tenant, signal), filter),

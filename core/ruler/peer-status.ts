@@ -10,7 +10,7 @@ import { RULER } from "../cluster/rpc/methods.ts";
 import type { PeerPool } from "../cluster/rpc/peer-pool.ts";
 import type { RULES_REQUEST, RULES_RESPONSE } from "../cluster/rpc/ruler.ts";
 import type { Tenant } from "../model/tenant.ts";
-import { msOf, nsOf } from "../model/time.ts";
+import { msToNs, nsToMs } from "../model/time.ts";
 import { publicErrorMessage } from "./error-message.ts";
 import { getAlertState } from "./evaluation/alert-state.ts";
 import type { EvaluationTiming } from "./evaluation/group-state.ts";
@@ -79,7 +79,7 @@ export function buildRulesResponse(
   request: MessageOf<typeof RULES_REQUEST>,
 ): MessageInit<typeof RULES_RESPONSE> {
   const type = ([undefined, "alert", "record"] as const)[request.filter];
-  const time = (ms: number | undefined) => (ms === undefined ? ZERO_TIME : nsOf(ms));
+  const time = (ms: number | undefined) => (ms === undefined ? ZERO_TIME : msToNs(ms));
   const times = ({ evaluatedAtMs, tookMs }: EvaluationTiming) => ({
     evaluationTimestamp: time(evaluatedAtMs),
     evaluationDuration: BigInt(Math.round(tookMs * 1e6)),
@@ -93,7 +93,7 @@ export function buildRulesResponse(
     group: {
       name: group.name,
       namespace: group.namespace,
-      interval: nsOf(group.intervalMs),
+      interval: msToNs(group.intervalMs),
       limit: group.limit,
       user,
     },
@@ -121,7 +121,7 @@ export function buildRulesResponse(
 }
 
 function parseRulesResponse({ groups }: MessageOf<typeof RULES_RESPONSE>): GroupStatus[] {
-  const ms = (ns = ZERO_TIME) => (ns === ZERO_TIME ? undefined : msOf(ns));
+  const ms = (ns = ZERO_TIME) => (ns === ZERO_TIME ? undefined : nsToMs(ns));
   const times = (timing: Omit<(typeof groups)[number], "group" | "activeRules">) => ({
     evaluatedAtMs: ms(timing.evaluationTimestamp),
     tookMs: Number(timing.evaluationDuration ?? 0n) / 1e6,
@@ -130,7 +130,7 @@ function parseRulesResponse({ groups }: MessageOf<typeof RULES_RESPONSE>): Group
     name: group!.name,
     namespace: group!.namespace,
     limit: group!.limit,
-    intervalMs: msOf(group!.interval ?? 0n),
+    intervalMs: nsToMs(group!.interval ?? 0n),
     ...times(rest),
     rules: activeRules.map((status) => ({
       rule: ruleFromProto(status.rule!),

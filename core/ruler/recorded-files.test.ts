@@ -15,7 +15,7 @@ import {
 } from "../../fixtures/ruler/recorded.ts";
 import { corpus } from "../../scripts/bench/corpus.ts";
 import { fromUtf8 } from "../lib/bytes/text.ts";
-import { labelsOf } from "../lib/labels/labels.ts";
+import { createLabels } from "../lib/labels/labels.ts";
 
 interface Recorded {
   readonly name: string;
@@ -43,7 +43,7 @@ const DISCOVERED_AT = BEGAN + 5;
 const LINES = [
   ...[...corpus({ seed: 41, lines: 300, pods: 1, span: 240 })].map((entry) => ({
     ...entry,
-    labels: labelsOf(entry.labels),
+    labels: createLabels(entry.labels),
     metadata: [],
   })),
   ...Object.entries({ a: 15, b: 5 }).flatMap(([host, length]) =>

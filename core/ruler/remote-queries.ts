@@ -10,7 +10,7 @@ import type { PeerPool } from "../cluster/rpc/peer-pool.ts";
 import { utf8 } from "../lib/bytes/text.ts";
 import { BadRequest, LimitExceeded, Unavailable } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";
-import type { QueryAnswer, QueryRequest } from "../ports/query-service.ts";
+import type { QueryOutput, QueryRequest } from "../ports/query-service.ts";
 import { headerMessages } from "../query/frontend/http-messages.ts";
 import { QuerierApi } from "../query/frontend/querier-api.ts";
 import type { Queriers } from "../query/frontend/queriers.ts";
@@ -29,7 +29,7 @@ export function createRemoteQuerier({
   frontends,
   getTenantSettings,
   signal,
-}: RemoteQueryDeps): (tenant: Tenant, request: QueryRequest) => Promise<QueryAnswer> {
+}: RemoteQueryDeps): (tenant: Tenant, request: QueryRequest) => Promise<QueryOutput> {
   let nextIndex = 0;
   const send: Queriers["ask"] = async (tenant, { url = "" }) => {
     const { remoteTimeoutMs: timeoutMs, remoteBytesMax } = getTenantSettings(tenant as Tenant);

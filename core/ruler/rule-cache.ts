@@ -3,7 +3,7 @@
  * rules.
  */
 import type { Tenant } from "../model/tenant.ts";
-import type { Journal } from "../ports/journal.ts";
+import type { Journal } from "../ports/logger.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { StoredGroup } from "./rules/group.ts";
 import type { RuleLoadError, RuleStore } from "./store/store.ts";

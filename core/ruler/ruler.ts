@@ -51,7 +51,7 @@ export class Ruler {
     const queries = new Semaphore(settings.queryConcurrency);
     const calls = new Semaphore(OBJECT_CONCURRENCY);
     const runQuery: RunQuery = (tenant, request) =>
-      queries.through(async () => {
+      queries.run(async () => {
         // Yield first: in-memory queries never block, and thousands in a row would starve requests.
         await clock.sleep(0);
         this.#controller.signal.throwIfAborted();
@@ -69,9 +69,9 @@ export class Ruler {
           ? scans.evaluate(tenant, ...args)
           : scans.evaluateSeparately(tenant, ...args),
       objects: {
-        get: (key) => calls.through(() => objects.get(key, { impatient: true })),
-        put: (key, bytes) => calls.through(() => objects.put(key, bytes, { impatient: true })),
-        delete: (key) => calls.through(() => objects.delete(key, { impatient: true })),
+        get: (key) => calls.run(() => objects.get(key, { impatient: true })),
+        put: (key, bytes) => calls.run(() => objects.put(key, bytes, { impatient: true })),
+        delete: (key) => calls.run(() => objects.delete(key, { impatient: true })),
       },
       budget: new TextBudget(settings),
       jitterMaxMs: settings.jitterMaxMs,

@@ -6,10 +6,10 @@
 import type { Config } from "../config/config.ts";
 import type { LoadedConfig } from "../config/load.ts";
 import type { Layer } from "../config/value.ts";
-import { labelsOf } from "../lib/labels/labels.ts";
+import { createLabels } from "../lib/labels/labels.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";
-import type { Journal } from "../ports/journal.ts";
+import type { Journal } from "../ports/logger.ts";
 import type { EvaluationSettings } from "./evaluation/context.ts";
 import type { TextLimits } from "./evaluation/text-budget.ts";
 import { LABEL_NAME } from "./rules/group.ts";
@@ -48,7 +48,7 @@ export function rulerSettings(config: Config): RulerSettings {
       .filter((name) => name !== "");
   const enabled = tenants("ruler.enabled_tenants");
   const disabled = tenants("ruler.disabled_tenants");
-  const externalLabels = labelsOf(
+  const externalLabels = createLabels(
     new UntypedBlock("ruler.external_labels", config.value("ruler.external_labels")).texts(),
   );
   const invalid = externalLabels.find(([name]) => !LABEL_NAME.test(name));

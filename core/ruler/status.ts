@@ -5,7 +5,7 @@
 import { compareText } from "../lib/bytes/text.ts";
 import { formatV } from "../lib/go/float.ts";
 import { escapeHtmlInJson } from "../lib/go/json-text.ts";
-import { nsOf, printNanos } from "../model/time.ts";
+import { msToNs, printNanos } from "../model/time.ts";
 import type { RuleFilter } from "../ports/rules.ts";
 import { type Alert, getAlertState, isActive } from "./evaluation/alert-state.ts";
 import type { EvaluationTiming, GroupState } from "./evaluation/group-state.ts";
@@ -160,5 +160,5 @@ function timesJson({ evaluatedAtMs, tookMs }: EvaluationTiming): object {
 }
 
 function timeJson(ms: number | undefined): string {
-  return ms === undefined ? "0001-01-01T00:00:00Z" : printNanos(nsOf(ms));
+  return ms === undefined ? "0001-01-01T00:00:00Z" : printNanos(msToNs(ms));
 }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { SimClock } from "./clock.ts";
 import { Random } from "./random.ts";
 
-test("advance() wakes sleepers in the order of their times, each at its own", async () => {
+test("advance() wakes sleepers in order, each at its deadline", async () => {
   const clock = new SimClock(5_000_000_000n);
   const seen: string[] = [];
   const sleep = async (name: string, ms: number) => {
@@ -21,7 +21,7 @@ test("advance() wakes sleepers in the order of their times, each at its own", as
   assert.equal(clock.ticksMs(), 30);
 });
 
-test("sleep() ends when its signal is aborted, and at once when it was", async () => {
+test("sleep() resolves on abort, and at once if already aborted", async () => {
   const clock = new SimClock();
   const controller = new AbortController();
   const slept = clock.sleep(1000, controller.signal);
@@ -31,7 +31,7 @@ test("sleep() ends when its signal is aborted, and at once when it was", async (
   assert.equal(clock.sleepers, 0);
 });
 
-test("Random gives the same run for a seed, evenly spread", () => {
+test("Random is uniform and reproducible from its seed", () => {
   const run = (seed: number) => {
     const random = new Random(seed);
     return Array.from({ length: 1000 }, () => random.int(0, 10));

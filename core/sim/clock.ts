@@ -1,4 +1,4 @@
-/** Time that stands still until a test moves it. Sleepers wake in the order of their times, each at its own. */
+/** A simulated clock that only a test advances. Sleepers wake in order, each at its deadline. */
 import type { Clock } from "../ports/clock.ts";
 
 const MS = 1_000_000n;
@@ -12,7 +12,7 @@ export class SimClock implements Clock {
   readonly #startNs: bigint;
   readonly #settle: () => Promise<void>;
   #elapsedMs = 0;
-  /** The one who wakes next is the last. */
+  /** Sorted so that the next to wake is last. */
   readonly #sleepers: Sleeper[] = [];
 
   /**
@@ -21,10 +21,10 @@ export class SimClock implements Clock {
    */
   constructor(
     startNs = 1_700_000_000_000_000_000n,
-    turns: number | (() => Promise<void>) = MICROTASKS,
+    microtasks: number | (() => Promise<void>) = MICROTASKS,
   ) {
     this.#startNs = startNs;
-    this.#settle = typeof turns === "number" ? () => settle(turns) : turns;
+    this.#settle = typeof microtasks === "number" ? () => settle(microtasks) : microtasks;
   }
 
   now(): bigint {
@@ -40,20 +40,21 @@ export class SimClock implements Clock {
   }
 
   sleep(ms: number, signal?: AbortSignal): Promise<void> {
-    // Whoever gives others their turn goes on by itself: nobody may move time any more.
+    // A zero sleep is only a yield, and must resolve even if the test never advances the clock
+    // again.
     if (signal?.aborted || ms <= 0) return Promise.resolve();
     return new Promise((resolve) => {
       const wake = () => {
         signal?.removeEventListener("abort", wake);
-        callOff();
+        cancel();
         resolve();
       };
-      const callOff = this.after(ms, wake);
+      const cancel = this.after(ms, wake);
       signal?.addEventListener("abort", wake);
     });
   }
 
-  /** Calls back when so much time has passed. Gives what calls it off. */
+  /** Calls back after `ms` milliseconds. Returns a function that cancels the timer. */
   after(ms: number, wake: () => void): () => void {
     const sleepers = this.#sleepers;
     const sleeper = { wakeMs: this.#elapsedMs + ms, wake };
@@ -67,14 +68,14 @@ export class SimClock implements Clock {
     };
   }
 
-  /** How many sleep. */
+  /** The number of pending timers. */
   get sleepers(): number {
     return this.#sleepers.length;
   }
 
   /**
-   * Moves time on. Whoever wakes on the way runs, at its time, until it waits for this clock or for
-   * the world outside; if it sleeps again within the span it wakes again.
+   * Advances time. Each woken task runs until it waits for this clock or for real I/O. If it sleeps
+   * again within the span, it wakes again.
    */
   async advance(ms: number): Promise<void> {
     const end = this.#elapsedMs + ms;
@@ -91,10 +92,10 @@ export class SimClock implements Clock {
   }
 }
 
-/** Long enough for chains of awaits on things that are ready. */
+/** Enough for chains of awaits on resolved promises. */
 const MICROTASKS = 1000;
 
-/** Lets everything run that waits for nothing but promises that are already kept. */
-export async function settle(turns = MICROTASKS): Promise<void> {
-  for (let turn = 0; turn < turns; turn++) await undefined;
+/** Runs the tasks that wait only for resolved promises. */
+export async function settle(microtasks = MICROTASKS): Promise<void> {
+  for (let tick = 0; tick < microtasks; tick++) await undefined;
 }

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Unavailable } from "../model/errors.ts";
-import { logDiskContract } from "../ports/log-disk.contract.ts";
+import { walDiskContract } from "../ports/wal-disk.contract.ts";
 import { SimDisk } from "./disk.ts";
 import { Faults } from "./faults.ts";
 
-logDiskContract("sim", async () => new SimDisk());
+walDiskContract("sim", async () => new SimDisk());
 
 const bytes = (size: number, value: number) => new Uint8Array(size).fill(value);
 
@@ -19,7 +19,7 @@ test("a crash of the process keeps all that was written, and closes files", asyn
   await assert.rejects(file.sync(), Unavailable);
 });
 
-test("a loss of power keeps what was synced, whole, and of the rest what chance leaves", async () => {
+test("a power loss keeps synced bytes intact, and a random part of the rest", async () => {
   const sizes = new Set<number>();
   let damaged = 0;
   for (let seed = 1; seed <= 200; seed++) {
@@ -37,7 +37,7 @@ test("a loss of power keeps what was synced, whole, and of the rest what chance 
   assert.ok(sizes.size > 50 && damaged > 20, `${sizes.size} sizes, ${damaged} damaged`);
 });
 
-test("a file that was never synced may be gone, a removed one may be back", async () => {
+test("after a power loss an unsynced file may vanish, and a removed one may reappear", async () => {
   const seen = new Set<string>();
   for (let seed = 1; seed <= 50; seed++) {
     const disk = new SimDisk({ seed });
@@ -51,7 +51,7 @@ test("a file that was never synced may be gone, a removed one may be back", asyn
   assert.deepEqual([...seen].sort(), ["", "new", "new,old", "old"]);
 });
 
-test("a fault writes a part and stops the machine until it is started again", async () => {
+test("a fault can cause a partial write and stop the disk until a restart", async () => {
   const faults = new Faults([{ op: "write", nth: 2, part: 0.5, stop: true, error: "ENOSPC" }]);
   const disk = new SimDisk({ faults });
   const file = await disk.append("file");

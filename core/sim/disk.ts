@@ -1,32 +1,32 @@
 /**
- * A disk in memory that crashes like a real one. After a crash of the process everything written is
- * there. After a loss of power a file keeps what was synced and, as chance has it, some of what was
- * not, perhaps damaged; a file that was never synced may be gone, a removed one may be back.
+ * An in-memory disk with realistic crashes. A process crash keeps everything written. A power loss
+ * keeps the synced bytes and a random, possibly corrupt, part of the rest; a file that was never
+ * synced may vanish, and a removed one may reappear.
  */
 import { Unavailable } from "../model/errors.ts";
-import type { LogDisk, LogFile } from "../ports/log-disk.ts";
+import type { WalDisk, WalFile } from "../ports/wal-disk.ts";
 import { Faults, faultError } from "./faults.ts";
 import { Random } from "./random.ts";
 
 interface SimFile {
   bytes: Uint8Array<ArrayBuffer>;
   size: number;
-  /** Bytes that survive a loss of power; undefined when not even the name does. */
+  /** The length that survives a power loss; undefined if even the directory entry may not. */
   synced: number | undefined;
 }
 
-export class SimDisk implements LogDisk {
+export class SimDisk implements WalDisk {
   #files = new Map<string, SimFile>();
-  /** Removed since the last crash, with what would come back. */
+  /** Files removed since the last crash, which a power loss may restore. */
   #removed = new Map<string, SimFile>();
   readonly #random: Random;
   readonly faults: Faults;
   readonly #capacity: number | undefined;
-  /** Files opened before a crash are of no use after it. */
+  /** Counts restarts, which invalidate open files. */
   #boot = 0;
   #stopped = false;
 
-  /** With a capacity, bytes, a write that passes it fails and leaves what there was room for. */
+  /** A write beyond `capacity` bytes stores what fits and then fails. */
   constructor(options: { seed?: number; faults?: Faults; capacity?: number } = {}) {
     this.#capacity = options.capacity;
     this.#random = new Random(options.seed ?? 1);
@@ -75,7 +75,7 @@ export class SimDisk implements LogDisk {
     return free;
   }
 
-  async append(path: string): Promise<LogFile> {
+  async append(path: string): Promise<WalFile> {
     this.#check("append", path);
     const file = this.#files.get(path) ?? { bytes: new Uint8Array(64), size: 0, synced: undefined };
     this.#files.set(path, file);
@@ -101,7 +101,7 @@ export class SimDisk implements LogDisk {
     }
   }
 
-  /** Changes bytes of a file behind everyone's back. */
+  /** Corrupts a file directly, bypassing the port. */
   damage(path: string, change: (bytes: Uint8Array) => Uint8Array): void {
     const file = this.#files.get(path);
     if (file === undefined) throw new Unavailable(`ENOENT: damage ${path}`);
@@ -109,7 +109,7 @@ export class SimDisk implements LogDisk {
     this.#files.set(path, { bytes, size: bytes.length, synced: bytes.length });
   }
 
-  #open(path: string, file: SimFile): LogFile {
+  #open(path: string, file: SimFile): WalFile {
     const boot = this.#boot;
     const check = (op: string) => {
       if (boot !== this.#boot) throw new Unavailable(`EBADF: ${op} ${path}`);
@@ -117,8 +117,8 @@ export class SimDisk implements LogDisk {
     return {
       write: async (bytes) => {
         check("write");
-        if (this.#stopped) throw stopped("write", path);
-        const fault = this.faults.strike("write", path);
+        if (this.#stopped) throw stoppedError("write", path);
+        const fault = this.faults.match("write", path);
         const free = this.#free;
         if (fault === undefined && bytes.length > free) {
           appendTo(file, bytes.subarray(0, free));
@@ -133,7 +133,7 @@ export class SimDisk implements LogDisk {
         check("sync");
         const size = file.size;
         this.#check("sync", path);
-        // Other work goes on while a disk syncs, and what it writes now is not part of this sync.
+        // Other tasks run during a sync, and their writes are not covered by it.
         await undefined;
         check("sync");
         file.synced = Math.max(file.synced ?? 0, size);
@@ -143,8 +143,8 @@ export class SimDisk implements LogDisk {
   }
 
   #check(op: string, path: string): void {
-    if (this.#stopped) throw stopped(op, path);
-    const fault = this.faults.strike(op, path);
+    if (this.#stopped) throw stoppedError(op, path);
+    const fault = this.faults.match(op, path);
     if (fault === undefined) return;
     this.#stopped ||= fault.stop === true;
     throw faultError(fault, op, path);
@@ -152,8 +152,8 @@ export class SimDisk implements LogDisk {
 
   #losePower(): void {
     for (const [path, file] of this.#removed) {
-      const known = this.#files.has(path) || file.synced === undefined;
-      if (!known && this.#random.chance(0.5)) this.#files.set(path, file);
+      const staysRemoved = this.#files.has(path) || file.synced === undefined;
+      if (!staysRemoved && this.#random.chance(0.5)) this.#files.set(path, file);
     }
     for (const [path, file] of this.#files) {
       if (file.synced === undefined && this.#random.chance(0.5)) this.#files.delete(path);
@@ -189,6 +189,6 @@ function isWithin(path: string, folder: string): boolean {
   return path === folder || path.startsWith(`${folder}/`);
 }
 
-function stopped(op: string, path: string): Unavailable {
+function stoppedError(op: string, path: string): Unavailable {
   return new Unavailable(`stopped: ${op} ${path}`);
 }

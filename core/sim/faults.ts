@@ -1,5 +1,6 @@
 /**
- * Faults as data: which operation of a simulated disk or store fails, on what, the how-manieth time.
+ * Declarative fault injection for a simulated disk or store: which operation fails, on which path,
+ * and on which call.
  *
  *   new Faults([{ op: "sync", nth: 2 }, { op: "write", path: "checkpoint.*", error: "ENOSPC" }])
  */
@@ -8,13 +9,13 @@ import { Unavailable } from "../model/errors.ts";
 export interface Fault {
   /** The method that fails: "write", "sync", "get", "put", … or "*" for any. */
   readonly op: string;
-  /** Only for paths or keys like this one; `*` stands for any text. */
+  /** A glob that the path or key must match; `*` matches any text. */
   readonly path?: string;
   /** Only the nth such operation, counted from 1; absent means every one. */
   readonly nth?: number;
-  /** What the error says; EIO unless given. */
+  /** The error code in the message; EIO by default. */
   readonly error?: string;
-  /** Of what the operation carries, the share in [0, 1] that arrives all the same. */
+  /** The fraction of the data, in [0, 1], that is written despite the failure. */
   readonly part?: number;
   /** The machine stops here: every later operation fails until it is started again. */
   readonly stop?: boolean;
@@ -28,28 +29,28 @@ export class Faults {
   }
 
   add(fault: Fault): void {
-    this.#faults.push({ fault, pattern: globOf(fault.path ?? "*"), seen: 0 });
+    this.#faults.push({ fault, pattern: compileGlob(fault.path ?? "*"), seen: 0 });
   }
 
   clear(): void {
     this.#faults = [];
   }
 
-  /** The fault that strikes this operation, if any. Counts the operation. */
-  strike(op: string, path: string): Fault | undefined {
-    let struck: Fault | undefined;
+  /** Counts the operation and returns the fault that applies to it, if any. */
+  match(op: string, path: string): Fault | undefined {
+    let matched: Fault | undefined;
     for (const item of this.#faults) {
       if (item.fault.op !== "*" && item.fault.op !== op) continue;
       if (!item.pattern.test(path)) continue;
       item.seen++;
-      if (item.fault.nth === undefined || item.fault.nth === item.seen) struck ??= item.fault;
+      if (item.fault.nth === undefined || item.fault.nth === item.seen) matched ??= item.fault;
     }
-    return struck;
+    return matched;
   }
 
-  /** Throws the fault that strikes this operation, if any. */
+  /** Throws if a fault applies to this operation. */
   check(op: string, path: string): void {
-    const fault = this.strike(op, path);
+    const fault = this.match(op, path);
     if (fault !== undefined) throw faultError(fault, op, path);
   }
 }
@@ -58,7 +59,7 @@ export function faultError(fault: Fault, op: string, path: string): Unavailable 
   return new Unavailable(`${fault.error ?? "EIO"}: ${op} ${path}`);
 }
 
-function globOf(glob: string): RegExp {
+function compileGlob(glob: string): RegExp {
   const escaped = glob.replace(/[\\^$.+?()[\]{}|]/g, "\\$&");
   return new RegExp(`^${escaped.replaceAll("*", ".*")}$`, "s");
 }

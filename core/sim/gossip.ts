@@ -1,6 +1,6 @@
-/** The way between simulated members of memberlist: what a link does is asked for each packet and each conversation. */
+/** A simulated memberlist network. The link state is evaluated for each packet and each dial. */
 import { Unavailable } from "../model/errors.ts";
-import type { GossipHearer, GossipStream, GossipTransport } from "../ports/gossip-transport.ts";
+import type { GossipHandler, GossipStream, GossipTransport } from "../ports/gossip-transport.ts";
 import type { SimClock } from "./clock.ts";
 import type { LinkState } from "./rpc.ts";
 
@@ -14,16 +14,16 @@ const DIAL_TIMEOUT_MS = 2000;
 
 export class SimGossip {
   readonly #options: SimGossipOptions;
-  readonly #hearers = new Map<string, GossipHearer>();
+  readonly #handlers = new Map<string, GossipHandler>();
 
   constructor(options: SimGossipOptions) {
     this.#options = options;
   }
 
-  /** As the member at this address has it. */
+  /** Returns the transport of the member at this address. */
   transport(address: string): GossipTransport {
     return {
-      listen: (hearer) => void this.#hearers.set(address, hearer),
+      listen: (handler) => void this.#handlers.set(address, handler),
       send: (to, packet) => this.#send(address, to, packet),
       dial: (to) => this.#dial(address, to),
       close: async () => this.crash(address),
@@ -31,46 +31,46 @@ export class SimGossip {
   }
 
   crash(address: string): void {
-    this.#hearers.delete(address);
+    this.#handlers.delete(address);
   }
 
   #send(from: string, to: string, packet: Uint8Array): void {
     const { clock, link, delayMs } = this.#options;
     if (link(from, to) !== "open") return;
-    clock.after(delayMs(from, to), () => this.#hearers.get(to)?.packet(from, packet));
+    clock.after(delayMs(from, to), () => this.#handlers.get(to)?.packet(from, packet));
   }
 
   async #dial(from: string, to: string): Promise<GossipStream> {
     const { clock, link, delayMs } = this.#options;
     if (link(from, to) === "silent") await clock.sleep(DIAL_TIMEOUT_MS);
-    const hearer = this.#hearers.get(to);
-    if (link(from, to) !== "open" || hearer === undefined)
+    const handler = this.#handlers.get(to);
+    if (link(from, to) !== "open" || handler === undefined)
       throw new Unavailable(`${to}: nobody there`);
     await clock.sleep(delayMs(from, to));
-    const there = new Pipe();
-    const back = new Pipe();
-    hearer.stream(streamOf(from, there, back));
-    return streamOf(to, back, there);
+    const outbound = new Pipe();
+    const inbound = new Pipe();
+    handler.stream(createStream(from, outbound, inbound));
+    return createStream(to, inbound, outbound);
   }
 }
 
-/** Bytes one way. */
+/** A one-way byte stream. */
 class Pipe {
-  readonly #pieces: Uint8Array[] = [];
+  readonly #buffers: Uint8Array[] = [];
   #isClosed = false;
   #wake = () => {};
 
-  write(piece: Uint8Array): void {
-    if (!this.#isClosed) this.#pieces.push(piece.slice());
+  write(bytes: Uint8Array): void {
+    if (!this.#isClosed) this.#buffers.push(bytes.slice());
     this.#wake();
   }
 
   async read(): Promise<Uint8Array | undefined> {
-    while (this.#pieces.length === 0 && !this.#isClosed)
+    while (this.#buffers.length === 0 && !this.#isClosed)
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
-    return this.#pieces.shift();
+    return this.#buffers.shift();
   }
 
   close(): void {
@@ -79,7 +79,7 @@ class Pipe {
   }
 }
 
-function streamOf(from: string, incoming: Pipe, outgoing: Pipe): GossipStream {
+function createStream(from: string, incoming: Pipe, outgoing: Pipe): GossipStream {
   return {
     from,
     read: () => incoming.read(),

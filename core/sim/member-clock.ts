@@ -1,36 +1,36 @@
-/** The clock of one simulated process: it may go wrong, stand still with its process, and end with it. */
+/** The clock of one simulated process. It can be skewed, paused and terminated. */
 import type { Clock } from "../ports/clock.ts";
 
 const MS = 1_000_000n;
 
 export class MemberClock implements Clock {
-  readonly #world: Clock;
-  #isOver = false;
+  readonly #base: Clock;
+  #isTerminated = false;
   #isPaused = false;
   #waiting: (() => void)[] = [];
   /** How far its wall clock is off. */
   skewMs = 0;
 
-  constructor(world: Clock) {
-    this.#world = world;
+  constructor(base: Clock) {
+    this.#base = base;
   }
 
   now(): bigint {
-    return this.#world.now() + BigInt(this.skewMs) * MS;
+    return this.#base.now() + BigInt(this.skewMs) * MS;
   }
 
   nowMs(): number {
-    return this.#world.nowMs() + this.skewMs;
+    return this.#base.nowMs() + this.skewMs;
   }
 
   ticksMs(): number {
-    return this.#world.ticksMs();
+    return this.#base.ticksMs();
   }
 
   async sleep(ms: number, signal?: AbortSignal): Promise<void> {
-    await this.#world.sleep(ms, signal);
-    // Nobody wakes up in a process that is gone.
-    if (this.#isOver) await new Promise(() => {});
+    await this.#base.sleep(ms, signal);
+    // Timers never fire in a terminated process.
+    if (this.#isTerminated) await new Promise(() => {});
     if (this.#isPaused) await new Promise<void>((resolve) => this.#waiting.push(resolve));
   }
 
@@ -38,7 +38,7 @@ export class MemberClock implements Clock {
     return this.#isPaused;
   }
 
-  /** Whoever would have woken meanwhile does so at the end. */
+  /** Timers that expire during a pause fire on resume. */
   pause(isPaused: boolean): void {
     this.#isPaused = isPaused;
     if (isPaused) return;
@@ -46,6 +46,6 @@ export class MemberClock implements Clock {
   }
 
   end(): void {
-    this.#isOver = true;
+    this.#isTerminated = true;
   }
 }

@@ -1,4 +1,7 @@
-/** Chance from a seed: sfc32, Chris Doty-Humphrey's small fast generator. The same seed gives the same run everywhere. */
+/**
+ * A seeded random generator: Chris Doty-Humphrey's sfc32. A seed gives the same sequence on every
+ * runtime.
+ */
 import type { Random as RandomPort } from "../ports/clock.ts";
 
 export class Random implements RandomPort {
@@ -14,7 +17,7 @@ export class Random implements RandomPort {
     for (let round = 0; round < 15; round++) this.#next();
   }
 
-  /** A whole number in [low, high). */
+  /** Returns an integer in [low, high). */
   int(low: number, high: number): number {
     return low + Math.floor(this.fraction() * (high - low));
   }
@@ -30,12 +33,12 @@ export class Random implements RandomPort {
     return this.#next() / 4294967296;
   }
 
-  /** True in `of` of 1 cases: `chance(0.1)` is true one time in ten. */
-  chance(of: number): boolean {
-    return this.fraction() < of;
+  /** Returns true with the given probability. */
+  chance(probability: number): boolean {
+    return this.fraction() < probability;
   }
 
-  /** One item of a list that has some. */
+  /** The list must not be empty. */
   pick<T>(list: readonly T[]): T {
     return list[this.int(0, list.length)]!;
   }

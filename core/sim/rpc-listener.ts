@@ -1,4 +1,4 @@
-/** The side of the simulated network that answers calls. */
+/** The server side of the simulated RPC network. */
 import {
   RPC_CODES,
   RpcFailure,
@@ -10,18 +10,18 @@ import {
 export class SimListener implements RpcListener {
   readonly address: string;
   readonly #handlers: RpcHandlers;
-  readonly #left: () => void;
-  readonly #ending = new AbortController();
+  readonly #unregister: () => void;
+  readonly #shutdown = new AbortController();
   readonly #calls = new Set<Promise<unknown>>();
 
-  constructor(address: string, handlers: RpcHandlers, left: () => void) {
+  constructor(address: string, handlers: RpcHandlers, unregister: () => void) {
     this.address = address;
     this.#handlers = handlers;
-    this.#left = left;
+    this.#unregister = unregister;
   }
 
-  get ending(): AbortSignal {
-    return this.#ending.signal;
+  get shutdownSignal(): AbortSignal {
+    return this.#shutdown.signal;
   }
 
   handler<K extends "unary" | "stream">(
@@ -35,32 +35,32 @@ export class SimListener implements RpcListener {
     return handler as Extract<RpcHandler, Record<K, unknown>>;
   }
 
-  /** Counts a call as under way. */
+  /** Tracks a call as in flight, and converts its error to an RpcFailure. */
   async serve<T>(call: Promise<T>): Promise<T> {
     const done = call.catch(() => {});
     this.#calls.add(done);
     try {
       return await call;
     } catch (error) {
-      throw failureOf(error);
+      throw toRpcFailure(error);
     } finally {
       this.#calls.delete(done);
     }
   }
 
   crash(): void {
-    this.#left();
-    this.#ending.abort(new RpcFailure(RPC_CODES.unavailable, "connection reset"));
+    this.#unregister();
+    this.#shutdown.abort(new RpcFailure(RPC_CODES.unavailable, "connection reset"));
   }
 
   async stop(waitMs: number): Promise<void> {
-    this.#left();
+    this.#unregister();
     if (waitMs > 0) await Promise.all(this.#calls);
     this.crash();
   }
 }
 
-function failureOf(error: unknown): RpcFailure {
+function toRpcFailure(error: unknown): RpcFailure {
   if (error instanceof RpcFailure) return error;
   return new RpcFailure(RPC_CODES.unknown, error instanceof Error ? error.message : String(error));
 }

@@ -1,4 +1,4 @@
-/** Simulated calls keep the port's contract, and links do to them what a test says. */
+/** Tests the simulated network against the RPC contract, and its link states. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rpcContract } from "../ports/rpc.contract.ts";

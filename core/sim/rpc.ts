@@ -1,6 +1,6 @@
 /**
- * Calls between simulated members. What a link does to them is asked at each call and each message, so a test can
- * cut, slow and heal links while calls are under way.
+ * A simulated RPC network. The link state is evaluated for each message, so a test can cut, slow
+ * and heal links during a call.
  */
 
 import { unlessAborted } from "../lib/concurrency/unless-aborted.ts";
@@ -17,14 +17,14 @@ import {
 import type { SimClock } from "./clock.ts";
 import { SimListener } from "./rpc-listener.ts";
 
-/** `silent`: nothing arrives and nobody is told. `refused`: as if nobody listened there. */
+/** A `silent` link drops traffic without an error. A `refused` link acts like a closed port. */
 export type LinkState = "open" | "silent" | "refused";
 
 export interface SimRpcOptions {
   readonly clock: SimClock;
-  /** How the way from one member to another is now; open when left out. */
+  /** The current state of the link between two members; open by default. */
   readonly link?: (from: string, to: string) => LinkState;
-  /** How long a message takes, milliseconds; 0 when left out. */
+  /** The latency of a message in milliseconds; 0 by default. */
   readonly delayMs?: (from: string, to: string) => number;
 }
 
@@ -36,7 +36,7 @@ export class SimRpc {
     this.#options = options;
   }
 
-  /** Serves at an address until it is stopped; whoever served there before is gone. */
+  /** Serves at an address until stopped, crashing any previous listener there. */
   listen(address: string, handlers: RpcHandlers): RpcListener {
     const listener = new SimListener(address, handlers, () => {
       if (this.#listeners.get(address) === listener) this.#listeners.delete(address);
@@ -56,51 +56,53 @@ export class SimRpc {
     return { connect: (to) => new SimPeer(from, to, this) };
   }
 
-  /** Takes a message along the way; rejects when nobody is there. */
-  async carry(from: string, to: string, signal: AbortSignal): Promise<void> {
+  /** Waits for a message to cross the link. Rejects if the link is refused. */
+  async transmit(from: string, to: string, signal: AbortSignal): Promise<void> {
     const { clock, link, delayMs } = this.#options;
     const delay = delayMs?.(from, to) ?? 0;
     if (delay > 0) await clock.sleep(delay, signal);
-    // A message on a silent link waits until the link is healed, as TCP sends again.
+    // On a silent link the message waits until the link heals, like a TCP retransmission.
     while (link?.(from, to) === "silent" && !signal.aborted) await clock.sleep(RESEND_MS, signal);
     signal.throwIfAborted();
-    if (link?.(from, to) === "refused") throw refused(to);
+    if (link?.(from, to) === "refused") throw connectionRefused(to);
   }
 
-  /** Begins a call: its signal ends when the options say so, or when `end` is called. */
-  begin({ timeoutMs, signal }: CallOptions, closing: AbortSignal): Begun {
+  /** Starts a call whose signal aborts on timeout, on cancellation, or when `end` is called. */
+  startCall({ timeoutMs, signal }: CallOptions, closing: AbortSignal): ActiveCall {
     signal?.throwIfAborted();
     closing.throwIfAborted();
-    const ending = new AbortController();
+    const controller = new AbortController();
     const causes: AbortSignal[] = [];
-    const stop = () => ending.abort(causes.find(({ aborted }) => aborted)!.reason);
-    const endsWith = (cause: AbortSignal) => {
+    const stop = () => controller.abort(causes.find(({ aborted }) => aborted)!.reason);
+    const abortOn = (cause: AbortSignal) => {
       causes.push(cause);
       cause.addEventListener("abort", stop);
     };
-    endsWith(closing);
-    if (signal !== undefined) endsWith(signal);
+    abortOn(closing);
+    if (signal !== undefined) abortOn(signal);
     const { clock } = this.#options;
-    const inTime =
-      timeoutMs === undefined ? undefined : clock.after(timeoutMs, () => ending.abort(late()));
+    const cancelTimeout =
+      timeoutMs === undefined
+        ? undefined
+        : clock.after(timeoutMs, () => controller.abort(deadlineExceeded()));
     const end = () => {
-      inTime?.();
+      cancelTimeout?.();
       for (const cause of causes) cause.removeEventListener("abort", stop);
-      ending.abort(OVER);
+      controller.abort(CALL_ENDED);
     };
-    return { signal: ending.signal, endsWith, end };
+    return { signal: controller.signal, abortOn, end };
   }
 
-  at(address: string): SimListener {
+  getListener(address: string): SimListener {
     const listener = this.#listeners.get(address);
-    if (listener === undefined) throw refused(address);
+    if (listener === undefined) throw connectionRefused(address);
     return listener;
   }
 }
 
 /** How often a silent link is tried again. */
 const RESEND_MS = 200;
-const OVER = new RpcFailure(RPC_CODES.cancelled, "the call is over");
+const CALL_ENDED = new RpcFailure(RPC_CODES.cancelled, "the call is over");
 
 class SimPeer implements RpcPeer {
   readonly #from: string;
@@ -115,16 +117,16 @@ class SimPeer implements RpcPeer {
   }
 
   async unary(path: string, request: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
-    const { signal, endsWith, end } = this.#net.begin(options, this.#closing.signal);
+    const { signal, abortOn, end } = this.#net.startCall(options, this.#closing.signal);
     try {
-      await this.#net.carry(this.#from, this.#to, signal);
-      const listener = this.#net.at(this.#to);
+      await this.#net.transmit(this.#from, this.#to, signal);
+      const listener = this.#net.getListener(this.#to);
       const { unary } = listener.handler(path, "unary");
-      endsWith(listener.ending);
+      abortOn(listener.shutdownSignal);
       const call = { metadata: options.metadata ?? {}, signal };
-      const answer = await until(signal, listener.serve(unary(request.slice(), call)));
-      await this.#net.carry(this.#to, this.#from, signal);
-      return answer.slice();
+      const response = await awaitOrAbort(signal, listener.serve(unary(request.slice(), call)));
+      await this.#net.transmit(this.#to, this.#from, signal);
+      return response.slice();
     } finally {
       end();
     }
@@ -135,37 +137,37 @@ class SimPeer implements RpcPeer {
     requests: AsyncIterable<Uint8Array>,
     options: CallOptions = {},
   ): AsyncGenerator<Uint8Array> {
-    const { signal, endsWith, end } = this.#net.begin(options, this.#closing.signal);
-    let answers: AsyncIterator<Uint8Array> | undefined;
+    const { signal, abortOn, end } = this.#net.startCall(options, this.#closing.signal);
+    let responses: AsyncIterator<Uint8Array> | undefined;
     try {
-      await this.#net.carry(this.#from, this.#to, signal);
-      const listener = this.#net.at(this.#to);
+      await this.#net.transmit(this.#from, this.#to, signal);
+      const listener = this.#net.getListener(this.#to);
       const { stream } = listener.handler(path, "stream");
-      endsWith(listener.ending);
+      abortOn(listener.shutdownSignal);
       const call = { metadata: options.metadata ?? {}, signal };
-      answers = stream(this.#carried(requests, signal), call)[Symbol.asyncIterator]();
+      responses = stream(this.#transmitRequests(requests, signal), call)[Symbol.asyncIterator]();
       for (;;) {
-        const next = await until(signal, listener.serve(answers.next()));
+        const next = await awaitOrAbort(signal, listener.serve(responses.next()));
         if (next.done) return;
-        await this.#net.carry(this.#to, this.#from, signal);
+        await this.#net.transmit(this.#to, this.#from, signal);
         yield next.value.slice();
       }
     } finally {
       end();
-      void answers?.return?.().catch(() => {});
+      void responses?.return?.().catch(() => {});
     }
   }
 
-  async *#carried(
+  async *#transmitRequests(
     requests: AsyncIterable<Uint8Array>,
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array> {
     const iterator = requests[Symbol.asyncIterator]();
     try {
       for (;;) {
-        const next = await until(signal, iterator.next());
+        const next = await awaitOrAbort(signal, iterator.next());
         if (next.done) return;
-        await this.#net.carry(this.#from, this.#to, signal);
+        await this.#net.transmit(this.#from, this.#to, signal);
         yield next.value.slice();
       }
     } finally {
@@ -178,23 +180,23 @@ class SimPeer implements RpcPeer {
   }
 }
 
-interface Begun {
+interface ActiveCall {
   readonly signal: AbortSignal;
-  readonly endsWith: (cause: AbortSignal) => void;
+  readonly abortOn: (cause: AbortSignal) => void;
   readonly end: () => void;
 }
 
-/** The promise, unless the signal ends first. */
-async function until<T>(signal: AbortSignal, promise: Promise<T>): Promise<T> {
+/** Awaits the promise, but throws if the signal aborts first. */
+async function awaitOrAbort<T>(signal: AbortSignal, promise: Promise<T>): Promise<T> {
   const value = await unlessAborted(signal, promise);
   signal.throwIfAborted();
   return value as T;
 }
 
-function refused(address: string): RpcFailure {
+function connectionRefused(address: string): RpcFailure {
   return new RpcFailure(RPC_CODES.unavailable, `nobody listens at ${address}`);
 }
 
-function late(): RpcFailure {
+function deadlineExceeded(): RpcFailure {
   return new RpcFailure(RPC_CODES.deadlineExceeded, "context deadline exceeded");
 }

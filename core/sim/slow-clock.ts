@@ -1,16 +1,16 @@
-/** A clock for tests of work that gives turns: each look at it takes time, however quick the machine is. */
+/** A clock that advances on every read, to test yielding independently of the machine's speed. */
 import { SimClock } from "./clock.ts";
 
 export class SlowClock extends SimClock {
-  readonly #lookMs: number;
-  #looks = 0;
+  readonly #msPerRead: number;
+  #reads = 0;
 
-  constructor(lookMs: number, now?: bigint) {
+  constructor(msPerRead: number, now?: bigint) {
     super(now);
-    this.#lookMs = lookMs;
+    this.#msPerRead = msPerRead;
   }
 
   override ticksMs(): number {
-    return this.#lookMs * this.#looks++;
+    return this.#msPerRead * this.#reads++;
   }
 }

@@ -9,7 +9,7 @@ objectStoreContract("memory", async () => new MemoryObjectStore());
 
 const BYTES = new Uint8Array([1]);
 
-test("a fault strikes the nth operation of its kind on keys that match", async () => {
+test("a fault fails the nth matching operation", async () => {
   const faults = new Faults([{ op: "put", path: "index/*", nth: 2, error: "SlowDown" }]);
   const store = new MemoryObjectStore({ faults });
   await store.put("index/a", BYTES);
@@ -26,13 +26,13 @@ test("a fault strikes the nth operation of its kind on keys that match", async (
   assert.deepEqual(await store.get("index/b"), BYTES);
 });
 
-test("a put whose answer is lost has written", async () => {
+test("a put can store its object and still fail", async () => {
   const store = new MemoryObjectStore({ faults: new Faults([{ op: "put", part: 1 }]) });
   await assert.rejects(store.put("key", BYTES), Unavailable);
   assert.deepEqual(await store.get("key"), BYTES);
 });
 
-test("objects know their time when the store has a clock", async () => {
+test("objects have a modification time if the store has a clock", async () => {
   const store = new MemoryObjectStore({ nowMs: () => 42 });
   await store.put("key", BYTES);
   assert.deepEqual(await Array.fromAsync(store.list("")), [

@@ -1,4 +1,6 @@
-/** An object store in memory: for tests, with faults, and for a server that keeps nothing. */
+/**
+ * An in-memory object store with fault injection, for tests and for a server without persistence.
+ */
 import { compareText } from "../lib/bytes/text.ts";
 import { Unavailable } from "../model/errors.ts";
 import type {
@@ -12,27 +14,27 @@ import type {
 } from "../ports/object-store.ts";
 import { type Fault, Faults, faultError } from "./faults.ts";
 
-interface Stored {
+interface StoredObject {
   readonly bytes: Uint8Array;
   readonly modifiedMs: number | undefined;
 }
 
 export class MemoryObjectStore implements ObjectStore {
-  readonly #objects = new Map<string, Stored>();
-  /** Keys in order, made when it is asked for. */
+  readonly #objects = new Map<string, StoredObject>();
+  /** The sorted keys, computed on demand. */
   #keys: readonly string[] | undefined;
   /** May be added to while the store is in use. */
   readonly faults: Faults;
   readonly #nowMs: (() => number) | undefined;
   #stopped = false;
 
-  /** With `nowMs` objects have a time of their last write. */
+  /** With `nowMs`, objects have a modification time. */
   constructor(options: { faults?: Faults; nowMs?: () => number } = {}) {
     this.faults = options.faults ?? new Faults();
     this.#nowMs = options.nowMs;
   }
 
-  /** After a fault with `stop` every operation fails, until whoever asks is started again. */
+  /** Recovers from a fault with `stop`, after which every operation fails. */
   restart(): void {
     this.#stopped = false;
   }
@@ -46,10 +48,10 @@ export class MemoryObjectStore implements ObjectStore {
     return stored.bytes.slice(offset, offset + size);
   }
 
-  /** A put that a fault strikes leaves the old object, or with `part` 1 the new one and an error. */
+  /** A failed put leaves the old object, or the new one if the fault has `part: 1`. */
   async put(key: string, bytes: Uint8Array, options: PutOptions = {}): Promise<boolean> {
     options.signal?.throwIfAborted();
-    const fault = this.#strike("put", key);
+    const fault = this.#matchFault("put", key);
     if (fault !== undefined && fault.part !== 1) throw faultError(fault, "put", key);
     if (options.ifAbsent && this.#objects.has(key)) return false;
     if (!this.#objects.has(key)) this.#keys = undefined;
@@ -67,7 +69,7 @@ export class MemoryObjectStore implements ObjectStore {
       if (!key.startsWith(prefix)) continue;
       if (options.startAfter !== undefined && compareText(key, options.startAfter) <= 0) continue;
       const stored = this.#objects.get(key);
-      if (stored !== undefined) yield infoOf(key, stored);
+      if (stored !== undefined) yield toObjectInfo(key, stored);
     }
   }
 
@@ -80,7 +82,7 @@ export class MemoryObjectStore implements ObjectStore {
       if (!key.startsWith(prefix)) continue;
       const slash = key.indexOf("/", prefix.length);
       if (slash >= 0) folders.add(key.slice(prefix.length, slash));
-      else objects.push(infoOf(key, this.#objects.get(key)!));
+      else objects.push(toObjectInfo(key, this.#objects.get(key)!));
     }
     return { folders: [...folders], objects };
   }
@@ -92,19 +94,19 @@ export class MemoryObjectStore implements ObjectStore {
   }
 
   #check(op: string, key: string): void {
-    const fault = this.#strike(op, key);
+    const fault = this.#matchFault(op, key);
     if (fault !== undefined) throw faultError(fault, op, key);
   }
 
-  #strike(op: string, key: string): Fault | undefined {
+  #matchFault(op: string, key: string): Fault | undefined {
     if (this.#stopped) throw new Unavailable(`stopped: ${op} ${key}`);
-    const fault = this.faults.strike(op, key);
+    const fault = this.faults.match(op, key);
     this.#stopped ||= fault?.stop === true;
     return fault;
   }
 }
 
-function infoOf(key: string, { bytes, modifiedMs }: Stored): ObjectInfo {
+function toObjectInfo(key: string, { bytes, modifiedMs }: StoredObject): ObjectInfo {
   const info = { key, size: bytes.length };
   return modifiedMs === undefined ? info : { ...info, modifiedMs };
 }

@@ -17,11 +17,11 @@ import { systemRandom } from "../../adapters/runtime/bun/random.ts";
 import { crc32c } from "../../core/lib/bytes/crc32c.ts";
 import { ByteCursor } from "../../core/lib/bytes/cursor.ts";
 import { fingerprint } from "../../core/lib/labels/fingerprint.ts";
-import { labelsOf } from "../../core/lib/labels/labels.ts";
+import { createLabels } from "../../core/lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
 import { DAY_MS, type Schema } from "../../core/model/schema.ts";
-import { SILENT } from "../../core/ports/journal.ts";
-import { UNMETERED } from "../../core/ports/meter.ts";
+import { NOOP_LOGGER } from "../../core/ports/logger.ts";
+import { NOOP_METER } from "../../core/ports/meter.ts";
 import { Random } from "../../core/sim/random.ts";
 import type { PassOptions } from "../../core/storage/compactor/pass.ts";
 import { runCompaction, runRetention, runSweep } from "../../core/storage/compactor/pass.ts";
@@ -98,8 +98,8 @@ async function work(kind: string, folder: string): Promise<void> {
     codecs: bunCodecs,
     clock: systemClock,
     random: systemRandom,
-    journal: SILENT,
-    meter: UNMETERED,
+    journal: NOOP_LOGGER,
+    meter: NOOP_METER,
     tenantLimits: { of: () => ({ ...DEFAULT_LIMITS, retentionPeriodMs: (DAYS / 2) * DAY_MS }) },
     choice: { skipLatestTables: 0, tablesMax: 0, parallelism: 1 },
     retention: { enabled: true, sizeBytes: 0, confirmed: true, tableTimeoutMs: 0 },
@@ -164,7 +164,7 @@ function mb(bytes: number): string {
 }
 
 function seriesOf(number: number) {
-  const labels = labelsOf({
+  const labels = createLabels({
     app: `app-${number % 200}`,
     cluster: "prod-eu",
     namespace: `team-${number % 40}`,

@@ -4,7 +4,7 @@
  */
 import { heapStats } from "bun:jsc";
 import { fingerprint } from "../../core/lib/labels/fingerprint.ts";
-import { labelsOf } from "../../core/lib/labels/labels.ts";
+import { createLabels } from "../../core/lib/labels/labels.ts";
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
 import { OpenIndex } from "../../core/storage/store/index/open-index.ts";
 import { IndexReader } from "../../core/storage/tsdb/reader.ts";
@@ -45,7 +45,7 @@ function fileOf(count: number): Uint8Array {
   const writer = new IndexWriter({ version: 3 });
   for (let at = 0; at < count; at++) {
     const app = `app-${at % 500}`;
-    const labels = labelsOf({ cluster: "eu-1", app, pod: `${app}-${at.toString(36)}` });
+    const labels = createLabels({ cluster: "eu-1", app, pod: `${app}-${at.toString(36)}` });
     const ref = { fromMs: 1e12 + at, throughMs: 1e12 + at + 500, checksum: at, kb: 3, entries: 20 };
     writer.add(labels, fingerprint(labels), [ref]);
   }

@@ -1,7 +1,7 @@
 /** Pushes the fixed corpus, for the scripts that need a few large streams. */
 import { ProtoWriter } from "../../core/lib/bytes/proto.ts";
 import { snappyEncodeBlock } from "../../core/lib/compress/snappy.ts";
-import { labelsOf, printLabels } from "../../core/lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../core/lib/labels/labels.ts";
 import { type CorpusEntry, type CorpusOptions, corpus } from "./corpus.ts";
 
 /** 271 MB of lines in 259 pushes. */
@@ -32,7 +32,7 @@ function* batches(entries: Iterable<CorpusEntry>): Generator<readonly CorpusEntr
 function pushBody(entries: readonly CorpusEntry[]): Uint8Array {
   const streams = new Map<string, ProtoWriter>();
   for (const { labels, time, line } of entries) {
-    const text = printLabels(labelsOf(labels));
+    const text = printLabels(createLabels(labels));
     let stream = streams.get(text);
     if (stream === undefined) streams.set(text, (stream = new ProtoWriter().string(1, text)));
     const stamp = new ProtoWriter().int64(1, time / 1_000_000_000n).int64(2, time % 1_000_000_000n);

@@ -5,7 +5,7 @@
 
 import { DEFAULT_PATTERNS, PatternStore } from "../../core/analysis/patterns/pattern-store.ts";
 import { utf8 } from "../../core/lib/bytes/text.ts";
-import { labelsOf } from "../../core/lib/labels/labels.ts";
+import { createLabels } from "../../core/lib/labels/labels.ts";
 import type { Block } from "../../core/model/block.ts";
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
 import { SimClock } from "../../core/sim/clock.ts";
@@ -39,7 +39,7 @@ for (const [kind, line] of Object.entries(KINDS)) {
   }
   const bytes = blocks.reduce((sum, { text }) => sum + text.length, 0);
   const store = new PatternStore(DEFAULT_PATTERNS, new SimClock(START));
-  const stream = { labels: labelsOf({ app: "x" }), fingerprint: 1n };
+  const stream = { labels: createLabels({ app: "x" }), fingerprint: 1n };
   const started = process.cpuUsage();
   for (const block of blocks) store.observe(SINGLE_TENANT, stream, block, undefined);
   const { user, system } = process.cpuUsage(started);

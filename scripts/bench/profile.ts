@@ -12,8 +12,8 @@ import { runtime } from "../../cmd/platform/runtime.ts";
 import { openBuckets } from "../../cmd/stores/bucket.ts";
 import { COMMAND_LIMITS } from "../../cmd/stores/command-limits.ts";
 import { literalTenant } from "../../core/model/tenant.ts";
-import { nsOf } from "../../core/model/time.ts";
-import { SILENT } from "../../core/ports/journal.ts";
+import { msToNs } from "../../core/model/time.ts";
+import { NOOP_LOGGER } from "../../core/ports/logger.ts";
 import type { SampledStack } from "../../core/ports/profiler.ts";
 import { inlineWorkers } from "../../core/ports/workers.ts";
 import { runTask } from "../../core/query/engine/exchange/run-task.ts";
@@ -33,7 +33,7 @@ const [query] = positionals;
 if (query === undefined || values.store === undefined)
   throw new Error("a query and --store are required");
 
-const place = { store: values.store, config: undefined, journal: SILENT, mustExist: true };
+const place = { store: values.store, config: undefined, journal: NOOP_LOGGER, mustExist: true };
 const buckets = await openBuckets(place);
 const [tenant = "fake"] = await buckets.tenants();
 const owner = literalTenant(tenant);
@@ -41,8 +41,8 @@ const { fromMs, throughMs } = await buckets.bounds(owner);
 const request = {
   kind: "range",
   query,
-  start: nsOf(fromMs),
-  end: nsOf(throughMs),
+  start: msToNs(fromMs),
+  end: msToNs(throughMs),
   stepMs: 60_000,
   interval: 0n,
   limit: 1000,

@@ -6,7 +6,7 @@ import { ByteCursor } from "../../core/lib/bytes/cursor.ts";
 import { ProtoWriter } from "../../core/lib/bytes/proto.ts";
 import { ByteWriter } from "../../core/lib/bytes/writer.ts";
 import { snappyEncodeBlock } from "../../core/lib/compress/snappy.ts";
-import { labelsOf, printLabels } from "../../core/lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../core/lib/labels/labels.ts";
 import { corpus } from "./corpus.ts";
 import { LOAD } from "./load.ts";
 
@@ -29,7 +29,7 @@ export function makeBodies(count: number, lines: number): Body[] {
   let streams = new Map<string, ProtoWriter>();
   let taken = 0;
   for (const { labels, line } of corpus({ ...LOAD, lines: count * lines })) {
-    const text = printLabels(labelsOf(labels));
+    const text = printLabels(createLabels(labels));
     const stream = streams.get(text) ?? new ProtoWriter().string(1, text);
     streams.set(text, stream);
     stream.message(2, new ProtoWriter().bytes(1, NO_TIME).string(2, line));

@@ -11,8 +11,8 @@ import { portableCodecs } from "../../core/lib/compress/codecs.ts";
 import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
 import { DAY_MS } from "../../core/model/schema.ts";
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
-import { SILENT } from "../../core/ports/journal.ts";
-import { UNMETERED } from "../../core/ports/meter.ts";
+import { NOOP_LOGGER } from "../../core/ports/logger.ts";
+import { NOOP_METER } from "../../core/ports/meter.ts";
 import { SimClock } from "../../core/sim/clock.ts";
 
 const [streams = 50_000, lines = 1] = process.argv.slice(2).map(Number);
@@ -30,7 +30,7 @@ console.log(`${bytes.toFixed(0)} bytes a stream of ${lines} lines, over ${stream
 async function streamMemory(): Promise<number> {
   const clock = new SimClock(START);
   const limits = { of: () => ({ ...DEFAULT_LIMITS, maxGlobalStreamsPerUser: 0 }) };
-  const parts = { limits, codecs: portableCodecs, clock, journal: SILENT, meter: UNMETERED };
+  const parts = { limits, codecs: portableCodecs, clock, journal: NOOP_LOGGER, meter: NOOP_METER };
   const schema = [
     {
       fromMs: 0,

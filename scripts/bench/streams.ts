@@ -12,13 +12,13 @@ import { IngesterSource } from "../../core/ingest/ingester/source.ts";
 import { portableSearch } from "../../core/lib/bytes/search.ts";
 import { utf8 } from "../../core/lib/bytes/text.ts";
 import { portableCodecs } from "../../core/lib/compress/codecs.ts";
-import { labelsOf, printLabels } from "../../core/lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../core/lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
 import { DAY_MS, type Schema } from "../../core/model/schema.ts";
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
-import { SILENT } from "../../core/ports/journal.ts";
 import type { LogSource } from "../../core/ports/log-source.ts";
-import { UNMETERED } from "../../core/ports/meter.ts";
+import { NOOP_LOGGER } from "../../core/ports/logger.ts";
+import { NOOP_METER } from "../../core/ports/meter.ts";
 import { Querier } from "../../core/query/engine/service.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../../core/server/http/services.ts";
 import { makeApp } from "../../core/server/routes/app.ts";
@@ -56,11 +56,11 @@ const limits = {
     volumeMaxSeries: 1_000_000,
   }),
 };
-const parts = { schema, limits, codecs: portableCodecs, clock, journal: SILENT };
+const parts = { schema, limits, codecs: portableCodecs, clock, journal: NOOP_LOGGER };
 
 /** Labels as Kubernetes gives them: a pod has a name of its own, the rest is shared. */
 function labelsAt(index: number) {
-  return labelsOf({
+  return createLabels({
     cluster: "eu-1",
     namespace: `ns-${index % 50}`,
     app: `app-${index % 500}`,
@@ -72,7 +72,7 @@ function labelsAt(index: number) {
 
 const ingester = new Ingester({
   ...parts,
-  meter: UNMETERED,
+  meter: NOOP_METER,
   settings: { ...DEFAULT_INGESTER, chunkEncoding: "none" },
 });
 const objects = new MemoryObjectStore();

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import type { Clock } from "../../core/ports/clock.ts";
-import type { Journal } from "../../core/ports/journal.ts";
+import type { Journal } from "../../core/ports/logger.ts";
 import { objectStoreContract } from "../../core/ports/object-store.contract.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import { Random } from "../../core/sim/random.ts";

@@ -2,7 +2,7 @@
 
 import type { Fetch } from "../../../core/lib/net/transport.ts";
 import { Unavailable } from "../../../core/model/errors.ts";
-import type { KeyValue } from "../../../core/ports/key-value.ts";
+import type { KeyValueStore } from "../../../core/ports/key-value.ts";
 
 export interface ConsulOptions {
   /** `consul:8500`, or with a scheme. */
@@ -22,7 +22,7 @@ export function consulKeyValue({
   timeoutMs,
   isConsistent,
   fetch = globalThis.fetch,
-}: ConsulOptions): KeyValue {
+}: ConsulOptions): KeyValueStore {
   const base = host.includes("://") ? host : `http://${host}`;
   const call = async (key: string, query: string, init?: RequestInit): Promise<unknown> => {
     const path = key.replace(/^\//, "").split("/").map(encodeURIComponent).join("/");

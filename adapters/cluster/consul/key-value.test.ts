@@ -6,8 +6,8 @@ import { inFolder } from "../../../cmd/testing/process.ts";
 import { etcdKeyValue } from "../../../core/cluster/ring/etcd.ts";
 import { KvRingStore } from "../../../core/cluster/ring/kv-store.ts";
 import { DEFAULT_LIFECYCLER, Lifecycler } from "../../../core/cluster/ring/lifecycler.ts";
-import { SILENT } from "../../../core/ports/journal.ts";
-import type { KeyValue } from "../../../core/ports/key-value.ts";
+import type { KeyValueStore } from "../../../core/ports/key-value.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type { Daemon } from "../../../scripts/integration/daemon.ts";
 import { CONSUL, startConsul, startEtcd } from "../../../scripts/integration/key-value.ts";
 import { systemClock as clock } from "../../runtime/bun/clock.ts";
@@ -24,9 +24,9 @@ const LOKI_RING = Buffer.from(
 );
 
 /** Checks the behaviour that both stores must have. Stops the daemon as part of the test. */
-async function checkRingStore(server: KeyValue, daemon: Daemon): Promise<void> {
+async function checkRingStore(server: KeyValueStore, daemon: Daemon): Promise<void> {
   const controller = new AbortController();
-  const deps = { clock, random, journal: SILENT };
+  const deps = { clock, random, journal: NOOP_LOGGER };
   const open = () => new KvRingStore({ server, signal: controller.signal, ...deps });
   try {
     assert.equal((await server.get(key)).version, 0n);

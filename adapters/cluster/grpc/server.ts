@@ -12,7 +12,12 @@ import {
   status,
 } from "@grpc/grpc-js";
 import { unlessAborted } from "../../../core/lib/concurrency/unless-aborted.ts";
-import type { RpcHandler, RpcHandlers, RpcListener, ServedCall } from "../../../core/ports/rpc.ts";
+import type {
+  RpcHandler,
+  RpcHandlers,
+  RpcListener,
+  ServerCallContext,
+} from "../../../core/ports/rpc.ts";
 import { KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS } from "./dialer.ts";
 import { readMessages, toBuffer, toBytes } from "./messages.ts";
 import { createSnappyInterceptor } from "./snappy.ts";
@@ -33,7 +38,10 @@ export interface ListenOptions {
  * Runs before any message of a call is read. Returns the reason for rejecting the call, or
  * undefined to serve it.
  */
-export type Authenticate = (metadata: ServedCall["metadata"], peer: string) => string | undefined;
+export type Authenticate = (
+  metadata: ServerCallContext["metadata"],
+  peer: string,
+) => string | undefined;
 
 /**
  * Certificates and keys are PEM. With `clientCa`, clients must present a certificate signed by that
@@ -167,7 +175,7 @@ function toServedCall(
   call: Pick<ServerDuplexStream<Uint8Array, Uint8Array>, "metadata" | "cancelled" | "getPeer"> & {
     on(event: "cancelled", listener: () => void): unknown;
   },
-): ServedCall {
+): ServerCallContext {
   const controller = new AbortController();
   call.on("cancelled", () => controller.abort(new Error("the caller gave up")));
   return {

@@ -12,8 +12,8 @@ import { pack } from "../../../core/cluster/memberlist/msgpack.ts";
 import { LAN_GOSSIP } from "../../../core/cluster/memberlist/settings.ts";
 import { toBase64, utf8 } from "../../../core/lib/bytes/text.ts";
 import { ByteWriter } from "../../../core/lib/bytes/writer.ts";
-import { SILENT } from "../../../core/ports/journal.ts";
-import { UNMETERED } from "../../../core/ports/meter.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
+import { NOOP_METER } from "../../../core/ports/meter.ts";
 import { freePorts } from "../../../scripts/integration/free-port.ts";
 import { systemClock } from "../../runtime/bun/clock.ts";
 import { systemRandom } from "../../runtime/bun/random.ts";
@@ -101,8 +101,8 @@ async function startMember(
     streamTimeoutMs: 10_000,
     clock: systemClock,
     random: systemRandom,
-    journal: SILENT,
-    meter: UNMETERED,
+    journal: NOOP_LOGGER,
+    meter: NOOP_METER,
   });
 }
 

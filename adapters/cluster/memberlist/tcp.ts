@@ -9,7 +9,7 @@ import { createServer, type Server, type Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import { createServer as createTlsServer, type TlsOptions } from "node:tls";
 import type {
-  GossipHearer,
+  GossipHandler,
   GossipStream,
   GossipTransport,
 } from "../../../core/ports/gossip-transport.ts";
@@ -58,7 +58,7 @@ class TcpTransport implements ListeningTransport {
   readonly #options: TcpTransportOptions;
   readonly #servers: Server[] = [];
   readonly #sockets = new Set<Socket>();
-  #handler: GossipHearer | undefined;
+  #handler: GossipHandler | undefined;
   #sending = 0;
   #receivingBytes = 0;
   address = "";
@@ -79,7 +79,7 @@ class TcpTransport implements ListeningTransport {
     if (hosts[0] !== undefined) this.address = joinAddress(hosts[0], port);
   }
 
-  listen(handler: GossipHearer): void {
+  listen(handler: GossipHandler): void {
     this.#handler = handler;
   }
 

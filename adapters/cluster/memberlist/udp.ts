@@ -4,7 +4,7 @@
  */
 import { createSocket, type Socket as UdpSocket } from "node:dgram";
 import { createServer, type Server, type Socket } from "node:net";
-import type { GossipHearer, GossipStream } from "../../../core/ports/gossip-transport.ts";
+import type { GossipHandler, GossipStream } from "../../../core/ports/gossip-transport.ts";
 import { dial, joinAddress, splitAddress } from "./dial.ts";
 import { SocketStream } from "./socket-stream.ts";
 import { type ListeningTransport, listenOn } from "./tcp.ts";
@@ -18,7 +18,7 @@ export interface UdpTransportOptions {
 export async function openUdpTransport(options: UdpTransportOptions): Promise<ListeningTransport> {
   const { host, dialTimeoutMs } = options;
   const sockets = new Set<Socket>();
-  let handler: GossipHearer | undefined;
+  let handler: GossipHandler | undefined;
   const accept = (socket: Socket) => {
     sockets.add(socket);
     socket.once("close", () => sockets.delete(socket));

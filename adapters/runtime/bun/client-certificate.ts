@@ -1,6 +1,6 @@
 /** What `node:tls` tells of a client's certificate, as sign-in wants it. */
 import type { PeerCertificate } from "node:tls";
-import type { ClientCertificate } from "../../../core/ports/sign-in.ts";
+import type { ClientCertificate } from "../../../core/ports/authentication.ts";
 
 export function certificateOf(shown: PeerCertificate): ClientCertificate {
   // With several common names Node gives a list, whatever its types say.

@@ -15,7 +15,7 @@ import {
   type Codecs,
   ENCODINGS,
   type Encoding,
-  type PieceCompressor,
+  type StreamingCompressor,
 } from "../../../core/ports/codecs.ts";
 
 const IS_BUN = "Bun" in globalThis;
@@ -114,7 +114,7 @@ export function compressBeside(
 }
 
 /** Not synchronous either: files are large, and other work goes on meanwhile. */
-function gzipPieces(): PieceCompressor {
+function gzipPieces(): StreamingCompressor {
   const gzip = zlib.createGzip({ chunkSize: 64 * 1024 });
   // Kept as they come: a buffer that grows would be copied over and over.
   const pieces: Uint8Array[] = [];

@@ -3,7 +3,7 @@
  * as there is in use. Node and Deno are left to themselves.
  */
 
-import { releaseUnwanted } from "../../../core/lib/bytes/spare.ts";
+import { releaseIdleBuffers } from "../../../core/lib/bytes/buffer-pool.ts";
 
 /** The first run finds what is young, or sees some of it still in use; then there is another. */
 const AGAIN_MS = 100;
@@ -66,7 +66,7 @@ const SPARE_LOOK_MS = 30_000;
 
 /** Spare buffers are no garbage to the engine: they are given back when pushes have ceased, until the signal is aborted. */
 export function watchSpares(signal: AbortSignal): void {
-  every(SPARE_LOOK_MS, signal, releaseUnwanted);
+  every(SPARE_LOOK_MS, signal, releaseIdleBuffers);
 }
 
 /** Of its limit: a process that has more collects at once, when it has grown by the second part since it did so last. */

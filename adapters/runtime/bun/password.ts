@@ -1,5 +1,5 @@
 /** Bun's bcrypt and argon2, which work on threads of their own. */
-import type { HashOptions, PasswordCheck } from "../../../core/ports/sign-in.ts";
+import type { HashOptions, PasswordCheck } from "../../../core/ports/authentication.ts";
 
 export const bunPasswords: PasswordCheck = {
   // Bun throws for a text that is no hash; such a user cannot sign in.

@@ -1,17 +1,17 @@
 /** The same listener behind TLS: a front on the address that was asked for, the HTTP server on loopback. */
 
+import type { ClientCertificate } from "../../../core/ports/authentication.ts";
 import {
-  authorityOf,
   type Connections,
+  formatAuthority,
+  type HttpListener,
   type Listen,
-  type Listening,
   type ListenOptions,
 } from "../../../core/ports/http-server.ts";
-import type { ClientCertificate } from "../../../core/ports/sign-in.ts";
 import { listen as listenOnBun } from "./serve.ts";
 import { type Front, type FrontTls, openFront, type Refused, type Visitor } from "./tls-front.ts";
 
-export interface ListeningTls extends Listening {
+export interface ListeningTls extends HttpListener {
   /** For connections to come. Throws, and changes nothing, when the texts make no certificate with its key. */
   renew(tls: FrontTls): void;
 }
@@ -47,7 +47,7 @@ export async function listenTls(
   }
   const { port: openPort, renew, close, cut } = front;
   return {
-    url: `https://${authorityOf(hostname, openPort)}`,
+    url: `https://${formatAuthority(hostname, openPort)}`,
     renew,
     connections: inside.connections,
     stop: async (waitMs) => {

@@ -4,27 +4,27 @@ import type { Server, ServerWebSocket } from "bun";
 import { Pacer } from "../../../core/lib/concurrency/pacer.ts";
 import {
   ABNORMAL_CLOSURE,
-  authorityOf,
   type Connections,
   FRAME_BYTES_MAX,
+  formatAuthority,
   GOING_AWAY,
   HEAD_BYTES_MAX,
-  type Listening,
+  type HttpListener,
   type ListenOptions,
-  type RunSocket,
-  refusalOf,
-  WAITING_BYTES_MAX,
+  rejectInvalidRequest,
+  SEND_BUFFER_BYTES_MAX,
+  type SocketHandler,
 } from "../../../core/ports/http-server.ts";
 import { systemClock } from "./clock.ts";
 
 interface Attached {
-  readonly run: RunSocket;
+  readonly run: SocketHandler;
   readonly gone: AbortController;
   /** Called when the client has taken what was sent. */
   drained: (() => void) | undefined;
 }
 
-export function listen(options: ListenOptions): Listening {
+export function listen(options: ListenOptions): HttpListener {
   const { hostname, port, fetch, bodyBytesMax } = options;
   const idleSeconds = secondsOf(options.idleMs);
   const writeSeconds = secondsOf(options.writeMs);
@@ -50,7 +50,7 @@ export function listen(options: ListenOptions): Listening {
     idleTimeout: idleSeconds,
     maxRequestBodySize: bodyBytesMax,
     fetch: async (request, own) => {
-      const refusal = refusalOf(request);
+      const refusal = rejectInvalidRequest(request);
       if (refusal !== undefined) return refusal;
       // A query may think for long before its first byte, and a push has its own time-out.
       own.timeout(request, 0);
@@ -88,7 +88,7 @@ export function listen(options: ListenOptions): Listening {
     },
   });
   return {
-    url: `http://${authorityOf(hostname, server.port!)}`,
+    url: `http://${formatAuthority(hostname, server.port!)}`,
     connections: () => server.pendingRequests + server.pendingWebSockets,
     stop: async (waitMs) => {
       for (const socket of sockets) socket.close(GOING_AWAY, "the server is stopping");
@@ -146,7 +146,11 @@ function timed(response: Response, { waiting, working, ended }: Patience): Respo
   return new Response(pieces, { status, statusText, headers });
 }
 
-function upgrade(server: Server<Attached>, request: Request, run: RunSocket): Response | undefined {
+function upgrade(
+  server: Server<Attached>,
+  request: Request,
+  run: SocketHandler,
+): Response | undefined {
   const data: Attached = { run, gone: new AbortController(), drained: undefined };
   // Bun answers an upgraded request by itself; what we return then is not sent.
   return server.upgrade(request, { data }) ? new Response(null) : undefined;
@@ -161,7 +165,7 @@ async function run(socket: ServerWebSocket<Attached>): Promise<void> {
       code === ABNORMAL_CLOSURE ? socket.terminate() : socket.close(code, reason.slice(0, 123)),
     send: async (text) => {
       socket.sendText(text);
-      if (socket.getBufferedAmount() < WAITING_BYTES_MAX || data.gone.signal.aborted) return;
+      if (socket.getBufferedAmount() < SEND_BUFFER_BYTES_MAX || data.gone.signal.aborted) return;
       await new Promise<void>((resolve) => {
         data.drained = () => {
           data.drained = undefined;

@@ -6,15 +6,19 @@ import { availableParallelism, getPriority, platform, setPriority } from "node:o
 import { parentPort, Worker, workerData } from "node:worker_threads";
 import { newJob, queryJob, RunQueue } from "../../../core/lib/concurrency/scheduler.ts";
 import { Unavailable } from "../../../core/model/errors.ts";
-import { errorOf, type PlainError, plainError } from "../../../core/model/plain-error.ts";
+import {
+  deserializeError,
+  type SerializedError,
+  serializeError,
+} from "../../../core/model/serialized-error.ts";
 import type { Job, WorkClass } from "../../../core/ports/clock.ts";
-import type { DoTask, Workers } from "../../../core/ports/workers.ts";
+import type { TaskHandler, Workers } from "../../../core/ports/workers.ts";
 
 type Request<Task> = { readonly id: number; readonly task: Task } | { readonly gone: number };
 
 type Reply<Result> =
   | { readonly id: number; readonly result: Result }
-  | { readonly id: number; readonly error: PlainError };
+  | { readonly id: number; readonly error: SerializedError };
 
 interface Call<Task, Result> {
   readonly id: number;
@@ -148,7 +152,7 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
       worker.unref();
       if (call !== undefined) call.job.serviceMs += performance.now() - thread.sinceMs;
       if (call?.id === reply.id) {
-        if ("error" in reply) call.failed(errorOf(reply.error));
+        if ("error" in reply) call.failed(deserializeError(reply.error));
         else call.done(reply.result);
       }
       this.#give();
@@ -173,7 +177,7 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
 const NICEST = 19;
 
 /** What a thread does for as long as it lives: one task after the other. */
-export function serveTasks<Task, Result>(doTask: DoTask<Task, Result>): void {
+export function serveTasks<Task, Result>(doTask: TaskHandler<Task, Result>): void {
   const { niceness = 0 } = (workerData ?? {}) as Partial<Manner>;
   // 0 is the thread that asks on Linux, and the whole process elsewhere.
   if (niceness > 0 && platform() === "linux")
@@ -190,7 +194,7 @@ export function serveTasks<Task, Result>(doTask: DoTask<Task, Result>): void {
     current = { id, controller };
     const reply: Reply<Result> = await doTask(task, controller.signal).then(
       (result) => ({ id, result }),
-      (error) => ({ id, error: plainError(error) }),
+      (error) => ({ id, error: serializeError(error) }),
     );
     current = undefined;
     parentPort!.postMessage(reply);

@@ -13,7 +13,7 @@ import { constants, createPrivateKey, X509Certificate } from "node:crypto";
 import { type AddressInfo, connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createServer, type TLSSocket, type TlsOptions } from "node:tls";
-import type { ClientCertificate } from "../../../core/ports/sign-in.ts";
+import type { ClientCertificate } from "../../../core/ports/authentication.ts";
 import { certificateOf } from "./client-certificate.ts";
 
 /** Texts in PEM. */

@@ -3,13 +3,13 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import {
-  authorityOf,
   type Connections,
+  formatAuthority,
   HEAD_BYTES_MAX,
-  type Listening,
+  type HttpListener,
   type ListenOptions,
-  type RunSocket,
-  refusalOf,
+  rejectInvalidRequest,
+  type SocketHandler,
 } from "../../../core/ports/http-server.ts";
 import { plainResponse, requestOf, sendResponse } from "./messages.ts";
 import { ServedSockets } from "./web-socket.ts";
@@ -18,10 +18,10 @@ interface Exchange {
   readonly incoming: IncomingMessage;
   /** Whether the server has let go of the connection, as it does for a request to upgrade. */
   readonly mayUpgrade: boolean;
-  run?: RunSocket;
+  run?: SocketHandler;
 }
 
-export async function listen(options: ListenOptions): Promise<Listening> {
+export async function listen(options: ListenOptions): Promise<HttpListener> {
   const { hostname, port, idleMs = 0, writeMs = 0 } = options;
   const exchanges = new WeakMap<Request, Exchange>();
   const connections = connectionsOf(exchanges);
@@ -60,7 +60,7 @@ export async function listen(options: ListenOptions): Promise<Listening> {
       const request = requestOf(exchange.incoming, { ...options, signal });
       if (request instanceof Response) return request;
       exchanges.set(request, exchange);
-      return refusalOf(request) ?? (await options.fetch(request, connections));
+      return rejectInvalidRequest(request) ?? (await options.fetch(request, connections));
     } catch (error) {
       options.failed?.(error as Error);
       return plainResponse(500, "internal error\n");
@@ -77,7 +77,7 @@ export async function listen(options: ListenOptions): Promise<Listening> {
   );
   await once(server.listen({ port, ...(hostname !== "" && { host: hostname }) }), "listening");
   return {
-    url: `http://${authorityOf(hostname, (server.address() as AddressInfo).port)}`,
+    url: `http://${formatAuthority(hostname, (server.address() as AddressInfo).port)}`,
     connections: () => busy.size,
     stop: async (waitMs) => {
       sockets.close();

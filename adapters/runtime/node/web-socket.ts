@@ -7,9 +7,9 @@ import {
   ABNORMAL_CLOSURE,
   FRAME_BYTES_MAX,
   GOING_AWAY,
-  type RunSocket,
-  type ServedSocket,
-  WAITING_BYTES_MAX,
+  SEND_BUFFER_BYTES_MAX,
+  type ServerSocket,
+  type SocketHandler,
 } from "../../../core/ports/http-server.ts";
 import { connectionOptions } from "./transport.ts";
 
@@ -30,7 +30,7 @@ export class ServedSockets {
   readonly #server = new WebSocketServer({ noServer: true, maxPayload: FRAME_BYTES_MAX });
 
   /** Takes the request's connection over; a handshake that is wrong is answered with 400. */
-  accept(request: IncomingMessage, run: RunSocket): void {
+  accept(request: IncomingMessage, run: SocketHandler): void {
     this.#server.handleUpgrade(
       request,
       request.socket,
@@ -46,7 +46,7 @@ export class ServedSockets {
 
 const REASON_BYTES_MAX = 123;
 
-function served(socket: Ws): ServedSocket {
+function served(socket: Ws): ServerSocket {
   const gone = new AbortController();
   socket.on("close", () => gone.abort());
   socket.on("error", () => gone.abort());
@@ -61,7 +61,7 @@ function served(socket: Ws): ServedSocket {
     send: (text) =>
       new Promise((resolve) => {
         socket.send(text, () => resolve());
-        if (socket.bufferedAmount < WAITING_BYTES_MAX) resolve();
+        if (socket.bufferedAmount < SEND_BUFFER_BYTES_MAX) resolve();
       }),
   };
 }

@@ -3,7 +3,7 @@
  * memory than a worker has: nobody signs in by such a hash here.
  */
 import { compare, hash } from "bcryptjs";
-import type { PasswordCheck } from "../../../core/ports/sign-in.ts";
+import type { PasswordCheck } from "../../../core/ports/authentication.ts";
 
 export const webPasswords: PasswordCheck = {
   verify: (password, hash) => compare(password, hash).catch(() => false),

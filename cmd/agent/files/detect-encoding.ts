@@ -1,7 +1,7 @@
 /** Detects from a file's first bytes whether it is text, and in which encoding. */
 import { packingOf } from "../../../adapters/disk/packing.ts";
 import type { TailedFile } from "../../../adapters/disk/tailed-file.ts";
-import { encodingOf } from "../../../core/analysis/logfile/encoding.ts";
+import { detectEncoding } from "../../../core/analysis/logfile/encoding.ts";
 
 /** The number of bytes inspected. */
 export const HEAD_BYTES = 1024;
@@ -27,7 +27,7 @@ export function isCompressedName(path: string): boolean {
 export function detectTextEncoding(head: Uint8Array, configured: string): string {
   const compression = packingOf(head);
   if (compression !== undefined) throw new NotText(`it is compressed (${compression})`, true);
-  const { encoding } = encodingOf(head);
+  const { encoding } = detectEncoding(head);
   if (encoding !== "utf-8") return encoding;
   if (configured !== "") return /^utf-?8$/i.test(configured) ? "" : configured.toLowerCase();
   // A writer that keeps its old offset after a truncation leaves leading zeros.

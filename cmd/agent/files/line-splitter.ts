@@ -1,7 +1,7 @@
 /** Splits blocks of a file into lines and converts them to UTF-8. */
 import type { LineEnd, Piece } from "../../../adapters/disk/tailed-file.ts";
 import type { Lines } from "../../../core/agent/entry-writer.ts";
-import { LineBounds } from "../../../core/analysis/logfile/line-pieces.ts";
+import { LineBounds } from "../../../core/analysis/logfile/line-splitter.ts";
 import { ByteWriter } from "../../../core/lib/bytes/writer.ts";
 import { createDecoder, type Decoder } from "./decoder.ts";
 

@@ -9,7 +9,7 @@ import {
   READ_BLOCK_BYTES,
 } from "../../../core/agent/processor.ts";
 import { asUtf8 } from "../../../core/analysis/logfile/encoding.ts";
-import { LineBounds, LinePieces } from "../../../core/analysis/logfile/line-pieces.ts";
+import { LineBounds, LineSplitter } from "../../../core/analysis/logfile/line-splitter.ts";
 import { utf8 } from "../../../core/lib/bytes/text.ts";
 import type { LogFile } from "../../../core/ports/log-file.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -62,7 +62,7 @@ async function* readBlocks(logs: readonly Pick<LogFile, "open">[], encoding: str
   for (const log of logs) {
     const stream = await asUtf8(await log.open());
     try {
-      const blocks = new LinePieces(stream, READ_BLOCK_BYTES);
+      const blocks = new LineSplitter(stream, READ_BLOCK_BYTES);
       for (let text = await blocks.next(); text !== undefined; text = await blocks.next()) {
         // A truncated last line is read later, when the file is complete.
         if (stream.fault !== undefined && text.at(-1) !== 10) break;

@@ -5,7 +5,7 @@
 import type { AgentConfig } from "../../../core/agent/config/config.ts";
 import type { Position } from "../../../core/agent/positions.ts";
 import type { Put } from "../../../core/agent/processor.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import { getPositionsLocation, loadPositions } from "../positions-file.ts";
 

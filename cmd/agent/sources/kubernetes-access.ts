@@ -7,7 +7,7 @@ import { dirname, resolve } from "node:path";
 import { asString, nodeAt } from "../../../core/agent/config/values.ts";
 import type { Item } from "../../../core/config/value.ts";
 import { readYaml, type YamlNode } from "../../../core/config/yaml.ts";
-import { authorityOf } from "../../../core/ports/http-server.ts";
+import { formatAuthority } from "../../../core/ports/http-server.ts";
 
 export interface ApiAccess {
   readonly url: string;
@@ -46,7 +46,7 @@ export function resolveApiAccess(settings: Item, { env, account } = IN_CLUSTER):
   }
   const isOwn = settings["namespaces.own_namespace"] === true;
   return {
-    url: `https://${authorityOf(host, Number(port))}`,
+    url: `https://${formatAuthority(host, Number(port))}`,
     http: { bearer_token_file: `${account}/token`, "tls_config.ca_file": `${account}/ca.crt` },
     namespace: isOwn ? readFileSync(`${account}/namespace`, "utf8").trim() : undefined,
   };

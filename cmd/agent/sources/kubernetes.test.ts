@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { WITHOUT_OPENSSL } from "../../../adapters/runtime/bun/testing/certificates.ts";
 import { until } from "../../../adapters/runtime/bun/testing/until.ts";
 import type { Pod } from "../../../core/agent/sources/pod-labels.ts";
-import { labelsOf, printLabels } from "../../../core/lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../../core/lib/labels/labels.ts";
 import { HttpClient } from "../../platform/http-client.ts";
 import { type Harness, withHarness, writeCertificates } from "../testing/harness.ts";
 import { FakeKubernetesApi } from "../testing/kubernetes-api.ts";
@@ -71,7 +71,7 @@ for (const [index, { name }] of (JSON.parse(RECORDING) as Recorded[]).entries())
       );
       for (const { stream, values } of recorded.streams) {
         const received = server.lines.filter(
-          ({ labels }) => labels === printLabels(labelsOf(stream)),
+          ({ labels }) => labels === printLabels(createLabels(stream)),
         );
         assert.deepEqual(
           received.map(({ time, line }) => [time > start ? "now" : `${time}`, line]),

@@ -7,7 +7,7 @@ import { parseSyslog } from "../../../core/agent/sources/syslog-message.ts";
 import { createTimeParser } from "../../../core/agent/stages/timestamp.ts";
 import { relabelEntry } from "../../../core/agent/target.ts";
 import type { Label } from "../../../core/model/labels.ts";
-import { authorityOf } from "../../../core/ports/http-server.ts";
+import { formatAuthority } from "../../../core/ports/http-server.ts";
 import { localZone } from "../../terminal/timezone.ts";
 import { type JobSourceDeps, type Source, waitForAbort } from "./source.ts";
 import { listenSyslog } from "./syslog-listener.ts";
@@ -63,7 +63,7 @@ export async function openSyslog(deps: JobSourceDeps): Promise<Source> {
     },
   });
   const endpoint = {
-    address: authorityOf(address.address, address.port),
+    address: formatAuthority(address.address, address.port),
     protocol: `${settings["listen_protocol"]}`,
   };
   journal.log("info", "syslog listening on address", endpoint);

@@ -1,6 +1,6 @@
 /** Runs an agent inside the test process, with short poll and batch intervals. */
 import { readAgentConfig } from "../../../core/agent/config/config.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { Agent } from "../agent.ts";
 

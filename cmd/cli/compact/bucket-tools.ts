@@ -3,7 +3,7 @@
  */
 import type { ArgsDef } from "citty";
 import { toHex } from "../../../core/lib/bytes/text.ts";
-import { type Journal, SILENT } from "../../../core/ports/journal.ts";
+import { type Journal, NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { INTERRUPTED, onStop } from "../../platform/stop-signals.ts";
@@ -108,7 +108,7 @@ export async function forEachBucket(
   { tenants = [] }: { tenants?: readonly string[] } = {},
 ): Promise<number> {
   const location = { store: flags.text("store"), config: flags.text("config.file") };
-  const named = await openNamedBuckets({ ...location, journal: SILENT, mustExist: true });
+  const named = await openNamedBuckets({ ...location, journal: NOOP_LOGGER, mustExist: true });
   await assertTenants(
     named.map(({ bucket }) => bucket),
     tenants,

@@ -1,6 +1,6 @@
 /** `lokits compact`: runs one compactor pass, or dispatches to a subcommand. */
 import { type ArgsDef, type CommandContext, type CommandDef, defineCommand } from "citty";
-import { SILENT } from "../../../core/ports/journal.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { openBuckets } from "../../stores/bucket.ts";
 import { parseFlags, UsageError } from "../../terminal/flags.ts";
 import { command as run } from "./pass.ts";
@@ -39,7 +39,7 @@ async function runCheckedPass(context: CommandContext): Promise<unknown> {
   const store = flags.text("store");
   const config = flags.text("config.file");
   if (store !== undefined || config !== undefined)
-    await openBuckets({ store, config, journal: SILENT, mustExist: true });
+    await openBuckets({ store, config, journal: NOOP_LOGGER, mustExist: true });
   return await run.run?.(context);
 }
 

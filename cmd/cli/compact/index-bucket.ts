@@ -3,10 +3,10 @@
  * An interrupted run resumes, because covered chunks are not read again.
  */
 
-import { inFlight } from "../../../core/lib/concurrency/in-flight.ts";
+import { forEachConcurrent } from "../../../core/lib/concurrency/for-each-concurrent.ts";
 import { Corrupt } from "../../../core/model/errors.ts";
-import { SILENT } from "../../../core/ports/journal.ts";
-import { UNMETERED } from "../../../core/ports/meter.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
+import { NOOP_METER } from "../../../core/ports/meter.ts";
 import { SegmentMaintenance } from "../../../core/storage/compactor/segments.ts";
 import { listChunks } from "../../../core/storage/repair/chunk-name.ts";
 import type { Finding } from "../../../core/storage/repair/finding.ts";
@@ -74,7 +74,7 @@ export async function indexBucket(
     report.chunks = stored.count;
     await buildSegments(bucket, { stored, report }, options);
     const bounds = { width: CONCURRENT_DELETES, bytesMax: 1, sizeOf: () => 0, signal };
-    report.complete = await inFlight(
+    report.complete = await forEachConcurrent(
       objects.list(LEGACY_SKIP_PREFIX, { signal }),
       removeSkipFile,
       bounds,
@@ -101,8 +101,8 @@ async function buildSegments(
     schema: bucket.schema ?? [],
     codecs,
     clock,
-    journal: SILENT,
-    meter: UNMETERED,
+    journal: NOOP_LOGGER,
+    meter: NOOP_METER,
     signal,
   };
   const policy = { graceMs: 0, merges: false, catchUpDays: Number.POSITIVE_INFINITY };

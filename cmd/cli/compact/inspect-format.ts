@@ -3,7 +3,7 @@ import { fromUtf8 } from "../../../core/lib/bytes/text.ts";
 import { printLabels, toObject } from "../../../core/lib/labels/labels.ts";
 import type { Block } from "../../../core/model/block.ts";
 import type { Labels } from "../../../core/model/labels.ts";
-import { nsOf, printNanos } from "../../../core/model/time.ts";
+import { msToNs, printNanos } from "../../../core/model/time.ts";
 import type { ChunkReport } from "../../../core/storage/repair/inspect-chunk.ts";
 import type { IndexReport } from "../../../core/storage/repair/inspect-index.ts";
 import type { SeriesRefs } from "../../../core/storage/tsdb/reader.ts";
@@ -147,5 +147,5 @@ function* formatBounds(fromMs: number | undefined, throughMs: number | undefined
 }
 
 function formatMillis(ms: number): string {
-  return printNanos(nsOf(ms));
+  return printNanos(msToNs(ms));
 }

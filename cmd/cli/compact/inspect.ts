@@ -1,7 +1,7 @@
 /** `lokits compact inspect`: one chunk or one index file, of a bucket or in a local file. */
 import { readFile } from "node:fs/promises";
 import { type ArgsDef, defineCommand } from "citty";
-import { SILENT } from "../../../core/ports/journal.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { namesOf } from "../../../core/storage/repair/chunk-name.ts";
 import { inspectChunk } from "../../../core/storage/repair/inspect-chunk.ts";
 import { inspectIndex } from "../../../core/storage/repair/inspect-index.ts";
@@ -70,7 +70,7 @@ async function createReader(flags: Flags): Promise<ReadObject> {
   if (flags.text("store") === undefined && flags.text("config.file") === undefined) {
     return async (path) => ({ name: path, bytes: new Uint8Array(await readFile(path)) });
   }
-  const { objects } = await openBucketFromFlags(flags, SILENT);
+  const { objects } = await openBucketFromFlags(flags, NOOP_LOGGER);
   return async (key) => {
     for (const name of [key, ...namesOf(key)]) {
       const bytes = await objects.get(name);

@@ -3,7 +3,7 @@ import { type ArgsDef, defineCommand } from "citty";
 import { UTC } from "../../../core/lib/go/zone.ts";
 import type { Schema, SchemaVersion } from "../../../core/model/schema.ts";
 import { ENCODINGS, type EncodingName } from "../../../core/ports/codecs.ts";
-import { SILENT } from "../../../core/ports/journal.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import {
   type MigrateReport,
   type MigrateState,
@@ -110,13 +110,13 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
   };
   if (bounds.from >= bounds.to)
     throw new UsageError(`--from ${window.from} is not before --to ${window.to}`);
-  const source = await openBucketFromFlags(flags, SILENT);
+  const source = await openBucketFromFlags(flags, NOOP_LOGGER);
   await assertTargetOutsideSource(flags, destination.address);
   await assertTenants([source], [...(tenants?.keys() ?? [])]);
   const target = await openBucket({
     store: destination.address,
     config: undefined,
-    journal: SILENT,
+    journal: NOOP_LOGGER,
   });
   const schema = await resolveSchema(flags, source, target);
   const encoding = flags.text("chunk-encoding") as EncodingName | undefined;

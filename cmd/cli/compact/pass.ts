@@ -3,8 +3,8 @@
 import { readFile } from "node:fs/promises";
 import { type ArgsDef, defineCommand } from "citty";
 import { loadConfig } from "../../../core/config/load.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
-import { UNMETERED } from "../../../core/ports/meter.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
+import { NOOP_METER } from "../../../core/ports/meter.ts";
 import type { PassOptions } from "../../../core/storage/compactor/pass.ts";
 import { runPass } from "../../../core/storage/compactor/pass.ts";
 import { leaveLeases, underLease } from "../../../core/storage/compactor/service.ts";
@@ -170,7 +170,7 @@ export async function loadPassOptions(flags: Flags, journal: Journal): Promise<L
     sites: sitesOf(buckets),
     schema,
     journal,
-    meter: UNMETERED,
+    meter: NOOP_METER,
     tenantLimits: COMMAND_LIMITS,
     ignoresOrphans: true,
     choice: { skipLatestTables: 0, tablesMax: 0, parallelism: 1 },
@@ -212,7 +212,7 @@ async function loadConfiguredOptions(
     sites: sitesOf(buckets),
     schema,
     journal,
-    meter: UNMETERED,
+    meter: NOOP_METER,
     tenantLimits: limits,
     appliedDeletes: () => appliedDeletes(app, journal),
     unreadMs: 2 * loaded.config.ms("compactor.compaction_interval"),

@@ -5,7 +5,7 @@ import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { Corrupt } from "../../../core/model/errors.ts";
 import { DAY_MS, isBolt, type Schema, type SchemaVersion } from "../../../core/model/schema.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
-import { SILENT } from "../../../core/ports/journal.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { rewriteSelected } from "../../../core/storage/compactor/rewrite.ts";
 import { filtersByTenant } from "../../../core/storage/deletes/filter.ts";
 import { type RebuildReport, rebuildIndex } from "../../../core/storage/repair/rebuild.ts";
@@ -193,7 +193,10 @@ async function readDeletes(flags: Flags): Promise<DeleteRequest[]> {
     env: process.env,
   });
   try {
-    return await appliedDeletes({ loaded, storage: await storesAt({ store, config }) }, SILENT);
+    return await appliedDeletes(
+      { loaded, storage: await storesAt({ store, config }) },
+      NOOP_LOGGER,
+    );
   } catch (error) {
     if (!(error instanceof Corrupt)) throw error;
     throw new Corrupt(`${error.message}; --ignore-deletes rebuilds without the requests`, {

@@ -1,6 +1,6 @@
 /** `lokits compact stats`: lines, bytes, chunks, streams and cardinality of a bucket, from its index. */
 import { type ArgsDef, defineCommand } from "citty";
-import { nsOf, printNanos } from "../../../core/model/time.ts";
+import { msToNs, printNanos } from "../../../core/model/time.ts";
 import {
   type BucketStats,
   bucketStats,
@@ -143,7 +143,7 @@ function formatEstimate(count: number, exact: boolean): string {
 }
 
 function formatMillis(ms: number): string {
-  return printNanos(nsOf(ms));
+  return printNanos(msToNs(ms));
 }
 
 function formatDay(ms: number): string {

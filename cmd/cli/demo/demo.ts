@@ -1,7 +1,7 @@
 /** `lokits demo`: a log to play with, and queries worth trying on it. */
 import { readdir } from "node:fs/promises";
 import { type ArgsDef, defineCommand } from "citty";
-import { msOf } from "../../../core/model/time.ts";
+import { nsToMs } from "../../../core/model/time.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { StoreSink } from "../../stores/import/sinks.ts";
 import { parseFlags, UsageError } from "../../terminal/flags.ts";
@@ -54,7 +54,7 @@ async function demo(rawArgs: readonly string[]): Promise<number> {
     throw new Error(`${folder} has files in it already: remove it, or name another folder`);
   }
   const sink = await StoreSink.open({ store: folder, config: undefined, tenant: undefined });
-  const streams = generateShopLogs(msOf(runtime.clock.now()));
+  const streams = generateShopLogs(nsToMs(runtime.clock.now()));
   await sink.send({ streams });
   await sink.close();
   const lines = streams.reduce((sum, { entries }) => sum + entries.length, 0);

@@ -4,7 +4,7 @@
  */
 import type { Entry } from "../../../core/model/block.ts";
 import type { Labels } from "../../../core/model/labels.ts";
-import { nsOf } from "../../../core/model/time.ts";
+import { msToNs } from "../../../core/model/time.ts";
 import { Random } from "../../../core/sim/random.ts";
 
 export interface ShopStream {
@@ -98,6 +98,6 @@ class Shop {
     if (afterMs >= HOUR_MS) return;
     const entries = this.#entries.get(app) ?? [];
     this.#entries.set(app, entries);
-    entries.push({ time: nsOf(Math.floor(this.#startMs + afterMs)), line, metadata: [] });
+    entries.push({ time: msToNs(Math.floor(this.#startMs + afterMs)), line, metadata: [] });
   }
 }

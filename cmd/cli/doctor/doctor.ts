@@ -1,7 +1,7 @@
 /** `lokits doctor`: the command line and the report. */
 import { type ArgsDef, defineCommand } from "citty";
 import { parseGoDuration } from "../../../core/lib/go/duration.ts";
-import { msOf } from "../../../core/model/time.ts";
+import { nsToMs } from "../../../core/model/time.ts";
 import { programState } from "../../platform/program-state.ts";
 import { parseFlags, UsageError } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
@@ -85,7 +85,7 @@ function splitArguments(args: readonly string[]) {
 
 function readTimeout(text: string): number {
   try {
-    const ms = msOf(parseGoDuration(text));
+    const ms = nsToMs(parseGoDuration(text));
     if (ms > 0) return ms;
   } catch {
     // Reported below.

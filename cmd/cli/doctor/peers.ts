@@ -8,7 +8,7 @@ import { KEYS } from "../../../core/config/keys.ts";
 import { unusedWhy } from "../../../core/config/unused.ts";
 import { splitEntries, splitHost } from "../../../core/lib/net/members.ts";
 import { isBolt, type Schema } from "../../../core/model/schema.ts";
-import { SILENT } from "../../../core/ports/journal.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { trustSystemAuthorities } from "../../platform/ca-certificates.ts";
 import { addressLookup } from "../../platform/names.ts";
 import { MEMCACHED_PORT, memcachedTls, serverNames } from "../../server/storage/caches.ts";
@@ -41,7 +41,7 @@ export function peerProbes(config: Config, schema: Schema): Probe[] {
     subject: key,
     fix: "correct the address, or start that service",
     run: async (signal) => {
-      const addresses = await addressLookup(name(), SILENT)();
+      const addresses = await addressLookup(name(), NOOP_LOGGER)();
       await reachAny(addresses, async (address) => {
         await once(closeOnAbort(signal, connect(splitHost(address, 0))), "connect");
       });
@@ -72,17 +72,20 @@ export function cacheProbes(config: Config): Probe[] {
         run: async (signal) => {
           const tls = memcachedTls(config, block);
           if (tls !== undefined) await trustSystemAuthorities();
-          await reachAny(await addressLookup(name, SILENT, MEMCACHED_PORT)(), async (address) => {
-            const socket = closeOnAbort(
-              signal,
-              connectMemcached({ ...splitHost(address, 0), tls }),
-            );
-            // Proxies of memcached know this command too.
-            socket.write("get lokits-doctor\r\n");
-            const [response] = await Promise.race([once(socket, "data"), once(socket, "close")]);
-            if (!/^(END|VALUE)/.test(String(response)))
-              throw new Error(`${address} does not answer as memcached`);
-          });
+          await reachAny(
+            await addressLookup(name, NOOP_LOGGER, MEMCACHED_PORT)(),
+            async (address) => {
+              const socket = closeOnAbort(
+                signal,
+                connectMemcached({ ...splitHost(address, 0), tls }),
+              );
+              // Proxies of memcached know this command too.
+              socket.write("get lokits-doctor\r\n");
+              const [response] = await Promise.race([once(socket, "data"), once(socket, "close")]);
+              if (!/^(END|VALUE)/.test(String(response)))
+                throw new Error(`${address} does not answer as memcached`);
+            },
+          );
           return [ok(`memcached answers at ${name}`)];
         },
       }),

@@ -6,7 +6,7 @@ import { KeyValueStore } from "../../../core/cluster/memberlist/key-value-store.
 import { decodeRing, toMembers } from "../../../core/cluster/ring/codec.ts";
 import { GossipRingStore, ringCodec } from "../../../core/cluster/ring/gossip-store.ts";
 import type { Config } from "../../../core/config/config.ts";
-import { SILENT } from "../../../core/ports/journal.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { RING_KEYS, type RingMembers, type RingName } from "../../../core/ports/ring.ts";
 import { ringConfig, ringHome, ringKey } from "../../../core/server/settings/ring-settings.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -83,7 +83,7 @@ async function checkGossip(config: Config): Promise<Result[]> {
 function checkState(config: Config, state: Uint8Array): Result[] {
   if (ringHome(config, "ingester")?.store !== "memberlist") return [ok("answers")];
   const codec = ringCodec(runtime.clock, Infinity);
-  const store = new KeyValueStore([codec], SILENT);
+  const store = new KeyValueStore([codec], NOOP_LOGGER);
   store.merge(state);
   const key = ringKey(config, "ingester");
   const other = store.keys().find((name) => name.endsWith(`/${RING_KEYS.ingester}`));

@@ -1,6 +1,6 @@
 /** Lists each store, and finds index tables where the configuration does not look for them. */
 
-import { SILENT } from "../../../core/ports/journal.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { tableNamed, tableNumber } from "../../../core/storage/tsdb/table.ts";
@@ -24,7 +24,7 @@ export async function storageProbes(settings: CheckedSettings): Promise<Probe[]>
   if (storage === undefined) return [];
   const buckets = bucketsOf(storage, {
     limits: settings.limits,
-    journal: SILENT,
+    journal: NOOP_LOGGER,
     uploader: "doctor",
   }).all;
   const listings = buckets.map((bucket) => bucket.files.tables());

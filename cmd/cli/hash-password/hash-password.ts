@@ -1,6 +1,6 @@
 /** `lokits hash-password`: a password as the hash that `auth.users` takes. The password is never an argument. */
 import { type ArgsDef, defineCommand } from "citty";
-import type { HashOptions } from "../../../core/ports/sign-in.ts";
+import type { HashOptions } from "../../../core/ports/authentication.ts";
 import { hashPassword } from "../../server/auth/passwords.ts";
 import { parseFlags, UsageError } from "../../terminal/flags.ts";
 import { writeStdout } from "../../terminal/output.ts";

@@ -2,7 +2,7 @@
 
 import { type ArgsDef, defineCommand } from "citty";
 import type { LogReader } from "../../../core/analysis/logfile/log-reader.ts";
-import { labelsOf } from "../../../core/lib/labels/labels.ts";
+import { createLabels } from "../../../core/lib/labels/labels.ts";
 import type { Labels } from "../../../core/model/labels.ts";
 import { NS_PER_SECOND, printSeconds } from "../../../core/model/time.ts";
 import { isForAgent } from "../../agent/detect-mode.ts";
@@ -104,7 +104,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
     repeatable: ["label", ...CLIENT_REPEATABLE],
     environment: CLIENT_ENVIRONMENT,
   });
-  const own = labelsOf(new Map(flags.list("label").map(parseLabelFlag)));
+  const own = createLabels(new Map(flags.list("label").map(parseLabelFlag)));
   const fromJson = flags.on("from-json");
   const isInput = flags.positionals.length === 0;
   if (own.length === 0 && isInput && !fromJson)
@@ -291,5 +291,5 @@ function timeOf(
 function withFile(own: Labels, filename: string): Labels {
   return own.some(([name]) => name === "filename")
     ? own
-    : labelsOf([...own, ["filename", filename]]);
+    : createLabels([...own, ["filename", filename]]);
 }

@@ -4,7 +4,7 @@
  */
 
 import type { ArgsDef } from "citty";
-import { SILENT } from "../../../core/ports/journal.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { Querier } from "../../../core/query/engine/service.ts";
 import { mount } from "../../../core/server/http/router.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../../../core/server/http/services.ts";
@@ -105,7 +105,12 @@ interface BucketLocation {
 
 export async function openBucketQuerier(flags: Flags, location: BucketLocation) {
   const readConfig = await configReader(flags, location);
-  const buckets = await openBuckets({ ...location, readConfig, journal: SILENT, mustExist: true });
+  const buckets = await openBuckets({
+    ...location,
+    readConfig,
+    journal: NOOP_LOGGER,
+    mustExist: true,
+  });
   const tenant = await resolveBucketTenant(buckets, flags.text("org-id"));
   const limits = { of: () => ({ ...COMMAND_LIMITS.of(tenant), volumeEnabled: true }) };
   const query = new Querier({ sources: [withoutDeletedLines(buckets)], limits, ...runtime });

@@ -1,6 +1,6 @@
 /** `lokits series MATCHER`: lists matching streams, or analyzes their label cardinality. */
 import { type ArgsDef, defineCommand } from "citty";
-import { labelsOf, printLabels } from "../../../core/lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../../core/lib/labels/labels.ts";
 import { getListField } from "../../client/response.ts";
 import { UsageError } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
@@ -43,7 +43,8 @@ async function series(rawArgs: readonly string[]): Promise<number> {
   const sets = getListField<LabelSet>(body, "data");
   const isJson = flags.text("output") === "jsonl";
   if (flags.on("analyze-labels")) await print(analyze(sets, isJson));
-  else await print(sets.map((set) => (isJson ? JSON.stringify(set) : printLabels(labelsOf(set)))));
+  else
+    await print(sets.map((set) => (isJson ? JSON.stringify(set) : printLabels(createLabels(set)))));
   printWarnings(body);
   return 0;
 }

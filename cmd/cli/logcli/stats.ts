@@ -1,6 +1,6 @@
 /** `lokits stats QUERY`: prints index statistics for a selector. */
 import { type ArgsDef, defineCommand } from "citty";
-import { printByteSize } from "../../../core/lib/go/bytes-size.ts";
+import { printByteSize } from "../../../core/lib/go/byte-size.ts";
 import { getListField, getNumberField } from "../../client/response.ts";
 import { UsageError } from "../../terminal/flags.ts";
 import { print, wantsColour } from "../../terminal/output.ts";

@@ -1,6 +1,6 @@
 import { logFilesAt } from "../../../adapters/disk/log-file.ts";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
-import { LineBounds } from "../../../core/analysis/logfile/line-pieces.ts";
+import { LineBounds } from "../../../core/analysis/logfile/line-splitter.ts";
 import { Pacer } from "../../../core/lib/concurrency/pacer.ts";
 import type { ByteStream, LogFile } from "../../../core/ports/log-file.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";

@@ -1,7 +1,7 @@
 /** `query --store`: a bucket without a server. */
 import { literalTenant, SINGLE_TENANT, type Tenant } from "../../../core/model/tenant.ts";
-import { nsOf } from "../../../core/model/time.ts";
-import { SILENT } from "../../../core/ports/journal.ts";
+import { msToNs } from "../../../core/model/time.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { withoutDeletedLines } from "../../server/compactor/bucket-deletes.ts";
 import { openBuckets } from "../../stores/bucket.ts";
@@ -20,12 +20,17 @@ export async function openBucketForQueries(
 ): Promise<(userQuery: UserQuery) => Promise<QueryResponse>> {
   const location = { store: flags.text("store"), config: flags.text("config.file") };
   const readConfig = await configReader(flags, location);
-  const buckets = await openBuckets({ ...location, readConfig, journal: SILENT, mustExist: true });
+  const buckets = await openBuckets({
+    ...location,
+    readConfig,
+    journal: NOOP_LOGGER,
+    mustExist: true,
+  });
   const tenant = await resolveBucketTenant(buckets, flags.text("org-id"));
   const sources = [withoutDeletedLines(buckets)];
   const bounds = async () => {
     const { fromMs, throughMs } = await buckets.bounds(tenant);
-    return { start: nsOf(fromMs), end: nsOf(throughMs + 1) };
+    return { start: msToNs(fromMs), end: msToNs(throughMs + 1) };
   };
   return (userQuery) => queryInProcess({ ...userQuery, tenant, sources, bounds });
 }

@@ -2,7 +2,7 @@
  * `query -c` and `-l`: prints match counts per file, or the names of matching files, as grep does.
  */
 import { bunSearch } from "../../../adapters/runtime/bun/byte-search.ts";
-import { lineCounter } from "../../../core/analysis/logfile/line-counter.ts";
+import { createLineCounter } from "../../../core/analysis/logfile/line-counter.ts";
 import { labelValue } from "../../../core/lib/labels/labels.ts";
 import { Output, type OutputEntry } from "../../terminal/output.ts";
 import type { InputFiles } from "./input-files.ts";
@@ -33,7 +33,7 @@ export async function countLiteral(
   ignoresCase: boolean,
   { inputs }: InputFiles,
 ): Promise<Counts | undefined> {
-  const count = lineCounter(literal, ignoresCase, bunSearch);
+  const count = createLineCounter(literal, ignoresCase, bunSearch);
   if (count === undefined || inputs.some(({ isPipe, wrapping }) => isPipe || wrapping.hasColours))
     return undefined;
   const counts = new Map(inputs.map(({ name }) => [name, 0]));

@@ -4,7 +4,7 @@
  */
 
 import type { TimeSpan } from "../../../core/analysis/logfile/time-span.ts";
-import { secondsOf } from "../../../core/lib/go/civil.ts";
+import { nsToSeconds } from "../../../core/lib/go/civil-time.ts";
 import { printGoDuration } from "../../../core/lib/go/duration.ts";
 import type { Zone } from "../../../core/lib/go/zone.ts";
 import type { Expr } from "../../../core/logql/syntax/ast.ts";
@@ -34,7 +34,7 @@ export function chooseSteps(
   const to = end ?? span.last;
   const length = to > from ? to - from : 0n;
   const step = requestedStep ?? deriveStep(expr, from, length);
-  const offset = BigInt(zone.at(secondsOf(from)).seconds) * SECOND;
+  const offset = BigInt(zone.at(nsToSeconds(from)).seconds) * SECOND;
   const alignUp = (time: bigint) => -floorTo(-(time + offset), step) - offset;
   // The first point looks back to `--from`, and not beyond.
   const first =

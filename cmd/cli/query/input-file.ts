@@ -1,10 +1,13 @@
 /** One input of a file query. It can be reopened, and tracks what is known about its timestamps. */
 
 import { heldFile, kept } from "../../../adapters/disk/log-file.ts";
-import type { ClockState, LineClock } from "../../../core/analysis/logfile/line-clock.ts";
 import { sampleWrapping, type Wrapping } from "../../../core/analysis/logfile/line-labels.ts";
+import type {
+  LineTimestamper,
+  TimestamperState,
+} from "../../../core/analysis/logfile/line-timestamper.ts";
 import { LogReader, type ReaderOptions } from "../../../core/analysis/logfile/log-reader.ts";
-import { type TimeSpan, timeSpanOf } from "../../../core/analysis/logfile/time-span.ts";
+import { scanTimeSpan, type TimeSpan } from "../../../core/analysis/logfile/time-span.ts";
 import type { StreamId } from "../../../core/model/block.ts";
 import type { LogFile } from "../../../core/ports/log-file.ts";
 import type { FileStream } from "../../../core/query/engine/files/file-reader.ts";
@@ -31,11 +34,11 @@ export class InputFile implements FileStream {
   readonly isPipe: boolean;
   readonly wrapping: Wrapping;
   /** One clock per reader. Each records which timestamps were missing or guessed. */
-  readonly clocks: LineClock[];
+  readonly clocks: LineTimestamper[];
   /** Whether the file turned out to be truncated or corrupt. */
   isDamaged = false;
   #tail: Uint8Array | undefined;
-  #clock: ClockState | undefined;
+  #clock: TimestamperState | undefined;
   #file: LogFile;
   readonly #options: InputFileOptions;
   #reader: LogReader | undefined;
@@ -144,7 +147,7 @@ export class InputFile implements FileStream {
   async span(): Promise<TimeSpan> {
     const reader = await this.open();
     try {
-      const span = await timeSpanOf(reader);
+      const span = await scanTimeSpan(reader);
       this.done(reader);
       return span;
     } finally {

@@ -1,6 +1,6 @@
 /** Opens the files named by `query FILE…`, or standard input. */
 import { logFilesAt, standardInput } from "../../../adapters/disk/log-file.ts";
-import { labelsOf } from "../../../core/lib/labels/labels.ts";
+import { createLabels } from "../../../core/lib/labels/labels.ts";
 import type { Label } from "../../../core/model/labels.ts";
 import type { LogFile } from "../../../core/ports/log-file.ts";
 import { UsageError } from "../../terminal/flags.ts";
@@ -124,7 +124,7 @@ export async function openLogs(
     // Members of a piped archive, and a pipe among files, need a name too.
     const member: Label[] = files.length > 1 ? [["filename", file.name]] : [];
     const stream = {
-      labels: labelsOf([...new Map<string, string>([name, ...member, ...labels])]),
+      labels: createLabels([...new Map<string, string>([name, ...member, ...labels])]),
       fingerprint: BigInt(inputs.length),
     };
     const keepsOpen = files.length <= OPEN_MAX;

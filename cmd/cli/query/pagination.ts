@@ -1,6 +1,6 @@
 /** Fetches lines of a server page by page, as logcli does with `--batch`. */
 import { byName, compareLabels, printLabels } from "../../../core/lib/labels/labels.ts";
-import { Shown } from "../../../core/model/shown.ts";
+import { EmittedLines } from "../../../core/model/emitted-lines.ts";
 import type { Client } from "../../client/client.ts";
 import { parseQueryResult } from "../../client/query-result.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
@@ -45,7 +45,7 @@ export async function* fetchPages(
   const forward = userQuery.direction === "forward";
   let { start, end } = userQuery;
   let remaining = userQuery.limit;
-  const boundary = new Shown();
+  const boundary = new EmittedLines();
   let overlap = 0;
   while (remaining > 0) {
     const size = Math.min(userQuery.batch, remaining + overlap);
@@ -58,7 +58,7 @@ export async function* fetchPages(
     const fresh: OutputEntry[] = [];
     const before: OutputEntry[] = [];
     for (const entry of all) {
-      if (boundary.takes(entryKey(entry))) before.push({ ...entry, isPrinted: true });
+      if (boundary.consume(entryKey(entry))) before.push({ ...entry, isPrinted: true });
       else if (fresh.length < remaining) fresh.push(entry);
     }
     if (fresh.length > 0) yield [...before, ...fresh];

@@ -7,7 +7,7 @@ import { mkdtemp, open, rename, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ArgsDef } from "citty";
-import { pooled } from "../../../core/lib/concurrency/pooled.ts";
+import { mapConcurrent } from "../../../core/lib/concurrency/map-concurrent.ts";
 import { formatTime } from "../../../core/lib/go/time-layout.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { getWriter, Output } from "../../terminal/output.ts";
@@ -133,7 +133,7 @@ export async function downloadParts(
   // Parts are printed in order, each as soon as it and all before it are there.
   const done = parts.map(() => Promise.withResolvers<void>());
   for (const completion of done) completion.promise.catch(() => {});
-  const downloads = pooled([...parts.entries()], plan.workers, async ([index, part]) => {
+  const downloads = mapConcurrent([...parts.entries()], plan.workers, async ([index, part]) => {
     await download(part);
     done[index]!.resolve();
   }).catch((error) => {

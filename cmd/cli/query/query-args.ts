@@ -2,7 +2,7 @@
 
 import type { ArgsDef } from "citty";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
-import type { Around } from "../../../core/ports/query-service.ts";
+import type { ContextSize } from "../../../core/ports/query-service.ts";
 import { CLIENT_ARGS, CLIENT_ENVIRONMENT, CLIENT_REPEATABLE } from "../../client/client-flags.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
@@ -169,7 +169,7 @@ export function buildUserQuery(flags: Flags, { text, instant, isText }: QueryInp
   };
 }
 
-function parseContextFlags(flags: Flags): Around | undefined {
+function parseContextFlags(flags: Flags): ContextSize | undefined {
   const both = flags.count("context");
   const before = flags.count("before-context") ?? both;
   const after = flags.count("after-context") ?? both;

@@ -3,7 +3,7 @@
 import { compileMatcher, matchesAll } from "../../../core/lib/labels/matcher.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import { collectSelectors } from "../../../core/logql/syntax/visit.ts";
-import { nsOf } from "../../../core/model/time.ts";
+import { msToNs } from "../../../core/model/time.ts";
 import { onStop } from "../../platform/stop-signals.ts";
 import { escapeForTerminal } from "../../platform/terminal-escape.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
@@ -203,7 +203,7 @@ function findUncheckedReason(
     (input) =>
       end !== undefined &&
       hasNoTimes(input) &&
-      nsOf(Math.floor(input.modifiedMs / 1000) * 1000) >= end,
+      msToNs(Math.floor(input.modifiedMs / 1000) * 1000) >= end,
   );
   return (
     untimed &&

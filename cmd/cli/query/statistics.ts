@@ -1,5 +1,5 @@
 /** `--stats`: prints query statistics as logcli does, including its typos. */
-import { printSpacedByteSize } from "../../../core/lib/go/bytes-size.ts";
+import { printSpacedByteSize } from "../../../core/lib/go/byte-size.ts";
 import { printGoDuration } from "../../../core/lib/go/duration.ts";
 
 /** The `stats` of Loki's JSON. */

@@ -1,5 +1,5 @@
 /** Builds the notes about missing or guessed timestamps. */
-import type { TimeGuess } from "../../../core/analysis/logfile/time-text.ts";
+import type { TimeGuess } from "../../../core/analysis/logfile/time-of-day-parser.ts";
 import type { InputFile } from "./input-file.ts";
 
 const GUESSES: Readonly<Record<TimeGuess, (zone: string) => string>> = {

@@ -3,7 +3,7 @@
 import type { Expr } from "../../../core/logql/syntax/ast.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import type { QueryResult } from "../../../core/model/result.ts";
-import type { Around, Explanation, QueryStats } from "../../../core/ports/query-service.ts";
+import type { ContextSize, Explanation, QueryStats } from "../../../core/ports/query-service.ts";
 import { jsonStats } from "../../../core/server/http/stats-json.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
 import type { WireStats } from "./statistics.ts";
@@ -33,7 +33,7 @@ export interface UserQuery {
   /** Requests structured metadata separately from stream labels. */
   readonly categorize?: boolean;
   /** Context lines around each match. */
-  readonly around: Around | undefined;
+  readonly around: ContextSize | undefined;
   /** Show how the query is run, not its result. */
   readonly explain: "plan" | "analyze" | undefined;
 }

@@ -15,7 +15,7 @@ import { GossipRingStore, ringCodec } from "../../../core/cluster/ring/gossip-st
 import { computeOwnership } from "../../../core/cluster/ring/ownership.ts";
 import { ClusterSecret } from "../../../core/cluster/rpc/cluster-secret.ts";
 import { findMembers } from "../../../core/lib/net/members.ts";
-import { SILENT } from "../../../core/ports/journal.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type { RingInstance } from "../../../core/ports/ring.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { parseFlags, UsageError } from "../../terminal/flags.ts";
@@ -68,7 +68,7 @@ async function ring(rawArgs: readonly string[]): Promise<number> {
   );
   const { clock } = runtime;
   const codec = ringCodec(clock, Number.POSITIVE_INFINITY);
-  const store = new KeyValueStore([codec], SILENT);
+  const store = new KeyValueStore([codec], NOOP_LOGGER);
   store.merge(remoteState.userState);
   const rings = new GossipRingStore(store, codec, clock);
   const ringList = store.keys().map((key) => [key, [...rings.read(key).values()]] as const);

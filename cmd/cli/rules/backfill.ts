@@ -1,8 +1,8 @@
 /** `lokits rules backfill`: evaluates recording rules over past data from a server or a bucket. */
 import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import type { MatrixSeries } from "../../../core/model/result.ts";
-import { msCeilOf, msOf } from "../../../core/model/time.ts";
-import type { QueryAnswer, RangeRequest } from "../../../core/ports/query-service.ts";
+import { nsToMs, nsToMsCeil } from "../../../core/model/time.ts";
+import type { QueryOutput, RangeRequest } from "../../../core/ports/query-service.ts";
 import { type JsonAnswer, readAnswer } from "../../../core/query/frontend/read-answer.ts";
 import { resolveRules } from "../../../core/ruler/rules/group.ts";
 import {
@@ -67,7 +67,7 @@ async function run(flags: Flags): Promise<number> {
   const now = runtime.clock.now();
   const { start, end = now } = parseWindow(flags, now);
   if (start === undefined) throw new UsageError("--from or --since is wanted");
-  const fullRange = { firstMs: msCeilOf(start), lastMs: msOf(end) };
+  const fullRange = { firstMs: nsToMsCeil(start), lastMs: nsToMs(end) };
   const write = createRemoteWriter(flags);
   const recordings = await loadRecordingRules(flags);
   const lengthMs = recordings.reduce(
@@ -150,7 +150,7 @@ async function loadRecordingRules(flags: Flags): Promise<Recording[]> {
 
 async function createQuerier(
   flags: Flags,
-): Promise<(request: RangeRequest) => Promise<QueryAnswer>> {
+): Promise<(request: RangeRequest) => Promise<QueryOutput>> {
   const store = flags.text("store");
   const config = flags.text("config.file");
   if (store !== undefined || config !== undefined) {

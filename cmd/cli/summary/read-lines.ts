@@ -1,11 +1,11 @@
 /** Reads the input of a summary from files, or from a query on a bucket or server. */
 
-import { LineBounds, rowTexts } from "../../../core/analysis/logfile/line-pieces.ts";
+import { LineBounds, rowTexts } from "../../../core/analysis/logfile/line-splitter.ts";
 import { levelByName } from "../../../core/analysis/logfile/message-level.ts";
 import type { SummaryLine } from "../../../core/analysis/summary/summarizer.ts";
 import { labelValue, printLabels } from "../../../core/lib/labels/labels.ts";
 import { DETECTED_LEVEL } from "../../../core/model/levels.ts";
-import { msOf } from "../../../core/model/time.ts";
+import { nsToMs } from "../../../core/model/time.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import type { Progress } from "../../terminal/progress.ts";
 import type { Window } from "../../terminal/time-flags.ts";
@@ -46,7 +46,7 @@ export async function* readFileLines(
             source: file.name,
             line: lineAt(row),
             number,
-            timeMs: isKnown ? msOf(time) : undefined,
+            timeMs: isKnown ? nsToMs(time) : undefined,
           });
         }
         progress?.add({ bytes: text.length, lines: bounds.count, total });
@@ -109,7 +109,7 @@ export async function* readQueryLines(
           500,
         ),
         line,
-        timeMs: msOf(time),
+        timeMs: nsToMs(time),
         level:
           levelByName(labelValue(labels, "level")) ??
           levelByName(labelValue(labels, DETECTED_LEVEL)),

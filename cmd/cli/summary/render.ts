@@ -6,7 +6,7 @@ import type { TextLine } from "../../../core/analysis/summary/excerpt.ts";
 import type { Finding, Summary } from "../../../core/analysis/summary/summarizer.ts";
 import { formatTime } from "../../../core/lib/go/time-layout.ts";
 import type { Zone } from "../../../core/lib/go/zone.ts";
-import { nsOf } from "../../../core/model/time.ts";
+import { msToNs } from "../../../core/model/time.ts";
 import { escapeForTerminal } from "../../platform/terminal-escape.ts";
 
 export interface RenderOptions {
@@ -126,7 +126,7 @@ export function renderJsonLines(summary: Summary, { top }: RenderOptions): strin
 
 function buildSections(summary: Summary, { top, zone, width }: RenderOptions): ReportSection[] {
   const { firstMs, lastMs = 0, changes, timeline } = summary;
-  const format = (ms: number, layout: string) => formatTime(nsOf(ms), layout, zone);
+  const format = (ms: number, layout: string) => formatTime(msToNs(ms), layout, zone);
   const layout = lastMs - (firstMs ?? 0) < 86_400_000 ? "15:04:05" : "01-02 15:04";
   const truncate = (row: string) =>
     row.length > width ? `${row.slice(0, width - 1).toWellFormed()}…` : row;

@@ -2,8 +2,8 @@
  * Prints tailed lines and remembers recent ones, so that a reconnect can fill the gap without
  * duplicates.
  */
-import { labelsOf, printLabels } from "../../../core/lib/labels/labels.ts";
-import { Shown } from "../../../core/model/shown.ts";
+import { createLabels, printLabels } from "../../../core/lib/labels/labels.ts";
+import { EmittedLines } from "../../../core/model/emitted-lines.ts";
 import { NS_PER_SECOND } from "../../../core/model/time.ts";
 import { parseResponseLabels } from "../../client/query-result.ts";
 import { excerpt } from "../../client/response.ts";
@@ -47,7 +47,7 @@ export class TailPrinter {
   /** Recent lines in print order. */
   #recent: Recent[] = [];
   /** Printed lines that this connection may send again. */
-  #duplicates = new Shown();
+  #duplicates = new EmittedLines();
   /** The time from which lines may be missing. */
   #gapStart: bigint | undefined;
 
@@ -101,15 +101,15 @@ export class TailPrinter {
 
   async #printEntry(entry: OutputEntry): Promise<void> {
     const key = `${entry.time} ${printLabels(entry.labels)} ${entry.line}`;
-    if (this.#duplicates.takes(key)) return;
+    if (this.#duplicates.consume(key)) return;
     if (entry.time > this.#start) this.#start = entry.time;
     this.#recent.push({ time: entry.time, key });
     if (this.#recent.length >= 2 * RECENT_MAX) this.#recent = this.#recent.slice(-RECENT_MAX);
     for (const text of this.#format.print([entry], [])) await this.#output.line(text);
   }
 
-  #collectPrinted(): Shown {
-    const shown = new Shown();
+  #collectPrinted(): EmittedLines {
+    const shown = new EmittedLines();
     for (const { key } of this.#recent) shown.add(key);
     return shown;
   }
@@ -134,6 +134,6 @@ function reportDropped({ dropped_entries: dropped, dropped_more: more = 0 }: Fra
   if ((dropped ?? []).length + more === 0) return;
   console.error(`Server dropped following entries due to slow client`);
   for (const { timestamp, labels } of dropped ?? [])
-    console.error(`${timestamp} ${printLabels(labelsOf(labels))}`);
+    console.error(`${timestamp} ${printLabels(createLabels(labels))}`);
   if (more > 0) console.error(`and ${more} more`);
 }

@@ -1,13 +1,13 @@
 /** What `/ready`, `/services`, `/config` and `/buildinfo` tell of this process. */
 import type { Admin } from "../../../core/server/http/services.ts";
-import type { Target } from "../../../core/server/lifecycle/target.ts";
-import type { LineJournal } from "../../../core/server/telemetry/journal.ts";
+import type { ModuleManager } from "../../../core/server/lifecycle/module-manager.ts";
+import type { LineLogger } from "../../../core/server/telemetry/logger.ts";
 import { BUILD } from "../../platform/version.ts";
 import type { AppSettings } from "../config.ts";
 
 export function makeAdmin(
   settings: AppSettings,
-  { target, journal }: { readonly target: Target; readonly journal: LineJournal },
+  { target, journal }: { readonly target: ModuleManager; readonly journal: LineLogger },
 ): Admin {
   return {
     ready: () => target.ready(),

@@ -15,8 +15,8 @@ import type { ListenerBlock } from "../../../core/config/tls.ts";
 import { signsIn } from "../../../core/config/validate-auth.ts";
 import { toHex } from "../../../core/lib/bytes/text.ts";
 import { isLoopback, parseNetwork } from "../../../core/lib/net/addresses.ts";
-import type { Listening, ListenOptions } from "../../../core/ports/http-server.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { HttpListener, ListenOptions } from "../../../core/ports/http-server.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import { Authenticator } from "../../../core/server/auth/authenticate.ts";
 import { FileReloader, type ReloadDeps, reloadEvery } from "../../../core/server/auth/reload.ts";
@@ -49,7 +49,7 @@ export interface Entrance {
    * Opens the listeners, with TLS where the configuration names a certificate; from then on files are watched.
    * `pathPrefix` is what `options.fetch` expects before `/ready`.
    */
-  listen(options: ListenOptions, pathPrefix?: string): Promise<Listening>;
+  listen(options: ListenOptions, pathPrefix?: string): Promise<HttpListener>;
 }
 
 export async function openEntrance(config: Config, parts: EntranceParts): Promise<Entrance> {
@@ -77,7 +77,7 @@ export async function openEntrance(config: Config, parts: EntranceParts): Promis
       env instanceof RpcCaller ? env.isMember : members.verify(request.headers.get(MEMBER_HEADER)),
     closed: oncePerPath(journal),
   });
-  const open = (block: ListenerBlock, options: ListenOptions): Promise<Listening> =>
+  const open = (block: ListenerBlock, options: ListenOptions): Promise<HttpListener> =>
     speaksTls(config, block)
       ? openTls(config, block, { options, reload, groups })
       : withKeysInError(listenerKeys(config, block), () => listen(options));
@@ -85,7 +85,7 @@ export async function openEntrance(config: Config, parts: EntranceParts): Promis
     gate,
     listen: async (options, pathPrefix = "") => {
       const server = await open("server", options);
-      let internal: Listening | undefined;
+      let internal: HttpListener | undefined;
       try {
         if (config.bool("internal_server.enable"))
           internal = await open("internal_server", internalOptions(config, options, pathPrefix));

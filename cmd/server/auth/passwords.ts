@@ -1,6 +1,6 @@
 /** Password hashes on the runtime that this process is on. Each reads what the others made. */
 import * as bun from "../../../adapters/runtime/bun/password.ts";
-import type { HashOptions, PasswordCheck } from "../../../core/ports/sign-in.ts";
+import type { HashOptions, PasswordCheck } from "../../../core/ports/authentication.ts";
 
 const argon2 = () => import("../../../adapters/runtime/node/argon2.ts");
 const bcrypt = () => import("../../../adapters/runtime/web/passwords.ts");

@@ -1,7 +1,7 @@
 /** Identifies the sender of an HTTP request that arrived over gRPC, so that it passes the checks of the HTTP port. */
 import { MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
 import type { Config } from "../../../core/config/config.ts";
-import type { ServedCall } from "../../../core/ports/rpc.ts";
+import type { ServerCallContext } from "../../../core/ports/rpc.ts";
 import { clusterAuth, hasGrpcMtls } from "./cluster-auth.ts";
 
 export class RpcCaller {
@@ -21,7 +21,7 @@ export async function rpcCallers(config: Config, { isFrontend }: { readonly isFr
   const auth = await clusterAuth(config);
   const hasCertificate = hasGrpcMtls(config);
   const servesRulers = isFrontend || config.text("ruler.evaluation.mode") === "remote";
-  return (request: Request, { peer, metadata }: ServedCall): RpcCaller => {
+  return (request: Request, { peer, metadata }: ServerCallContext): RpcCaller => {
     const isVerified = hasCertificate || auth.verify(metadata[MEMBER_HEADER]);
     // An unverified call gets here only on an open port, where rulers have no credential to show and alerts must go on.
     return new RpcCaller(peer, isVerified || (servesRulers && isRuleQuery(request)));

@@ -6,7 +6,7 @@ import { gunzipSync } from "node:zlib";
 import { callServerStream, callUnary } from "../../../core/cluster/rpc/call.ts";
 import { asTenant, MERGING, OUR_QUERIER } from "../../../core/cluster/rpc/caller.ts";
 import { INDEX_GATEWAY, QUERIER } from "../../../core/cluster/rpc/methods.ts";
-import { nsOf } from "../../../core/model/time.ts";
+import { msToNs } from "../../../core/model/time.ts";
 import type { RpcPeer } from "../../../core/ports/rpc.ts";
 import { inProcessCluster } from "../../testing/in-process-cluster.ts";
 import { pushLines } from "../../testing/process.ts";
@@ -15,7 +15,7 @@ const AS_LOKI = asTenant("fake");
 const AS_LOKITS = asTenant("fake", { metadata: { [OUR_QUERIER]: MERGING } });
 const LOGGED_MS = Date.now() - 120_000;
 const MS = { from: LOGGED_MS - 1000, through: LOGGED_MS + 1000 };
-const NS = { start: nsOf(MS.from), end: nsOf(MS.through) };
+const NS = { start: msToNs(MS.from), end: msToNs(MS.through) };
 const ALL = '{app=~".+"}';
 const SINGLE = { common: { replication_factor: 1 }, compactor: { retention_enabled: false } };
 const BOLT = {
@@ -38,7 +38,7 @@ function pushTen(url: string, app: string, width = 0): Promise<void> {
     url,
     { app },
     Array.from({ length: 10 }, (_, at) => [
-      nsOf(LOGGED_MS) + BigInt(at),
+      msToNs(LOGGED_MS) + BigInt(at),
       `line ${at} plain`.padEnd(width, "."),
     ]),
   );

@@ -4,7 +4,7 @@ import { recordRingMetrics } from "../../../core/cluster/ring/metrics.ts";
 import { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
 import type { Role } from "../../../core/config/targets.ts";
 import { Bug } from "../../../core/model/errors.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { RingName } from "../../../core/ports/ring.ts";
 import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";

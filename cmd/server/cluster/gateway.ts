@@ -1,6 +1,6 @@
 /** `-target=gateway`: a process without data that passes requests on to the roles of a cluster. */
 
-import { Outbox } from "../../../core/lib/concurrency/outbox.ts";
+import { AsyncQueue } from "../../../core/lib/concurrency/async-queue.ts";
 import { upgrade } from "../../../core/ports/http-server.ts";
 import { HOP_HEADERS } from "../../../core/query/frontend/http-messages.ts";
 import { makeGateway, type Pass, URL_KEYS } from "../../../core/server/http/gateway.ts";
@@ -86,7 +86,7 @@ const passSocket: Pass = async (base, request, env) => {
     [...ownHeaders(request)].filter(([name]) => !name.startsWith("sec-websocket")),
   );
   const socket = await openWebSocket(url, { headers });
-  const frames = new Outbox<string>();
+  const frames = new AsyncQueue<string>();
   let end = { code: 1000, reason: "" };
   socket.onmessage = ({ data }) => frames.put(String(data));
   const isOpen = await new Promise<boolean>((resolve) => {

@@ -15,7 +15,7 @@ import { normalizePeerAddress } from "../../../core/cluster/memberlist/peer-addr
 import { DSKIT_GOSSIP, type GossipSettings } from "../../../core/cluster/memberlist/settings.ts";
 import { GossipRingStore, ringCodec } from "../../../core/cluster/ring/gossip-store.ts";
 import type { Config } from "../../../core/config/config.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { RingStore } from "../../../core/ports/ring.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";

@@ -6,7 +6,7 @@ import { handleUnary } from "../../../core/cluster/rpc/call.ts";
 import { MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
 import { HEALTH } from "../../../core/cluster/rpc/methods.ts";
 import type { Config } from "../../../core/config/config.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
 import { Throttle } from "../../../core/server/auth/throttle.ts";

@@ -3,8 +3,8 @@
 import { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
 import { isBolt } from "../../../core/model/schema.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import { IndexGatewaysSource } from "../../../core/query/remote/index-gateways-source.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { addressLookup } from "../../platform/names.ts";

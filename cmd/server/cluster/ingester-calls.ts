@@ -3,8 +3,8 @@
 import { hashesSampleLabels } from "../../../core/config/compatibility.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { Schema } from "../../../core/model/schema.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import type { RpcHandlers } from "../../../core/ports/rpc.ts";
 import { PLAN_VERSION } from "../../../core/query/engine/plan/message.ts";
 import type { QueryMemory } from "../../../core/query/engine/runtime/query-memory.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { Config } from "../../../core/config/config.ts";
-import { SILENT } from "../../../core/ports/journal.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { startTokenServer } from "../../../scripts/integration/token-server.ts";
 import { inFolder } from "../../testing/process.ts";
@@ -59,7 +59,7 @@ test("requests to Consul are timed", async () => {
   const meter = new Metrics();
   const stores = await openRingStores(config, {
     meter,
-    journal: SILENT,
+    journal: NOOP_LOGGER,
     signal: AbortSignal.abort(),
     peersFound() {},
   });

@@ -6,7 +6,7 @@ import { DeferredRingStore } from "../../../core/cluster/ring/deferred-store.ts"
 import { etcdKeyValue } from "../../../core/cluster/ring/etcd.ts";
 import { KvRingStore } from "../../../core/cluster/ring/kv-store.ts";
 import type { Config } from "../../../core/config/config.ts";
-import type { KeyValue } from "../../../core/ports/key-value.ts";
+import type { KeyValueStore } from "../../../core/ports/key-value.ts";
 import { RING_KEYS, type RingName, type RingStore } from "../../../core/ports/ring.ts";
 import { ringHome, ringKey } from "../../../core/server/settings/ring-settings.ts";
 import { trustSystemAuthorities } from "../../platform/ca-certificates.ts";
@@ -78,7 +78,7 @@ export async function openKeyValue(
   block: string,
   signal: AbortSignal,
   store: string,
-): Promise<KeyValue> {
+): Promise<KeyValueStore> {
   return store === "etcd" ? await etcdOf(config, block, signal) : consulOf(config, block);
 }
 
@@ -89,7 +89,7 @@ function consulToken(
   return (file && readFileSync(file, "utf8").trim()) || token || "";
 }
 
-function consulOf(config: Config, block: string): KeyValue {
+function consulOf(config: Config, block: string): KeyValueStore {
   return consulKeyValue({
     host: config.text(`${block}.consul.host`),
     token: config.text(`${block}.consul.acl_token`) || consulToken(),
@@ -99,7 +99,7 @@ function consulOf(config: Config, block: string): KeyValue {
   });
 }
 
-async function etcdOf(config: Config, block: string, signal: AbortSignal): Promise<KeyValue> {
+async function etcdOf(config: Config, block: string, signal: AbortSignal): Promise<KeyValueStore> {
   const { GrpcDialer } = await import("../../../adapters/cluster/grpc/dialer.ts");
   const tls = await clientTls(config, `${block}.etcd`);
   const endpoints = config.list(`${block}.etcd.endpoints`);

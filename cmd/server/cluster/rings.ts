@@ -5,7 +5,7 @@ import { Lifecycler } from "../../../core/cluster/ring/lifecycler.ts";
 import { MemoryRingStore } from "../../../core/cluster/ring/memory-store.ts";
 import { StoredRing } from "../../../core/cluster/ring/ring.ts";
 import type { Config } from "../../../core/config/config.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import type { Ring, RingMembers, RingName, RingStore } from "../../../core/ports/ring.ts";
 import {
   type RingConfig,

@@ -4,7 +4,7 @@ import { writeFile } from "node:fs/promises";
 import { test } from "node:test";
 import { until } from "../../../adapters/runtime/bun/testing/until.ts";
 import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
-import { nsOf } from "../../../core/model/time.ts";
+import { msToNs } from "../../../core/model/time.ts";
 import { remoteFlush } from "../../../core/server/grpc/compactor/flush-barrier.ts";
 import { inProcessCluster } from "../../testing/in-process-cluster.ts";
 import { pushLines } from "../../testing/process.ts";
@@ -56,7 +56,7 @@ test("a frontend's patterns count each line once, with and without a pattern ing
   for (const url of members)
     await shows(`${url}/metrics`, /ring_members\{name="ingester",state="ACTIVE"\} 2/);
   await shows(`${frontend}/ready`, /^ready/);
-  let time = nsOf(LOGGED_MS);
+  let time = msToNs(LOGGED_MS);
   const push = (app: string, line: string) =>
     pushLines(
       write,

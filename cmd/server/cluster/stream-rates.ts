@@ -2,7 +2,7 @@
 import type { Config } from "../../../core/config/config.ts";
 import { RateStore } from "../../../core/ingest/distributor/rate-store.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { StreamRateSource } from "../../../core/ports/stream-rates.ts";
 

@@ -3,7 +3,7 @@ import { mkdir, open, readFile, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { syncFolder } from "../../../adapters/disk/files.ts";
 import type { TokensFile } from "../../../core/cluster/ring/lifecycler.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 
 export function tokensFile(path: string, journal: Journal): TokensFile {
   return {

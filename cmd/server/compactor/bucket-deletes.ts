@@ -2,7 +2,7 @@
 
 import type { Tenant } from "../../../core/model/tenant.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
-import { UNMETERED } from "../../../core/ports/meter.ts";
+import { NOOP_METER } from "../../../core/ports/meter.ts";
 import { ActiveDeletes } from "../../../core/storage/deletes/active.ts";
 import { BucketDeleteRequests, byAge } from "../../../core/storage/deletes/bucket-home.ts";
 import { FilteredSource } from "../../../core/storage/deletes/filtered-source.ts";
@@ -24,7 +24,7 @@ export function withoutDeletedLines(buckets: Buckets): LogSource {
     return lists.flat().sort(byAge);
   };
   const unread = () => homes.flatMap((home) => home.unread());
-  const parts = { requests: { list, unread }, limits: COMMAND_LIMITS, meter: UNMETERED };
+  const parts = { requests: { list, unread }, limits: COMMAND_LIMITS, meter: NOOP_METER };
   return new FilteredSource(
     buckets.source,
     new ActiveDeletes({ ...parts, clock, journal, search }),

@@ -4,7 +4,7 @@ import { hostname } from "node:os";
 import type { Config } from "../../../core/config/config.ts";
 import { DEFAULT_INGESTER } from "../../../core/ingest/ingester/settings.ts";
 import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import {
   type CompactorSettings,

@@ -1,7 +1,7 @@
 /** Delete requests for a querier whose compactor is another process: asked of it, or read where it keeps them. */
 
 import type { Config } from "../../../core/config/config.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { GenerationOf } from "../../../core/query/frontend/generation.ts";
 import {

@@ -4,8 +4,8 @@ import { WalLines } from "../../../core/ingest/ingester/wal-lines.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
 import type { Codecs } from "../../../core/ports/codecs.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
-import type { LogDisk } from "../../../core/ports/log-disk.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
+import type { WalDisk } from "../../../core/ports/wal-disk.ts";
 import {
   type FlushForDeletes,
   flushBarrier,
@@ -95,7 +95,7 @@ export function commandBarrier(settings: CheckedSettings, journal: Journal): Flu
 
 export async function selectingWal(
   requests: readonly DeleteRequest[],
-  disk: LogDisk,
+  disk: WalDisk,
   codecs: Codecs,
 ): Promise<Set<DeleteRequest>> {
   const filters = filtersByTenant(requests);

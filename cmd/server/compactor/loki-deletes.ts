@@ -9,7 +9,7 @@ import { BadRequest } from "../../../core/model/errors.ts";
 import { literalTenant } from "../../../core/model/tenant.ts";
 import { ENCODINGS } from "../../../core/ports/codecs.ts";
 import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { decodeLokiRequests } from "../../../core/storage/compactor/loki-files.ts";
 import { OWN } from "../../../core/storage/compactor/places.ts";

@@ -8,8 +8,8 @@ import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import { grouped } from "../../../core/lib/text/grouped.ts";
 import { Corrupt } from "../../../core/model/errors.ts";
 import { periodAt } from "../../../core/model/schema.ts";
-import { msOf } from "../../../core/model/time.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import { nsToMs } from "../../../core/model/time.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import type { ChunkName } from "../../../core/storage/chunk/keys.ts";
 import { decodeLokiMarkers } from "../../../core/storage/compactor/loki-files.ts";
@@ -38,7 +38,7 @@ export async function importLokiMarkers(
       try {
         const chunks = await decodeLokiMarkers(file);
         for (const [store, own] of grouped(chunks, chunkStore)) {
-          await new Marker({ ...runtime, store }).mark(own, msOf(BigInt(time)));
+          await new Marker({ ...runtime, store }).mark(own, nsToMs(BigInt(time)));
         }
         await source.delete(key);
         journal.log("info", "imported retention marks from Loki", {

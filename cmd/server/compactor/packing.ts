@@ -1,8 +1,8 @@
 /** Compresses blocks of chunks on other threads: the one that takes pushes has two thirds of the work left. */
 
 import { compressBeside, compressBlock } from "../../../adapters/runtime/bun/codecs.ts";
+import { takeSharedCopy } from "../../../core/lib/bytes/buffer-pool.ts";
 import { release } from "../../../core/lib/bytes/release.ts";
-import { takeSharedCopy } from "../../../core/lib/bytes/spare.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../../../core/ports/codecs.ts";
 import { compressInBackground } from "../../platform/background.ts";
 

@@ -11,15 +11,15 @@ import { IngesterLife, type IngesterPhase } from "../../../core/ingest/ingester/
 import { reasonAgainst } from "../../../core/ingest/ingester/readiness.ts";
 import { ReplayedSource } from "../../../core/ingest/ingester/replayed-source.ts";
 import { IngesterSource } from "../../../core/ingest/ingester/source.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type {
   IngesterAdmin,
   ServiceState,
   ShutdownMarker,
 } from "../../../core/server/http/services.ts";
-import type { Part } from "../../../core/server/lifecycle/part.ts";
+import type { Module } from "../../../core/server/lifecycle/module.ts";
 import { UploadedChunks } from "../../../core/storage/store/index/uploaded-chunks.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -123,7 +123,7 @@ export function ingesterPart(
   settings: AppSettings,
   parts: IngesterParts,
   { rings, needs }: { readonly rings: () => Rings; readonly needs: readonly string[] },
-): Part {
+): Module {
   const { life } = parts;
   const { config, isSet } = settings.loaded;
   // Loki waits so that others hear of a new ingester first. Alone there are none, so only who asks gets it.

@@ -11,7 +11,7 @@ import {
   undefinedOn,
 } from "../../../adapters/disk/files.ts";
 import type { IngesterLife } from "../../../core/ingest/ingester/lifecycle.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { ShutdownMarker } from "../../../core/server/http/services.ts";
 

@@ -1,7 +1,7 @@
 /** The folder of the write-ahead log, which one process has for itself. */
 import { mkdir } from "node:fs/promises";
 import { lockFolder } from "../../../adapters/sqlite/folder-lock.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 
 /** Gives what lets go of it. Throws, naming the key, when it cannot be made or another process has it. */

@@ -1,7 +1,7 @@
 /** The query frontend as the configuration wants it: its queue, its caches, its way to tails. */
 
 import type { Config } from "../../../core/config/config.ts";
-import type { LimitsOf } from "../../../core/model/limits.ts";
+import type { LimitsProvider } from "../../../core/model/limits.ts";
 import type { PatternSource } from "../../../core/ports/patterns.ts";
 import type { QueryService } from "../../../core/ports/query-service.ts";
 import { QuerierApi } from "../../../core/query/frontend/querier-api.ts";
@@ -26,7 +26,7 @@ export async function openFrontend(
   settings: AppSettings,
   cluster: Cluster,
   parts: Omit<CacheTold, "signal"> & {
-    readonly limits: LimitsOf;
+    readonly limits: LimitsProvider;
     readonly querier: QueryService | undefined;
   },
 ): Promise<OpenedFrontend> {

@@ -12,7 +12,7 @@ import {
   serveIngesterPatterns,
   servePatternIngester,
 } from "../../../core/server/grpc/patterns/service.ts";
-import type { Part } from "../../../core/server/lifecycle/part.ts";
+import type { Module } from "../../../core/server/lifecycle/module.ts";
 import { filtersByTenant } from "../../../core/storage/deletes/filter.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { Cluster } from "../cluster/cluster.ts";
@@ -70,9 +70,9 @@ export class Patterns {
     };
   }
 
-  part(deletes: { readonly it: Deletes }): Part {
+  part(deletes: { readonly instance: Deletes }): Module {
     const name = "pattern-ingester";
-    const hideDeleted = () => this.store.hideDeleted(deletes.it.filters);
+    const hideDeleted = () => this.store.hideDeleted(deletes.instance.filters);
     if (this.#roles.includes("ingester")) return { name, needs: ["deletes"], start: hideDeleted };
     if (!this.#roles.includes(name)) return { name, needs: [] };
     const place = () => this.#cluster().rings.place(name);

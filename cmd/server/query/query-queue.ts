@@ -3,9 +3,9 @@
 import { hostname } from "node:os";
 import { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
 import type { Config } from "../../../core/config/config.ts";
-import type { LimitsOf } from "../../../core/model/limits.ts";
+import type { LimitsProvider } from "../../../core/model/limits.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import type { RpcHandlers } from "../../../core/ports/rpc.ts";
 import { withGeneration } from "../../../core/query/frontend/generation.ts";
 import type { Fetch } from "../../../core/query/frontend/http-messages.ts";
@@ -16,7 +16,7 @@ import { runWorker } from "../../../core/query/scheduler/querier-worker.ts";
 import type { QueueLimits } from "../../../core/query/scheduler/request-queue.ts";
 import { Scheduler } from "../../../core/query/scheduler/scheduler.ts";
 import { SchedulerClient } from "../../../core/query/scheduler/scheduler-client.ts";
-import type { Part } from "../../../core/server/lifecycle/part.ts";
+import type { Module } from "../../../core/server/lifecycle/module.ts";
 import { frontendQueue, querierQueue } from "../../../core/server/settings/queue-config.ts";
 import type { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { addressLookup } from "../../platform/names.ts";
@@ -64,7 +64,7 @@ export interface FrontendQueue {
 export async function openFrontendQueue(
   config: Config,
   cluster: Cluster,
-  { limits, journal, signal }: Told & { readonly limits: LimitsOf },
+  { limits, journal, signal }: Told & { readonly limits: LimitsProvider },
 ): Promise<FrontendQueue> {
   const queue = frontendQueue(config);
   if (queue.kind === "http") {
@@ -108,7 +108,7 @@ function notReady(why: string): string {
   return `Query Frontend not ready: not ready: ${why}`;
 }
 
-function queueLimits(config: Config, waiting: string, limits: LimitsOf): QueueLimits {
+function queueLimits(config: Config, waiting: string, limits: LimitsProvider): QueueLimits {
   return {
     waitingMax: config.number(waiting),
     queriersOf: (tenants) => {
@@ -122,7 +122,12 @@ function queueLimits(config: Config, waiting: string, limits: LimitsOf): QueueLi
 
 export async function openScheduler(
   config: Config,
-  { limits, journal, meter, signal }: Told & { readonly limits: LimitsOf; readonly meter: Metrics },
+  {
+    limits,
+    journal,
+    meter,
+    signal,
+  }: Told & { readonly limits: LimitsProvider; readonly meter: Metrics },
 ): Promise<Scheduler> {
   const scheduler = new Scheduler({
     clock: runtime.clock,
@@ -150,7 +155,7 @@ export function workerPart(
     readonly deletes: () => Deletes;
     readonly journal: Journal;
   },
-): Part {
+): Module {
   let working: Promise<void> | undefined;
   return {
     name: "querier-worker",

@@ -1,6 +1,6 @@
 /** Tails of a frontend: a querier follows the lines, and this process hands them on (`frontend.tail_proxy_url`). */
 
-import { Outbox } from "../../../core/lib/concurrency/outbox.ts";
+import { AsyncQueue } from "../../../core/lib/concurrency/async-queue.ts";
 import { Unavailable } from "../../../core/model/errors.ts";
 import { ABNORMAL_CLOSURE } from "../../../core/ports/http-server.ts";
 import type { QueryService } from "../../../core/ports/query-service.ts";
@@ -41,7 +41,7 @@ export function tailThrough(
       "X-Loki-Response-Encoding-Flags": "categorize-labels",
     };
     const socket = await openWebSocket(url, { headers });
-    const frames = new Outbox<TailBatch>();
+    const frames = new AsyncQueue<TailBatch>();
     let failure: Error | undefined;
     let wasOpen = false;
     socket.onopen = () => {

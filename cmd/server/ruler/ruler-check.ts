@@ -4,8 +4,8 @@ import type { Config } from "../../../core/config/config.ts";
 import { ConfigError } from "../../../core/config/config-error.ts";
 import { rolesOf } from "../../../core/config/targets.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
-import { SILENT } from "../../../core/ports/journal.ts";
-import { UNMETERED } from "../../../core/ports/meter.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
+import { NOOP_METER } from "../../../core/ports/meter.ts";
 import { hasRules, rulePlace } from "./rule-place.ts";
 
 const LIST_TIMEOUT_MS = 5000;
@@ -71,7 +71,7 @@ function includesRuler(config: Config): boolean {
 async function canServeWithoutRuler(config: Config): Promise<boolean> {
   if (config.text("target") !== "all") return false;
   try {
-    const place = await rulePlace(config)!({ journal: SILENT, meter: UNMETERED });
+    const place = await rulePlace(config)!({ journal: NOOP_LOGGER, meter: NOOP_METER });
     return !(await hasRules(place, AbortSignal.timeout(LIST_TIMEOUT_MS)));
   } catch {
     // There may be rules, and their alerts would reach nobody.

@@ -5,7 +5,7 @@ import { PeerPool, POOL_CHECKS } from "../../../core/cluster/rpc/peer-pool.ts";
 import { releaseOf } from "../../../core/config/compatibility.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { QueryService } from "../../../core/ports/query-service.ts";
 import type { RuleApi } from "../../../core/ports/rules.ts";

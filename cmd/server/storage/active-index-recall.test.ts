@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { loadConfig } from "../../../core/config/load.ts";
 import { fingerprint } from "../../../core/lib/labels/fingerprint.ts";
-import { labelsOf } from "../../../core/lib/labels/labels.ts";
+import { createLabels } from "../../../core/lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../../core/model/default-limits.ts";
 import { SINGLE_TENANT as tenant } from "../../../core/model/tenant.ts";
-import { SILENT } from "../../../core/ports/journal.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { SIM_SCHEMA } from "../../../core/sim/schema.ts";
 import { MemoryObjectStore } from "../../../core/sim/store.ts";
 import { Bucket } from "../../../core/storage/store/bucket.ts";
@@ -28,19 +28,19 @@ for (const store of ["tsdb", "boltdb-shipper"] as const) {
       ),
     ];
     const { config } = await loadConfig({ args, env: {}, readFile: async () => "{}" });
-    const active = new ActiveIndex(config, SILENT);
+    const active = new ActiveIndex(config, NOOP_LOGGER);
     const parts = { ...runtime, schema: [{ ...SIM_SCHEMA[0]!, store }] };
     const bucket = new Bucket({
       ...parts,
       objects: new MemoryObjectStore(),
       limits: { of: () => DEFAULT_LIMITS },
-      journal: SILENT,
+      journal: NOOP_LOGGER,
       form: "plain",
       indexPrefix: "index/",
       uploader: "ingester-1",
       keeping: { onUpload: active.keep.bind(active) },
     });
-    const labels = labelsOf({ app: "a" });
+    const labels = createLabels({ app: "a" });
     const fromMs = runtime.clock.nowMs();
     const ref = { fromMs, throughMs: fromMs, checksum: 7, kb: 1, entries: 1 };
     const before = new UploadedChunks(bucket, parts);

@@ -5,7 +5,7 @@ import { gunzip } from "node:zlib";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { Unavailable } from "../../../core/model/errors.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { takeBoltLeftovers, takeLeftovers } from "../../../core/storage/store/index/leftovers.ts";
 import {

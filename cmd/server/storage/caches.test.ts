@@ -6,7 +6,7 @@ import {
   WITHOUT_OPENSSL,
 } from "../../../adapters/runtime/bun/testing/certificates.ts";
 import { Config } from "../../../core/config/config.ts";
-import { SILENT } from "../../../core/ports/journal.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { startMemcached } from "../../../scripts/integration/daemon.ts";
 import { freePort } from "../../../scripts/integration/free-port.ts";
@@ -45,7 +45,7 @@ test("a memcached that requires TLS and a client certificate is used", { skip },
     const meter = new Metrics();
     try {
       const cache = openCache(config, BLOCK, {
-        journal: SILENT,
+        journal: NOOP_LOGGER,
         meter,
         signal: stop.signal,
       });

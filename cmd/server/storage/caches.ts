@@ -6,7 +6,7 @@ import type { Config } from "../../../core/config/config.ts";
 import { MemoryCache } from "../../../core/lib/cache/cache.ts";
 import { EmbeddedCache } from "../../../core/lib/cache/embedded-cache.ts";
 import type { Cache } from "../../../core/ports/cache.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import { cachedObjects } from "../../../core/storage/store/objects/cached-objects.ts";
 import { trustSystemAuthorities } from "../../platform/ca-certificates.ts";

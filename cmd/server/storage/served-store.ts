@@ -6,7 +6,7 @@ import type { Config } from "../../../core/config/config.ts";
 import type { Role } from "../../../core/config/targets.ts";
 import { isBolt } from "../../../core/model/schema.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { FETCH_BOUNDS, type FetchBounds } from "../../../core/query/engine/scan/prefetch.ts";

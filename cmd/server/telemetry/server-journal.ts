@@ -1,15 +1,15 @@
 /** The log of a server, which begins with what is odd about its configuration. */
 import { drilldownMisses } from "../../../core/config/compatibility.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
-import { type LineJournal, makeJournal } from "../../../core/server/telemetry/journal.ts";
+import { createLogger, type LineLogger } from "../../../core/server/telemetry/logger.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { AppSettings } from "../config.ts";
 
-export function openJournal(settings: AppSettings, meter: Meter): LineJournal {
+export function openJournal(settings: AppSettings, meter: Meter): LineLogger {
   const { loaded, logLevel: level, logFormat: format, warnings } = settings;
   const { clock } = runtime;
   const write = (line: string) => process.stderr.write(`${line}\n`);
-  const journal = makeJournal({ clock, level, format, write, meter, callers: true });
+  const journal = createLogger({ clock, level, format, write, meter, callers: true });
   for (const warning of warnings) journal.log("warn", warning);
   const misses = drilldownMisses(loaded.config, loaded.isSet);
   if (misses !== undefined) journal.log("info", misses);

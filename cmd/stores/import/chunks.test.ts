@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bunCodecs } from "../../../adapters/runtime/bun/codecs.ts";
 import { fingerprint } from "../../../core/lib/labels/fingerprint.ts";
-import { labelsOf } from "../../../core/lib/labels/labels.ts";
+import { createLabels } from "../../../core/lib/labels/labels.ts";
 import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
-import { nsOf } from "../../../core/model/time.ts";
+import { msToNs } from "../../../core/model/time.ts";
 import { MemoryObjectStore } from "../../../core/sim/store.ts";
 import { NEW_SCHEMA } from "../../../core/storage/store/index/discover.ts";
 import { bucketOver, linesOf } from "../../../fixtures/repair/small-bucket.ts";
@@ -23,8 +23,8 @@ async function given(fail: (objects: MemoryObjectStore) => void) {
     tenant: SINGLE_TENANT,
   });
   const write = async (app: string) => {
-    const labels = labelsOf({ app });
-    const rows = rowsOf([{ time: nsOf(1_698_462_000_000), line: app, metadata: [] }]);
+    const labels = createLabels({ app });
+    const rows = rowsOf([{ time: msToNs(1_698_462_000_000), line: app, metadata: [] }]);
     await writer.write({ labels, fingerprint: fingerprint(labels) }, rows);
     await writer.flush();
   };

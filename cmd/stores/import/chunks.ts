@@ -6,9 +6,9 @@
 import { DEFAULT_INGESTER } from "../../../core/ingest/ingester/settings.ts";
 import { crc32c } from "../../../core/lib/bytes/crc32c.ts";
 import type { Block, StreamId } from "../../../core/model/block.ts";
-import { chunkFormatOf, DAY_MS, periodAt, type Schema } from "../../../core/model/schema.ts";
+import { DAY_MS, getChunkFormat, periodAt, type Schema } from "../../../core/model/schema.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
-import { msCeilOf, msOf, nsOf } from "../../../core/model/time.ts";
+import { msToNs, nsToMs, nsToMsCeil } from "../../../core/model/time.ts";
 import { type Codecs, ENCODINGS } from "../../../core/ports/codecs.ts";
 import { ChunkBuilder } from "../../../core/storage/chunk/builder.ts";
 import { rowsWithin } from "../../../core/storage/chunk/merge.ts";
@@ -110,16 +110,16 @@ export class ChunkWriter {
     if (repeated !== undefined) throw new Error(`a stream has the label ${repeated[0]} twice`);
     const { schema, codecs } = this.#parts;
     const { chunkBlockSize: blockSize, chunkTargetSize: targetSize } = DEFAULT_INGESTER;
-    const period = periodAt(schema, msOf(time));
+    const period = periodAt(schema, nsToMs(time));
     const tableMs = period?.tableMs ?? DAY_MS;
     const builder = new ChunkBuilder({
-      format: chunkFormatOf(period),
+      format: getChunkFormat(period),
       encoding: ENCODINGS.zstd,
       blockSize,
       targetSize,
       codecs,
     });
-    const end = nsOf((Math.floor(msOf(time) / tableMs) + 1) * tableMs);
+    const end = msToNs((Math.floor(nsToMs(time) / tableMs) + 1) * tableMs);
     const open = { stream, builder, end };
     this.#open.set(stream, open);
     return open;
@@ -160,8 +160,8 @@ export class ChunkWriter {
     const { labels, fingerprint } = stream;
     const chunk = await builder.close();
     const { minTime, maxTime } = builder.bounds();
-    const fromMs = msOf(minTime);
-    const throughMs = msCeilOf(maxTime);
+    const fromMs = nsToMs(minTime);
+    const throughMs = nsToMsCeil(maxTime);
     const object = encodeObject({ tenant, fingerprint, fromMs, throughMs, labels, chunk });
     const checksum = crc32c(object);
     const kb = kbOf(builder.uncompressedSize);

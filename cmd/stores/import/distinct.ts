@@ -10,8 +10,8 @@ import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync } fro
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { crc32c } from "../../../core/lib/bytes/crc32c.ts";
-import { lanesOf } from "../../../core/lib/bytes/lanes.ts";
 import { utf8 } from "../../../core/lib/bytes/text.ts";
+import { toLanes } from "../../../core/lib/bytes/timestamp-lanes.ts";
 import { labelsKey } from "../../../core/lib/labels/labels.ts";
 import type { Block } from "../../../core/model/block.ts";
 import type { Labels } from "../../../core/model/labels.ts";
@@ -162,7 +162,7 @@ class StreamHistory {
 }
 
 const TIME = new BigInt64Array(1);
-const TIME_HALVES = lanesOf(TIME);
+const TIME_HALVES = toLanes(TIME);
 
 /** The timestamp modulo 2^53 (104 days), masked with bits of the hash. */
 function keyOf(time: bigint, hash: number): number {

@@ -1,12 +1,12 @@
 /** Makes entries of the lines of a log: what time they carry, which stream they belong to. */
 
-import { fieldOf } from "../../../core/analysis/logfile/field-text.ts";
+import { readLineField } from "../../../core/analysis/logfile/read-field.ts";
 import { unwrap } from "../../../core/analysis/logfile/unwrap.ts";
 import { UTC } from "../../../core/lib/go/zone.ts";
-import { labelsOf, labelValue, printLabels } from "../../../core/lib/labels/labels.ts";
+import { createLabels, labelValue, printLabels } from "../../../core/lib/labels/labels.ts";
 import type { Entry } from "../../../core/model/block.ts";
 import type { Labels } from "../../../core/model/labels.ts";
-import { nsOf } from "../../../core/model/time.ts";
+import { msToNs } from "../../../core/model/time.ts";
 import { parseTime } from "../../terminal/time-flags.ts";
 import type { ReadTime } from "./timestamps.ts";
 
@@ -67,7 +67,7 @@ export class LineReader {
 
   constructor(options: LineReaderOptions) {
     this.#options = options;
-    this.#last = nsOf(Math.floor(options.modifiedMs));
+    this.#last = msToNs(Math.floor(options.modifiedMs));
   }
 
   read({ lines, times, own, metadata }: TimedLines): Batch {
@@ -97,7 +97,7 @@ export class LineReader {
     const metadata =
       found.length === 0
         ? found
-        : labelsOf(found.filter(([name]) => labelValue(labels, name) === ""));
+        : createLabels(found.filter(([name]) => labelValue(labels, name) === ""));
     return { labels, entry: { time: this.#last, line, metadata } };
   }
 
@@ -110,7 +110,8 @@ export class LineReader {
       const before = this.#isFirst ? time - AHEAD_NS : this.#last;
       return GOES_ON.test(line) ? before + 1n : this.#untimed(line, before);
     }
-    const text = fieldOf(line, wanted.field) ?? fieldOf(unwrap(line).message, wanted.field);
+    const text =
+      readLineField(line, wanted.field) ?? readLineField(unwrap(line).message, wanted.field);
     const found = text === undefined ? undefined : wanted.read(text);
     if (found !== undefined) this.hasTimed = true;
     // A blank line has nothing to say.
@@ -133,7 +134,7 @@ export class LineReader {
     }
     const { time } = this.#options;
     const stamp =
-      time?.field === undefined ? (json.timestamp ?? json.ts) : fieldOf(text, time.field);
+      time?.field === undefined ? (json.timestamp ?? json.ts) : readLineField(text, time.field);
     if (typeof json.line !== "string" || stamp === undefined) {
       const wanted = time?.field ?? "timestamp";
       throw new Error(`an object with "line" and "${wanted}" is wanted, not ${text.slice(0, 80)}`);
@@ -148,10 +149,13 @@ export class LineReader {
     for (const name of metadata.keys()) stream.delete(name);
     for (const [name, value] of stream.size === 0 ? defaultLabels : overrides)
       stream.set(name, value);
-    const labels = labelsOf(stream);
+    const labels = createLabels(stream);
     if (labels.length === 0)
       throw new Error(`a line has no labels, add a --label: ${text.slice(0, 80)}`);
-    return { labels, entry: { time: this.#last, line: json.line, metadata: labelsOf(metadata) } };
+    return {
+      labels,
+      entry: { time: this.#last, line: json.line, metadata: createLabels(metadata) },
+    };
   }
 }
 

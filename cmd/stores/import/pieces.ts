@@ -1,9 +1,9 @@
 /** The lines of a log as texts with their times, a megabyte or so at a time. */
 
-import { joinEvents } from "../../../core/analysis/logfile/events.ts";
-import { LineBounds } from "../../../core/analysis/logfile/line-pieces.ts";
+import { LineBounds } from "../../../core/analysis/logfile/line-splitter.ts";
 import type { LogReader } from "../../../core/analysis/logfile/log-reader.ts";
 import { messageLevel } from "../../../core/analysis/logfile/message-level.ts";
+import { joinEvents } from "../../../core/analysis/logfile/multiline.ts";
 import { fromUtf8 } from "../../../core/lib/bytes/text.ts";
 import type { Labels } from "../../../core/model/labels.ts";
 import { DETECTED_LEVEL } from "../../../core/model/levels.ts";

@@ -1,11 +1,11 @@
 /** Where `ingest` puts entries: a server's push API, or chunks of a bucket written here and now. */
 
-import { labelsKey, labelsOf } from "../../../core/lib/labels/labels.ts";
+import { createLabels, labelsKey } from "../../../core/lib/labels/labels.ts";
 import type { Block, Entry } from "../../../core/model/block.ts";
 import type { Labels } from "../../../core/model/labels.ts";
-import { chunkFormatOf, periodAt } from "../../../core/model/schema.ts";
+import { getChunkFormat, periodAt } from "../../../core/model/schema.ts";
 import { literalTenant, SINGLE_TENANT } from "../../../core/model/tenant.ts";
-import { msOf } from "../../../core/model/time.ts";
+import { nsToMs } from "../../../core/model/time.ts";
 import { stderrJournal } from "../../platform/journal.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { writableBuckets } from "../bucket.ts";
@@ -48,7 +48,7 @@ export class MetadataFallback {
         const isMoved = moves(entry);
         const labels =
           isMoved && this.#keeps
-            ? labelsOf(new Map([...entry.metadata, ...stream.labels]))
+            ? createLabels(new Map([...entry.metadata, ...stream.labels]))
             : stream.labels;
         const key = labelsKey(labels);
         if (!regrouped.has(key)) regrouped.set(key, { labels, entries: [] });
@@ -110,7 +110,7 @@ export class StoreSink implements Sink {
 
   send(batch: Batch): Promise<void> {
     const lacksMetadata = ({ time }: Entry) =>
-      chunkFormatOf(periodAt(this.#parts.schema, msOf(time))) < 4;
+      getChunkFormat(periodAt(this.#parts.schema, nsToMs(time))) < 4;
     return this.#sorter.send(this.#fallback.apply(batch, lacksMetadata));
   }
 

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { bunCodecs } from "../../../adapters/runtime/bun/codecs.ts";
 import { fromUtf8 } from "../../../core/lib/bytes/text.ts";
-import { labelsOf } from "../../../core/lib/labels/labels.ts";
+import { createLabels } from "../../../core/lib/labels/labels.ts";
 import { Unavailable } from "../../../core/model/errors.ts";
 import { DAY_MS, type Schema } from "../../../core/model/schema.ts";
 import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
@@ -63,7 +63,7 @@ async function given(
   for (let at = 0; at < entries.length; at += batch) {
     const own = entries.slice(at, at + batch);
     const streams = ["a", "b"].map((name) => ({
-      labels: labelsOf({ app: name }),
+      labels: createLabels({ app: name }),
       entries: own.filter(({ stream }) => stream === name).map(({ entry }) => entry),
     }));
     await sorter.send({ streams: streams.filter((stream) => stream.entries.length > 0) });

@@ -4,7 +4,7 @@
  * a file with others like it, and at the end those become chunks of their own. So a log in order is
  * written as it comes and needs no disk, and one without any order is sorted.
  */
-import { firstRowAt, lanesOf } from "../../../core/lib/bytes/lanes.ts";
+import { firstRowAt, toLanes } from "../../../core/lib/bytes/timestamp-lanes.ts";
 import { fingerprint } from "../../../core/lib/labels/fingerprint.ts";
 import { printLabels } from "../../../core/lib/labels/labels.ts";
 import type { Block, StreamId } from "../../../core/model/block.ts";
@@ -164,7 +164,7 @@ function deduplicate(block: Block): Block {
 }
 
 function firstRow({ times, rows }: Block, time: bigint): number {
-  return firstRowAt(lanesOf(times), rows, time);
+  return firstRowAt(toLanes(times), rows, time);
 }
 
 function bytesOf({ text, rows, metadata }: Block): number {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fieldOf } from "../../../core/analysis/logfile/field-text.ts";
+import { readLineField } from "../../../core/analysis/logfile/read-field.ts";
 import { timeFormat } from "./timestamps.ts";
 
 /** When the text was changed last: 10 January 2024. */
@@ -68,7 +68,7 @@ test("without a format the digits of a number tell its unit", () => {
 
 test("fieldOf() finds the field in JSON, by a path too, and in logfmt", () => {
   const f = (line: string, field: string, want: string | undefined) =>
-    assert.equal(fieldOf(line, field), want, line);
+    assert.equal(readLineField(line, field), want, line);
   f('{"ts":"x"}', "ts", "x");
   f(' {"a":{"ts":5}}', "a.ts", "5");
   f('{"a.ts":"dotted","a":{"ts":5}}', "a.ts", "dotted");

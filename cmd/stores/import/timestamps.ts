@@ -5,10 +5,10 @@
  */
 
 import {
+  createTimeParser,
   FORMAT_NAMES,
-  numberAhead,
-  type ReadAhead,
-  timeReader,
+  parseUnixPrefix,
+  type TimePrefixParser,
 } from "../../../core/analysis/logfile/time-format.ts";
 import { parseRfc3339 } from "../../../core/lib/go/rfc3339.ts";
 import { UTC } from "../../../core/lib/go/zone.ts";
@@ -20,7 +20,7 @@ export type ReadTime = (text: string) => bigint | undefined;
 /** Without a format: RFC 3339, or a number whose digits tell the unit. */
 export function timeFormat(name: string | undefined, nearMs: number, zone = UTC): ReadTime {
   if (name === undefined) return guessTime;
-  const read = timeReader(name, { zone, nearMs });
+  const read = createTimeParser(name, { zone, nearMs });
   if (read === undefined) {
     throw new UsageError(
       `--timestamp-format is "${name}", want a layout such as 2006-01-02 15:04:05 or one of ${FORMAT_NAMES.join(", ")}`,
@@ -29,14 +29,14 @@ export function timeFormat(name: string | undefined, nearMs: number, zone = UTC)
   return (text) => whole(read(text));
 }
 
-function whole(found: ReturnType<ReadAhead>): bigint | undefined {
+function whole(found: ReturnType<TimePrefixParser>): bigint | undefined {
   return found?.rest === "" ? found.ns : undefined;
 }
 
 function guessTime(text: string): bigint | undefined {
   const digits = /^-?(\d+)(\.\d+)?$/.exec(text)?.[1]?.length;
   if (digits === undefined) return parseRfc3339(text.replace(/^(\S+) (?=\S)/, "$1T"));
-  if (digits <= 11) return whole(numberAhead(text, 9));
-  if (digits <= 14) return whole(numberAhead(text, 6));
-  return whole(numberAhead(text, digits <= 17 ? 3 : 0));
+  if (digits <= 11) return whole(parseUnixPrefix(text, 9));
+  if (digits <= 14) return whole(parseUnixPrefix(text, 6));
+  return whole(parseUnixPrefix(text, digits <= 17 ? 3 : 0));
 }

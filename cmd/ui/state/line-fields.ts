@@ -1,5 +1,5 @@
 /** Extracts the fields of a line, with the names that LogQL's parsers would give them. */
-import { isJson, pairsOf } from "../../../core/analysis/logfile/line-fields.ts";
+import { isJson, scanLogfmtPairs } from "../../../core/analysis/logfile/line-fields.ts";
 import { joinNames, sanitizeName } from "../../../core/logql/stages/sanitize.ts";
 import type { Line } from "./line.ts";
 
@@ -37,7 +37,7 @@ function labelsToFields(set: Readonly<Record<string, string>>, origin: Origin): 
 export function parseFields(text: string): readonly Field[] {
   if (text.length > PARSED_LENGTH_MAX) return [];
   if (isJson(text)) return parseJsonFields(text);
-  const pairs = [...new Map(pairsOf(text))].slice(0, FIELDS_MAX);
+  const pairs = [...new Map(scanLogfmtPairs(text))].slice(0, FIELDS_MAX);
   return pairs.map(([name, value]) => ({ name: sanitizeName(name), value, origin: "logfmt" }));
 }
 

@@ -2,26 +2,26 @@
  * Formats timestamps and durations. Timestamps are nanoseconds; a Date would lose the last six
  * digits.
  */
-import { type Civil, civilOf } from "../../../core/lib/go/civil.ts";
+import { type CivilTime, toCivilTime } from "../../../core/lib/go/civil-time.ts";
 import type { Zone } from "../../../core/lib/go/zone.ts";
 
 const pad2 = (number: number) => String(number).padStart(2, "0");
 
 /** `14:05:02.113` */
 export function formatClock(ns: bigint, zone: Zone): string {
-  const civil = civilOf(ns, zone);
+  const civil = toCivilTime(ns, zone);
   return `${formatHms(civil)}.${String(Math.floor(civil.nanosecond / 1e6)).padStart(3, "0")}`;
 }
 
 /** `2026-12-18` */
 export function formatDate(ns: bigint, zone: Zone): string {
-  const { year, month, day } = civilOf(ns, zone);
+  const { year, month, day } = toCivilTime(ns, zone);
   return `${year}-${pad2(month)}-${pad2(day)}`;
 }
 
 /** Formats as `2026-12-18 14:05:02`, omitting zero seconds and today's date. */
 export function formatDateTime(ns: bigint, { zone, now }: { zone: Zone; now: bigint }): string {
-  const civil = civilOf(ns, zone);
+  const civil = toCivilTime(ns, zone);
   const clock = civil.second === 0 ? `${pad2(civil.hour)}:${pad2(civil.minute)}` : formatHms(civil);
   const day = formatDate(ns, zone);
   return day === formatDate(now, zone) ? clock : `${day} ${clock}`;
@@ -33,7 +33,7 @@ export function formatRfc3339(ns: bigint): string {
   return `${seconds}.${String(ns % 1_000_000_000n).padStart(9, "0")}Z`;
 }
 
-function formatHms({ hour, minute, second }: Civil): string {
+function formatHms({ hour, minute, second }: CivilTime): string {
   return `${pad2(hour)}:${pad2(minute)}:${pad2(second)}`;
 }
 

@@ -3,7 +3,7 @@
  * are queued.
  */
 
-import { LineBounds } from "../../analysis/logfile/line-pieces.ts";
+import { LineBounds } from "../../analysis/logfile/line-splitter.ts";
 import { decompressBody, openBody, type PushBody } from "../../ingest/codec/body.ts";
 import { openOtlpBody } from "../../ingest/codec/otlp-body.ts";
 import { otlpRulesOf } from "../../ingest/codec/otlp-rules.ts";
@@ -11,7 +11,7 @@ import { OtlpStreams } from "../../ingest/codec/otlp-streams.ts";
 import { BATCH_HEADER, KnownBatches } from "../../ingest/distributor/known-batches.ts";
 import { rawText } from "../../lib/bytes/raw-text.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
-import { paced } from "../../lib/concurrency/steps.ts";
+import { runStepsPaced } from "../../lib/concurrency/steps.ts";
 import { parseLabels } from "../../lib/labels/parse-labels.ts";
 import type { Block } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
@@ -125,7 +125,7 @@ async function decodePush(
   { codecs, clock }: ReceiverOptions,
 ): Promise<ReceivedStream[]> {
   const { steps } = await openBody(body, codecs, BODY_BYTES_MAX);
-  const streams = await paced(steps, new Pacer(clock, undefined, "ingest"));
+  const streams = await runStepsPaced(steps, new Pacer(clock, undefined, "ingest"));
   return streams.map(({ labelText, rows }) => ({ labels: parseLabels(labelText), rows }));
 }
 
@@ -135,7 +135,7 @@ async function decodeOtlp(
 ): Promise<ReceivedStream[]> {
   const streams = new OtlpStreams(otlpRulesOf(DEFAULT_LIMITS.otlp), clock.now());
   const { steps } = await openOtlpBody(body, streams, codecs, BODY_BYTES_MAX);
-  await paced(steps, new Pacer(clock, undefined, "ingest"));
+  await runStepsPaced(steps, new Pacer(clock, undefined, "ingest"));
   return streams.take().map(({ labels, rows }) => ({
     labels: labels.length > 0 ? labels : [["service_name", "unknown_service"]],
     rows,

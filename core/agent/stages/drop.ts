@@ -1,6 +1,6 @@
 /** The `drop` stage: drops a line if all configured conditions hold. */
 import { utf8Size } from "../../lib/bytes/text.ts";
-import { parseByteSize } from "../../lib/go/bytes-size.ts";
+import { parseByteSize } from "../../lib/go/byte-size.ts";
 import { parseGoDuration } from "../../lib/go/duration.ts";
 import { GoError } from "../../lib/go/go-error.ts";
 import { toUpper } from "../../lib/go/letter-case.ts";

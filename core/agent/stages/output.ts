@@ -3,7 +3,7 @@
 import { rawBytes, rawText } from "../../lib/bytes/raw-text.ts";
 import { compareText } from "../../lib/bytes/text.ts";
 import { GoError } from "../../lib/go/go-error.ts";
-import { jsonText } from "../../lib/go/json-text.ts";
+import { quoteJson } from "../../lib/go/json-text.ts";
 import { withoutEscapes } from "../../logql/stages/decolorize.ts";
 import { formatExtracted } from "../entry.ts";
 import type { SimpleStage, StageDeps } from "../stage.ts";
@@ -32,10 +32,10 @@ export function packStage(config: YamlValue, { clock }: StageDeps): SimpleStage 
     for (const name of names) {
       const value = entry.labels.get(name) ?? formatExtracted(entry.getExtracted(name));
       if (value === undefined) continue;
-      json += `${jsonText(name)}:${jsonText(value)},`;
+      json += `${quoteJson(name)}:${quoteJson(value)},`;
       entry.labels = entry.labels.without(name);
     }
-    entry.line = `${json}"_entry":${jsonText(entry.line)}}`;
+    entry.line = `${json}"_entry":${quoteJson(entry.line)}}`;
     if (isNow) entry.time = clock.now();
     return true;
   };

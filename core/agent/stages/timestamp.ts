@@ -1,5 +1,5 @@
 /** The `timestamp` stage: parses an entry's timestamp from an extracted value. */
-import { civilOf } from "../../lib/go/civil.ts";
+import { toCivilTime } from "../../lib/go/civil-time.ts";
 import { GoError } from "../../lib/go/go-error.ts";
 import { parseTime } from "../../lib/go/time-parse.ts";
 import { loadZone, UTC, type Zone } from "../../lib/go/zone.ts";
@@ -148,10 +148,10 @@ function parseWithoutYear(
   clock: Clock,
 ): bigint | undefined {
   const inYear = (year: number) => parseTime(`2006 ${layout}`, `${year} ${text}`, zone)?.ns;
-  const now = civilOf(clock.now(), zone);
+  const now = toCivilTime(clock.now(), zone);
   const first = inYear(LEAP_YEAR);
   if (first === undefined) return undefined;
-  const { month } = civilOf(first, zone);
+  const { month } = toCivilTime(first, zone);
   const year =
     now.year + (month === 12 && now.month === 1 ? -1 : month === 1 && now.month === 12 ? 1 : 0);
   const found = inYear(year);

@@ -1,19 +1,18 @@
-/** Days and months, and the bytes that dates are made of. */
+/** Calendar arithmetic and month names for the timestamp parsers. */
 
 export const DAY_SECONDS = 86_400;
 
 const MONTH_DAYS = [31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
 
-/** Whether there is such a day; logs are not older than Unix. */
+/** Whether the date is valid and not before 1970. */
 export function isDate(year: number, month: number, day: number): boolean {
   if (month < 1 || month > 12 || day < 1 || year < 1970) return false;
   if (month === 2 && day === 29) return year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0);
   return day <= MONTH_DAYS[month - 1]!;
 }
 
-/** Days from 1970 to a date. */
-export function daysOf(year: number, month: number, day: number): number {
-  // Years that begin in March have their odd day at the end.
+export function daysSinceEpoch(year: number, month: number, day: number): number {
+  // Starting the year in March puts the leap day last.
   const shifted = month > 2 ? year : year - 1;
   const fromMarch = (month + 9) % 12;
   const leaps = Math.floor(shifted / 4) - Math.floor(shifted / 100) + Math.floor(shifted / 400);
@@ -23,17 +22,17 @@ export function daysOf(year: number, month: number, day: number): number {
 const MONTH_NAMES: ReadonlyMap<number, number> = new Map(
   ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"].map(
     (name, index) => [
-      letters(name.charCodeAt(0), name.charCodeAt(1), name.charCodeAt(2)),
+      packLetters(name.charCodeAt(0), name.charCodeAt(1), name.charCodeAt(2)),
       index + 1,
     ],
   ),
 );
 
-/** The month of three letters in any case, or −1. */
-export function monthOf(first: number, second: number, third: number): number {
-  return MONTH_NAMES.get(letters(first, second, third)) ?? -1;
+/** Returns the month for three letter codes in any case, or −1. */
+export function parseMonth(first: number, second: number, third: number): number {
+  return MONTH_NAMES.get(packLetters(first, second, third)) ?? -1;
 }
 
-function letters(first: number, second: number, third: number): number {
+function packLetters(first: number, second: number, third: number): number {
   return ((first | 0x20) << 16) | ((second | 0x20) << 8) | (third | 0x20);
 }

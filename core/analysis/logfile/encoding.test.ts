@@ -3,12 +3,12 @@ import { test } from "node:test";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { asUtf8 } from "./encoding.ts";
 
-/** What a text becomes that comes in pieces of so many bytes. */
-async function given(bytes: Uint8Array, piece: number): Promise<string> {
+/** Decodes input that arrives `readSize` bytes at a time. */
+async function decode(bytes: Uint8Array, readSize: number): Promise<string> {
   let at = 0;
   const stream = await asUtf8({
     read(into) {
-      const size = Math.min(piece, into.length, bytes.length - at);
+      const size = Math.min(readSize, into.length, bytes.length - at);
       into.set(bytes.subarray(at, at + size));
       at += size;
       return size;
@@ -22,28 +22,28 @@ async function given(bytes: Uint8Array, piece: number): Promise<string> {
   return fromUtf8(Uint8Array.from(found));
 }
 
-function utf16(text: string, isBig: boolean): Uint8Array {
+function utf16(text: string, isBigEndian: boolean): Uint8Array {
   const view = new DataView(new ArrayBuffer(2 * text.length));
   for (let index = 0; index < text.length; index++)
-    view.setUint16(2 * index, text.charCodeAt(index), !isBig);
+    view.setUint16(2 * index, text.charCodeAt(index), !isBigEndian);
   return new Uint8Array(view.buffer);
 }
 
-test("texts are read as they are written: UTF-16 either way, with and without a mark, old ends of lines", async () => {
+test("UTF-8 and UTF-16 are decoded with or without a BOM, and CR line endings are converted", async () => {
   const text = `2026-12-18 10:00:00 ERROR José 😀\n${"second line\n".repeat(200)}`;
-  for (const piece of [1, 7, 1024, 1 << 16]) {
-    const f = async (bytes: Uint8Array, want = text) =>
-      assert.ok((await given(bytes, piece)) === want, `${piece}`);
-    await f(utf8(text));
-    await f(utf8(`\ufeff${text}`));
-    for (const isBig of [false, true]) {
-      await f(utf16(`\ufeff${text}`, isBig));
-      if (piece >= 1024) await f(utf16(text, isBig));
+  for (const readSize of [1, 7, 1024, 1 << 16]) {
+    const check = async (bytes: Uint8Array, want = text) =>
+      assert.ok((await decode(bytes, readSize)) === want, `${readSize}`);
+    await check(utf8(text));
+    await check(utf8(`\ufeff${text}`));
+    for (const isBigEndian of [false, true]) {
+      await check(utf16(`\ufeff${text}`, isBigEndian));
+      if (readSize >= 1024) await check(utf16(text, isBigEndian));
     }
-    if (piece >= 1024) await f(utf8(text.replaceAll("\n", "\r")));
-    await f(utf8(text.replaceAll("\n", "\r\n")), text.replaceAll("\n", "\r\n"));
-    await f(Uint8Array.of(), "");
-    await f(utf8("a"), "a");
+    if (readSize >= 1024) await check(utf8(text.replaceAll("\n", "\r")));
+    await check(utf8(text.replaceAll("\n", "\r\n")), text.replaceAll("\n", "\r\n"));
+    await check(Uint8Array.of(), "");
+    await check(utf8("a"), "a");
   }
 });
 

@@ -1,18 +1,22 @@
 /**
- * What the first bytes of a text say of how it is written. UTF-16 becomes UTF-8, a byte order mark goes; any other
- * text stays as it is, byte for byte, for nobody can tell one old code page from another.
+ * Detects the encoding of a file from its first bytes. UTF-16 is converted to UTF-8 and a byte
+ * order mark is removed. Other text is not transcoded, because legacy code pages cannot be told
+ * apart.
  */
 import type { ByteStream } from "../../ports/log-file.ts";
 
 export type Encoding = "utf-8" | "utf-16le" | "utf-16be";
 
-/** Bytes that are looked at. */
+/** The number of bytes inspected. */
 const HEAD_BYTES = 1024;
-/** Of the letters of a text in UTF-16 so many have a zero as one half, whatever its language: digits, spaces, marks. */
+/**
+ * In any language, at least this fraction of UTF-16 units has a zero byte: digits, spaces,
+ * punctuation.
+ */
 const ZERO_SHARE = 0.2;
 
-/** The encoding, and the bytes of the mark that says so. */
-export function encodingOf(head: Uint8Array): { encoding: Encoding; mark: number } {
+/** Returns the encoding and the length of its byte order mark. */
+export function detectEncoding(head: Uint8Array): { encoding: Encoding; mark: number } {
   const [first, second, third] = head;
   if (first === 0xef && second === 0xbb && third === 0xbf) return { encoding: "utf-8", mark: 3 };
   if (first === 0xff && second === 0xfe) return { encoding: "utf-16le", mark: 2 };
@@ -21,17 +25,18 @@ export function encodingOf(head: Uint8Array): { encoding: Encoding; mark: number
   const size = Math.min(head.length, HEAD_BYTES) & ~1;
   for (let at = 0; at < size; at++) if (head[at] === 0) zeros[at & 1]!++;
   const [even, odd] = zeros as [number, number];
-  const enough = (ZERO_SHARE * size) / 2;
-  if (size >= 4 && odd > enough && odd > 10 * even) return { encoding: "utf-16le", mark: 0 };
-  if (size >= 4 && even > enough && even > 10 * odd) return { encoding: "utf-16be", mark: 0 };
+  const threshold = (ZERO_SHARE * size) / 2;
+  if (size >= 4 && odd > threshold && odd > 10 * even) return { encoding: "utf-16le", mark: 0 };
+  if (size >= 4 && even > threshold && even > 10 * odd) return { encoding: "utf-16be", mark: 0 };
   return { encoding: "utf-8", mark: 0 };
 }
 
-/** The stream as UTF-8 without a mark. */
+/** Returns the stream as UTF-8 without a byte order mark. */
 export async function asUtf8(stream: ByteStream): Promise<ByteStream> {
   const head = new Uint8Array(HEAD_BYTES);
   let size = 0;
-  // Pipes may give single bytes; a text that is shorter ends here, and a short first line does not wait for the second.
+  // A pipe may deliver single bytes. Stop at the end of input, and do not wait past a short first
+  // line.
   while (
     size < 4 &&
     !(size > 1 && head[size - 1] === NEWLINE && !head.subarray(0, size).includes(0))
@@ -40,22 +45,22 @@ export async function asUtf8(stream: ByteStream): Promise<ByteStream> {
     if (count === 0) break;
     size += count;
   }
-  const { encoding, mark } = encodingOf(head.subarray(0, size));
-  const whole = new Prefixed(head.subarray(mark, size), stream);
-  if (encoding !== "utf-8") return new Recoded(whole, encoding);
-  return endsInReturns(head.subarray(0, size)) ? new Returned(whole) : whole;
+  const { encoding, mark } = detectEncoding(head.subarray(0, size));
+  const whole = new PrefixedStream(head.subarray(mark, size), stream);
+  if (encoding !== "utf-8") return new Utf16Transcoder(whole, encoding);
+  return hasCrLineEndings(head.subarray(0, size)) ? new NewlineNormalizer(whole) : whole;
 }
 
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;
 
-/** Whether lines end as those of old Macs did, or a program has drawn its progress over and over. */
-function endsInReturns(head: Uint8Array): boolean {
+/** Whether lines end in CR alone, as on classic Mac OS or in a redrawn progress bar. */
+function hasCrLineEndings(head: Uint8Array): boolean {
   return head.includes(RETURN) && !head.includes(NEWLINE);
 }
 
-/** Carriage returns as newlines; one with a newline behind it is one end of a line all the same. */
-class Returned implements ByteStream {
+/** Converts CR and CRLF to LF. */
+class NewlineNormalizer implements ByteStream {
   readonly #stream: ByteStream;
   #isAfterReturn = false;
 
@@ -91,7 +96,7 @@ class Returned implements ByteStream {
 }
 
 /** A stream whose first bytes were read already. */
-class Prefixed implements ByteStream {
+class PrefixedStream implements ByteStream {
   readonly #stream: ByteStream;
   #head: Uint8Array;
 
@@ -117,16 +122,16 @@ class Prefixed implements ByteStream {
   }
 }
 
-const PIECE_BYTES = 1 << 16;
+const READ_BYTES = 1 << 16;
 
-/** UTF-16 as UTF-8. */
-class Recoded implements ByteStream {
+/** Converts UTF-16 to UTF-8. */
+class Utf16Transcoder implements ByteStream {
   readonly #stream: ByteStream;
   readonly #decoder: TextDecoder;
   readonly #encoder = new TextEncoder();
-  readonly #piece = new Uint8Array(PIECE_BYTES);
+  readonly #input = new Uint8Array(READ_BYTES);
   #ready = new Uint8Array(0);
-  #isOver = false;
+  #isEof = false;
 
   constructor(stream: ByteStream, encoding: Encoding) {
     this.#stream = stream;
@@ -138,10 +143,10 @@ class Recoded implements ByteStream {
   }
 
   async read(into: Uint8Array): Promise<number> {
-    while (this.#ready.length === 0 && !this.#isOver) {
-      const size = await this.#stream.read(this.#piece);
-      this.#isOver = size === 0;
-      const text = this.#decoder.decode(this.#piece.subarray(0, size), { stream: !this.#isOver });
+    while (this.#ready.length === 0 && !this.#isEof) {
+      const size = await this.#stream.read(this.#input);
+      this.#isEof = size === 0;
+      const text = this.#decoder.decode(this.#input.subarray(0, size), { stream: !this.#isEof });
       this.#ready = this.#encoder.encode(text);
     }
     const size = Math.min(this.#ready.length, into.length);

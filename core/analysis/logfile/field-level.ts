@@ -1,9 +1,15 @@
 /** The level that the fields of a JSON or logfmt line name. The server and the file reader share it. */
 import { LEVEL_NAMES } from "../../model/levels.ts";
 import type { Limits } from "../../model/limits.ts";
-import { firstOf, isJson, objectsOf, pairsOf, valueIn } from "./line-fields.ts";
+import {
+  findValue,
+  firstNonEmpty,
+  isJson,
+  parseJsonObjects,
+  scanLogfmtPairs,
+} from "./line-fields.ts";
 
-/** The names that a level may go by, and how deep in a line of JSON they are looked for. */
+/** The names of level fields, and the depth to which JSON is searched for them. */
 export type LevelNames = Pick<Limits, "logLevelFields" | "logLevelFromJsonMaxDepth">;
 
 /** `fallback` is the result where no field holds one of `values`. */
@@ -13,16 +19,18 @@ export function fieldLevel(
   fallback: string,
   values = LEVEL_NAMES,
 ): string {
-  // Fast path: no need to parse a line in which nothing that looks like a field says otherwise.
-  if (!maySayOtherwise(line, fallback, names.logLevelFields, values)) return fallback;
+  // Fast path: skip parsing if nothing that looks like a level field differs from the fallback.
+  if (!mayHaveOtherLevel(line, fallback, names.logLevelFields, values)) return fallback;
   const named = isJson(line) ? levelInJson(line, names) : levelInLogfmt(line, names.logLevelFields);
   return values.get(named?.toLowerCase() ?? "") ?? fallback;
 }
 
-/** By names of fields, what finds the word behind any of them; null for names that a line may write in several ways. */
+/**
+ * Caches a regex for the values of each list of fields; null if a name could be escaped in a line.
+ */
 const finders = new WeakMap<readonly string[], RegExp | null>();
 
-function maySayOtherwise(
+function mayHaveOtherLevel(
   line: string,
   level: string,
   fields: readonly string[],
@@ -31,9 +39,9 @@ function maySayOtherwise(
   let finder = finders.get(fields);
   if (finder === undefined) {
     const arePlain = fields.every((name) => /^[\w.@-]+$/.test(name));
-    // Their last letters find all of them, and sooner.
-    const ends = [...new Set(fields.map((name) => name.slice(-3)))].join("|");
-    finder = arePlain ? new RegExp(String.raw`(?:${ends})(?:"\s*:\s*"|="?)(\w*)`, "g") : null;
+    // Matching only the last three characters of the names is faster and misses none.
+    const suffixes = [...new Set(fields.map((name) => name.slice(-3)))].join("|");
+    finder = arePlain ? new RegExp(String.raw`(?:${suffixes})(?:"\s*:\s*"|="?)(\w*)`, "g") : null;
     finders.set(fields, finder);
   }
   if (finder === null || line.includes("\\u")) return true;
@@ -47,12 +55,12 @@ function maySayOtherwise(
 
 function levelInJson(line: string, names: LevelNames): string | undefined {
   const { logLevelFields: fields, logLevelFromJsonMaxDepth: depth } = names;
-  let objects = objectsOf(line, depth);
+  let objects = parseJsonObjects(line, depth);
   const repeats = (name: string) => line.includes(`"${name}"`, line.indexOf(`"${name}"`) + 1);
   if (objects.length > 0 && (line.includes("\\u") || fields.some(repeats)))
-    objects = objectsOf(withoutRepeatedKeys(line), depth);
-  return firstOf(fields, (name) => {
-    const value = valueIn(objects, name);
+    objects = parseJsonObjects(withoutRepeatedKeys(line), depth);
+  return firstNonEmpty(fields, (name) => {
+    const value = findValue(objects, name);
     return typeof value === "string" ? value : "";
   });
 }
@@ -76,7 +84,7 @@ function withoutRepeatedKeys(json: string): string {
 function levelInLogfmt(line: string, fields: readonly string[]): string | undefined {
   let level: string | undefined;
   let best = fields.length;
-  for (const [name, value] of pairsOf(line)) {
+  for (const [name, value] of scanLogfmtPairs(line)) {
     const rank = fields.indexOf(name);
     if (rank === 0) return value;
     if (rank < 0 || rank >= best) continue;

@@ -2,22 +2,26 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { Random } from "../../sim/random.ts";
-import { LEVEL_FORMS, STEP_MARKERS, TIME_FORMS, WRAPPERS } from "./formats.ts";
-import { type ClockRules, LineClock } from "./line-clock.ts";
+import { LEVEL_FORMATS, STEP_MARKERS, TIME_FORMATS, WRAPPERS } from "./formats.ts";
 import { stepsAfter } from "./line-labels.ts";
-import { LineBounds } from "./line-pieces.ts";
+import { LineBounds } from "./line-splitter.ts";
+import { LineTimestamper, type TimestampOptions } from "./line-timestamper.ts";
 import { messageLevel } from "./message-level.ts";
 import { unwrap } from "./unwrap.ts";
 
 const SAMPLE_TIME = "2024-05-14T09:30:07";
 
-/** Reads a log in pieces, as a query does that keeps only some lines. */
+/** Reads a log in batches, like a query whose filter keeps only some lines. */
 function read(
   lines: readonly string[],
-  rules: Partial<ClockRules> = {},
+  rules: Partial<TimestampOptions> = {},
   { pieceLines = lines.length, keeps = (_: number): boolean => true } = {},
 ) {
-  const clock = LineClock.of({ zone: "UTC", near: Date.parse("2024-11-01") / 1000, ...rules });
+  const clock = LineTimestamper.create({
+    zone: "UTC",
+    near: Date.parse("2024-11-01") / 1000,
+    ...rules,
+  });
   const found: { time: string; labels: string }[] = [];
   for (let first = 0; first < lines.length; first += pieceLines) {
     const text = utf8(`${lines.slice(first, first + pieceLines).join("\n")}\n`);
@@ -29,7 +33,7 @@ function read(
     for (let row = 0; row < all.count; row++)
       if (keeps(first + row)) kept.add(text, all.starts[row]!, all.ends[row]!);
     const times = new BigInt64Array(kept.count);
-    const copy = new LineClock(structuredClone(clock.state));
+    const copy = new LineTimestamper(structuredClone(clock.state));
     copy.fill(text, kept, times);
     copy.labels.read(text, kept, ({ labels }, row) => {
       const time = new Date(Number(times[row]! / 1_000_000n)).toISOString().slice(0, 19);
@@ -41,7 +45,7 @@ function read(
 }
 
 test("every row of the format tables reads its sample", () => {
-  for (const { name, sample } of [...WRAPPERS, ...TIME_FORMS])
+  for (const { name, sample } of [...WRAPPERS, ...TIME_FORMATS])
     assert.deepEqual(read([sample]).times, [SAMPLE_TIME], name);
   for (const { name, sample, groups } of WRAPPERS) {
     const { message, labels } = unwrap(sample);
@@ -52,7 +56,7 @@ test("every row of the format tables reads its sample", () => {
       name,
     );
   }
-  for (const { name, sample } of LEVEL_FORMS)
+  for (const { name, sample } of LEVEL_FORMATS)
     assert.equal(messageLevel(sample[0]), sample[1], name);
   for (const { name, sample, action } of STEP_MARKERS)
     assert.equal(
@@ -96,7 +100,7 @@ test("zones are read, and names after a time are not part of it", () => {
   ]);
 });
 
-test("other lines settle the order of day and month, but do not forbid a second form", () => {
+test("other lines determine the day and month order, and a second format is still accepted", () => {
   const days = read(["01/04/2024 9:30:07 AM a", "13/04/2024 9:30:07 AM b"]);
   assert.deepEqual([days.times[0], days.guesses], ["2024-04-01T09:30:07", []]);
   assert.deepEqual(read(["01/04/2024 9:30:07 AM a"]).guesses, ["day-order"]);
@@ -167,7 +171,7 @@ test("a leading level field gives the level that parsing the whole line gives", 
   }
 });
 
-test("steps and a repeated hour do not depend on pieces or on skipped lines", () => {
+test("steps and a repeated hour do not depend on batch boundaries or skipped lines", () => {
   const lines = [
     "2024-10-27 01:50:00 a",
     "[Pipeline] { (Build)",

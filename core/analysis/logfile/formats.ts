@@ -41,7 +41,7 @@ export const WRAPPERS: readonly Wrapper[] = [
     groups: ["container"],
     sample: "web-1  | 2024-05-14T09:30:07Z ready",
   },
-  // Without a number, the padding does.
+  // Without a replica number, the padding identifies a container.
   {
     name: "docker compose logs, named container",
     prefix: String.raw`([a-z][\w.-]{1,62}) {2,64}\| `,
@@ -166,7 +166,7 @@ export const STEP_MARKERS: readonly StepMarker[] = [
 ];
 
 /** A time that is not at the start of the message, or not in a usual form. */
-export interface TimeForm {
+export interface TimeFormat {
   readonly name: string;
   readonly pattern: RegExp;
   /** Rewrites the match into a usual form; without it the first group is the time. */
@@ -174,7 +174,7 @@ export interface TimeForm {
   readonly sample: string;
 }
 
-export const TIME_FORMS: readonly TimeForm[] = [
+export const TIME_FORMATS: readonly TimeFormat[] = [
   {
     name: "GitLab section",
     pattern: /^section_(?:start|end):(\d{10}):/,
@@ -271,7 +271,7 @@ export const TIME_FORMS: readonly TimeForm[] = [
 ];
 
 /** A level that a format writes as a code, or by its own convention. */
-export interface LevelForm {
+export interface LevelFormat {
   readonly name: string;
   /** The first group is the code. Anchored at the start, unless `isJson`. */
   readonly pattern: RegExp;
@@ -297,7 +297,7 @@ const LEVEL_CELL = [...LEVEL_NAMES.keys()]
   .flatMap((name) => [name, name.toUpperCase(), name[0]!.toUpperCase() + name.slice(1)])
   .join("|");
 
-export const LEVEL_FORMS: readonly LevelForm[] = [
+export const LEVEL_FORMATS: readonly LevelFormat[] = [
   {
     name: "pino, bunyan",
     isJson: true,

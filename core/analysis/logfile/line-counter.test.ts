@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { Random } from "../../sim/random.ts";
-import { lineCounter } from "./line-counter.ts";
+import { createLineCounter } from "./line-counter.ts";
 
 test("the kernel counts what a search of each line finds", () => {
   const random = new Random(5);
@@ -13,7 +13,7 @@ test("the kernel counts what a search of each line finds", () => {
     const literal = word([..."aAb[{* "], random.pick([1, 2, 3, 5, 17, 64]));
     const ignoresCase = round % 2 === 0;
     const fold = (text: string) => (ignoresCase ? text.toLowerCase() : text);
-    const count = lineCounter(literal, ignoresCase, portableSearch)!;
+    const count = createLineCounter(literal, ignoresCase, portableSearch)!;
     for (const size of [2000, 30, 1, 0]) {
       const long = size === 30 ? "x".repeat(70_000) : "";
       const text =
@@ -27,5 +27,5 @@ test("the kernel counts what a search of each line finds", () => {
       );
     }
   }
-  assert.equal(lineCounter("ok", true, portableSearch)!(utf8("o\u212a")), undefined);
+  assert.equal(createLineCounter("ok", true, portableSearch)!(utf8("o\u212a")), undefined);
 });

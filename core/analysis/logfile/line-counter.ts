@@ -3,9 +3,9 @@
  * are then compared whole. Case is ignored by setting bit 5 wherever the literal has a letter.
  */
 import { isLetter } from "../../lib/bytes/ascii.ts";
-import { startKernel } from "../../lib/bytes/kernel.ts";
 import { LINE_COUNT_WASM } from "../../lib/bytes/kernels.gen.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
+import { startKernel } from "../../lib/bytes/wasm-kernel.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 
 /** Takes whole lines. Undefined for a text that needs Unicode's case rules. */
@@ -23,7 +23,7 @@ export const NEWLINE = 10;
 const FOLDED_TO_ASCII = ["\u017f", "\u212a", "\u0130", "\u0131"].map(utf8);
 
 /** Undefined unless the literal is short, printable ASCII and the runtime compiles WebAssembly. */
-export function lineCounter(
+export function createLineCounter(
   literal: string,
   ignoresCase: boolean,
   search: ByteSearch,

@@ -1,15 +1,15 @@
-/** The fields that a pushed line says of itself, whether it is JSON or logfmt. */
+/** Helpers for reading the fields of a pushed JSON or logfmt line. */
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import type { Block } from "../../model/block.ts";
 
-/** Longest line that is looked into whole; of a longer one the beginning. */
+/** Only this many bytes of a line are inspected. */
 const LINE_MAX = 16_384;
 
-export function lineOf(block: Block, row: number): string {
+export function decodeLinePrefix(block: Block, row: number): string {
   return fromUtf8(block.text, block.starts[row]!, lineEnd(block, row));
 }
 
-/** Where the part of a line ends that is looked into. */
+/** Returns the end of the inspected part of a line. */
 export function lineEnd({ starts, ends }: Block, row: number): number {
   return Math.min(ends[row]!, starts[row]! + LINE_MAX);
 }
@@ -20,8 +20,11 @@ export function isJson(line: string): boolean {
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 
-/** The object that a line is and those in it, down to a depth, outer ones first; none when it only looks like JSON. */
-export function objectsOf(line: string, depthMax: number): readonly JsonObject[] {
+/**
+ * Returns the line's object and its nested objects down to a depth, outermost first; none for
+ * invalid JSON.
+ */
+export function parseJsonObjects(line: string, depthMax: number): readonly JsonObject[] {
   let object: JsonObject;
   try {
     object = JSON.parse(line);
@@ -32,18 +35,18 @@ export function objectsOf(line: string, depthMax: number): readonly JsonObject[]
   for (let depth = 1, from = 0; depth < depthMax; depth++) {
     const level = objects.slice(from);
     from = objects.length;
-    objects.push(...level.flatMap((each) => Object.values(each).filter(isObject)));
+    objects.push(...level.flatMap((item) => Object.values(item).filter(isObject)));
   }
   return objects;
 }
 
-/** The value of the first object that has it of its own. */
-export function valueIn(objects: readonly JsonObject[], name: string): unknown {
-  return objects.find((each) => Object.hasOwn(each, name))?.[name];
+/** Returns the value from the first object that has it as an own property. */
+export function findValue(objects: readonly JsonObject[], name: string): unknown {
+  return objects.find((item) => Object.hasOwn(item, name))?.[name];
 }
 
-/** Names and values of a line of logfmt, or of what looks like it. */
-export function* pairsOf(line: string): Generator<[name: string, value: string]> {
+/** Yields the name and value of everything that looks like a logfmt pair. */
+export function* scanLogfmtPairs(line: string): Generator<[name: string, value: string]> {
   for (const [, name, quoted, bare] of line.matchAll(LOGFMT)) {
     const value = quoted ?? bare;
     if (value !== undefined) yield [name!, value];
@@ -53,8 +56,7 @@ export function* pairsOf(line: string): Generator<[name: string, value: string]>
 /** A value with escapes is skipped whole, so that its text is not taken for pairs. */
 const LOGFMT = /(?<!\S)([^\s="]+)=(?:"([^"\\]*)"|([^\s"]+)|"[^"\\]*(?:\\.[^"\\]*)+")/g;
 
-/** The first answer that is not empty. */
-export function firstOf(
+export function firstNonEmpty(
   names: readonly string[],
   read: (name: string) => string,
 ): string | undefined {

@@ -1,10 +1,10 @@
-/** The labels that the lines of a log give themselves: level, job, step, container. */
+/** Derives labels from the lines of a log file: level, job, step, container. */
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import type { MetadataColumn } from "../../model/block.ts";
 import { DETECTED_LEVEL } from "../../model/levels.ts";
 import { MetadataBuilder } from "../../model/metadata-builder.ts";
 import { STEP_MARKERS, WRAPPERS } from "./formats.ts";
-import { type Rows, rowTexts } from "./line-pieces.ts";
+import { type Rows, rowTexts } from "./line-splitter.ts";
 import { messageLevel } from "./message-level.ts";
 import { JSON_PREFIX, type Unwrapped, unwrap } from "./unwrap.ts";
 
@@ -13,16 +13,19 @@ export const LINE_LABELS: readonly string[] = [
   ...new Set(WRAPPERS.flatMap(({ groups }) => groups.filter((name) => name !== "time"))),
 ];
 
-/** Plain data, so that another thread can label a piece from the middle of a log. */
+/** Plain data, so that another thread can label a buffer from the middle of a log. */
 export interface LabelState {
   /** Bytes that were searched for step markers. */
   readonly probed: number;
   readonly hasSteps: boolean;
-  /** The steps that are open where the current piece begins, the innermost last. */
+  /** The steps that are open at the start of the current buffer, innermost last. */
   readonly steps: readonly string[];
 }
 
-/** A log without a step marker in so many bytes is not a CI log, and lines that a filter skips need no look. */
+/**
+ * A log with no step marker in this many bytes is not a CI log, so filtered lines need not be
+ * scanned.
+ */
 const PROBE_BYTES = 1 << 20;
 const NESTING_MAX = 16;
 const HINTS = [...new Set(STEP_MARKERS.map(({ hint }) => hint))];
@@ -35,7 +38,7 @@ export class LineLabels {
     this.state = state;
   }
 
-  /** To be called with each piece before its rows are read. */
+  /** Call this with each buffer before reading its rows. */
   probe(text: Uint8Array): void {
     const { probed, hasSteps, steps } = this.state;
     if (hasSteps || probed >= PROBE_BYTES) return;
@@ -47,13 +50,13 @@ export class LineLabels {
     };
   }
 
-  /** To be called with each piece before the next comes. */
+  /** Advances past a buffer. Call it before processing the next. */
   pass(text: Uint8Array): void {
     if (this.state.hasSteps)
       this.state = { ...this.state, steps: stepsAfter(this.state.steps, fromUtf8(text)) };
   }
 
-  /** Unwraps rows of the current piece, which ascend in the text. */
+  /** Unwraps rows of the current buffer, which ascend in the text. */
   read(text: Uint8Array, rows: Rows, visit: (line: Unwrapped, row: number) => void): void {
     const lineAt = rowTexts(text, rows);
     let { steps } = this.state;
@@ -107,7 +110,7 @@ export function stepsAfter(open: readonly string[], lines: string): readonly str
   return steps;
 }
 
-/** What the start of a log shows of colours and wrappers. */
+/** The colours and wrappers detected at the start of a log. */
 export interface Wrapping {
   readonly hasColours: boolean;
   readonly hasPrefixes: boolean;

@@ -1,37 +1,41 @@
-/** Reads a log file from its start, piece by piece, and knows the times of its lines. */
+/** Reads a log file in batches of whole lines, and tracks their timestamps. */
 import type { ByteStream, LogFile } from "../../ports/log-file.ts";
 import { asUtf8 } from "./encoding.ts";
-import { type ClockRules, type ClockState, LineClock } from "./line-clock.ts";
-import { LineBounds, LinePieces } from "./line-pieces.ts";
+import { LineBounds, LineSplitter } from "./line-splitter.ts";
+import {
+  LineTimestamper,
+  type TimestamperState,
+  type TimestampOptions,
+} from "./line-timestamper.ts";
 
-/** Lines that settle how a log writes its times. */
+/** The number of lines used to detect the timestamp format. */
 const LEARN_LINES = 500;
-/** Where those have none, so many more are tried, and then a few of each later piece. */
+/** If those have no timestamp, this many are tried, and then a few from each later batch. */
 const PREAMBLE_LINES = 5000;
 const PROBE_LINES = 50;
 const HEAD_BYTES = 1024;
 const TAIL_BYTES = 1 << 16;
 const NEWLINE = 10;
 
-export interface ReaderOptions extends Omit<ClockRules, "near"> {
+export interface ReaderOptions extends Omit<TimestampOptions, "near"> {
   readonly pieceBytes: number;
-  /** Lines that go on from others stay in one piece with them. */
+  /** Keeps continuation lines in the same batch as their first line. */
   readonly isMultiline?: boolean;
-  /** What is known of the log's times, where its first lines were read before. */
-  readonly clock?: ClockState | undefined;
+  /** The timestamp state from an earlier read of the same log. */
+  readonly clock?: TimestamperState | undefined;
 }
 
 export class LogReader {
   readonly file: LogFile;
-  readonly clock: LineClock;
+  readonly clock: LineTimestamper;
   readonly #stream: ByteStream;
-  readonly #pieces: LinePieces;
-  /** Bytes that no text has were among the first. */
+  readonly #splitter: LineSplitter;
+  /** Whether the first bytes contain NUL. */
   isBinary = false;
-  /** Its letters are written in neither UTF-8 nor UTF-16, as far as the first lines tell. */
+  /** Whether the first lines are neither UTF-8 nor UTF-16. */
   isForeign = false;
   #first: Uint8Array | undefined;
-  #piece: Uint8Array | undefined;
+  #batch: Uint8Array | undefined;
   readonly #isMultiline: boolean;
   readonly #tail = new Uint8Array(TAIL_BYTES);
   #tailSize = 0;
@@ -45,17 +49,19 @@ export class LogReader {
     this.file = file;
     const near = Math.floor(file.modifiedMs / 1000);
     this.clock =
-      clock === undefined ? LineClock.of({ zone, layout, field, near }) : new LineClock(clock);
+      clock === undefined
+        ? LineTimestamper.create({ zone, layout, field, near })
+        : new LineTimestamper(clock);
     this.#stream = stream;
-    this.#pieces = new LinePieces(stream, pieceBytes);
+    this.#splitter = new LineSplitter(stream, pieceBytes);
   }
 
-  /** With the first lines looked at. Rejects when the file cannot be read. */
+  /** Opens the file and inspects its first lines. Rejects if it cannot be read. */
   static async open(file: LogFile, options: ReaderOptions): Promise<LogReader> {
     const opened = await file.open();
     try {
       const reader = new LogReader(file, await asUtf8(opened), options);
-      reader.#first = await reader.#pieces.next();
+      reader.#first = await reader.#splitter.next();
       if (!reader.clock.isKnown) reader.#learn(reader.#first, LEARN_LINES);
       if (!reader.clock.isKnown) reader.#learn(reader.#first, PREAMBLE_LINES);
       reader.isBinary = reader.#first?.subarray(0, HEAD_BYTES).includes(0) ?? false;
@@ -67,21 +73,21 @@ export class LogReader {
     }
   }
 
-  /** The first piece, until it is read. */
+  /** The first batch, until it has been consumed. */
   get head(): Uint8Array | undefined {
     return this.#first;
   }
 
-  /** Whole lines, void at the next call; undefined at the end. */
+  /** Returns whole lines, valid until the next call; undefined at the end. */
   next(): Uint8Array | undefined | Promise<Uint8Array | undefined> {
     if (this.#first !== undefined) {
       const first = this.#first;
       this.#first = undefined;
-      return this.#take(first);
+      return this.#processBatch(first);
     }
-    if (this.#piece !== undefined) {
-      this.clock.pass(this.#piece);
-      this.#keepTail(this.#piece);
+    if (this.#batch !== undefined) {
+      this.clock.pass(this.#batch);
+      this.#keepTail(this.#batch);
     }
     return this.#read();
   }
@@ -90,23 +96,25 @@ export class LogReader {
   nextUntimed(): Uint8Array | undefined | Promise<Uint8Array | undefined> {
     const first = this.#first;
     this.#first = undefined;
-    return first ?? this.#pieces.next();
+    return first ?? this.#splitter.next();
   }
 
   #read(): Uint8Array | undefined | Promise<Uint8Array | undefined> {
-    const next = this.#pieces.next();
-    return next instanceof Promise ? next.then((piece) => this.#take(piece)) : this.#take(next);
+    const next = this.#splitter.next();
+    return next instanceof Promise
+      ? next.then((batch) => this.#processBatch(batch))
+      : this.#processBatch(next);
   }
 
-  /** The last lines of what was read, for questions about it. */
+  /** A copy of the last lines that were read. */
   get tail(): Uint8Array {
     return this.#tail.slice(0, this.#tailSize);
   }
 
-  /** What there is to say of the file once it was read. */
+  /** Returns warnings about the file, after it has been read. */
   faults(): string[] {
     const { fault } = this.#stream;
-    const { cutLines } = this.#pieces;
+    const { cutLines } = this.#splitter;
     return [
       ...(fault === undefined
         ? []
@@ -121,46 +129,48 @@ export class LogReader {
     this.#stream.close();
   }
 
-  #take(piece: Uint8Array | undefined): Uint8Array | undefined | Promise<Uint8Array | undefined> {
-    // A log may begin with much that has no time.
-    if (!this.clock.isKnown) this.#learn(piece, PROBE_LINES);
-    if (piece !== undefined) this.clock.labels.probe(piece);
-    this.#piece = piece;
-    if (!this.#isMultiline || piece === undefined || this.#pieces.isOver) return piece;
-    const last = lastBeginning(piece, this.clock);
-    if (last === 0 && piece.length >= EVENT_BYTES_MAX) return piece;
-    this.#pieces.giveBack(piece.length - last);
+  #processBatch(
+    batch: Uint8Array | undefined,
+  ): Uint8Array | undefined | Promise<Uint8Array | undefined> {
+    // A log may start with a long section without timestamps.
+    if (!this.clock.isKnown) this.#learn(batch, PROBE_LINES);
+    if (batch !== undefined) this.clock.labels.probe(batch);
+    this.#batch = batch;
+    if (!this.#isMultiline || batch === undefined || this.#splitter.isEof) return batch;
+    const last = findLastEventStart(batch, this.clock);
+    if (last === 0 && batch.length >= EVENT_BYTES_MAX) return batch;
+    this.#splitter.unread(batch.length - last);
     if (last === 0) {
-      this.#piece = undefined;
+      this.#batch = undefined;
       return this.#read();
     }
-    this.#piece = piece.subarray(0, last);
-    return this.#piece;
+    this.#batch = batch.subarray(0, last);
+    return this.#batch;
   }
 
-  #keepTail(piece: Uint8Array): void {
-    const from = Math.max(0, piece.length - TAIL_BYTES);
-    const start = from === 0 ? 0 : piece.indexOf(NEWLINE, from) + 1;
-    this.#tail.set(piece.subarray(start));
-    this.#tailSize = piece.length - start;
+  #keepTail(batch: Uint8Array): void {
+    const from = Math.max(0, batch.length - TAIL_BYTES);
+    const start = from === 0 ? 0 : batch.indexOf(NEWLINE, from) + 1;
+    this.#tail.set(batch.subarray(start));
+    this.#tailSize = batch.length - start;
   }
 
-  #learn(piece: Uint8Array | undefined, lines: number): void {
-    if (piece === undefined) return;
+  #learn(batch: Uint8Array | undefined, lines: number): void {
+    if (batch === undefined) return;
     const bounds = new LineBounds();
-    bounds.split(piece, lines);
-    this.clock.learn(piece, bounds);
+    bounds.split(batch, lines);
+    this.clock.learn(batch, bounds);
   }
 }
 
-/** A longer stack trace is cut. */
+/** A longer multi-line event is split. */
 const EVENT_BYTES_MAX = 4 << 20;
 
-/** Where the last line begins that does not go on from another. */
-function lastBeginning(text: Uint8Array, clock: LineClock): number {
+/** Returns the offset of the last line that is not a continuation. */
+function findLastEventStart(text: Uint8Array, clock: LineTimestamper): number {
   for (let stop = text.length - 1; stop > 0; ) {
     const start = text.lastIndexOf(NEWLINE, stop - 1) + 1;
-    if (clock.begins(text, start, stop)) return start;
+    if (clock.startsEvent(text, start, stop)) return start;
     stop = start - 1;
   }
   return 0;

@@ -1,7 +1,7 @@
 /** The level of an unwrapped line: a level field decides, then the code of a known format, then the first level word. */
 import { LEVEL_FIELDS, LEVEL_NAMES, LEVEL_WORDS } from "../../model/levels.ts";
 import { fieldLevel, type LevelNames } from "./field-level.ts";
-import { LEVEL_FORMS, SYSLOG_HEADER } from "./formats.ts";
+import { LEVEL_FORMATS, SYSLOG_HEADER } from "./formats.ts";
 
 export const FILE_LEVEL_FIELDS = [
   ...LEVEL_FIELDS,
@@ -42,11 +42,11 @@ const FIELD_VALUES: ReadonlyMap<string, string> = new Map([
 const WORD = new RegExp(String.raw`\b(?:${[...NAMES.keys()].join("|")})\b`, "gi");
 const OPENING = ' \t\n\r[({"=,;|';
 const CLOSING = ' \t\n\r[](){}:,!"=;|';
-/** Words are looked for in so many characters. */
-const WORDS_WITHIN = 512;
+/** Level words are searched for in this many leading characters. */
+const WORD_SEARCH_LENGTH = 512;
 
 const ANY_TEXT_FORM = new RegExp(
-  LEVEL_FORMS.flatMap(({ pattern, isJson }) => (isJson ? [] : pattern.source)).join("|"),
+  LEVEL_FORMATS.flatMap(({ pattern, isJson }) => (isJson ? [] : pattern.source)).join("|"),
 );
 /** `level` as one of the first two fields. Go's slog adds an offset to its own levels: `ERROR+2`. */
 const LEADING_JSON =
@@ -74,7 +74,7 @@ function parsedLevel(message: string, fallback: string): string {
   // An element of a JSON array, one to a line, ends with a comma.
   const line = message.endsWith("},") ? message.slice(0, -1) : message;
   const text = line.endsWith("}") ? line.replace(BEFORE_JSON, "") : line;
-  return fieldLevel(text.trim(), FIELDS, formatLevel(text) ?? fallback, FIELD_VALUES);
+  return fieldLevel(text.trim(), FIELDS, knownFormatLevel(text) ?? fallback, FIELD_VALUES);
 }
 
 /** The level that a name such as `WRN` stands for. */
@@ -82,10 +82,10 @@ export function levelByName(name: string): string | undefined {
   return FIELD_VALUES.get(name.toLowerCase());
 }
 
-function formatLevel(message: string): string | undefined {
+function knownFormatLevel(message: string): string | undefined {
   const isObject = message.charCodeAt(0) === 0x7b;
   if (!isObject && !ANY_TEXT_FORM.test(message)) return undefined;
-  for (const { pattern, level, isJson = false } of LEVEL_FORMS) {
+  for (const { pattern, level, isJson = false } of LEVEL_FORMATS) {
     const match = isJson === isObject ? pattern.exec(message) : null;
     if (match !== null) return level(match[1]!);
   }
@@ -93,7 +93,7 @@ function formatLevel(message: string): string | undefined {
 }
 
 function wordLevel(message: string): string {
-  const text = message.length > WORDS_WITHIN ? message.slice(0, WORDS_WITHIN) : message;
+  const text = message.length > WORD_SEARCH_LENGTH ? message.slice(0, WORD_SEARCH_LENGTH) : message;
   WORD.lastIndex = 0;
   for (let match = WORD.exec(text); match !== null; match = WORD.exec(text)) {
     const word = match[0];

@@ -24,7 +24,7 @@ const MESSAGE_FIELDS = [
 const LINE_MAX = 1 << 16;
 const DEPTH_MAX = 3;
 
-/** Undefined for any other line. */
+/** Returns undefined if the line is neither JSON nor logfmt. */
 export function parseStructured(line: string): StructuredLine | undefined {
   if (line.length > LINE_MAX) return undefined;
   const fields = line.startsWith("{") ? jsonFields(line) : logfmtFields(line);
@@ -78,12 +78,12 @@ function logfmtFields(line: string): Field[] | undefined {
   for (PAIR.lastIndex = 0; PAIR.lastIndex < line.length; ) {
     const match = PAIR.exec(line);
     if (match === null) return undefined;
-    fields.push([match[1]!, match[3] ?? unescaped(match[2]!)]);
+    fields.push([match[1]!, match[3] ?? unescapeValue(match[2]!)]);
   }
   return fields.length > 1 ? fields : undefined;
 }
 
-function unescaped(value: string): string {
+function unescapeValue(value: string): string {
   try {
     return value.includes("\\") ? JSON.parse(`"${value}"`) : value;
   } catch {

@@ -2,10 +2,10 @@
  * Parses times as users type them: `14:00`, `yesterday 9:30`, `-3h`, `2h ago`, `2026-12-18 14:00`,
  * `monday`. A time without a zone is in the output time zone.
  */
-import { fromWallClock, secondsOf, WEEKDAYS } from "../../lib/go/civil.ts";
+import { fromWallClock, nsToSeconds, WEEKDAYS } from "../../lib/go/civil-time.ts";
 import { parsePromDuration } from "../../lib/go/duration.ts";
 import type { Zone } from "../../lib/go/zone.ts";
-import { DAY_SECONDS, daysOf, isDate, monthOf } from "./calendar.ts";
+import { DAY_SECONDS, daysSinceEpoch, isDate, parseMonth } from "./calendar.ts";
 
 export interface TimeContext {
   readonly zone: Zone;
@@ -102,7 +102,7 @@ function parseTimeOfDay(text: string): { seconds: number; nanos: bigint } | unde
  * text means today.
  */
 function parseDay(text: string, { zone, now }: TimeContext): number | undefined {
-  const seconds = secondsOf(now);
+  const seconds = nsToSeconds(now);
   const today = Math.floor((seconds + zone.at(seconds).seconds) / DAY_SECONDS);
   if (text === "" || text === "today") return today;
   if (text === "yesterday") return today - 1;
@@ -120,13 +120,17 @@ function parseDay(text: string, { zone, now }: TimeContext): number | undefined 
   if (name === undefined) return undefined;
   const [a, b, c] = [0, 1, 2].map((index) => name.charCodeAt(index)) as [number, number, number];
   const thisYear = new Date(today * DAY_SECONDS * 1000).getUTCFullYear();
-  const found = toValidEpochDay(Number(explicitYear ?? thisYear), monthOf(a, b, c), Number(date));
+  const found = toValidEpochDay(
+    Number(explicitYear ?? thisYear),
+    parseMonth(a, b, c),
+    Number(date),
+  );
   const isAhead = explicitYear === undefined && found !== undefined && found > today;
-  return isAhead ? toValidEpochDay(thisYear - 1, monthOf(a, b, c), Number(date)) : found;
+  return isAhead ? toValidEpochDay(thisYear - 1, parseMonth(a, b, c), Number(date)) : found;
 }
 
 function toValidEpochDay(year: number, month: number, day: number): number | undefined {
-  return isDate(year, month, day) ? daysOf(year, month, day) : undefined;
+  return isDate(year, month, day) ? daysSinceEpoch(year, month, day) : undefined;
 }
 
 /** Seconds east of Greenwich. */

@@ -1,6 +1,6 @@
-/** The field of a line that holds its time, as a range of bytes: in JSON, logfmt and CSV. */
+/** Locates the bytes of the timestamp field in a JSON, logfmt or CSV line. */
 
-/** What such fields are called, in lower case. */
+/** The names of timestamp fields, in lower case. */
 export const TIME_FIELDS: ReadonlySet<string> = new Set([
   ...["time", "ts", "timestamp", "@timestamp", "@t", "t", "datetime", "date", "_time"],
   ...["asctime", "eventtime", "event_time", "__realtime_timestamp", "_source_realtime_timestamp"],
@@ -12,8 +12,8 @@ export const TIME_FIELDS: ReadonlySet<string> = new Set([
 const NAMES_BY_LENGTH: string[][] = [];
 for (const name of TIME_FIELDS) (NAMES_BY_LENGTH[name.length] ??= []).push(name);
 
-/** Says whether a value is a time: a duration may be named `time` too. */
-export type Accept = (text: Uint8Array, start: number, end: number) => boolean;
+/** Returns whether a value is a timestamp, since a duration may also be named `time`. */
+export type TimestampTest = (text: Uint8Array, start: number, end: number) => boolean;
 
 type Range = readonly [start: number, end: number];
 
@@ -26,33 +26,38 @@ const CLOSE_BRACE = 0x7d;
 const OPEN_LIST = 0x5b;
 const CLOSE_LIST = 0x5d;
 
-/** Offers the fields of an object that are named like a time, quotes left out, until one is accepted. */
-export function findInJson(text: Uint8Array, start: number, end: number, accept: Accept): boolean {
-  let at = behindSpace(text, start, end);
+/** Passes the unquoted value of each timestamp field to `accept`, until it returns true. */
+export function findInJson(
+  text: Uint8Array,
+  start: number,
+  end: number,
+  accept: TimestampTest,
+): boolean {
+  let at = skipSpace(text, start, end);
   if (text[at] !== OPEN_BRACE) return false;
   for (at++; at < end; at++) {
-    at = behindSpace(text, at, end);
+    at = skipSpace(text, at, end);
     if (text[at] !== QUOTE) return false;
     const keyEnd = quoteEnd(text, at, end);
     const isTime = isTimeName(text, at + 1, keyEnd);
-    at = behindSpace(text, keyEnd + 1, end);
+    at = skipSpace(text, keyEnd + 1, end);
     if (text[at] !== COLON) return false;
-    at = behindSpace(text, at + 1, end);
-    const valueEnd = behindValue(text, at, end);
+    at = skipSpace(text, at + 1, end);
+    const valueEnd = skipJsonValue(text, at, end);
     const quote = text[at] === QUOTE ? 1 : 0;
     if (isTime && accept(text, at + quote, valueEnd - quote)) return true;
-    at = behindSpace(text, valueEnd, end);
+    at = skipSpace(text, valueEnd, end);
     if (text[at] !== COMMA) return false;
   }
   return false;
 }
 
-/** The same of `key=value` pairs; the line must begin with one. */
+/** Like `findInJson`, for `key=value` pairs. The line must start with one. */
 export function findInLogfmt(
   text: Uint8Array,
   start: number,
   end: number,
-  accept: Accept,
+  accept: TimestampTest,
 ): boolean {
   for (let at = start; at < end; ) {
     const keyStart = at;
@@ -66,7 +71,7 @@ export function findInLogfmt(
     while (at < end && text[at]! > SPACE) at++;
     const quote = isQuoted ? 1 : 0;
     if (isTime && accept(text, valueStart + quote, at - quote)) return true;
-    at = behindSpace(text, at, end);
+    at = skipSpace(text, at, end);
   }
   return false;
 }
@@ -77,12 +82,16 @@ export interface CsvColumn {
   readonly mark: number;
 }
 
-/** The column that a header line names like a time; undefined when the line is no header. */
-export function csvColumn(text: Uint8Array, start: number, end: number): CsvColumn | undefined {
+/** Finds the timestamp column in a CSV header. Returns undefined if there is none. */
+export function findCsvTimeColumn(
+  text: Uint8Array,
+  start: number,
+  end: number,
+): CsvColumn | undefined {
   for (const mark of [COMMA, SEMICOLON, TAB]) {
     const head = { column: 0, mark };
     for (; ; head.column++) {
-      const range = columnOf(text, start, end, head);
+      const range = findCsvCell(text, start, end, head);
       if (range === undefined) break;
       const isAlone = head.column === 0 && range[1] >= end - 1;
       if (!isAlone && isTimeName(text, ...range)) return head;
@@ -91,8 +100,8 @@ export function csvColumn(text: Uint8Array, start: number, end: number): CsvColu
   return undefined;
 }
 
-/** A column of a line, quotes left out. */
-export function columnOf(
+/** Returns the range of a cell, without its quotes. */
+export function findCsvCell(
   text: Uint8Array,
   start: number,
   end: number,
@@ -134,14 +143,14 @@ function quoteEnd(text: Uint8Array, at: number, end: number): number {
   return Math.min(close, end);
 }
 
-function behindSpace(text: Uint8Array, start: number, end: number): number {
+function skipSpace(text: Uint8Array, start: number, end: number): number {
   let at = start;
   while (at < end && text[at]! <= SPACE) at++;
   return at;
 }
 
-/** Behind a JSON value: a string, a nested one with all that is in it, or a bare word. */
-function behindValue(text: Uint8Array, start: number, end: number): number {
+/** Returns the end of a JSON string, nested value or bare word. */
+function skipJsonValue(text: Uint8Array, start: number, end: number): number {
   let depth = 0;
   for (let at = start; at < end; at++) {
     const byte = text[at]!;

@@ -1,20 +1,23 @@
 /**
- * Times in a form that somebody named: as promtail calls it, as a layout of Go's such as
- * `2006-01-02 15:04:05.000`, or as `strftime` has it: `%Y-%m-%d %H:%M:%S`.
+ * Parses timestamps in a specified format: a promtail format name, a Go layout such as `2006-01-02
+ * 15:04:05.000`, or a `strftime` format such as `%Y-%m-%d %H:%M:%S`.
  */
-import { parseTimeAhead } from "../../lib/go/time-parse.ts";
-import { tokensOf } from "../../lib/go/time-tokens.ts";
+import { parseTimePrefix } from "../../lib/go/time-parse.ts";
+import { tokenizeLayout } from "../../lib/go/time-tokens.ts";
 import type { Zone } from "../../lib/go/zone.ts";
 
-/** Reads a text that begins with a moment: Unix nanoseconds and what stands behind it; undefined when it does not. */
-export type ReadAhead = (
+/** Parses a leading timestamp. Returns Unix nanoseconds and the remaining text, or undefined. */
+export type TimePrefixParser = (
   text: string,
 ) => { readonly ns: bigint; readonly rest: string } | undefined;
 
 export interface TimeFormatOptions {
-  /** Holds where a text names no zone. */
+  /** The zone of timestamps that name none. */
   readonly zone: Zone;
-  /** Unix milliseconds: a date without a year is the last such day up to about then. */
+  /**
+   * The reference time in Unix milliseconds. A date without a year is its last occurrence up to
+   * about then.
+   */
   readonly nearMs: number;
 }
 
@@ -31,30 +34,32 @@ const LAYOUTS: Readonly<Record<string, string>> = {
   RFC3339Nano: "2006-01-02T15:04:05.999999999Z07:00",
 };
 
-/** Digits after the point that a number of this unit may have before it is less than a nanosecond. */
+/** The decimal places between each unit and a nanosecond. */
 const UNITS: Readonly<Record<string, number>> = { Unix: 9, UnixMs: 6, UnixUs: 3, UnixNs: 0 };
 
 export const FORMAT_NAMES: readonly string[] = [...Object.keys(LAYOUTS), ...Object.keys(UNITS)];
 
-/** Undefined when the name is none and no layout either. */
-export function timeReader(
+/** Returns undefined if `name` is neither a known format nor a layout. */
+export function createTimeParser(
   name: string,
   { zone, nearMs }: TimeFormatOptions,
-): ReadAhead | undefined {
+): TimePrefixParser | undefined {
   const places = UNITS[name];
-  if (places !== undefined) return (text) => numberAhead(text, places);
-  const layout = LAYOUTS[name] ?? fromPercents(name);
-  const elements = tokensOf(layout).flatMap((token) => ("element" in token ? [token.element] : []));
+  if (places !== undefined) return (text) => parseUnixPrefix(text, places);
+  const layout = LAYOUTS[name] ?? strftimeToLayout(name);
+  const elements = tokenizeLayout(layout).flatMap((token) =>
+    "element" in token ? [token.element] : [],
+  );
   if (elements.length === 0) return undefined;
   if (elements.some((element) => /^(20)?06$/.test(element)))
-    return (text) => parseTimeAhead(layout, text, zone);
-  return (text) => withYear(layout, text, { zone, nearMs });
+    return (text) => parseTimePrefix(layout, text, zone);
+  return (text) => parseInferringYear(layout, text, { zone, nearMs });
 }
 
 const INT64_MAX = 2n ** 63n - 1n;
 
 /** A decimal number of a unit as nanoseconds; digits past the nanosecond are dropped. */
-export function numberAhead(text: string, places: number): ReturnType<ReadAhead> {
+export function parseUnixPrefix(text: string, places: number): ReturnType<TimePrefixParser> {
   const match = /^(-?)(\d{1,19})(?:\.(\d*))?(?![\d.])/.exec(text);
   if (match === null) return undefined;
   const [all, sign, whole, fraction = ""] = match;
@@ -65,17 +70,19 @@ export function numberAhead(text: string, places: number): ReturnType<ReadAhead>
 
 const DAY_NS = 86_400_000_000_000n;
 
-function withYear(
+function parseInferringYear(
   layout: string,
   text: string,
   { zone, nearMs }: TimeFormatOptions,
-): ReturnType<ReadAhead> {
-  const near = BigInt(Math.floor(nearMs)) * 1_000_000n;
+): ReturnType<TimePrefixParser> {
+  const reference = BigInt(Math.floor(nearMs)) * 1_000_000n;
   const year = new Date(nearMs).getUTCFullYear();
-  const inYear = (one: number) => parseTimeAhead(`2006 ${layout}`, `${one} ${text}`, zone);
+  const inYear = (candidate: number) =>
+    parseTimePrefix(`2006 ${layout}`, `${candidate} ${text}`, zone);
   const found = inYear(year);
-  // A day ahead may be a clock or a zone; more is last year's. The 29th of February may be older yet.
-  if (found !== undefined && found.ns <= near + DAY_NS) return found;
+  // Allow one day ahead for clock skew and zones; otherwise go back, up to eight years for 29
+  // February.
+  if (found !== undefined && found.ns <= reference + DAY_NS) return found;
   for (let before = 1; before <= 8; before++) {
     const earlier = inYear(year - before);
     if (earlier !== undefined) return earlier;
@@ -83,8 +90,8 @@ function withYear(
   return found;
 }
 
-/** What `strftime` and `strptime` call the elements of Go's layouts. */
-const PERCENTS: Readonly<Record<string, string>> = {
+/** Maps `strftime` directives to elements of Go's layouts. */
+const STRFTIME_DIRECTIVES: Readonly<Record<string, string>> = {
   Y: "2006",
   y: "06",
   m: "01",
@@ -111,8 +118,8 @@ const PERCENTS: Readonly<Record<string, string>> = {
   D: "01/02/06",
 };
 
-function fromPercents(name: string): string {
+function strftimeToLayout(name: string): string {
   return name.replace(/%([a-zA-Z%])/g, (all, letter: string) =>
-    letter === "%" ? "%" : (PERCENTS[letter] ?? all),
+    letter === "%" ? "%" : (STRFTIME_DIRECTIVES[letter] ?? all),
   );
 }

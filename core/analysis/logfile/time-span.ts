@@ -1,6 +1,6 @@
 /** The first and the last time in a log. All of it is read: logs that were concatenated are not in time order. */
-import { lanesOf } from "../../lib/bytes/lanes.ts";
-import { LineBounds } from "./line-pieces.ts";
+import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
+import { LineBounds } from "./line-splitter.ts";
 import type { LogReader } from "./log-reader.ts";
 
 export interface TimeSpan {
@@ -9,8 +9,8 @@ export interface TimeSpan {
   readonly last: bigint;
 }
 
-/** Takes a reader that has not been read from, and reads it. A log without lines has the time of its last change. */
-export async function timeSpanOf(reader: LogReader): Promise<TimeSpan> {
+/** Consumes a fresh reader. A log without lines has its modification time. */
+export async function scanTimeSpan(reader: LogReader): Promise<TimeSpan> {
   const { seconds, nanos } = reader.clock.before;
   let first = BigInt(seconds) * 1_000_000_000n + BigInt(nanos);
   let last = first;
@@ -19,7 +19,7 @@ export async function timeSpanOf(reader: LogReader): Promise<TimeSpan> {
     bounds.split(text);
     const times = new BigInt64Array(bounds.count);
     reader.clock.fill(text, bounds, times);
-    for (const time of extremes(times)) {
+    for (const time of findMinMax(times)) {
       if (time < first) first = time;
       if (time > last) last = time;
     }
@@ -28,8 +28,8 @@ export async function timeSpanOf(reader: LogReader): Promise<TimeSpan> {
 }
 
 /** Compares 32-bit halves, which needs no BigInt for each line. */
-function extremes(times: BigInt64Array): bigint[] {
-  const lanes = lanesOf(times);
+function findMinMax(times: BigInt64Array): bigint[] {
+  const lanes = toLanes(times);
   const compare = (a: number, b: number) =>
     (lanes[2 * a + 1]! | 0) - (lanes[2 * b + 1]! | 0) || lanes[2 * a]! - lanes[2 * b]!;
   let min = 0;

@@ -6,7 +6,7 @@ import { SYSLOG_HEADER, WRAPPERS } from "./formats.ts";
 export interface Unwrapped {
   /** What the program printed. */
   readonly message: string;
-  /** Of the outermost wrapper that has one. */
+  /** The timestamp of the outermost wrapper that has one. */
   readonly time: string | undefined;
   readonly labels: readonly Label[];
 }
@@ -76,7 +76,10 @@ function findWrapper(line: string): (typeof PREFIXES)[number] | undefined {
   return undefined;
 }
 
-/** Of a line of Docker's json-file driver. Its time is an ordinary JSON field. */
+/**
+ * Extracts the message from a line of Docker's json-file driver. Its time is an ordinary JSON
+ * field.
+ */
 function dockerMessage(line: string): string | undefined {
   if (!line.startsWith('{"log":"')) return undefined;
   try {

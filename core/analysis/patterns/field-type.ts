@@ -1,5 +1,5 @@
 /** Infers the type of a field from its values, so that Grafana can offer comparisons and units. */
-import { parseByteSize, printByteSize } from "../../lib/go/bytes-size.ts";
+import { parseByteSize, printByteSize } from "../../lib/go/byte-size.ts";
 import { goDurationSeconds } from "../../lib/go/duration.ts";
 import { parseGoFloat } from "../../lib/go/float.ts";
 

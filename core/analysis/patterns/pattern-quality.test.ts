@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { corpus } from "../../../fixtures/api/corpus.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import { PatternFilter } from "../../logql/stages/pattern-filter.ts";
 import type { StreamId } from "../../model/block.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
@@ -30,7 +30,7 @@ async function detectPatterns(
   lines: readonly string[],
 ): Promise<(readonly [pattern: string, lines: number])[]> {
   const store = new PatternStore(DEFAULT_PATTERNS, new SimClock(NOW));
-  const stream = { labels: labelsOf({ app: "x" }), fingerprint: 1n };
+  const stream = { labels: createLabels({ app: "x" }), fingerprint: 1n };
   for (const line of lines) observe(store, stream, line);
   const found = await store.patterns(SINGLE_TENANT, { matchers: [], ...BOUNDS });
   return found.map((series) => [series.pattern, totalCount(series)] as const);
@@ -116,7 +116,7 @@ test("similar lines spread over many streams merge into few patterns", async () 
   const store = new PatternStore(DEFAULT_PATTERNS, new SimClock(NOW));
   for (const [index, line] of appLines("auth").entries()) {
     const stream = {
-      labels: labelsOf({ pod: `p${index % 300}` }),
+      labels: createLabels({ pod: `p${index % 300}` }),
       fingerprint: BigInt(index % 300),
     };
     observe(store, stream, line);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import { SINGLE_TENANT, type Tenant } from "../../model/tenant.ts";
@@ -38,7 +38,7 @@ function setUp(settings: Partial<PatternSettings> = {}) {
       accepted?: Uint32Array,
     ) {
       const key = JSON.stringify(labels);
-      const stream = streams.get(key) ?? { labels: labelsOf(labels), fingerprint: 1n };
+      const stream = streams.get(key) ?? { labels: createLabels(labels), fingerprint: 1n };
       streams.set(key, stream);
       store.observe(SINGLE_TENANT, stream, createBlock(lines), accepted);
     },
@@ -116,7 +116,7 @@ test("patterns are split by level, taken from metadata, then the line, then the 
     [0, "info b"],
     [0, "info c"],
   ]);
-  const stream = { labels: labelsOf({ b: "1" }), fingerprint: 2n };
+  const stream = { labels: createLabels({ b: "1" }), fingerprint: 2n };
   store.observe(SINGLE_TENANT, stream, { ...block, metadata }, undefined);
   assert.deepEqual((await query()).sort(), [
     ["error", "ERROR: took <_>", "0:1"],

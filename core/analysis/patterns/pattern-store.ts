@@ -4,11 +4,11 @@
  * Nothing is persisted across restarts.
  */
 
-import { lanesOf } from "../../lib/bytes/lanes.ts";
+import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { PatternRequest, PatternSeries, PatternSource } from "../../ports/patterns.ts";
 import type { DeleteFilter } from "../../storage/deletes/filter.ts";
@@ -83,7 +83,7 @@ export class PatternStore implements PatternSource {
     const { lineBytesMax } = this.#settings;
     const { text, starts, ends } = rows;
     const state = this.#getOrCreateStream(tenant, stream);
-    const lanes = lanesOf(rows.times);
+    const lanes = toLanes(rows.times);
     const tokens = this.#tokens;
     this.#levels.start(rows, stream.labels);
     const count = accepted?.length ?? rows.rows;
@@ -249,8 +249,8 @@ function mayQuoteDeleted(
   stream: StreamId,
   filter: DeleteFilter,
 ): boolean {
-  const from = nsOf(counts.first * BUCKET_MS);
-  const deletes = filter.of(stream.labels, from, nsOf((counts.last + 1) * BUCKET_MS));
+  const from = msToNs(counts.first * BUCKET_MS);
+  const deletes = filter.of(stream.labels, from, msToNs((counts.last + 1) * BUCKET_MS));
   return deletes !== undefined && (firstLine === undefined || deletes.mayMatch(firstLine));
 }
 

@@ -9,7 +9,7 @@ import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { ProtoReader, ProtoWriter } from "../../lib/bytes/proto.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Bug } from "../../model/errors.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { Broadcast } from "./broadcasts.ts";
 import { TYPE } from "./messages.ts";
 import type { GossipApplication } from "./state.ts";

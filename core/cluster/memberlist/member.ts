@@ -5,7 +5,7 @@
 import { BadRequest } from "../../model/errors.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
 import type { GossipTransport } from "../../ports/gossip-transport.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { Broadcast } from "./broadcasts.ts";
 import type { Envelope } from "./envelope.ts";

@@ -3,7 +3,7 @@
  * alive < suspect < dead. A member refutes its own suspicion or death by raising its incarnation,
  * which only it may do.
  */
-import { sameBytes } from "../../lib/bytes/same.ts";
+import { bytesEqual } from "../../lib/bytes/equal.ts";
 import { enqueueBroadcast } from "./broadcasts.ts";
 import { type Alive, encodeMessage, type SuspectOrDead } from "./messages.ts";
 import { toDialAddress } from "./peer-address.ts";
@@ -68,7 +68,7 @@ function handleAlive(context: StepContext, alive: Alive): void {
   if (isSelf ? alive.incarnation < incarnation : alive.incarnation <= incarnation && !isMoved)
     return;
   if (isSelf) {
-    const isSame = current !== undefined && sameBytes(current.meta, alive.meta);
+    const isSame = current !== undefined && bytesEqual(current.meta, alive.meta);
     if (alive.incarnation > incarnation || !isSame) refute(context, alive.incarnation);
     return;
   }
@@ -80,7 +80,7 @@ function handleAlive(context: StepContext, alive: Alive): void {
   const node: GossipNode = { name, ...fields, state: "alive", changedMs };
   putNode(context, node);
   if (!wasLive) effects.push({ kind: "member", change: "joined", node });
-  else if (!sameBytes(current.meta, node.meta))
+  else if (!bytesEqual(current.meta, node.meta))
     effects.push({ kind: "member", change: "updated", node });
 }
 

@@ -2,7 +2,7 @@
 import { BadRequest } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { GossipStream, GossipTransport } from "../../ports/gossip-transport.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import { type PeerAddress, toDialAddress } from "./peer-address.ts";
 import type { GossipApplication, GossipEvent, GossipNode } from "./state.ts";
 import { readMessage, type StreamMessage, type StreamOptions, writeMessage } from "./stream.ts";

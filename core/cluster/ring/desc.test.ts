@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { extractPacket, recordedConnections } from "../../../fixtures/gossip/capture.ts";
 import { fromHex, toHex } from "../../lib/bytes/text.ts";
-import { SILENT } from "../../ports/journal.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { decodePair, encodePair, KeyValueStore } from "../memberlist/key-value-store.ts";
@@ -49,7 +49,7 @@ test("unknown fields from newer members are preserved", () => {
 test("replaying recorded gossip reproduces the cluster's ring", () => {
   const clock = new SimClock(BigInt(Date.parse("2026-11-23T07:19:46Z")) * 1_000_000n);
   const codec = ringCodec(clock, 300_000);
-  const store = new KeyValueStore([codec], SILENT);
+  const store = new KeyValueStore([codec], NOOP_LOGGER);
   const rings = new GossipRingStore(store, codec, clock);
   const loadExpected = (name: string) => {
     const path = new URL(`../../../fixtures/gossip/${name}.json`, import.meta.url);

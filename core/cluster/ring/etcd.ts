@@ -1,6 +1,6 @@
 /** A minimal etcd v3 client: three gRPC methods over the existing RPC port. */
 import { Unavailable } from "../../model/errors.ts";
-import type { KeyValue } from "../../ports/key-value.ts";
+import type { KeyValueStore } from "../../ports/key-value.ts";
 import type { RpcPeer } from "../../ports/rpc.ts";
 import { message, repeated } from "../rpc/message.ts";
 import { bool, bytes, int64, string, uint } from "../rpc/scalars.ts";
@@ -26,7 +26,7 @@ const TXN_RESPONSE = message({ succeeded: [2, bool] });
 const AUTH_REQUEST = message({ name: [1, string], password: [2, string] });
 const AUTH_RESPONSE = message({ token: [2, string] });
 
-export function etcdKeyValue({ peers, name, password, timeoutMs }: EtcdOptions): KeyValue {
+export function etcdKeyValue({ peers, name, password, timeoutMs }: EtcdOptions): KeyValueStore {
   let peerIndex = 0;
   let metadata: { readonly token?: string } | undefined;
 

@@ -5,14 +5,14 @@
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/journal.ts";
-import type { KeyValue } from "../../ports/key-value.ts";
+import type { KeyValueStore } from "../../ports/key-value.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { RingMembers, RingStore } from "../../ports/ring.ts";
 import { decodeRing, encodeRing, toInstanceDesc, toMembers } from "./codec.ts";
 import { MemoryRingStore } from "./memory-store.ts";
 
 export interface KvRingStoreDeps {
-  readonly server: KeyValue;
+  readonly server: KeyValueStore;
   readonly clock: Clock;
   readonly random: Random;
   readonly journal: Journal;
@@ -45,7 +45,7 @@ export class KvRingStore implements RingStore {
   async update(key: string, change: (members: RingMembers) => RingMembers | undefined) {
     const { clock, random } = this.#deps;
     for (let tries = 1; tries <= CAS_ATTEMPTS; tries++) {
-      if (await this.#mutex.through(() => this.#compareAndSwap(key, change))) return;
+      if (await this.#mutex.run(() => this.#compareAndSwap(key, change))) return;
       await clock.sleep(random.int(0, BACKOFF_MS * tries));
     }
     throw new Unavailable(`failed to CAS ${key}: others changed it ${CAS_ATTEMPTS} times in a row`);

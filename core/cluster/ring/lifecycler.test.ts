@@ -1,7 +1,7 @@
 /** Tests joining, heartbeating in and leaving a ring. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SILENT } from "../../ports/journal.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { DEFAULT_LIFECYCLER, Lifecycler, type LifecyclerDeps } from "./lifecycler.ts";
@@ -17,7 +17,7 @@ function setup(deps: Partial<LifecyclerDeps> = {}, settings = {}) {
     key: KEY,
     clock,
     random: new Random(1),
-    journal: SILENT,
+    journal: NOOP_LOGGER,
     self: { id: "a", address: "a:9095", zone: "" },
     settings: { ...DEFAULT_LIFECYCLER, tokenCount: 4, ...settings },
     ...deps,
@@ -120,7 +120,7 @@ test("members without heartbeats are removed after forgetAfterMs", async () => {
 test("a duplicate instance ID is logged, but a restart at another address is not", async () => {
   const warnings: unknown[] = [];
   const journal = {
-    ...SILENT,
+    ...NOOP_LOGGER,
     log: (level: string, _: string, fields?: object) =>
       void (level === "warn" && warnings.push(fields)),
   };

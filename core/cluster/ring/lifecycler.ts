@@ -7,13 +7,13 @@
  * its existing entry.
  */
 import type { Clock, Random } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type {
   InstanceState,
+  RingIdentity,
   RingInstance,
   RingMembers,
-  RingPlace,
-  RingSelf,
+  RingMembership,
   RingStore,
 } from "../../ports/ring.ts";
 import { generateTokens } from "./token-generator.ts";
@@ -50,7 +50,7 @@ export interface LifecyclerDeps {
   readonly store: RingStore;
   /** The ring's key in the store, including the prefix. */
   readonly key: string;
-  readonly self: RingSelf;
+  readonly self: RingIdentity;
   readonly settings: LifecyclerSettings;
   readonly clock: Clock;
   readonly random: Random;
@@ -58,7 +58,7 @@ export interface LifecyclerDeps {
   readonly tokensFile?: TokensFile | undefined;
 }
 
-export class Lifecycler implements RingPlace {
+export class Lifecycler implements RingMembership {
   readonly #deps: LifecyclerDeps;
   readonly #controller = new AbortController();
   #heartbeatLoop: Promise<void> = Promise.resolve();

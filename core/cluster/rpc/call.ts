@@ -1,5 +1,5 @@
 /** Typed RPC calls and handlers, for unary, server-streaming and bidirectional methods. */
-import type { CallOptions, RpcHandler, RpcPeer, ServedCall } from "../../ports/rpc.ts";
+import type { CallOptions, RpcHandler, RpcPeer, ServerCallContext } from "../../ports/rpc.ts";
 import type { Method } from "./methods.ts";
 import { fromRpcFailure, toRpcFailure } from "./status.ts";
 
@@ -43,9 +43,9 @@ export async function* callBidiStream<ReqInit, Res>(
 /** Returns an entry for a listener's handler table: `{ ...handleUnary(QUERIER.label, …) }`. */
 export function handleUnary<Req, ResInit>(
   { path, request, answer: response }: Method<Req, unknown, unknown, ResInit>,
-  reply: (message: Req, call: ServedCall) => Promise<ResInit>,
+  reply: (message: Req, call: ServerCallContext) => Promise<ResInit>,
 ): Record<string, RpcHandler> {
-  const unary = async (bytes: Uint8Array, call: ServedCall) => {
+  const unary = async (bytes: Uint8Array, call: ServerCallContext) => {
     try {
       return response.encode(await reply(request.decode(bytes, REQUEST_MESSAGES_MAX), call));
     } catch (error) {
@@ -61,7 +61,7 @@ export function handleUnary<Req, ResInit>(
  */
 export function handleServerStream<Req, ResInit>(
   method: Method<Req, unknown, unknown, ResInit>,
-  reply: (message: Req, call: ServedCall) => AsyncIterable<NoInfer<ResInit> | Uint8Array>,
+  reply: (message: Req, call: ServerCallContext) => AsyncIterable<NoInfer<ResInit> | Uint8Array>,
 ): Record<string, RpcHandler> {
   return handleBidiStream(method, async function* (messages, call) {
     for await (const message of messages) {
@@ -76,10 +76,10 @@ export function handleBidiStream<Req, ResInit>(
   { path, request, answer: response }: Method<Req, unknown, unknown, ResInit>,
   reply: (
     messages: AsyncGenerator<Req>,
-    call: ServedCall,
+    call: ServerCallContext,
   ) => AsyncIterable<NoInfer<ResInit> | Uint8Array>,
 ): Record<string, RpcHandler> {
-  const stream = async function* (requests: AsyncIterable<Uint8Array>, call: ServedCall) {
+  const stream = async function* (requests: AsyncIterable<Uint8Array>, call: ServerCallContext) {
     const messages = mapStream(requests, (bytes) => request.decode(bytes, REQUEST_MESSAGES_MAX));
     try {
       for await (const message of reply(messages, call))

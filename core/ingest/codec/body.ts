@@ -1,7 +1,7 @@
 /** From the body of a push request to raw streams: decompressing, then the decoder that its type asks for. */
 
+import { takeBuffer } from "../../lib/bytes/buffer-pool.ts";
 import { release } from "../../lib/bytes/release.ts";
-import { takeBuffer } from "../../lib/bytes/spare.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { snappyDecodeBlock } from "../../lib/compress/snappy.ts";
 import { readBlockSize } from "../../lib/compress/snappy-size.ts";

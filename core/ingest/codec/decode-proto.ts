@@ -5,7 +5,7 @@
  */
 
 import { TextCache } from "../../lib/bytes/text-cache.ts";
-import { atOnce, endsStep, type Steps } from "../../lib/concurrency/steps.ts";
+import { endsStep, runStepsSync, type Steps } from "../../lib/concurrency/steps.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { type RawStream, RawStreams } from "./raw-stream.ts";
 import { RowsBuilder } from "./rows-builder.ts";
@@ -42,7 +42,7 @@ const TEXTS = new TextCache();
 
 /** Throws BadRequest in the words of Go's protobuf. The rows are views of `body`. */
 export function decodeProto(body: Uint8Array): RawStream[] {
-  return atOnce(protoSteps(body));
+  return runStepsSync(protoSteps(body));
 }
 
 export function protoSteps(body: Uint8Array): Steps<RawStream[]> {

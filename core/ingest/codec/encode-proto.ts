@@ -1,8 +1,8 @@
 /** Writes streams as `logproto.PushRequest`, which decode-proto.ts reads. */
-import { viewOf } from "../../lib/bytes/copy.ts";
-import { lanesOf } from "../../lib/bytes/lanes.ts";
+import { toDataView } from "../../lib/bytes/copy.ts";
+import { EncodedSymbols } from "../../lib/bytes/encoded-symbols.ts";
+import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
-import { WrittenSymbols } from "../../lib/bytes/written-symbols.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { type Block, lineBytes, type MetadataColumn } from "../../model/block.ts";
 import type { PushStream } from "../../model/push.ts";
@@ -45,9 +45,9 @@ export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuff
 /** What stands before and behind a line is written apart, to know its size: the line is copied once. */
 function writeEntries(out: ByteWriter, rows: Block): void {
   const { starts, ends, metadata } = rows;
-  const text = viewOf(rows.text);
-  const lanes = lanesOf(rows.times);
-  const symbols = metadata && new WrittenSymbols(metadata.symbols);
+  const text = toDataView(rows.text);
+  const lanes = toLanes(rows.times);
+  const symbols = metadata && new EncodedSymbols(metadata.symbols);
   back.reset();
   for (let row = 0; row < rows.rows; row++) {
     front.reset();
@@ -97,7 +97,7 @@ function writePairs(
   out: ByteWriter,
   { firsts, pairs }: MetadataColumn,
   row: number,
-  symbols: WrittenSymbols,
+  symbols: EncodedSymbols,
 ): void {
   for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
     const name = pairs[2 * pair]!;

@@ -2,9 +2,10 @@
  * Label sets by the text they came as. Clients send the same few texts for hours; parsing, sorting
  * and printing happen once for each.
  */
+
+import { internLabels } from "../../lib/labels/intern.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import { parseLabels } from "../../lib/labels/parse-labels.ts";
-import { sharedLabels } from "../../lib/labels/shared.ts";
 import type { Labels } from "../../model/labels.ts";
 
 export interface ParsedLabels {
@@ -33,7 +34,7 @@ export class LabelCache {
   get(text: string): ParsedLabels {
     const known = this.#sets.get(text);
     if (known !== undefined) return known;
-    const labels = sharedLabels(parseLabels(text));
+    const labels = internLabels(parseLabels(text));
     const canonical = printLabels(labels);
     // Most clients send it as we print it: then one text serves as both.
     const set = { labels, text: canonical === text ? text : canonical };

@@ -5,7 +5,7 @@
  */
 
 import { ByteWriter } from "../../lib/bytes/writer.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
 import { addFields, isSet, type Lanes, type OtlpRecord } from "./otlp-record.ts";
@@ -213,7 +213,7 @@ export class OtlpStreams {
       pairs.set(SERVICE_NAME, this.#resourceMetadata.get(SERVICE_NAME) ?? UNKNOWN_SERVICE);
     }
     checkLabelSize(pairs);
-    const labels = labelsOf(pairs);
+    const labels = createLabels(pairs);
     const labelText = printLabels(labels);
     const isNamed = this.#isNamed;
     // Whether a service name is looked for belongs to what a stream is.

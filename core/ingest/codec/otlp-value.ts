@@ -5,7 +5,7 @@
 
 import { compareText, toBase64 } from "../../lib/bytes/text.ts";
 import { formatFloat } from "../../lib/go/float.ts";
-import { jsonTextBare } from "../../lib/go/json-text.ts";
+import { quoteJsonWithoutHtmlEscapes } from "../../lib/go/json-text.ts";
 import { tooMany } from "./rows-builder.ts";
 
 /** Whole numbers are bigint, so that 64 bits keep all their digits. */
@@ -86,11 +86,11 @@ export function flattenOtlp(
 function printJson(value: OtlpValue): string {
   if (value === null) return "null";
   if (typeof value === "number") return Number.isFinite(value) ? printDouble(value) : "null";
-  if (typeof value === "string") return jsonTextBare(value);
+  if (typeof value === "string") return quoteJsonWithoutHtmlEscapes(value);
   if (value instanceof Uint8Array) return `"${toBase64(value)}"`;
   if (value instanceof Map) {
     const sorted = [...value].sort(([a], [b]) => compareText(a, b));
-    return `{${sorted.map(([key, inner]) => `${jsonTextBare(key)}:${printJson(inner)}`).join(",")}}`;
+    return `{${sorted.map(([key, inner]) => `${quoteJsonWithoutHtmlEscapes(key)}:${printJson(inner)}`).join(",")}}`;
   }
   if (Array.isArray(value)) return `[${value.map(printJson).join(",")}]`;
   return String(value);

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { givenRows } from "../../../fixtures/push/rows.ts";
 import { ProtoWriter } from "../../lib/bytes/proto.ts";
 import { fromHex, utf8 } from "../../lib/bytes/text.ts";
-import { atOnce, type Steps } from "../../lib/concurrency/steps.ts";
+import { runStepsSync, type Steps } from "../../lib/concurrency/steps.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { OtlpConfig } from "../../model/limits.ts";
@@ -22,7 +22,7 @@ type Given = readonly [labels: string, ...rows: ReturnType<typeof givenRows>];
 
 function decoded(decode: Decode, body: Uint8Array, config: OtlpConfig = DEFAULT_LIMITS.otlp) {
   const into = new OtlpStreams(otlpRulesOf(config), NOW);
-  atOnce(decode(body, into));
+  runStepsSync(decode(body, into));
   return into.take().map((stream): Given => [stream.labelText, ...givenRows(stream)]);
 }
 

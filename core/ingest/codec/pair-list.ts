@@ -1,5 +1,5 @@
 /** Pairs of metadata while a push is read: the indexes of name and value among its symbols, in a column that grows. */
-import { grown } from "../../lib/bytes/copy.ts";
+import { growArray } from "../../lib/bytes/copy.ts";
 
 const NONE = new Uint32Array(0);
 const PAIRS_FIRST = 8;
@@ -16,7 +16,7 @@ export class PairList {
   add(name: number, value: number): void {
     const at = 2 * this.count++;
     if (at === this.#numbers.length)
-      this.#numbers = grown(this.#numbers, Math.max(2 * PAIRS_FIRST, 2 * at));
+      this.#numbers = growArray(this.#numbers, Math.max(2 * PAIRS_FIRST, 2 * at));
     this.#numbers[at] = name;
     this.#numbers[at + 1] = value;
   }

@@ -2,7 +2,7 @@
  * Columns that a decoder fills row by row. All streams of a push share them: each takes its part as
  * views, so a push of a thousand streams makes no thousand buffers.
  */
-import { grown } from "../../lib/bytes/copy.ts";
+import { growArray } from "../../lib/bytes/copy.ts";
 import { utf8Size } from "../../lib/bytes/text.ts";
 import { metadataName } from "../../lib/labels/metadata-name.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
@@ -199,8 +199,8 @@ export class RowsBuilder {
     times.set(this.#times);
     this.#times = times;
     this.#lanes = new Uint32Array(times.buffer);
-    this.#starts = grown(this.#starts, rows);
-    this.#ends = grown(this.#ends, rows);
+    this.#starts = growArray(this.#starts, rows);
+    this.#ends = growArray(this.#ends, rows);
   }
 }
 

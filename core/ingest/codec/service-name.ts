@@ -1,5 +1,5 @@
 /** Loki 3's `service_name`: streams without one get it from the first label that is likely to say so. */
-import { labelsOf, labelValue, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, labelValue, printLabels } from "../../lib/labels/labels.ts";
 import type { ParsedLabels } from "./label-cache.ts";
 
 export const SERVICE_NAME = "service_name";
@@ -15,6 +15,6 @@ export function withServiceName(set: ParsedLabels, names: readonly string[]): Pa
   if (DERIVED.some((name) => labelValue(set.labels, name) !== "")) return set;
   const source = names.find((name) => labelValue(set.labels, name) !== "");
   const value = source === undefined ? UNKNOWN_SERVICE : labelValue(set.labels, source);
-  const labels = labelsOf([...set.labels, [SERVICE_NAME, value]]);
+  const labels = createLabels([...set.labels, [SERVICE_NAME, value]]);
   return { labels, text: printLabels(labels) };
 }

@@ -6,7 +6,7 @@
  * Most pairs repeat the pair at the same position in the entry before, or at least its name. A
  * comparison of bytes then replaces decoding the text and looking up its symbol.
  */
-import { viewOf } from "../../lib/bytes/copy.ts";
+import { toDataView } from "../../lib/bytes/copy.ts";
 import type { TextCache } from "../../lib/bytes/text-cache.ts";
 import type { RowsBuilder } from "./rows-builder.ts";
 
@@ -26,7 +26,7 @@ export class UsualPairs {
 
   constructor(body: Uint8Array, rows: RowsBuilder, texts: TextCache) {
     this.#body = body;
-    this.#view = viewOf(body);
+    this.#view = toDataView(body);
     this.#rows = rows;
     this.#texts = texts;
   }

@@ -4,7 +4,7 @@
  */
 
 import { fieldLevel, type LevelNames } from "../../analysis/logfile/field-level.ts";
-import { firstOf, lineEnd, lineOf } from "../../analysis/logfile/line-fields.ts";
+import { decodeLinePrefix, firstNonEmpty, lineEnd } from "../../analysis/logfile/line-fields.ts";
 import type { Steps } from "../../lib/concurrency/steps.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
@@ -28,7 +28,7 @@ export type { LevelNames };
 /** The rows with a level for each, in metadata. */
 export function withLevels(block: Block, labels: Labels, names: LevelNames): Steps<Block> {
   const fields = names.logLevelFields;
-  const ofStream = firstOf(fields, (name) => labelValue(labels, name));
+  const ofStream = firstNonEmpty(fields, (name) => labelValue(labels, name));
   // Fast path: most senders give no metadata.
   if (block.metadata === undefined) {
     const level = ofStream === undefined ? undefined : normalLevel(ofStream);
@@ -38,7 +38,7 @@ export function withLevels(block: Block, labels: Labels, names: LevelNames): Ste
     const level =
       own(DETECTED_LEVEL) ??
       ofStream ??
-      firstOf(fields, (name) => own(name) ?? "") ??
+      firstNonEmpty(fields, (name) => own(name) ?? "") ??
       levelOfSeverity(own(SEVERITY_NUMBER)) ??
       levelOfRow(block, row, names);
     return [[DETECTED_LEVEL, normalLevel(level)]];
@@ -47,7 +47,7 @@ export function withLevels(block: Block, labels: Labels, names: LevelNames): Ste
 
 function levelOfRow(block: Block, row: number, names: LevelNames): string {
   const plain = plainLevel(block.text, block.starts[row]!, lineEnd(block, row));
-  return plain ?? detectLevel(lineOf(block, row), names);
+  return plain ?? detectLevel(decodeLinePrefix(block, row), names);
 }
 
 /** OpenTelemetry's numbers: four for each level, from 1 on. */

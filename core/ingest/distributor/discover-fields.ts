@@ -4,12 +4,12 @@
  */
 
 import {
-  firstOf,
+  decodeLinePrefix,
+  findValue,
+  firstNonEmpty,
   isJson,
-  lineOf,
-  objectsOf,
-  pairsOf,
-  valueIn,
+  parseJsonObjects,
+  scanLogfmtPairs,
 } from "../../analysis/logfile/line-fields.ts";
 import type { Steps } from "../../lib/concurrency/steps.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
@@ -24,7 +24,9 @@ export function withFields(
   labels: Labels,
   wanted: readonly DiscoveredField[],
 ): Steps<Block> {
-  const ofStream = wanted.map(({ names }) => firstOf(names, (name) => labelValue(labels, name)));
+  const ofStream = wanted.map(({ names }) =>
+    firstNonEmpty(names, (name) => labelValue(labels, name)),
+  );
   return addMetadata(block, (row, own) => {
     const missing = wanted.flatMap((field, index) =>
       own(field.name) === undefined ? [{ ...field, found: ofStream[index] }] : [],
@@ -32,7 +34,9 @@ export function withFields(
     let read: ((name: string) => string) | undefined;
     return missing.flatMap(({ name, names, found }) => {
       const value =
-        found ?? firstOf(names, given(own)) ?? firstOf(names, (read ??= readerOf(block, row)));
+        found ??
+        firstNonEmpty(names, given(own)) ??
+        firstNonEmpty(names, (read ??= readerOf(block, row)));
       return value === undefined ? [] : [[name, value] as const];
     });
   });
@@ -42,14 +46,14 @@ const given = (own: Own) => (name: string) => own(name) ?? "";
 
 /** Looks fields of one line up by their names. */
 function readerOf(block: Block, row: number): (name: string) => string {
-  const line = lineOf(block, row);
+  const line = decodeLinePrefix(block, row);
   if (!isJson(line)) {
-    const pairs = [...pairsOf(line)];
+    const pairs = [...scanLogfmtPairs(line)];
     return (name) => pairs.find(([key]) => key === name)?.[1] ?? "";
   }
-  const objects = objectsOf(line, 1);
+  const objects = parseJsonObjects(line, 1);
   return (name) => {
-    const value = valueIn(objects, name);
+    const value = findValue(objects, name);
     return typeof value === "object" || value === undefined ? "" : String(value);
   };
 }

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { givenRows, pushStream } from "../../../fixtures/push/rows.ts";
-import { atOnce } from "../../lib/concurrency/steps.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { runStepsSync } from "../../lib/concurrency/steps.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { Random } from "../../sim/random.ts";
 import { withServiceName } from "../codec/service-name.ts";
 import { detectLevel, withLevels } from "./detect-level.ts";
@@ -14,7 +14,7 @@ const NAMES = { logLevelFields: FIELDS, logLevelFromJsonMaxDepth: 2 };
 
 test("withServiceName() takes the first label of the list that is there", () => {
   const given = (labels: Record<string, string>, want: string | undefined) => {
-    const set = { labels: labelsOf(labels), text: printLabels(labelsOf(labels)) };
+    const set = { labels: createLabels(labels), text: printLabels(createLabels(labels)) };
     const found = withServiceName(set, ["app", "container"]);
     assert.equal(Object.fromEntries(found.labels)["service_name"], want);
     assert.equal(found.text, printLabels(found.labels));
@@ -49,7 +49,7 @@ test("withLevels() prefers metadata of the name, then labels, then metadata, the
     want: object,
   ) => {
     const stream = pushStream(labels, [[1n, "error", metadata]]);
-    const rows = atOnce(withLevels(stream.rows, stream.labels, NAMES));
+    const rows = runStepsSync(withLevels(stream.rows, stream.labels, NAMES));
     assert.deepEqual(givenRows({ ...stream, rows }), [[1n, "error", want]]);
   };
   given({ a: "b" }, {}, { detected_level: "error" });

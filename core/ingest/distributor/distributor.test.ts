@@ -7,8 +7,8 @@ import { snappyEncodeBlock } from "../../lib/compress/snappy.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { PushStream } from "../../model/push.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { SILENT } from "../../ports/journal.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SlowClock } from "../../sim/slow-clock.ts";
 import { Distributor } from "./distributor.ts";
@@ -33,8 +33,8 @@ function distributing({
     pusher,
     clock,
     codecs: portableCodecs,
-    meter: UNMETERED,
-    journal: SILENT,
+    meter: NOOP_METER,
+    journal: NOOP_LOGGER,
     limits: { of: () => DEFAULT_LIMITS },
     bodyBytesMax: 4 << 20,
   });

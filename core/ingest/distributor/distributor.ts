@@ -3,20 +3,20 @@
  * from the body to the ingester.
  */
 
-import { returnBuffer } from "../../lib/bytes/spare.ts";
+import { returnBuffer } from "../../lib/bytes/buffer-pool.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
-import { paced, type Steps } from "../../lib/concurrency/steps.ts";
+import { runStepsPaced, type Steps } from "../../lib/concurrency/steps.ts";
 import { type BadRequest, LimitExceeded } from "../../model/errors.ts";
-import type { Limits, LimitsOf } from "../../model/limits.ts";
+import type { Limits, LimitsProvider } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { Pusher } from "../../ports/pusher.ts";
-import type { StreamRateBook } from "../../ports/stream-rates.ts";
+import type { StreamRateLookup } from "../../ports/stream-rates.ts";
 import { openBody, type PushBody } from "../codec/body.ts";
 import { LabelCache } from "../codec/label-cache.ts";
 import { openOtlpBody } from "../codec/otlp-body.ts";
@@ -34,7 +34,7 @@ import { type Validated, validate } from "./validate.ts";
 
 export interface DistributorOptions {
   readonly pusher: Pusher;
-  readonly limits: LimitsOf;
+  readonly limits: LimitsProvider;
   readonly clock: Clock;
   readonly codecs: Codecs;
   readonly meter: Meter;
@@ -44,7 +44,7 @@ export interface DistributorOptions {
   /** How many distributors share a tenant's rate; one unless a ring says so. */
   readonly distributors?: () => number;
   /** How fast streams come; without it none is divided by that. */
-  readonly streamRates?: StreamRateBook;
+  readonly streamRates?: StreamRateLookup;
   /** `ingester.max_chunk_age`; Loki's default when left out. */
   readonly chunkAgeMaxMs?: number;
 }
@@ -144,10 +144,10 @@ export class Distributor {
     const handOver = async () => {
       if (opened === undefined) await pacer.yield();
       const { steps } = opened ?? (await decompress());
-      return await paced(this.#handOver(tenant, steps, limits), pacer);
+      return await runStepsPaced(this.#handOver(tenant, steps, limits), pacer);
     };
     const isLarge = opened === undefined || opened.size >= LARGE_BYTES;
-    const { validated, answer } = await (isLarge ? this.#large.through(handOver) : handOver());
+    const { validated, answer } = await (isLarge ? this.#large.run(handOver) : handOver());
     if (validated === NOTHING) return NOTHING;
     const refused = await answer;
     if (refused !== undefined) return joined(refused, validated);

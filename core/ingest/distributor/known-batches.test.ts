@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { literalTenant } from "../../model/tenant.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { KnownBatches } from "./known-batches.ts";
 
 test("a repeat has the tenant, the key and the bytes of a push that was stored", async () => {
-  const known = new KnownBatches(UNMETERED);
+  const known = new KnownBatches(NOOP_METER);
   const first = { tenant: literalTenant("a"), id: "b1" as string | null, bytes: utf8("lines") };
   const isStored = async (other: Partial<typeof first>) => {
     let calls = 0;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PushStream } from "../../model/push.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { observeLineSizes } from "./line-sizes.ts";
 
 const BOUNDS = [1, 8, 64, 512, 4096, 32768, 262144, 2097152, Number.POSITIVE_INFINITY];
@@ -18,7 +18,7 @@ test("observeLineSizes() puts each size where its bound says, and keeps the sum"
   let sum = 0;
   observeLineSizes(
     {
-      ...UNMETERED,
+      ...NOOP_METER,
       observe(_, value, __, times = 1) {
         counts[BOUNDS.findIndex((bound) => value <= bound)]! += times;
         sum += value * times;

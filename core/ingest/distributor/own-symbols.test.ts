@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
 import { getRowPairs, pairsToStrings } from "../../storage/chunk/entry-equality.ts";
 import { decodeProto } from "../codec/decode-proto.ts";
@@ -26,7 +26,10 @@ function pushed(streams: number, lines: number) {
     ]),
   });
   const body = { streams: Array.from({ length: streams }, (_, stream) => of(stream)) };
-  return decodeJson(utf8(JSON.stringify(body))).map((raw) => ({ ...raw, labels: labelsOf({}) }));
+  return decodeJson(utf8(JSON.stringify(body))).map((raw) => ({
+    ...raw,
+    labels: createLabels({}),
+  }));
 }
 
 function assertOwn({ rows, text, starts, ends, metadata }: Block): void {

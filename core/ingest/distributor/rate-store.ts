@@ -4,20 +4,20 @@
  */
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type {
-  RateOf,
   StreamRate,
-  StreamRateBook,
+  StreamRateLookup,
   StreamRateSource,
+  TotalStreamRate,
 } from "../../ports/stream-rates.ts";
 
 const NEWEST_WEIGHT = 0.4;
 /** A stream whose average is below this has stopped. */
 const BYTES_MIN = 1;
 
-const UNKNOWN: RateOf = { bytesPerSecond: 0, pushesPerSecond: 0 };
+const UNKNOWN: TotalStreamRate = { bytesPerSecond: 0, pushesPerSecond: 0 };
 
 export interface RateStoreParts {
   readonly sources: () => readonly StreamRateSource[];
@@ -28,15 +28,15 @@ export interface RateStoreParts {
   readonly intervalMs: number;
 }
 
-export class RateStore implements StreamRateBook {
+export class RateStore implements StreamRateLookup {
   readonly #parts: RateStoreParts;
-  #averages = new Map<string, RateOf>();
+  #averages = new Map<string, TotalStreamRate>();
 
   constructor(parts: RateStoreParts) {
     this.#parts = parts;
   }
 
-  rateOf(tenant: Tenant, stream: bigint): RateOf {
+  rateOf(tenant: Tenant, stream: bigint): TotalStreamRate {
     return this.#averages.get(keyOf(tenant, stream)) ?? UNKNOWN;
   }
 
@@ -69,7 +69,7 @@ export class RateStore implements StreamRateBook {
   }
 
   #average(newest: ReadonlyMap<string, Sum>): void {
-    const averages = new Map<string, RateOf>();
+    const averages = new Map<string, TotalStreamRate>();
     for (const [key, before] of this.#averages) {
       const average = averaged(before, newest.get(key) ?? UNKNOWN);
       if (average.bytesPerSecond >= BYTES_MIN) averages.set(key, average);
@@ -94,7 +94,7 @@ export class RateStore implements StreamRateBook {
   }
 }
 
-interface Sum extends RateOf {
+interface Sum extends TotalStreamRate {
   readonly shards: number;
 }
 
@@ -113,7 +113,7 @@ function sumByStream(rates: readonly StreamRate[]): Map<string, Sum> {
   return sums;
 }
 
-function averaged(before: RateOf, newest: RateOf): RateOf {
+function averaged(before: TotalStreamRate, newest: TotalStreamRate): TotalStreamRate {
   const mix = (a: number, b: number) => a + NEWEST_WEIGHT * (b - a);
   return {
     bytesPerSecond: mix(before.bytesPerSecond, newest.bytesPerSecond),

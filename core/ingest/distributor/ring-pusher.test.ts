@@ -7,7 +7,7 @@ import { DEFAULT_RING, StoredRing } from "../../cluster/ring/ring.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
 import type { PushStream } from "../../model/push.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import type { RingInstance } from "../../ports/ring.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
@@ -41,7 +41,7 @@ async function given(answers: Readonly<Record<string, Answer>>) {
   const pusher = new RingPusher({
     ring,
     clock,
-    meter: UNMETERED,
+    meter: NOOP_METER,
     retryMs: 5000,
     pusherAt: ({ id }) => ({
       push: async (_, streams) => {

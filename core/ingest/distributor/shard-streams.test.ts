@@ -4,12 +4,12 @@ import { test } from "node:test";
 import { TEST_CODECS } from "../../../fixtures/http/fakes.ts";
 import { givenRows, pushStream } from "../../../fixtures/push/rows.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Limits } from "../../model/limits.ts";
 import { checkTenant } from "../../model/tenant.ts";
-import { SILENT } from "../../ports/journal.ts";
-import { type Meter, UNMETERED } from "../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { type Meter, NOOP_METER } from "../../ports/meter.ts";
 import type { StreamRate } from "../../ports/stream-rates.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Ingester } from "../ingester/ingester.ts";
@@ -19,7 +19,7 @@ import { RateStore } from "./rate-store.ts";
 import { StreamSharder, shardsFor } from "./shard-streams.ts";
 
 const TENANT = checkTenant("t");
-const APP = fingerprint(labelsOf({ app: "x" }));
+const APP = fingerprint(createLabels({ app: "x" }));
 const KB = 1024;
 
 /** What the meter was told, by metric. */
@@ -48,7 +48,7 @@ test("shards are the rate and what the push adds, over the rate that one may hav
 test("rows are dealt in turn; the next push goes on with the next shard, one that comes again does not", () => {
   const { meter, values } = recorder();
   const rateOf = () => ({ bytesPerSecond: 250, pushesPerSecond: 0 });
-  const sharder = new StreamSharder({ rateOf, meter, journal: SILENT });
+  const sharder = new StreamSharder({ rateOf, meter, journal: NOOP_LOGGER });
   const settings = { enabled: true, loggingEnabled: false, desiredRate: 100 };
   let time = 0n;
   const divide = (...lines: string[]) => {
@@ -94,7 +94,7 @@ test("averages count the newest 0.4; who stops is forgotten", async () => {
     sources: () => [{ streamRates: async () => told.shift() ?? [] }],
     clock: new SimClock(),
     meter,
-    journal: SILENT,
+    journal: NOOP_LOGGER,
     intervalMs: 1000,
   });
   const rate = (bytesPerSecond: number, shards = 1): StreamRate[] => [
@@ -130,7 +130,7 @@ test("an ingester that does not answer leaves the others' rates", async () => {
     ],
     clock: new SimClock(),
     meter,
-    journal: SILENT,
+    journal: NOOP_LOGGER,
     intervalMs: 1000,
   });
   await store.refresh();
@@ -149,7 +149,7 @@ interface Served {
 function serve(own: Partial<Limits>): Served {
   const clock = new SimClock();
   const limits = { of: (): Limits => ({ ...DEFAULT_LIMITS, ...own }) };
-  const common = { limits, clock, codecs: TEST_CODECS, journal: SILENT, meter: UNMETERED };
+  const common = { limits, clock, codecs: TEST_CODECS, journal: NOOP_LOGGER, meter: NOOP_METER };
   const ingester = new Ingester({
     settings: DEFAULT_INGESTER,
     schema: [

@@ -3,14 +3,18 @@
  * label like any other.
  */
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { lineBytes } from "../../model/block.ts";
 import type { ShardStreams } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
-import { type RateOf, STREAM_SHARD, type StreamRateBook } from "../../ports/stream-rates.ts";
+import {
+  STREAM_SHARD,
+  type StreamRateLookup,
+  type TotalStreamRate,
+} from "../../ports/stream-rates.ts";
 import { selectRows } from "./stream-rows.ts";
 
 /** Streams whose last push is remembered. A forgotten one begins with shard 0 again. */
@@ -19,7 +23,7 @@ const STREAMS_MAX = 100_000;
 const SHARDS_MAX = 1024;
 
 export interface StreamSharderParts {
-  readonly rateOf: StreamRateBook["rateOf"];
+  readonly rateOf: StreamRateLookup["rateOf"];
   readonly meter: Meter;
   readonly journal: Journal;
 }
@@ -73,7 +77,7 @@ export class StreamSharder {
       const own: number[] = [];
       for (let row = index; row < rows.rows; row += count) own.push(row);
       const shard = String((first + index) % shards);
-      const divided = labelsOf([...labels, [STREAM_SHARD, shard]]);
+      const divided = createLabels([...labels, [STREAM_SHARD, shard]]);
       return { labels: divided, labelText: printLabels(divided), rows: selectRows(rows, own) };
     });
   }
@@ -96,7 +100,7 @@ interface Dealt {
 }
 
 /** Of a stream that nobody knows a rate of there is one: a first push is never divided. */
-export function shardsFor(pushBytes: number, rate: RateOf, desiredRate: number): number {
+export function shardsFor(pushBytes: number, rate: TotalStreamRate, desiredRate: number): number {
   if (desiredRate <= 0) return 1;
   const expected = rate.bytesPerSecond + pushBytes * Math.min(rate.pushesPerSecond, 1);
   return Math.min(SHARDS_MAX, Math.max(1, Math.ceil(expected / desiredRate)));

@@ -3,8 +3,8 @@
  * greatest age of a chunk each. An ingester refuses what is further than that behind the newest line of its stream,
  * so old and new lines of one stream can come in any order.
  */
-import { lanesOf } from "../../lib/bytes/lanes.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import type { PushStream } from "../../model/push.ts";
 import { selectRows } from "./stream-rows.ts";
 
@@ -19,7 +19,7 @@ export function divideByTime(
   { recentMs, lengthMs }: { recentMs: number; lengthMs: number },
 ): readonly PushStream[] {
   const { labels, rows } = stream;
-  const lanes = lanesOf(rows.times);
+  const lanes = toLanes(rows.times);
   const byShard = new Map<number, number[]>();
   for (let row = 0; row < rows.rows; row++) {
     // A double knows a time of today to some 200 ns, and the bounds of shards exactly.
@@ -35,7 +35,7 @@ export function divideByTime(
   return [...byShard].map(([shard, own]) => {
     const chosen = selectRows(rows, own);
     if (shard === RECENT) return { ...stream, rows: chosen };
-    const divided = labelsOf([...labels, [TIME_SHARD, nameOf(shard, lengthMs)]]);
+    const divided = createLabels([...labels, [TIME_SHARD, nameOf(shard, lengthMs)]]);
     return { labels: divided, labelText: printLabels(divided), rows: chosen };
   });
 }

@@ -6,8 +6,8 @@ import { utf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { SILENT } from "../../ports/journal.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SlowClock } from "../../sim/slow-clock.ts";
 import type { PushBody } from "../codec/body.ts";
@@ -33,8 +33,8 @@ function given() {
     limits: { of: () => DEFAULT_LIMITS },
     clock,
     codecs: portableCodecs,
-    meter: UNMETERED,
-    journal: SILENT,
+    meter: NOOP_METER,
+    journal: NOOP_LOGGER,
     bodyBytesMax: 1 << 26,
   });
   return { clock, pushes, distributor };

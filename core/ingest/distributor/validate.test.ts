@@ -3,12 +3,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { givenRows, pushStream } from "../../../fixtures/push/rows.ts";
-import { atOnce } from "../../lib/concurrency/steps.ts";
+import { runStepsSync } from "../../lib/concurrency/steps.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Limits } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { type Meter, UNMETERED } from "../../ports/meter.ts";
+import { type Meter, NOOP_METER } from "../../ports/meter.ts";
 import { validate } from "./validate.ts";
 
 /** 2023-10-28T03:00:00Z */
@@ -16,9 +16,9 @@ const NOW = 1698462000_000000000n;
 const HOUR = 3600_000000000n;
 const DAY = 24n * HOUR;
 
-function run(streams: PushStream[], limits: Partial<Limits> = {}, meter: Meter = UNMETERED) {
+function run(streams: PushStream[], limits: Partial<Limits> = {}, meter: Meter = NOOP_METER) {
   const all = { ...DEFAULT_LIMITS, ...limits };
-  return atOnce(validate(streams, { tenant: "t" as Tenant, limits: all, now: NOW, meter }));
+  return runStepsSync(validate(streams, { tenant: "t" as Tenant, limits: all, now: NOW, meter }));
 }
 
 test("validate() refuses in Loki's words and lets the rest go on", () => {
@@ -223,7 +223,7 @@ test("entries of one time are spread where the limits say so", () => {
 test("validate() tells the meter what it threw away", () => {
   const counted: unknown[] = [];
   const meter: Meter = {
-    ...UNMETERED,
+    ...NOOP_METER,
     count: (name, add, labels) => counted.push([name, add, labels]),
   };
   run(

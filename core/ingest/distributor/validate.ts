@@ -3,14 +3,14 @@
  * has what goes on and, for after it is stored, the error that tells of what did not.
  */
 
-import { lanesOf } from "../../lib/bytes/lanes.ts";
+import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Steps } from "../../lib/concurrency/steps.ts";
 import { type Block, lineBytes } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Limits } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { msOf } from "../../model/time.ts";
+import { nsToMs } from "../../model/time.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { metadataBytes } from "../../storage/chunk/metadata-bytes.ts";
 import { GroupedErrors } from "./grouped-errors.ts";
@@ -70,7 +70,7 @@ class Validation {
     this.#tenant = tenant;
     this.#rules = new RowRules(limits, now);
     this.#policies = new Policies(limits);
-    this.#nowMs = msOf(now);
+    this.#nowMs = nsToMs(now);
   }
 
   /** The rows that go on; undefined when none does. */
@@ -114,7 +114,7 @@ class Validation {
   }
 
   #keep(labelText: string, block: Block): Block | undefined {
-    const lanes = lanesOf(block.times);
+    const lanes = toLanes(block.times);
     let kept: number[] | undefined;
     for (let row = 0; row < block.rows; row++) {
       const refusal = this.#rules.refuse(labelText, block, lanes, row);

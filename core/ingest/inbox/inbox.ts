@@ -8,7 +8,7 @@ import type { DeleteRequest } from "../../model/delete-request.ts";
 import type { PushStream } from "../../model/push.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { FlushBarrier } from "../../storage/compactor/delete-run.ts";

@@ -4,13 +4,13 @@ import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { PushStream } from "../../model/push.ts";
 import { checkTenant, type Tenant } from "../../model/tenant.ts";
-import { nsOf } from "../../model/time.ts";
-import { type Journal, SILENT } from "../../ports/journal.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { msToNs } from "../../model/time.ts";
+import { type Journal, NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { Querier } from "../../query/engine/service.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
@@ -27,7 +27,7 @@ const A = checkTenant("team-a");
 const B = checkTenant("team-b");
 
 class World {
-  readonly clock = new SimClock(nsOf(NOW_MS));
+  readonly clock = new SimClock(msToNs(NOW_MS));
   readonly objects = new MemoryObjectStore();
   readonly told: string[] = [];
   readonly journal: Journal = { log: (_level, text) => void this.told.push(text) };
@@ -39,7 +39,12 @@ class World {
 
   bucket(): Bucket {
     const { clock, objects } = this;
-    const parts = { codecs: portableCodecs, limits: LIMITS, journal: SILENT, schema: NEW_SCHEMA };
+    const parts = {
+      codecs: portableCodecs,
+      limits: LIMITS,
+      journal: NOOP_LOGGER,
+      schema: NEW_SCHEMA,
+    };
     return new Bucket({
       ...parts,
       clock,
@@ -55,7 +60,7 @@ class World {
     const { objects, clock, journal } = this;
     const parts = { codecs: portableCodecs, encoding: "gzip", schema: NEW_SCHEMA } as const;
     const sink = this.bucket();
-    return storePushes({ ...parts, objects, sink, clock, journal, budget, meter: UNMETERED });
+    return storePushes({ ...parts, objects, sink, clock, journal, budget, meter: NOOP_METER });
   }
 
   async waiting(): Promise<string[]> {
@@ -69,8 +74,8 @@ class World {
     const request = {
       kind: "range",
       query: '{app=~".+"}',
-      start: nsOf(NOW_MS - 3_600_000),
-      end: nsOf(NOW_MS + 1000),
+      start: msToNs(NOW_MS - 3_600_000),
+      end: msToNs(NOW_MS + 1000),
       stepMs: 1000,
       interval: 0n,
       limit: 5000,
@@ -85,13 +90,13 @@ class World {
 
 /** Lines a minute apart, the first so many minutes ago. */
 function streamOf(app: string, minutesAgo: number, ...lines: readonly string[]): PushStream {
-  const labels = labelsOf({ app });
+  const labels = createLabels({ app });
   const ends = new Uint32Array(lines.length);
   lines.reduce((end, line, row) => (ends[row] = end + line.length), 0);
   const first = NOW_MS - minutesAgo * 60_000;
   const rows = {
     rows: lines.length,
-    times: BigInt64Array.from(lines, (_, row) => nsOf(first + 60_000 * row)),
+    times: BigInt64Array.from(lines, (_, row) => msToNs(first + 60_000 * row)),
     text: utf8(lines.join("")),
     starts: ends.map((end, row) => end - lines[row]!.length),
     ends,

@@ -5,12 +5,12 @@
 
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { BadRequest, Corrupt } from "../../model/errors.ts";
-import type { LimitsOf } from "../../model/limits.ts";
+import type { LimitsProvider } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
 import type { Schema } from "../../model/schema.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs, EncodingName } from "../../ports/codecs.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
@@ -56,7 +56,7 @@ const NO_LIMITS = {
   maxGlobalStreamsPerUser: 0,
   perStreamRateLimit: 0,
 };
-const LIMITS: LimitsOf = { of: () => NO_LIMITS };
+const LIMITS: LimitsProvider = { of: () => NO_LIMITS };
 
 export async function storePushes(options: StorePushesOptions): Promise<StoredPushes> {
   const { objects, budget = { pushes: Infinity, bytes: Infinity, streams: Infinity } } = options;

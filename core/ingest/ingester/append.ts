@@ -4,11 +4,11 @@
  * chunk for their day: in the open one they would add it to the index of every day in between.
  */
 
-import { lanesOf } from "../../lib/bytes/lanes.ts";
+import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { TokenBucket } from "../../lib/concurrency/token-bucket.ts";
 import { type Block, lineBytes } from "../../model/block.ts";
 import { DAY_MS } from "../../model/schema.ts";
-import { msOf, NS_PER_MS } from "../../model/time.ts";
+import { NS_PER_MS, nsToMs } from "../../model/time.ts";
 import {
   getRowPairs,
   samePairs,
@@ -93,7 +93,7 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
 
   const { times, starts, ends } = rows;
   // Times are compared by halves: a BigInt a row would cost more than taking the row.
-  const lanes = lanesOf(times);
+  const lanes = toLanes(times);
   const lines = { lanes, text: rows.text, starts, ends };
   let [highestHigh, highestLow] = halvesOf(stream.highestTime ?? 0n);
   const { window, ofPush } = context;
@@ -129,7 +129,7 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
       const oldest = joinHalves(highestHigh, highestLow) - (context.ordered ? 0n : window);
       if (times[row]! < oldest) {
         if (context.ordered) refuse(row, "out_of_order", OUT_OF_ORDER);
-        else if (context.acceptsLate) lateDay = Math.floor(msOf(times[row]!) / DAY_MS);
+        else if (context.acceptsLate) lateDay = Math.floor(nsToMs(times[row]!) / DAY_MS);
         else refuse(row, "too_far_behind", tooFarBehind(times[row]!, oldest));
         if (lateDay === undefined) continue;
       }

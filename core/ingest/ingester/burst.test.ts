@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
-import { labelsOf, labelValue, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, labelValue, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { SILENT } from "../../ports/journal.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SimDisk } from "../../sim/disk.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
@@ -57,8 +57,8 @@ async function given(clock: SimClock, sink: ChunkSink, disk?: SimDisk) {
     limits: { of: () => DEFAULT_LIMITS },
     codecs: portableCodecs,
     clock,
-    journal: SILENT,
-    meter: UNMETERED,
+    journal: NOOP_LOGGER,
+    meter: NOOP_METER,
   });
   const life = new IngesterLife(ingester, sink, disk);
   await life.start();
@@ -67,7 +67,7 @@ async function given(clock: SimClock, sink: ChunkSink, disk?: SimDisk) {
     await ingester.push(
       SINGLE_TENANT,
       streams.map((number) => {
-        const labels = labelsOf({ number: String(number) });
+        const labels = createLabels({ number: String(number) });
         const rows = {
           rows: 1,
           times: BigInt64Array.of(clock.now()),

@@ -4,8 +4,8 @@
  * tells apart by the streams' counters.
  */
 import { Pacer } from "../../lib/concurrency/pacer.ts";
-import { nsOf } from "../../model/time.ts";
-import type { LogDisk } from "../../ports/log-disk.ts";
+import { msToNs } from "../../model/time.ts";
+import type { WalDisk } from "../../ports/wal-disk.ts";
 import { writeCheckpoint } from "../../storage/wal/checkpoint.ts";
 import type { CheckpointSeries } from "../../storage/wal/checkpoint-record.ts";
 import type { WalWriter } from "../../storage/wal/writer.ts";
@@ -17,7 +17,7 @@ import type { Stream } from "./stream.ts";
 export async function checkpoint(
   ingester: Ingester,
   wal: WalWriter,
-  disk: LogDisk,
+  disk: WalDisk,
   signal?: AbortSignal,
 ): Promise<void> {
   const through = await wal.roll();
@@ -48,7 +48,7 @@ function seriesRecord({ tenant }: Instance, stream: Stream): CheckpointSeries {
       return {
         from,
         to,
-        lastUpdated: nsOf(lastUpdatedMs),
+        lastUpdated: msToNs(lastUpdatedMs),
         // The format cannot mark a late chunk, and after a replay it must not take current lines.
         closed: closed || lateDay !== undefined,
         synced: false,

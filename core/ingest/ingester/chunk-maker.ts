@@ -1,7 +1,7 @@
 /** Makes a stream's next chunk, in the format of the schema period that its lines fall in. */
 
-import { chunkFormatOf, periodAt, type Schema } from "../../model/schema.ts";
-import { msOf } from "../../model/time.ts";
+import { getChunkFormat, periodAt, type Schema } from "../../model/schema.ts";
+import { nsToMs } from "../../model/time.ts";
 import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { ChunkBuilder, type ChunkOptions } from "../../storage/chunk/builder.ts";
@@ -23,7 +23,7 @@ export function chunkMakerOf({ settings, schema, codecs, meter }: MakerParts): C
   const known = new Map<WrittenFormat, ChunkOptions>();
   return (time) => {
     meter.count("loki_ingester_chunks_created_total", 1);
-    const format = chunkFormatOf(periodAt(schema, msOf(time)));
+    const format = getChunkFormat(periodAt(schema, nsToMs(time)));
     const options = known.get(format) ?? {
       format,
       encoding: ENCODINGS[settings.chunkEncoding],

@@ -3,7 +3,7 @@
  * index will, so that nothing changes for users when a chunk moves; Loki's queriers expect the bytes themselves.
  * With `all` what the store's index has counts too, as long as it is in memory.
  */
-import { msCeilOf, msOf } from "../../model/time.ts";
+import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Select, StreamVolume } from "../../ports/log-source.ts";
 import { shareOf } from "../../storage/store/index/weigh.ts";
 import type { Ingester } from "./ingester.ts";
@@ -14,8 +14,8 @@ export function exactVolume(
   { all = false } = {},
 ): StreamVolume[] {
   const volumes: StreamVolume[] = [];
-  const fromMs = msOf(from);
-  const throughMs = msOf(through);
+  const fromMs = nsToMs(from);
+  const throughMs = nsToMs(through);
   for (const stream of ingester.find(tenant)?.index.select(matchers) ?? []) {
     let chunks = 0;
     let entries = 0;
@@ -25,7 +25,7 @@ export function exactVolume(
       if ((indexed && !all) || builder.rows === 0) continue;
       const { minTime, maxTime } = builder.bounds();
       if (maxTime < from || minTime >= through) continue;
-      const bounds = { fromMs: msOf(minTime), throughMs: msCeilOf(maxTime) };
+      const bounds = { fromMs: nsToMs(minTime), throughMs: nsToMsCeil(maxTime) };
       const share = shareOf(bounds, fromMs, throughMs);
       chunks++;
       entries += Math.floor(builder.rows * share);

@@ -8,7 +8,7 @@
  * chunks back, and queries show their lines once.
  */
 
-import { inFlight } from "../../lib/concurrency/in-flight.ts";
+import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
 import { type DueStream, dueStreams, flushReason, largestChunk, portionsOf } from "./due.ts";
@@ -139,7 +139,7 @@ export class Flusher {
       await pacer.step();
     };
     const bounds = { width: settings.concurrentFlushes, bytesMax: FLUSHING_BYTES };
-    await inFlight(streams, flush, { ...bounds, sizeOf: largestChunk, signal });
+    await forEachConcurrent(streams, flush, { ...bounds, sizeOf: largestChunk, signal });
     return failures;
   }
 

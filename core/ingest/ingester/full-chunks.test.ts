@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { SILENT } from "../../ports/journal.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { Ingester } from "./ingester.ts";
@@ -36,12 +36,12 @@ test("full chunks are stored as soon as they take as much memory as they may, an
     limits: { of: () => DEFAULT_LIMITS },
     codecs: portableCodecs,
     clock,
-    journal: SILENT,
-    meter: UNMETERED,
+    journal: NOOP_LOGGER,
+    meter: NOOP_METER,
   });
   const life = new IngesterLife(ingester, sink, undefined);
   await life.start();
-  const labels = labelsOf({ app: "x" });
+  const labels = createLabels({ app: "x" });
   const chunks = () => [...ingester.instance(SINGLE_TENANT).streams()][0]!.chunks.length;
   const push = async (from: number) => {
     const text = new Uint8Array(LINE).fill(65);

@@ -5,12 +5,12 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { msCeilOf, msOf } from "../../model/time.ts";
-import { SILENT } from "../../ports/journal.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { nsToMs, nsToMsCeil } from "../../model/time.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
@@ -44,7 +44,7 @@ async function boot() {
   const schema = SIM_SCHEMA;
   const clock = new SimClock(START);
   const limits = { of: () => DEFAULT_LIMITS };
-  const parts = { schema, limits, codecs: portableCodecs, clock, journal: SILENT };
+  const parts = { schema, limits, codecs: portableCodecs, clock, journal: NOOP_LOGGER };
   const objects = new MemoryObjectStore();
   const bucket = new Bucket({
     ...parts,
@@ -55,7 +55,7 @@ async function boot() {
   });
   // Stored chunks stay for a while, so that streams are asked for that have both kinds.
   const settings = { ...DEFAULT_INGESTER, chunkRetainPeriodMs: 500 };
-  const ingester = new Ingester({ ...parts, settings, meter: UNMETERED });
+  const ingester = new Ingester({ ...parts, settings, meter: NOOP_METER });
   const life = new IngesterLife(ingester, bucket, undefined);
   await life.start();
   return { ingester, life, bucket, clock, source: new IngesterSource(ingester) };
@@ -71,7 +71,7 @@ async function take({ ingester, life, bucket, clock }: Server, step: Step): Prom
     await clock.advance(1000);
     await life.flusher.sweep();
   } else {
-    const labels = labelsOf({ app: step.app });
+    const labels = createLabels({ app: step.app });
     const text = utf8(step.text);
     const bounds = { starts: Uint32Array.of(0), ends: Uint32Array.of(text.length) };
     const rows = { rows: 1, times: BigInt64Array.of(step.time), text, ...bounds };
@@ -125,8 +125,8 @@ test("volumes count by the nanosecond, and labels by the millisecond", async () 
       const listed = ["a", "b"].filter((app) => {
         const times = lines.filter((each) => each.app === app).map((each) => each.time);
         return (
-          times.some((own) => msCeilOf(own) >= msOf(from)) &&
-          times.some((own) => msOf(own) <= msOf(through - 1n))
+          times.some((own) => nsToMsCeil(own) >= nsToMs(from)) &&
+          times.some((own) => nsToMs(own) <= nsToMs(through - 1n))
         );
       });
       const { values, volumes } = await answers(server, from, through);

@@ -3,7 +3,7 @@
  * look into the rows of every chunk is far more than the answer. Summed up when it is first asked for and kept until
  * the chunks change; whoever changes them clears `Stream.held`.
  */
-import { msCeilOf, msOf } from "../../model/time.ts";
+import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Select } from "../../ports/log-source.ts";
 import { kbOf, SMALL_BYTES } from "../../storage/store/index/weigh.ts";
 import type { Held, Stream } from "./stream.ts";
@@ -15,7 +15,7 @@ export interface Inner {
 }
 
 export function innerOf({ from, through }: Select): Inner {
-  return { fromMs: msCeilOf(from), throughMs: msOf(through) };
+  return { fromMs: nsToMsCeil(from), throughMs: nsToMs(through) };
 }
 
 /** What a stream has, when it has rows and all are within; undefined when each chunk has to be looked at. */
@@ -46,7 +46,7 @@ function heldOf(stream: Stream): Held {
     entries += builder.rows;
     bytes += indexedSize(builder.uncompressedSize);
   }
-  const fromMs = first === undefined ? -Infinity : msOf(first);
-  const throughMs = last === undefined ? Infinity : msCeilOf(last);
+  const fromMs = first === undefined ? -Infinity : nsToMs(first);
+  const throughMs = last === undefined ? Infinity : nsToMsCeil(last);
   return { stream, chunks, entries, bytes, fromMs, throughMs };
 }

@@ -10,13 +10,13 @@
 
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Unavailable } from "../../model/errors.ts";
-import type { LimitsOf } from "../../model/limits.ts";
+import type { LimitsProvider } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
 import type { Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { WalWriter } from "../../storage/wal/writer.ts";
@@ -35,7 +35,7 @@ import { type TakenPortion, TakenPush } from "./taken-push.ts";
 export interface IngesterParts {
   readonly settings: IngesterSettings;
   readonly schema: Schema;
-  readonly limits: LimitsOf;
+  readonly limits: LimitsProvider;
   readonly codecs: Codecs;
   readonly clock: Clock;
   readonly journal: Journal;

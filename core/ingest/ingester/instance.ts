@@ -1,7 +1,7 @@
 /** What one tenant has in memory: its streams by label text, the index over them, and who follows them. */
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
+import { internLabels } from "../../lib/labels/intern.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
-import { sharedLabels } from "../../lib/labels/shared.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { LabelIndex } from "./label-index.ts";
@@ -45,7 +45,7 @@ export class Instance {
 
   create(labels: Labels, labelText: string): Stream {
     const stream = new Stream({
-      labels: sharedLabels(labels),
+      labels: internLabels(labels),
       labelText,
       fingerprint: this.#freeFingerprint(labels, labelText),
     });
@@ -61,7 +61,7 @@ export class Instance {
     if (known !== undefined) return known;
     if (this.#byFingerprint.has(ref)) return this.create(labels, labelText);
     if (ref <= MAPPED_MAX) this.#mapped.set(labelText, ref);
-    const stream = new Stream({ labels: sharedLabels(labels), labelText, fingerprint: ref });
+    const stream = new Stream({ labels: internLabels(labels), labelText, fingerprint: ref });
     this.#add(stream);
     return stream;
   }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { labelsKey, labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels, labelsKey } from "../../lib/labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Matcher, MatchOp } from "../../model/matcher.ts";
@@ -28,7 +28,7 @@ test("select() gives what passes all matchers, also after streams have gone", ()
       fc.nat(10),
       (sets, matchers, gone) => {
         const index = new LabelIndex<{ labels: Labels }>();
-        const items = sets.map((set) => ({ labels: labelsOf(set) }));
+        const items = sets.map((set) => ({ labels: createLabels(set) }));
         for (const item of items) {
           index.add(item);
           // Asked for while streams come: what is remembered must not be what was.

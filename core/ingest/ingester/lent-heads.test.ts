@@ -2,15 +2,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blockToRows, rowsToBlock } from "../../../fixtures/chunk/rows.ts";
+import { BufferLease, takeBuffer } from "../../lib/bytes/buffer-pool.ts";
 import { portableSearch as search } from "../../lib/bytes/search.ts";
-import { BufferLoan, takeBuffer } from "../../lib/bytes/spare.ts";
 import { portableCodecs as codecs } from "../../lib/compress/codecs.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { SILENT } from "../../ports/journal.ts";
 import type { Select } from "../../ports/log-source.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { Querier } from "../../query/engine/service.ts";
 import { EPOCH, elsewhere, SECOND } from "../../server/routes/testing/kept-lines.ts";
 import { SimClock } from "../../sim/clock.ts";
@@ -39,12 +39,12 @@ async function asking(query: string) {
     limits,
     codecs,
     clock,
-    journal: SILENT,
-    meter: UNMETERED,
+    journal: NOOP_LOGGER,
+    meter: NOOP_METER,
     settings: { ...DEFAULT_INGESTER, chunkEncoding: "snappy", chunkBlockSize: 7 * LINE_SIZE },
   });
   ingester.accept();
-  const labels = labelsOf({ app: "a" });
+  const labels = createLabels({ app: "a" });
   const push = (numbers: number[]) => {
     const rows = rowsToBlock(numbers.map((at) => [EPOCH + BigInt(at) * SECOND, lineOf(at)]));
     return ingester.push(SINGLE_TENANT, [{ labels, labelText: printLabels(labels), rows }]);
@@ -92,7 +92,7 @@ test("a head that moves to a larger buffer for a line that it has already shows 
   const head = new HeadBlock(4, new SymbolTable());
   const rows = rowsToBlock([[1n, "x".repeat(60_000)]]);
   head.append(rows, 0);
-  const loan = new BufferLoan();
+  const loan = new BufferLease();
   head.block(loan);
   assert.equal(head.append(rows, 0), "duplicate");
   loan.end();

@@ -3,7 +3,7 @@
  * the end the WAL has everything that the store has not.
  */
 import { Unavailable } from "../../model/errors.ts";
-import type { LogDisk } from "../../ports/log-disk.ts";
+import type { WalDisk } from "../../ports/wal-disk.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
 import { replay } from "../../storage/wal/replay.ts";
 import { WalWriter } from "../../storage/wal/writer.ts";
@@ -25,7 +25,7 @@ export class IngesterLife {
   readonly replayed: Promise<void>;
   #setReplayed!: () => void;
   readonly #ingester: Ingester;
-  readonly #disk: LogDisk | undefined;
+  readonly #disk: WalDisk | undefined;
   readonly #stop = new AbortController();
   #wal: WalWriter | undefined;
   #room: WalRoom | undefined;
@@ -36,7 +36,7 @@ export class IngesterLife {
   #checkpointing: Promise<void> = Promise.resolve();
 
   /** Without a disk there is no WAL: what is in memory goes with the process unless it is flushed. */
-  constructor(ingester: Ingester, sink: ChunkSink, disk: LogDisk | undefined) {
+  constructor(ingester: Ingester, sink: ChunkSink, disk: WalDisk | undefined) {
     this.#ingester = ingester;
     this.#disk = disk;
     this.replayed = new Promise((resolve) => {
@@ -143,7 +143,7 @@ export class IngesterLife {
     }
   }
 
-  async #replay(disk: LogDisk): Promise<void> {
+  async #replay(disk: WalDisk): Promise<void> {
     const { journal, meter, clock } = this.#ingester.parts;
     const startMs = clock.ticksMs();
     meter.gauge("loki_ingester_wal_replay_active", 1);

@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Served, START } from "../../../fixtures/http/served.ts";
-import { msOf } from "../../model/time.ts";
+import { nsToMs } from "../../model/time.ts";
 
 test("a clock that is set late costs a few index tables, and no line", async () => {
   const served = await new Served({
     limits: { rejectOldSamples: false, maxQueryLengthMs: 0 },
   }).start();
-  const startS = msOf(START) / 1000;
+  const startS = nsToMs(START) / 1000;
   const year = 365 * 86_400;
   // At once, and one by one; a day before 1970 too.
   const far = [-startS - 86_400, -startS + 5, -20 * year, -3 * year, 0];

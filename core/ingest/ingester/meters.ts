@@ -1,7 +1,7 @@
 /** What an ingester tells of its chunks and its memory, in Loki's names. */
 
 import type { Tenant } from "../../model/tenant.ts";
-import { msOf } from "../../model/time.ts";
+import { nsToMs } from "../../model/time.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { ChunkBuilder } from "../../storage/chunk/builder.ts";
 import type { FlushReason } from "./due.ts";
@@ -28,12 +28,12 @@ export function meterFlushed(meter: Meter, chunk: FlushedChunk): void {
   meter.count("loki_ingester_chunks_stored_total", 1, { tenant });
   meter.count("loki_ingester_chunk_stored_bytes_total", bytes, { tenant });
   meter.observe("loki_ingester_chunk_size_bytes", bytes);
-  meter.observe("loki_ingester_chunk_age_seconds", Math.max(0, nowMs - msOf(minTime)) / 1000);
+  meter.observe("loki_ingester_chunk_age_seconds", Math.max(0, nowMs - nsToMs(minTime)) / 1000);
   meter.observe("loki_ingester_chunk_utilization", builder.utilization);
   meter.observe("loki_ingester_chunk_entries", rows);
   meter.observe("loki_ingester_samples_per_chunk", rows);
   meter.observe("loki_ingester_chunk_compression_ratio", builder.uncompressedSize / bytes);
-  meter.observe("loki_ingester_chunk_bounds_hours", (msOf(maxTime) - msOf(minTime)) / HOUR_MS);
+  meter.observe("loki_ingester_chunk_bounds_hours", (nsToMs(maxTime) - nsToMs(minTime)) / HOUR_MS);
   meter.observe("loki_ingester_chunk_encode_time_seconds", encodeMs / 1000);
   meter.observe("loki_ingester_blocks_per_chunk", builder.blocks.length);
 }

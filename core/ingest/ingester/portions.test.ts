@@ -3,14 +3,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Limits } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { SILENT } from "../../ports/journal.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { blockOf } from "../../query/engine/scan/memory-scanner.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SimDisk } from "../../sim/disk.ts";
@@ -45,8 +45,8 @@ async function started(disk: SimDisk, limits: Partial<Limits> = {}) {
     limits: { of: () => ({ ...DEFAULT_LIMITS, ...limits }) },
     codecs: portableCodecs,
     clock,
-    journal: SILENT,
-    meter: UNMETERED,
+    journal: NOOP_LOGGER,
+    meter: NOOP_METER,
   });
   const life = new IngesterLife(
     ingester,
@@ -59,7 +59,7 @@ async function started(disk: SimDisk, limits: Partial<Limits> = {}) {
 
 /** Each row has a trace id of its own, unless `numberOf` says that it repeats another. */
 function streamOf(timeOf = (row: number) => START + BigInt(row), numberOf = (row: number) => row) {
-  const labels = labelsOf({ app: "a" });
+  const labels = createLabels({ app: "a" });
   const rows = blockOf(
     Array.from({ length: ROWS }, (_, row) => ({
       time: timeOf(row),

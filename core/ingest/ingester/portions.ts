@@ -3,7 +3,7 @@
  * of its own would be, so checkpoints and flushes in between need not know. After a crash the first portions of a push that was
  * not answered may be there: sent again, they are repeats.
  */
-import { lanesOf } from "../../lib/bytes/lanes.ts";
+import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Block } from "../../model/block.ts";
 import type { PushStream } from "../../model/push.ts";
 import { sliceRows } from "../../storage/chunk/replicas.ts";
@@ -56,7 +56,7 @@ function within(rows: Block, first: number, weightMax: number): { end: number; w
   }
   if (end === rows.rows) return { end, weight };
   // A repeat stays with the row that it repeats, where it is seen as one.
-  const lines = { ...rows, lanes: lanesOf(rows.times) };
+  const lines = { ...rows, lanes: toLanes(rows.times) };
   while (end < rows.rows && repeatsRow(rows, lines, end - 1, end)) end++;
   return { end, weight };
 }

@@ -3,7 +3,7 @@ import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { release } from "../../lib/bytes/release.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
-import { msCeilOf, msOf } from "../../model/time.ts";
+import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { encodeObject } from "../../storage/chunk/object.ts";
 import { kbOf } from "../../storage/store/index/weigh.ts";
@@ -34,8 +34,8 @@ export async function putChunk(
   const inner = await builder.close(() => pacer.step());
   await pacer.step();
   const { minTime, maxTime } = builder.bounds();
-  const fromMs = msOf(minTime);
-  const throughMs = msCeilOf(maxTime);
+  const fromMs = nsToMs(minTime);
+  const throughMs = nsToMsCeil(maxTime);
   const object = encodeObject({ tenant, fingerprint, fromMs, throughMs, labels, chunk: inner });
   release(inner);
   const ref: ChunkRef = {

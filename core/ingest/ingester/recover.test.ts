@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { SILENT } from "../../ports/journal.ts";
-import { type Meter, UNMETERED } from "../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { type Meter, NOOP_METER } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SimDisk } from "../../sim/disk.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
@@ -38,7 +38,7 @@ function boot(disk: SimDisk, ceiling: number, meter: Meter) {
     },
     codecs: portableCodecs,
     clock,
-    journal: SILENT,
+    journal: NOOP_LOGGER,
     meter,
   });
   const sink = { put: async () => {}, uploadIndex: async () => {} };
@@ -47,9 +47,9 @@ function boot(disk: SimDisk, ceiling: number, meter: Meter) {
 
 async function given(ceiling: number): Promise<(readonly [string, number])[]> {
   const disk = new SimDisk({ seed: 1 });
-  const { ingester, life } = boot(disk, 0, UNMETERED);
+  const { ingester, life } = boot(disk, 0, NOOP_METER);
   await life.start();
-  const labels = labelsOf({ app: "x" });
+  const labels = createLabels({ app: "x" });
   for (let push = 0; push < PUSHES; push++) {
     const rows = {
       rows: 1,
@@ -63,7 +63,7 @@ async function given(ceiling: number): Promise<(readonly [string, number])[]> {
   disk.crash("process");
   const gauges: (readonly [string, number])[] = [];
   const meter: Meter = {
-    ...UNMETERED,
+    ...NOOP_METER,
     gauge: (name, value) => {
       if (/_wal_(bytes_in_use|replay_flushing)$/.test(name)) {
         gauges.push([name.replace("loki_ingester_wal_", ""), value]);

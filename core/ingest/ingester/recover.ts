@@ -6,7 +6,7 @@
 
 import { Corrupt } from "../../model/errors.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
-import { msOf } from "../../model/time.ts";
+import { nsToMs } from "../../model/time.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import { ChunkBuilder } from "../../storage/chunk/builder.ts";
 import type { CheckpointChunk, CheckpointSeries } from "../../storage/wal/checkpoint-record.ts";
@@ -92,7 +92,7 @@ export class Recovery {
     );
     return {
       builder,
-      lastUpdatedMs: msOf(lastUpdated),
+      lastUpdatedMs: nsToMs(lastUpdated),
       closed,
       flushedMs: undefined,
       indexed: false,

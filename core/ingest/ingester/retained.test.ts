@@ -2,16 +2,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blockToRows, rowsToBlock } from "../../../fixtures/chunk/rows.ts";
+import { releaseIdleBuffers, takeSharedCopy } from "../../lib/bytes/buffer-pool.ts";
 import { portableSearch as search } from "../../lib/bytes/search.ts";
-import { releaseUnwanted, takeSharedCopy } from "../../lib/bytes/spare.ts";
 import { portableCodecs as codecs } from "../../lib/compress/codecs.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT as tenant } from "../../model/tenant.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import { SILENT } from "../../ports/journal.ts";
 import type { Select } from "../../ports/log-source.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { Querier } from "../../query/engine/service.ts";
 import { EPOCH, elsewhere, SECOND } from "../../server/routes/testing/kept-lines.ts";
 import { SimClock } from "../../sim/clock.ts";
@@ -36,11 +36,11 @@ const IDLE_MS = 1000;
 
 async function given() {
   // The second call drops the spare buffers of earlier tests.
-  releaseUnwanted();
-  releaseUnwanted();
+  releaseIdleBuffers();
+  releaseIdleBuffers();
   const clock = new SimClock(EPOCH + 600n * SECOND);
   const limits = { of: () => DEFAULT_LIMITS };
-  const parts = { schema: SIM_SCHEMA, limits, codecs, clock, journal: SILENT };
+  const parts = { schema: SIM_SCHEMA, limits, codecs, clock, journal: NOOP_LOGGER };
   const packed: Uint8Array[] = [];
   const compress: Codecs["compress"] = async (encoding, bytes) => {
     const copy = takeSharedCopy(await codecs.compress(encoding, bytes));
@@ -54,7 +54,7 @@ async function given() {
     chunkIdlePeriodMs: IDLE_MS,
     indexUploadBytes: 1,
   };
-  const meter = UNMETERED;
+  const meter = NOOP_METER;
   const ingester = new Ingester({ ...parts, codecs: { ...codecs, compress }, settings, meter });
   const bucket = new Bucket({
     ...parts,
@@ -63,7 +63,7 @@ async function given() {
     indexPrefix: "index/",
     uploader: "a",
   });
-  const labels = labelsOf({ app: "a" });
+  const labels = createLabels({ app: "a" });
   const rows = rowsToBlock(LINES.map((line, at) => [EPOCH + BigInt(at + 1) * SECOND, line]));
   await ingester.push(tenant, [{ labels, labelText: printLabels(labels), rows }]);
   const chunks = () => [...ingester.find(tenant)!.streams()].flatMap((stream) => stream.chunks);

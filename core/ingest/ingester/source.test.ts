@@ -5,11 +5,11 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
-import { labelsOf, labelValue, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, labelValue, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { SILENT } from "../../ports/journal.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { Ingester } from "./ingester.ts";
@@ -35,14 +35,14 @@ async function given(lines: readonly Line[]): Promise<IngesterSource> {
   const ingester = new Ingester({
     clock: new SimClock(START),
     codecs: portableCodecs,
-    journal: SILENT,
-    meter: UNMETERED,
+    journal: NOOP_LOGGER,
+    meter: NOOP_METER,
     schema: SIM_SCHEMA,
     limits: { of: () => DEFAULT_LIMITS },
     settings: DEFAULT_INGESTER,
   });
   for (const each of lines.toSorted((a, b) => a.second - b.second)) {
-    const labels = labelsOf({ app: each.app, pod: each.pod });
+    const labels = createLabels({ app: each.app, pod: each.pod });
     const text = utf8("line");
     const times = BigInt64Array.of(START + BigInt(each.second) * 1_000_000_000n);
     const bounds = { starts: Uint32Array.of(0), ends: Uint32Array.of(text.length) };

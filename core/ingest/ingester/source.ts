@@ -4,7 +4,7 @@ import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
-import { msCeilOf, msOf } from "../../model/time.ts";
+import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type {
   BlockHandle,
   LogSource,
@@ -99,7 +99,7 @@ export class IngesterSource implements LogSource {
   async volume(select: Select): Promise<StreamVolume[]> {
     const volumes: StreamVolume[] = [];
     const { from, through, wholeKb = false } = select;
-    const bounds = { fromMs: msOf(from), throughMs: msOf(through) + 1, wholeKb };
+    const bounds = { fromMs: nsToMs(from), throughMs: nsToMs(through) + 1, wholeKb };
     const inner = innerOf(select);
     for (const stream of this.#matching(select)) {
       const held = heldInside(stream, inner);
@@ -208,7 +208,7 @@ function isAlive(stream: Stream, select: Select, inner: Inner): boolean {
 function isListed({ builder }: MemChunk, { from, through }: Select): boolean {
   if (builder.rows === 0) return false;
   const { minTime, maxTime } = builder.bounds();
-  return msCeilOf(maxTime) >= msOf(from) && msOf(minTime) < msCeilOf(through);
+  return nsToMsCeil(maxTime) >= nsToMs(from) && nsToMs(minTime) < nsToMsCeil(through);
 }
 
 function isIn({ builder }: MemChunk, { from, through }: Select): boolean {
@@ -221,5 +221,5 @@ function isIn({ builder }: MemChunk, { from, through }: Select): boolean {
 function refOf({ builder }: MemChunk) {
   const { minTime, maxTime } = builder.bounds();
   const kb = indexedSize(builder.uncompressedSize) / 1024;
-  return { fromMs: msOf(minTime), throughMs: msCeilOf(maxTime), kb, entries: builder.rows };
+  return { fromMs: nsToMs(minTime), throughMs: nsToMsCeil(maxTime), kb, entries: builder.rows };
 }

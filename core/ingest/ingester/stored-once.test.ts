@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { SILENT } from "../../ports/journal.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SimDisk } from "../../sim/disk.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
@@ -30,7 +30,7 @@ interface World {
 async function boot({ disk, objects, clock }: World) {
   const schema = SIM_SCHEMA;
   const limits = { of: () => DEFAULT_LIMITS };
-  const parts = { schema, limits, codecs: portableCodecs, clock, journal: SILENT };
+  const parts = { schema, limits, codecs: portableCodecs, clock, journal: NOOP_LOGGER };
   const bucket = new Bucket({
     ...parts,
     objects,
@@ -38,7 +38,7 @@ async function boot({ disk, objects, clock }: World) {
     indexPrefix: "index/",
     uploader: `u-${clock.now()}`,
   });
-  const ingester = new Ingester({ ...parts, settings: DEFAULT_INGESTER, meter: UNMETERED });
+  const ingester = new Ingester({ ...parts, settings: DEFAULT_INGESTER, meter: NOOP_METER });
   const life = new IngesterLife(ingester, bucket, disk);
   await life.start();
   return { ingester, life, sources: [new IngesterSource(ingester), bucket.source] };
@@ -47,7 +47,7 @@ async function boot({ disk, objects, clock }: World) {
 type Booted = Awaited<ReturnType<typeof boot>>;
 
 async function push({ ingester }: Booted, second: number): Promise<void> {
-  const labels = labelsOf({ app: "x" });
+  const labels = createLabels({ app: "x" });
   const text = utf8("a line");
   const rows = {
     rows: 1,

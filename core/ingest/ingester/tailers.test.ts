@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rowsToBlock } from "../../../fixtures/chunk/rows.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { Tailers } from "./tailers.ts";
@@ -10,7 +10,7 @@ import { Tailers } from "./tailers.ts";
 test("every line is handed out, named as dropped, or counted", () => {
   const tailers = new Tailers();
   const tailer = tailers.follow(SINGLE_TENANT, []);
-  const labels = labelsOf({ app: "a" });
+  const labels = createLabels({ app: "a" });
   const stream = { labels, fingerprint: fingerprint(labels) };
   const offer = (count: number, line: string) => {
     const rows = rowsToBlock(Array.from({ length: count }, (_, at) => [BigInt(at), line]));
@@ -25,7 +25,7 @@ test("every line is handed out, named as dropped, or counted", () => {
 });
 
 test("what waits for a slow follower is bounded also where lines are empty", () => {
-  const labels = labelsOf({ app: "a" });
+  const labels = createLabels({ app: "a" });
   const stream = { labels, fingerprint: fingerprint(labels) };
   const waiting = (rows: Block, pushes: number) => {
     const tailers = new Tailers();

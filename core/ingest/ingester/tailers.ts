@@ -7,8 +7,8 @@ import type { CompiledMatcher } from "../../lib/labels/matcher.ts";
 import { compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { Matcher } from "../../model/matcher.ts";
+import { SubscriberQueue } from "../../model/subscriber-queue.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { WaitingLines } from "../../model/waiting-lines.ts";
 import { copyRows } from "../../storage/chunk/sort.ts";
 
 export class Tailers {
@@ -43,7 +43,7 @@ export class Tailers {
   }
 }
 
-class Tailer extends WaitingLines {
+class Tailer extends SubscriberQueue {
   readonly #matchers: readonly CompiledMatcher[];
   readonly #leave: () => void;
   /** Whether a stream passes the matchers, decided once a stream. */

@@ -2,7 +2,7 @@
 
 import { lineBytes } from "../../model/block.ts";
 import type { BadRequest } from "../../model/errors.ts";
-import type { Limits, LimitsOf } from "../../model/limits.ts";
+import type { Limits, LimitsProvider } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Meter } from "../../ports/meter.ts";
@@ -21,7 +21,7 @@ import type { StreamRates } from "./stream-rates.ts";
 interface Taker {
   readonly parts: {
     readonly settings: IngesterSettings;
-    readonly limits: LimitsOf;
+    readonly limits: LimitsProvider;
     readonly clock: Clock;
     readonly meter: Meter;
     readonly ring?: () => Sharing;

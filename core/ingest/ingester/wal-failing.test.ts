@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { SILENT } from "../../ports/journal.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SimDisk } from "../../sim/disk.ts";
 import { Faults } from "../../sim/faults.ts";
@@ -29,8 +29,8 @@ async function started(disk: SimDisk) {
     limits: { of: () => DEFAULT_LIMITS },
     codecs: portableCodecs,
     clock: new SimClock(),
-    journal: SILENT,
-    meter: UNMETERED,
+    journal: NOOP_LOGGER,
+    meter: NOOP_METER,
   });
   await new IngesterLife(
     ingester,
@@ -38,7 +38,7 @@ async function started(disk: SimDisk) {
     disk,
   ).start();
   const push = (app: string, time: number, line: string) => {
-    const labels = labelsOf({ app });
+    const labels = createLabels({ app });
     const text = utf8(line);
     const rows = {
       rows: 1,

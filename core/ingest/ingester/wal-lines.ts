@@ -1,7 +1,7 @@
 /** The lines of a WAL record by record, each once: what a person wants to see of it. Memory holds a counter a stream. */
 
 import { fromUtf8 } from "../../lib/bytes/text.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
 import type { Label, Labels } from "../../model/labels.ts";
 import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
@@ -99,5 +99,5 @@ function withMetadata(labels: Labels, { metadata }: Block, row: number): Labels 
   for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
     own.push([symbols[pairs[2 * pair]!] ?? "", symbols[pairs[2 * pair + 1]!] ?? ""]);
   }
-  return labelsOf([...labels, ...own]);
+  return createLabels([...labels, ...own]);
 }

@@ -6,7 +6,7 @@
  * without one, but only while memory holds no line that the store's index does not name. After a crash
  * midway a replay finds a part of what is stored already, and queries show it once.
  */
-import type { LogDisk } from "../../ports/log-disk.ts";
+import type { WalDisk } from "../../ports/wal-disk.ts";
 import { measureWalSize } from "../../storage/wal/disk-usage.ts";
 import type { WalWriter } from "../../storage/wal/writer.ts";
 import type { Flusher } from "./flush.ts";
@@ -20,7 +20,7 @@ const PAUSE_MS = 10_000;
 export interface WalRoomParts {
   readonly ingester: Ingester;
   readonly flusher: Flusher;
-  readonly disk: LogDisk;
+  readonly disk: WalDisk;
   readonly wal: WalWriter;
   readonly checkpoint: () => Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** What a byte of ASCII text is. */
+/** Classifies ASCII bytes. */
 
 /** `0` to `9`. */
 export function isDigit(byte: number): boolean {
@@ -11,7 +11,7 @@ export function isLetter(byte: number): boolean {
   return lower >= 0x61 && lower <= 0x7a;
 }
 
-/** -1 when the byte is no hex digit. */
+/** Returns -1 if the byte is not a hex digit. */
 export function hexValue(byte: number): number {
   if (isDigit(byte)) return byte - 0x30;
   const lower = byte | 0x20;

@@ -1,4 +1,7 @@
-/** Are varints, checksums and hashes what the formats say? Vectors are from Loki's chunks and the algorithms' own pages. */
+/**
+ * Tests varints, checksums and hashes against vectors from Loki's chunks and the algorithms'
+ * documentation.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Corrupt } from "../../model/errors.ts";
@@ -25,13 +28,13 @@ const EDGES = [
 test("uvarint64 has seven bits a byte at every size, and bits beyond 64 are dropped", () => {
   for (let bits = 0n; bits <= 64n; bits++)
     for (const value of [2n ** bits - 1n, 0xa5c3_96e1_7b2d_48f7n >> bits]) {
-      const wanted: number[] = [];
+      const expected: number[] = [];
       let left = value;
-      for (; left >= 128n; left >>= 7n) wanted.push(Number(left & 127n) | 128);
-      wanted.push(Number(left));
+      for (; left >= 128n; left >>= 7n) expected.push(Number(left & 127n) | 128);
+      expected.push(Number(left));
       const out = new ByteWriter();
       out.uvarint64(value);
-      assert.deepEqual([...out.view()], wanted);
+      assert.deepEqual([...out.view()], expected);
       assert.equal(new ByteCursor(out.view()).uvarint64(), value);
     }
   const full = new Uint8Array(10).fill(0xff);
@@ -60,7 +63,7 @@ test("varint64 round-trips by BigInt and by lanes", () => {
   assert.deepEqual([...read], EDGES);
 });
 
-test("uvarint round-trips up to 2^53 and refuses more", () => {
+test("uvarint round-trips up to 2^53 and rejects larger values", () => {
   for (const value of [0, 127, 128, 16383, 16384, 2 ** 31, 2 ** 32 + 5, Number.MAX_SAFE_INTEGER]) {
     const out = new ByteWriter(1);
     out.uvarint(value);
@@ -90,7 +93,7 @@ test("xxhash64() gives the reference values", () => {
   assert.equal(xxhash64(utf8("a")), 0xd24ec4f1a98c6e5bn);
   assert.equal(xxhash64(utf8("abc")), 0x44bc2cf5ad770999n);
   assert.equal(xxhash64(utf8("Nobody inspects the spammish repetition")), 0xfbcea83c8a378bf1n);
-  // Every size of the last stripe, with bytes that carry from one half into the other: a sum of the hashes.
+  // Sum the hashes for every length of the last stripe, with bytes that carry between the halves.
   const bytes = Uint8Array.from({ length: 100 }, (_, index) => 255 - ((index * 37) % 64));
   let sum = 0n;
   for (let size = 0; size <= bytes.length; size++) sum += xxhash64(bytes.subarray(0, size));

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../sim/random.ts";
-import { copyBytes, shortened, viewOf } from "./copy.ts";
+import { copyBytes, toDataView, truncateArray } from "./copy.ts";
 
-/** As doubles these make NaNs with payloads, infinities, both zeros and what is next to zero. */
+/** Read as doubles, these form NaNs with payloads, infinities, both zeros and subnormals. */
 const BYTES = [0, 0, 0, 0, 0, 1, 0x80, 0x7f, 0xff, 0xff, 0xf0, 0xf4, 0xf8, 0x61];
 
-test("copyBytes() keeps every bit and touches nothing else, also once it is compiled", () => {
+test("copyBytes() preserves every bit and stays in range, also after JIT compilation", () => {
   const random = new Random(1);
   const source = Uint8Array.from({ length: 60_000 }, () => random.pick(BYTES)).subarray(3);
   for (let round = 0; round < 6000; round++) {
@@ -14,17 +14,17 @@ test("copyBytes() keeps every bit and touches nothing else, also once it is comp
     const size = round % 600;
     const at = random.int(0, 9);
     const target = new Uint8Array(size + 24).fill(7).subarray(5);
-    const wanted = target.slice();
-    wanted.set(source.subarray(start, start + size), at);
-    copyBytes(viewOf(source), start, start + size, viewOf(target), at);
-    assert.deepEqual(target, wanted);
+    const expected = target.slice();
+    expected.set(source.subarray(start, start + size), at);
+    copyBytes(toDataView(source), start, start + size, toDataView(target), at);
+    assert.deepEqual(target, expected);
   }
 });
 
-test("shortened() gives the first numbers, and copies a few only", () => {
+test("truncateArray() returns a prefix, and copies only short ones", () => {
   const all = Uint32Array.from({ length: 2000 }, (_, at) => 3 * at);
   for (const count of [0, 1, 256, 257, 2000]) {
-    const first = shortened(all, count);
+    const first = truncateArray(all, count);
     assert.deepEqual([...first], [...all].slice(0, count));
     assert.equal(first.buffer === all.buffer, count > 256);
   }

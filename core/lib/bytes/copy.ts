@@ -1,16 +1,16 @@
 /**
- * Copies lines from one buffer to another. A view and `set` take a quarter of a microsecond however few the bytes are,
- * and leave garbage; a usual line is copied word by word in a third of that.
+ * Copies bytes between buffers. A subarray and `set` take 0.25 µs at any length and create garbage;
+ * a typical line is copied word by word in a third of that time.
  */
 
-/** From this size on the runtime's own copy is quicker. */
-const BY_WORDS_MAX = 512;
+/** Above this size the runtime's native copy is faster. */
+const WORD_COPY_MAX = 512;
 
-export function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
+export function toDataView({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
   return new DataView(buffer, byteOffset, byteLength);
 }
 
-/** Copies `source[start, end)` to `at` of another buffer, which has room for it. */
+/** Copies a range of `source` into a different buffer, which must be large enough. */
 export function copyBytes(
   source: DataView,
   sourceStart: number,
@@ -18,13 +18,14 @@ export function copyBytes(
   target: DataView,
   targetStart: number,
 ): void {
-  // Bun keeps some whole numbers as doubles, such as those of a Float64Array. Once views have been given those here, it
-  // compiles every caller with calls into the runtime, for as long as the process lives: ten times as slow.
+  // Force integers. Bun holds some as doubles, such as values from a Float64Array. Once a DataView
+  // here has seen one, every caller is permanently compiled with runtime calls and runs ten times
+  // slower.
   const start = sourceStart >>> 0;
   const end = sourceEnd >>> 0;
   const at = targetStart >>> 0;
   const size = end - start;
-  if (size > BY_WORDS_MAX) {
+  if (size > WORD_COPY_MAX) {
     const bytes = new Uint8Array(source.buffer, source.byteOffset + start, size);
     new Uint8Array(target.buffer, target.byteOffset + at, size).set(bytes);
     return;
@@ -39,7 +40,7 @@ export function copyBytes(
   copyEight(source, end - 8, target, at + size - 8);
 }
 
-/** Every double but NaN keeps its bits on the way. */
+/** Copies through a double, which preserves the bits of every value except NaN. */
 function copyEight(source: DataView, start: number, target: DataView, at: number): void {
   const word = source.getFloat64(start, true);
   if (!Number.isNaN(word)) {
@@ -50,8 +51,11 @@ function copyEight(source: DataView, start: number, target: DataView, at: number
   target.setInt32(at + 4, source.getInt32(start + 4));
 }
 
-/** In memory that threads share, where the runtime has such: a query hands these bytes to one without a copy. */
-export function shared(bytes: Uint8Array): Uint8Array {
+/**
+ * Returns the bytes in a SharedArrayBuffer if available, so that worker threads can read them
+ * without a copy.
+ */
+export function toSharedMemory(bytes: Uint8Array): Uint8Array {
   if (typeof SharedArrayBuffer === "undefined" || bytes.buffer instanceof SharedArrayBuffer)
     return bytes;
   const copy = new Uint8Array(new SharedArrayBuffer(bytes.length));
@@ -59,22 +63,22 @@ export function shared(bytes: Uint8Array): Uint8Array {
   return copy;
 }
 
-/** So many numbers are copied sooner than a buffer is made for a view of them. */
+/** Up to this many elements, copying is faster than materializing a buffer for a view. */
 const COPIED_MAX = 256;
 
 /**
- * The first numbers of an array that is of no use otherwise. The first view of an array gives it a buffer, and the collector
- * stops the thread for each of those.
+ * Returns a prefix of an array that the caller no longer needs. The first view of a typed array
+ * materializes its ArrayBuffer, and each of those adds to garbage collection pauses.
  */
-export function shortened<T extends Uint32Array | Float64Array>(all: T, count: number): T {
+export function truncateArray<T extends Uint32Array | Float64Array>(all: T, count: number): T {
   if (count === all.length) return all;
   return (count <= COPIED_MAX ? all.slice(0, count) : all.subarray(0, count)) as T;
 }
 
-type Numbers = Uint8Array | Int32Array | Uint32Array | Float64Array;
+type NumberArray = Uint8Array | Int32Array | Uint32Array | Float64Array;
 
-/** A copy with room for `size` numbers, twice as many by default. */
-export function grown<T extends Numbers>(numbers: T, size = 2 * numbers.length): T {
+/** Returns a copy with `size` elements, twice as many by default. */
+export function growArray<T extends NumberArray>(numbers: T, size = 2 * numbers.length): T {
   const larger = new (numbers.constructor as new (size: number) => T)(size);
   larger.set(numbers);
   return larger;

@@ -1,4 +1,6 @@
-/** CRC-32 of IEEE 802.3, as gzip and memberlist's packets have it. For short texts: a byte a turn. */
+/**
+ * CRC-32 (IEEE 802.3), used by gzip and memberlist packets. It works bytewise, for short inputs.
+ */
 const TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
   let crc = byte;
   for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0xedb88320 : crc >>> 1;
@@ -7,7 +9,7 @@ const TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
 
 export function crc32(bytes: Uint8Array): number {
   let crc = -1;
-  // An index, not an iterator: that takes ten times as long.
+  // An iterator would be ten times slower than this index.
   for (let at = 0; at < bytes.length; at++) crc = TABLE[(crc ^ bytes[at]!) & 255]! ^ (crc >>> 8);
   return ~crc >>> 0;
 }

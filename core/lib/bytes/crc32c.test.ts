@@ -1,13 +1,13 @@
-/** Folded bytes have the checksum that the tables give. */
+/** Compares the WebAssembly CRC-32C with the table-driven one. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32c, crc32cPlain } from "./crc32c.ts";
-import { startKernel } from "./kernel.ts";
 import { CRC32C_WASM, SNAPPY_WASM } from "./kernels.gen.ts";
+import { startKernel } from "./wasm-kernel.ts";
 
 const bytes = new Uint8Array(150_000).map((_, at) => Math.imul(at * at + 1, 0x9e3779b1) >>> 24);
 
-test("at every size around the first that is folded, and over several windows", () => {
+test("crc32c() is correct around the folding threshold and across several windows", () => {
   const before = bytes.slice();
   for (let size = 2400; size < bytes.length - 7; size += size < 2700 ? 1 : 997) {
     const start = size % 7;
@@ -32,7 +32,7 @@ test("crc32c() and crc32cPlain() agree at every length, offset and seed", () => 
   }
 });
 
-test("the kernels start on this runtime, and one that does not compile is no error", () => {
+test("the kernels start on this runtime, and an invalid module gives undefined", () => {
   assert.equal(typeof startKernel(CRC32C_WASM)?.["fold"], "function");
   assert.equal(typeof startKernel(SNAPPY_WASM)?.["decode"], "function");
   assert.equal(startKernel("AAAA"), undefined);

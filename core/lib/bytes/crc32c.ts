@@ -1,11 +1,11 @@
 /**
- * CRC-32 Castagnoli, as every checksum of Loki's formats is. Sixteen bytes a turn from sixteen tables
- * of 256 (slicing). The loop is there twice: as a WebAssembly kernel for what is long, at about
- * twice the speed, and as plain code for what is short and for runtimes that compile no WebAssembly.
+ * CRC-32 Castagnoli, the checksum of Loki's formats, computed by slicing-by-16. Long inputs use a
+ * WebAssembly kernel, which is about twice as fast. Short inputs and runtimes without WebAssembly
+ * use JavaScript.
  */
 
-import { startKernel } from "./kernel.ts";
 import { CRC32C_WASM, FOLD_REACH } from "./kernels.gen.ts";
+import { startKernel } from "./wasm-kernel.ts";
 
 const POLYNOMIAL = 0x82f63b78;
 const TABLES = makeTables(16);
@@ -15,7 +15,7 @@ const KERNEL_SIZE_MIN = 256;
 /** From this size on bytes are folded first (scripts/generate/wasm/crc32c-fold.ts). */
 const FOLD_SIZE_MIN = 3 * FOLD_REACH;
 
-/** CRC-32C of bytes[start, end). `seed` is the CRC of what came before, 0 for nothing. */
+/** Returns the CRC-32C of bytes[start, end). `seed` is the CRC of the preceding data, or 0. */
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {
   if (end - start < KERNEL_SIZE_MIN) return crc32cPlain(bytes, start, end, seed);
   if (kernel === undefined) kernel = startCrc() ?? null;
@@ -30,7 +30,7 @@ export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 
   return crc >>> 0;
 }
 
-/** The same without the kernel. */
+/** Like `crc32c`, without WebAssembly. */
 export function crc32cPlain(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {
   let crc = ~seed;
   let at = start;
@@ -59,10 +59,10 @@ export function crc32cPlain(bytes: Uint8Array, start = 0, end = bytes.length, se
   return ~crc >>> 0;
 }
 
-/** Bytes that the tables of the kernel function take at the start of its module's memory. */
+/** The size of the lookup tables at the start of a kernel's memory. */
 export const CRC32C_TABLES_SIZE = 16 * 1024;
 
-/** Puts the tables where the kernel looks for them. */
+/** Copies the lookup tables into a kernel's memory. */
 export function installCrc32cTables(memory: Uint8Array): void {
   const words = new Int32Array(memory.buffer, memory.byteOffset, CRC32C_TABLES_SIZE / 4);
   TABLES.forEach((table, index) => {
@@ -76,7 +76,7 @@ interface CrcKernel {
   readonly fold: CrcKernel["crc32c"];
 }
 
-/** Behind the zeros that folding reads. */
+/** The input offset, after the zero padding that folding reads. */
 const WINDOW = CRC32C_TABLES_SIZE + 64 * Math.ceil(FOLD_REACH / 64);
 const WINDOW_SIZE = 65_536 - WINDOW;
 

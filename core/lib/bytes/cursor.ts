@@ -1,15 +1,15 @@
 /**
- * Reads binary values from left to right. Every read checks the end, so a decoder is a straight line
- * of reads and a damaged length is Corrupt, never a wild index.
+ * Reads binary values sequentially. Every read is bounds-checked and throws Corrupt, so decoders
+ * need no checks of their own.
  */
 import { Corrupt } from "../../model/errors.ts";
 
-/** 2^53, the first whole number that a double does not tell from its neighbours. */
+/** 2^53, the first integer that a double cannot distinguish from its neighbours. */
 const UNSAFE = 9_007_199_254_740_992;
 
-/** Scratch: one BigInt is made of it, not three for each byte. */
-const WIDE = new BigInt64Array(1);
-const WIDE_LANES = new Uint32Array(WIDE.buffer);
+/** Scratch space, so that a varint allocates one BigInt instead of three per byte. */
+const SCRATCH = new BigInt64Array(1);
+const SCRATCH_LANES = new Uint32Array(SCRATCH.buffer);
 
 export class ByteCursor {
   readonly bytes: Uint8Array;
@@ -30,7 +30,7 @@ export class ByteCursor {
   }
 
   u8(): number {
-    if (this.at >= this.end) throw this.#short(1);
+    if (this.at >= this.end) throw this.#truncatedError(1);
     return this.bytes[this.at++]!;
   }
 
@@ -98,7 +98,7 @@ export class ByteCursor {
 
   /** LEB128 of 64 bits, unsigned. */
   uvarint64(): bigint {
-    // Five bytes at a time as a number: each BigInt is an object.
+    // Accumulate five bytes at a time in a number, because each BigInt is an allocation.
     let low = 0;
     let high = 0;
     for (let index = 0, unit = 1; index < 10; index++, unit = index === 5 ? 1 : 128 * unit) {
@@ -113,13 +113,13 @@ export class ByteCursor {
 
   /** Zigzag LEB128 of 64 bits, signed. */
   varint64(): bigint {
-    this.varint64Into(WIDE_LANES, 0);
-    return WIDE[0]!;
+    this.varint64Into(SCRATCH_LANES, 0);
+    return SCRATCH[0]!;
   }
 
   /**
-   * Zigzag LEB128 of 64 bits into a column that is seen as pairs of 32-bit lanes, low lane first.
-   * No BigInt is made: per row that would cost forty times as much.
+   * Decodes a 64-bit zigzag varint into a column viewed as pairs of 32-bit lanes, low lane first. A
+   * BigInt per row would cost forty times as much.
    */
   varint64Into(lanes: Uint32Array, row: number): void {
     const bytes = this.bytes;
@@ -128,7 +128,7 @@ export class ByteCursor {
     let high = 0;
     let shift = 0;
     for (;;) {
-      if (at >= this.end) throw this.#short(1);
+      if (at >= this.end) throw this.#truncatedError(1);
       const byte = bytes[at++]!;
       const bits = byte & 0x7f;
       if (shift < 28) {
@@ -165,19 +165,19 @@ export class ByteCursor {
     return DECODER.decode(this.take(size));
   }
 
-  /** A uvarint length and so many bytes of text. */
+  /** Reads a string prefixed with its uvarint length. */
   string(): string {
     return this.text(this.uvarint());
   }
 
   #skip(size: number): number {
     const at = this.at;
-    if (!(size >= 0 && size <= this.end - at)) throw this.#short(size);
+    if (!(size >= 0 && size <= this.end - at)) throw this.#truncatedError(size);
     this.at = at + size;
     return at;
   }
 
-  #short(size: number): Corrupt {
+  #truncatedError(size: number): Corrupt {
     return new Corrupt(`${size} bytes wanted at ${this.at}, ${this.left} left`);
   }
 }

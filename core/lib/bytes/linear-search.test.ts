@@ -1,4 +1,7 @@
-/** The oracle is String.indexOf; that texts made to mislead cost no more is seen by an end at all. */
+/**
+ * String.indexOf is the oracle. Worst-case inputs test linearity: a quadratic search would not
+ * finish.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -9,7 +12,7 @@ const latin = (text: string) => Uint8Array.from(text, (char) => char.charCodeAt(
 const letters = (maxLength: number) =>
   fc.string({ unit: fc.constantFrom("a", "b", "A"), maxLength });
 
-test("findLinear() finds what String.indexOf finds, within its stretch", () => {
+test("findLinear() matches String.indexOf within its range", () => {
   const property = fc.property(
     letters(40),
     letters(6),
@@ -18,36 +21,36 @@ test("findLinear() finds what String.indexOf finds, within its stretch", () => {
     (text, part, from, cut) => {
       const end = Math.max(from, text.length - cut);
       const found = text.slice(0, end).indexOf(part, from);
-      const wanted = part === "" ? from : found;
-      assert.equal(findLinear(latin(text), latin(part), { from, end }), wanted);
+      const expected = part === "" ? from : found;
+      assert.equal(findLinear(latin(text), latin(part), { from, end }), expected);
     },
   );
   fc.assert(property, { seed: 31, numRuns: 3000 });
 });
 
-test("findLinear() compares what bytes map to", () => {
+test("findLinear() compares bytes through the fold table", () => {
   const fold = Uint8Array.from({ length: 256 }, (_, byte) =>
     byte >= 0x41 && byte <= 0x5a ? byte + 32 : byte,
   );
   const property = fc.property(letters(40), letters(4), (text, part) => {
-    const wanted = text.toLowerCase().indexOf(part.toLowerCase());
+    const expected = text.toLowerCase().indexOf(part.toLowerCase());
     const needle = latin(part.toLowerCase());
-    assert.equal(findLinear(latin(text), needle, { from: 0, end: text.length, fold }), wanted);
+    assert.equal(findLinear(latin(text), needle, { from: 0, end: text.length, fold }), expected);
   });
   fc.assert(property, { seed: 32, numRuns: 1000 });
 });
 
 test("portableSearch is linear for needles of equal letters", () => {
   const text = latin("a".repeat(400_000));
-  for (const place of [0, 50_000, 99_999]) {
+  for (const position of [0, 50_000, 99_999]) {
     const needle = latin("a".repeat(100_000));
-    needle[place] = 0x62;
-    // Comparing at every place would take up to thirty billion steps, twenty times over.
+    needle[position] = 0x62;
+    // A naive search would take up to thirty billion steps in each of twenty rounds.
     for (let round = 0; round < 20; round++) {
       assert.equal(portableSearch.indexOf(text, needle, 0), -1);
     }
-    const holder = text.slice();
-    holder.set(needle, 200_000);
-    assert.equal(portableSearch.indexOf(holder, needle, 0), 200_000);
+    const haystack = text.slice();
+    haystack.set(needle, 200_000);
+    assert.equal(portableSearch.indexOf(haystack, needle, 0), 200_000);
   }
 });

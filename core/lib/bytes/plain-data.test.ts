@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { Bug, Corrupt } from "../../model/errors.ts";
 import { decodePlain, encodePlain } from "./plain-data.ts";
 
-test("what JSON has no word for comes back as it was", () => {
+test("values that JSON cannot represent round-trip", () => {
   const value = {
     numbers: [0, -0, 0.1, Number.NaN, Infinity, -Infinity, -(2n ** 70n)],
     texts: ["list", "bigint", "\ud800", "\0é😀", ""],
@@ -20,12 +20,12 @@ test("what JSON has no word for comes back as it was", () => {
   assert.deepEqual(decodePlain(encodePlain(value)), value);
 });
 
-test("what is more than its fields is refused, not sent as something else", () => {
+test("class instances and functions are rejected", () => {
   for (const value of [new Set([1]), new Map(), /a/, () => 1, new Uint16Array(1)])
     assert.throws(() => encodePlain({ value }), Bug);
 });
 
-test("bytes that are cut off are told", () => {
+test("truncated input throws Corrupt", () => {
   const bytes = encodePlain({ sums: new Float64Array(3) });
   for (let size = 0; size < bytes.length; size++)
     assert.throws(() => decodePlain(bytes.subarray(0, size)), Corrupt, `${size}`);

@@ -1,8 +1,10 @@
 /**
- * Plain data as bytes, for another process of the same release: what a thread would be sent. JSON, then the columns of numbers.
- * What JSON has no word for is a list that begins with its kind, and so is a list:
+ * Serializes plain data, like that sent to a worker thread, for another process of the same
+ * release: JSON followed by the typed arrays. Arrays and values that JSON cannot represent become
+ * tagged arrays:
  *
- *     { at: 5n, sums: Float64Array, names: ["a"] }     {"at":["bigint","5"],"sums":["Float64Array",0],"names":["list","a"]}
+ *     { at: 5n, sums: Float64Array, names: ["a"] }
+ *     {"at":["bigint","5"],"sums":["Float64Array",0],"names":["list","a"]}
  */
 import { Bug, Corrupt } from "../../model/errors.ts";
 import { ByteCursor } from "./cursor.ts";
@@ -13,7 +15,7 @@ const COLUMNS = { Uint8Array, Int32Array, Uint32Array, Float64Array } as const;
 
 export function encodePlain(value: unknown): Uint8Array {
   const columns: Uint8Array[] = [];
-  const json = utf8(JSON.stringify(asJson(value, columns)));
+  const json = utf8(JSON.stringify(toJson(value, columns)));
   const parts = [json, ...columns];
   const out = new ByteWriter(parts.reduce((sum, { length }) => sum + 8 + length, 0));
   for (const part of parts) {
@@ -23,7 +25,7 @@ export function encodePlain(value: unknown): Uint8Array {
   return out.view();
 }
 
-/** Throws Corrupt. What it gives has nothing in common with the bytes. */
+/** Throws Corrupt. The result shares no memory with the input. */
 export function decodePlain(bytes: Uint8Array): unknown {
   const cursor = new ByteCursor(bytes);
   const nextPart = () => cursor.take(cursor.uvarint());
@@ -42,13 +44,13 @@ export function decodePlain(bytes: Uint8Array): unknown {
   }
 }
 
-function asJson(value: unknown, columns: Uint8Array[]): unknown {
+function toJson(value: unknown, columns: Uint8Array[]): unknown {
   if (value === undefined) return ["undefined"];
   if (typeof value === "bigint") return ["bigint", `${value}`];
   if (Object.is(value, -0)) return ["number", "-0"];
   if (typeof value === "number") return Number.isFinite(value) ? value : ["number", `${value}`];
   if (value === null || typeof value === "string" || typeof value === "boolean") return value;
-  if (Array.isArray(value)) return ["list", ...value.map((item) => asJson(item, columns))];
+  if (Array.isArray(value)) return ["list", ...value.map((item) => toJson(item, columns))];
   for (const [name, Column] of Object.entries(COLUMNS)) {
     if (!(value instanceof Column)) continue;
     return [
@@ -57,22 +59,24 @@ function asJson(value: unknown, columns: Uint8Array[]): unknown {
     ];
   }
   if (Object.getPrototypeOf(value) !== Object.prototype) throw new Bug(`${value} is no plain data`);
-  return eachField(value, (field) => asJson(field, columns));
+  return mapValues(value, (field) => toJson(field, columns));
 }
 
 function fromJson(json: unknown, takeColumn: (index: unknown) => Uint8Array): unknown {
   if (typeof json !== "object" || json === null) return json;
-  if (!Array.isArray(json)) return eachField(json, (field) => fromJson(field, takeColumn));
+  if (!Array.isArray(json)) return mapValues(json, (field) => fromJson(field, takeColumn));
   const [kind, first] = json;
   if (kind === "list") return json.slice(1).map((item) => fromJson(item, takeColumn));
   if (kind === "undefined") return undefined;
   if (kind === "bigint") return BigInt(first);
   if (kind === "number") return Number(first);
   if (!Object.hasOwn(COLUMNS, kind)) throw new Corrupt(`there is no kind ${kind}`);
-  // Copied: a column has to begin at a multiple of its numbers' size.
+  // Copy, because a typed array must be aligned to its element size.
   return new COLUMNS[kind as keyof typeof COLUMNS](Uint8Array.from(takeColumn(first)).buffer);
 }
 
-function eachField(object: object, change: (field: unknown) => unknown): object {
-  return Object.fromEntries(Object.entries(object).map(([name, field]) => [name, change(field)]));
+function mapValues(object: object, transform: (field: unknown) => unknown): object {
+  return Object.fromEntries(
+    Object.entries(object).map(([name, field]) => [name, transform(field)]),
+  );
 }

@@ -1,5 +1,5 @@
 /**
- * The protobuf wire format: tags, varints, lengths. The messages sit by their owners; this knows none.
+ * The protobuf wire format: tags, varints and lengths. Messages are defined where they are used.
  *
  *   const field = new ProtoReader(bytes);
  *   while (field.next()) {
@@ -40,13 +40,13 @@ export class ProtoReader {
   }
 
   bytes(): Uint8Array {
-    this.#want(WIRE.bytes);
+    this.#expectWireType(WIRE.bytes);
     return this.#cursor.take(this.#cursor.uvarint());
   }
 
   /** A length-delimited field as offsets into the buffer given to the constructor: [start, end). */
   span(): [start: number, end: number] {
-    this.#want(WIRE.bytes);
+    this.#expectWireType(WIRE.bytes);
     const size = this.#cursor.uvarint();
     const start = this.#cursor.at;
     this.#cursor.skip(size);
@@ -54,7 +54,7 @@ export class ProtoReader {
   }
 
   string(): string {
-    this.#want(WIRE.bytes);
+    this.#expectWireType(WIRE.bytes);
     return this.#cursor.string();
   }
 
@@ -63,14 +63,14 @@ export class ProtoReader {
     return new ProtoReader(this.#cursor.bytes, start, end);
   }
 
-  /** An unsigned whole number below 2^53. */
+  /** Reads an unsigned integer below 2^53. */
   uint(): number {
-    this.#want(WIRE.varint);
+    this.#expectWireType(WIRE.varint);
     return this.#cursor.uvarint();
   }
 
   uint64(): bigint {
-    this.#want(WIRE.varint);
+    this.#expectWireType(WIRE.varint);
     return this.#cursor.uvarint64();
   }
 
@@ -83,19 +83,19 @@ export class ProtoReader {
   }
 
   double(): number {
-    this.#want(WIRE.fixed64);
+    this.#expectWireType(WIRE.fixed64);
     const bytes = this.#cursor.take(8);
     return new DataView(bytes.buffer, bytes.byteOffset, 8).getFloat64(0, true);
   }
 
   fixed64(): bigint {
-    this.#want(WIRE.fixed64);
+    this.#expectWireType(WIRE.fixed64);
     const bytes = this.#cursor.take(8);
     return new DataView(bytes.buffer, bytes.byteOffset, 8).getBigUint64(0, true);
   }
 
   fixed32(): number {
-    this.#want(WIRE.fixed32);
+    this.#expectWireType(WIRE.fixed32);
     return this.#cursor.u32le();
   }
 
@@ -118,14 +118,14 @@ export class ProtoReader {
     }
   }
 
-  #want(wire: number): void {
+  #expectWireType(wire: number): void {
     if (this.wire !== wire) {
       throw new Corrupt(`wrong wireType = ${this.wire} for field ${this.number}, want ${wire}`);
     }
   }
 }
 
-/** Writes fields in the order they are called. Nothing is left out: proto3's rule for zeros is the caller's. */
+/** Writes fields in call order. Omitting proto3 default values is up to the caller. */
 export class ProtoWriter {
   /** Most messages are small, and many are made for each stream of a checkpoint. */
   readonly #out = new ByteWriter(64);

@@ -1,20 +1,20 @@
 /**
- * Text that may hold bytes which are no UTF-8, and gives them back as they were: each such byte is a lone surrogate
- * from U+DC80 on, which no text has. Where such a text becomes JSON, `toWellFormed` makes them U+FFFD.
+ * Lossless conversion of invalid UTF-8: each invalid byte becomes a lone surrogate from U+DC80,
+ * which valid text never contains. For JSON output, `toWellFormed` turns them into U+FFFD.
  */
 import { runeSize } from "./rune.ts";
 
 const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
 const ENCODER = new TextEncoder();
-const LONE = 0xdc00;
+const SURROGATE_BASE = 0xdc00;
 
 export function rawText(bytes: Uint8Array): string {
   const text = DECODER.decode(bytes);
-  return text.includes("\ufffd") ? escaped(bytes) : text;
+  return text.includes("\ufffd") ? decodeWithEscapes(bytes) : text;
 }
 
-/** What lies between two such bytes is decoded in one piece: a call for each rune takes many times as long. */
-function escaped(bytes: Uint8Array): string {
+/** Decodes each valid run in one call, which is many times faster than a call per rune. */
+function decodeWithEscapes(bytes: Uint8Array): string {
   let text = "";
   let start = 0;
   for (let at = 0; at < bytes.length; ) {
@@ -28,19 +28,19 @@ function escaped(bytes: Uint8Array): string {
   return text + DECODER.decode(bytes.subarray(start));
 }
 
-/** The text that stands for one byte from 128. */
+/** Returns the surrogate that represents a byte of 128 or more. */
 export function escapeByte(byte: number): string {
-  return String.fromCharCode(LONE + byte);
+  return String.fromCharCode(SURROGATE_BASE + byte);
 }
 
-/** The bytes of a text, those among them that are no UTF-8 too. */
+/** Encodes text as UTF-8, restoring the escaped invalid bytes. */
 export function rawBytes(text: string): Uint8Array {
   if (text.isWellFormed()) return ENCODER.encode(text);
   const pieces = text.split(/([\udc80-\udcff])/u);
   const bytes = new Uint8Array(3 * text.length);
   let size = 0;
   for (const piece of pieces) {
-    const unit = piece.length === 1 ? piece.charCodeAt(0) - LONE : 0;
+    const unit = piece.length === 1 ? piece.charCodeAt(0) - SURROGATE_BASE : 0;
     if (unit >= 0x80 && unit <= 0xff) bytes[size++] = unit;
     else size += ENCODER.encodeInto(piece, bytes.subarray(size)).written;
   }

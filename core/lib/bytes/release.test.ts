@@ -4,14 +4,14 @@ import { release } from "./release.ts";
 
 const LARGE = 256 * 1024;
 
-test("release() gives a large buffer back, where the runtime can", () => {
+test("release() frees a large buffer where the runtime supports it", () => {
   const bytes = new Uint8Array(LARGE).fill(1);
   release(bytes);
-  const can = "transfer" in ArrayBuffer.prototype;
-  assert.equal(bytes.length, can ? 0 : LARGE);
+  const isSupported = "transfer" in ArrayBuffer.prototype;
+  assert.equal(bytes.length, isSupported ? 0 : LARGE);
 });
 
-test("release() leaves a part of a larger buffer and small ones alone", () => {
+test("release() ignores small buffers and views of a larger one", () => {
   const whole = new Uint8Array(2 * LARGE).fill(1);
   for (const part of [whole.subarray(LARGE), whole.subarray(0, LARGE)]) release(part);
   assert.equal(whole.length, 2 * LARGE);

@@ -1,18 +1,18 @@
 /**
- * Gives the memory of a large buffer back at once. Whoever goes through many large files leaves garbage
- * that a collector lets lie until there is as much of it as there is in use, which doubles the memory.
+ * Frees a large buffer immediately. The garbage collector waits until garbage equals live memory,
+ * which doubles the memory of code that processes many large files.
  */
 const SIZE_MIN = 24 * 1024;
-/** More than that around the bytes may be somebody else's. */
-const SPARE_MAX = 4096;
+/** If the buffer has more bytes than this outside the view, they may have another owner. */
+const SLACK_MAX = 4096;
 
-/** The bytes are nobody's afterwards: only whoever owns them and has no view of them left may call this. */
+/** Detaches the buffer. Only its owner may call this, and no view of it may be used afterwards. */
 export function release(bytes: Uint8Array): void {
   const { buffer, byteOffset, byteLength } = bytes;
-  const isAlone = byteOffset === 0 && buffer.byteLength - byteLength <= SPARE_MAX;
-  // Small buffers are often pieces of one that a runtime shares among them.
-  if (byteLength < SIZE_MIN || !isAlone || !(buffer instanceof ArrayBuffer)) return;
-  // Newer than the library that types are checked against; where a runtime is older, the collector does it.
+  const isExclusive = byteOffset === 0 && buffer.byteLength - byteLength <= SLACK_MAX;
+  // Small buffers are often slices of a pool in the runtime.
+  if (byteLength < SIZE_MIN || !isExclusive || !(buffer instanceof ArrayBuffer)) return;
+  // `transfer` is newer than our TypeScript lib. On older runtimes the garbage collector frees it.
   (buffer as Transferable).transfer?.(0);
 }
 

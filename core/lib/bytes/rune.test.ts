@@ -4,17 +4,17 @@ import { decodeRune, runeSize } from "./rune.ts";
 
 const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
 const ENCODER = new TextEncoder();
-/** The bytes at which what may follow a first one changes. */
+/** The boundaries of the valid ranges of continuation bytes. */
 const EDGES = [0x00, 0x7f, 0x80, 0x8f, 0x90, 0x9f, 0xa0, 0xbd, 0xbf, 0xc0];
 
-/** The first rune as the runtime reads it: one that is written back to the same bytes. */
+/** Decodes the first rune with the runtime. It is valid if it encodes back to the same bytes. */
 function firstRune(bytes: Uint8Array): { size: number; code: number } {
   const code = DECODER.decode(bytes).codePointAt(0)!;
   const written = ENCODER.encode(String.fromCodePoint(code));
   return { size: written.every((byte, at) => byte === bytes[at]) ? written.length : 0, code };
 }
 
-test("a rune is what the runtime's decoder takes for one", () => {
+test("runeSize() and decodeRune() agree with TextDecoder", () => {
   for (let first = 0; first < 256; first++) {
     for (const second of EDGES) {
       for (const third of EDGES) {
@@ -29,7 +29,7 @@ test("a rune is what the runtime's decoder takes for one", () => {
   }
 });
 
-test("a rune that reaches past the end is none, whatever lies there", () => {
+test("a rune that extends past the end is invalid", () => {
   for (const rune of ["é", "€", "😀"]) {
     const bytes = ENCODER.encode(`a${rune}`);
     assert.equal(runeSize(bytes, 1, bytes.length), bytes.length - 1);

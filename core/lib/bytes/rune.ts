@@ -1,4 +1,7 @@
-/** Runes of UTF-8 in bytes that need not be UTF-8, for who must know which bytes are none: a decoder only says U+FFFD. */
+/**
+ * Decodes UTF-8 rune by rune, for callers that must locate invalid bytes; TextDecoder only replaces
+ * them.
+ */
 
 /** Bytes of the rune at `at`, 0 when there is no valid one (RFC 3629: no overlong forms, no surrogates). */
 export function runeSize(bytes: Uint8Array, at: number, end: number): number {

@@ -4,9 +4,9 @@ import { sha256 } from "./sha256.ts";
 import { toHex, utf8 } from "./text.ts";
 
 test("sha256() gives the digests of FIPS 180-4", () => {
-  const f = (text: string, want: string) => assert.equal(toHex(sha256(utf8(text))), want);
-  f("", "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855");
-  f("abc", "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
+  const check = (text: string, want: string) => assert.equal(toHex(sha256(utf8(text))), want);
+  check("", "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855");
+  check("abc", "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
 });
 
 test("sha256() agrees with WebCrypto at every size around a block", async () => {

@@ -1,19 +1,19 @@
 /**
- * SHA-256 (FIPS 180-4) in one step. WebCrypto gives each digest as a promise, which for the short texts of an
- * index costs ten times as much as the digest.
+ * Synchronous SHA-256 (FIPS 180-4). For the short strings of an index, WebCrypto's promise costs
+ * ten times as much as the digest.
  */
 
 const BLOCK_SIZE = 64;
-const [ROOTS, ROUNDS] = constants();
+const [INITIAL_STATE, ROUND_CONSTANTS] = computeConstants();
 
-/** Used by one digest after the other: most texts are shorter than making these takes. */
+/** Reused across calls, because allocating these takes longer than hashing a short input. */
 const state = new Int32Array(8);
 const words = new Int32Array(64);
 const lastBlocks = new Uint8Array(2 * BLOCK_SIZE);
 const lastView = new DataView(lastBlocks.buffer);
 
 export function sha256(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
-  state.set(ROOTS);
+  state.set(INITIAL_STATE);
   const whole = bytes.length - (bytes.length % BLOCK_SIZE);
   for (let at = 0; at < whole; at += BLOCK_SIZE) addBlock(bytes, at);
 
@@ -42,8 +42,8 @@ function addBlock(bytes: Uint8Array, start: number): void {
   for (let index = 16; index < 64; index++) {
     const early = words[index - 15]!;
     const late = words[index - 2]!;
-    const first = turn(early, 7) ^ turn(early, 18) ^ (early >>> 3);
-    const second = turn(late, 17) ^ turn(late, 19) ^ (late >>> 10);
+    const first = rotateRight(early, 7) ^ rotateRight(early, 18) ^ (early >>> 3);
+    const second = rotateRight(late, 17) ^ rotateRight(late, 19) ^ (late >>> 10);
     words[index] = (words[index - 16]! + first + words[index - 7]! + second) | 0;
   }
   let a = state[0]!;
@@ -56,10 +56,10 @@ function addBlock(bytes: Uint8Array, start: number): void {
   let h = state[7]!;
   for (let index = 0; index < 64; index++) {
     const choice = (e & f) ^ (~e & g);
-    const high = turn(e, 6) ^ turn(e, 11) ^ turn(e, 25);
-    const sum = (h + high + choice + ROUNDS[index]! + words[index]!) | 0;
+    const high = rotateRight(e, 6) ^ rotateRight(e, 11) ^ rotateRight(e, 25);
+    const sum = (h + high + choice + ROUND_CONSTANTS[index]! + words[index]!) | 0;
     const majority = (a & b) ^ (a & c) ^ (b & c);
-    const low = turn(a, 2) ^ turn(a, 13) ^ turn(a, 22);
+    const low = rotateRight(a, 2) ^ rotateRight(a, 13) ^ rotateRight(a, 22);
     h = g;
     g = f;
     f = e;
@@ -79,12 +79,12 @@ function addBlock(bytes: Uint8Array, start: number): void {
   state[7] = state[7]! + h;
 }
 
-function turn(word: number, bits: number): number {
+function rotateRight(word: number, bits: number): number {
   return (word >>> bits) | (word << (32 - bits));
 }
 
 /** The first 32 bits after the point of the square roots of the first 8 primes, and of the cube roots of the first 64. */
-function constants(): readonly [Int32Array, Int32Array] {
+function computeConstants(): readonly [Int32Array, Int32Array] {
   const primes: number[] = [];
   for (let number = 2; primes.length < 64; number++) {
     if (primes.every((prime) => number % prime !== 0)) primes.push(number);

@@ -1,10 +1,10 @@
-/** Texts of a cache are those that decoding gives, whatever was asked for before. */
+/** Tests that cached strings equal decoded ones, regardless of earlier reads. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromUtf8, utf8 } from "./text.ts";
 import { TextCache } from "./text-cache.ts";
 
-test("TextCache.read() gives what fromUtf8() gives, for texts that share a slot too", () => {
+test("TextCache.read() matches fromUtf8(), also when strings collide in a slot", () => {
   const cache = new TextCache();
   const words = [
     "",
@@ -28,7 +28,7 @@ test("TextCache.read() gives what fromUtf8() gives, for texts that share a slot 
   }
 });
 
-test("TextCache.read() gives U+FFFD for what is no UTF-8, also after a text of that length", () => {
+test("TextCache.read() replaces invalid UTF-8, also after a similar valid string", () => {
   const cache = new TextCache();
   const bytes = Uint8Array.of(0x61, 0xff, 0x62);
   cache.read(utf8("aÿb"), 0, 4);

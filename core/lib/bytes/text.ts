@@ -7,7 +7,7 @@ export function utf8(text: string): Uint8Array<ArrayBuffer> {
   return ENCODER.encode(text);
 }
 
-/** Bytes that are no UTF-8 become U+FFFD, as they do in Loki's JSON. */
+/** Invalid UTF-8 becomes U+FFFD, as in Loki's JSON. */
 export function fromUtf8(bytes: Uint8Array, start = 0, end = bytes.length): string {
   return DECODER.decode(start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end));
 }
@@ -19,7 +19,7 @@ export function utf8Size(text: string): number {
     const unit = text.charCodeAt(index);
     if (unit < 0x80) continue;
     if (unit < 0x800) size += 1;
-    else if (isPair(text, index)) {
+    else if (isSurrogatePair(text, index)) {
       size += 2;
       index++;
     } else size += 2;
@@ -27,19 +27,19 @@ export function utf8Size(text: string): number {
   return size;
 }
 
-function isPair(text: string, index: number): boolean {
+function isSurrogatePair(text: string, index: number): boolean {
   if ((text.charCodeAt(index) & 0xfc00) !== 0xd800) return false;
   return (text.charCodeAt(index + 1) & 0xfc00) === 0xdc00;
 }
 
 const HEX_DIGITS = utf8("0123456789abcdef");
-/** Bytes that become text in one call. */
-const HEX_PIECE = 64;
+/** The number of bytes converted per call of String.fromCharCode. */
+const HEX_BATCH = 64;
 
 export function toHex(bytes: Uint8Array, start = 0, end = bytes.length): string {
   let text = "";
-  for (let from = start; from < end; from += HEX_PIECE) {
-    const digits = new Array<number>(2 * Math.min(HEX_PIECE, end - from));
+  for (let from = start; from < end; from += HEX_BATCH) {
+    const digits = new Array<number>(2 * Math.min(HEX_BATCH, end - from));
     for (let at = 0; at < digits.length; at += 2) {
       const byte = bytes[from + (at >> 1)]!;
       digits[at] = HEX_DIGITS[byte >> 4]!;
@@ -65,7 +65,7 @@ export function toBase64(bytes: Uint8Array): string {
   return btoa(binary);
 }
 
-/** Undefined when the text is no base64. */
+/** Returns undefined for invalid base64. */
 export function fromBase64(text: string): Uint8Array<ArrayBuffer> | undefined {
   try {
     return Uint8Array.from(atob(text), (char) => char.charCodeAt(0));

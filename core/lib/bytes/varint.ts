@@ -1,4 +1,4 @@
-/** Writes LEB128 numbers into bytes that have room for them. Each function gives the offset behind what it wrote. */
+/** Writes LEB128 varints without bounds checks. Each writer returns the offset after the value. */
 
 /** `value` is below 2^32. */
 export function writeUvarint(bytes: Uint8Array, at: number, value: number): number {
@@ -10,7 +10,10 @@ export function writeUvarint(bytes: Uint8Array, at: number, value: number): numb
   return at;
 }
 
-/** Zigzagged, from the two halves of 64 bits. All of it stays in signed 32 bits, which compilers keep in registers. */
+/**
+ * Writes a zigzag varint from two 32-bit halves. All arithmetic stays in int32, which the JIT keeps
+ * in registers.
+ */
 export function writeVarint64(
   bytes: Uint8Array,
   at: number,

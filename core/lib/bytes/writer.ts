@@ -1,4 +1,7 @@
-/** Writes binary values into a buffer that grows. `take()` hands the bytes on; `reset()` starts anew in the same memory. */
+/**
+ * Writes binary values to a growable buffer. `take()` copies them out, and `reset()` reuses the
+ * memory.
+ */
 import { copyBytes } from "./copy.ts";
 import { writeVarint64 } from "./varint.ts";
 
@@ -51,13 +54,13 @@ export class ByteWriter {
     this.#view.setBigUint64(at, BigInt.asUintN(64, value));
   }
 
-  /** Big-endian, from a whole number below 2^53. */
+  /** Writes an integer below 2^53 as 64 bits, big-endian. */
   size64(value: number): void {
     this.u32(Math.floor(value / 4294967296));
     this.u32(value >>> 0);
   }
 
-  /** LEB128 of a whole number below 2^53. */
+  /** Writes an integer below 2^53 as LEB128. */
   uvarint(value: number): void {
     let at = this.#grow(10);
     const bytes = this.#bytes;
@@ -110,13 +113,13 @@ export class ByteWriter {
     while (start < end) bytes[at++] = source[start++]!;
   }
 
-  /** The same for who copies many pieces of one source. */
+  /** Like `slice`, for callers that copy many ranges from one source. */
   copy(source: DataView, start: number, end: number): void {
     const at = this.#grow(end - start);
     copyBytes(source, start, end, this.#view, at);
   }
 
-  /** What another has written: all, or a part. */
+  /** Appends all or part of another writer's output. */
   append(other: ByteWriter, start = 0, end = other.#at): void {
     this.copy(other.#view, start, end);
   }
@@ -129,13 +132,13 @@ export class ByteWriter {
   /** Text as UTF-8, without a length. */
   text(text: string): void {
     const at = this.#grow(text.length * 3);
-    // Fast path: what is short is mostly ASCII, and needs neither a view nor a report of what was written.
+    // Fast path: short text is usually ASCII, which avoids the allocations of `encodeInto`.
     if (text.length <= SHORT_TEXT_MAX && this.#ascii(text, at)) return;
     const { written } = ENCODER.encodeInto(text, this.#bytes.subarray(at));
     this.#at = at + written;
   }
 
-  /** Writes a text of ASCII at `at`; false when it is something else. */
+  /** Writes the text at `at`, or returns false if it is not ASCII. */
   #ascii(text: string, at: number): boolean {
     const bytes = this.#bytes;
     for (let index = 0; index < text.length; index++) {
@@ -171,12 +174,12 @@ export class ByteWriter {
     this.#view.setUint32(at, value);
   }
 
-  /** What has been written, as a view that the next write may move away from. */
+  /** Returns a view of the output. The next write may invalidate it. */
   view(from = 0): Uint8Array<ArrayBuffer> {
     return this.#bytes.subarray(from, this.#at);
   }
 
-  /** What has been written, as bytes of their own. */
+  /** Returns a copy of the output. */
   take(): Uint8Array<ArrayBuffer> {
     return this.#bytes.slice(0, this.#at);
   }

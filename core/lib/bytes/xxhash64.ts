@@ -1,25 +1,25 @@
 /**
- * XXH64 (xxHash, 64 bits, seed 0), the hash behind Loki's fingerprints. From the algorithm's public description.
- * Numbers of 64 bits are two halves: BigInts of every step would be garbage between all that a new stream
- * leaves in memory, and cost ten times as much.
+ * XXH64 with seed 0, the hash behind Loki's fingerprints, written from the algorithm's public
+ * description. It computes on 32-bit halves: BigInts would cost ten times as much, and scatter
+ * garbage among the long-lived objects of a new stream.
  */
 
-/** A number of 64 bits that is worked on in place. The halves are kept as signed 32 bits. */
-interface Wide {
+/** A mutable 64-bit integer, as two signed 32-bit halves. */
+interface Int64 {
   high: number;
   low: number;
 }
 
-const P1 = wide(0x9e3779b1, 0x85ebca87);
-const P2 = wide(0xc2b2ae3d, 0x27d4eb4f);
-const P3 = wide(0x165667b1, 0x9e3779f9);
-const P4 = wide(0x85ebca77, 0xc2b2ae63);
-const P5 = wide(0x27d4eb2f, 0x165667c5);
+const P1 = int64(0x9e3779b1, 0x85ebca87);
+const P2 = int64(0xc2b2ae3d, 0x27d4eb4f);
+const P3 = int64(0x165667b1, 0x9e3779f9);
+const P4 = int64(0x85ebca77, 0xc2b2ae63);
+const P5 = int64(0x27d4eb2f, 0x165667c5);
 
-/** What is worked on; a hash is done before anybody else can ask for one. */
-const hash = wide(0, 0);
-const input = wide(0, 0);
-const lanes = [wide(0, 0), wide(0, 0), wide(0, 0), wide(0, 0)] as const;
+/** Scratch state, which can be shared because hashing is synchronous. */
+const hash = int64(0, 0);
+const input = int64(0, 0);
+const lanes = [int64(0, 0), int64(0, 0), int64(0, 0), int64(0, 0)] as const;
 
 /** XXH64 of the bytes as an unsigned 64-bit value. */
 export function xxhash64(bytes: Uint8Array): bigint {
@@ -36,7 +36,7 @@ export function xxhash64(bytes: Uint8Array): bigint {
   }
   if (at + 4 <= bytes.length) {
     input.high = 0;
-    input.low = word(bytes, at);
+    input.low = readInt32(bytes, at);
     mixWord(hash, P1, 23);
     multiply(hash, P2);
     add(hash, P3.high, P3.low);
@@ -58,7 +58,7 @@ export function xxhash64(bytes: Uint8Array): bigint {
   return (BigInt(hash.high >>> 0) << 32n) | BigInt(hash.low >>> 0);
 }
 
-/** Takes the whole stripes of 32 bytes into the hash; gives where they end. */
+/** Hashes all complete 32-byte stripes and returns their end offset. */
 function hashStripes(bytes: Uint8Array): number {
   const [a, b, c, d] = lanes;
   set(a, P1);
@@ -88,36 +88,36 @@ function hashStripes(bytes: Uint8Array): number {
 }
 
 const ROTATIONS = [1, 7, 12, 18] as const;
-const ZERO = wide(0, 0);
-const MINUS_P1 = wide(~P1.high, -P1.low);
+const ZERO = int64(0, 0);
+const MINUS_P1 = int64(~P1.high, -P1.low);
 
-function wide(high: number, low: number): Wide {
+function int64(high: number, low: number): Int64 {
   return { high: high | 0, low: low | 0 };
 }
 
-function set(target: Wide, { high, low }: Wide): void {
+function set(target: Int64, { high, low }: Int64): void {
   target.high = high;
   target.low = low;
 }
 
-function word(bytes: Uint8Array, at: number): number {
+function readInt32(bytes: Uint8Array, at: number): number {
   return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
 }
 
-function readInto(target: Wide, bytes: Uint8Array, at: number): void {
-  target.low = word(bytes, at);
-  target.high = word(bytes, at + 4);
+function readInto(target: Int64, bytes: Uint8Array, at: number): void {
+  target.low = readInt32(bytes, at);
+  target.high = readInt32(bytes, at + 4);
 }
 
-function round(accumulator: Wide, lane: Wide): void {
+function round(accumulator: Int64, lane: Int64): void {
   multiply(lane, P2);
   add(accumulator, lane.high, lane.low);
   rotate(accumulator, 31);
   multiply(accumulator, P1);
 }
 
-/** `target ^= round(0, lane)`; the lane is used up. */
-function mixLane(target: Wide, lane: Wide): void {
+/** Computes `target ^= round(0, lane)`, overwriting `lane`. */
+function mixLane(target: Int64, lane: Int64): void {
   multiply(lane, P2);
   rotate(lane, 31);
   multiply(lane, P1);
@@ -125,29 +125,29 @@ function mixLane(target: Wide, lane: Wide): void {
   target.low ^= lane.low;
 }
 
-/** The last bytes, in `input`, go in with a factor of their own. */
-function mixWord(target: Wide, factor: Wide, bits: number): void {
+/** Mixes in the trailing bytes, which are in `input`. */
+function mixWord(target: Int64, factor: Int64, bits: number): void {
   multiply(input, factor);
   target.high ^= input.high;
   target.low ^= input.low;
   rotate(target, bits);
 }
 
-function add(target: Wide, high: number, low: number): void {
+function add(target: Int64, high: number, low: number): void {
   const sum = (target.low >>> 0) + (low >>> 0);
   target.low = sum | 0;
   target.high = (target.high + high + (sum > 0xffffffff ? 1 : 0)) | 0;
 }
 
-/** To the left, by 1 to 31 bits. */
-function rotate(target: Wide, bits: number): void {
+/** Rotates left by 1 to 31 bits. */
+function rotate(target: Int64, bits: number): void {
   const { high, low } = target;
   target.high = (high << bits) | (low >>> (32 - bits));
   target.low = (low << bits) | (high >>> (32 - bits));
 }
 
 /** The low 64 bits of the product, by pieces of 16 bits: each product of two is exact. */
-function multiply(target: Wide, { high, low }: Wide): void {
+function multiply(target: Int64, { high, low }: Int64): void {
   const a0 = target.low & 0xffff;
   const a1 = target.low >>> 16;
   const b0 = low & 0xffff;

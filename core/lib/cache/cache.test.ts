@@ -22,7 +22,7 @@ function pendingLoads() {
 
 const ENTRY = { value: "value", bytes: 5 };
 
-test("a region evicts its least recently used entries and refuses oversized ones", () => {
+test("a region evicts its least recently used entries and rejects oversized ones", () => {
   const cache = new MemoryCache();
   const region = cache.region<number>("test", { maxBytes: 100 });
   region.set("a", 1, 40);
@@ -41,7 +41,7 @@ test("a region evicts its least recently used entries and refuses oversized ones
     assert.ok(metrics.print().includes(`lokits_cache_${name}{region="test"} ${value}\n`), name);
 });
 
-test("regions share the budget, and the largest gives way", () => {
+test("regions share the budget, and the largest is evicted from first", () => {
   const cache = new MemoryCache(100);
   const index = cache.region<number>("index", { maxBytes: 100 });
   const chunks = cache.region<number>("chunks", { maxBytes: 100 });

@@ -111,7 +111,7 @@ export class CacheRegion<T> {
     if (bytes > this.maxBytes && !this.#keepsOversized) return;
     while (this.#bytes > 0 && this.#bytes + bytes > this.maxBytes) this.#evict();
     const budget = this.#budget;
-    // The largest region gives way, so that no region starves.
+    // Evict from the largest region, so that no region starves.
     while (budget.bytes > 0 && budget.bytes + bytes > budget.maxBytes) {
       [...budget.regions].reduce((a, b) => (b.#bytes > a.#bytes ? b : a)).#evict();
     }

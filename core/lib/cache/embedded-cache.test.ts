@@ -1,19 +1,19 @@
-/** The cache in memory keeps the port's promises, its bound and its time. */
+/** Tests the embedded cache against the Cache contract, its size limit and its TTL. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { cacheContract } from "../../ports/cache.contract.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { EmbeddedCache } from "./embedded-cache.ts";
 
-function given({ bytesMax = 1 << 20, ttlMs = 0 } = {}) {
+function setUp({ bytesMax = 1 << 20, ttlMs = 0 } = {}) {
   const clock = new SimClock();
   return { clock, cache: new EmbeddedCache({ bytesMax, ttlMs, clock }) };
 }
 
-cacheContract("memory", async () => given().cache);
+cacheContract("memory", async () => setUp().cache);
 
-test("what was not asked for longest goes first, and what is too large is not kept", async () => {
-  const { cache } = given({ bytesMax: 3 * 1110 });
+test("the least recently used value is evicted, and an oversized one is not cached", async () => {
+  const { cache } = setUp({ bytesMax: 3 * 1110 });
   for (const key of ["a", "b", "c"]) await cache.put(key, new Uint8Array(1000));
   await cache.get(["a"]);
   await cache.put("d", new Uint8Array(1000));
@@ -25,8 +25,8 @@ test("what was not asked for longest goes first, and what is too large is not ke
   );
 });
 
-test("a value is good for its time", async () => {
-  const { cache, clock } = given({ ttlMs: 1000 });
+test("a value expires after its TTL", async () => {
+  const { cache, clock } = setUp({ ttlMs: 1000 });
   await cache.put("a", new Uint8Array(1));
   await clock.advance(1000);
   assert.equal((await cache.get(["a"]))[0]?.length, 1);

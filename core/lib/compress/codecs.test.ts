@@ -13,7 +13,7 @@ import { portableCodecs } from "./codecs.ts";
 const NAMES = Object.keys(ENCODINGS) as EncodingName[];
 codecsContract("portable", portableCodecs, {
   writes: NAMES.filter((name) => name !== "zstd"),
-  cutsUnseen: ["flate"],
+  undetectedTruncation: ["flate"],
 });
 
 test("gzip is written with Loki's header", async () => {

@@ -5,7 +5,7 @@ import {
   ENCODINGS,
   type Encoding,
   type EncodingName,
-  type PieceCompressor,
+  type StreamingCompressor,
 } from "../../ports/codecs.ts";
 import { createStreamingGzip, deflate, inflate } from "./deflate.ts";
 import { type Lz4BlockId, lz4Frame, lz4Unframe } from "./lz4.ts";
@@ -54,7 +54,7 @@ export const portableCodecs: Codecs = createCodecs(
 /** Builds the Codecs port from a complete table and a streaming gzip compressor. */
 export function createCodecs(
   table: Readonly<Record<EncodingName, Codec>>,
-  gzip: () => PieceCompressor,
+  gzip: () => StreamingCompressor,
 ): Codecs {
   const byNumber: Codec[] = [];
   for (const [name, codec] of Object.entries(table)) {

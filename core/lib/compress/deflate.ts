@@ -4,7 +4,7 @@
  */
 
 import { Corrupt, TooLarge } from "../../model/errors.ts";
-import type { PieceCompressor } from "../../ports/codecs.ts";
+import type { StreamingCompressor } from "../../ports/codecs.ts";
 import { concatBytes } from "./concat.ts";
 
 export type DeflateFormat = "gzip" | "deflate-raw";
@@ -36,7 +36,7 @@ export async function deflate(format: DeflateFormat, bytes: Uint8Array): Promise
  * Builds one gzip member incrementally. Output is drained during writes, so the stream buffers
  * little.
  */
-export function createStreamingGzip(): PieceCompressor {
+export function createStreamingGzip(): StreamingCompressor {
   const { readable, writable }: Transform = new CompressionStream("gzip");
   const writer = writable.getWriter();
   const compressed = readAll(readable, () => {});

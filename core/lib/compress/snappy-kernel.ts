@@ -15,10 +15,10 @@
  *
  *   memory:  crc tables 16 KiB | tags 2 KiB | hash table 32 KiB | input, SLOP, output, SLOP
  */
-import { viewOf } from "../bytes/copy.ts";
+import { toDataView } from "../bytes/copy.ts";
 import { CRC32C_TABLES_SIZE, installCrc32cTables } from "../bytes/crc32c.ts";
-import { startKernel } from "../bytes/kernel.ts";
 import { SNAPPY_WASM } from "../bytes/kernels.gen.ts";
+import { startKernel } from "../bytes/wasm-kernel.ts";
 
 export interface SnappyKernel {
   /** Decodes the elements in [at, end) to exactly [out, outEnd). False when the input is damaged. */
@@ -45,7 +45,7 @@ const TAGS_END = TAGS + 8 * 256;
  * which fails it.
  */
 function installTags(memory: Uint8Array): void {
-  const view = viewOf(memory);
+  const view = toDataView(memory);
   for (let tag = 0; tag < 256; tag++) {
     const size = (tag >> 2) + 1;
     const kinds = [

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { uncompress } from "snappyjs";
 import { Corrupt } from "../../model/errors.ts";
 import { Random } from "../../sim/random.ts";
-import { sameBytes } from "../bytes/same.ts";
+import { bytesEqual } from "../bytes/equal.ts";
 import { fromHex, toHex, utf8 } from "../bytes/text.ts";
 import { snappyDecodeBlock, snappyEncodeBlock } from "./snappy.ts";
 import { snappyFrame, snappyUnframe } from "./snappy-frame.ts";
@@ -65,7 +65,7 @@ test("both decoders agree on damage far from the ends of a long block", () => {
     const bytes = block.with(random.int(3, block.length), random.int(0, 256));
     const fast = unlessCorrupt(() => snappyDecodeBlock(bytes, text.length));
     const plain = unlessCorrupt(() => decodePortableBounded(bytes, text.length));
-    assert.ok(fast && plain ? sameBytes(fast, plain) : fast === plain, `round ${round}`);
+    assert.ok(fast && plain ? bytesEqual(fast, plain) : fast === plain, `round ${round}`);
     if (fast !== undefined) accepted++;
   }
   assert.ok(accepted > 200 && accepted < 1800, `${accepted} were still blocks`);

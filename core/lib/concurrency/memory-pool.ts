@@ -1,26 +1,28 @@
 /**
- * The memory that many pieces of work hold together, counted by themselves where they grow. The count lies in
- * cells that threads share, so that what a thread collects for a query is part of it.
+ * A memory budget shared by concurrent tasks, which report their own allocations. The counters are
+ * in shared memory, so allocations on worker threads count too.
  *
- *     |------ large ones, together ------|- small ones always find room here -|
- *     0                             7/8 of it                              allowed
+ *     |------ all large reservations ------|--- only small ones ---|
+ *     0                                   7/8                   allowed
  *
- * While one of them has the first right, the large others get nothing more.
+ * While one reservation has priority, the other large ones cannot grow.
  */
-import { MemoryShort } from "../../model/errors.ts";
+import { MemoryExhausted } from "../../model/errors.ts";
 
-/** KiB that are held, KiB that may be, and whether somebody has the first right. */
+/**
+ * Indexes of the counters: KiB reserved, KiB allowed, and whether a priority reservation exists.
+ */
 const HELD = 0;
 const ALLOWED = 1;
-const FIRST = 2;
+const PRIORITY = 2;
 
-/** Bytes that a share takes at once: the cells are asked seldom. */
+/** Reservations grow in steps of this many bytes, so that atomic operations are rare. */
 const STEP = 256 * 1024;
-const SMALL_PART = 1 / 32;
-const LARGE_PART = 7 / 8;
-const SPARE_PART = 1 / 2;
+const SMALL_FRACTION = 1 / 32;
+const LARGE_FRACTION = 7 / 8;
+const OPTIONAL_FRACTION = 1 / 2;
 
-/** A share as plain data, for a thread that works for the same. */
+/** A reservation's pool and priority as plain data, for a worker thread of the same task. */
 export interface MemoryClaim {
   readonly cells: Int32Array;
   readonly isFirst: boolean;
@@ -29,7 +31,7 @@ export interface MemoryClaim {
 export class MemoryPool {
   readonly #cells: Int32Array;
 
-  /** So many bytes may be held, or what the cells of another pool say. */
+  /** Takes a limit in bytes, or the counters of an existing pool. */
   constructor(allowed: number | Int32Array) {
     if (typeof allowed === "number") {
       this.#cells = new Int32Array(new SharedArrayBuffer(12));
@@ -47,91 +49,93 @@ export class MemoryPool {
     return 1024 * Atomics.load(this.#cells, HELD);
   }
 
-  /** At most one at a time has the first right, until it closes its share. */
-  share({ isFirst = false } = {}): MemoryShare {
-    if (isFirst) Atomics.store(this.#cells, FIRST, 1);
-    return new MemoryShare({ cells: this.#cells, isFirst }, () => {
-      if (isFirst) Atomics.store(this.#cells, FIRST, 0);
+  /**
+   * `isFirst` gives priority until the reservation is closed. At most one may have it at a time.
+   */
+  share({ isFirst = false } = {}): MemoryReservation {
+    if (isFirst) Atomics.store(this.#cells, PRIORITY, 1);
+    return new MemoryReservation({ cells: this.#cells, isFirst }, () => {
+      if (isFirst) Atomics.store(this.#cells, PRIORITY, 0);
     });
   }
 }
 
-/** What one piece of work holds of a pool. Whoever made it closes it. */
-export class MemoryShare {
+/** The memory that one task has reserved from a pool. Its creator must close it. */
+export class MemoryReservation {
   readonly claim: MemoryClaim;
-  readonly #closing: () => void;
+  readonly #onClose: () => void;
   #held = 0;
-  /** Whole steps, of the pool. */
-  #taken = 0;
-  #most = 0;
+  /** The bytes reserved from the pool, a multiple of STEP. */
+  #reserved = 0;
+  #peak = 0;
   #isClosed = false;
 
-  constructor(claim: MemoryClaim, closing = () => {}) {
+  constructor(claim: MemoryClaim, onClose = () => {}) {
     this.claim = claim;
-    this.#closing = closing;
+    this.#onClose = onClose;
   }
 
-  /** The most bytes that it wanted at a time. */
-  get most(): number {
-    return this.#most;
+  /** The peak number of bytes requested. */
+  get peak(): number {
+    return this.#peak;
   }
 
-  /** Throws MemoryShort when there is no room for so many bytes more. */
+  /** Throws MemoryExhausted if the pool cannot grant the additional bytes. */
   hold(bytes: number): void {
     this.#held += bytes;
-    if (this.#held <= this.#taken || this.#isClosed) return;
-    const wanted = STEP * Math.ceil(this.#held / STEP);
-    this.#most = Math.max(this.#most, wanted);
-    if (!this.#take(wanted - this.#taken, wanted)) {
+    if (this.#held <= this.#reserved || this.#isClosed) return;
+    const required = STEP * Math.ceil(this.#held / STEP);
+    this.#peak = Math.max(this.#peak, required);
+    if (!this.#tryReserve(required - this.#reserved, required)) {
       this.#held -= bytes;
-      throw new MemoryShort(wanted);
+      throw new MemoryExhausted(required);
     }
-    this.#taken = wanted;
+    this.#reserved = required;
   }
 
-  /** Holds bytes that are of use, but not needed, unless much is held already. Says whether it does. */
-  holdSpare(bytes: number): boolean {
+  /** Reserves optional memory unless the pool would be over half full. Returns whether it did. */
+  tryHoldOptional(bytes: number): boolean {
     const { cells } = this.claim;
     const held = Atomics.load(cells, HELD) + bytes / 1024;
-    if (held > SPARE_PART * cells[ALLOWED]!) return false;
+    if (held > OPTIONAL_FRACTION * cells[ALLOWED]!) return false;
     try {
       this.hold(bytes);
       return true;
     } catch (error) {
-      if (error instanceof MemoryShort) return false;
+      if (error instanceof MemoryExhausted) return false;
       throw error;
     }
   }
 
   release(bytes: number): void {
     this.#held -= bytes;
-    // One step stays, for what goes up and down.
-    const spare = STEP * Math.floor((this.#taken - this.#held) / STEP) - STEP;
-    if (spare <= 0 || this.#isClosed) return;
-    this.#taken -= spare;
-    this.#give(spare);
+    // Keep one step, so that small fluctuations do not touch the pool.
+    const surplus = STEP * Math.floor((this.#reserved - this.#held) / STEP) - STEP;
+    if (surplus <= 0 || this.#isClosed) return;
+    this.#reserved -= surplus;
+    this.#unreserve(surplus);
   }
 
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#give(this.#taken);
-    this.#closing();
+    this.#unreserve(this.#reserved);
+    this.#onClose();
   }
 
-  #take(bytes: number, wanted: number): boolean {
+  #tryReserve(bytes: number, required: number): boolean {
     const { cells, isFirst } = this.claim;
     const held = Atomics.add(cells, HELD, bytes / 1024) + bytes / 1024;
     const allowed = cells[ALLOWED]!;
-    const isSmall = wanted / 1024 <= SMALL_PART * allowed;
-    const isBehind = !isFirst && Atomics.load(cells, FIRST) === 1;
-    const most = isSmall ? allowed : isBehind ? 0 : LARGE_PART * allowed;
-    if (held <= most) return true;
-    this.#give(bytes);
+    const isSmall = required / 1024 <= SMALL_FRACTION * allowed;
+    const isPreempted = !isFirst && Atomics.load(cells, PRIORITY) === 1;
+    const limit = isSmall ? allowed : isPreempted ? 0 : LARGE_FRACTION * allowed;
+    if (held <= limit) return true;
+    this.#unreserve(bytes);
     return false;
   }
 
-  #give(bytes: number): void {
+  #unreserve(bytes: number): void {
     Atomics.sub(this.claim.cells, HELD, bytes / 1024);
   }
 }

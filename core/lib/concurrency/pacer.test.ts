@@ -5,29 +5,29 @@ import { SimClock } from "../../sim/clock.ts";
 import { Pacer } from "./pacer.ts";
 import { LoopScheduler } from "./scheduler.ts";
 
-/** Work that takes so many milliseconds, and gives after which of them others had a turn. */
-function given() {
+/** Returns a function that works for some milliseconds and lists the times at which it yielded. */
+function createWork() {
   let ms = 0;
   const clock: Clock = { now: () => 0n, nowMs: () => ms, ticksMs: () => ms, sleep: async () => {} };
   const work = async (length: number) => {
     const pacer = new Pacer(clock);
-    const turns: number[] = [];
+    const yieldTimes: number[] = [];
     for (let step = 1; step <= length; step++) {
       ms++;
-      const turn = pacer.step();
-      if (turn !== undefined) turns.push(step);
-      await turn;
+      const pause = pacer.step();
+      if (pause !== undefined) yieldTimes.push(step);
+      await pause;
     }
-    return turns;
+    return yieldTimes;
   };
   return work;
 }
 
-test("long work gives a turn after each stretch", async () => {
-  assert.deepEqual(await given()(10), [4, 8]);
+test("long work yields after each time slice", async () => {
+  assert.deepEqual(await createWork()(10), [4, 8]);
 });
 
-test("work that begins behind other work gives a turn at once", () => {
+test("new work yields at once if other work has used up the slice", () => {
   const scheduler = new LoopScheduler({ ticksMs: () => 0, nextIteration: () => {} });
   const stepAt = (ms: number) =>
     new Pacer(Object.assign(new SimClock(), { scheduler, ticksMs: () => ms })).step();

@@ -1,44 +1,44 @@
-/** Lets at most `width` async functions run at once; the others wait in line. */
+/** Limits how many async functions run at once. The others wait in FIFO order. */
 export class Semaphore {
-  readonly #width: number;
-  #inside = 0;
+  readonly #permits: number;
+  #running = 0;
   #waiting: (() => void)[] = [];
 
-  constructor(width: number) {
-    this.#width = width;
+  constructor(permits: number) {
+    this.#permits = permits;
   }
 
-  /** Functions that wait for their turn. */
+  /** The number of queued functions. */
   get waiting(): number {
     return this.#waiting.length;
   }
 
-  /** Whoever is called off leaves the line at once. */
-  async through<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+  /** An aborted caller leaves the queue immediately. */
+  async run<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     signal?.throwIfAborted();
-    if (this.#inside >= this.#width) await this.#turn(signal);
-    else this.#inside++;
+    if (this.#running >= this.#permits) await this.#waitForPermit(signal);
+    else this.#running++;
     try {
       return await work();
     } finally {
-      // Whoever is next takes the place over, so that nobody slips in between.
+      // Pass the permit directly to the next waiter, so that no new caller overtakes it.
       const next = this.#waiting.shift();
-      if (next === undefined) this.#inside--;
+      if (next === undefined) this.#running--;
       else next();
     }
   }
 
-  #turn(signal: AbortSignal | undefined): Promise<void> {
+  #waitForPermit(signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
       const enter = () => {
-        signal?.removeEventListener("abort", leave);
+        signal?.removeEventListener("abort", onAbort);
         resolve();
       };
-      const leave = () => {
+      const onAbort = () => {
         this.#waiting = this.#waiting.filter((other) => other !== enter);
         reject(signal?.reason);
       };
-      signal?.addEventListener("abort", leave, { once: true });
+      signal?.addEventListener("abort", onAbort, { once: true });
       this.#waiting.push(enter);
     });
   }

@@ -1,13 +1,13 @@
 /**
- * Long work without anything to wait for, written once for two callers: a server does it with turns for others, a command at once.
- * The work says where it can be left; whether it is, a `Pacer` decides.
+ * CPU-bound work written as a generator, so that a server can run it cooperatively and a command
+ * synchronously. The work marks where it can pause, and a `Pacer` decides whether it does.
  */
 import type { Pacer } from "./pacer.ts";
 
-/** At each `yield` others may run: it holds nothing then that they share. */
+/** Other tasks may run at each `yield`, so the work must hold no shared state there. */
 export type Steps<T = void> = Generator<void, T, void>;
 
-/** Of a loop over lines, so many are one step: a look at the clock for each would cost as much as the line. */
+/** Rows per step. Reading the clock for each row would cost as much as the row itself. */
 const STEP_ROWS = 256;
 
 /** Whether a step ends with this row. */
@@ -15,19 +15,19 @@ export function endsStep(row: number): boolean {
   return (row & (STEP_ROWS - 1)) === STEP_ROWS - 1;
 }
 
-export function atOnce<T>(steps: Steps<T>): T {
+export function runStepsSync<T>(steps: Steps<T>): T {
   for (;;) {
     const step = steps.next();
     if (step.done) return step.value;
   }
 }
 
-/** Work that is short never waits. */
-export async function paced<T>(steps: Steps<T>, pacer: Pacer): Promise<T> {
+/** Short work completes without yielding. */
+export async function runStepsPaced<T>(steps: Steps<T>, pacer: Pacer): Promise<T> {
   for (;;) {
     const step = steps.next();
     if (step.done) return step.value;
-    const turn = pacer.step();
-    if (turn !== undefined) await turn;
+    const pause = pacer.step();
+    if (pause !== undefined) await pause;
   }
 }

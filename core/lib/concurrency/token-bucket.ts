@@ -1,19 +1,19 @@
-/** A token bucket: so many bytes a second, and so many at once. */
+/** A token bucket with a rate in bytes per second and a burst size in bytes. */
 export class TokenBucket {
   #tokens: number;
-  #atMs: number;
+  #updatedMs: number;
 
   /** A new bucket is full. */
   constructor(burst: number, nowMs: number) {
     this.#tokens = burst;
-    this.#atMs = nowMs;
+    this.#updatedMs = nowMs;
   }
 
-  /** Takes so many bytes if they are there. Limits are given anew each time: they may have been reloaded. */
+  /** Takes the tokens if available. Limits are passed on each call because they may be reloaded. */
   take(bytes: number, limits: { rate: number; burst: number }, nowMs: number): boolean {
-    const elapsed = Math.max(0, nowMs - this.#atMs);
+    const elapsed = Math.max(0, nowMs - this.#updatedMs);
     this.#tokens = Math.min(limits.burst, this.#tokens + (elapsed * limits.rate) / 1000);
-    this.#atMs = nowMs;
+    this.#updatedMs = nowMs;
     if (bytes > this.#tokens) return false;
     this.#tokens -= bytes;
     return true;

@@ -1,18 +1,19 @@
 /**
- * The value of a promise, or undefined when the signal comes first. `Promise.race` with one that stays open would keep every
- * value until that ends: on a stream that lives for weeks, every message.
+ * Resolves to the promise's value, or to undefined if the signal aborts first. `Promise.race` with
+ * a long-lived promise would retain every value, such as all messages of a stream that stays open
+ * for weeks.
  */
 export function unlessAborted<T>(signal: AbortSignal, promise: Promise<T>): Promise<T | undefined> {
   return new Promise((resolve, reject) => {
-    const stop = () => resolve(undefined);
-    if (signal.aborted) stop();
-    else signal.addEventListener("abort", stop);
-    const over =
+    const onAbort = () => resolve(undefined);
+    if (signal.aborted) onAbort();
+    else signal.addEventListener("abort", onAbort);
+    const withCleanup =
       <V>(settle: (value: V) => void) =>
       (value: V) => {
-        signal.removeEventListener("abort", stop);
+        signal.removeEventListener("abort", onAbort);
         settle(value);
       };
-    promise.then(over(resolve), over(reject));
+    promise.then(withCleanup(resolve), withCleanup(reject));
   });
 }

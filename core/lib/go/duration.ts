@@ -1,6 +1,6 @@
 /**
- * Durations in the two ways users meet them. Go's has fractions and units up to the hour: `1h30m0s`,
- * `1.5s`. Prometheus's has whole numbers and units from `y` to `ms`, biggest first: `1d12h`.
+ * Parses and formats two duration syntaxes. Go's has fractions and units up to the hour: `1h30m0s`,
+ * `1.5s`. Prometheus's has integers and units from `y` to `ms`, largest first: `1d12h`.
  */
 import { GoError } from "./go-error.ts";
 import { quote } from "./quote.ts";
@@ -22,23 +22,23 @@ const HOUR_NS = 60n * MINUTE_NS;
 const MAX_NS = 2n ** 63n - 1n;
 const INT64_DIGITS = 19;
 
-/** Nanoseconds of a duration. Throws GoError: `time: invalid duration "x"` and its sisters. */
+/** Returns nanoseconds. Throws a GoError such as `time: invalid duration "x"`. */
 export function parseGoDuration(text: string): bigint {
   const result = scan(text);
   if (typeof result === "string") throw new GoError(result);
   return result;
 }
 
-/** Seconds of a duration as `Duration.Seconds` gives them; undefined when the text is none. Never throws. */
+/** Returns the value of Go's `Duration.Seconds`, or undefined for invalid input. Never throws. */
 export function goDurationSeconds(text: string): number | undefined {
   const fast = fastNanoseconds(text);
-  if (fast !== undefined) return secondsOf(fast);
+  if (fast !== undefined) return toSeconds(fast);
   const result = scan(text);
   if (typeof result === "string") return undefined;
   return Number(result / SECOND_NS) + Number(result % SECOND_NS) / 1e9;
 }
 
-/** The message of parseGoDuration for a text that goDurationSeconds refused. */
+/** Returns the error message for a text that goDurationSeconds rejected. */
 export function goDurationError(text: string): string {
   const result = scan(text);
   return typeof result === "string" ? result : "";
@@ -50,16 +50,16 @@ export function printGoDuration(ns: bigint): string {
   const sign = ns < 0n ? "-" : "";
   if (size === 0n) return "0s";
   if (size < 1_000n) return `${sign}${size}ns`;
-  if (size < 1_000_000n) return `${sign}${decimal(size, 3)}µs`;
-  if (size < SECOND_NS) return `${sign}${decimal(size, 6)}ms`;
-  const seconds = `${decimal(size % MINUTE_NS, 9)}s`;
+  if (size < 1_000_000n) return `${sign}${formatDecimal(size, 3)}µs`;
+  if (size < SECOND_NS) return `${sign}${formatDecimal(size, 6)}ms`;
+  const seconds = `${formatDecimal(size % MINUTE_NS, 9)}s`;
   if (size < MINUTE_NS) return sign + seconds;
   const minutes = `${(size % HOUR_NS) / MINUTE_NS}m${seconds}`;
   return size < HOUR_NS ? sign + minutes : `${sign}${size / HOUR_NS}h${minutes}`;
 }
 
 /** value / 10^places without trailing zeros. */
-function decimal(value: bigint, places: number): string {
+function formatDecimal(value: bigint, places: number): string {
   const digits = value.toString().padStart(places + 1, "0");
   const fraction = digits.slice(-places).replace(/0+$/, "");
   const whole = digits.slice(0, -places);
@@ -79,14 +79,14 @@ function fastNanoseconds(text: string): number | undefined {
   return value <= Number.MAX_SAFE_INTEGER ? value : undefined;
 }
 
-function secondsOf(ns: number): number {
+function toSeconds(ns: number): number {
   const rest = ns % 1e9;
   return (ns - rest) / 1e9 + rest / 1e9;
 }
 
 const PART = /^(\d*)(?:(\.)(\d*))?([^.\d]*)/;
 
-/** Nanoseconds, or Go's message. */
+/** Returns nanoseconds, or Go's error message. */
 function scan(text: string): bigint | string {
   const invalid = () => `time: invalid duration ${timeQuote(text)}`;
   const negative = text.startsWith("-");
@@ -97,7 +97,7 @@ function scan(text: string): bigint | string {
   while (rest !== "") {
     const [all, whole = "", , fraction = "", unitName = ""] = PART.exec(rest)!;
     if (whole === "" && fraction === "") return invalid();
-    // The length first: a line may hold a number of a million digits.
+    // Check the length first, since a line may hold a number with a million digits.
     if (whole.replace(/^0+/, "").length > INT64_DIGITS || BigInt(whole) > MAX_NS + 1n)
       return invalid();
     if (unitName === "") return `time: missing unit in duration ${timeQuote(text)}`;
@@ -105,7 +105,7 @@ function scan(text: string): bigint | string {
     if (unit === undefined) {
       return `time: unknown unit ${timeQuote(unitName)} in duration ${timeQuote(text)}`;
     }
-    sum += BigInt(whole) * BigInt(unit) + fractionOf(fraction, unit);
+    sum += BigInt(whole) * BigInt(unit) + parseFraction(fraction, unit);
     if (sum > MAX_NS + 1n) return invalid();
     rest = rest.slice(all.length);
   }
@@ -113,8 +113,8 @@ function scan(text: string): bigint | string {
   return sum > MAX_NS ? invalid() : sum;
 }
 
-/** Go takes as many digits as fit 63 bits and multiplies as doubles; so must we, to the nanosecond. */
-function fractionOf(digits: string, unit: number): bigint {
+/** To match Go to the nanosecond, uses the digits that fit in 63 bits and multiplies as doubles. */
+function parseFraction(digits: string, unit: number): bigint {
   let value = 0n;
   let scale = 1;
   for (const digit of digits) {
@@ -127,7 +127,7 @@ function fractionOf(digits: string, unit: number): bigint {
   return BigInt(Math.trunc(Number(value) * (unit / scale)));
 }
 
-/** Package time quotes by itself: every byte that is not printable ASCII as \xNN. */
+/** Go's time package has its own quoting, with \xNN for each byte that is not printable ASCII. */
 function timeQuote(text: string): string {
   return `"${text.replace(/["\\]|[^ -\x7f]+/g, timeEscape)}"`;
 }
@@ -154,19 +154,23 @@ const PROM_UNITS = [
   ["ms", 1n],
 ] as const;
 
-/** Nanoseconds of a duration. Throws GoError in Prometheus's words: `not a valid duration string: "x"`. */
+/**
+ * Returns nanoseconds. Throws a GoError with Prometheus's message: `not a valid duration string:
+ * "x"`.
+ */
 export function parsePromDuration(text: string): bigint {
   if (text === "0") return 0n;
   if (text === "") throw new GoError("empty duration string");
   let sum = 0n;
-  let place = -1;
+  let lastUnit = -1;
   for (let rest = text; rest !== ""; ) {
     const [all, digits = "", name = ""] = /^(\d*)(\D*)/.exec(rest)!;
-    if (digits === "" || name === "" || BigInt(digits) >= 2n ** 64n) throw notValid(text);
+    if (digits === "" || name === "" || BigInt(digits) >= 2n ** 64n)
+      throw invalidPromDuration(text);
     const index = PROM_UNITS.findIndex(([unit]) => unit === name);
     if (index < 0) throw new GoError(`unknown unit ${quote(name)} in duration ${quote(text)}`);
-    if (index <= place) throw notValid(text);
-    place = index;
+    if (index <= lastUnit) throw invalidPromDuration(text);
+    lastUnit = index;
     sum += BigInt(digits) * PROM_UNITS[index]![1] * MS_NS;
     if (sum > MAX_NS) throw new GoError("duration out of range");
     rest = rest.slice(all.length);
@@ -174,11 +178,14 @@ export function parsePromDuration(text: string): bigint {
   return sum;
 }
 
-function notValid(text: string): GoError {
+function invalidPromDuration(text: string): GoError {
   return new GoError(`not a valid duration string: ${quote(text)}`);
 }
 
-/** To the millisecond. Years and weeks only when nothing is left over: `1h30m`, `1d12h`, `382d`, `0s`. */
+/**
+ * Truncates to milliseconds, and uses years and weeks only for exact multiples: `1h30m`, `1d12h`,
+ * `382d`.
+ */
 export function printPromDuration(ns: bigint): string {
   let left = (ns < 0n ? -ns : ns) / MS_NS;
   if (left === 0n) return "0s";

@@ -1,20 +1,20 @@
-/** Doubles in powers of two, as Go's %b and %x print them. Of numbers that are not negative. */
+/** Formats non-negative doubles with a binary exponent, like Go's %b and %x. */
 import { binaryParts } from "./float-digits.ts";
 
 /** `5629499534213120p-51` */
-export function binaryText(value: number): string {
+export function formatBinaryFloat(value: number): string {
   const { mantissa, exponent } = binaryParts(value);
-  return `${mantissa}p${signed(exponent, 1)}`;
+  return `${mantissa}p${formatSigned(exponent, 1)}`;
 }
 
-/** Bits behind the point of a double. */
 const FRACTION_BITS = 52n;
 
-/**
- * `0x1.8p+00`: one digit, as many as are needed or wanted behind the point, and the power of two. `full`
- * is the flag `#`, which fills up with zeros.
- */
-export function hexText(value: number, precision: number | undefined, full: boolean): string {
+/** Formats as `0x1.8p+00`. `alternate` is the `#` flag, which pads with zeros. */
+export function formatHexFloat(
+  value: number,
+  precision: number | undefined,
+  alternate: boolean,
+): string {
   let { mantissa, exponent } = binaryParts(value);
   if (mantissa === 0n) exponent = 0;
   else {
@@ -22,20 +22,20 @@ export function hexText(value: number, precision: number | undefined, full: bool
     exponent += Number(FRACTION_BITS);
   }
   if (precision !== undefined && precision < 13) {
-    [mantissa, exponent] = rounded(mantissa, exponent, BigInt(13 - precision) * 4n);
+    [mantissa, exponent] = roundMantissa(mantissa, exponent, BigInt(13 - precision) * 4n);
   }
   const whole = mantissa >> FRACTION_BITS;
   const all = (mantissa & ((1n << FRACTION_BITS) - 1n)).toString(16).padStart(13, "0");
   const needed = all.replace(/0+$/, "");
   const digits = needed.padEnd(precision ?? 0, "0").slice(0, precision ?? undefined);
   // Go counts six digits without a precision, and the `x` and the first digit among them.
-  const shown = full ? digits.padEnd(Math.max(0, (precision ?? 6) - 2), "0") : digits;
-  const point = shown !== "" || full ? "." : "";
-  return `0x${whole}${point}${shown}p${signed(exponent, 2)}`;
+  const shown = alternate ? digits.padEnd(Math.max(0, (precision ?? 6) - 2), "0") : digits;
+  const point = shown !== "" || alternate ? "." : "";
+  return `0x${whole}${point}${shown}p${formatSigned(exponent, 2)}`;
 }
 
-/** Without the last `bits`; ties go to the even neighbour. */
-function rounded(mantissa: bigint, exponent: number, bits: bigint): [bigint, number] {
+/** Rounds off the lowest `bits` bits, with ties to even. */
+function roundMantissa(mantissa: bigint, exponent: number, bits: bigint): [bigint, number] {
   const unit = 1n << bits;
   const rest = mantissa % unit;
   let kept = mantissa - rest;
@@ -44,6 +44,6 @@ function rounded(mantissa: bigint, exponent: number, bits: bigint): [bigint, num
   return kept >> FRACTION_BITS > 1n ? [kept >> 1n, exponent + 1] : [kept, exponent];
 }
 
-function signed(exponent: number, digits: number): string {
+function formatSigned(exponent: number, digits: number): string {
   return `${exponent < 0 ? "-" : "+"}${`${Math.abs(exponent)}`.padStart(digits, "0")}`;
 }

@@ -10,15 +10,15 @@ export interface Digits {
 /** The fewest digits that read back as the same double, as Go and JavaScript both choose them. */
 export function shortestDigits(value: number): Digits {
   const [mantissa = "0", exponent = "0"] = Math.abs(value).toExponential().split("e");
-  return { sign: signOf(value), digits: mantissa.replace(".", ""), exponent: Number(exponent) };
+  return { sign: signPrefix(value), digits: mantissa.replace(".", ""), exponent: Number(exponent) };
 }
 
 /** Rounded to `count` significant digits. */
 export function roundToDigits(value: number, count: number): Digits {
-  const sign = signOf(value);
+  const sign = signPrefix(value);
   if (value === 0) return { sign, digits: "0".repeat(count), exponent: 0 };
   let exponent = shortestDigits(value).exponent;
-  let digits = scaled(value, count - 1 - exponent).toString();
+  let digits = scaleAndRound(value, count - 1 - exponent).toString();
   if (digits.length > count) {
     // 9.99 rounded up to 10.0: one digit more than asked for.
     exponent += 1;
@@ -29,29 +29,29 @@ export function roundToDigits(value: number, count: number): Digits {
 
 /** Rounded to `places` digits after the point, without exponent: -1.50. */
 export function roundToPlaces(value: number, places: number): string {
-  const digits = scaled(value, places)
+  const digits = scaleAndRound(value, places)
     .toString()
     .padStart(places + 1, "0");
-  if (places === 0) return signOf(value) + digits;
-  return `${signOf(value)}${digits.slice(0, -places)}.${digits.slice(-places)}`;
+  if (places === 0) return signPrefix(value) + digits;
+  return `${signPrefix(value)}${digits.slice(0, -places)}.${digits.slice(-places)}`;
 }
 
-function signOf(value: number): "" | "-" {
+function signPrefix(value: number): "" | "-" {
   return value < 0 || Object.is(value, -0) ? "-" : "";
 }
 
-/** |value| × 10^power, rounded to a whole number: exactly, which toFixed is not at ties. */
-function scaled(value: number, power: number): bigint {
+/** Rounds |value| × 10^power to an integer exactly, which toFixed does not do at ties. */
+function scaleAndRound(value: number, power: number): bigint {
   const { mantissa, exponent } = binaryParts(Math.abs(value));
-  let above = mantissa;
-  let below = 1n;
-  if (power >= 0) above *= 10n ** BigInt(power);
-  else below = 10n ** BigInt(-power);
-  if (exponent >= 0) above <<= BigInt(exponent);
-  else below <<= BigInt(-exponent);
-  const quotient = above / below;
-  const rest = 2n * (above % below);
-  const roundsUp = rest > below || (rest === below && quotient % 2n === 1n);
+  let numerator = mantissa;
+  let denominator = 1n;
+  if (power >= 0) numerator *= 10n ** BigInt(power);
+  else denominator = 10n ** BigInt(-power);
+  if (exponent >= 0) numerator <<= BigInt(exponent);
+  else denominator <<= BigInt(-exponent);
+  const quotient = numerator / denominator;
+  const rest = 2n * (numerator % denominator);
+  const roundsUp = rest > denominator || (rest === denominator && quotient % 2n === 1n);
   return roundsUp ? quotient + 1n : quotient;
 }
 

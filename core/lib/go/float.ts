@@ -11,7 +11,7 @@ export function formatFloat(value: number): string {
   // Fast path: between these bounds JavaScript writes the same digits without an exponent.
   const size = Math.abs(value);
   if (size >= 1e-6 && size < 1e21) return (value | 0) === value ? `${value | 0}` : `${value}`;
-  const special = specialText(value);
+  const special = formatSpecial(value);
   if (special !== undefined) return special;
   const { sign, digits, exponent } = shortestDigits(value);
   if (exponent < 0) return `${sign}0.${"0".repeat(-exponent - 1)}${digits}`;
@@ -20,7 +20,7 @@ export function formatFloat(value: number): string {
 
 /** fmt's %v, as literals and template values print: `100000`, `1e+06`, `1e-05`, `NaN`, `+Inf`. */
 export function formatV(value: number): string {
-  const special = specialText(value);
+  const special = formatSpecial(value);
   if (special !== undefined) return special;
   const size = Math.abs(value);
   if (size >= 1e-4 && size < 10 ** EXPONENT_FORM_FROM) return String(value);
@@ -30,7 +30,7 @@ export function formatV(value: number): string {
 
 /** Fixed decimals, ties to even as Go has them: formatFixed(2.5, 0) is `2`. */
 export function formatFixed(value: number, places: number): string {
-  return specialText(value, true) ?? roundToPlaces(value, places);
+  return formatSpecial(value, true) ?? roundToPlaces(value, places);
 }
 
 /** `-1.5e+06` from its parts. Go writes the exponent with at least two digits. */
@@ -41,30 +41,30 @@ export function formatExponent(sign: string, digits: string, exponent: number): 
 }
 
 /** NaN, the infinities, and unless `zeroHasDigits` the two zeros. */
-function specialText(value: number, zeroHasDigits = false): string | undefined {
+function formatSpecial(value: number, zeroHasDigits = false): string | undefined {
   if (value === 0 && !zeroHasDigits) return Object.is(value, -0) ? "-0" : "0";
   if (Number.isFinite(value)) return undefined;
   if (Number.isNaN(value)) return "NaN";
   return value > 0 ? "+Inf" : "-Inf";
 }
 
-/** One way only to read a text: `\d+\.?\d*` takes time with the square of the digits when another character follows. */
+/** The pattern is unambiguous, because `\d+\.?\d*` backtracks quadratically on a failed match. */
 const PLAIN = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/;
 const HEX = /^([+-]?)0[xX]([\da-fA-F]*)(?:\.([\da-fA-F]*))?[pP]([+-]?\d+)$/;
-/** Some ten times what a double holds. */
+/** About ten times the precision of a double. */
 const HEX_DIGITS_MAX = 128;
 const INFINITY = /^([+-]?)inf(?:inity)?$/i;
 
 /**
- * strconv.ParseFloat: decimals, hex floats, `Inf`, `NaN`, underscores between digits. Undefined when the
- * text is none or too large for a double; floatError then has the words.
+ * Implements strconv.ParseFloat: decimals, hex floats, `Inf`, `NaN`, underscores between digits.
+ * Returns undefined for invalid or out-of-range input; floatError then gives the message.
  */
 export function parseGoFloat(text: string): number | undefined {
   const value = read(text);
   return value === undefined || isTooLarge(text, value) ? undefined : value;
 }
 
-/** Go's message for a text that parseGoFloat refused. */
+/** Returns Go's error message for a text that parseGoFloat rejected. */
 export function floatError(text: string): string {
   const reason = read(text) === undefined ? "invalid syntax" : "value out of range";
   return `strconv.ParseFloat: parsing ${quote(text)}: ${reason}`;
@@ -80,7 +80,7 @@ function read(text: string): number | undefined {
   return PLAIN.test(bare) ? Number(bare) : readHex(bare);
 }
 
-/** Infinity that the text does not name. */
+/** Whether the value overflowed to infinity. */
 function isTooLarge(text: string, value: number): boolean {
   return (value === Infinity || value === -Infinity) && !INFINITY.test(text);
 }
@@ -100,11 +100,12 @@ function readHex(text: string): number | undefined {
   if (whole === "" && fraction === "") return undefined;
   const digits = `${whole}${fraction}`.replace(/^0+/, "");
   if (digits === "") return sign === "-" ? -0 : 0;
-  // Beyond these only whether anything follows can change the rounding; a power of five would take for ever.
+  // Further digits affect rounding only by being non-zero, and would make the power of five too
+  // slow.
   const kept = digits.slice(0, HEX_DIGITS_MAX);
   const rest = digits.length - kept.length;
-  const isMore = rest > 0 && /[^0]/.test(digits.slice(kept.length));
-  const mantissa = BigInt(`0x${kept}${isMore ? "1" : "0"}`);
+  const hasNonZeroTail = rest > 0 && /[^0]/.test(digits.slice(kept.length));
+  const mantissa = BigInt(`0x${kept}${hasNonZeroTail ? "1" : "0"}`);
   const bits = mantissa.toString(2).length;
   const exponent = Number(exponentText) - 4 * fraction.length + 4 * rest - 4;
   let size: number;

@@ -1,9 +1,9 @@
-/** Whole numbers as Go's strconv reads them. */
+/** Parses integers like Go's strconv. */
 import { quote } from "./quote.ts";
 
 const MIN = -(2n ** 63n);
 const MAX = 2n ** 63n - 1n;
-/** Of 64 bits in base 2. A text may have any number of digits; whoever has more need not be counted. */
+/** The digits of 64 bits in base 2. Longer input is rejected without converting it. */
 const DIGITS_MAX = 64;
 
 /** Digits by base: 0x1F, 0o17, 017, 0b11, 42; an underscore between digits or after the prefix. */
@@ -15,7 +15,10 @@ const FORMS: readonly RegExp[] = [
   /^(?:0|[1-9](?:_?\d)*)$/,
 ];
 
-/** strconv.ParseInt(text, 0, 64): the prefix tells the base. Undefined when the text is none or too large. */
+/**
+ * Implements strconv.ParseInt(text, 0, 64), where the prefix selects the base. Returns undefined on
+ * error.
+ */
 export function parseGoInt(text: string): bigint | undefined {
   const size = parseGoUint(text.replace(/^[+-]/, ""));
   if (size === undefined) return undefined;
@@ -23,7 +26,7 @@ export function parseGoInt(text: string): bigint | undefined {
   return value < MIN || value > MAX ? undefined : value;
 }
 
-/** strconv.ParseUint(text, 0, 64) but for its upper bound. */
+/** Implements strconv.ParseUint(text, 0, 64), without its upper bound. */
 function parseGoUint(text: string): bigint | undefined {
   if (!FORMS.some((form) => form.test(text))) return undefined;
   const digits = text.replaceAll("_", "").toLowerCase();
@@ -31,7 +34,7 @@ function parseGoUint(text: string): bigint | undefined {
   return BigInt(/^0[0-7]/.test(digits) ? `0o${digits.slice(1)}` : digits);
 }
 
-/** strconv.ParseInt(text, 10, 64), or its message. */
+/** Implements strconv.ParseInt(text, 10, 64). Returns the error message on failure. */
 export function parseDecimal(text: string): bigint | string {
   const failed = `strconv.ParseInt: parsing ${quote(text)}`;
   if (!/^[+-]?\d+$/.test(text)) return `${failed}: invalid syntax`;

@@ -7,25 +7,25 @@ const HTML = /[<>&\u2028\u2029]/;
 const HTML_ALL = /[<>&\u2028\u2029]/g;
 const SEPARATORS = /[\u2028\u2029]/g;
 
-/** As encoding/json does by itself: `<`, `>`, `&` and the line separators of Unicode are escaped too. */
-export function jsonText(text: string): string {
-  // Fast path: names and values of labels, of which an answer may have a million.
+/** Quotes like encoding/json by default, which also escapes `<`, `>`, `&`, U+2028 and U+2029. */
+export function quoteJson(text: string): string {
+  // Fast path for label names and values, of which a response may have a million.
   if (isPlain(text)) return `"${text}"`;
   return escapeHtmlInJson(JSON.stringify(text));
 }
 
-/** The same for JSON that is written already. */
+/** Applies the same escapes to text that is already JSON. */
 export function escapeHtmlInJson(json: string): string {
   return HTML.test(json) ? json.replace(HTML_ALL, escapeUnit) : json;
 }
 
-/** As encoding/json does when HTML is not escaped: of the above only the line separators are. */
-export function jsonTextBare(text: string): string {
+/** Quotes like encoding/json without HTML escaping, which still escapes U+2028 and U+2029. */
+export function quoteJsonWithoutHtmlEscapes(text: string): string {
   return JSON.stringify(text).replace(SEPARATORS, escapeUnit);
 }
 
-/** As the metadata of a chunk has it: short escapes for a few, `\u00XX` for all other control characters. */
-export function jsonTextOfChunk(text: string): string {
+/** Quotes as in chunk metadata: a few short escapes, and `\u00XX` for other control characters. */
+export function quoteChunkJson(text: string): string {
   return `"${text.replace(/["\\\u0000-\u001f]/g, (char) => SHORT[char] ?? escapeUnit(char))}"`;
 }
 
@@ -47,13 +47,13 @@ function escapeUnit(char: string): string {
 
 /** `["a","b"]` */
 export function jsonList(items: readonly string[]): string {
-  // Fast path: no text between the items is made for each of them.
+  // Fast path: avoids a quoted string for each item.
   if (items.length > 0 && items.every(isPlain)) return `["${items.join('","')}"]`;
-  return `[${items.map(jsonText).join(",")}]`;
+  return `[${items.map(quoteJson).join(",")}]`;
 }
 
 /** `{"app":"x"}` in the order of the names. */
-export function jsonLabels(labels: Labels, text: (value: string) => string = jsonText): string {
+export function jsonLabels(labels: Labels, text: (value: string) => string = quoteJson): string {
   let json = "";
   for (const label of labels)
     json += `${json === "" ? "{" : ","}${text(label[0])}:${text(label[1])}`;

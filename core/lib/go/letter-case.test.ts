@@ -13,7 +13,7 @@ test("toUpper() and toLower() map rune by rune", () => {
   assert.equal(toLower("İI\u212a"), "iik");
 });
 
-test("toTitle() lifts the first letter of each word", () => {
+test("toTitle() capitalizes the first letter of each word", () => {
   assert.equal(toTitle("hello wORLD"), "Hello WORLD");
   assert.equal(toTitle("a-b.c_d 3e"), "A-B.C_d 3e");
   assert.equal(toTitle("été à l'est"), "Été À L'Est");

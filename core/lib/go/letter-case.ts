@@ -52,7 +52,7 @@ const UPPER_OF_IOTA = (char: string): string => {
   return String.fromCodePoint(rune + (rune < 0x1fb0 ? 8 : 9));
 };
 
-/** What several runes would stand for has no case of its own in Go's tables. */
+/** Go leaves a rune unchanged if its case mapping would be several runes. */
 function oneRune(mapped: string, char: string): string {
   const isOne = mapped.length === 1 || (mapped.length === 2 && mapped.codePointAt(0)! > 0xffff);
   return isOne ? mapped : char;

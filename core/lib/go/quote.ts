@@ -30,7 +30,7 @@ function escapeChar(char: string): string {
   const code = char.codePointAt(0)!;
   if (code === 0x20 || (code > 0x20 && code < 0x7f)) return char;
   if (code < 0x80) return `\\x${code.toString(16).padStart(2, "0")}`;
-  // A byte that is no UTF-8, as bytes/raw-text.ts keeps it.
+  // An invalid UTF-8 byte, escaped as in bytes/raw-text.ts.
   if (code >= 0xdc80 && code <= 0xdcff) return `\\x${(code & 0xff).toString(16)}`;
   if (PRINTABLE.test(char)) return char;
   if (code < 0x10000) return `\\u${code.toString(16).padStart(4, "0")}`;

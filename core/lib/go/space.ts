@@ -1,6 +1,6 @@
-/** White space as Go has it. */
+/** Trims whitespace by Go's definition. */
 
-/** What Go's unicode.IsSpace takes for white space: JavaScript adds U+FEFF and lacks U+0085. */
+/** The characters of Go's unicode.IsSpace. JavaScript adds U+FEFF and lacks U+0085. */
 const SPACES =
   "[\\t\\n\\v\\f\\r \\u0085\\u00a0\\u1680\\u2000-\\u200a\\u2028\\u2029\\u202f\\u205f\\u3000]";
 const SPACES_AT_START = new RegExp(`^${SPACES}+`);

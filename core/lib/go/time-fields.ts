@@ -1,5 +1,5 @@
-/** What a text has said of a time, and the moment that Go makes of it. */
-import { fromWallClock, SECOND_NS, unixSecondsOf } from "./civil.ts";
+/** Resolves the parsed fields of a time to a timestamp, as Go does. */
+import { civilToUnixSeconds, fromWallClock, SECOND_NS } from "./civil-time.ts";
 import { fixedZone, UTC, type Zone } from "./zone.ts";
 
 export interface ZonedTime {
@@ -9,7 +9,7 @@ export interface ZonedTime {
   readonly zone: Zone;
 }
 
-/** What the elements read so far have said. */
+/** The fields that have been parsed so far. */
 export interface Fields {
   year: number;
   month: number;
@@ -20,7 +20,7 @@ export interface Fields {
   second: number;
   nanosecond: number;
   isPm: boolean | undefined;
-  /** Seconds east of Greenwich, when the text has them. */
+  /** The offset from UTC in seconds, if the text has one. */
   offset: number | undefined;
   isUtc: boolean;
   zoneName: string;
@@ -41,45 +41,47 @@ export const NO_FIELDS: Fields = {
   zoneName: "",
 };
 
-/** Undefined where there is no such date. `zone` holds where the fields name none. */
-export function resolve(fields: Fields, zone: Zone): ZonedTime | undefined {
-  const date = dateOf(fields);
+/** Returns undefined for an invalid date. `zone` applies if the fields name none. */
+export function resolveTime(fields: Fields, zone: Zone): ZonedTime | undefined {
+  const date = resolveDate(fields);
   if (date === undefined) return undefined;
   const { minute, second, nanosecond } = fields;
-  const wall = unixSecondsOf({ ...date, hour: hourOf(fields), minute, second });
-  const at = (seconds: number, where: Zone): ZonedTime => ({
+  const wall = civilToUnixSeconds({ ...date, hour: resolveHour(fields), minute, second });
+  const at = (seconds: number, location: Zone): ZonedTime => ({
     ns: BigInt(seconds) * SECOND_NS + BigInt(nanosecond),
-    zone: where,
+    zone: location,
   });
   if (fields.isUtc) return at(wall, UTC);
   const { offset, zoneName } = fields;
   if (offset !== undefined) {
-    const here = zone.at(wall - offset);
-    const isHere = here.seconds === offset && (zoneName === "" || here.abbreviation === zoneName);
-    return at(wall - offset, isHere ? zone : fixedZone(zoneName, offset));
+    const zoneOffset = zone.at(wall - offset);
+    const matchesZone =
+      zoneOffset.seconds === offset && (zoneName === "" || zoneOffset.abbreviation === zoneName);
+    return at(wall - offset, matchesZone ? zone : fixedZone(zoneName, offset));
   }
   if (zoneName === "") return at(fromWallClock(wall, zone), zone);
   const local = fromWallClock(wall, zone);
   if (zone.at(local).abbreviation === zoneName) return at(local, zone);
-  // A name that is not in use here counts as UTC. GMT+3 has a zone of its own, and yet does not move the moment.
+  // An abbreviation unknown to the zone counts as UTC. GMT+3 sets the zone but does not shift the
+  // timestamp.
   const hours = /^GMT([+-]\d+)$/.exec(zoneName)?.[1];
   return at(wall, fixedZone(zoneName, Number(hours ?? 0) * 3600));
 }
 
-function hourOf({ hour, isPm }: Fields): number {
+function resolveHour({ hour, isPm }: Fields): number {
   if (isPm === true && hour < 12) return hour + 12;
   return isPm === false && hour === 12 ? 0 : hour;
 }
 
-/** The date, undefined when the month has no such day or the day of the year says otherwise. */
-function dateOf({ year, month, day, yearDay }: Fields) {
+/** Returns undefined if the day is invalid or contradicts the day of the year. */
+function resolveDate({ year, month, day, yearDay }: Fields) {
   if (yearDay >= 0) {
-    const date = new Date(unixSecondsOf({ year, month: 1, day: yearDay }) * 1000);
+    const date = new Date(civilToUnixSeconds({ year, month: 1, day: yearDay }) * 1000);
     const found = { year, month: date.getUTCMonth() + 1, day: date.getUTCDate() };
     const agrees = (month < 0 || month === found.month) && (day < 0 || day === found.day);
     return yearDay >= 1 && date.getUTCFullYear() === year && agrees ? found : undefined;
   }
   const date = { year, month: month < 0 ? 1 : month, day: day < 0 ? 1 : day };
-  const back = new Date(unixSecondsOf(date) * 1000);
+  const back = new Date(civilToUnixSeconds(date) * 1000);
   return back.getUTCDate() === date.day && back.getUTCMonth() + 1 === date.month ? date : undefined;
 }

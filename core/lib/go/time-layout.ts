@@ -1,35 +1,35 @@
-/** Prints moments after Go's layouts: `2006-01-02 15:04:05.999999999 -0700 MST`. */
-import { type Civil, civilOf, MONTHS, WEEKDAYS } from "./civil.ts";
-import { tokensOf } from "./time-tokens.ts";
+/** Formats timestamps with Go's layouts: `2006-01-02 15:04:05.999999999 -0700 MST`. */
+import { type CivilTime, MONTHS, toCivilTime, WEEKDAYS } from "./civil-time.ts";
+import { tokenizeLayout } from "./time-tokens.ts";
 import { UTC, type Zone } from "./zone.ts";
 
 export const RFC3339_NANO = "2006-01-02T15:04:05.999999999Z07:00";
 
-/** How Go prints a time value by itself. */
+/** The layout of Go's `Time.String`. */
 export const DEFAULT_LAYOUT = "2006-01-02 15:04:05.999999999 -0700 MST";
 
-/** A moment in Unix nanoseconds as a layout has it, in a zone's time. */
+/** Formats Unix nanoseconds in the given zone. */
 export function formatTime(ns: bigint, layout: string, zone: Zone = UTC): string {
-  const civil = civilOf(ns, zone);
+  const civil = toCivilTime(ns, zone);
   let out = "";
-  for (const token of tokensOf(layout)) {
+  for (const token of tokenizeLayout(layout)) {
     out += "text" in token ? token.text : formatElement(token.element, civil);
   }
   return out;
 }
 
-function formatElement(element: string, civil: Civil): string {
+function formatElement(element: string, civil: CivilTime): string {
   switch (element) {
     case "2006":
-      return signed(civil.year, 4);
+      return zeroPadSigned(civil.year, 4);
     case "06":
-      return padded(((civil.year % 100) + 100) % 100, 2);
+      return zeroPad(((civil.year % 100) + 100) % 100, 2);
     case "January":
       return MONTHS[civil.month - 1]!;
     case "Jan":
       return MONTHS[civil.month - 1]!.slice(0, 3);
     case "01":
-      return padded(civil.month, 2);
+      return zeroPad(civil.month, 2);
     case "1":
       return `${civil.month}`;
     case "Monday":
@@ -37,27 +37,27 @@ function formatElement(element: string, civil: Civil): string {
     case "Mon":
       return WEEKDAYS[civil.weekday]!.slice(0, 3);
     case "02":
-      return padded(civil.day, 2);
+      return zeroPad(civil.day, 2);
     case "_2":
       return `${civil.day}`.padStart(2, " ");
     case "2":
       return `${civil.day}`;
     case "002":
-      return padded(civil.yearDay, 3);
+      return zeroPad(civil.yearDay, 3);
     case "__2":
       return `${civil.yearDay}`.padStart(3, " ");
     case "15":
-      return padded(civil.hour, 2);
+      return zeroPad(civil.hour, 2);
     case "03":
-      return padded(civil.hour % 12 || 12, 2);
+      return zeroPad(civil.hour % 12 || 12, 2);
     case "3":
       return `${civil.hour % 12 || 12}`;
     case "04":
-      return padded(civil.minute, 2);
+      return zeroPad(civil.minute, 2);
     case "4":
       return `${civil.minute}`;
     case "05":
-      return padded(civil.second, 2);
+      return zeroPad(civil.second, 2);
     case "5":
       return `${civil.second}`;
     case "PM":
@@ -75,7 +75,7 @@ function formatElement(element: string, civil: Civil): string {
 
 /** `.000` keeps its zeros, `.999` drops those at the end, and the point with them. */
 function formatFraction(element: string, nanosecond: number): string {
-  const digits = padded(nanosecond, 9)
+  const digits = zeroPad(nanosecond, 9)
     .slice(0, element.length - 1)
     .padEnd(element.length - 1, "0");
   if (element[1] === "0") return element[0] + digits;
@@ -89,14 +89,14 @@ function formatOffset(element: string, offset: number): string {
   const size = Math.abs(offset);
   const parts = [Math.floor(size / 3600), Math.floor(size / 60) % 60, size % 60];
   const count = element.replace(/\D/g, "").length / 2;
-  const digits = parts.slice(0, count).map((part) => padded(part, 2));
+  const digits = parts.slice(0, count).map((part) => zeroPad(part, 2));
   return (offset < 0 ? "-" : "+") + digits.join(element.includes(":") ? ":" : "");
 }
 
-function signed(value: number, width: number): string {
-  return value < 0 ? `-${padded(-value, width)}` : padded(value, width);
+function zeroPadSigned(value: number, width: number): string {
+  return value < 0 ? `-${zeroPad(-value, width)}` : zeroPad(value, width);
 }
 
-function padded(value: number, width: number): string {
+function zeroPad(value: number, width: number): string {
   return `${value}`.padStart(width, "0");
 }

@@ -1,24 +1,26 @@
-/** Reads moments after Go's layouts, as time.ParseInLocation does. */
-import { MONTHS, WEEKDAYS } from "./civil.ts";
-import { type Fields, NO_FIELDS, resolve, type ZonedTime } from "./time-fields.ts";
-import { tokensOf } from "./time-tokens.ts";
+/** Parses timestamps with Go's layouts, like time.ParseInLocation. */
+import { MONTHS, WEEKDAYS } from "./civil-time.ts";
+import { type Fields, NO_FIELDS, resolveTime, type ZonedTime } from "./time-fields.ts";
+import { tokenizeLayout } from "./time-tokens.ts";
 import type { Zone } from "./zone.ts";
 
-/** Undefined when the text is not as the layout has it. `zone` is where the text is when it does not say. */
+/**
+ * Returns undefined if the text does not match the layout. `zone` applies if the text names none.
+ */
 export function parseTime(layout: string, text: string, zone: Zone): ZonedTime | undefined {
-  const found = parseTimeAhead(layout, text, zone);
+  const found = parseTimePrefix(layout, text, zone);
   return found?.rest === "" ? found : undefined;
 }
 
-/** The same of a text that goes on behind the time. */
-export function parseTimeAhead(
+/** Like `parseTime`, but allows trailing text and returns it. */
+export function parseTimePrefix(
   layout: string,
   text: string,
   zone: Zone,
 ): (ZonedTime & { readonly rest: string }) | undefined {
   const fields = { ...NO_FIELDS };
   let rest: string | undefined = text;
-  const tokens = tokensOf(layout);
+  const tokens = tokenizeLayout(layout);
   for (const [index, token] of tokens.entries()) {
     if ("text" in token) rest = skipText(rest, token.text);
     else {
@@ -28,11 +30,11 @@ export function parseTimeAhead(
     }
     if (rest === undefined) return undefined;
   }
-  const time = resolve(fields, zone);
+  const time = resolveTime(fields, zone);
   return time && { ...time, rest };
 }
 
-/** Text of the layout stands in the value as it is; a space there stands for any number of spaces. */
+/** Skips literal layout text. A space in the layout matches any number of spaces. */
 function skipText(value: string, text: string): string | undefined {
   let rest = value;
   for (let at = 0; at < text.length; ) {
@@ -51,7 +53,7 @@ function skipText(value: string, text: string): string | undefined {
 
 type NumberField = "year" | "month" | "day" | "yearDay" | "hour" | "minute" | "second";
 
-/** Elements that are numbers: how they look, the field, and the bounds that are checked at once. */
+/** The numeric layout elements: pattern, field, minimum and maximum. */
 const NUMBERS: Readonly<Record<string, readonly [RegExp, NumberField, number, number]>> = {
   "2006": [/^\d{4}/, "year", 0, 9999],
   "01": [/^\d\d/, "month", 1, 12],
@@ -70,7 +72,7 @@ const NUMBERS: Readonly<Record<string, readonly [RegExp, NumberField, number, nu
   "5": [/^\d\d?/, "second", 0, 59],
 };
 
-/** Reads an element into the fields. Gives what is left of the value, undefined when it is not there. */
+/** Reads an element into the fields. Returns the remaining text, or undefined on a mismatch. */
 function readElement(
   element: string,
   value: string,
@@ -81,7 +83,7 @@ function readElement(
   if (number !== undefined) {
     const rest = readNumber(number, value, fields);
     const isSecond = number[1] === "second";
-    // Seconds may have a fraction that the layout does not speak of.
+    // Seconds may have a fraction even if the layout has none.
     if (rest === undefined || !isSecond || fractionFollows) return rest;
     return /^[.,]\d/.test(rest) ? readFraction(rest, /^[.,]\d+/, fields) : rest;
   }
@@ -98,7 +100,7 @@ function readElement(
       return readName(WEEKDAYS, element === "Mon", value, () => {});
     case "PM":
     case "pm":
-      return readHalf(element === "PM" ? ["AM", "PM"] : ["am", "pm"], value, fields);
+      return readAmPm(element === "PM" ? ["AM", "PM"] : ["am", "pm"], value, fields);
     case "MST":
       return readZoneName(value, fields);
     default:
@@ -109,11 +111,11 @@ function readElement(
 }
 
 function readNumber(
-  [form, field, low, high]: readonly [RegExp, NumberField, number, number],
+  [pattern, field, low, high]: readonly [RegExp, NumberField, number, number],
   value: string,
   fields: Fields,
 ): string | undefined {
-  const match = form.exec(value);
+  const match = pattern.exec(value);
   if (match === null) return undefined;
   const number = Number(match[0]);
   if (number < low || number > high) return undefined;
@@ -143,14 +145,14 @@ function readName(
   return value.slice(isShort ? 3 : names[index]!.length);
 }
 
-function readHalf(names: readonly string[], value: string, fields: Fields): string | undefined {
+function readAmPm(names: readonly string[], value: string, fields: Fields): string | undefined {
   const half = names.indexOf(value.slice(0, 2));
   if (half < 0) return undefined;
   fields.isPm = half === 1;
   return value.slice(2);
 }
 
-/** `.000` wants exactly its digits; `.999` takes what is there, also nothing. */
+/** `.000` requires exactly that many digits; `.999` accepts any number, including none. */
 function readLayoutFraction(element: string, value: string, fields: Fields): string | undefined {
   if (element[1] === "0") {
     return readFraction(value, new RegExp(`^[.,]\\d{${element.length - 1}}`), fields);
@@ -158,8 +160,8 @@ function readLayoutFraction(element: string, value: string, fields: Fields): str
   return /^[.,]\d/.test(value) ? readFraction(value, /^[.,]\d+/, fields) : value;
 }
 
-function readFraction(value: string, form: RegExp, fields: Fields): string | undefined {
-  const match = form.exec(value);
+function readFraction(value: string, pattern: RegExp, fields: Fields): string | undefined {
+  const match = pattern.exec(value);
   if (match === null) return undefined;
   fields.nanosecond = Number(match[0].slice(1, 10).padEnd(9, "0"));
   return value.slice(match[0].length);
@@ -172,8 +174,8 @@ function readOffset(element: string, value: string, fields: Fields): string | un
   }
   const colon = element.includes(":") ? ":" : "";
   const count = element.replace(/\D/g, "").length / 2;
-  const form = new RegExp(`^([+-])(\\d\\d)${`${colon}(\\d\\d)`.repeat(count - 1)}`);
-  const match = form.exec(value);
+  const pattern = new RegExp(`^([+-])(\\d\\d)${`${colon}(\\d\\d)`.repeat(count - 1)}`);
+  const match = pattern.exec(value);
   if (match === null) return undefined;
   const [all, sign, hours, minutes = "0", seconds = "0"] = match;
   if (Number(hours) > 24 || Number(minutes) > 60 || Number(seconds) > 60) return undefined;
@@ -182,7 +184,7 @@ function readOffset(element: string, value: string, fields: Fields): string | un
   return value.slice(all.length);
 }
 
-/** `CET`, `EEST`, `GMT+3`, `ChST`, `+03`: what may be the name of a zone. */
+/** Matches zone names such as `CET`, `EEST`, `GMT+3`, `ChST` and `+03`. */
 const ZONE_NAME =
   /^(?:ChST|MeST|GMT(?:[+-]\d{1,2})?|WITA|[A-Z]{3}[A-Z]?T(?![A-Z])|[A-Z]{3}(?![A-Z])|[+-]\d\d)/;
 

@@ -1,4 +1,4 @@
-/** Go's layouts, `2006-01-02T15:04:05Z07:00`, cut into their elements and the text between them. */
+/** Splits a Go time layout, such as `2006-01-02T15:04:05Z07:00`, into elements and literal text. */
 
 export type Token = { readonly text: string } | { readonly element: string };
 
@@ -13,15 +13,15 @@ const ELEMENT = new RegExp(
   "g",
 );
 
-const TOKENS = new Map<string, readonly Token[]>();
-const TOKENS_MAX = 256;
+const CACHE = new Map<string, readonly Token[]>();
+const CACHE_SIZE_MAX = 256;
 
-export function tokensOf(layout: string): readonly Token[] {
-  let tokens = TOKENS.get(layout);
+export function tokenizeLayout(layout: string): readonly Token[] {
+  let tokens = CACHE.get(layout);
   if (tokens === undefined) {
     tokens = tokenize(layout);
-    if (TOKENS.size >= TOKENS_MAX) TOKENS.clear();
-    TOKENS.set(layout, tokens);
+    if (CACHE.size >= CACHE_SIZE_MAX) CACHE.clear();
+    CACHE.set(layout, tokens);
   }
   return tokens;
 }

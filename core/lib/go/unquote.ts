@@ -3,7 +3,7 @@
 const ESCAPE =
   /\\(?:([abfnrtv\\'"])|x([\da-fA-F]{2})|u([\da-fA-F]{4})|U([\da-fA-F]{8})|([0-7]{3}))/y;
 
-/** What a letter behind a backslash stands for, in strings and characters alike. */
+/** The single-letter escapes of string and character literals. */
 export const ESCAPES: Readonly<Record<string, string>> = {
   a: "\x07",
   b: "\b",
@@ -18,41 +18,41 @@ export const ESCAPES: Readonly<Record<string, string>> = {
 const SHORT: Readonly<Record<string, string>> = { ...ESCAPES, "'": "'", '"': '"' };
 
 /**
- * The value of `"…"` or of a raw string, undefined when it is no literal. `byte` makes text of a byte
- * that \x or \ooo name and that is not ASCII. Half a surrogate pair is an error in Go, and U+FFFD where
- * `half` says so.
+ * Returns the value of a quoted or raw string, or undefined if it is invalid. `byte` converts a
+ * non-ASCII byte from a \x or octal escape. An escaped surrogate is an error, as in Go, unless
+ * `loneSurrogate` replaces it.
  */
 export function unquoteString(
   literal: string,
   byte: (value: number) => string,
-  half?: "\ufffd",
+  loneSurrogate?: "\ufffd",
 ): string | undefined {
   if (literal.startsWith("`")) return literal.slice(1, -1).replaceAll("\r", "");
-  return unescaped(literal.slice(1, -1), { quote: '"', byte, half });
+  return decodeEscapes(literal.slice(1, -1), { quote: '"', byte, loneSurrogate });
 }
 
-/** The rune of `'…'`, undefined when it is no literal. */
+/** Returns the rune of `'…'`, or undefined if it is invalid. */
 export function unquoteChar(literal: string): number | undefined {
   let numeric: number | undefined;
-  const text = unescaped(literal.slice(1, -1), {
+  const text = decodeEscapes(literal.slice(1, -1), {
     quote: "'",
     byte: (value) => {
       numeric = value;
       return "?";
     },
-    half: undefined,
+    loneSurrogate: undefined,
   });
   if (text === undefined || [...text].length !== 1) return undefined;
   return numeric ?? text.codePointAt(0);
 }
 
-function unescaped(
+function decodeEscapes(
   text: string,
   {
     quote,
     byte,
-    half,
-  }: { quote: string; byte: (value: number) => string; half?: string | undefined },
+    loneSurrogate,
+  }: { quote: string; byte: (value: number) => string; loneSurrogate?: string | undefined },
 ): string | undefined {
   let out = "";
   for (let at = 0; at < text.length; ) {
@@ -72,9 +72,9 @@ function unescaped(
     if (short !== undefined) out += SHORT[short];
     else if (small !== undefined || large !== undefined) {
       const rune = Number.parseInt((small ?? large)!, 16);
-      const isHalf = rune >= 0xd800 && rune < 0xe000;
-      if (rune > 0x10ffff || (isHalf && half === undefined)) return undefined;
-      out += isHalf ? half : String.fromCodePoint(rune);
+      const isSurrogate = rune >= 0xd800 && rune < 0xe000;
+      if (rune > 0x10ffff || (isSurrogate && loneSurrogate === undefined)) return undefined;
+      out += isSurrogate ? loneSurrogate : String.fromCodePoint(rune);
     } else {
       const value = hex === undefined ? Number.parseInt(octal!, 8) : Number.parseInt(hex, 16);
       if (value > 255) return undefined;

@@ -1,7 +1,6 @@
 /**
- * What clocks are called where the runtime's languages say something else than the time zone database, which Go
- * prints: letters that no language has, or has for another region only. Each line is a name, the minutes east of
- * Greenwich that it stands for, and the zones that use it; as of 2000 and later.
+ * Zone abbreviations for which Intl differs from the time zone database that Go uses. Each line has
+ * an abbreviation, its offset from UTC in minutes, and the zones that have used it since 2000.
  */
 const NAMES: readonly string[] = [
   "+00 0 Africa/Casablanca Africa/El_Aaiun Antarctica/Troll",
@@ -53,6 +52,6 @@ const BY_ZONE = new Map(
   }),
 );
 
-export function databaseName(zone: string, seconds: number): string | undefined {
+export function findAbbreviation(zone: string, seconds: number): string | undefined {
   return BY_ZONE.get(`${zone} ${seconds / 60}`);
 }

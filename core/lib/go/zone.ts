@@ -1,11 +1,11 @@
 /**
- * Time zones as Go's time.Location: what the clock shows at a moment, and what that is called there.
- * The rules are the runtime's (Intl).
+ * Time zones like Go's time.Location: the offset and abbreviation at a timestamp. The rules come
+ * from Intl.
  */
-import { databaseName } from "./zone-names.ts";
+import { findAbbreviation } from "./zone-names.ts";
 
 export interface Offset {
-  /** Seconds east of Greenwich. */
+  /** The offset from UTC in seconds. */
   readonly seconds: number;
   /** `CET`, `EST`, or as the time zone database has it where no letters are in use: `-03`. */
   readonly abbreviation: string;
@@ -13,7 +13,7 @@ export interface Offset {
 
 export interface Zone {
   readonly name: string;
-  /** What holds at a moment, in Unix seconds. */
+  /** Returns the offset in effect at a timestamp. */
   at(unixSeconds: number): Offset;
 }
 
@@ -46,18 +46,18 @@ function isZoneName(name: string): boolean {
   }
 }
 
-/** Rules change at quarters of an hour, so one answer serves a quarter. */
+/** Transitions happen on quarter hours, so offsets are cached per quarter hour. */
 const QUARTER_SECONDS = 900;
 const QUARTERS_MAX = 4096;
 
 class DatabaseZone implements Zone {
   readonly name: string;
-  readonly #clock: Intl.DateTimeFormat;
+  readonly #formatter: Intl.DateTimeFormat;
   readonly #quarters = new Map<number, Offset>();
 
   constructor(name: string) {
     this.name = name;
-    this.#clock = new Intl.DateTimeFormat("en-US", {
+    this.#formatter = new Intl.DateTimeFormat("en-US", {
       timeZone: name,
       hourCycle: "h23",
       era: "short",
@@ -75,41 +75,43 @@ class DatabaseZone implements Zone {
     let offset = this.#quarters.get(quarter);
     if (offset === undefined) {
       const seconds = this.#secondsAt(quarter * QUARTER_SECONDS);
-      const moment = quarter * QUARTER_SECONDS * 1000;
-      offset = { seconds, abbreviation: abbreviate(this.name, moment, seconds) };
+      const timeMs = quarter * QUARTER_SECONDS * 1000;
+      offset = { seconds, abbreviation: abbreviate(this.name, timeMs, seconds) };
       if (this.#quarters.size >= QUARTERS_MAX) this.#quarters.clear();
       this.#quarters.set(quarter, offset);
     }
     return offset;
   }
 
-  /** What the clock there shows, read as if it were UTC, less the moment. */
+  /** Computes the offset as the local time, read as UTC, minus the timestamp. */
   #secondsAt(unixSeconds: number): number {
     const parts = new Map<string, string>();
-    for (const { type, value } of this.#clock.formatToParts(unixSeconds * 1000)) {
+    for (const { type, value } of this.#formatter.formatToParts(unixSeconds * 1000)) {
       parts.set(type, value);
     }
     const part = (type: string) => Number(parts.get(type));
     const year = parts.get("era")?.startsWith("B") ? 1 - part("year") : part("year");
-    const shown = new Date(0);
-    shown.setUTCFullYear(year, part("month") - 1, part("day"));
-    shown.setUTCHours(part("hour"), part("minute"), part("second"));
-    return shown.getTime() / 1000 - unixSeconds;
+    const local = new Date(0);
+    local.setUTCFullYear(year, part("month") - 1, part("day"));
+    local.setUTCHours(part("hour"), part("minute"), part("second"));
+    return local.getTime() / 1000 - unixSeconds;
   }
 }
 
-/** No language has the letters of all zones; each has those of its own region. */
-const LANGUAGES = ["en-US", "en-GB", "en-AU", "en-IN", "en-ZA", "ja-JP"];
+/** Each locale has only the abbreviations of its own region. */
+const LOCALES = ["en-US", "en-GB", "en-AU", "en-IN", "en-ZA", "ja-JP"];
 
-function abbreviate(name: string, moment: number, seconds: number): string {
-  const known = databaseName(name, seconds);
+function abbreviate(name: string, timeMs: number, seconds: number): string {
+  const known = findAbbreviation(name, seconds);
   if (known !== undefined) return known;
-  for (const language of LANGUAGES) {
-    const format = new Intl.DateTimeFormat(language, { timeZone: name, timeZoneName: "short" });
-    const part = format.formatToParts(moment).find(({ type }) => type === "timeZoneName");
+  for (const locale of LOCALES) {
+    const format = new Intl.DateTimeFormat(locale, { timeZone: name, timeZoneName: "short" });
+    const part = format.formatToParts(timeMs).find(({ type }) => type === "timeZoneName");
     if (part !== undefined && /^[A-Z]{3,5}$/.test(part.value)) return part.value;
   }
   const minutes = Math.abs(Math.trunc(seconds / 60));
-  const digits = [Math.floor(minutes / 60), minutes % 60].map((each) => `${each}`.padStart(2, "0"));
+  const digits = [Math.floor(minutes / 60), minutes % 60].map((value) =>
+    `${value}`.padStart(2, "0"),
+  );
   return (seconds < 0 ? "-" : "+") + digits[0] + (digits[1] === "00" ? "" : digits[1]);
 }

@@ -1,22 +1,22 @@
 /**
- * The order of label sets by their text, without making the text: where thousands of sums are equal, their order
- * is that of their texts, and few of them are shown.
+ * Compares label sets by their formatted text, usually without formatting them. It breaks ties
+ * among thousands of equal values, of which few are returned.
  */
 
 import type { Labels } from "../../model/labels.ts";
 import { compareText } from "../bytes/text.ts";
 import { printLabels } from "./labels.ts";
 
-/** `compareText` of what `printLabels` gives for each. */
+/** Equivalent to `compareText` on the results of `printLabels`. */
 export function comparePrinted(a: Labels, b: Labels): number {
   if (a.length !== b.length) return compareText(printLabels(a), printLabels(b));
   for (let index = 0; index < a.length; index++) {
-    const own = a[index]!;
-    const other = b[index]!;
-    if (own === other) continue;
-    if (own[0] !== other[0]) return compareText(printLabels(a), printLabels(b));
-    if (own[1] === other[1]) continue;
-    const order = compareQuoted(own[1], other[1]);
+    const left = a[index]!;
+    const right = b[index]!;
+    if (left === right) continue;
+    if (left[0] !== right[0]) return compareText(printLabels(a), printLabels(b));
+    if (left[1] === right[1]) continue;
+    const order = compareQuoted(left[1], right[1]);
     return order !== 0 ? order : compareText(printLabels(a), printLabels(b));
   }
   return 0;
@@ -24,17 +24,20 @@ export function comparePrinted(a: Labels, b: Labels): number {
 
 const QUOTE = 0x22;
 
-/** The order of two different values within quotes, 0 when that is not seen from the first characters that differ. */
+/**
+ * Compares two different values as if quoted. Returns 0 if the first difference may involve an
+ * escape.
+ */
 function compareQuoted(a: string, b: string): number {
   const size = Math.min(a.length, b.length);
   let at = 0;
   while (at < size && a.charCodeAt(at) === b.charCodeAt(at)) at++;
-  const own = printedAt(a, at);
-  const other = printedAt(b, at);
-  return own < 0 || other < 0 ? 0 : own - other;
+  const left = printedAt(a, at);
+  const right = printedAt(b, at);
+  return left < 0 || right < 0 ? 0 : left - right;
 }
 
-/** The character as it stands in the text, the closing quote after the last; -1 when it stands there as others. */
+/** Returns the character's code, the closing quote past the end, or -1 if it may be escaped. */
 function printedAt(value: string, at: number): number {
   if (at === value.length) return QUOTE;
   const code = value.charCodeAt(at);

@@ -8,7 +8,7 @@ import { xxhash64 } from "../bytes/xxhash64.ts";
 
 const SEPARATOR = 0xff;
 
-/** One for all: of what each new stream leaves behind, this would be the most. */
+/** A shared buffer, which would otherwise be most of the garbage of a new stream. */
 const out = new ByteWriter(1024);
 
 /** XXH64 over `name 0xFF value 0xFF` of each label but `__name__`: the fingerprint of a stream. */
@@ -24,7 +24,7 @@ export function fingerprint(labels: Labels): bigint {
   return xxhash64(out.view());
 }
 
-/** FNV-1 of tenant and canonical label text: the token under which a push looks for its ingesters. */
+/** Returns the ring token of a stream: FNV-1 of the tenant and the canonical label text. */
 export function streamToken(tenant: string, labelText: string): number {
   return fnv1(utf8(tenant + labelText));
 }

@@ -5,7 +5,7 @@ import { compareText } from "../bytes/text.ts";
 import { quote } from "../go/quote.ts";
 
 /** Sorts by name. Pairs with an empty value are dropped, as Loki drops them from streams. */
-export function labelsOf(pairs: Iterable<Label> | Readonly<Record<string, string>>): Labels {
+export function createLabels(pairs: Iterable<Label> | Readonly<Record<string, string>>): Labels {
   const list = Symbol.iterator in pairs ? [...(pairs as Iterable<Label>)] : Object.entries(pairs);
   return list.filter(([, value]) => value !== "").sort(byName);
 }
@@ -25,14 +25,14 @@ export function printLabels(labels: Labels): string {
   return `{${labels.map((label) => `${label[0]}=${quote(label[1])}`).join(", ")}}`;
 }
 
-/** Equal for equal sets and for no others, and quicker made than their text. */
+/** Returns a unique key for a label set. It is cheaper to build than `printLabels`. */
 export function labelsKey(labels: Labels): string {
   let key = "";
   for (const label of labels) key += `${label[0]}=${label[1].length}:${label[1]}`;
   return key;
 }
 
-/** Order of label sets: name, then value, pair by pair; a set that starts another comes first. */
+/** Compares pair by pair, name before value. A prefix sorts first. */
 export function compareLabels(a: Labels, b: Labels): number {
   const size = Math.min(a.length, b.length);
   for (let index = 0; index < size; index++) {
@@ -43,13 +43,13 @@ export function compareLabels(a: Labels, b: Labels): number {
   return a.length - b.length;
 }
 
-export function sameLabels(a: Labels, b: Labels): boolean {
+export function labelsEqual(a: Labels, b: Labels): boolean {
   if (a === b) return true;
   if (a.length !== b.length) return false;
   for (let index = 0; index < a.length; index++) {
-    const own = a[index]!;
-    const other = b[index]!;
-    if (own !== other && (own[0] !== other[0] || own[1] !== other[1])) return false;
+    const left = a[index]!;
+    const right = b[index]!;
+    if (left !== right && (left[0] !== right[0] || left[1] !== right[1])) return false;
   }
   return true;
 }

@@ -1,4 +1,4 @@
-/** Matchers made into tests of label values. */
+/** Compiles label matchers to predicates. */
 
 import type { Labels } from "../../model/labels.ts";
 import type { Matcher } from "../../model/matcher.ts";
@@ -8,15 +8,15 @@ import { compileRegex, type Regex } from "../regex/regex.ts";
 import { labelValue } from "./labels.ts";
 
 export interface CompiledMatcher extends Matcher {
-  /** Whether a value passes; "" stands for a label that is not there. */
+  /** Tests a value; "" represents a missing label. */
   readonly test: (value: string) => boolean;
   /** True when a stream without the label passes. */
   readonly matchesEmpty: boolean;
 }
 
-/** Throws BadRequest when the pattern is no RE2. */
+/** Throws BadRequest if the pattern is not valid RE2. */
 export function compileMatcher(matcher: Matcher): CompiledMatcher {
-  const test = testOf(matcher);
+  const test = compilePredicate(matcher);
   return { ...matcher, test, matchesEmpty: test("") };
 }
 
@@ -29,18 +29,18 @@ export function printMatchers(matchers: readonly Matcher[]): string {
   return `{${matchers.map(({ name, op, value }) => `${name}${op}${quote(value)}`).join(", ")}}`;
 }
 
-function testOf({ op, value: wanted }: Matcher): (value: string) => boolean {
+function compilePredicate({ op, value: operand }: Matcher): (value: string) => boolean {
   switch (op) {
     case "=":
-      return (value) => value === wanted;
+      return (value) => value === operand;
     case "!=":
-      return (value) => value !== wanted;
+      return (value) => value !== operand;
     case "=~": {
-      const regex = compileWhole(wanted);
+      const regex = compileAnchored(operand);
       return (value) => regex.test(value);
     }
     case "!~": {
-      const regex = compileWhole(wanted);
+      const regex = compileAnchored(operand);
       return (value) => !regex.test(value);
     }
   }
@@ -49,8 +49,11 @@ function testOf({ op, value: wanted }: Matcher): (value: string) => boolean {
 const WORDS = /^[\w|-]*$/;
 const WORDS_CHARS_MAX = 1000;
 
-/** The pattern of a whole value. `a)|(b` is none, though between anchors it looks like one. */
-function compileWhole(pattern: string): Pick<Regex, "test"> {
+/**
+ * Compiles a pattern for the whole value. It rejects `a)|(b`, which would be valid inside an
+ * anchored group.
+ */
+function compileAnchored(pattern: string): Pick<Regex, "test"> {
   // Fast path: `shop|batch` needs no automaton, which takes longer to build than a small query to run.
   if (pattern.length <= WORDS_CHARS_MAX && WORDS.test(pattern)) {
     const words = new Set(pattern.split("|"));

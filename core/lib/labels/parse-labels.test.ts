@@ -4,7 +4,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { LabelCache } from "../../ingest/codec/label-cache.ts";
 import { BadRequest } from "../../model/errors.ts";
-import { labelsOf, printLabels } from "./labels.ts";
+import { createLabels, printLabels } from "./labels.ts";
 import { parseLabels } from "./parse-labels.ts";
 
 test("parseLabels() sorts names, reads escapes and drops empty values", () => {
@@ -77,7 +77,7 @@ test("parseLabels() reads what printLabels() writes", () => {
     .filter((text) => !text.includes("\ufffd"));
   fc.assert(
     fc.property(fc.dictionary(name, value), (object) => {
-      const labels = labelsOf(object);
+      const labels = createLabels(object);
       assert.deepEqual(parseLabels(printLabels(labels)), labels);
     }),
     { seed: 1 },

@@ -8,12 +8,12 @@ import { type Label, type Labels, METRIC_NAME } from "../../model/labels.ts";
 import { utf8Size } from "../bytes/text.ts";
 import { quote } from "../go/quote.ts";
 import { ESCAPES } from "../go/unquote.ts";
-import { labelsOf } from "./labels.ts";
+import { createLabels } from "./labels.ts";
 
 /** Names may come twice here: validation refuses that, naming the stream. */
 export function parseLabels(text: string): Labels {
   const simple = parseSimple(text);
-  return simple ?? labelsOf(new LabelParser(text).labels());
+  return simple ?? createLabels(new LabelParser(text).labels());
 }
 
 /** What clients send: no escapes, no surprises. Undefined when the text needs the whole parser. */
@@ -29,7 +29,7 @@ function parseSimple(text: string): Labels | undefined {
     // A comma and perhaps a space, or the brace at the end.
     at = end + (text[end + 2] === " " ? 3 : 2);
   }
-  return labelsOf(pairs);
+  return createLabels(pairs);
 }
 
 const SIMPLE = /^\{[a-zA-Z_]\w*="[^"\\\n\ufffd]*"(?:, ?[a-zA-Z_]\w*="[^"\\\n\ufffd]*")*\}$/;

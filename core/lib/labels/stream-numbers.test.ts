@@ -1,21 +1,25 @@
-/** Numbers of streams against their definition: a number for each text of labels, in the order of its first coming. */
+/**
+ * Compares stream numbering with a reference that numbers label texts in order of first appearance.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import type { StreamId } from "../../model/block.ts";
-import { KNOWN_MAX } from "./known-streams.ts";
-import { labelsOf, labelValue, printLabels } from "./labels.ts";
+import { createLabels, labelValue, printLabels } from "./labels.ts";
+import { INTERNED_STREAMS_MAX } from "./stream-numbering.ts";
 import {
   distinctStreams,
+  numbersByFingerprint,
   numbersByLabels,
-  numbersByPlace,
   numbersByValue,
 } from "./stream-numbers.ts";
 
 const RUNS = { seed: 20231203, numRuns: 500 };
 
 const sets = fc.dictionary(fc.constantFrom("a", "b", "c"), fc.constantFrom("x", "y", "z"));
-/** Few, so that they collide; some are near to one another, some are small as those of a mapping. */
+/**
+ * Few fingerprints, to force collisions. Some are close together, and some are in the mapped range.
+ */
 const HASHES = [2n ** 63n, 2n ** 63n + 1n, 2n ** 40n, 2n ** 40n + 2n ** 20n];
 const MAPPED = [0n, 1n, 7n];
 
@@ -23,68 +27,73 @@ const MAPPED = [0n, 1n, 7n];
 function lists(fingerprintOf: (labels: string) => bigint) {
   const pool = new Map<string, StreamId>();
   const stream = fc.tuple(sets, fc.boolean()).map(([pairs, isShared]): StreamId => {
-    const labels = labelsOf(pairs);
+    const labels = createLabels(pairs);
     const text = printLabels(labels);
-    const made = { labels, fingerprint: fingerprintOf(text) };
-    const shared = pool.get(text) ?? made;
+    const created = { labels, fingerprint: fingerprintOf(text) };
+    const shared = pool.get(text) ?? created;
     pool.set(text, shared);
-    return isShared ? shared : made;
+    return isShared ? shared : created;
   });
   return fc.array(fc.array(stream, { maxLength: 20 }), { maxLength: 4 });
 }
 
 const pick = (from: readonly bigint[]) => (text: string) => from[text.length % from.length]!;
 
-test("streams are the same by labels, whatever else shares their fingerprint", () => {
+test("numbersByLabels() distinguishes streams whose fingerprints collide", () => {
   for (const from of [HASHES, MAPPED, [...HASHES, ...MAPPED]]) {
-    const property = fc.property(lists(pick(from)), (given) => {
-      const wanted = defined(given, ({ labels }) => printLabels(labels));
-      // Twice, since what was found equal is remembered.
-      assert.deepEqual(plain(numbersByLabels(given)), wanted);
-      assert.deepEqual(plain(numbersByLabels(given.toReversed()).toReversed()), backward(given));
-      assert.deepEqual(plain(numbersByLabels(given)), wanted);
-      const texts = distinctStreams(given).map(({ labels }) => printLabels(labels));
-      assert.deepEqual(texts, [...new Set(given.flat().map(({ labels }) => printLabels(labels)))]);
+    const property = fc.property(lists(pick(from)), (sources) => {
+      const expected = referenceNumbers(sources, ({ labels }) => printLabels(labels));
+      // Run again, because the numbers are now cached.
+      assert.deepEqual(toArrays(numbersByLabels(sources)), expected);
+      assert.deepEqual(
+        toArrays(numbersByLabels(sources.toReversed()).toReversed()),
+        backward(sources),
+      );
+      assert.deepEqual(toArrays(numbersByLabels(sources)), expected);
+      const texts = distinctStreams(sources).map(({ labels }) => printLabels(labels));
+      assert.deepEqual(texts, [
+        ...new Set(sources.flat().map(({ labels }) => printLabels(labels))),
+      ]);
     });
     fc.assert(property, RUNS);
   }
 });
 
-test("by place they are the same by labels and fingerprint", () => {
+test("numbersByFingerprint() distinguishes streams by labels and fingerprint", () => {
   let next = 0;
   const any = (from: readonly bigint[]) => () => from[next++ % from.length]!;
   for (const from of [HASHES, MAPPED, [...HASHES, ...MAPPED]]) {
-    const property = fc.property(lists(any(from)), (given) => {
+    const property = fc.property(lists(any(from)), (sources) => {
       const key = ({ labels, fingerprint }: StreamId) => `${fingerprint} ${printLabels(labels)}`;
-      assert.deepEqual(plain(numbersByPlace(given)), defined(given, key));
+      assert.deepEqual(toArrays(numbersByFingerprint(sources)), referenceNumbers(sources, key));
     });
     fc.assert(property, RUNS);
   }
 });
 
-test("a mapped fingerprint in one source is the stream of another all the same", () => {
-  const labels = () => labelsOf({ app: "x" });
-  const given = [
+test("numbersByLabels() matches a stream whose fingerprint is mapped in only one source", () => {
+  const labels = () => createLabels({ app: "x" });
+  const sources = [
     [{ labels: labels(), fingerprint: 1n }],
     [{ labels: labels(), fingerprint: 2n ** 50n }],
   ];
-  assert.deepEqual(plain(numbersByLabels(given)), [[0], [0]]);
-  assert.deepEqual(plain(numbersByPlace(given)), [[0], [1]]);
+  assert.deepEqual(toArrays(numbersByLabels(sources)), [[0], [0]]);
+  assert.deepEqual(toArrays(numbersByFingerprint(sources)), [[0], [1]]);
 });
 
-test("a value's number stands for it, whatever streams and names were asked for before", () => {
-  // One more name than are remembered.
+test("numbersByValue() is correct regardless of earlier calls", () => {
+  // One more name than the cache holds.
   const name = fc.constantFrom("a", "b", "c", "d", "e");
   for (const from of [HASHES, MAPPED]) {
-    const property = fc.property(lists(pick(from)), fc.array(name), (given, names) => {
-      for (const list of given) {
-        for (const each of names) {
+    const property = fc.property(lists(pick(from)), fc.array(name), (sources, names) => {
+      for (const list of sources) {
+        for (const labelName of names) {
           const streams = list.map((stream) => ({ stream }));
-          const { numbers, sets } = numbersByValue(streams, each);
+          const { numbers, sets } = numbersByValue(streams, labelName);
           assert.equal(new Set(sets.map(printLabels)).size, sets.length);
           list.forEach(({ labels }, at) => {
-            const own = labelsOf({ [each]: labelValue(labels, each) });
-            assert.deepEqual(sets[numbers[at]!] ?? [], own);
+            const expected = createLabels({ [labelName]: labelValue(labels, labelName) });
+            assert.deepEqual(sets[numbers[at]!] ?? [], expected);
           });
         }
       }
@@ -93,36 +102,39 @@ test("a value's number stands for it, whatever streams and names were asked for 
   }
 });
 
-test("values are told apart after all streams were forgotten", () => {
+test("numbersByValue() stays correct after the stream table is reset", () => {
   const many = (first: number) =>
-    Array.from({ length: KNOWN_MAX / 2 + 1 }, (_, at) => {
+    Array.from({ length: INTERNED_STREAMS_MAX / 2 + 1 }, (_, at) => {
       const fingerprint = 2n ** 63n + (BigInt(first + at) << 33n);
-      return { stream: { labels: labelsOf({ a: `${(first + at) % 1000}` }), fingerprint } };
+      return { stream: { labels: createLabels({ a: `${(first + at) % 1000}` }), fingerprint } };
     });
   for (const first of [0, 7, 1_000_000]) {
     const list = many(first);
     const { numbers, sets } = numbersByValue(list, "a");
-    const isOwn = ({ stream }: (typeof list)[number], at: number) =>
+    const isCorrect = ({ stream }: (typeof list)[number], at: number) =>
       sets[numbers[at]!]![0]![1] === stream.labels[0]![1];
-    assert.ok(list.every(isOwn));
+    assert.ok(list.every(isCorrect));
   }
 });
 
-function defined(given: readonly (readonly StreamId[])[], keyOf: (stream: StreamId) => string) {
-  const known = new Map<string, number>();
-  return given.map((list) =>
+function referenceNumbers(
+  sources: readonly (readonly StreamId[])[],
+  keyOf: (stream: StreamId) => string,
+) {
+  const numbers = new Map<string, number>();
+  return sources.map((list) =>
     list.map((stream) => {
       const key = keyOf(stream);
-      if (!known.has(key)) known.set(key, known.size);
-      return known.get(key)!;
+      if (!numbers.has(key)) numbers.set(key, numbers.size);
+      return numbers.get(key)!;
     }),
   );
 }
 
-function backward(given: readonly (readonly StreamId[])[]) {
-  return defined(given.toReversed(), ({ labels }) => printLabels(labels)).toReversed();
+function backward(sources: readonly (readonly StreamId[])[]) {
+  return referenceNumbers(sources.toReversed(), ({ labels }) => printLabels(labels)).toReversed();
 }
 
-function plain(numbers: readonly Uint32Array[]): number[][] {
+function toArrays(numbers: readonly Uint32Array[]): number[][] {
   return numbers.map((list) => [...list]);
 }

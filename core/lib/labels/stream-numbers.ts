@@ -1,31 +1,33 @@
 /**
- * Numbers for the streams of several sources, in the order in which they are first seen: what is the same
- * stream has the same number. What was met in a question before is known: neither a text for each of a hundred
- * thousand label sets is made nor a table of them, which would take longer than all else that is done with them.
+ * Numbers the streams of several sources in order of first appearance, so that equal streams get
+ * equal numbers. Identities are cached across queries: building a key and a map entry for each of a
+ * hundred thousand label sets would dominate the query.
  */
 import type { StreamId } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
-import { isMapped, KnownStreams } from "./known-streams.ts";
-import { KnownValues } from "./known-values.ts";
+import { LabelValueCache } from "./label-value-cache.ts";
 import { labelsKey } from "./labels.ts";
+import { hasMappedFingerprint, StreamNumbering } from "./stream-numbering.ts";
 
-/** One for all, since a stream keeps one number. */
-const KNOWN = new KnownStreams();
+/** There is one instance, because a stream object caches only one number. */
+const NUMBERING = new StreamNumbering();
 
-/** The names whose values are remembered: those that were asked for last. */
+/** The number of most recently used label names whose values are cached. */
 const NAMES_MAX = 4;
-const values = new Map<string, KnownValues>();
-let valuesGeneration = KNOWN.generation;
+const valueCaches = new Map<string, LabelValueCache>();
+let valuesGeneration = NUMBERING.generation;
 
 type Lists = readonly (readonly StreamId[])[];
 
-/** Numbers by labels alone, whatever the fingerprints: for sources that know nothing of one another. */
+/** Numbers streams by labels alone, for independent sources whose fingerprints may differ. */
 export function numbersByLabels(lists: Lists): Uint32Array[] {
   return numbersByKey(lists, { mapped: false }) ?? numbersByText(lists);
 }
 
-/** Numbers by labels and fingerprint: for sources in which the fingerprint is part of where a stream's chunks lie. */
-export function numbersByPlace(lists: Lists): Uint32Array[] {
+/**
+ * Numbers streams by labels and fingerprint, for sources whose chunk keys include the fingerprint.
+ */
+export function numbersByFingerprint(lists: Lists): Uint32Array[] {
   return numbersByKey(lists, { mapped: true })!;
 }
 
@@ -41,67 +43,67 @@ export function distinctStreams(lists: Lists, numbering = numbersByLabels): Stre
   return streams;
 }
 
-/** The value that each stream has of a label, as a place in `sets`, where it is a label set; -1 without one. */
+/** Returns each stream's value of a label as an index into `sets`, or -1 if the label is absent. */
 export function numbersByValue(
   list: readonly { readonly stream: StreamId }[],
   name: string,
 ): { numbers: Int32Array; sets: readonly Labels[] } {
-  KNOWN.prepare(list.length);
-  const known = valuesOf(name);
-  known.prepare(KNOWN.count + list.length);
+  NUMBERING.prepare(list.length);
+  const cache = getValueCache(name);
+  cache.prepare(NUMBERING.count + list.length);
   const numbers = new Int32Array(list.length);
   for (let index = 0; index < numbers.length; index++) {
     const { stream } = list[index]!;
-    // What a mapped fingerprint may be shared by is looked up by its text: it keeps no number anyway.
+    // A stream with a mapped fingerprint caches no number, so look up its value directly.
     numbers[index] =
-      !stream.known && isMapped(stream)
-        ? known.find(stream.labels)
-        : known.numberOf(KNOWN.numberOf(stream), stream.labels);
+      !stream.known && hasMappedFingerprint(stream)
+        ? cache.find(stream.labels)
+        : cache.get(NUMBERING.intern(stream), stream.labels);
   }
-  return { numbers, sets: known.sets };
+  return { numbers, sets: cache.sets };
 }
 
-function valuesOf(name: string): KnownValues {
-  if (valuesGeneration !== KNOWN.generation) values.clear();
-  valuesGeneration = KNOWN.generation;
-  const known = values.get(name) ?? new KnownValues(name);
-  values.delete(name);
-  values.set(name, known);
-  for (const oldest of values.keys()) {
-    if (values.size <= NAMES_MAX) break;
-    values.delete(oldest);
+function getValueCache(name: string): LabelValueCache {
+  if (valuesGeneration !== NUMBERING.generation) valueCaches.clear();
+  valuesGeneration = NUMBERING.generation;
+  const cache = valueCaches.get(name) ?? new LabelValueCache(name);
+  valueCaches.delete(name);
+  valueCaches.set(name, cache);
+  for (const oldest of valueCaches.keys()) {
+    if (valueCaches.size <= NAMES_MAX) break;
+    valueCaches.delete(oldest);
   }
-  return known;
+  return cache;
 }
 
 function numbersByText(lists: Lists): Uint32Array[] {
-  const known = new Map<string, number>();
+  const cache = new Map<string, number>();
   return lists.map((list) =>
     Uint32Array.from(list, ({ labels }) => {
       const key = labelsKey(labels);
-      let number = known.get(key);
-      if (number === undefined) known.set(key, (number = known.size));
+      let number = cache.get(key);
+      if (number === undefined) cache.set(key, (number = cache.size));
       return number;
     }),
   );
 }
 
-/** Undefined when there is a fingerprint that may be mapped and none is wanted. */
+/** Returns undefined if it meets a mapped fingerprint and `mapped` is false. */
 function numbersByKey(lists: Lists, { mapped }: { mapped: boolean }): Uint32Array[] | undefined {
   const size = lists.reduce((sum, list) => sum + list.length, 0);
-  KNOWN.prepare(size);
-  /** By known number: the number here and one more, 0 for what was not seen yet. */
-  const seen = new Uint32Array(KNOWN.count + size);
+  NUMBERING.prepare(size);
+  /** By global number: the local number plus one, or 0 if not seen yet. */
+  const seen = new Uint32Array(NUMBERING.count + size);
   const all: Uint32Array[] = [];
   let count = 0;
   for (const list of lists) {
     const numbers = new Uint32Array(list.length);
     for (let index = 0; index < list.length; index++) {
       const stream = list[index]!;
-      const known = KNOWN.numberOf(stream);
-      if (!mapped && !stream.known && isMapped(stream)) return undefined;
-      if (seen[known] === 0) seen[known] = ++count;
-      numbers[index] = seen[known]! - 1;
+      const globalNumber = NUMBERING.intern(stream);
+      if (!mapped && !stream.known && hasMappedFingerprint(stream)) return undefined;
+      if (seen[globalNumber] === 0) seen[globalNumber] = ++count;
+      numbers[index] = seen[globalNumber]! - 1;
     }
     all.push(numbers);
   }

@@ -5,7 +5,7 @@
  *   dnssrv+_svc._tcp.n   every address of every host that the service has
  *   dnssrvnoa+…          the hosts themselves
  */
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { Resolver } from "../../ports/resolver.ts";
 
 /** `host:port` of each, once. Rejects when none can be found. */

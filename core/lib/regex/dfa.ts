@@ -3,7 +3,7 @@
  * instructions, and transitions on each rune class are computed on demand. The table is cleared
  * when it reaches its limit, which bounds memory.
  */
-import { grown } from "../bytes/copy.ts";
+import { growArray } from "../bytes/copy.ts";
 import { decodeRune, runeSize } from "../bytes/rune.ts";
 import { BEFORE, classifyRune, conditionsAt, LOOK_AROUND, LOOK_AROUND_SETS } from "./assertions.ts";
 import { CONDITION, OP, type Program } from "./program.ts";
@@ -204,7 +204,7 @@ export class Dfa {
     const row = this.#states.push(state) - 1;
     this.#members += state.members.length;
     const offset = row * this.#width;
-    if (offset + this.#width > this.#next.length) this.#next = grown(this.#next);
+    if (offset + this.#width > this.#next.length) this.#next = growArray(this.#next);
     this.#offsets.set(key, offset);
     return offset;
   }

@@ -3,7 +3,7 @@
  * dfa.ts tests for a match on raw bytes. finder.ts locates matches and groups, or native.ts does
  * where the runtime's engine is safe.
  */
-import { sameBytes } from "../bytes/same.ts";
+import { bytesEqual } from "../bytes/equal.ts";
 import type { Node } from "./ast.ts";
 import { Dfa } from "./dfa.ts";
 import { Finder } from "./finder.ts";
@@ -54,7 +54,7 @@ export class Regex {
     this.#dfa = new Dfa(program, { pattern: text, anchored });
     this.#needle = this.required && new Needle(this.required);
     const isPrefix =
-      this.#needle !== undefined && sameBytes(this.required!, ENCODER.encode(extractPrefix(node)));
+      this.#needle !== undefined && bytesEqual(this.required!, ENCODER.encode(extractPrefix(node)));
     this.#prefixDfa = isPrefix ? new Dfa(program, { pattern: text, anchored: true }) : undefined;
   }
 

@@ -3,7 +3,7 @@
  * match. Like dfa.ts it is a lazy DFA over instruction sets. A forward walk then never needs to
  * backtrack (Frisch and Cardelli, "Greedy regular expression matching").
  */
-import { grown } from "../bytes/copy.ts";
+import { growArray } from "../bytes/copy.ts";
 import { BEFORE, classifyRune, conditionsAt, LOOK_AROUND, LOOK_AROUND_SETS } from "./assertions.ts";
 import { CONDITION, OP, type Program } from "./program.ts";
 import { type ClassSet, RuneClasses } from "./rune-classes.ts";
@@ -141,7 +141,7 @@ export class ReverseDfa {
     const row = this.reaches.push(reach) - 1;
     this.#targets.push(targets);
     this.#words += targets.length + 2 * reach.length;
-    if ((row + 1) * this.#width > this.#next.length) this.#next = grown(this.#next);
+    if ((row + 1) * this.#width > this.#next.length) this.#next = growArray(this.#next);
     this.#rows.set(key, row);
     return row;
   }

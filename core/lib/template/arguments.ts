@@ -1,12 +1,11 @@
-/** What parameters take: values of their type, and constants that can be written for it. */
+/** Checks the arguments of template functions, and converts constants to parameter types. */
 
 import type { GoFunction, TypeName } from "./functions.ts";
 import { type ConstantNode, type NumberNode, printNode } from "./nodes.ts";
 import type { Scope } from "./scope.ts";
 import { Int, Time, typeName, type Value } from "./values.ts";
 
-/** Whether a parameter of the type takes the value as it is. */
-export function fits(value: Value, type: TypeName): boolean {
+export function isAssignable(value: Value, type: TypeName): boolean {
   switch (type) {
     case "any":
     case "value":
@@ -22,69 +21,69 @@ export function fits(value: Value, type: TypeName): boolean {
   }
 }
 
-/** The value, when a parameter of the type takes it. */
-export function checked(value: Value, type: TypeName, at: Scope): Value {
-  if (fits(value, type)) return value;
-  throw at.error(
+/** Returns the value, or throws Go's error if it is not assignable to the type. */
+export function checkType(value: Value, type: TypeName, scope: Scope): Value {
+  if (isAssignable(value, type)) return value;
+  throw scope.error(
     value === undefined
       ? `invalid value; expected ${type}`
       : `wrong type for value; expected ${type}; got ${typeName(value)}`,
   );
 }
 
-/** `given` arguments are written behind the name, and one more may be piped in. */
+/** `argCount` excludes the piped argument. */
 export function checkCount(
   { params, rest }: GoFunction,
   name: string,
-  given: number,
+  argCount: number,
   isPiped: boolean,
-  at: Scope,
+  scope: Scope,
 ): void {
-  const count = given + (isPiped ? 1 : 0);
+  const count = argCount + (isPiped ? 1 : 0);
   if (rest === undefined ? count === params.length : count >= params.length) return;
-  throw at.error(
+  throw scope.error(
     rest === undefined
       ? `wrong number of args for ${name}: want ${params.length} got ${count}`
-      : `wrong number of args for ${name}: want at least ${params.length} got ${given}`,
+      : `wrong number of args for ${name}: want at least ${params.length} got ${argCount}`,
   );
 }
 
-/** The value of a constant as the type has it: 1 is an int, a float or a duration. */
-export function constantFor(type: TypeName, node: ConstantNode, at: Scope): Value {
+/** Converts a constant to the parameter's type: 1 may be an int, a float or a duration. */
+export function convertConstant(type: TypeName, node: ConstantNode, scope: Scope): Value {
   const text = printNode(node);
   switch (type) {
     case "any":
     case "value":
-      return plainConstant(node, at);
+      return untypedConstant(node, scope);
     case "string":
       if (node.kind === "string") return node.text;
-      throw at.error(`expected string; found ${text}`);
+      throw scope.error(`expected string; found ${text}`);
     case "int":
     case "time.Duration":
       if (node.kind === "number" && node.int !== undefined) return new Int(node.int, type);
-      throw at.error(`expected integer; found ${text}`);
+      throw scope.error(`expected integer; found ${text}`);
     case "float64":
       if (node.kind === "number" && node.float !== undefined) return node.float;
-      throw at.error(`expected float; found ${text}`);
+      throw scope.error(`expected float; found ${text}`);
     case "time.Time":
-      throw at.error(`can't handle ${text} for arg of type time.Time`);
+      throw scope.error(`can't handle ${text} for arg of type time.Time`);
   }
 }
 
-function plainConstant(node: ConstantNode, at: Scope): Value {
+function untypedConstant(node: ConstantNode, scope: Scope): Value {
   switch (node.kind) {
     case "bool":
       return node.value;
     case "string":
       return node.text;
     case "number":
-      return idealNumber(node, at);
+      return idealNumber(node, scope);
   }
 }
 
-/** A number where any type will do is a float when it is written as one. */
-function idealNumber({ int, float, isFloat, text }: NumberNode, at: Scope): Value {
+/** An untyped number is a float only if it is written as one. */
+function idealNumber({ int, float, isFloat, text }: NumberNode, scope: Scope): Value {
   if (isFloat) return float;
-  if (int === undefined) throw at.error(`${text} overflows int`);
+  if (int === undefined) throw scope.error(`${text} overflows int`);
   return new Int(int);
 }

@@ -1,4 +1,4 @@
-/** Standard base64 with padding, refused at the same byte as Go refuses it. */
+/** Standard padded base64, with the same error offsets as Go. */
 import { rawBytes, rawText } from "../bytes/raw-text.ts";
 
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -9,10 +9,10 @@ export function encodeBase64(text: string): string {
   return btoa(binary);
 }
 
-/** The decoded text; for what is no base64 the message of the error, which Loki gives as the value. */
+/** For invalid input, returns the error message as the value, as Loki does. */
 export function decodeBase64(text: string): string {
   const bytes = rawBytes(text);
-  const bad = findBad(bytes);
+  const bad = findInvalidByte(bytes);
   if (bad >= 0) return `illegal base64 data at input byte ${bad}`;
   const binary = atob(latin1(bytes).replace(/[\r\n]/g, ""));
   return rawText(Uint8Array.from(binary, (char) => char.charCodeAt(0)));
@@ -24,25 +24,25 @@ function latin1(bytes: Uint8Array): string {
   return text;
 }
 
-/** Offset of the byte that Go complains of, -1 when all is well. Line breaks do not count. */
-function findBad(bytes: Uint8Array): number {
-  let place = 0;
+/** Returns the offset that Go reports as invalid, or -1. Line breaks are ignored. */
+function findInvalidByte(bytes: Uint8Array): number {
+  let groupIndex = 0;
   for (let at = 0; at < bytes.length; at++) {
     const char = String.fromCharCode(bytes[at]!);
     if (char === "\n" || char === "\r") continue;
-    if (char === "=") return findBadPadding(bytes, at, place);
+    if (char === "=") return findInvalidPadding(bytes, at, groupIndex);
     if (!ALPHABET.includes(char)) return at;
-    place = (place + 1) % 4;
+    groupIndex = (groupIndex + 1) % 4;
   }
   // The last group is short: Go points to where it began.
-  return place === 0 ? -1 : bytes.length - place;
+  return groupIndex === 0 ? -1 : bytes.length - groupIndex;
 }
 
-/** The first = is at an offset and at a place of its group of four. */
-function findBadPadding(bytes: Uint8Array, at: number, place: number): number {
-  if (place < 2) return at;
+/** `at` is the offset of the first `=`, and `groupIndex` its position in its group of four. */
+function findInvalidPadding(bytes: Uint8Array, at: number, groupIndex: number): number {
+  if (groupIndex < 2) return at;
   let next = skipBreaks(bytes, at + 1);
-  if (place === 2) {
+  if (groupIndex === 2) {
     if (next === bytes.length) return bytes.length;
     if (bytes[next] !== 0x3d) return next - 1;
     next = skipBreaks(bytes, next + 1);

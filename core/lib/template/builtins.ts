@@ -1,4 +1,7 @@
-/** The functions that Go's text/template has by itself. `and` and `or` are the engine's: they stop early. */
+/**
+ * The built-in functions of Go's text/template. The evaluator implements `and` and `or`, which
+ * short-circuit.
+ */
 
 import { rawBytes } from "../bytes/raw-text.ts";
 import { GoError } from "../go/go-error.ts";
@@ -15,15 +18,15 @@ export const BUILTINS: FunctionTable = {
   len: define(["value"], ([value]) => new Int(length(value))),
   index: defineVariadic(["value"], "value", ([item], indexes) => {
     if (item === undefined || item === null) throw new GoError("index of untyped nil");
-    return indexes.reduce(elementOf, item);
+    return indexes.reduce(getElement, item);
   }),
   slice: defineVariadic(["value"], "value", ([item], indexes) => slice(item, indexes)),
   print: defineVariadic([], "any", (_, args) => sprint(args)),
   printf: defineVariadic(["string"], "any", ([format], args) => sprintf(format, args)),
   println: defineVariadic([], "any", (_, args) => sprintln(args)),
-  html: defineVariadic([], "any", (_, args) => escapeHtml(shown(args))),
-  js: defineVariadic([], "any", (_, args) => escapeJs(shown(args))),
-  urlquery: defineVariadic([], "any", (_, args) => escapeQuery(shown(args))),
+  html: defineVariadic([], "any", (_, args) => escapeHtml(formatArgs(args))),
+  js: defineVariadic([], "any", (_, args) => escapeJs(formatArgs(args))),
+  urlquery: defineVariadic([], "any", (_, args) => escapeQuery(formatArgs(args))),
   call: defineVariadic(["value"], "value", ([callee]) => {
     // No value of a template is a function.
     throw new GoError(
@@ -34,8 +37,11 @@ export const BUILTINS: FunctionTable = {
   }),
 };
 
-/** The text that is escaped: a missing value is called so, as where a template writes it. */
-function shown(args: readonly Value[]): string {
+/**
+ * Formats the input of an escaping function. A missing value is `<no value>`, as in template
+ * output.
+ */
+function formatArgs(args: readonly Value[]): string {
   return sprint(args.map((arg) => arg ?? "<no value>"));
 }
 
@@ -50,11 +56,11 @@ function length(value: Value): number {
   throw new GoError(`len of type ${typeName(value)}`);
 }
 
-function elementOf(item: Value, index: Value): Value {
+function getElement(item: Value, index: Value): Value {
   if (item === undefined || item === null) throw new GoError("index of nil pointer");
-  if (item instanceof LabelMap) return item.data.get(keyOf(index)) ?? "";
+  if (item instanceof LabelMap) return item.data.get(toMapKey(index)) ?? "";
   if (isObject(item)) {
-    const key = keyOf(index);
+    const key = toMapKey(index);
     return Object.hasOwn(item, key) ? item[key] : null;
   }
   if (typeof item !== "string" && !isArray(item)) {
@@ -62,7 +68,7 @@ function elementOf(item: Value, index: Value): Value {
   }
   const bytes = typeof item === "string" ? rawBytes(item) : undefined;
   const size = bytes?.length ?? item.length;
-  const at = offsetOf(index, size);
+  const at = checkIndex(index, size);
   if (at === size) {
     const kind = bytes === undefined ? "slice" : "string";
     throw new GoError(`reflect: ${kind} index out of range`);
@@ -70,7 +76,7 @@ function elementOf(item: Value, index: Value): Value {
   return bytes === undefined ? (item as readonly Value[])[at] : new Int(bytes[at]!, "uint8");
 }
 
-function keyOf(index: Value): string {
+function toMapKey(index: Value): string {
   if (typeof index === "string") return index;
   if (index === undefined || index === null) {
     throw new GoError("value is nil; should be of type string");
@@ -79,7 +85,7 @@ function keyOf(index: Value): string {
 }
 
 /** An offset within [0, size], as Go checks it. */
-function offsetOf(index: Value, size: number): number {
+function checkIndex(index: Value, size: number): number {
   if (index === undefined || index === null) {
     throw new GoError("cannot index slice/array with nil");
   }
@@ -102,7 +108,7 @@ function slice(item: Value, indexes: readonly Value[]): Value {
     throw new GoError("cannot 3-index slice a string");
   }
   const size = typeof item === "string" ? byteSize(item) : item.length;
-  const [start = 0, end = size, limit = size] = indexes.map((index) => offsetOf(index, size));
+  const [start = 0, end = size, limit = size] = indexes.map((index) => checkIndex(index, size));
   if (start > end) throw new GoError(`invalid slice index: ${start} > ${end}`);
   if (end > limit) throw new GoError(`invalid slice index: ${end} > ${limit}`);
   return typeof item === "string" ? sliceBytes(item, start, end) : item.slice(start, end);

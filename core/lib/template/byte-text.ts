@@ -1,6 +1,7 @@
 /**
- * Go's strings are bytes, and templates may cut them within a rune. Such a byte is kept as bytes/raw-text.ts keeps it.
- * When the output is made the bytes come together again, and those that still are no UTF-8 become U+FFFD.
+ * Byte-based string operations. Go strings are bytes, so a template may cut within a rune; the
+ * stray bytes are escaped as in bytes/raw-text.ts. On output they are rejoined, and those that are
+ * still invalid become U+FFFD.
  */
 
 import { rawBytes, rawText } from "../bytes/raw-text.ts";
@@ -14,7 +15,7 @@ function isAscii(text: string): boolean {
   return ASCII.test(text);
 }
 
-/** The text with bytes that make a rune together as that rune. */
+/** Recombines escaped bytes that form a valid rune. */
 export function joinBytes(text: string): string {
   return LONE.test(text) ? rawText(rawBytes(text)) : text;
 }
@@ -30,7 +31,7 @@ export function sliceBytes(text: string, start: number, end: number): string {
   return rawText(rawBytes(text).subarray(start, end));
 }
 
-/** The text without bytes that are no UTF-8. */
+/** Recombines escaped bytes, and replaces the invalid ones with U+FFFD. */
 export function wellFormed(text: string): string {
   return LONE.test(text) ? LENIENT.decode(rawBytes(text)) : text;
 }

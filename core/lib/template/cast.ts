@@ -1,11 +1,11 @@
-/** Any value as a number, the way sprig casts: what cannot be a number is 0. */
+/** Converts values to numbers as sprig does. A value that is not numeric becomes 0. */
 import { parseGoFloat } from "../go/float.ts";
 import { parseGoInt } from "../go/integer.ts";
 import { Int, type Value } from "./values.ts";
 
 const DECIMAL = /^([+-]?)0*(\d*)\.\d*$/;
 
-/** An int64. Texts may have a base (`0x1F`, `010`); what stands behind a point is cut off, as in Loki 3. */
+/** A string may have a base prefix (`0x1F`, `010`). A fraction is truncated, as in Loki 3. */
 export function toInt64(value: Value): bigint {
   if (value instanceof Int) return value.value;
   if (typeof value === "string") {
@@ -15,7 +15,7 @@ export function toInt64(value: Value): bigint {
   return typeof value === "number" ? truncate(value) : 0n;
 }
 
-/** What does not fit 64 bits becomes the least of them, as on the processors that Go runs on. */
+/** An out-of-range value becomes the minimum int64, as in Go on x86-64. */
 function truncate(value: number): bigint {
   if (!(Math.abs(value) < 2 ** 63)) return -(2n ** 63n);
   return BigInt(Math.trunc(value));

@@ -20,7 +20,7 @@ function equalsAny(first: Value, others: readonly Value[]): boolean {
 
 type Kind = "bool" | "int" | "float" | "string" | "other" | "none";
 
-function kindOf(value: Value): Kind {
+function comparisonKind(value: Value): Kind {
   if (value === undefined || value === null) return "none";
   if (value instanceof Int) return "int";
   switch (typeof value) {
@@ -36,32 +36,37 @@ function kindOf(value: Value): Kind {
 }
 
 function equals(a: Value, b: Value): boolean {
-  const kind = kindOf(a);
-  if (kind !== kindOf(b)) {
-    if (kind === "none" || kindOf(b) === "none") return false;
-    throw incompatible(a, b);
+  const kind = comparisonKind(a);
+  if (kind !== comparisonKind(b)) {
+    if (kind === "none" || comparisonKind(b) === "none") return false;
+    throw incompatibleTypes(a, b);
   }
   if (a instanceof Int && b instanceof Int) return a.value === b.value;
   if (kind !== "other") return kind === "none" || a === b;
   if (a instanceof Time && b instanceof Time) {
     return a.ns === b.ns && a.zone === b.zone;
   }
-  if (typeName(a) !== typeName(b)) throw incompatible(a, b);
+  if (typeName(a) !== typeName(b)) throw incompatibleTypes(a, b);
   throw new GoError(`non-comparable type ${typeName(a)}`);
 }
 
 function isLess(a: Value, b: Value): boolean {
-  const kind = kindOf(a);
-  if (kind === "other" || kind === "none" || kindOf(b) === "other" || kindOf(b) === "none") {
+  const kind = comparisonKind(a);
+  if (
+    kind === "other" ||
+    kind === "none" ||
+    comparisonKind(b) === "other" ||
+    comparisonKind(b) === "none"
+  ) {
     throw new GoError("invalid type for comparison");
   }
-  if (kind !== kindOf(b)) throw incompatible(a, b);
+  if (kind !== comparisonKind(b)) throw incompatibleTypes(a, b);
   if (a instanceof Int && b instanceof Int) return a.value < b.value;
   if (typeof a === "number" && typeof b === "number") return a < b;
   if (typeof a === "string" && typeof b === "string") return compareText(a, b) < 0;
   throw new GoError("invalid type for comparison");
 }
 
-function incompatible(a: Value, b: Value): GoError {
+function incompatibleTypes(a: Value, b: Value): GoError {
   return new GoError(`incompatible types for comparison: ${typeName(a)} and ${typeName(b)}`);
 }

@@ -1,4 +1,4 @@
-/** Decimal numbers of any length, in which 0.1 + 0.2 is 0.3: what addf and its sisters count with. */
+/** Arbitrary-precision decimals, in which 0.1 + 0.2 is 0.3, for addf, subf, mulf and divf. */
 import { formatFloat } from "../go/float.ts";
 import { GoError } from "../go/go-error.ts";
 
@@ -27,7 +27,7 @@ export function toNumber({ value, exponent }: Decimal): number {
 
 export function add(a: Decimal, b: Decimal): Decimal {
   const exponent = Math.min(a.exponent, b.exponent);
-  return { value: scaled(a, exponent) + scaled(b, exponent), exponent };
+  return { value: rescale(a, exponent) + rescale(b, exponent), exponent };
 }
 
 export function subtract(a: Decimal, b: Decimal): Decimal {
@@ -42,16 +42,16 @@ export function multiply(a: Decimal, b: Decimal): Decimal {
 export function divide(a: Decimal, b: Decimal): Decimal {
   if (b.value === 0n) throw new GoError("decimal division by 0");
   const shift = a.exponent - b.exponent + QUOTIENT_PLACES;
-  const above = shift > 0 ? a.value * 10n ** BigInt(shift) : a.value;
-  const below = shift < 0 ? b.value * 10n ** BigInt(-shift) : b.value;
-  const quotient = above / below;
-  const rest = above % below;
-  const isHalf = 2n * magnitude(rest) >= magnitude(below);
-  const away = above < 0n === below < 0n ? 1n : -1n;
-  return { value: isHalf ? quotient + away : quotient, exponent: -QUOTIENT_PLACES };
+  const numerator = shift > 0 ? a.value * 10n ** BigInt(shift) : a.value;
+  const denominator = shift < 0 ? b.value * 10n ** BigInt(-shift) : b.value;
+  const quotient = numerator / denominator;
+  const rest = numerator % denominator;
+  const roundsUp = 2n * magnitude(rest) >= magnitude(denominator);
+  const sign = numerator < 0n === denominator < 0n ? 1n : -1n;
+  return { value: roundsUp ? quotient + sign : quotient, exponent: -QUOTIENT_PLACES };
 }
 
-function scaled({ value, exponent }: Decimal, to: number): bigint {
+function rescale({ value, exponent }: Decimal, to: number): bigint {
   return value * 10n ** BigInt(exponent - to);
 }
 

@@ -1,15 +1,15 @@
 /**
- * Evaluates pipelines as the engine of Go's text/template does: the same order, the same types of
- * arguments and, when something fails, the same node and words in the message.
+ * Evaluates pipelines like Go's text/template, with the same order, argument types and error
+ * messages.
  */
 
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
 import { quote } from "../go/quote.ts";
-import { checkCount, checked, constantFor } from "./arguments.ts";
-import { findFunction, isShortCircuit, type ShortCircuit } from "./funcs.ts";
+import { checkCount, checkType, convertConstant } from "./arguments.ts";
+import { findFunction, isShortCircuit, type ShortCircuit } from "./function-table.ts";
 import type { CallContext, GoFunction, TypeName } from "./functions.ts";
 import { checkSize } from "./limits.ts";
-import { methodFor } from "./methods.ts";
+import { findMethod } from "./methods.ts";
 import {
   type AnyNode,
   type ArgNode,
@@ -28,24 +28,24 @@ const MISSING = Symbol("missing");
 type Final = Value | typeof MISSING;
 
 export class Evaluator {
-  readonly #at: Scope;
+  readonly #scope: Scope;
   readonly #context: CallContext;
 
-  constructor(at: Scope, context: CallContext) {
-    this.#at = at;
+  constructor(scope: Scope, context: CallContext) {
+    this.#scope = scope;
     this.#context = context;
   }
 
   pipeline(dot: Value, pipe: PipeNode): Value {
-    this.#at.node = pipe;
+    this.#scope.node = pipe;
     let value: Final = MISSING;
     for (const command of pipe.commands) {
       value = this.#command(dot, command, value) ?? undefined;
     }
     const result = value as Value;
     for (const { names } of pipe.variables) {
-      if (pipe.isAssign) this.#at.assign(names[0]!, result);
-      else this.#at.variables.push({ name: names[0]!, value: result });
+      if (pipe.isAssign) this.#scope.assign(names[0]!, result);
+      else this.#scope.variables.push({ name: names[0]!, value: result });
     }
     return result;
   }
@@ -63,47 +63,47 @@ export class Evaluator {
       case "identifier":
         return this.#function(dot, first.name, first, command, args, final);
       case "pipe":
-        this.#takesNothing(args, final);
+        this.#checkNoArgs(args, final);
         return this.pipeline(dot, first);
     }
-    this.#at.node = first;
-    this.#takesNothing(args, final);
-    if (first.kind === "nil") throw this.#at.error("nil is not a command");
+    this.#scope.node = first;
+    this.#checkNoArgs(args, final);
+    if (first.kind === "nil") throw this.#scope.error("nil is not a command");
     if (first.kind === "dot") return dot;
-    return constantFor("any", first, this.#at);
+    return convertConstant("any", first, this.#scope);
   }
 
-  #takesNothing(args: readonly ArgNode[], final: Final): void {
+  #checkNoArgs(args: readonly ArgNode[], final: Final): void {
     if (args.length > 1 || final !== MISSING) {
-      throw this.#at.error(`can't give argument to non-function ${printNode(args[0]!)}`);
+      throw this.#scope.error(`can't give argument to non-function ${printNode(args[0]!)}`);
     }
   }
 
   #field(dot: Value, node: FieldNode, args: readonly ArgNode[], final: Final): Value {
-    this.#at.node = node;
+    this.#scope.node = node;
     return this.#fields(dot, dot, { node, names: node.names }, args, final);
   }
 
   #chain(dot: Value, node: ChainNode, args: readonly ArgNode[], final: Final): Value {
-    this.#at.node = node;
+    this.#scope.node = node;
     if (node.base.kind === "nil") {
-      throw this.#at.error(`indirection through explicit nil in ${printNode(node)}`);
+      throw this.#scope.error(`indirection through explicit nil in ${printNode(node)}`);
     }
     const base = this.#arg(dot, "any", node.base);
     return this.#fields(dot, base, { node, names: node.names }, args, final);
   }
 
   #variableChain(dot: Value, node: VariableNode, args: readonly ArgNode[], final: Final): Value {
-    this.#at.node = node;
-    const { value } = this.#at.variable(node.names[0]!);
+    this.#scope.node = node;
+    const { value } = this.#scope.variable(node.names[0]!);
     if (node.names.length > 1) {
       return this.#fields(dot, value, { node, names: node.names.slice(1) }, args, final);
     }
-    this.#takesNothing(args, final);
+    this.#checkNoArgs(args, final);
     return value;
   }
 
-  /** Names one after the other. The last may be a method, and then takes the arguments. */
+  /** Evaluates a chain of field names. The last may be a method, which takes the arguments. */
   #fields(
     dot: Value,
     receiver: Value,
@@ -127,14 +127,14 @@ export class Evaluator {
     final: Final,
   ): Value {
     if (receiver === undefined) return undefined;
-    if (receiver === null) throw this.#at.error(`nil pointer evaluating interface {}.${name}`);
+    if (receiver === null) throw this.#scope.error(`nil pointer evaluating interface {}.${name}`);
     const isMap = receiver instanceof LabelMap || isObject(receiver);
     if (!isMap)
-      return this.#invoke(dot, methodFor(receiver, name, this.#at), name, node, args, final);
+      return this.#invoke(dot, findMethod(receiver, name, this.#scope), name, node, args, final);
     if (args.length > 1 || final !== MISSING) {
-      throw this.#at.error(`${name} is not a method but has arguments`);
+      throw this.#scope.error(`${name} is not a method but has arguments`);
     }
-    // A label that is not there is the empty text; another map has nothing there.
+    // A missing label is "", and a missing key of any other map is nil.
     if (receiver instanceof LabelMap) return receiver.data.get(name) ?? "";
     return Object.hasOwn(receiver, name) ? receiver[name] : null;
   }
@@ -147,18 +147,18 @@ export class Evaluator {
     args: readonly ArgNode[],
     final: Final,
   ): Value {
-    this.#at.node = node;
+    this.#scope.node = node;
     if (isShortCircuit(name)) return this.#shortCircuit(dot, name, args, final);
     const callee = (this.#context.find ?? findFunction)(name);
-    if (callee === undefined) throw this.#at.error(`${quote(name)} is not a defined function`);
+    if (callee === undefined) throw this.#scope.error(`${quote(name)} is not a defined function`);
     return this.#invoke(dot, callee, name, command, args, final);
   }
 
-  /** `and` and `or` return the argument that decides, and look at none behind it. */
+  /** `and` and `or` return the deciding argument without evaluating later ones. */
   #shortCircuit(dot: Value, name: ShortCircuit, args: readonly ArgNode[], final: Final): Value {
     const rest = args.slice(1);
     if (rest.length === 0 && final === MISSING) {
-      throw this.#at.error(`wrong number of args for ${name}: want at least 1 got 0`);
+      throw this.#scope.error(`wrong number of args for ${name}: want at least 1 got 0`);
     }
     let value: Value;
     for (const arg of rest) {
@@ -176,14 +176,14 @@ export class Evaluator {
     args: readonly ArgNode[],
     final: Final,
   ): Value {
-    const given = Math.max(args.length - 1, 0);
-    checkCount(callee, name, given, final !== MISSING, this.#at);
+    const argCount = Math.max(args.length - 1, 0);
+    checkCount(callee, name, argCount, final !== MISSING, this.#scope);
     const { params, rest } = callee;
     const values: Value[] = [];
-    for (let index = 0; index < given; index++) {
+    for (let index = 0; index < argCount; index++) {
       values.push(this.#arg(dot, params[index] ?? rest!, args[index + 1]!));
     }
-    if (final !== MISSING) values.push(checked(final, params[given] ?? rest!, this.#at));
+    if (final !== MISSING) values.push(checkType(final, params[argCount] ?? rest!, this.#scope));
     const { effort } = this.#context;
     effort.step();
     for (const value of values) if (typeof value === "string") effort.read(value.length);
@@ -191,7 +191,7 @@ export class Evaluator {
     try {
       result = callee.run(values, this.#context);
     } catch (error) {
-      throw this.#failed(error, name, node);
+      throw this.#wrapError(error, name, node);
     }
     if (typeof result === "string") {
       checkSize(result.length);
@@ -200,38 +200,40 @@ export class Evaluator {
     return result;
   }
 
-  /** What a function throws, with where and by whom; limits and mistakes of ours go on as they are. */
-  #failed(error: unknown, name: string, node: AnyNode): unknown {
+  /**
+   * Adds the function name and location to an error. Limit errors and bugs pass through unchanged.
+   */
+  #wrapError(error: unknown, name: string, node: AnyNode): unknown {
     if (error instanceof LimitExceeded || !(error instanceof BadRequest)) return error;
-    this.#at.node = node;
-    return this.#at.error(`error calling ${name}: ${error.message}`);
+    this.#scope.node = node;
+    return this.#scope.error(`error calling ${name}: ${error.message}`);
   }
 
-  /** An argument for a parameter. Constants take the parameter's type. */
+  /** Evaluates an argument. A constant takes the parameter's type. */
   #arg(dot: Value, type: TypeName, node: ArgNode): Value {
-    this.#at.node = node;
+    this.#scope.node = node;
     switch (node.kind) {
       case "dot":
-        return checked(dot, type, this.#at);
+        return checkType(dot, type, this.#scope);
       case "nil":
         if (type === "any" || type === "value") return null;
-        throw this.#at.error(`cannot assign nil to ${type}`);
+        throw this.#scope.error(`cannot assign nil to ${type}`);
       case "field":
-        return checked(this.#field(dot, node, NO_ARGS, MISSING), type, this.#at);
+        return checkType(this.#field(dot, node, NO_ARGS, MISSING), type, this.#scope);
       case "variable":
-        return checked(this.#variableChain(dot, node, NO_ARGS, MISSING), type, this.#at);
+        return checkType(this.#variableChain(dot, node, NO_ARGS, MISSING), type, this.#scope);
       case "pipe":
-        return checked(this.pipeline(dot, node), type, this.#at);
+        return checkType(this.pipeline(dot, node), type, this.#scope);
       case "identifier":
-        return checked(
+        return checkType(
           this.#function(dot, node.name, node, node, NO_ARGS, MISSING),
           type,
-          this.#at,
+          this.#scope,
         );
       case "chain":
-        return checked(this.#chain(dot, node, NO_ARGS, MISSING), type, this.#at);
+        return checkType(this.#chain(dot, node, NO_ARGS, MISSING), type, this.#scope);
       default:
-        return constantFor(type, node, this.#at);
+        return convertConstant(type, node, this.#scope);
     }
   }
 }

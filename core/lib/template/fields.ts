@@ -1,23 +1,23 @@
-/** The fields of the labels that a template names: `.a`, `$.a`. */
+/** Lists the labels that a template references as fields: `.a`, `$.a`. */
 import type { ArgNode, Node, PipeNode } from "./nodes.ts";
 
-export function* fieldsOf(nodes: readonly Node[]): Generator<string> {
+export function* listFields(nodes: readonly Node[]): Generator<string> {
   for (const node of nodes) {
-    if ("pipe" in node && node.pipe !== undefined) yield* fieldsOfPipe(node.pipe);
+    if ("pipe" in node && node.pipe !== undefined) yield* listPipeFields(node.pipe);
     if ("list" in node) {
-      yield* fieldsOf(node.list);
-      yield* fieldsOf(node.elseList ?? []);
+      yield* listFields(node.list);
+      yield* listFields(node.elseList ?? []);
     }
   }
 }
 
-function* fieldsOfPipe({ commands }: PipeNode): Generator<string> {
+function* listPipeFields({ commands }: PipeNode): Generator<string> {
   for (const { args } of commands) {
-    for (const arg of args) yield* fieldsOfArg(arg);
+    for (const arg of args) yield* listArgFields(arg);
   }
 }
 
-function* fieldsOfArg(arg: ArgNode): Generator<string> {
+function* listArgFields(arg: ArgNode): Generator<string> {
   switch (arg.kind) {
     case "field":
       yield arg.names[0]!;
@@ -27,10 +27,10 @@ function* fieldsOfArg(arg: ArgNode): Generator<string> {
       if (arg.names[0] === "$" && arg.names.length > 1) yield arg.names[1]!;
       break;
     case "chain":
-      yield* fieldsOfArg(arg.base);
+      yield* listArgFields(arg.base);
       break;
     case "pipe":
-      yield* fieldsOfPipe(arg);
+      yield* listPipeFields(arg);
       break;
   }
 }

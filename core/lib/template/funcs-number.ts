@@ -1,5 +1,5 @@
 /** Loki's template functions over numbers, and those that make numbers of text. */
-import { byteSizeError, parseByteSize } from "../go/bytes-size.ts";
+import { byteSizeError, parseByteSize } from "../go/byte-size.ts";
 import { goDurationError, goDurationSeconds } from "../go/duration.ts";
 import { GoError } from "../go/go-error.ts";
 import { toFloat64, toInt64 } from "./cast.ts";
@@ -22,9 +22,9 @@ export const NUMBER_FUNCTIONS: FunctionTable = {
   div: define(["any", "any"], ([a, b]) => int64(toInt64(a) / divisor(b))),
   mod: define(["any", "any"], ([a, b]) => int64(toInt64(a) % divisor(b))),
   addf: defineVariadic([], "any", (_, values) => fold(toDecimal(0), values, add)),
-  subf: decimals(subtract),
-  mulf: decimals(multiply),
-  divf: decimals(divide),
+  subf: defineDecimalOp(subtract),
+  mulf: defineDecimalOp(multiply),
+  divf: defineDecimalOp(divide),
   max: defineVariadic(["any"], "any", ([first], values) => int64(extreme(first, values, 1))),
   min: defineVariadic(["any"], "any", ([first], values) => int64(extreme(first, values, -1))),
   maxf: defineVariadic(["any"], "any", ([first], values) =>
@@ -42,8 +42,8 @@ export const NUMBER_FUNCTIONS: FunctionTable = {
   duration: define(["string"], ([s]) => goDurationSeconds(s) ?? fail(goDurationError(s))),
   duration_seconds: define(["string"], ([s]) => goDurationSeconds(s) ?? fail(goDurationError(s))),
   fromJson: define(["string"], ([s]) => fromJson(s)),
-  default: defineVariadic(["any"], "any", ([fallback], [given]) =>
-    given instanceof Time || isTrue(given) ? given : fallback,
+  default: defineVariadic(["any"], "any", ([fallback], [value]) =>
+    value instanceof Time || isTrue(value) ? value : fallback,
   ),
 };
 
@@ -65,7 +65,7 @@ function divisor(value: Value): bigint {
   return number === 0n ? fail("runtime error: integer divide by zero") : number;
 }
 
-function decimals(step: (a: Decimal, b: Decimal) => Decimal): GoFunction {
+function defineDecimalOp(step: (a: Decimal, b: Decimal) => Decimal): GoFunction {
   return defineVariadic(["any"], "any", ([first], values) =>
     fold(toDecimal(toFloat64(first)), values, step),
   );
@@ -88,7 +88,9 @@ function extreme(first: Value, values: readonly Value[], sign: 1 | -1): bigint {
   }, toInt64(first));
 }
 
-/** Sprig's way: what is left after the places decides, and below zero it decides for the lower one. */
+/**
+ * Like sprig, rounds up if the remaining fraction reaches `on`, so a negative value rounds down.
+ */
 function round(value: number, places: number, on: number): number {
   const power = 10 ** places;
   const digit = power * value;
@@ -96,18 +98,18 @@ function round(value: number, places: number, on: number): number {
   return (fraction >= on ? Math.ceil(digit) : Math.floor(digit)) / power;
 }
 
-/** Nothing when the text is no JSON. */
+/** Returns undefined for invalid JSON. */
 function fromJson(text: string): Value {
   try {
     const value = JSON.parse(text, HUGE.test(text) ? withoutInfinities : undefined) as Value;
-    return isDeep(value, JSON_DEPTH_MAX) ? undefined : (value ?? undefined);
+    return exceedsDepth(value, JSON_DEPTH_MAX) ? undefined : (value ?? undefined);
   } catch (error) {
     if (error instanceof SyntaxError || error instanceof RangeError) return undefined;
     throw error;
   }
 }
 
-/** What may be a number beyond a double: a large exponent, or very many digits. */
+/** Matches a number that may overflow a double: a large exponent, or very many digits. */
 const HUGE = /\d[eE]\+?\d{3}|\d{300}/;
 
 /** Go leaves such numbers out. */
@@ -115,12 +117,12 @@ function withoutInfinities(_key: string, value: unknown): unknown {
   return value === Infinity || value === -Infinity ? null : value;
 }
 
-/** What walks through values later does so by recursion. */
+/** The depth is limited because values are later traversed recursively. */
 const JSON_DEPTH_MAX = 1000;
 
-function isDeep(value: Value, levels: number): boolean {
+function exceedsDepth(value: Value, levels: number): boolean {
   if (typeof value !== "object" || value === null) return false;
   if (levels === 0) return true;
   const parts = isArray(value) ? value : Object.values(value as JsonObject);
-  return parts.some((part) => isDeep(part, levels - 1));
+  return parts.some((part) => exceedsDepth(part, levels - 1));
 }

@@ -1,11 +1,11 @@
 /** Replacing and counting matches as Go's regexp does. */
 import type { RegexMatch } from "../regex/match.ts";
 import type { Regex } from "../regex/regex.ts";
-import { checkSize, type TemplateEffort } from "./limits.ts";
+import { checkSize, type TemplateBudget } from "./limits.ts";
 
-export function countMatches(regex: Regex, text: string, effort: TemplateEffort): number {
+export function countMatches(regex: Regex, text: string, effort: TemplateBudget): number {
   let count = 0;
-  for (const _ of matchesOf(regex, text, effort)) count += 1;
+  for (const _ of findMatches(regex, text, effort)) count += 1;
   return count;
 }
 
@@ -14,13 +14,13 @@ export function replaceMatches(
   regex: Regex,
   text: string,
   replacement: string,
-  options: { effort: TemplateEffort; literal?: boolean },
+  options: { effort: TemplateBudget; literal?: boolean },
 ): string {
   const isPlain = options.literal || !replacement.includes("$");
-  const parts = isPlain ? [replacement] : templateOf(replacement, regex.groupNames);
+  const parts = isPlain ? [replacement] : parseReplacement(replacement, regex.groupNames);
   let out = "";
   let at = 0;
-  for (const match of matchesOf(regex, text, options.effort)) {
+  for (const match of findMatches(regex, text, options.effort)) {
     out += text.slice(at, match.start) + expand(parts, match);
     checkSize(out.length);
     at = match.end;
@@ -28,7 +28,7 @@ export function replaceMatches(
   return at === 0 && out === "" ? text : out + text.slice(at);
 }
 
-function* matchesOf(regex: Regex, text: string, effort: TemplateEffort): Generator<RegexMatch> {
+function* findMatches(regex: Regex, text: string, effort: TemplateBudget): Generator<RegexMatch> {
   effort.step(text.length);
   for (const match of regex.matchAll(text)) {
     effort.match();
@@ -36,7 +36,7 @@ function* matchesOf(regex: Regex, text: string, effort: TemplateEffort): Generat
   }
 }
 
-/** Text, and the numbers of groups whose text goes there. */
+/** Literal text, or the number of a capture group. */
 type Part = string | number;
 
 function expand(parts: readonly Part[], { groups }: RegexMatch): string {
@@ -45,10 +45,10 @@ function expand(parts: readonly Part[], { groups }: RegexMatch): string {
   return out;
 }
 
-/** `$name` takes as many letters, digits and _ as there are; a group that does not exist is nothing. */
+/** `$name` is as long as possible. An unknown group expands to nothing. */
 const REFERENCE = /\$(?:\$|\{([\p{L}\p{Nd}_]+)\}|([\p{L}\p{Nd}_]+))/gu;
 
-function templateOf(replacement: string, names: readonly string[]): Part[] {
+function parseReplacement(replacement: string, names: readonly string[]): Part[] {
   const parts: Part[] = [];
   let at = 0;
   for (const match of replacement.matchAll(REFERENCE)) {

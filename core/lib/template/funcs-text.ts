@@ -98,7 +98,7 @@ function trimSuffix(text: string, suffix: string): string {
   return suffix !== "" && text.endsWith(suffix) ? text.slice(0, -suffix.length) : text;
 }
 
-/** The first `count` occurrences, all when it is negative. Nothing occurs between any two runes. */
+/** Replaces the first `count` occurrences, or all if it is negative. "" matches between runes. */
 function replace(text: string, old: string, replacement: string, count: number): string {
   if (old === replacement || count === 0) return text;
   const parts = old === "" ? ["", ...text] : splitText(text, old);
@@ -109,7 +109,7 @@ function replace(text: string, old: string, replacement: string, count: number):
   for (let index = 1; index < parts.length; index++) {
     out += (index <= times ? replacement : old) + parts[index];
   }
-  // After the last rune there is nothing once more.
+  // The empty string also matches after the last rune.
   return old === "" && times === hits ? out + replacement : out;
 }
 

@@ -1,5 +1,5 @@
 /** Loki's template functions over time. The server's own zone is UTC. */
-import { SECOND_NS, secondsOf } from "../go/civil.ts";
+import { nsToSeconds, SECOND_NS } from "../go/civil-time.ts";
 import { GoError } from "../go/go-error.ts";
 import { parseDecimal } from "../go/integer.ts";
 import { formatTime } from "../go/time-layout.ts";
@@ -19,20 +19,20 @@ export const TIME_FUNCTIONS: FunctionTable = {
     if (value instanceof Int && (value.type === "int" || value.type === "int64")) {
       return formatTime(value.value * SECOND_NS, layout);
     }
-    // Of any other type, also of text, sprig takes the time of day.
+    // For any other type, including strings, sprig uses the current time.
     return formatTime(context.now(), layout);
   }),
-  toDate: define(["string", "string"], ([layout, text]) => read(layout, text, UTC)),
+  toDate: define(["string", "string"], ([layout, text]) => parseOrZero(layout, text, UTC)),
   toDateInZone: define(["string", "string", "string"], ([layout, zone, text]) =>
-    read(layout, text, loadZone(zone) ?? UTC),
+    parseOrZero(layout, text, loadZone(zone) ?? UTC),
   ),
-  unixEpoch: define(["time.Time"], ([{ ns }]) => `${secondsOf(ns)}`),
+  unixEpoch: define(["time.Time"], ([{ ns }]) => `${nsToSeconds(ns)}`),
   unixEpochMillis: define(["time.Time"], ([{ ns }]) => `${floorDivide(ns, 1_000_000n)}`),
   unixEpochNanos: define(["time.Time"], ([{ ns }]) => `${ns}`),
   unixToTime: define(["string"], ([text]) => unixToTime(text)),
 };
 
-function read(layout: string, text: string, zone: Zone): Time {
+function parseOrZero(layout: string, text: string, zone: Zone): Time {
   const found = parseTime(layout, text, zone);
   return found === undefined ? new Time(ZERO_NS, UTC) : new Time(found.ns, found.zone);
 }
@@ -42,7 +42,7 @@ function floorDivide(value: bigint, by: bigint): bigint {
   return value % by < 0n ? quotient - 1n : quotient;
 }
 
-/** How many nanoseconds one stands for, by the number of digits: days, s, ms, µs, ns. */
+/** Nanoseconds per unit, by the number of digits: days, s, ms, µs, ns. */
 const UNITS: Readonly<Record<number, bigint>> = {
   5: 86_400n * SECOND_NS,
   10: SECOND_NS,

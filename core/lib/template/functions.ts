@@ -1,9 +1,11 @@
-/** How functions of templates are described: their parameters by Go's types, and what they do. */
+/** Defines template functions by their Go parameter types and implementation. */
 import type { Regex } from "../regex/regex.ts";
-import type { TemplateEffort } from "./limits.ts";
+import type { TemplateBudget } from "./limits.ts";
 import type { Int, TemplateRow, Time, Value } from "./values.ts";
 
-/** What a parameter takes. `any` is interface{}, `value` is a value of any type or none (reflect.Value). */
+/**
+ * The parameter types. `any` is interface{}, and `value` is reflect.Value, which may be missing.
+ */
 export interface Types {
   string: string;
   int: Int;
@@ -16,22 +18,22 @@ export interface Types {
 
 export type TypeName = keyof Types;
 
-/** What a function may know of the row and the moment. */
+/** The context of a function call: the row, the clock and the work budget. */
 export interface CallContext {
   readonly row: TemplateRow;
-  /** Counts what is done for the row. */
-  readonly effort: TemplateEffort;
-  /** The function of a name; Loki's when this is left out. */
+  /** Limits the work done for the row. */
+  readonly effort: TemplateBudget;
+  /** Looks up a function by name. The default is Loki's function set. */
   readonly find?: (name: string) => GoFunction | undefined;
   /** The clock, Unix nanoseconds. */
   now(): bigint;
-  /** A compiled pattern. Throws BadRequest in Go's words. */
+  /** Compiles a pattern. Throws BadRequest with Go's message. */
   regex(pattern: string): Regex;
 }
 
 export interface GoFunction {
   readonly params: readonly TypeName[];
-  /** The type of any number of further arguments. */
+  /** The type of the variadic arguments. */
   readonly rest: TypeName | undefined;
   run(args: readonly Value[], context: CallContext): Value;
 }
@@ -40,7 +42,7 @@ export type FunctionTable = Readonly<Record<string, GoFunction>>;
 
 type Args<P extends readonly TypeName[]> = { readonly [K in keyof P]: Types[P[K]] };
 
-/** A function of so many parameters. The engine checks the types before it runs. */
+/** Defines a function with fixed parameters. The evaluator checks their types before the call. */
 export function define<const P extends readonly TypeName[]>(
   params: P,
   run: (args: Args<P>, context: CallContext) => Value,
@@ -52,7 +54,7 @@ export function define<const P extends readonly TypeName[]>(
   };
 }
 
-/** A function with any number of arguments of one type behind its parameters. */
+/** Defines a function whose parameters are followed by any number of arguments of one type. */
 export function defineVariadic<const P extends readonly TypeName[], R extends TypeName>(
   params: P,
   rest: R,

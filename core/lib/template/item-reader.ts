@@ -1,4 +1,4 @@
-/** The items of a template from first to last, with as much looking back as the parser needs. */
+/** The parser's cursor over the lexer's items, with backtracking. */
 import { quote } from "../go/quote.ts";
 import { type Item, type ItemKind, isKeyword, lex } from "./lex.ts";
 import { TemplateError } from "./template-error.ts";
@@ -6,11 +6,11 @@ import { TemplateError } from "./template-error.ts";
 export class ItemReader {
   /** Index of the next item. A parser that looked too far ahead sets it back. */
   at = 0;
-  /** Line of the action in hand, 0 outside. */
+  /** The line of the current action; 0 outside an action. */
   actionLine = 0;
   readonly #name: string;
   readonly #items: readonly Item[];
-  /** The furthest item looked at: errors are in its line. */
+  /** The furthest item read, whose line is reported in errors. */
   #furthest = 0;
 
   constructor(name: string, text: string) {
@@ -19,7 +19,7 @@ export class ItemReader {
   }
 
   take(): Item {
-    // The last item is the end or an error, and stays there however often it is asked for.
+    // The last item is EOF or an error, and is returned repeatedly.
     const index = Math.min(this.at, this.#items.length - 1);
     this.#furthest = Math.max(this.#furthest, index);
     this.at += 1;

@@ -1,10 +1,8 @@
 /**
- * Cuts a template into items: text, and the words inside `{{ }}`. It works like the lexer of Go's
- * text/template, so that errors are found at the same places and have the same words.
+ * Splits a template into items: text, and the tokens inside `{{ }}`. It reports the same errors at
+ * the same positions as the lexer of Go's text/template.
  */
 import { quote } from "../go/quote.ts";
-
-// The items that a template is cut into, and the place in it at which the next one is made.
 
 export type ItemKind =
   | "error"
@@ -18,7 +16,7 @@ export type ItemKind =
   | "pipe"
   | "leftParen"
   | "rightParen"
-  | "char" // Any other printable sign, such as a comma.
+  | "char" // Any other printable character, such as a comma.
   | "bool"
   | "charConstant"
   | "number"
@@ -47,7 +45,7 @@ export interface Item {
   readonly kind: ItemKind;
   /** Offset in the template. */
   readonly pos: number;
-  /** The text of the item; of an error, its message. */
+  /** The text of the item, or the message of an error. */
   readonly text: string;
   readonly line: number;
 }
@@ -81,7 +79,7 @@ class ItemCursor {
   readonly input: string;
   readonly items: Item[] = [];
   pos = 0;
-  /** Where the item in hand begins, and in which line. */
+  /** The start offset and line of the current item. */
   #start = 0;
   #line = 1;
 
@@ -89,12 +87,12 @@ class ItemCursor {
     this.input = input;
   }
 
-  /** The text of the item in hand. */
+  /** The text of the current item. */
   get text(): string {
     return this.input.slice(this.#start, this.pos);
   }
 
-  /** The character here; empty at the end. */
+  /** Returns the next character, or "" at the end. */
   peek(): string {
     const rune = this.input.codePointAt(this.pos);
     return rune === undefined ? "" : String.fromCodePoint(rune);
@@ -115,109 +113,109 @@ class ItemCursor {
 
 /** All items up to the end or the first error, which is then the last item. */
 export function lex(template: string): Item[] {
-  const at = new ItemCursor(template);
+  const cursor = new ItemCursor(template);
   try {
-    text(at);
+    text(cursor);
   } catch (error) {
     if (!(error instanceof LexError)) throw error;
-    at.emit("error", error.message);
+    cursor.emit("error", error.message);
   }
-  return at.items;
+  return cursor.items;
 }
 
 /** Text up to the end, with every action in it. */
-function text(at: ItemCursor): void {
+function text(cursor: ItemCursor): void {
   for (;;) {
-    const found = at.input.indexOf(LEFT, at.pos);
-    const end = found < 0 ? at.input.length : found;
-    const isTrimmed = found >= 0 && trimsLeft(at, found + 2);
-    const stop = isTrimmed ? trimmedEnd(at.input, at.pos, end) : end;
-    at.pos = stop;
-    if (at.text !== "") at.emit("text");
-    at.pos = end;
-    at.ignore();
+    const found = cursor.input.indexOf(LEFT, cursor.pos);
+    const end = found < 0 ? cursor.input.length : found;
+    const isTrimmed = found >= 0 && trimsLeft(cursor, found + 2);
+    const stop = isTrimmed ? trimmedEnd(cursor.input, cursor.pos, end) : end;
+    cursor.pos = stop;
+    if (cursor.text !== "") cursor.emit("text");
+    cursor.pos = end;
+    cursor.ignore();
     if (found < 0) {
-      at.emit("eof");
+      cursor.emit("eof");
       return;
     }
-    delimited(at, isTrimmed);
+    lexDelimited(cursor, isTrimmed);
   }
 }
 
 /** `- ` right after the left delimiter trims the text before it. */
-function trimsLeft(at: ItemCursor, pos: number): boolean {
-  return at.input[pos] === "-" && SPACE.includes(at.input[pos + 1] ?? "?");
+function trimsLeft(cursor: ItemCursor, pos: number): boolean {
+  return cursor.input[pos] === "-" && SPACE.includes(cursor.input[pos + 1] ?? "?");
 }
 
-function delimited(at: ItemCursor, isTrimmed: boolean): void {
+function lexDelimited(cursor: ItemCursor, isTrimmed: boolean): void {
   const marker = isTrimmed ? 2 : 0;
-  at.pos += 2;
-  if (at.input.startsWith("/*", at.pos + marker)) {
-    at.pos += marker;
-    at.ignore();
-    comment(at);
+  cursor.pos += 2;
+  if (cursor.input.startsWith("/*", cursor.pos + marker)) {
+    cursor.pos += marker;
+    cursor.ignore();
+    lexComment(cursor);
     return;
   }
-  at.emit("leftDelim");
-  at.pos += marker;
-  at.ignore();
-  action(at);
+  cursor.emit("leftDelim");
+  cursor.pos += marker;
+  cursor.ignore();
+  lexAction(cursor);
 }
 
-function comment(at: ItemCursor): void {
-  const close = at.input.indexOf("*/", at.pos + 2);
+function lexComment(cursor: ItemCursor): void {
+  const close = cursor.input.indexOf("*/", cursor.pos + 2);
   if (close < 0) throw new LexError("unclosed comment");
-  at.pos = close + 2;
-  if (rightDelimSize(at) === 0) {
+  cursor.pos = close + 2;
+  if (rightDelimSize(cursor) === 0) {
     throw new LexError("comment ends before closing delimiter");
   }
-  rightDelim(at, { emit: false });
+  lexRightDelim(cursor, { emit: false });
 }
 
 /** Bytes of the right delimiter here, with its trim marker: 0, 2 or 4. */
-function rightDelimSize(at: ItemCursor): number {
-  if (at.input.startsWith(RIGHT, at.pos)) return 2;
-  const isMarker = SPACE.includes(at.input[at.pos] ?? "?");
-  return isMarker && at.input.startsWith(`-${RIGHT}`, at.pos + 1) ? 4 : 0;
+function rightDelimSize(cursor: ItemCursor): number {
+  if (cursor.input.startsWith(RIGHT, cursor.pos)) return 2;
+  const isMarker = SPACE.includes(cursor.input[cursor.pos] ?? "?");
+  return isMarker && cursor.input.startsWith(`-${RIGHT}`, cursor.pos + 1) ? 4 : 0;
 }
 
-function rightDelim(at: ItemCursor, options: { emit: boolean }): void {
-  const isTrimmed = rightDelimSize(at) === 4;
+function lexRightDelim(cursor: ItemCursor, options: { emit: boolean }): void {
+  const isTrimmed = rightDelimSize(cursor) === 4;
   if (isTrimmed) {
-    at.pos += 2;
-    at.ignore();
+    cursor.pos += 2;
+    cursor.ignore();
   }
-  at.pos += 2;
-  if (options.emit) at.emit("rightDelim");
-  while (isTrimmed && at.pos < at.input.length && SPACE.includes(at.peek())) {
-    at.pos += 1;
+  cursor.pos += 2;
+  if (options.emit) cursor.emit("rightDelim");
+  while (isTrimmed && cursor.pos < cursor.input.length && SPACE.includes(cursor.peek())) {
+    cursor.pos += 1;
   }
-  at.ignore();
+  cursor.ignore();
 }
 
 /** The items inside an action, and its right delimiter. */
-function action(at: ItemCursor): void {
+function lexAction(cursor: ItemCursor): void {
   let parens = 0;
-  while (rightDelimSize(at) === 0) {
-    const char = at.peek();
+  while (rightDelimSize(cursor) === 0) {
+    const char = cursor.peek();
     if (char === "") throw new LexError("unclosed action");
     if (char === "(") parens += 1;
     if (char === ")") parens -= 1;
     if (parens < 0) throw new LexError("unexpected right paren");
-    if (SPACE.includes(char)) space(at);
-    else lexWord(at);
+    if (SPACE.includes(char)) lexSpace(cursor);
+    else lexWord(cursor);
   }
   if (parens > 0) throw new LexError("unclosed left paren");
-  rightDelim(at, { emit: true });
+  lexRightDelim(cursor, { emit: true });
 }
 
-function space(at: ItemCursor): void {
-  while (SPACE.includes(at.peek()) && at.peek() !== "") {
+function lexSpace(cursor: ItemCursor): void {
+  while (SPACE.includes(cursor.peek()) && cursor.peek() !== "") {
     // The last space may belong to a trim marker.
-    if (rightDelimSize(at) > 0) break;
-    at.pos += 1;
+    if (rightDelimSize(cursor) > 0) break;
+    cursor.pos += 1;
   }
-  at.emit("space");
+  cursor.emit("space");
 }
 
 /** Where the text ends without the white space at its end. */
@@ -227,108 +225,111 @@ function trimmedEnd(text: string, start: number, end: number): number {
   return stop;
 }
 
-// Cuts one word off an action of a template: a name, a number, a string or a sign.
+// Lexes one token of an action: a name, a number, a string or punctuation.
 
-function lexWord(at: ItemCursor): void {
-  const char = at.peek();
-  if (char === ":") declaration(at);
-  else if (char === '"') quoted(at, '"', "string", "unterminated quoted string");
-  else if (char === "'") quoted(at, "'", "charConstant", "unterminated character constant");
-  else if (char === "`") rawString(at);
-  else if (char === "$") name(at, "variable");
-  else if (char === "." && !/^[0-9]?$/.test(at.input[at.pos + 1] ?? "")) dotOrField(at);
-  else if (/[-+.0-9]/.test(char)) number(at);
-  else if (isNameChar(char)) identifier(at);
-  else sign(at, char);
+function lexWord(cursor: ItemCursor): void {
+  const char = cursor.peek();
+  if (char === ":") lexDeclaration(cursor);
+  else if (char === '"') lexQuoted(cursor, '"', "string", "unterminated quoted string");
+  else if (char === "'") lexQuoted(cursor, "'", "charConstant", "unterminated character constant");
+  else if (char === "`") lexRawString(cursor);
+  else if (char === "$") lexName(cursor, "variable");
+  else if (char === "." && !/^[0-9]?$/.test(cursor.input[cursor.pos + 1] ?? ""))
+    lexDotOrField(cursor);
+  else if (/[-+.0-9]/.test(char)) lexNumber(cursor);
+  else if (isNameChar(char)) lexIdentifier(cursor);
+  else lexPunctuation(cursor, char);
 }
 
-function declaration(at: ItemCursor): void {
-  if (at.input[at.pos + 1] !== "=") throw new LexError("expected :=");
-  at.pos += 2;
-  at.emit("declare");
+function lexDeclaration(cursor: ItemCursor): void {
+  if (cursor.input[cursor.pos + 1] !== "=") throw new LexError("expected :=");
+  cursor.pos += 2;
+  cursor.emit("declare");
 }
 
-function quoted(at: ItemCursor, mark: string, kind: ItemKind, unterminated: string): void {
-  for (at.pos += 1; ; at.pos += 1) {
-    let char = at.peek();
+function lexQuoted(cursor: ItemCursor, mark: string, kind: ItemKind, unterminated: string): void {
+  for (cursor.pos += 1; ; cursor.pos += 1) {
+    let char = cursor.peek();
     if (char === "\\") {
-      at.pos += 1;
-      char = at.peek() === "" || at.peek() === "\n" ? "\n" : "escaped";
+      cursor.pos += 1;
+      char = cursor.peek() === "" || cursor.peek() === "\n" ? "\n" : "escaped";
     }
     if (char === "" || char === "\n") throw new LexError(unterminated);
     if (char === mark) break;
   }
-  at.pos += 1;
-  at.emit(kind);
+  cursor.pos += 1;
+  cursor.emit(kind);
 }
 
-function rawString(at: ItemCursor): void {
-  const close = at.input.indexOf("`", at.pos + 1);
+function lexRawString(cursor: ItemCursor): void {
+  const close = cursor.input.indexOf("`", cursor.pos + 1);
   if (close < 0) throw new LexError("unterminated raw quoted string");
-  at.pos = close + 1;
-  at.emit("rawString");
+  cursor.pos = close + 1;
+  cursor.emit("rawString");
 }
 
-function dotOrField(at: ItemCursor): void {
-  at.pos += 1;
-  if (isAtTerminator(at)) at.emit("dot");
+function lexDotOrField(cursor: ItemCursor): void {
+  cursor.pos += 1;
+  if (isAtTerminator(cursor)) cursor.emit("dot");
   else {
-    at.pos -= 1;
-    name(at, "field");
+    cursor.pos -= 1;
+    lexName(cursor, "field");
   }
 }
 
 /** `.name` or `$name`; `$` alone is a name too. */
-function name(at: ItemCursor, kind: "field" | "variable"): void {
-  at.pos += 1;
-  skipNameChars(at);
-  checkTerminator(at);
-  at.emit(kind);
+function lexName(cursor: ItemCursor, kind: "field" | "variable"): void {
+  cursor.pos += 1;
+  skipNameChars(cursor);
+  checkTerminator(cursor);
+  cursor.emit(kind);
 }
 
-function identifier(at: ItemCursor): void {
-  skipNameChars(at);
-  checkTerminator(at);
-  const word = at.text;
-  if (isKeyword(word)) at.emit(word);
-  else at.emit(word === "true" || word === "false" ? "bool" : "identifier");
+function lexIdentifier(cursor: ItemCursor): void {
+  skipNameChars(cursor);
+  checkTerminator(cursor);
+  const word = cursor.text;
+  if (isKeyword(word)) cursor.emit(word);
+  else cursor.emit(word === "true" || word === "false" ? "bool" : "identifier");
 }
 
-function skipNameChars(at: ItemCursor): void {
-  while (isNameChar(at.peek())) at.pos += at.peek().length;
+function skipNameChars(cursor: ItemCursor): void {
+  while (isNameChar(cursor.peek())) cursor.pos += cursor.peek().length;
 }
 
-function checkTerminator(at: ItemCursor): void {
-  if (!isAtTerminator(at)) throw new LexError(`bad character ${describe(at.peek())}`);
+function checkTerminator(cursor: ItemCursor): void {
+  if (!isAtTerminator(cursor)) throw new LexError(`bad character ${describe(cursor.peek())}`);
 }
 
-function isAtTerminator(at: ItemCursor): boolean {
-  const char = at.peek();
-  return char === "" || `${SPACE}.,|:()`.includes(char) || at.input.startsWith(RIGHT, at.pos);
+function isAtTerminator(cursor: ItemCursor): boolean {
+  const char = cursor.peek();
+  return (
+    char === "" || `${SPACE}.,|:()`.includes(char) || cursor.input.startsWith(RIGHT, cursor.pos)
+  );
 }
 
-function number(at: ItemCursor): void {
-  const match = NUMBER.exec(at.input.slice(at.pos))!;
-  at.pos += match[0].length;
-  const isTwo = at.peek() === "+" || at.peek() === "-";
-  if (isTwo) at.pos += NUMBER.exec(at.input.slice(at.pos))![0].length;
-  const next = at.peek();
-  if (isTwo || isNameChar(next)) {
-    at.pos += isNameChar(next) ? next.length : 0;
-    throw new LexError(`bad number syntax: ${quote(at.text)}`);
+function lexNumber(cursor: ItemCursor): void {
+  const match = NUMBER.exec(cursor.input.slice(cursor.pos))!;
+  cursor.pos += match[0].length;
+  const isComplex = cursor.peek() === "+" || cursor.peek() === "-";
+  if (isComplex) cursor.pos += NUMBER.exec(cursor.input.slice(cursor.pos))![0].length;
+  const next = cursor.peek();
+  if (isComplex || isNameChar(next)) {
+    cursor.pos += isNameChar(next) ? next.length : 0;
+    throw new LexError(`bad number syntax: ${quote(cursor.text)}`);
   }
-  at.emit("number");
+  cursor.emit("number");
 }
 
-function sign(at: ItemCursor, char: string): void {
-  at.pos += char.length;
+function lexPunctuation(cursor: ItemCursor, char: string): void {
+  cursor.pos += char.length;
   if (!/^[!-~]$/.test(char)) {
     throw new LexError(`unrecognized character in action: ${describe(char)}`);
   }
-  at.emit(SIGNS[char] ?? "char");
+  cursor.emit(PUNCTUATION[char] ?? "char");
 }
 
-const SIGNS: Readonly<Record<string, ItemKind>> = {
+const PUNCTUATION: Readonly<Record<string, ItemKind>> = {
   "=": "assign",
   "|": "pipe",
   "(": "leftParen",

@@ -1,25 +1,25 @@
 /**
- * Bounds of what templates make of one row. Go's engine has none: a template of a few words can fill the
- * memory of a process or work for a year, so passing a bound is an error that says so.
+ * Limits on the work and output of templates. Go's engine has none, so a short template could
+ * exhaust memory or run forever. Exceeding a limit is an explicit error.
  */
 import { LimitExceeded } from "../../model/errors.ts";
 
-/** UTF-16 units of any text that a template makes: many times the longest line that Loki takes. */
+/** The limit on any string in UTF-16 units, many times Loki's longest line. */
 const TEXT_MAX = 4 * 1024 * 1024;
 
-/** Nodes executed, and stretches of text made and read. */
+/** The limit on steps per row: executed nodes, and units of text produced or read. */
 const STEPS_MAX = 300_000;
 
-/** Text of this length that is made, or searched for a pattern, is one step more. */
+/** Producing or regex-searching this many characters costs one step. */
 const STEP_TEXT = 64;
 
-/** The same for text that a function is given: most only look through it. */
+/** Passing this many characters to a function costs one step; most functions only scan them. */
 const STEP_READ = 256;
 
-/** Blocks and templates within each other. The stack of the runtime ends not far behind. */
+/** The nesting limit of blocks and template calls, which prevents a stack overflow. */
 const DEPTH_MAX = 200;
 
-/** Matches counted or replaced: more than there are characters in the longest line that Loki takes. */
+/** The limit on regex matches per row, more than the characters in Loki's longest line. */
 const MATCHES_MAX = 300_000;
 
 export function checkSize(size: number): void {
@@ -31,31 +31,34 @@ export function checkSize(size: number): void {
   }
 }
 
-/** Steps and matches that every row may take, and one more for each byte of its line. */
-const FREE = 2000;
+/** Each row may use this many steps and matches, plus one per byte, without charging the query. */
+const ROW_ALLOWANCE = 2000;
 
-/** What all rows of a query together may take beyond that: templates look at lines, they do not compute. */
+/** The limit on work beyond that allowance, summed over all rows of a query. */
 const WORK_MAX = 1_000_000;
 
-/** Counts what the templates of a query have done for the row in hand, and for all rows beyond what is usual. */
-export class TemplateEffort {
+/** Tracks a query's template work for the current row, and the excess over all rows. */
+export class TemplateBudget {
   #steps = 0;
   #matches = 0;
   #depth = 0;
-  #free = 0;
+  #allowance = 0;
   #work = 0;
 
-  /** A new row, whose line has so many bytes. Throws LimitExceeded when those before it took too much. */
+  /**
+   * Starts a row of `lineSize` bytes. Throws LimitExceeded if earlier rows used up the query's
+   * budget.
+   */
   begin(lineSize: number): void {
-    this.#work += Math.max(0, this.#steps + this.#matches - this.#free);
+    this.#work += Math.max(0, this.#steps + this.#matches - this.#allowance);
     if (this.#work > WORK_MAX) {
       throw new LimitExceeded(
         "template_work",
-        `templates take ${this.#work} steps more than ${FREE} a row and one for each byte of its line, ` +
+        `templates take ${this.#work} steps more than ${ROW_ALLOWANCE} a row and one for each byte of its line, ` +
           `the limit template_work is ${WORK_MAX}`,
       );
     }
-    this.#free = FREE + lineSize;
+    this.#allowance = ROW_ALLOWANCE + lineSize;
     this.#steps = 0;
     this.#matches = 0;
     this.#depth = 0;
@@ -65,7 +68,7 @@ export class TemplateEffort {
     this.#count(1 + Math.floor(textSize / STEP_TEXT));
   }
 
-  /** A function is given so much text. */
+  /** Charges for text passed to a function. */
   read(textSize: number): void {
     this.#count(Math.floor(textSize / STEP_READ));
   }

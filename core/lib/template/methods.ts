@@ -1,6 +1,12 @@
-/** The methods of values that have any: moments, months, weekdays, durations. */
+/** The methods that templates can call on times, months, weekdays and durations. */
 
-import { civilOf, fromWallClock, SECOND_NS, secondsOf, unixSecondsOf } from "../go/civil.ts";
+import {
+  civilToUnixSeconds,
+  fromWallClock,
+  nsToSeconds,
+  SECOND_NS,
+  toCivilTime,
+} from "../go/civil-time.ts";
 import { quote } from "../go/quote.ts";
 import { formatTime } from "../go/time-layout.ts";
 import { UTC } from "../go/zone.ts";
@@ -10,10 +16,10 @@ import type { Scope } from "./scope.ts";
 import { Int, printValue, Time, typeName, type Value } from "./values.ts";
 
 /** Methods with several results, which templates cannot call. */
-const RESULTS: Readonly<Record<string, number>> = { Clock: 3, Date: 3, ISOWeek: 2, Zone: 2 };
+const RESULT_COUNTS: Readonly<Record<string, number>> = { Clock: 3, Date: 3, ISOWeek: 2, Zone: 2 };
 
 /** The methods of a value by name, each bound to it. */
-function methodsOf(value: Value): FunctionTable {
+function bindMethods(value: Value): FunctionTable {
   if (value instanceof Time) return timeMethods(value);
   if (!(value instanceof Int) || !value.type.startsWith("time.")) return {};
   const text = { String: define([], () => printValue(value)) };
@@ -21,15 +27,15 @@ function methodsOf(value: Value): FunctionTable {
 }
 
 /** How many results a method has: more than one cannot be called. */
-function resultsOf(value: Value, name: string): number {
-  return value instanceof Time && Object.hasOwn(RESULTS, name) ? RESULTS[name]! : 1;
+function countResults(value: Value, name: string): number {
+  return value instanceof Time && Object.hasOwn(RESULT_COUNTS, name) ? RESULT_COUNTS[name]! : 1;
 }
 
 function timeMethods({ ns, zone }: Time): FunctionTable {
-  const civil = () => civilOf(ns, zone);
+  const civil = () => toCivilTime(ns, zone);
   const duration = (value: bigint) => new Int(value, "time.Duration");
   return {
-    Unix: define([], () => new Int(secondsOf(ns), "int64")),
+    Unix: define([], () => new Int(nsToSeconds(ns), "int64")),
     UnixMilli: define([], () => new Int(floor(ns, 1_000_000n), "int64")),
     UnixMicro: define([], () => new Int(floor(ns, 1_000n), "int64")),
     UnixNano: define([], () => new Int(BigInt.asIntN(64, ns), "int64")),
@@ -89,7 +95,7 @@ function clamp(ns: bigint): bigint {
   return ns < low ? low : ns > high ? high : ns;
 }
 
-/** To a multiple of a duration since Go's zero time. */
+/** Rounds down to a multiple of the duration since Go's zero time. */
 function truncate(ns: bigint, to: bigint): bigint {
   if (to <= 0n) return ns;
   const since = ns + 62_135_596_800n * SECOND_NS;
@@ -97,10 +103,10 @@ function truncate(ns: bigint, to: bigint): bigint {
   return ns - (rest < 0n ? rest + to : rest);
 }
 
-/** Days past the end of a month go on into the next. */
+/** Days past the end of a month roll over. */
 function addDate({ ns, zone }: Time, [years, months, days]: readonly [Int, Int, Int]): Time {
-  const { year, month, day, hour, minute, second, nanosecond } = civilOf(ns, zone);
-  const wall = unixSecondsOf({
+  const { year, month, day, hour, minute, second, nanosecond } = toCivilTime(ns, zone);
+  const wall = civilToUnixSeconds({
     year: year + Number(years.value),
     month: month + Number(months.value),
     day: day + Number(days.value),
@@ -111,13 +117,13 @@ function addDate({ ns, zone }: Time, [years, months, days]: readonly [Int, Int, 
   return new Time(BigInt(fromWallClock(wall, zone)) * SECOND_NS + BigInt(nanosecond), zone);
 }
 
-/** The method of a value that a template may call, or Go's words for why not. */
-export function methodFor(receiver: Value, name: string, at: Scope): GoFunction {
-  const results = resultsOf(receiver, name);
+/** Returns a callable method, or throws Go's error. */
+export function findMethod(receiver: Value, name: string, scope: Scope): GoFunction {
+  const results = countResults(receiver, name);
   if (results > 1) {
-    throw at.error(`can't call method/function ${quote(name)} with ${results} results`);
+    throw scope.error(`can't call method/function ${quote(name)} with ${results} results`);
   }
-  const methods = methodsOf(receiver);
+  const methods = bindMethods(receiver);
   if (Object.hasOwn(methods, name)) return methods[name]!;
-  throw at.error(`can't evaluate field ${name} in type ${typeName(receiver)}`);
+  throw scope.error(`can't evaluate field ${name} in type ${typeName(receiver)}`);
 }

@@ -1,4 +1,4 @@
-/** The tree of a template, and how Go prints its nodes in errors. */
+/** The syntax tree of a template, and the formatting of its nodes in Go's error messages. */
 import { quote } from "../go/quote.ts";
 
 export interface TextNode {
@@ -79,9 +79,9 @@ export interface NumberNode {
   readonly kind: "number";
   readonly pos: number;
   readonly text: string;
-  /** Undefined when the number is no int64. */
+  /** Undefined if the number is not an int64. */
   readonly int: bigint | undefined;
-  /** Undefined when the number is no float64. */
+  /** Undefined if the number is not a float64. */
   readonly float: number | undefined;
   /** Whether it is written as a float: with a point or an exponent. */
   readonly isFloat: boolean;

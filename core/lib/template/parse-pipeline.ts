@@ -1,4 +1,4 @@
-/** Reads what stands within an action of a template: declarations, and commands with `|` between them. */
+/** Parses the pipeline of a template action: declarations, and commands separated by `|`. */
 
 import { escapeByte } from "../bytes/raw-text.ts";
 import { quote } from "../go/quote.ts";
@@ -16,11 +16,11 @@ import {
 } from "./nodes.ts";
 import { readNumber } from "./read-number.ts";
 
-/** Parentheses and blocks within each other. Go goes on until memory ends. */
+/** The nesting limit of parentheses and blocks. Go has none. */
 const NESTING_MAX = 200;
 
 export class PipelineParser {
-  /** Those that may be used here. Whoever ends a block takes away what was declared in it. */
+  /** The variables in scope. The caller removes a block's variables when the block ends. */
   variables: string[] = ["$"];
   readonly #items: ItemReader;
   readonly #hasFunction: (name: string) => boolean;
@@ -110,7 +110,7 @@ export class PipelineParser {
     return { kind: "command", pos, args };
   }
 
-  /** A term and the fields behind it. */
+  /** Parses a term and the fields that follow it. */
   #operand(): ArgNode | undefined {
     const term = this.#term();
     if (term === undefined || this.#items.peek().kind !== "field") return term;

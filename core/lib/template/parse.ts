@@ -1,6 +1,6 @@
 /**
- * Reads a template into its tree, as Go's text/template does: the same grammar, and for a template that
- * is none the same message.
+ * Parses a template into its syntax tree, with the grammar and error messages of Go's
+ * text/template.
  */
 import { quote } from "../go/quote.ts";
 import { ItemReader } from "./item-reader.ts";
@@ -11,7 +11,7 @@ import { PipelineParser } from "./parse-pipeline.ts";
 /** The trees of a template and of those it defines, by name. */
 export type Trees = ReadonlyMap<string, readonly Node[]>;
 
-/** `name` is what messages call the template. Throws TemplateError. */
+/** `name` appears in error messages. Throws TemplateError. */
 export function parseTemplate(
   name: string,
   text: string,
@@ -20,7 +20,7 @@ export function parseTemplate(
   return new Parser(name, text, hasFunction).parse();
 }
 
-/** `{{end}}` and `{{else}}` end a list; they are no nodes of the tree. */
+/** `{{end}}` and `{{else}}` end a list, but are not nodes of the tree. */
 interface Terminator {
   readonly kind: "end" | "else";
   readonly pos: number;
@@ -85,8 +85,8 @@ class Parser {
 
   /** A template of white space only may be defined again. */
   #add(name: string, list: readonly Node[]): void {
-    const known = this.#trees.get(name);
-    if (known === undefined || isBlank(known)) this.#trees.set(name, list);
+    const existing = this.#trees.get(name);
+    if (existing === undefined || isBlank(existing)) this.#trees.set(name, list);
     else if (!isBlank(list)) {
       throw this.#items.error(`template: multiple definition of template ${quote(name)}`);
     }

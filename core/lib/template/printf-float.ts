@@ -1,50 +1,50 @@
 /** How Go's fmt writes a float: %e, %f, %g, %x, %b, and %v. */
 import { formatExponent, formatFixed, formatV } from "../go/float.ts";
-import { binaryText, hexText } from "../go/float-binary.ts";
+import { formatBinaryFloat, formatHexFloat } from "../go/float-binary.ts";
 import { type Digits, roundToDigits, shortestDigits } from "../go/float-digits.ts";
 
-/** A flag of our own, # where it is not that of %#v: numbers keep their point and zeros. */
+/** An internal flag for the numeric meaning of # (keep the point and zeros), as opposed to %#v. */
 export const POINT = ".";
 
-/** No double has more digits after the point: what a precision wants beyond are zeros. */
+/** No double has more decimal places, so a higher precision only adds zeros. */
 const PLACES_MAX = 1100;
 
-interface Wanted {
+interface FloatSpec {
   readonly precision: number | undefined;
   readonly flags: string;
 }
 
-/** The text of a number that is not negative, undefined when floats have no such verb. */
-export function floatText(
+/** Formats a non-negative number. Returns undefined if the verb is invalid for floats. */
+export function formatFloatVerb(
   verb: string,
-  size: number,
-  { precision, flags }: Wanted,
+  magnitude: number,
+  { precision, flags }: FloatSpec,
 ): string | undefined {
   const lower = verb.toLowerCase();
   if (!"efgvxb".includes(lower) || verb === "V" || verb === "B") return undefined;
-  if (Number.isNaN(size)) return "NaN";
-  if (size === Infinity) return "Inf";
-  if (verb === "b") return binaryText(size);
+  if (Number.isNaN(magnitude)) return "NaN";
+  if (magnitude === Infinity) return "Inf";
+  if (verb === "b") return formatBinaryFloat(magnitude);
   if (lower === "x") {
-    if (verb === "x") return hexText(size, precision, flags.includes("#"));
-    const hex = hexText(size, precision, false).toUpperCase();
+    if (verb === "x") return formatHexFloat(magnitude, precision, flags.includes("#"));
+    const hex = formatHexFloat(magnitude, precision, false).toUpperCase();
     return flags.includes("#") ? hex.replace(/^(0X\d)P/, "$1.P") : hex;
   }
   let text: string;
   const places = Math.min(precision ?? 6, PLACES_MAX);
   const zeros = "0".repeat((precision ?? 6) - places);
-  if (lower === "f") text = formatFixed(size, places) + zeros;
+  if (lower === "f") text = formatFixed(magnitude, places) + zeros;
   else if (lower === "e") {
-    const { digits, exponent } = roundToDigits(size, places + 1);
+    const { digits, exponent } = roundToDigits(magnitude, places + 1);
     text = formatExponent("", digits + zeros, exponent);
-  } else text = precision === undefined ? formatV(size) : general(size, precision);
+  } else text = precision === undefined ? formatV(magnitude) : formatGeneral(magnitude, precision);
   if (flags.includes(verb === "v" ? POINT : "#")) {
     text = withPoint(text, lower === "g" || lower === "v" ? (precision ?? 6) : 0);
   }
   return verb === "E" || verb === "G" ? text.toUpperCase() : text;
 }
 
-/** With # a number has its point, and zeros up to so many significant digits. */
+/** Applies the # flag: keeps the point, and pads with zeros to `significant` digits. */
 function withPoint(text: string, significant: number): string {
   const [, mantissa = "", exponent = ""] = /^([^e]*)(.*)$/.exec(text)!;
   const digits = mantissa.replace(".", "").replace(/^0+(?=.)/, "");
@@ -52,10 +52,12 @@ function withPoint(text: string, significant: number): string {
   return mantissa + point + "0".repeat(Math.max(0, significant - digits.length)) + exponent;
 }
 
-/** %g with a precision: so many significant digits, an exponent when they do not reach the point. */
-function general(size: number, precision: number): string {
-  const rounded = roundToDigits(size, Math.min(Math.max(precision, 1), PLACES_MAX));
-  const shortest = shortestDigits(size);
+/**
+ * Formats %g with `precision` significant digits, using an exponent if they do not reach the point.
+ */
+function formatGeneral(magnitude: number, precision: number): string {
+  const rounded = roundToDigits(magnitude, Math.min(Math.max(precision, 1), PLACES_MAX));
+  const shortest = shortestDigits(magnitude);
   const { digits, exponent } =
     shortest.digits.length <= rounded.digits.length ? shortest : withoutZeros(rounded);
   let limit = precision;

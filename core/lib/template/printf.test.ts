@@ -4,77 +4,77 @@ import { test } from "node:test";
 import { sprintf } from "./printf.ts";
 import { Int, type Value } from "./values.ts";
 
-const given = (format: string, args: readonly Value[], text: string) =>
+const check = (format: string, args: readonly Value[], text: string) =>
   assert.equal(sprintf(format, args), text, format);
 const int = (value: number) => new Int(value);
 
 test("sprintf() pads and cuts text", () => {
-  given("%s|%-5s|%5s|%.2s|%5.1s", ["a", "b", "c", "def", "ghi"], "a|b    |    c|de|    g");
-  given("%q %x %X % x %#q", ['a"b', "hi", "hi", "hi", "c"], '"a\\"b" 6869 6869 68 69 `c`');
-  given("%v %+v %05s", ["a", "b", "é"], "a b 0000é");
+  check("%s|%-5s|%5s|%.2s|%5.1s", ["a", "b", "c", "def", "ghi"], "a|b    |    c|de|    g");
+  check("%q %x %X % x %#q", ['a"b', "hi", "hi", "hi", "c"], '"a\\"b" 6869 6869 68 69 `c`');
+  check("%v %+v %05s", ["a", "b", "é"], "a b 0000é");
 });
 
-test("sprintf() prints whole numbers", () => {
-  given("%d %5d|%-5d|%05d %+d % d", [1, 2, 3, -4, 5, 6].map(int), "1     2|3    |-0004 +5  6");
-  given(
+test("sprintf() formats integers", () => {
+  check("%d %5d|%-5d|%05d %+d % d", [1, 2, 3, -4, 5, 6].map(int), "1     2|3    |-0004 +5  6");
+  check(
     "%x %X %#x %o %#o %b %O",
     [255, 255, 255, 8, 8, 5, 8].map(int),
     "ff FF 0xff 10 010 101 0o10",
   );
-  given("%c %q %U %v %.3d", [65, 65, 9786, 7, 7].map(int), "A 'A' U+263A 7 007");
+  check("%c %q %U %v %.3d", [65, 65, 9786, 7, 7].map(int), "A 'A' U+263A 7 007");
 });
 
 test("sprintf() prints floats", () => {
-  given(
+  check(
     "%f %.2f %8.3f|%-8.1f|%08.3f %+.1f",
     [1.5, 6.284, 2.5, 2.25, -2.5, 1],
     "1.500000 6.28    2.500|2.2     |-002.500 +1.0",
   );
-  given("%e %.2e %E", [123456.789, 0, 1e-7], "1.234568e+05 0.00e+00 1.000000E-07");
-  given(
+  check("%e %.2e %E", [123456.789, 0, 1e-7], "1.234568e+05 0.00e+00 1.000000E-07");
+  check(
     "%g %g %.3g %.3g %.10g %v",
     [1e6, 100000, 1234.5678, 0.00001234, 1e6, 2.5],
     "1e+06 100000 1.23e+03 1.23e-05 1000000 2.5",
   );
-  given("%f %5.1f %v %06.1f", [Infinity, -Infinity, NaN, Infinity], "+Inf  -Inf NaN   +Inf");
+  check("%f %5.1f %v %06.1f", [Infinity, -Infinity, NaN, Infinity], "+Inf  -Inf NaN   +Inf");
 });
 
-test("sprintf() prints the rest", () => {
-  given("%t %v %T %T %T", [true, false, "a", 1.5, int(1)], "true false string float64 int");
-  given("%v %d %s", [[1, "a", null], [int(1), int(2)], ["x"]], "[1 a <nil>] [1 2] [x]");
-  given("%v %s", [{ b: 1, a: "x" }, new Int(3, "time.Weekday")], "map[a:x b:1] Wednesday");
-  given("100%% %v", [undefined], "100% <nil>");
+test("sprintf() formats booleans, types, lists, maps and nil", () => {
+  check("%t %v %T %T %T", [true, false, "a", 1.5, int(1)], "true false string float64 int");
+  check("%v %d %s", [[1, "a", null], [int(1), int(2)], ["x"]], "[1 a <nil>] [1 2] [x]");
+  check("%v %s", [{ b: 1, a: "x" }, new Int(3, "time.Weekday")], "map[a:x b:1] Wednesday");
+  check("100%% %v", [undefined], "100% <nil>");
 });
 
 test("sprintf() keeps points and zeros for #, and has no signs for %+v", () => {
-  given(
+  check(
     "%+v|%#g|%#.3g|%#d|%+.1v",
     [int(5), 1.5, 1e6, 1.5, 2.5],
     "5|1.50000|1.00e+06|%!d(float64=1.50000)|2",
   );
-  given("%T|%5.2T|%#X|%#x", [null, "a", 1.5, 1.5], "<nil>|   st|0X1.8P+00|0x1.8000p+00");
-  given(
+  check("%T|%5.2T|%#X|%#x", [null, "a", 1.5, 1.5], "<nil>|   st|0X1.8P+00|0x1.8000p+00");
+  check(
     "%d|%.0d|%#o|%.6U|%#U|%#U",
     [[null, 1], ...[0, 0, 9786, 10, 65].map(int)],
     "[<nil> %!d(float64=1)]||0|U+00263A|U+000A|U+0041 'A'",
   );
 });
 
-test("sprintf() takes widths and arguments by place", () => {
-  given("%*d|%-*d|%.*f", [int(4), int(1), int(3), int(2), int(1), 2.55], "   1|2  |2.5");
-  given("%[2]s %[1]s %s", ["a", "b"], "b a b");
+test("sprintf() supports * widths and argument indexes", () => {
+  check("%*d|%-*d|%.*f", [int(4), int(1), int(3), int(2), int(1), 2.55], "   1|2  |2.5");
+  check("%[2]s %[1]s %s", ["a", "b"], "b a b");
 });
 
-test("sprintf() prints its complaints", () => {
-  given("%d", ["hi"], "%!d(string=hi)");
-  given("%s %t", [int(5), 1.5], "%!s(int=5) %!t(float64=1.5)");
-  given("%d", [], "%!d(MISSING)");
-  given("%d", [null], "%!d(<nil>)");
-  given("x", ["a", int(1)], "x%!(EXTRA string=a, int=1)");
-  given("%", [], "%!(NOVERB)");
-  given("%!", [int(1)], "%!!(int=1)");
-  given("%[5]d", [int(1)], "%!d(BADINDEX)");
-  given("%*d", ["x", int(1)], "%!(BADWIDTH)1");
-  given("%2147483648d", [int(42)], "%!(NOVERB)%!(EXTRA int=42)");
-  given("%.2147483648d", [int(42)], "%!(NOVERB)%!(EXTRA int=42)");
+test("sprintf() prints Go's markers for format errors", () => {
+  check("%d", ["hi"], "%!d(string=hi)");
+  check("%s %t", [int(5), 1.5], "%!s(int=5) %!t(float64=1.5)");
+  check("%d", [], "%!d(MISSING)");
+  check("%d", [null], "%!d(<nil>)");
+  check("x", ["a", int(1)], "x%!(EXTRA string=a, int=1)");
+  check("%", [], "%!(NOVERB)");
+  check("%!", [int(1)], "%!!(int=1)");
+  check("%[5]d", [int(1)], "%!d(BADINDEX)");
+  check("%*d", ["x", int(1)], "%!(BADWIDTH)1");
+  check("%2147483648d", [int(42)], "%!(NOVERB)%!(EXTRA int=42)");
+  check("%.2147483648d", [int(42)], "%!(NOVERB)%!(EXTRA int=42)");
 });

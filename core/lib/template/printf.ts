@@ -1,22 +1,22 @@
-/** Go's fmt.Sprintf and its sisters, over the values of templates. */
+/** Implements Go's fmt.Sprint, Sprintln and Sprintf for template values. */
 
 import { rawBytes } from "../bytes/raw-text.ts";
 import { quote } from "../go/quote.ts";
 import { checkSize } from "./limits.ts";
-import { floatText, POINT } from "./printf-float.ts";
+import { formatFloatVerb, POINT } from "./printf-float.ts";
 import {
-  entriesOf,
   Int,
   isArray,
   isObject,
   LabelMap,
   printValue,
+  sortedEntries,
   Time,
   typeName,
   type Value,
 } from "./values.ts";
 
-/** Values with a space between two of them that are no strings. */
+/** Adds a space between two values if neither is a string. */
 export function sprint(args: readonly Value[]): string {
   let out = "";
   args.forEach((arg, index) => {
@@ -32,7 +32,7 @@ export function sprintln(args: readonly Value[]): string {
   return `${args.map(printValue).join(" ")}\n`;
 }
 
-/** What Go takes for a mistake when it comes as an argument, or when another digit follows. */
+/** Go's limit on a width or precision. */
 const WIDTH_MAX = 1_000_000;
 
 export function sprintf(format: string, args: readonly Value[]): string {
@@ -44,11 +44,11 @@ class Formatter {
   readonly #args: readonly Value[];
   #at = 0;
   #next = 0;
-  /** Whether some verb named its argument: then it is no mistake to leave others out. */
+  /** Whether an explicit argument index was used. Unused arguments are then not an error. */
   #reordered = false;
   #badIndex = false;
-  /** What is wrong with the verb in hand, in fmt's words. */
-  #problem = "";
+  /** The error marker for the current verb, such as `%!(BADWIDTH)`. */
+  #error = "";
 
   constructor(format: string, args: readonly Value[]) {
     this.#format = format;
@@ -74,7 +74,7 @@ class Formatter {
 
   #verb(): string {
     this.#badIndex = false;
-    this.#problem = "";
+    this.#error = "";
     let flags = this.#match(/[-+# 0]*/y);
     this.#index();
     let width = this.#number("%!(BADWIDTH)");
@@ -84,10 +84,10 @@ class Formatter {
     }
     const precision = this.#precision();
     this.#index();
-    if (this.#at >= this.#format.length) return `${this.#problem}%!(NOVERB)`;
+    if (this.#at >= this.#format.length) return `${this.#error}%!(NOVERB)`;
     const verb = String.fromCodePoint(this.#format.codePointAt(this.#at)!);
     this.#at += verb.length;
-    return this.#problem + this.#formatNext(verb, { flags, width, precision });
+    return this.#error + this.#formatNext(verb, { flags, width, precision });
   }
 
   #precision(): number | undefined {
@@ -96,7 +96,7 @@ class Formatter {
     this.#index();
     const precision = this.#number("%!(BADPREC)") ?? 0;
     if (precision >= 0) return precision;
-    this.#problem += "%!(BADPREC)";
+    this.#error += "%!(BADPREC)";
     return undefined;
   }
 
@@ -132,7 +132,7 @@ class Formatter {
     const arg = this.#args[this.#next++];
     const value = arg instanceof Int ? Number(arg.value) : Number.NaN;
     if (Math.abs(value) <= WIDTH_MAX) return value;
-    this.#problem += problem;
+    this.#error += problem;
     return undefined;
   }
 
@@ -156,8 +156,6 @@ class Formatter {
   }
 }
 
-// One value under one verb of Go's fmt.
-
 /** The flags, width and precision between % and the verb. */
 interface Spec {
   readonly flags: string;
@@ -170,7 +168,7 @@ function formatArg(verb: string, arg: Value, spec: Spec): string {
     return verb === "v" || verb === "T" ? pad("<nil>", spec) : `%!${verb}(<nil>)`;
   }
   if (verb === "T") return formatString("s", typeName(arg), arg, spec);
-  if (hasOwnText(arg) && "vsxXq".includes(verb))
+  if (isStringer(arg) && "vsxXq".includes(verb))
     return formatString(verb, printValue(arg), arg, spec);
   if (typeof arg === "string") return formatString(verb, arg, arg, spec);
   if (typeof arg === "number") return formatNumber(verb, arg, spec);
@@ -178,32 +176,33 @@ function formatArg(verb: string, arg: Value, spec: Spec): string {
     return "tv".includes(verb) ? pad(`${arg}`, spec) : badVerb(verb, arg, spec);
   }
   if (arg instanceof Int) return formatInt(verb, arg, spec);
-  return formatParts(verb, arg, spec);
+  return formatCollection(verb, arg, spec);
 }
 
 /** Types that have a String method of their own. */
-function hasOwnText(arg: Value): boolean {
+function isStringer(arg: Value): boolean {
   if (arg instanceof Time) return true;
   return arg instanceof Int && arg.type.startsWith("time.");
 }
 
 /** Lists and maps print their parts with the same verb. */
-function formatParts(verb: string, arg: Value, spec: Spec): string {
+function formatCollection(verb: string, arg: Value, spec: Spec): string {
   let size = 0;
-  const part = (each: Value) => {
-    const text = each === undefined || each === null ? "<nil>" : formatArg(verb, each, spec);
+  const part = (element: Value) => {
+    const text =
+      element === undefined || element === null ? "<nil>" : formatArg(verb, element, spec);
     checkSize((size += text.length));
     return text;
   };
   if (isArray(arg)) return `[${arg.map(part).join(" ")}]`;
   if (!(arg instanceof LabelMap) && !isObject(arg)) return badVerb(verb, arg, spec);
-  const entries = arg instanceof LabelMap ? arg.entries() : entriesOf(arg);
-  return `map[${entries.map(([key, each]) => `${part(key)}:${part(each)}`).join(" ")}]`;
+  const entries = arg instanceof LabelMap ? arg.entries() : sortedEntries(arg);
+  return `map[${entries.map(([key, element]) => `${part(key)}:${part(element)}`).join(" ")}]`;
 }
 
 /**
- * The value all the same, as %v gives it with the width and precision of the wrong verb. Its # stays what it is for
- * numbers, and is none for %v.
+ * Formats the value as %v with the invalid verb's width and precision. The # flag keeps its numeric
+ * meaning and does not select %#v.
  */
 function badVerb(verb: string, arg: Value, spec: Spec): string {
   const flags = spec.flags.replaceAll("#", POINT);
@@ -261,7 +260,7 @@ function formatInt(verb: string, arg: Int, spec: Spec): string {
   const isMarked = verb === "o" && digits.startsWith("0");
   const wantsPrefix = verb === "O" || (spec.flags.includes("#") && !isMarked);
   const prefix = wantsPrefix ? (PREFIXES[verb] ?? "") : "";
-  const sign = signOf(arg.value < 0n, spec.flags);
+  const sign = signPrefix(arg.value < 0n, spec.flags);
   // A precision takes the place of padding with zeros.
   const zeros = spec.precision === undefined;
   return padNumber(sign + prefix, digits, spec, zeros);
@@ -284,15 +283,15 @@ function formatRune(verb: string, arg: Int, spec: Spec): string {
 }
 
 function formatNumber(verb: string, value: number, spec: Spec): string {
-  const size = floatText(verb, Math.abs(value), spec);
+  const size = formatFloatVerb(verb, Math.abs(value), spec);
   if (size === undefined) return badVerb(verb, value, spec);
   const isNegative = value < 0 || Object.is(value, -0);
   // Infinity shows its sign always, and never has zeros before it.
-  const sign = value === Infinity ? "+" : signOf(isNegative, spec.flags);
+  const sign = value === Infinity ? "+" : signPrefix(isNegative, spec.flags);
   return padNumber(sign, size, spec, Number.isFinite(value));
 }
 
-function signOf(isNegative: boolean, flags: string): string {
+function signPrefix(isNegative: boolean, flags: string): string {
   if (isNegative) return "-";
   if (flags.includes("+")) return "+";
   return flags.includes(" ") ? " " : "";

@@ -7,7 +7,7 @@ import type { ItemReader } from "./item-reader.ts";
 import type { Item } from "./lex.ts";
 import type { NumberNode } from "./nodes.ts";
 
-/** Throws TemplateError for an item that is no number. */
+/** Throws TemplateError for an invalid number. */
 export function readNumber({ kind, pos, text }: Item, items: ItemReader): NumberNode {
   if (kind === "charConstant") {
     const rune = unquoteChar(text);
@@ -20,10 +20,10 @@ export function readNumber({ kind, pos, text }: Item, items: ItemReader): Number
   const float = int === undefined ? parseGoFloat(text) : Number(int);
   if (float === undefined) throw items.error(`illegal number syntax: ${quote(text)}`);
   if (int === undefined && !isFloat) throw items.error(`integer overflow: ${quote(text)}`);
-  return { kind: "number", pos, text, int: int ?? wholeOf(float), float, isFloat };
+  return { kind: "number", pos, text, int: int ?? toExactInt(float), float, isFloat };
 }
 
-/** A float that is whole will also do for an int. */
-function wholeOf(float: number): bigint | undefined {
+/** An integral float can also be used as an int. */
+function toExactInt(float: number): bigint | undefined {
   return Number.isInteger(float) && Math.abs(float) < 2 ** 63 ? BigInt(float) : undefined;
 }

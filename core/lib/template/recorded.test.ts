@@ -1,4 +1,4 @@
-/** Do templates make of rows what Loki made of them? The rows are recorded: see fixtures/template. */
+/** Compares template output with the results recorded from Loki in fixtures/template. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -16,7 +16,7 @@ interface Recorded {
 
 const FIXTURE = new URL("../../../fixtures/template/recorded.json", import.meta.url);
 
-test("execute() makes what Loki 2.9.1 made", () => {
+test("execute() reproduces the output and errors of Loki 2.9.1", () => {
   const rows = JSON.parse(readFileSync(FIXTURE, "utf8")) as Recorded[];
   assert.ok(rows.length > 0);
   for (const { template, labels, timeNs, line, text, error } of rows) {

@@ -1,27 +1,27 @@
 /**
- * Executes the tree of a template on the labels of a row, as the engine of Go's text/template does.
- * What stands inside actions is evaluated in evaluate.ts.
+ * Executes a template's syntax tree on the labels of a row, like Go's text/template. evaluate.ts
+ * evaluates the pipelines inside actions.
  */
 import { quote } from "../go/quote.ts";
 import { wellFormed } from "./byte-text.ts";
 import { Evaluator } from "./evaluate.ts";
 import type { CallContext } from "./functions.ts";
-import { checkSize, type TemplateEffort } from "./limits.ts";
+import { checkSize, type TemplateBudget } from "./limits.ts";
 import type { BranchNode, Node, PipeNode, TemplateNode } from "./nodes.ts";
 import type { Trees } from "./parse.ts";
 import { type Origin, Scope } from "./scope.ts";
 import {
-  entriesOf,
   Int,
   isArray,
   isObject,
   isTrue,
   LabelMap,
   printValue,
+  sortedEntries,
   type Value,
 } from "./values.ts";
 
-/** What a template is made of: its name, its text for locations, its trees. */
+/** A parsed template. Its name and text are kept for error locations. */
 export interface Source extends Origin {
   readonly trees: Trees;
 }
@@ -35,38 +35,38 @@ type Flow = "done" | "break" | "continue";
 
 class Execution {
   readonly #source: Source;
-  readonly #effort: TemplateEffort;
-  readonly #at: Scope;
+  readonly #budget: TemplateBudget;
+  readonly #scope: Scope;
   readonly #eval: Evaluator;
   #out = "";
 
   constructor(source: Source, context: CallContext) {
     this.#source = source;
-    this.#effort = context.effort;
-    this.#at = new Scope(source);
-    this.#eval = new Evaluator(this.#at, context);
+    this.#budget = context.effort;
+    this.#scope = new Scope(source);
+    this.#eval = new Evaluator(this.#scope, context);
   }
 
   run(data: Value): string {
-    this.#at.variables = [{ name: "$", value: data }];
+    this.#scope.variables = [{ name: "$", value: data }];
     this.#list(data, this.#source.trees.get(this.#source.name)!);
     return wellFormed(this.#out);
   }
 
   #list(dot: Value, nodes: readonly Node[]): Flow {
-    this.#effort.enter();
+    this.#budget.enter();
     let flow: Flow = "done";
     for (const node of nodes) {
       flow = this.#walk(dot, node);
       if (flow !== "done") break;
     }
-    this.#effort.leave();
+    this.#budget.leave();
     return flow;
   }
 
   #walk(dot: Value, node: Node): Flow {
-    this.#effort.step();
-    this.#at.node = node;
+    this.#budget.step();
+    this.#scope.node = node;
     switch (node.kind) {
       case "text":
         this.#write(node.text);
@@ -94,75 +94,77 @@ class Execution {
   #write(text: string): void {
     this.#out += text;
     checkSize(this.#out.length);
-    this.#effort.step(text.length);
+    this.#budget.step(text.length);
   }
 
   #branch(dot: Value, { kind, pipe, list, elseList }: BranchNode): Flow {
-    const mark = this.#at.variables.length;
+    const mark = this.#scope.variables.length;
     const value = this.#eval.pipeline(dot, pipe);
     let flow: Flow = "done";
     if (isTrue(value)) flow = this.#list(kind === "with" ? value : dot, list);
     else if (elseList !== undefined) flow = this.#list(dot, elseList);
-    this.#at.variables.length = mark;
+    this.#scope.variables.length = mark;
     return flow;
   }
 
   #range(dot: Value, node: BranchNode): Flow {
-    const mark = this.#at.variables.length;
+    const mark = this.#scope.variables.length;
     const value = this.#eval.pipeline(dot, node.pipe);
-    const inner = this.#at.variables.length;
+    const inner = this.#scope.variables.length;
     let isEmpty = true;
     for (const [index, element] of this.#entries(value, node.pipe)) {
       isEmpty = false;
-      this.#effort.step();
+      this.#budget.step();
       this.#bind(node.pipe, index, element);
       const flow = this.#list(element, node.list);
-      this.#at.variables.length = inner;
+      this.#scope.variables.length = inner;
       if (flow === "break") break;
     }
     let flow: Flow = "done";
     if (isEmpty && node.elseList !== undefined) flow = this.#list(dot, node.elseList);
-    this.#at.variables.length = mark;
+    this.#scope.variables.length = mark;
     return flow;
   }
 
-  /** What a range goes through: an index or a key, and the element. */
+  /** Returns the index or key, and the element, of each iteration of a range. */
   #entries(value: Value, { variables }: PipeNode): Iterable<readonly [Value, Value]> {
     if (value === undefined || value === null) return [];
     if (isArray(value)) return value.map((element, index) => [new Int(index), element]);
     if (value instanceof LabelMap) return value.entries();
-    if (isObject(value)) return entriesOf(value);
+    if (isObject(value)) return sortedEntries(value);
     if (!(value instanceof Int)) {
-      throw this.#at.error(`range can't iterate over ${printValue(value)}`);
+      throw this.#scope.error(`range can't iterate over ${printValue(value)}`);
     }
     if (variables.length > 1) {
       const text = `can't use ${printValue(value)} to iterate over more than one variable`;
-      throw this.#at.error(text);
+      throw this.#scope.error(text);
     }
     return numbersBelow(value);
   }
 
-  /** Gives the variables of a range their values: one takes the element, of two the first the index. */
+  /**
+   * Binds the variables of a range: the element, or with two variables the index and the element.
+   */
   #bind({ variables, isAssign }: PipeNode, index: Value, element: Value): void {
     const values = variables.length > 1 ? [index, element] : [element];
-    variables.forEach(({ names }, place) => {
-      if (isAssign) this.#at.assign(names[0]!, values[place]);
+    variables.forEach(({ names }, position) => {
+      if (isAssign) this.#scope.assign(names[0]!, values[position]);
       else
-        this.#at.variables[this.#at.variables.length - variables.length + place]!.value =
-          values[place];
+        this.#scope.variables[this.#scope.variables.length - variables.length + position]!.value =
+          values[position];
     });
   }
 
   #call(dot: Value, node: TemplateNode): void {
     const tree = this.#source.trees.get(node.name);
-    if (tree === undefined) throw this.#at.error(`template ${quote(node.name)} not defined`);
+    if (tree === undefined) throw this.#scope.error(`template ${quote(node.name)} not defined`);
     const value = node.pipe === undefined ? undefined : this.#eval.pipeline(dot, node.pipe);
-    const outer = { template: this.#at.template, variables: this.#at.variables };
-    this.#at.template = node.name;
-    this.#at.variables = [{ name: "$", value }];
+    const outer = { template: this.#scope.template, variables: this.#scope.variables };
+    this.#scope.template = node.name;
+    this.#scope.variables = [{ name: "$", value }];
     this.#list(value, tree);
-    this.#at.template = outer.template;
-    this.#at.variables = outer.variables;
+    this.#scope.template = outer.template;
+    this.#scope.variables = outer.variables;
   }
 }
 

@@ -1,11 +1,11 @@
-/** Where the execution of a template stands: the variables in sight, and the place that a message names. */
+/** The state of a template execution: the variables in scope, and the location for errors. */
 import { utf8Size } from "../bytes/text.ts";
 import { quote } from "../go/quote.ts";
 import { type AnyNode, printNode } from "./nodes.ts";
 import { TemplateError } from "./template-error.ts";
 import type { Value } from "./values.ts";
 
-/** Where messages say they come from: the name and text of the template as a whole. */
+/** The name and text of the top-level template, for error locations. */
 export interface Origin {
   readonly name: string;
   readonly text: string;
@@ -18,9 +18,9 @@ export interface Variable {
 
 export class Scope {
   readonly #origin: Origin;
-  /** Those in sight, the latest last. */
+  /** The variables in scope, innermost last. */
   variables: Variable[] = [];
-  /** The template in hand, and the node that messages are about. */
+  /** The current template and node, which errors refer to. */
   template: string;
   node: AnyNode | undefined;
 

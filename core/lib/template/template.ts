@@ -1,55 +1,58 @@
 /** Templates of line_format and label_format: `{{.level | ToUpper}}: {{.msg}}`. */
 import { compileRegex, type Regex } from "../regex/regex.ts";
-import { fieldsOf } from "./fields.ts";
-import { hasFunction } from "./funcs.ts";
+import { listFields } from "./fields.ts";
+import { hasFunction } from "./function-table.ts";
 import type { CallContext } from "./functions.ts";
-import { checkSize, TemplateEffort } from "./limits.ts";
+import { checkSize, TemplateBudget } from "./limits.ts";
 import type { Node, PipeNode } from "./nodes.ts";
 import { parseTemplate } from "./parse.ts";
 import { runTemplate, type Source } from "./run.ts";
 import { LabelMap, type TemplateData, type TemplateRow } from "./values.ts";
 
 export interface Template {
-  /** The labels that it names as fields. What it finds by `index` or `range` is not among them, as in Loki. */
+  /**
+   * The labels referenced as fields. As in Loki, those reached by `index` or `range` are not
+   * included.
+   */
   readonly fields: ReadonlySet<string>;
   /**
-   * The text made of a row. Throws TemplateError with the engine's message when the template fails on
-   * it, LimitExceeded when the template goes on for too long or its text grows too large.
+   * Renders a row. Throws TemplateError if execution fails, and LimitExceeded if it takes too many
+   * steps or produces too much text.
    */
   execute(data: TemplateData, row: TemplateRow): string;
 }
 
 export interface TemplateOptions {
-  /** The clock, Unix nanoseconds. Without one the moment of `now` is the entry's own. */
+  /** Returns Unix nanoseconds. By default `now` is the entry's timestamp. */
   readonly now?: () => bigint;
-  /** What counts the work done for a row, when several templates share it. */
-  readonly effort?: TemplateEffort;
+  /** A work budget that several templates share. */
+  readonly effort?: TemplateBudget;
 }
 
-/** `name` is what messages call it. Throws TemplateError in Go's words when the text is no template. */
+/** `name` appears in error messages. Throws TemplateError with Go's message for invalid syntax. */
 export function compileTemplate(
   name: string,
   text: string,
   options: TemplateOptions = {},
 ): Template {
   const trees = parseTemplate(name, text, hasFunction);
-  const fields = new Set([...trees.values()].flatMap((list) => [...fieldsOf(list)]));
+  const fields = new Set([...trees.values()].flatMap((list) => [...listFields(list)]));
   const parts = simpleParts(trees.get(name)!);
   if (parts !== undefined) return { fields, execute: (data) => joinParts(parts, data) };
   const source: Source = { name, text, trees };
-  const regex = regexCache();
+  const regex = createRegexCache();
   return {
     fields,
     execute(data, row) {
       const now = options.now ?? (() => row.timeNs);
-      const effort = options.effort ?? new TemplateEffort();
+      const effort = options.effort ?? new TemplateBudget();
       const context: CallContext = { row, now, regex, effort };
       return runTemplate(source, new LabelMap(data), context);
     },
   };
 }
 
-/** Text, and labels by name. */
+/** Literal text, or the name of a label. */
 type Part = { readonly text: string } | { readonly label: string };
 
 /** Most templates are text and `{{.label}}` only: they need no engine. */
@@ -58,7 +61,7 @@ function simpleParts(nodes: readonly Node[]): readonly Part[] | undefined {
   for (const node of nodes) {
     if (node.kind === "text") parts.push({ text: node.text });
     else {
-      const label = node.kind === "action" ? labelOf(node.pipe) : undefined;
+      const label = node.kind === "action" ? matchLabelReference(node.pipe) : undefined;
       if (label === undefined) return undefined;
       parts.push({ label });
     }
@@ -66,7 +69,7 @@ function simpleParts(nodes: readonly Node[]): readonly Part[] | undefined {
   return parts;
 }
 
-function labelOf({ variables, commands }: PipeNode): string | undefined {
+function matchLabelReference({ variables, commands }: PipeNode): string | undefined {
   const args = commands.length === 1 && variables.length === 0 ? commands[0]!.args : [];
   const [field] = args;
   const isLabel = args.length === 1 && field?.kind === "field" && field.names.length === 1;
@@ -82,17 +85,17 @@ function joinParts(parts: readonly Part[], data: TemplateData): string {
   return out;
 }
 
-/** Patterns that come from labels may be many: the cache starts anew when it is full. */
+/** Patterns may come from labels, so the cache is bounded. It is cleared when full. */
 const PATTERNS_MAX = 64;
 
-export function regexCache(): (pattern: string) => Regex {
-  const known = new Map<string, Regex>();
+export function createRegexCache(): (pattern: string) => Regex {
+  const cache = new Map<string, Regex>();
   return (pattern) => {
-    let regex = known.get(pattern);
+    let regex = cache.get(pattern);
     if (regex === undefined) {
       regex = compileRegex(pattern);
-      if (known.size >= PATTERNS_MAX) known.clear();
-      known.set(pattern, regex);
+      if (cache.size >= PATTERNS_MAX) cache.clear();
+      cache.set(pattern, regex);
     }
     return regex;
   };

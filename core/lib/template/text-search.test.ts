@@ -1,4 +1,4 @@
-/** The oracle is String. */
+/** The built-in String methods are the oracle. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -17,7 +17,7 @@ test("includesText() and splitText() do what String does, for long texts too", (
   fc.assert(property, { seed: 5, numRuns: 1000 });
 });
 
-test("a long part of equal letters takes no longer than the text", () => {
+test("searching for a long, repetitive needle takes linear time", () => {
   const text = "a".repeat(1_000_000);
   const part = `${"a".repeat(50_000)}b${"a".repeat(50_000)}`;
   for (let round = 0; round < 5; round++) assert.equal(includesText(text, part), false);

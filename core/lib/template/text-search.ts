@@ -1,32 +1,32 @@
 /**
- * Finding a text within a text. The runtimes' own search may take time by the product of both lengths:
- * what is short goes to it all the same, what is long to a search that is linear.
+ * Substring search in linear time. The native search can be quadratic, so it is used only for short
+ * needles.
  */
 import { findLinear } from "../bytes/linear-search.ts";
 
-/** A search for this many units compares no more than so many for each of the text. */
-const SHORT = 32;
+/** The longest needle for the native search, which bounds its comparisons per character. */
+const NATIVE_NEEDLE_MAX = 32;
 
 export function includesText(text: string, part: string): boolean {
-  if (part.length <= SHORT) return text.includes(part);
-  return findLinear(unitsOf(text), unitsOf(part), { from: 0, end: text.length }) >= 0;
+  if (part.length <= NATIVE_NEEDLE_MAX) return text.includes(part);
+  return findLinear(toCodeUnits(text), toCodeUnits(part), { from: 0, end: text.length }) >= 0;
 }
 
-/** As String.split does with a text that is not empty. */
+/** Like String.split with a non-empty separator. */
 export function splitText(text: string, part: string): string[] {
-  if (part.length <= SHORT) return text.split(part);
-  const units = unitsOf(text);
-  const wanted = unitsOf(part);
+  if (part.length <= NATIVE_NEEDLE_MAX) return text.split(part);
+  const units = toCodeUnits(text);
+  const needle = toCodeUnits(part);
   const pieces: string[] = [];
   for (let from = 0; ; ) {
-    const at = findLinear(units, wanted, { from, end: text.length });
+    const at = findLinear(units, needle, { from, end: text.length });
     if (at < 0) return [...pieces, text.slice(from)];
     pieces.push(text.slice(from, at));
     from = at + part.length;
   }
 }
 
-function unitsOf(text: string): Uint16Array {
+function toCodeUnits(text: string): Uint16Array {
   const units = new Uint16Array(text.length);
   for (let index = 0; index < text.length; index++) units[index] = text.charCodeAt(index);
   return units;

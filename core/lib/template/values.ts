@@ -1,14 +1,14 @@
-/** What templates compute with, and what Go calls the type of each. */
+/** The values of the template language, and their Go type names. */
 import { compareText } from "../bytes/text.ts";
-import { MONTHS, WEEKDAYS } from "../go/civil.ts";
+import { MONTHS, WEEKDAYS } from "../go/civil-time.ts";
 import { printGoDuration } from "../go/duration.ts";
 import { formatV } from "../go/float.ts";
 import { DEFAULT_LAYOUT, formatTime } from "../go/time-layout.ts";
 import type { Zone } from "../go/zone.ts";
 
 /**
- * undefined is no value at all, null an empty interface (null in JSON), number a float64, array and
- * object what fromJson made.
+ * undefined is a missing value, null a nil interface (JSON null), and number a float64. Arrays and
+ * objects come from functions such as fromJson.
  */
 export type Value =
   | undefined
@@ -27,7 +27,7 @@ export type JsonObject = { readonly [key: string]: Value };
 
 export type IntType = "int" | "int64" | "uint8" | "time.Month" | "time.Weekday" | "time.Duration";
 
-/** A whole number. Month, weekday and duration print as words. */
+/** An integer. Months, weekdays and durations have their own string forms. */
 export class Int {
   readonly type: IntType;
   readonly value: bigint;
@@ -38,7 +38,7 @@ export class Int {
   }
 }
 
-/** A moment, in Unix nanoseconds, in a zone. */
+/** A timestamp in Unix nanoseconds, with a zone. */
 export class Time {
   readonly ns: bigint;
   readonly zone: Zone;
@@ -49,20 +49,20 @@ export class Time {
   }
 }
 
-/** The labels of a row as a template asks for them. */
+/** Access to the labels of a row. */
 export interface TemplateData {
   get(name: string): string | undefined;
   all(): ReadonlyMap<string, string>;
 }
 
-/** The row that a template runs on. Both may be getters: they are asked only when the template asks. */
+/** The row that a template runs on. Its members may be getters, which are read only on use. */
 export interface TemplateRow {
   readonly line: string;
   /** The entry's time, Unix nanoseconds. */
   readonly timeNs: bigint;
 }
 
-/** The data of a template: `.` at its top. */
+/** The top-level `.` of a template. */
 export class LabelMap {
   readonly data: TemplateData;
 
@@ -85,8 +85,7 @@ export function isObject(value: Value): value is JsonObject {
   return !(value instanceof Int || value instanceof Time || value instanceof LabelMap);
 }
 
-/** The entries of a map made by fromJson, by key. */
-export function entriesOf(object: JsonObject): [string, Value][] {
+export function sortedEntries(object: JsonObject): [string, Value][] {
   return Object.entries(object).sort(([a], [b]) => compareText(a, b));
 }
 
@@ -106,7 +105,7 @@ export function typeName(value: Value): string {
   return isArray(value) ? "[]interface {}" : "map[string]interface {}";
 }
 
-/** Whether a value counts as true. A moment always does. */
+/** Implements Go's truthiness. A time is always true. */
 export function isTrue(value: Value): boolean {
   if (value === undefined || value === null) return false;
   switch (typeof value) {
@@ -137,8 +136,8 @@ export function printValue(value: Value): string {
   if (value instanceof Int) return printInt(value);
   if (value instanceof Time) return formatTime(value.ns, DEFAULT_LAYOUT, value.zone);
   if (isArray(value)) return `[${value.map(printValue).join(" ")}]`;
-  const entries = value instanceof LabelMap ? value.entries() : entriesOf(value);
-  return `map[${entries.map(([key, each]) => `${key}:${printValue(each)}`).join(" ")}]`;
+  const entries = value instanceof LabelMap ? value.entries() : sortedEntries(value);
+  return `map[${entries.map(([key, element]) => `${key}:${printValue(element)}`).join(" ")}]`;
 }
 
 function printInt({ type, value }: Int): string {

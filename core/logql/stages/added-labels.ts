@@ -3,7 +3,7 @@
  * decoded lazily, since most rows are dropped first.
  */
 
-import { grown } from "../../lib/bytes/copy.ts";
+import { growArray } from "../../lib/bytes/copy.ts";
 import { cleanText, hashText, ValueCache } from "./decode-text.ts";
 import { matchesAt } from "./find-bytes.ts";
 import { unescapeText } from "./json-unescape.ts";
@@ -188,15 +188,15 @@ export class AddedLabels {
   }
 
   #grow(): void {
-    this.#ids = grown(this.#ids);
-    this.#hashes = grown(this.#hashes);
-    this.#starts = grown(this.#starts);
-    this.#ends = grown(this.#ends);
-    this.#forms = grown(this.#forms);
-    this.#categories = grown(this.#categories);
+    this.#ids = growArray(this.#ids);
+    this.#hashes = growArray(this.#hashes);
+    this.#starts = growArray(this.#starts);
+    this.#ends = growArray(this.#ends);
+    this.#forms = growArray(this.#forms);
+    this.#categories = growArray(this.#categories);
   }
 
   #growSlots(id: number): void {
-    this.#slots = grown(this.#slots, 2 * Math.max(id, this.#slots.length));
+    this.#slots = growArray(this.#slots, 2 * Math.max(id, this.#slots.length));
   }
 }

@@ -1,5 +1,5 @@
 /** Finding bytes within one line. Whole blocks are searched through the ByteSearch port instead. */
-import { findLinear, VAIN_MAX } from "../../lib/bytes/linear-search.ts";
+import { findLinear, WASTED_COMPARISONS_MAX } from "../../lib/bytes/linear-search.ts";
 
 /** Offset of the first `needle` in [from, end), or -1. An empty needle is found at `from`. */
 export function findBytes(text: Uint8Array, needle: Uint8Array, from: number, end: number): number {
@@ -7,7 +7,7 @@ export function findBytes(text: Uint8Array, needle: Uint8Array, from: number, en
   if (size === 0) return from;
   const first = needle[0]!;
   const last = end - size;
-  let mismatchBudget = VAIN_MAX * (end - from);
+  let mismatchBudget = WASTED_COMPARISONS_MAX * (end - from);
   for (let at = from; at <= last; at++) {
     if (text[at] !== first) continue;
     let matched = 1;
@@ -43,7 +43,7 @@ export function findFolded(
   if (size === 0) return from;
   const first = needle[0]!;
   const last = end - size;
-  let mismatchBudget = VAIN_MAX * (end - from);
+  let mismatchBudget = WASTED_COMPARISONS_MAX * (end - from);
   for (let at = from; at <= last; at++) {
     if (FOLD[text[at]!] !== first) continue;
     let matched = 1;

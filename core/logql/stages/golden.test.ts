@@ -8,7 +8,7 @@ import { GOLDEN } from "../../../fixtures/golden/recordings.ts";
 import { KNOWN_LOKI_BUGS } from "../../../fixtures/logql/known-loki-bugs.ts";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
-import { compareLabels, labelsOf, toObject } from "../../lib/labels/labels.ts";
+import { compareLabels, createLabels, toObject } from "../../lib/labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
 import type { StreamBlock } from "../../model/block.ts";
 import type { Matcher } from "../../model/matcher.ts";
@@ -144,11 +144,11 @@ function readCorpus(options: { metadata: boolean }): StreamBlock[] {
     const key = JSON.stringify(labels);
     const stream = streams.get(key) ?? { labels, entries: [] as TestEntry[] };
     streams.set(key, stream);
-    const metadata = labelsOf({ request_id: `r${index % 97}`, shard: `${index % 3}` });
+    const metadata = createLabels({ request_id: `r${index % 97}`, shard: `${index % 3}` });
     stream.entries.push({ time: BigInt(ts), line, ...(options.metadata ? { metadata } : {}) });
   }
   return [...streams.values()].map(({ labels, entries }) => {
-    const sorted = labelsOf(labels);
+    const sorted = createLabels(labels);
     return {
       stream: { labels: sorted, fingerprint: fingerprint(sorted) },
       block: blockOf(entries),

@@ -4,7 +4,7 @@
  * shape (the sorted names) and fills in only the values.
  */
 
-import { grown } from "../../lib/bytes/copy.ts";
+import { growArray } from "../../lib/bytes/copy.ts";
 import type { Label } from "../../model/labels.ts";
 import { PARSED, STREAM } from "./added-labels.ts";
 import type { BaseLabels } from "./base-labels.ts";
@@ -124,9 +124,9 @@ export class LabelSetCache {
   }
 
   #grow(): void {
-    this.#ids = grown(this.#ids);
-    this.#hashes = grown(this.#hashes);
-    this.#origins = grown(this.#origins);
+    this.#ids = growArray(this.#ids);
+    this.#hashes = growArray(this.#hashes);
+    this.#origins = growArray(this.#origins);
   }
 
   #matchesCurrentRow(entry: Entry, shape: Shape): boolean {

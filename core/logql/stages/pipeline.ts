@@ -2,7 +2,7 @@
  * Runs a log query's stages over blocks, synchronously. Line filters process a whole block; the
  * remaining rows go through the other stages one by one.
  */
-import { shortened } from "../../lib/bytes/copy.ts";
+import { truncateArray } from "../../lib/bytes/copy.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { LogExpr } from "../syntax/ast.ts";
@@ -110,7 +110,7 @@ class StreamPipeline {
       changed.push(row.changed ? row.line : undefined);
       isChanged ||= row.changed;
     }
-    const kept = shortened(rows, labels.length);
+    const kept = truncateArray(rows, labels.length);
     if (backward) {
       kept.reverse();
       labels.reverse();

@@ -1,5 +1,5 @@
 /** The three kinds of values that can be compared and unwrapped: numbers, durations, sizes. */
-import { byteSizeError, parseByteSize } from "../../lib/go/bytes-size.ts";
+import { byteSizeError, parseByteSize } from "../../lib/go/byte-size.ts";
 import { goDurationError, goDurationSeconds } from "../../lib/go/duration.ts";
 import { floatError, parseGoFloat } from "../../lib/go/float.ts";
 import type { LabelBuilder } from "./label-builder.ts";

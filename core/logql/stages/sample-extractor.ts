@@ -2,7 +2,7 @@
  * Extracts the samples of a range aggregation from blocks. Each row that passes the stages yields a
  * value and its grouping labels.
  */
-import { shortened } from "../../lib/bytes/copy.ts";
+import { truncateArray } from "../../lib/bytes/copy.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Grouping, RangeAggregation, RangeOp, VectorAggregation } from "../syntax/ast.ts";
@@ -208,7 +208,12 @@ export class StreamExtractor {
       labels.push(this.#state.sets.resolve(row.labels));
     }
     const count = labels.length;
-    return { count, rows: shortened(rows, count), labels, values: shortened(values, count) };
+    return {
+      count,
+      rows: truncateArray(rows, count),
+      labels,
+      values: truncateArray(values, count),
+    };
   }
 }
 

@@ -2,7 +2,7 @@
  * Runs a query's compiled stages on rows. All streams of the query share one runner, whose row
  * state is valid only during a call.
  */
-import { TemplateEffort } from "../../lib/template/limits.ts";
+import { TemplateBudget } from "../../lib/template/limits.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import { BaseLabels } from "./base-labels.ts";
@@ -60,7 +60,7 @@ export class StageRunner {
   readonly #prefilters: readonly (Prefilter | MetadataPrefilter)[];
   readonly #selection = new Selection();
   /** Counts the templates' work on the current row. */
-  readonly #effort = new TemplateEffort();
+  readonly #effort = new TemplateBudget();
 
   constructor(
     names: NameTable,

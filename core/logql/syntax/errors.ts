@@ -1,9 +1,9 @@
 /** The error for an invalid query, in Loki's format. */
 import { BadRequest } from "../../model/errors.ts";
-import type { Place } from "../../model/place.ts";
+import type { SourcePosition } from "../../model/source-position.ts";
 
 /** Loki's position for an error without a location. */
-const NO_POSITION: Place = { line: 0, column: 0 };
+const NO_POSITION: SourcePosition = { line: 0, column: 0 };
 
 /** `parse error at line 1, col 2: …`, or `parse error : …` for what is wrong with the query as a whole. */
 export class ParseError extends BadRequest {
@@ -15,7 +15,7 @@ export class ParseError extends BadRequest {
 
   constructor(
     reason: string,
-    { line, column, offset }: Place & { readonly offset?: number } = NO_POSITION,
+    { line, column, offset }: SourcePosition & { readonly offset?: number } = NO_POSITION,
     options: { cause?: unknown } = {},
   ) {
     const location = line === 0 && column === 0 ? " " : ` at line ${line}, col ${column}`;

@@ -1,6 +1,6 @@
 /** Parses the values of LogQL literals. */
 import { escapeByte, rawBytes, rawText } from "../../lib/bytes/raw-text.ts";
-import { parseByteSize } from "../../lib/go/bytes-size.ts";
+import { parseByteSize } from "../../lib/go/byte-size.ts";
 import { parseGoDuration, parsePromDuration } from "../../lib/go/duration.ts";
 import { floatError, parseGoFloat } from "../../lib/go/float.ts";
 import { GoError } from "../../lib/go/go-error.ts";

@@ -2,7 +2,7 @@
  * Prints an AST as Loki does, such that parsing the text gives the same AST. Where 2.9.1 loses
  * information (rounded sizes, `by ()`), it is printed in full, as in 3.x.
  */
-import { printByteSize } from "../../lib/go/bytes-size.ts";
+import { printByteSize } from "../../lib/go/byte-size.ts";
 import { printGoDuration, printPromDuration } from "../../lib/go/duration.ts";
 import { formatFixed, formatFloat, formatV } from "../../lib/go/float.ts";
 import { quote } from "../../lib/go/quote.ts";

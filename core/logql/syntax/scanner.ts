@@ -1,11 +1,11 @@
 /** Tokenizes like Go's text/scanner, whose error texts and positions Loki exposes. */
-import type { Place } from "../../model/place.ts";
+import type { SourcePosition } from "../../model/source-position.ts";
 
 export type Lexeme = "end" | "word" | "number" | "string" | "raw-string" | "char" | "other";
 
 export interface LexError {
   readonly reason: string;
-  readonly position: Place;
+  readonly position: SourcePosition;
   /** Where the token starts in the text. */
   readonly offset: number;
 }
@@ -19,7 +19,7 @@ export class TextScanner {
   char = "";
   /** The start of the last token. */
   offset = 0;
-  position: Place = { line: 0, column: 0 };
+  position: SourcePosition = { line: 0, column: 0 };
   /** The first error, with the position of the token being read. */
   error: LexError | undefined;
 

@@ -2,7 +2,7 @@
 import type { QueryResult } from "../../model/result.ts";
 import { newScanStats, type ScanStats } from "../../model/stats.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Direction, LinesAnswer, QueryAnswer } from "../../ports/query-service.ts";
+import type { Direction, LinesOutput, QueryOutput } from "../../ports/query-service.ts";
 import { groupLines } from "./operators/group-by-stream.ts";
 import { collectLines } from "./operators/ordered-rows.ts";
 import type { Budget } from "./runtime/budget.ts";
@@ -11,7 +11,7 @@ export async function answerOf(
   clock: Clock,
   run: (stats: ScanStats) => Promise<QueryResult>,
   scan = newScanStats(),
-): Promise<QueryAnswer> {
+): Promise<QueryOutput> {
   const started = clock.ticksMs();
   const result = await run(scan);
   const execMs = clock.ticksMs() - started;
@@ -20,7 +20,7 @@ export async function answerOf(
 }
 
 /** Reads all lines into one page. */
-export async function collectPage(clock: Clock, lines: LinesAnswer): Promise<QueryAnswer> {
+export async function collectPage(clock: Clock, lines: LinesOutput): Promise<QueryOutput> {
   const collect = async () =>
     ({ kind: "streams", streams: groupLines(await collectLines(lines.batches)) }) as const;
   const answer = await answerOf(clock, collect, lines.scan);
@@ -31,10 +31,10 @@ export async function collectPage(clock: Clock, lines: LinesAnswer): Promise<Que
 /** Reads matches and their neighbors into one result. The limit counts only matches, so a budget bounds it. */
 export function collectNeighbors(
   clock: Clock,
-  lines: LinesAnswer,
+  lines: LinesOutput,
   direction: Direction,
   budget: Budget,
-): Promise<QueryAnswer> {
+): Promise<QueryOutput> {
   const sign = direction === "forward" ? 1 : -1;
   const collect = async (): Promise<QueryResult> => {
     const all = await collectLines(lines.batches, budget);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import {
   ask,
@@ -17,7 +17,7 @@ import { Random } from "../../sim/random.ts";
 import { partitionSpans, scanRanges } from "./exchange/partition.ts";
 import type { Querier } from "./service.ts";
 
-const labels = labelsOf({ app: "x" });
+const labels = createLabels({ app: "x" });
 const STORED = { blockSize: 100, targetSize: 400, flushed: 10, twice: false, skips: true };
 const COUNT = 'sum(count_over_time({app="x"}[10s]))';
 

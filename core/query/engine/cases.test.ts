@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
-import { sameLabels } from "../../lib/labels/labels.ts";
+import { labelsEqual } from "../../lib/labels/labels.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { QueryResult } from "../../model/result.ts";
@@ -83,7 +83,7 @@ function checkMatrix(got: QueryResult, want: readonly string[]): void {
   want.forEach((text, index) => {
     const [, labels, points] = /^(\{.*?\}) (.*)$/.exec(text)!;
     const series = got.series[index]!;
-    assert.ok(sameLabels(series.labels, readLabels(labels!)), `${texts[index]}, want ${text}`);
+    assert.ok(labelsEqual(series.labels, readLabels(labels!)), `${texts[index]}, want ${text}`);
     const wanted = points!.split(" ").map((point) => point.split(":") as [string, string]);
     const times = wanted.map(([time]) => Number((EPOCH + readTime(time)) / 1_000_000n));
     assert.deepEqual(series.times, times, `${texts[index]}, want ${text}`);
@@ -105,7 +105,7 @@ function checkInstant(got: QueryResult, want: readonly string[]): void {
   want.forEach((text, index) => {
     const [, labels, value] = /^(\{.*\}) (\S+)$/.exec(text)!;
     const sample = got.samples[index]!;
-    assert.ok(sameLabels(sample.labels, readLabels(labels!)), `${texts[index]}, want ${text}`);
+    assert.ok(labelsEqual(sample.labels, readLabels(labels!)), `${texts[index]}, want ${text}`);
     assert.ok(isClose(sample.value, numberOf(value!)), `${texts[index]}, want ${text}`);
   });
 }

@@ -11,13 +11,13 @@ import { DEFAULT_INGESTER } from "../../ingest/ingester/settings.ts";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { SILENT } from "../../ports/journal.ts";
 import type { BlockHandle, Span } from "../../ports/log-source.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import type { GetOptions } from "../../ports/object-store.ts";
 import type { RangeRequest } from "../../ports/query-service.ts";
 import { SimClock } from "../../sim/clock.ts";
@@ -60,7 +60,13 @@ class FarStore extends MemoryObjectStore {
 const filled = (async (): Promise<MemoryObjectStore> => {
   const objects = new MemoryObjectStore();
   const clock = new SimClock(START);
-  const parts = { codecs: portableCodecs, clock, limits: LIMITS, journal: SILENT, schema: SCHEMA };
+  const parts = {
+    codecs: portableCodecs,
+    clock,
+    limits: LIMITS,
+    journal: NOOP_LOGGER,
+    schema: SCHEMA,
+  };
   const bucket = new Bucket({
     ...parts,
     objects,
@@ -70,9 +76,9 @@ const filled = (async (): Promise<MemoryObjectStore> => {
   });
   const random = new Random(7);
   for (let day = 0; day < DAYS; day++) {
-    const ingester = new Ingester({ ...parts, settings: DEFAULT_INGESTER, meter: UNMETERED });
+    const ingester = new Ingester({ ...parts, settings: DEFAULT_INGESTER, meter: NOOP_METER });
     for (let chunk = 0; chunk < CHUNKS_A_DAY; chunk++) {
-      const labels = labelsOf({ app: `a${day}-${chunk}` });
+      const labels = createLabels({ app: `a${day}-${chunk}` });
       const texts = Array.from({ length: LINES }, () => hex(random.bytes(200)));
       const ends = new Uint32Array(LINES);
       texts.reduce((end, text, row) => (ends[row] = end + text.length), 0);
@@ -111,7 +117,7 @@ async function given(fetch?: FetchBounds): Promise<{ far: FarStore; querier: Que
     codecs: portableCodecs,
     clock,
     limits: LIMITS,
-    journal: SILENT,
+    journal: NOOP_LOGGER,
     schema: SCHEMA,
     form: "plain",
     indexPrefix: "index/",

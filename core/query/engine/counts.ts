@@ -9,7 +9,7 @@ import type { Labels } from "../../model/labels.ts";
 import { DETECTED_LEVEL } from "../../model/levels.ts";
 import { LEVEL_LABELS, lineLevel, normalizeLevel } from "../../model/line-level.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { msOf } from "../../model/time.ts";
+import { nsToMs } from "../../model/time.ts";
 import type {
   CountRequest,
   CountSeries,
@@ -124,7 +124,7 @@ async function visitSamples(
   { service, tenants, warn, signal }: CountContext,
   visit: (labels: Labels, lines: number, startMs: number) => void,
 ): Promise<void> {
-  const stepMs = msOf(steps.step);
+  const stepMs = nsToMs(steps.step);
   const common = { query: printExpr(expr), limit: 1, direction: "backward" } as const;
   const request: QueryRequest =
     steps.count === 1
@@ -141,7 +141,7 @@ async function visitSamples(
   for (const text of warnings) warn(text);
   if (result.kind === "vector") {
     for (const { labels, value } of result.samples)
-      visit(labels, value, msOf(steps.first) - stepMs);
+      visit(labels, value, nsToMs(steps.first) - stepMs);
   } else if (result.kind === "matrix") {
     for (const { labels, times, values } of result.series)
       for (const [index, ms] of times.entries()) visit(labels, values[index]!, ms - stepMs);
@@ -156,7 +156,7 @@ function lineScan(
   { query, start, end }: CountRequest,
   { service, tenants, warn, signal }: CountContext,
 ): LineScan {
-  const stepMs = Math.max(1, msOf(end - start));
+  const stepMs = Math.max(1, nsToMs(end - start));
   const request: RangeRequest = {
     kind: "range",
     query,
@@ -192,7 +192,7 @@ async function scanLevels(scan: LineScan, by: string, stepMs: number): Promise<L
   await scan(({ time, line, labels: { labels } }) => {
     if (labelValue(labels, DETECTED_LEVEL) === "") storedLevels = false;
     const stated = LEVEL_LABELS.map((name) => labelValue(labels, name));
-    tally.add(stepKey(msOf(time), stepMs, lineLevel(line, stated), labelValue(labels, by)), 1);
+    tally.add(stepKey(nsToMs(time), stepMs, lineLevel(line, stated), labelValue(labels, by)), 1);
   });
   return { storedLevels, series: toSeries(tally) };
 }

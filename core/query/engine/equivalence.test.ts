@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { rounds } from "../../../fixtures/rounds.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import type { QueryResult } from "../../model/result.ts";
 import {
   ask,
@@ -46,13 +46,13 @@ const entries: fc.Arbitrary<TestEntry[]> = fc
   )
   .map((rows) =>
     rows.map(({ stream, ms, value, level, traced }, index) => ({
-      labels: labelsOf({ app: "x", stream }),
+      labels: createLabels({ app: "x", stream }),
       time: EPOCH + BigInt(ms) * 1_000_000n,
       line:
         stream === "b"
           ? json({ n: index, v: value, level })
           : `n=${index} v=${value} level=${level}`,
-      metadata: traced ? labelsOf({ trace: `t${index % 2}` }) : [],
+      metadata: traced ? createLabels({ trace: `t${index % 2}` }) : [],
     })),
   );
 

@@ -8,7 +8,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { LimitExceeded } from "../../model/errors.ts";
@@ -72,10 +72,10 @@ const entries: fc.Arbitrary<TestEntry[]> = fc
   )
   .map((rows) =>
     rows.map(({ stream, seconds, value, level }, index) => ({
-      labels: labelsOf({ app: "x", stream }),
+      labels: createLabels({ app: "x", stream }),
       time: BASE + BigInt(seconds) * NS_PER_SECOND,
       line: `n=${index} v=${value} level=${level}`,
-      metadata: index % 3 === 0 ? labelsOf({ trace: `t${index % 2}` }) : [],
+      metadata: index % 3 === 0 ? createLabels({ trace: `t${index % 2}` }) : [],
     })),
   );
 
@@ -209,7 +209,7 @@ function assertClose(got: QueryResult, want: QueryResult, query: string): void {
 
 function entriesOf(count: number, labelOf: (index: number) => Record<string, string>): TestEntry[] {
   return Array.from({ length: count }, (_, index) => ({
-    labels: labelsOf({ app: "x", ...labelOf(index) }),
+    labels: createLabels({ app: "x", ...labelOf(index) }),
     time: BASE + BigInt(index) * 10_000_000n,
     line: `v=${index} text`,
     metadata: [],

@@ -1,7 +1,7 @@
 /** Explains a query: its plan and estimated input and, with `analyze`, what its execution did. */
 
 import { Pacer } from "../../lib/concurrency/pacer.ts";
-import { printBinarySize } from "../../lib/go/bytes-size.ts";
+import { printBinarySize } from "../../lib/go/byte-size.ts";
 import { printStage } from "../../logql/syntax/print.ts";
 import type { StreamBlock, StreamId } from "../../model/block.ts";
 import { LimitExceeded } from "../../model/errors.ts";

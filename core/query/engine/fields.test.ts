@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { rounds } from "../../../fixtures/rounds.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import type { QueryResult } from "../../model/result.ts";
 import {
   ask,
@@ -55,10 +55,10 @@ function linesBy(print: Line): fc.Arbitrary<TestEntry[]> {
     rows.map(({ given, ms, cut, level }, index) => {
       const line = print({ n: index, ...given });
       return {
-        labels: labelsOf({ app: "x" }),
+        labels: createLabels({ app: "x" }),
         time: EPOCH + BigInt(ms) * 1_000_000n + BigInt(index),
         line: cut === 0 ? line.slice(0, line.length >> 1) : line,
-        metadata: level === undefined ? [] : labelsOf({ level }),
+        metadata: level === undefined ? [] : createLabels({ level }),
       };
     }),
   );
@@ -119,8 +119,8 @@ test("of two fields that come to one name, the first of the line counts", async 
       { level: "r", k: 1 },
       { level_extracted: "q", level: "r" },
     ].map((own, index) => ({
-      labels: labelsOf({ app: "x" }),
-      metadata: labelsOf({ level: "info" }),
+      labels: createLabels({ app: "x" }),
+      metadata: createLabels({ level: "info" }),
       time: EPOCH + BigInt(index + 1),
       line: print(own),
     }));
@@ -139,7 +139,7 @@ test("of two fields that come to one name, the first of the line counts", async 
 
 test("streams that are counted alike keep the labels that a query asks for, and rows with an error all", async () => {
   const given = Array.from({ length: 12 }, (_, index) => ({
-    labels: labelsOf({ app: "x", pod: `p${index % 3}`, ...(index % 3 === 2 && { n: "7" }) }),
+    labels: createLabels({ app: "x", pod: `p${index % 3}`, ...(index % 3 === 2 && { n: "7" }) }),
     metadata: [],
     time: EPOCH + BigInt(index + 1),
     line: index === 11 ? '{"cut' : json({ n: index % 2, took: index, ok: true }),

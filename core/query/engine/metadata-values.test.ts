@@ -1,7 +1,7 @@
 /** Queries for one value of metadata that has very many, such as a trace id: index segments tell which chunks lack it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { ask, EPOCH, MEMORY, querierOf, SECOND } from "../../server/routes/testing/kept-lines.ts";
 import type { TestEntry } from "./scan/memory-scanner.ts";
@@ -14,14 +14,14 @@ const STORED = { ...MEMORY, blockSize: 4096, flushed: 10, skips: true };
 const LINES: TestEntry[] = Array.from({ length: STREAMS * ROWS }, (_, number) => {
   const stream = number % STREAMS;
   return {
-    labels: labelsOf({
+    labels: createLabels({
       app: "x",
       pod: `${stream}`,
       ...(stream === STREAMS - 1 && { trace_id: "own" }),
     }),
     time: EPOCH + SECOND + BigInt(number) * 1_000_000n,
     line: `n=${number} parsed=p${number}`,
-    metadata: labelsOf({
+    metadata: createLabels({
       trace_id: `t${number}`,
       span_id: `s${number}`,
       even: `${number % 2 === 0}`,

@@ -1,7 +1,7 @@
 import { addStats, newScanStats } from "../../model/stats.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { QueryAnswer, QueryService, RangeRequest } from "../../ports/query-service.ts";
+import type { QueryOutput, QueryService, RangeRequest } from "../../ports/query-service.ts";
 import { collectPage } from "./answer.ts";
 import { parseCursor, printCursor } from "./cursor.ts";
 
@@ -29,7 +29,7 @@ function readPage(
   tenants: readonly Tenant[],
   request: RangeRequest,
   signal: AbortSignal,
-): Promise<QueryAnswer> {
+): Promise<QueryOutput> {
   const scan = newScanStats();
   const isForward = request.direction === "forward";
   let next: string | undefined;

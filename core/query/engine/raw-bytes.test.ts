@@ -1,14 +1,14 @@
 /** `|=` and `!=` look for bytes, also for those that are no UTF-8 by themselves. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { printExpr } from "../../logql/syntax/print.ts";
 import { ask, EPOCH, MEMORY, querierOf, SECOND } from "../../server/routes/testing/kept-lines.ts";
 
 const LINES = ["the order of the café is late", "the order of the cafe is late", "lost: \ufffd"];
 const ENTRIES = LINES.map((line, index) => ({
-  labels: labelsOf({ app: "x" }),
+  labels: createLabels({ app: "x" }),
   time: EPOCH + BigInt(index + 1) * SECOND,
   line,
   metadata: [],

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RE2JS } from "re2js";
-import { LineBounds } from "../../analysis/logfile/line-pieces.ts";
+import { LineBounds } from "../../analysis/logfile/line-splitter.ts";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import { compileMatcher } from "../../lib/labels/matcher.ts";
 import { compileLineFilter } from "../../logql/stages/line-filter.ts";
 import { blockOf } from "../../logql/stages/testing/blocks.ts";
@@ -196,10 +196,10 @@ for (const [name, layout] of [
 ] as const) {
   test(`planned queries agree with re2js, ${name}`, async () => {
     const entries = TEXTS.map((line, row) => ({
-      labels: labelsOf({ app: "x" }),
+      labels: createLabels({ app: "x" }),
       time: EPOCH + SECOND + BigInt(row),
       line,
-      metadata: labelsOf({ meta: line }),
+      metadata: createLabels({ meta: line }),
     }));
     const querier = await querierOf(entries, layout);
     for (const pattern of patterns(30)) {

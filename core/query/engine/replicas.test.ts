@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
 import { newScanStats } from "../../model/stats.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
@@ -15,7 +15,7 @@ import { handleOf } from "../../storage/store/open-span.ts";
 import { blockOf, type TestEntry } from "./scan/memory-scanner.ts";
 import { SourceScanner } from "./scan/scanner.ts";
 
-const stream = { labels: labelsOf({ app: "x" }), fingerprint: 1n };
+const stream = { labels: createLabels({ app: "x" }), fingerprint: 1n };
 const BLOCK_ROWS_MAX = 20;
 
 /** Neighbours may differ in nothing but a byte of their line, or of their metadata. */
@@ -25,7 +25,7 @@ function entriesOf(random: Random): TestEntry[] {
     labels: stream.labels,
     time: (time += BigInt(random.pick([0, 1, 1, 5]))),
     line: `line ${index >> 1}`,
-    metadata: labelsOf({ side: `${index & 1}` }),
+    metadata: createLabels({ side: `${index & 1}` }),
   }));
 }
 

@@ -1,6 +1,6 @@
 /** The tenants of a query, with their sources and limits. */
 import { BadRequest } from "../../model/errors.ts";
-import type { Limits, LimitsOf } from "../../model/limits.ts";
+import type { Limits, LimitsProvider } from "../../model/limits.ts";
 import type { Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { LogSource } from "../../ports/log-source.ts";
@@ -22,7 +22,7 @@ export interface Scope {
 export interface ScopeParts extends Pick<ScannerOptions, "fetch" | "workers" | "taskBytes"> {
   /** In the order in which data moves: an ingester before its store. */
   readonly sources: readonly LogSource[];
-  readonly limits: LimitsOf;
+  readonly limits: LimitsProvider;
   /** Decides what a shard means; tsdb is assumed without it. */
   readonly schema?: Schema;
   /** What all queries may hold together; without it each has only its own limit. */

@@ -3,7 +3,7 @@
  * what they touched. One process with ingester and store, a bucket without a server and a file in a
  * CI job are all this, over different sources.
  */
-import type { MemoryShare } from "../../lib/concurrency/memory-pool.ts";
+import type { MemoryReservation } from "../../lib/concurrency/memory-pool.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
@@ -18,10 +18,10 @@ import type {
   ContextRequest,
   Explanation,
   LineEntry,
-  LinesAnswer,
+  LinesOutput,
   LinesRequest,
   PreparedQuery,
-  QueryAnswer,
+  QueryOutput,
   QueryRequest,
   QueryService,
 } from "../../ports/query-service.ts";
@@ -99,7 +99,7 @@ export class Querier implements QueryService {
     return { kind, run };
   }
 
-  lines(tenants: readonly Tenant[], request: LinesRequest, signal: AbortSignal): LinesAnswer {
+  lines(tenants: readonly Tenant[], request: LinesRequest, signal: AbortSignal): LinesOutput {
     const asked = this.#asked(tenants, request, 0);
     const { expr } = asked;
     checkText(expr, request.query, asked.scope.limits, request.tags);
@@ -125,7 +125,7 @@ export class Querier implements QueryService {
     tenants: readonly Tenant[],
     request: ContextRequest,
     signal: AbortSignal,
-  ): Promise<QueryAnswer> {
+  ): Promise<QueryOutput> {
     checkAround(request);
     const scope = scopeOf(tenants, this.#parts);
     const { matchers } = request;
@@ -191,7 +191,7 @@ export class Querier implements QueryService {
     signal: AbortSignal,
     whole = query,
     partialSeries = false,
-  ): Promise<QueryAnswer> {
+  ): Promise<QueryOutput> {
     const { clock } = this.#parts;
     if (query.outside) return await answerOf(clock, async () => nothingOf(query));
     const { expr, params, scope } = query;
@@ -230,11 +230,14 @@ export class Querier implements QueryService {
   }
 
   /** The work starts over if other queries hold the memory that it needs. */
-  #withMemory<T>(signal: AbortSignal, work: (memory?: MemoryShare) => Promise<T>): Promise<T> {
+  #withMemory<T>(
+    signal: AbortSignal,
+    work: (memory?: MemoryReservation) => Promise<T>,
+  ): Promise<T> {
     return this.#parts.memory?.run(work, signal) ?? work();
   }
 
-  #start({ scanner, limits }: Scope, signal: AbortSignal, memory: MemoryShare | undefined) {
+  #start({ scanner, limits }: Scope, signal: AbortSignal, memory: MemoryReservation | undefined) {
     const { search, clock } = this.#parts;
     const limit = new TimeLimit(limits.queryTimeoutMs, clock, signal);
     const context = { scanner, search, clock, stats: newScanStats(), signal: limit.signal, memory };
@@ -248,7 +251,7 @@ export class Querier implements QueryService {
     if (around !== undefined) checkAround(around, expr);
     const after = cursor ? parseCursor(cursor, request) : undefined;
     const plan = logPlan(expr, params);
-    return (signal: AbortSignal, memory?: MemoryShare): LinesAnswer => {
+    return (signal: AbortSignal, memory?: MemoryReservation): LinesOutput => {
       const { limit, context } = this.#start(scope, signal, memory);
       const query = new LogQuery(plan, params.limits, context, { after });
       async function* batches() {
@@ -271,7 +274,7 @@ export class Querier implements QueryService {
 }
 
 /** The merge may emit a few lines per block, and each batch costs a timer and a write. */
-async function* coalesce(batches: LinesAnswer["batches"]) {
+async function* coalesce(batches: LinesOutput["batches"]) {
   const lines: LineEntry[] = [];
   let bytes = 0;
   for await (const batch of batches) {
@@ -284,7 +287,7 @@ async function* coalesce(batches: LinesAnswer["batches"]) {
   if (lines.length > 0) yield lines;
 }
 
-async function* closing(batches: LinesAnswer["batches"], memory: MemoryShare | undefined) {
+async function* closing(batches: LinesOutput["batches"], memory: MemoryReservation | undefined) {
   try {
     yield* batches;
   } finally {

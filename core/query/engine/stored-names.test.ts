@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import { blockOf } from "../../logql/stages/testing/blocks.ts";
 import { ask, EPOCH, MEMORY, querierOf, SECOND } from "../../server/routes/testing/kept-lines.ts";
 import { CompiledQuery } from "../../storage/deletes/compiled.ts";
@@ -28,10 +28,10 @@ function entriesOf(namesOf: (row: number) => readonly string[], otherNames = 0) 
         ? Array.from({ length: otherNames }, (_, at) => [`other${at}`, "x"])
         : namesOf(row).map((name, at) => [name, values[at]!]);
     return {
-      labels: labelsOf({ app: "x", k8s_pod: "outer" }),
+      labels: createLabels({ app: "x", k8s_pod: "outer" }),
       time: EPOCH + SECOND + BigInt(row) * 1_000_000n,
       line: `n=${row}`,
-      metadata: labelsOf(Object.fromEntries(pairs)),
+      metadata: createLabels(Object.fromEntries(pairs)),
     };
   });
 }

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { rowsToBlock } from "../../../fixtures/chunk/rows.ts";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import type { ResultStream } from "../../model/result.ts";
@@ -12,8 +12,8 @@ import { checkTenant } from "../../model/tenant.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { type Follower, tail } from "./tail.ts";
 
-const A = labelsOf({ app: "a" });
-const B = labelsOf({ app: "b" });
+const A = createLabels({ app: "a" });
+const B = createLabels({ app: "b" });
 
 /** A stream of a backward query's answer. */
 const past = (labels: typeof A, ...lines: [bigint, string][]): ResultStream => ({

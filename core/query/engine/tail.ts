@@ -5,9 +5,9 @@
 import { labelsKey } from "../../lib/labels/labels.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
 import type { StreamBlock, StreamId } from "../../model/block.ts";
+import { EmittedLines } from "../../model/emitted-lines.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import type { QueryResult } from "../../model/result.ts";
-import { Shown } from "../../model/shown.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { NS_PER_MS } from "../../model/time.ts";
 import type { TailBatch, TailEntry, TailRequest } from "../../ports/tail.ts";
@@ -45,7 +45,7 @@ export async function* tail(parts: TailParts): AsyncGenerator<TailBatch> {
   try {
     const now = clock.now();
     const past = entriesOf(await parts.history(request.start, now));
-    const shown = new Shown();
+    const shown = new EmittedLines();
     for (const entry of past) shown.add(keyOf(entry));
     if (past.length > 0) yield { entries: past };
     while (!signal.aborted) {
@@ -55,7 +55,7 @@ export async function* tail(parts: TailParts): AsyncGenerator<TailBatch> {
       const { rows, dropped, droppedMore = 0 } = follower.take();
       const entries = rows
         .flatMap((block) => run(pipeline, block))
-        .filter((entry) => entry.time > now || !shown.takes(keyOf(entry)))
+        .filter((entry) => entry.time > now || !shown.consume(keyOf(entry)))
         .sort((a, b) => (a.time < b.time ? -1 : a.time > b.time ? 1 : 0));
       // After one round nothing of the past can come again.
       if (clock.now() > now + SHOWN_FOR) shown.clear();

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { newScanStats } from "../../model/stats.ts";
@@ -17,7 +17,7 @@ const STEPS = 4000;
 
 function linesOf(count: number, streams: number): TestEntry[] {
   return Array.from({ length: count }, (_, index) => ({
-    labels: labelsOf({ app: "a", pod: `${index % streams}` }),
+    labels: createLabels({ app: "a", pod: `${index % streams}` }),
     time: BASE + BigInt(Math.floor(index / streams)) * NS_PER_MS,
     line: `n=${(index * 7919) % 1009}`,
     metadata: [],

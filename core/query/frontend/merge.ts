@@ -12,14 +12,14 @@ import {
   streamLabels,
 } from "../../model/result.ts";
 import { addStats, newScanStats } from "../../model/stats.ts";
-import type { LineEntry, QueryAnswer, QueryStats } from "../../ports/query-service.ts";
+import type { LineEntry, QueryOutput, QueryStats } from "../../ports/query-service.ts";
 import type { SortedBatch } from "../engine/operators/merge.ts";
 import { mergeRuns } from "../engine/operators/merge.ts";
 import type { LogPlan } from "../engine/plan/plan.ts";
 
 /** The lines of log responses in query order, up to the limit. */
 export async function mergeLines(
-  answers: readonly QueryAnswer[],
+  answers: readonly QueryOutput[],
   { direction, limit }: Pick<LogPlan, "direction" | "limit">,
 ): Promise<LineEntry[]> {
   // The runs come in no order, so nothing may be emitted before all are added.
@@ -78,9 +78,9 @@ export function resultSeries(result: QueryResult): readonly MatrixSeries[] {
 /** A merged result with the statistics and warnings of the responses behind it. */
 export function mergedAnswer(
   result: QueryResult,
-  answers: readonly QueryAnswer[] = [],
+  answers: readonly QueryOutput[] = [],
   overrides: Partial<QueryStats> = {},
-): QueryAnswer {
+): QueryOutput {
   const sum = { scan: newScanStats(), execMs: 0, queueMs: 0, subqueries: 0, splits: 0, shards: 0 };
   for (const { stats } of answers) {
     addStats(sum.scan, stats.scan);

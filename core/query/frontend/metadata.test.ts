@@ -12,13 +12,13 @@ import {
 } from "../../../fixtures/http/frontend.ts";
 import { EmbeddedCache } from "../../lib/cache/embedded-cache.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import type { QueryService } from "../../ports/query-service.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import type { TimeRange } from "./results-cache.ts";
 
-const OLD = { start: START, end: START + nsOf(1_200_000) };
+const OLD = { start: START, end: START + msToNs(1_200_000) };
 
 function cached(generationOf = () => "") {
   const cache = new EmbeddedCache({ bytesMax: 1 << 24, ttlMs: 0, clock: new SimClock() });
@@ -49,8 +49,8 @@ test("cached = uncached, for windows by chance", async () => {
   const { frontend, querier } = cached();
   const random = new Random(1);
   for (let round = 0; round < 15; round++) {
-    const start = START + nsOf(random.int(-2, 12) * 150_000);
-    const time = { start, end: start + nsOf(random.int(1, 8) * 150_000) };
+    const start = START + msToNs(random.int(-2, 12) * 150_000);
+    const time = { start, end: start + msToNs(random.int(1, 8) * 150_000) };
     assert.deepEqual(await knows(frontend, time), await knows(querier, time), `round ${round}`);
   }
 });

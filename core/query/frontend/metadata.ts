@@ -4,12 +4,12 @@
  */
 
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import { parseSelector } from "../../logql/syntax/parse.ts";
-import type { LimitsOf } from "../../model/limits.ts";
+import type { LimitsProvider } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import type { Cache } from "../../ports/cache.ts";
 import type { QueryService, SelectorRequest, Warn } from "../../ports/query-service.ts";
 import { sortByBytes } from "../../storage/tsdb/strings.ts";
@@ -34,7 +34,7 @@ type Kind = "labels" | "series" | "stats" | "volume";
 
 export interface MetadataOptions extends CacheOptions {
   readonly api: QuerierApi;
-  readonly limits: LimitsOf;
+  readonly limits: LimitsProvider;
   readonly indexCaches?: Readonly<Partial<Record<Kind, Cache | undefined>>>;
 }
 
@@ -66,7 +66,7 @@ export function metadataService(
       const params = { "match[]": request.groups.map(printMatchers), shards: request.shards };
       const endpoint = ["series", "series", params] as const;
       const found = await list<Record<string, string>>(endpoint, request, { tenants, signal });
-      return [...new Map(found.map(labelsOf).map((set) => [printLabels(set), set])).values()];
+      return [...new Map(found.map(createLabels).map((set) => [printLabels(set), set])).values()];
     },
 
     indexStats(tenants, request, signal) {
@@ -111,7 +111,7 @@ export function metadataService(
     const window = allowedRange(range, scope.limits, clock.now());
     if (window === undefined) return [];
     const { start, end } = window;
-    const size = nsOf(scope.limits.splitMetadataQueriesByIntervalMs);
+    const size = msToNs(scope.limits.splitMetadataQueriesByIntervalMs);
     const splits = splitRange({ start, end }, 1n, end - start < SPLITS_MAX * size ? size : 0n);
     const recent = splits.findIndex((split) => !cacheFor(endpoint, split, context));
     if (recent >= 0) splits.splice(recent, Infinity, { start: splits[recent]!.start, end });
@@ -126,7 +126,7 @@ export function metadataService(
     const { limits } = tenantScope(tenants);
     const isList = kind === "labels" || kind === "series";
     const ownMs = isList ? limits.maxMetadataCacheFreshnessMs : limits.maxStatsCacheFreshnessMs;
-    const settled = clock.now() - nsOf(Math.max(ownMs, limits.maxCacheFreshnessMs));
+    const settled = clock.now() - msToNs(Math.max(ownMs, limits.maxCacheFreshnessMs));
     return end <= settled ? options.indexCaches?.[kind] : undefined;
   }
 

@@ -5,7 +5,7 @@ import { testServices } from "../../../fixtures/http/fakes.ts";
 import { END, given, START, signal } from "../../../fixtures/http/frontend.ts";
 import type { MessageInit } from "../../cluster/rpc/message.ts";
 import { TYPED_REQUEST, TYPED_RESPONSE } from "../../cluster/rpc/query-range.ts";
-import { msOf } from "../../model/time.ts";
+import { nsToMs } from "../../model/time.ts";
 import { makeApp } from "../../server/routes/app.ts";
 import { messageOfResponse, requestOf } from "./http-messages.ts";
 import { forFrontends } from "./loki-responses.ts";
@@ -28,8 +28,8 @@ async function ask(draft: MessageInit<typeof TYPED_REQUEST>) {
 test("shards keep all 64 bits of their bounds", async () => {
   const shardsRequest = {
     ...ASKED,
-    from: msOf(START),
-    through: msOf(END),
+    from: nsToMs(START),
+    through: nsToMs(END),
     targetBytesPerShard: 4000,
   };
   const { shards } = (await ask({ shardsRequest })).shardsResponse!.response!;
@@ -46,7 +46,7 @@ test("detected labels have sketches, fields their parsers, and patterns may be n
 
 test("a scalar is one sample at the moment asked for", async () => {
   const { prom } = await ask({ instant: { query: "1 + 2", timeTs: END } });
-  const result = [{ labels: [], samples: [{ value: 3, timestampMs: msOf(END) }] }];
+  const result = [{ labels: [], samples: [{ value: 3, timestampMs: nsToMs(END) }] }];
   assert.deepEqual(prom?.response?.data, { resultType: "scalar", result });
 });
 

@@ -12,7 +12,7 @@ import type { Labels } from "../../model/labels.ts";
 import { groupBy } from "../../model/maps.ts";
 import type { ResultEntry } from "../../model/result.ts";
 import { streamLabels } from "../../model/result.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import { GENERATION_HEADER } from "./generation.ts";
 import {
   type HttpRequestMessage,
@@ -66,7 +66,7 @@ function indexEndpoint({ series, labels, stats, volume, shardsRequest }: TypedRe
   }
   const request = stats ?? shardsRequest ?? volume;
   if (request === undefined) return undefined;
-  const range = { start: nsOf(request.from), end: nsOf(request.through) };
+  const range = { start: msToNs(request.from), end: msToNs(request.through) };
   if (stats) return ["index/stats", { ...range, query: stats.matchers }];
   if (shardsRequest) {
     const { query, targetBytesPerShard } = shardsRequest;

@@ -5,7 +5,7 @@ import { BadRequest, Unavailable } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { CountRequest, Counts } from "../../ports/counts.ts";
 import type { PatternRequest, PatternSource } from "../../ports/patterns.ts";
-import type { QueryAnswer, QueryRequest } from "../../ports/query-service.ts";
+import type { QueryOutput, QueryRequest } from "../../ports/query-service.ts";
 import type { Generation } from "./generation.ts";
 import { type HttpResponseMessage, headerMessages } from "./http-messages.ts";
 import { ACTOR_HEADER, type Queriers } from "./queriers.ts";
@@ -42,7 +42,7 @@ export class QuerierApi implements PatternSource {
     this.#triesMax = triesMax;
   }
 
-  async query(request: QueryRequest, context: RequestContext): Promise<QueryAnswer> {
+  async query(request: QueryRequest, context: RequestContext): Promise<QueryOutput> {
     const params = { ...queryParams(request), shards: request.shards };
     if (request.kind === "instant")
       return readAnswer(await this.get(`${API}/query`, params, context), request.time);

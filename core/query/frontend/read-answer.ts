@@ -4,8 +4,8 @@ import type { Labels } from "../../model/labels.ts";
 import { groupBy } from "../../model/maps.ts";
 import type { QueryResult, ResultStream } from "../../model/result.ts";
 import { addWarning, newScanStats } from "../../model/stats.ts";
-import { msOf } from "../../model/time.ts";
-import type { QueryAnswer, QueryStats } from "../../ports/query-service.ts";
+import { nsToMs } from "../../model/time.ts";
+import type { QueryOutput, QueryStats } from "../../ports/query-service.ts";
 
 type LabelObject = Readonly<Record<string, string>>;
 type Point = readonly [seconds: number, value: string];
@@ -48,7 +48,7 @@ interface JsonStore {
 }
 
 /** `time` is that of an instant query. */
-export function readAnswer({ data, warnings = [] }: JsonAnswer, time?: bigint): QueryAnswer {
+export function readAnswer({ data, warnings = [] }: JsonAnswer, time?: bigint): QueryOutput {
   const stats = readStats(data.stats ?? {});
   for (const text of warnings) addWarning(stats.scan, text);
   const answer = { result: readResult(data, time), stats, warnings: stats.scan.warnings };
@@ -74,7 +74,7 @@ function readResult({ resultType: kind, result }: JsonResult, time?: bigint): Qu
     return { kind, samples };
   }
   // Loki's queriers give a scalar's time in seconds, its frontends in milliseconds.
-  const timeMs = time === undefined ? result[0] : msOf(time);
+  const timeMs = time === undefined ? result[0] : nsToMs(time);
   return { kind: "scalar", timeMs, value: readNumber(result[1]) };
 }
 

@@ -5,10 +5,10 @@
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import type { Limits } from "../../model/limits.ts";
 import type { MatrixSeries } from "../../model/result.ts";
-import { msOf, nsOf } from "../../model/time.ts";
+import { msToNs, nsToMs } from "../../model/time.ts";
 import type { Cache } from "../../ports/cache.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { QueryAnswer, QueryRequest, RangeRequest } from "../../ports/query-service.ts";
+import type { QueryOutput, QueryRequest, RangeRequest } from "../../ports/query-service.ts";
 import { floorTo } from "../engine/plan/steps.ts";
 import { pieceOf } from "../engine/plan/time-splits.ts";
 import { Generation, type GenerationOf } from "./generation.ts";
@@ -57,7 +57,7 @@ export async function lookUpSplits(
   const { results: cache, clock } = options;
   if (!cache || request.interval > 0n || request.isFresh || request.shards) return undefined;
   const splitMs = limits.splitQueriesByIntervalMs;
-  const settled = clock.now() - nsOf(limits.maxCacheFreshnessMs);
+  const settled = clock.now() - msToNs(limits.maxCacheFreshnessMs);
   const generation = new Generation((await options.generation?.(tenants)) ?? "");
   const keys = splits.map(({ start }) => {
     // On another grid the same query has other steps.
@@ -74,7 +74,7 @@ export async function lookUpSplits(
       return isLog && gaps.length > 0 ? [split] : gaps;
     }),
     /** Caches the response for one gap, or for adjacent gaps together. */
-    store(range: TimeRange, { result, warnings }: QueryAnswer): void {
+    store(range: TimeRange, { result, warnings }: QueryOutput): void {
       const lines = resultEntries(result);
       // A result that reached its limit has not read all of the range.
       if (warnings.length > 0 || !generation.isAgreed || (isLog && lines.length >= request.limit))
@@ -130,8 +130,8 @@ function clip(extent: Extent, range: TimeRange): Extent[] {
   const start = extent.start > range.start ? extent.start : range.start;
   const end = extent.end < range.end ? extent.end : range.end;
   if (start > end) return [];
-  const fromMs = msOf(start);
-  const throughMs = msOf(end);
+  const fromMs = nsToMs(start);
+  const throughMs = nsToMs(end);
   const series = extent.series.flatMap(({ labels, times, values }) => {
     const first = times.findIndex((time) => time >= fromMs);
     const after = times.findLastIndex((time) => time <= throughMs) + 1;

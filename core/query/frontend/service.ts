@@ -10,7 +10,7 @@ import { addStats, newScanStats } from "../../model/stats.ts";
 import type {
   Explanation,
   LinesRequest,
-  QueryAnswer,
+  QueryOutput,
   QueryRequest,
   QueryService,
 } from "../../ports/query-service.ts";
@@ -95,7 +95,7 @@ export function createFrontend(options: FrontendOptions): QueryService {
       clock,
       schema,
       isSharding,
-      send: (part, context) => permits.through(() => api.query(part, context), context.signal),
+      send: (part, context) => permits.run(() => api.query(part, context), context.signal),
       async estimate(plan, signal) {
         const stats = readingsOf(plan).map(({ matchers, from: start, through: end }) =>
           service.indexStats(context.tenants, { matchers, start, end }, signal),
@@ -117,7 +117,7 @@ export function createFrontend(options: FrontendOptions): QueryService {
 function pagedLines(
   request: LinesRequest,
   pageLines: number,
-  run: (page: LinesRequest) => Promise<QueryAnswer>,
+  run: (page: LinesRequest) => Promise<QueryOutput>,
 ) {
   const scan = newScanStats();
   let cursor: string | undefined = request.cursor ?? "";

@@ -7,9 +7,9 @@ import { getOrInsert } from "../../model/maps.ts";
 import type { MatrixSeries } from "../../model/result.ts";
 import { type Schema, touchesBolt } from "../../model/schema.ts";
 import { newScanStats } from "../../model/stats.ts";
-import { msOf, nsOf } from "../../model/time.ts";
+import { msToNs, nsToMs } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { QueryAnswer, QueryRequest } from "../../ports/query-service.ts";
+import type { QueryOutput, QueryRequest } from "../../ports/query-service.ts";
 import { fromLines } from "../engine/execute.ts";
 import { readingsOf } from "../engine/limits/estimate.ts";
 import { sortInTurns } from "../engine/operators/sort-in-turns.ts";
@@ -29,7 +29,7 @@ export interface FrontendQuery extends Asked {
   readonly schema: Schema;
   readonly isSharding: boolean;
   /** Sends a request to a querier, within `max_query_parallelism`. */
-  send(request: QueryRequest, context: RequestContext): Promise<QueryAnswer>;
+  send(request: QueryRequest, context: RequestContext): Promise<QueryOutput>;
   /** The bytes that a plan reads according to the index. */
   estimate(plan: Plan, signal: AbortSignal): Promise<number>;
   /** The same for the whole query, requested once. */
@@ -43,7 +43,7 @@ export async function runSharded(
   query: FrontendQuery,
   request: QueryRequest,
   context: RequestContext,
-): Promise<QueryAnswer> {
+): Promise<QueryOutput> {
   const { expr, params, send } = query;
   if (!allowsSharding(query, request)) return await send(request, context);
   const { start, end } =
@@ -83,7 +83,7 @@ export async function runSharded(
 function allowsSharding({ expr, params, clock, isSharding }: FrontendQuery, request: QueryRequest) {
   const { shardBytes, minShardingLookbackMs: lookbackMs } = params.limits;
   if (!isSharding || shardBytes <= 0 || request.shards || request.partialSeries) return false;
-  if (lookbackMs > 0 && params.start > clock.now() - nsOf(lookbackMs)) return false;
+  if (lookbackMs > 0 && params.start > clock.now() - msToNs(lookbackMs)) return false;
   if (expr.kind !== "log") return true;
   // Without stages, a query reaches its limit after reading very little.
   if (request.kind === "instant" || expr.stages.length === 0) return false;
@@ -103,7 +103,7 @@ async function shardCount(query: FrontendQuery, plan: Plan, signal: AbortSignal)
 
 export function readsBolt(plan: Plan, schema: Schema): boolean {
   return readingsOf(plan).some(({ from, through }) =>
-    touchesBolt(schema, msOf(from), msOf(through)),
+    touchesBolt(schema, nsToMs(from), nsToMs(through)),
   );
 }
 
@@ -121,7 +121,7 @@ function leafQuery({ leaves, scans }: MetricPlan, index: number): string {
 
 /** A series may be in several shards, because stages and grouping change labels. */
 async function* combineShards(
-  answers: readonly QueryAnswer[],
+  answers: readonly QueryOutput[],
   combine: Combine,
   { steps }: MetricPlan,
   pacer: Pacer,

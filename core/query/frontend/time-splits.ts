@@ -4,14 +4,14 @@
  * A log query is treated as having a step of one nanosecond.
  */
 
+import { mapWithLookahead } from "../../lib/concurrency/lookahead.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
-import { startedAhead } from "../../lib/concurrency/started-ahead.ts";
 import { longestRange } from "../../logql/syntax/visit.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
 import type { MatrixSeries } from "../../model/result.ts";
-import { nsOf } from "../../model/time.ts";
-import type { QueryAnswer, QueryRequest, RangeRequest } from "../../ports/query-service.ts";
+import { msToNs } from "../../model/time.ts";
+import type { QueryOutput, QueryRequest, RangeRequest } from "../../ports/query-service.ts";
 import { fromLines } from "../engine/execute.ts";
 import { orderLines } from "../engine/operators/global-stages.ts";
 import { isOverSeries } from "../engine/operators/vector/result.ts";
@@ -33,7 +33,7 @@ export async function runSplits(
   request: Request,
   context: RequestContext,
   caching: CacheOptions,
-): Promise<QueryAnswer> {
+): Promise<QueryOutput> {
   const { params, clock } = query;
   const { limits } = params;
   const plan = makePlan(query.expr, params);
@@ -41,7 +41,7 @@ export async function runSplits(
   const step = isLog ? 1n : plan.steps.step;
   const run = ({ start, end }: TimeRange, context: RequestContext) =>
     runSharded(query, { ...request, start, end: isLog ? end + 1n : end }, context);
-  const mergeLogs = async (plan: LogPlan, answers: readonly QueryAnswer[]) => {
+  const mergeLogs = async (plan: LogPlan, answers: readonly QueryOutput[]) => {
     // A querier groups its response by stored stream, which loses the order of `sort`.
     const sorts = plan.log.stages.filter((stage) => stage.kind === "sort");
     const pacer = new Pacer(clock, context.signal);
@@ -71,7 +71,7 @@ export async function runSplits(
     if (isLog && plan.direction === "backward") groups.reverse();
     const answers: SplitAnswer[] = [];
     let lines = 0;
-    for await (const [, some] of startedAhead(groups, width - 1, runGroup)) {
+    for await (const [, some] of mapWithLookahead(groups, width - 1, runGroup)) {
       answers.push(...some);
       lines += some.flatMap(({ result }) => resultEntries(result)).length;
       if (isLog && lines >= plan.limit) break;
@@ -108,14 +108,14 @@ export async function runSplits(
   return answer;
 }
 
-interface SplitAnswer extends QueryAnswer {
+interface SplitAnswer extends QueryOutput {
   readonly start: bigint;
   readonly series: readonly MatrixSeries[];
 }
 
 /** Splits shorter than a range aggregation would read the same lines again and again. */
 function splitSize({ expr, params }: FrontendQuery): bigint {
-  const interval = nsOf(params.limits.splitQueriesByIntervalMs);
+  const interval = msToNs(params.limits.splitQueriesByIntervalMs);
   const longest = expr.kind === "log" ? 0n : longestRange(expr);
   return interval > 0n && longest > interval ? longest : interval;
 }

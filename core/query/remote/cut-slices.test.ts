@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import { compileMatcher, matchesAll, printMatchers } from "../../lib/labels/matcher.ts";
 import { cutSlices, type SliceBounds } from "./cut-slices.ts";
 
 const SECOND = 1_000_000_000n;
 const streams = ["a.b", "a|b", '"', "\\", "(", "axb", "a", undefined].map((pod, index) => ({
-  labels: labelsOf({ app: "x", ...(pod && { pod }) }),
+  labels: createLabels({ app: "x", ...(pod && { pod }) }),
   fingerprint: BigInt(index),
 }));
 

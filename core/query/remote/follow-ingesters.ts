@@ -7,7 +7,7 @@ import type { Network } from "../../cluster/rpc/quorum.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import type { StreamBlock } from "../../model/block.ts";
-import { WaitingLines } from "../../model/waiting-lines.ts";
+import { SubscriberQueue } from "../../model/subscriber-queue.ts";
 import type { Ring } from "../../ports/ring.ts";
 import { getRowPairs, pairsToStrings } from "../../storage/chunk/entry-equality.ts";
 import { identityOrder, pickRows } from "../../storage/chunk/sort.ts";
@@ -22,7 +22,7 @@ const SEEN_MS = 30_000;
 
 export function followIngesters({ ring, peers, clock }: Network & { readonly ring: Ring }): Follow {
   return (tenant, matchers) => {
-    const lines = new WaitingLines();
+    const lines = new SubscriberQueue();
     const known = new KnownStreams();
     const connected = new Set<string>();
     const seen = new Map<string, number>();

@@ -10,10 +10,10 @@ import { printMatchers } from "../../lib/labels/matcher.ts";
 import { parseSelector } from "../../logql/syntax/parse.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { METRIC_NAME } from "../../model/labels.ts";
-import { msCeilOf, msOf, nsOf } from "../../model/time.ts";
+import { msToNs, nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Select, StreamVolume } from "../../ports/log-source.ts";
 import type { IndexStats } from "../../ports/query-service.ts";
-import type { ServedCall } from "../../ports/rpc.ts";
+import type { ServerCallContext } from "../../ports/rpc.ts";
 import { volumeAnswer } from "../engine/metadata/volume.ts";
 import { namedVolumes } from "../frontend/loki-responses.ts";
 import type { KnownStreams } from "./known-streams.ts";
@@ -30,15 +30,15 @@ export function indexSelector({ matchers }: Select): string {
 
 /** Times are Unix milliseconds. */
 export function indexRequest({ matchers, from, through }: Select) {
-  return { matchers: printMatchers(matchers), from: msOf(from), through: msCeilOf(through) };
+  return { matchers: printMatchers(matchers), from: nsToMs(from), through: nsToMsCeil(through) };
 }
 
 export type IndexRequest = ReturnType<typeof indexRequest>;
 
 /** An empty selector means every stream. */
-export function parseIndexRequest(request: IndexRequest, call: ServedCall): Select {
+export function parseIndexRequest(request: IndexRequest, call: ServerCallContext): Select {
   const matchers = request.matchers === "" ? [] : parseSelector(request.matchers);
-  const range = { from: nsOf(request.from), through: nsOf(request.through) };
+  const range = { from: msToNs(request.from), through: msToNs(request.through) };
   return { tenant: tenantOfCall(call), matchers, ...range, signal: call.signal };
 }
 

@@ -12,8 +12,8 @@ import { printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { SILENT } from "../../ports/journal.ts";
 import type { LogSource } from "../../ports/log-source.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
 import { serveIndex } from "../../server/grpc/index-gateway/index-gateway.ts";
 import { SCHEMA_V13, TestIngesters } from "../../server/grpc/testing/ingesters.ts";
@@ -32,7 +32,13 @@ async function given({ asLoki = false } = {}) {
   const limits = { of: () => DEFAULT_LIMITS };
   const bucketsOf = (uploader: string, clock: TestIngesters["clock"]) => {
     const place = { objects, form: "plain", indexPrefix: "index/", uploader } as const;
-    const parts = { schema: SCHEMA_V13, limits, codecs: portableCodecs, clock, journal: SILENT };
+    const parts = {
+      schema: SCHEMA_V13,
+      limits,
+      codecs: portableCodecs,
+      clock,
+      journal: NOOP_LOGGER,
+    };
     return new Buckets([new Bucket({ ...place, ...parts })]);
   };
   const cluster = new TestIngesters(1, {
@@ -63,7 +69,7 @@ async function given({ asLoki = false } = {}) {
     checkMs: 0,
     checkTimeoutMs: 0,
   });
-  const parts = { gateways: () => names, peers, buckets, clock, journal: SILENT };
+  const parts = { gateways: () => names, peers, buckets, clock, journal: NOOP_LOGGER };
   return { net, names, clock, links, own: buckets.source, asked: new IndexGatewaysSource(parts) };
 }
 

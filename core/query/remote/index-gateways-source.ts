@@ -4,13 +4,13 @@ import { asTenant } from "../../cluster/rpc/caller.ts";
 import { INDEX_GATEWAY } from "../../cluster/rpc/methods.ts";
 import type { Network, PeerCall } from "../../cluster/rpc/quorum.ts";
 import { Quorum, unaryCall } from "../../cluster/rpc/quorum.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
 import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import type { Journal } from "../../ports/journal.ts";
 import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
+import type { Journal } from "../../ports/logger.ts";
 import { refOf, streamOfChunks } from "../../storage/store/chunks/named-chunks.ts";
 import type { Buckets } from "../../storage/store/objects/buckets.ts";
 import type { IndexedSeries } from "../../storage/tsdb/series-cache.ts";
@@ -68,7 +68,7 @@ export class IndexGatewaysSource implements LogSource {
     const found = await this.#call(select, unaryCall(INDEX_GATEWAY.series, request));
     if (found === undefined) return await this.#options.buckets.source.series(select);
     return found.series.map(({ labels }) =>
-      this.#known.of(labelsOf(labels.map(({ name, value }) => [name, value] as const))),
+      this.#known.of(createLabels(labels.map(({ name, value }) => [name, value] as const))),
     );
   }
 

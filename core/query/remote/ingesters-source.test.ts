@@ -11,7 +11,7 @@ import { printLabels } from "../../lib/labels/labels.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { newScanStats } from "../../model/stats.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import type { LogSource } from "../../ports/log-source.ts";
 import type { QueryRequest } from "../../ports/query-service.ts";
 import { TestIngesters } from "../../server/grpc/testing/ingesters.ts";
@@ -247,5 +247,5 @@ test("a volume over several days counts each line once", async () => {
   const { source } = (await given([[0, 1, 2]])).ingesters;
   const bytes = async (from: bigint) =>
     (await source.volume({ ...ALL, from })).map((it) => it.bytes);
-  assert.deepEqual(await bytes(START - nsOf(2 * DAY_MS)), await bytes(START - nsOf(60_000)));
+  assert.deepEqual(await bytes(START - msToNs(2 * DAY_MS)), await bytes(START - msToNs(60_000)));
 });

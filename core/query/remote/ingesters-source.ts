@@ -11,7 +11,7 @@ import { distinctStreams, numbersByLabels } from "../../lib/labels/stream-number
 import type { StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Schema } from "../../model/schema.ts";
-import { msOf, nsOf } from "../../model/time.ts";
+import { msToNs, nsToMs } from "../../model/time.ts";
 import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
 import type { Ring } from "../../ports/ring.ts";
 import { mergeSortedStrings } from "../../storage/tsdb/strings.ts";
@@ -97,12 +97,12 @@ export class IngestersSource implements LogSource {
   /** Whether the range ends before `withinMs`, and no ingester holds such old lines. */
   async #isFlushed({ tenant, through }: Select): Promise<boolean> {
     const { clock, withinMs = 0 } = this.#options;
-    const edge = clock.now() - nsOf(withinMs);
+    const edge = clock.now() - msToNs(withinMs);
     if (withinMs <= 0 || through > edge) return false;
     const key = `${Math.floor(clock.ticksMs() / PROBE_TTL_MS)} ${tenant}`;
     return await this.#probes.get(key, async () => {
       try {
-        const request = { matchers: "{}", from: 0, through: msOf(edge) };
+        const request = { matchers: "{}", from: 0, through: nsToMs(edge) };
         const responses = await this.#quorum({ tenant }).unary(QUERIER.stats, request);
         return responses.every(({ streams }) => streams === 0);
       } catch (error) {

@@ -1,7 +1,7 @@
 /** A replica has missed pushes: lines of one moment keep the order that the others have, whoever answers first. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import {
   ask,
   EPOCH,
@@ -19,7 +19,7 @@ const QUERIES = ["first_over_time", "last_over_time", "rate_counter"].map(
 
 /** Three lines a second, all at its beginning. */
 const ALL: TestEntry[] = Array.from({ length: 150 }, (_, index) => ({
-  labels: labelsOf({ app: "x" }),
+  labels: createLabels({ app: "x" }),
   time: EPOCH + BigInt(1 + Math.floor(index / 3)) * SECOND,
   line: `v=${index} pad=${"x".repeat(80)}`,
   metadata: [],

@@ -9,8 +9,8 @@ import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { SILENT } from "../../ports/journal.ts";
 import type { Select } from "../../ports/log-source.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { SCHEMA_V13, TestIngesters } from "../../server/grpc/testing/ingesters.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../../storage/store/bucket.ts";
@@ -44,7 +44,7 @@ async function given(indexSeenMs: number, { within = false } = {}) {
     const place = { objects, form: "plain", indexPrefix: "index/", uploader } as const;
     const parts = { schema: SCHEMA_V13, limits: { of: () => DEFAULT_LIMITS } };
     return new Buckets([
-      new Bucket({ ...parts, ...place, codecs: portableCodecs, clock, journal: SILENT }),
+      new Bucket({ ...parts, ...place, codecs: portableCodecs, clock, journal: NOOP_LOGGER }),
     ]);
   }
   const known = new KnownStreams();

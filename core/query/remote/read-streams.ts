@@ -11,7 +11,7 @@ import { fromRpcFailure } from "../../cluster/rpc/status.ts";
 import { utf8Size } from "../../lib/bytes/text.ts";
 import type { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { quote } from "../../lib/go/quote.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import { distinctStreams } from "../../lib/labels/stream-numbers.ts";
 import type { Block, StreamBlock, StreamId } from "../../model/block.ts";
@@ -19,7 +19,7 @@ import { TooLarge } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import { type Schema, touchesBolt } from "../../model/schema.ts";
 import { addWarning } from "../../model/stats.ts";
-import { msCeilOf, msOf, nsOf } from "../../model/time.ts";
+import { msToNs, nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Select, Span, StreamSpans } from "../../ports/log-source.ts";
 import { mergeBlocks } from "../../storage/chunk/merge.ts";
 import { mergeReplicas, trimBlockText } from "../../storage/chunk/replicas.ts";
@@ -68,7 +68,7 @@ export async function readStreams(read: Read): Promise<StreamSpans[]> {
   // Fetched lines have no digests, so stored chunks of the same time would be read as text.
   const snapshots = await openSnapshots(read);
   if (snapshots !== undefined) return snapshots;
-  if (bytes <= sliceBytes) return await permits.through(fetchAll, select.signal);
+  if (bytes <= sliceBytes) return await permits.run(fetchAll, select.signal);
   try {
     // How many lines pass a filter is only known by trying.
     const isFiltered = select.literals?.length || (release && select.encodedPipeline);
@@ -100,7 +100,7 @@ async function slicedSpans(read: Read, bytes: number, deadlineMs: number): Promi
     weigh: (bounds) => estimateBytes(read, bounds),
   });
   const fetch = (slice: Slice) =>
-    permits.through(() => {
+    permits.run(() => {
       if (stats && clock.ticksMs() > deadlineMs) addWarning(stats, LATE);
       return fetchLines(read, slice);
     }, select.signal);
@@ -130,24 +130,24 @@ export async function listSeries(quorum: Quorum, bounds: SliceBounds, known: Kno
   const { matchers, from: start, through: end } = bounds;
   const groups = matchers.length === 0 ? [] : [printMatchers(matchers)];
   const responses = await quorum.unary(QUERIER.series, { groups, start, end });
-  return responses.map(({ series }) => series.map(({ labels }) => known.of(labelsOf(labels))));
+  return responses.map(({ series }) => series.map(({ labels }) => known.of(createLabels(labels))));
 }
 
 /** Undefined where there are no lines. */
 async function estimateBytes({ quorum, schema, select, known }: Read, bounds: SliceBounds) {
   // Sizes are estimates, which must not miss a line on the very edge.
-  const from = msOf(bounds.from) - 1;
-  const through = msCeilOf(bounds.through) + 1;
+  const from = nsToMs(bounds.from) - 1;
+  const through = nsToMsCeil(bounds.through) + 1;
   const matchers = printMatchers(bounds.matchers);
   const stats = await quorum.unary(QUERIER.stats, { matchers, from, through });
   if (stats.some(({ streams }) => streams > 0)) return stats.reduce((sum, it) => sum + it.bytes, 0);
   // With boltdb-shipper, Loki's ingesters leave flushed chunks out of their statistics, although for
   // some minutes they can be found nowhere else. They still list the streams.
   if (!touchesBolt(schema, from, through)) return undefined;
-  const wider = { ...bounds, from: nsOf(from), through: nsOf(through) };
+  const wider = { ...bounds, from: msToNs(from), through: msToNs(through) };
   const streams = (await listSeries(quorum, wider, known)).flat().length;
   // The guess must shrink with the slice, or halving it by time would not end.
-  const share = Math.min(1, (through - from) / Math.max(1, msOf(select.through - select.from)));
+  const share = Math.min(1, (through - from) / Math.max(1, nsToMs(select.through - select.from)));
   return streams === 0 ? undefined : Math.ceil(streams * GUESSED_STREAM_BYTES * share);
 }
 

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { literalTenant, SINGLE_TENANT, type Tenant } from "../../model/tenant.ts";
-import { msOf } from "../../model/time.ts";
+import { nsToMs } from "../../model/time.ts";
 import {
   ask,
   EPOCH,
@@ -76,7 +76,7 @@ function replicasOf(all: readonly TestEntry[], random: Random): Replica[] {
 }
 
 function deleteOf(all: readonly TestEntry[], random: Random) {
-  const [startMs, endMs] = [0, 1].map(() => msOf(random.pick(all).time)).sort((a, b) => a - b);
+  const [startMs, endMs] = [0, 1].map(() => nsToMs(random.pick(all).time)).sort((a, b) => a - b);
   const text = random.pick(["", "warn"]);
   const request: DeleteRequest = {
     id: "a",
@@ -89,7 +89,10 @@ function deleteOf(all: readonly TestEntry[], random: Random) {
     endMs: endMs!,
   };
   const takes = ({ labels, time, line }: TestEntry) =>
-    labels[1]![1] === "p1" && line.includes(text) && msOf(time) >= startMs! && msOf(time) <= endMs!;
+    labels[1]![1] === "p1" &&
+    line.includes(text) &&
+    nsToMs(time) >= startMs! &&
+    nsToMs(time) <= endMs!;
   return { deletes: [request], left: all.filter((entry) => !takes(entry)) };
 }
 

@@ -12,9 +12,9 @@ import type {
 } from "../../cluster/rpc/snapshot.ts";
 import { isUnimplemented } from "../../cluster/rpc/status.ts";
 import { decodeProto } from "../../ingest/codec/decode-proto.ts";
-import { sameBytes } from "../../lib/bytes/same.ts";
+import { bytesEqual } from "../../lib/bytes/equal.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
-import { Outbox } from "../../lib/concurrency/outbox.ts";
+import { AsyncQueue } from "../../lib/concurrency/async-queue.ts";
 import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
@@ -83,11 +83,11 @@ export async function openSnapshots(request: SnapshotRequest): Promise<StreamSpa
 }
 
 function same(a: SpanMessage, b: SpanMessage): boolean {
-  return a.minTime === b.minTime && a.maxTime === b.maxTime && sameBytes(a.digests, b.digests);
+  return a.minTime === b.minTime && a.maxTime === b.maxTime && bytesEqual(a.digests, b.digests);
 }
 
 class Snapshot implements RemoteReader {
-  readonly #requests = new Outbox<Request>();
+  readonly #requests = new AsyncQueue<Request>();
   readonly #responses: AsyncGenerator<Response>;
   readonly #mutex = new Semaphore(1);
   readonly #closing = new AbortController();
@@ -183,7 +183,7 @@ class Snapshot implements RemoteReader {
 
   /** Runs one exchange at a time. Throws ReaderLost if it fails or the keepalives stop. */
   #guarded(exchange: () => Promise<void>): Promise<void> {
-    return this.#mutex.through(async () => {
+    return this.#mutex.run(async () => {
       try {
         const done = exchange().then(() => true);
         while (!(await withinKeepalive(done, this.#clock))) {

@@ -5,7 +5,7 @@
 
 import type { STREAM_CHUNKS } from "../../cluster/rpc/logproto.ts";
 import type { MessageOf } from "../../cluster/rpc/message.ts";
-import { viewOf } from "../../lib/bytes/copy.ts";
+import { toDataView } from "../../lib/bytes/copy.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -27,7 +27,7 @@ export function encodeStreamChunks(series: readonly IndexedSeries[]): StreamChun
     0,
   );
   const table = new Uint8Array(size);
-  const view = viewOf(table);
+  const view = toDataView(table);
   let at = 0;
   for (const { stream, chunks } of series) {
     view.setBigUint64(at, stream.fingerprint);
@@ -49,7 +49,7 @@ export function decodeStreamChunks(
   { labels, table }: StreamChunks,
   known: KnownStreams,
 ): IndexedSeries[] {
-  const view = viewOf(table);
+  const view = toDataView(table);
   let end = 0;
   const take = (bytes: number) => {
     end += bytes;

@@ -2,7 +2,7 @@
 import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 
 export interface DiscoveryOptions {
   readonly addresses: () => Promise<readonly string[]>;

@@ -11,9 +11,9 @@ import {
   type QUERY_RESULT,
 } from "../../cluster/rpc/scheduler.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
-import { Outbox } from "../../lib/concurrency/outbox.ts";
+import { AsyncQueue } from "../../lib/concurrency/async-queue.ts";
 import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import type { RpcPeer } from "../../ports/rpc.ts";
 import {
   type Fetch,
@@ -63,7 +63,7 @@ export function runWorker(options: WorkerOptions, signal: AbortSignal): Promise<
 
 function serveScheduler(peer: RpcPeer, closing: AbortSignal, options: WorkerOptions) {
   const { id, frontends, journal } = options;
-  const replies = new Outbox<{ readonly querierID?: string }>();
+  const replies = new AsyncQueue<{ readonly querierID?: string }>();
   replies.put({ querierID: id });
   const messages = callBidiStream(peer, SCHEDULER.querierLoop, replies);
   return handleEach(messages, closing, async (message, cancelled) => {
@@ -89,7 +89,7 @@ function serveScheduler(peer: RpcPeer, closing: AbortSignal, options: WorkerOpti
 }
 
 function serveFrontend(peer: RpcPeer, closing: AbortSignal, options: WorkerOptions) {
-  const replies = new Outbox<MessageInit<typeof QUERIER_TO_FRONTEND>>();
+  const replies = new AsyncQueue<MessageInit<typeof QUERIER_TO_FRONTEND>>();
   const messages = callBidiStream(peer, FRONTEND.process, replies);
   return handleEach(messages, closing, async (message, cancelled) => {
     if (message.type === FRONTEND_TO_QUERIER_TYPE.id) return replies.put({ clientID: options.id });
@@ -134,7 +134,7 @@ async function execute(
   };
   const startMs = clock.ticksMs();
   const httpResponse = await respond().catch((error) => failure(500, error?.message ?? `${error}`));
-  const wallTime = nsOf(Math.round(clock.ticksMs() - startMs));
+  const wallTime = msToNs(Math.round(clock.ticksMs() - startMs));
   return { httpResponse, stats: message.statsEnabled ? { wallTime } : undefined };
 }
 

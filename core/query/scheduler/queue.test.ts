@@ -5,7 +5,7 @@ import { setImmediate } from "node:timers/promises";
 import { PeerPool } from "../../cluster/rpc/peer-pool.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { SILENT } from "../../ports/journal.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { SimRpc } from "../../sim/rpc.ts";
@@ -27,7 +27,7 @@ function given(
   const net = new SimRpc({ clock });
   const pool = (from: string) =>
     new PeerPool({ dialer: net.dialer(from), clock, checkMs: 0, checkTimeoutMs: 0 });
-  const common = { clock, random: new Random(1), journal: SILENT, lookupMs: 3000 };
+  const common = { clock, random: new Random(1), journal: NOOP_LOGGER, lookupMs: 3000 };
   const limits = { waitingMax, queriersOf: () => queriersMax };
   const scheduler = new Scheduler({ ...common, limits, frontends: pool("scheduler") });
   const ending = new AbortController();

@@ -6,8 +6,8 @@ import { callBidiStream } from "../../cluster/rpc/call.ts";
 import { SCHEDULER } from "../../cluster/rpc/methods.ts";
 import { PeerPool } from "../../cluster/rpc/peer-pool.ts";
 import { FRONTEND_TO_SCHEDULER_TYPE } from "../../cluster/rpc/scheduler.ts";
-import { Outbox } from "../../lib/concurrency/outbox.ts";
-import { SILENT } from "../../ports/journal.ts";
+import { AsyncQueue } from "../../lib/concurrency/async-queue.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SimRpc } from "../../sim/rpc.ts";
 import { Scheduler } from "./scheduler.ts";
@@ -42,11 +42,11 @@ for (const version of RECORDED) {
     const limits = { waitingMax: 1000, queriersOf: () => 0 };
     net.listen(
       "scheduler",
-      new Scheduler({ limits, clock, journal: SILENT, frontends }).handlers(),
+      new Scheduler({ limits, clock, journal: NOOP_LOGGER, frontends }).handlers(),
     );
     const peer = dialer.connect("scheduler");
 
-    const ready = new Outbox<{ querierID?: string }>();
+    const ready = new AsyncQueue<{ querierID?: string }>();
     ready.put({ querierID: "querier" });
     const questions = callBidiStream(peer, querierLoop, ready);
     const calls = recordedCalls(version);
@@ -61,7 +61,7 @@ for (const version of RECORDED) {
     let compared = 0;
     for (const { path, messages } of calls) {
       if (path !== frontendLoop.path) continue;
-      const said = new Outbox<ReturnType<typeof frontendLoop.request.decode>>();
+      const said = new AsyncQueue<ReturnType<typeof frontendLoop.request.decode>>();
       const answers = callBidiStream(peer, frontendLoop, said);
       for (const { by, bytes } of messages) {
         if (by === "server") continue;

@@ -10,8 +10,8 @@ import {
   SCHEDULER_STATUS,
   type SCHEDULER_TO_FRONTEND,
 } from "../../cluster/rpc/scheduler.ts";
+import { AsyncQueue } from "../../lib/concurrency/async-queue.ts";
 import { deferred } from "../../lib/concurrency/deferred.ts";
-import { Outbox } from "../../lib/concurrency/outbox.ts";
 import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
@@ -134,7 +134,7 @@ export class SchedulerClient implements Queriers {
   /** The scheduler replies to each message, in order. */
   async #connect(address: string, signal: AbortSignal): Promise<void> {
     const { schedulers, ownAddress } = this.#options;
-    const messages = new Outbox<Message>();
+    const messages = new AsyncQueue<Message>();
     const waiting: ((reply: Status) => void)[] = [];
     const end = new AbortController();
     const stream: Stream = {

@@ -14,7 +14,7 @@ import {
 import { utf8 } from "../../lib/bytes/text.ts";
 import { printGoDuration } from "../../lib/go/duration.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { RPC_CODES, RpcFailure, type RpcHandlers } from "../../ports/rpc.ts";
 import { type QueueLimits, RequestQueue } from "./request-queue.ts";

@@ -3,11 +3,11 @@
  * selects the notifications to send.
  */
 
-import { byName, labelsKey, labelsOf } from "../../lib/labels/labels.ts";
+import { byName, createLabels, labelsKey } from "../../lib/labels/labels.ts";
 import type { MetricExpr } from "../../logql/syntax/ast.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { type Labels, METRIC_NAME } from "../../model/labels.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import { type Expression, parseRuleQuery } from "../rules/expression.ts";
 import type { Rule } from "../rules/group.ts";
 import { Expander } from "../template/expand.ts";
@@ -116,7 +116,7 @@ export class AlertEvaluator {
     for (const sample of samples) {
       this.#alertingRule.account?.charge(rule.alert.length + textSize(sample.labels));
       const ruleLabels = await this.#expander.expand(rule.labels, sample);
-      const labels = labelsOf(
+      const labels = createLabels(
         new Map([...sample.labels, [METRIC_NAME, ""], ...ruleLabels, ["alertname", rule.alert]]),
       );
       matches.set(labelsKey(labels), { labels, sample });
@@ -194,7 +194,7 @@ export class AlertEvaluator {
   async #buildAnnotations({ lines = "" }: Alert, sample: Sample, link: string): Promise<Labels> {
     const { rule } = this.#alertingRule;
     const { settings, group, timeMs } = this.#context;
-    const lastHour = { query: rule.expr, start: nsOf(timeMs - 3_600_000), end: nsOf(timeMs) };
+    const lastHour = { query: rule.expr, start: msToNs(timeMs - 3_600_000), end: msToNs(timeMs) };
     const page =
       settings.pageUrl &&
       pageLink(group.tenant, this.#lineQueries(sample)[0] ?? lastHour, settings);

@@ -1,5 +1,5 @@
 /** Builds the URLs that open an alert's query in Grafana or the web UI. */
-import { jsonText } from "../../lib/go/json-text.ts";
+import { quoteJson } from "../../lib/go/json-text.ts";
 import { escapeQuery } from "../../lib/template/escape.ts";
 import type { LineQuery } from "./sample-lines.ts";
 
@@ -14,8 +14,8 @@ export interface LinkSettings {
 /** Returns a Grafana Explore link, identical to that of Loki 3.7. */
 export function grafanaLink(query: string, { externalUrl, datasourceUid }: LinkSettings): string {
   const source =
-    datasourceUid === "" ? "" : `,"datasource":{"type":"loki","uid":${jsonText(datasourceUid)}}`;
-  const queryJson = `{"expr":${jsonText(query)},"queryType":"range"${source}}`;
+    datasourceUid === "" ? "" : `,"datasource":{"type":"loki","uid":${quoteJson(datasourceUid)}}`;
+  const queryJson = `{"expr":${quoteJson(query)},"queryType":"range"${source}}`;
   return `${externalUrl}/explore?left=${escapeQuery(`{"queries":[${queryJson}]}`)}`;
 }
 

@@ -3,7 +3,7 @@ import { BadRequest } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { QueryResult } from "../../model/result.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import type { QueryRequest } from "../../ports/query-service.ts";
 import type { Expression } from "../rules/expression.ts";
 
@@ -32,7 +32,7 @@ export function createDirectEvaluator(runQuery: RunQuery): EvaluateExpression {
 }
 
 export function instantQuery(query: string, timeMs: number): QueryRequest {
-  return { kind: "instant", query, time: nsOf(timeMs), limit: 1, direction: "forward" };
+  return { kind: "instant", query, time: msToNs(timeMs), limit: 1, direction: "forward" };
 }
 
 export function toSamples(result: QueryResult): readonly Sample[] {

@@ -8,7 +8,7 @@ import type { LabelFilter, Stage } from "../../logql/syntax/ast-stages.ts";
 import { printExpr } from "../../logql/syntax/print.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { QueryResult } from "../../model/result.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import type { RangeRequest } from "../../ports/query-service.ts";
 import type { Rule } from "../rules/group.ts";
 import type { Alert } from "./alert-state.ts";
@@ -133,7 +133,7 @@ function lineQuery(
     ...filters.map((filter): Stage => ({ kind: "label-filter", filter })),
   ];
   // A range includes its end and excludes its start; a log query does the opposite.
-  const end = nsOf(timeMs) - offset + 1n;
+  const end = msToNs(timeMs) - offset + 1n;
   return { query: printExpr({ ...log, stages }), start: end - range, end };
 }
 

@@ -1,5 +1,5 @@
 /** Builds the series that recording and alerting rules write. */
-import { labelsKey, labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels, labelsKey } from "../../lib/labels/labels.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { type Label, type Labels, METRIC_NAME } from "../../model/labels.ts";
 import type { Rule } from "../rules/group.ts";
@@ -56,5 +56,5 @@ export function buildPoints(
 }
 
 function overrideLabels(labels: Labels, ...others: Label[]): Labels {
-  return labelsOf(new Map([...labels, ...others]));
+  return createLabels(new Map([...labels, ...others]));
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { corpus, START_MS } from "../../../scripts/bench/corpus.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { parseExpression } from "../rules/expression.ts";
@@ -11,7 +11,7 @@ import { SharedScans } from "./shared-scans.ts";
 
 const LINES = [...corpus({ seed: 3, lines: 1200, pods: 2, span: 60 })].map((entry) => ({
   ...entry,
-  labels: labelsOf(entry.labels),
+  labels: createLabels(entry.labels),
   metadata: [],
 }));
 

@@ -142,7 +142,7 @@ export class SharedScans {
   #withTenantLimit<T>(tenant: Tenant, work: () => Promise<T>): Promise<T> {
     const semaphore = this.#semaphores.get(tenant) ?? new Semaphore(SCAN_CONCURRENCY);
     this.#semaphores.set(tenant, semaphore);
-    return semaphore.through(work);
+    return semaphore.run(work);
   }
 }
 

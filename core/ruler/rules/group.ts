@@ -1,7 +1,7 @@
 /** The types of Prometheus-style rule groups with LogQL expressions. */
 import { byName } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
-import type { Place } from "../../model/place.ts";
+import type { SourcePosition } from "../../model/source-position.ts";
 import type { Tenant } from "../../model/tenant.ts";
 
 export interface RuleGroup {
@@ -36,7 +36,7 @@ export interface StoredGroup extends RuleGroup {
 }
 
 /** An error in a rule file, with its position. */
-export interface RuleProblem extends Place {
+export interface RuleProblem extends SourcePosition {
   /** Invalid YAML, an unknown field or wrong type, an invalid value, or an invalid rule. */
   readonly kind: "syntax" | "shape" | "value" | "rule";
   /** The message, worded as in Loki. */

@@ -1,7 +1,7 @@
 /** Parses rule groups from YAML: a rule file, a posted group or a server's listing. */
 import type { YamlNode } from "../../config/yaml.ts";
 import { quote } from "../../lib/go/quote.ts";
-import type { Place } from "../../model/place.ts";
+import type { SourcePosition } from "../../model/source-position.ts";
 import { getRuleName, type Rule, type RuleGroup, type RuleProblem } from "./group.ts";
 import { type RuleError, validateLabels, validateRule } from "./validate.ts";
 import { YamlFields } from "./yaml-fields.ts";
@@ -15,12 +15,12 @@ export interface ParsedRules {
 export interface RuleFile extends ParsedRules {
   /** The `namespace` field of lokitool's files, or "". */
   readonly namespace: string;
-  readonly places: ReadonlyMap<Rule | RuleGroup, Place>;
+  readonly places: ReadonlyMap<Rule | RuleGroup, SourcePosition>;
   /** Where a second document begins, which is not read. */
-  readonly rest: Place | undefined;
+  readonly rest: SourcePosition | undefined;
 }
 
-const START: Place = { line: 1, column: 1 };
+const START: SourcePosition = { line: 1, column: 1 };
 
 /** In a server's folder, the file name is the namespace and the field is not allowed. */
 export function readRuleFile(text: string, { mayNameNamespace = false } = {}): RuleFile {
@@ -65,7 +65,7 @@ export function formatProblems(problems: readonly RuleProblem[], path: string): 
 }
 
 export class GroupReader {
-  readonly places = new Map<Rule | RuleGroup, Place>();
+  readonly places = new Map<Rule | RuleGroup, SourcePosition>();
   readonly #yaml: YamlFields;
   readonly #source: string;
 
@@ -161,7 +161,7 @@ export class GroupReader {
    * Maps a position in an expression to the file, if that line of the expression appears there
    * verbatim.
    */
-  #locateError({ key, within }: RuleError, node: YamlNode): Place {
+  #locateError({ key, within }: RuleError, node: YamlNode): SourcePosition {
     if (node.kind === "map") return node.entries.find((entry) => entry.key === key)?.place ?? node;
     if (node.kind !== "scalar" || within === undefined) return node;
     const expressionLine = node.text.split("\n")[within.line - 1] ?? "";

@@ -6,7 +6,7 @@ import { tagOf } from "../../config/scalars.ts";
 import { compareText, utf8Size } from "../../lib/bytes/text.ts";
 import { printPromDuration } from "../../lib/go/duration.ts";
 import type { Labels } from "../../model/labels.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import type { Rule, RuleGroup } from "./group.ts";
 
 /** A longer or multi-line key uses YAML's explicit `?` syntax. */
@@ -63,7 +63,7 @@ function printField(name: string, text: string, column: number): string {
 }
 
 function printDuration(name: string, ms: number, column: number): string {
-  return ms === 0 ? "" : printField(name, printPromDuration(nsOf(ms)), column);
+  return ms === 0 ? "" : printField(name, printPromDuration(msToNs(ms)), column);
 }
 
 function printLabelMap(name: string, labels: Labels, column: number): string {

@@ -8,7 +8,7 @@ import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { byName } from "../../lib/labels/labels.ts";
 import type { Label, Labels } from "../../model/labels.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { msOf, nsOf } from "../../model/time.ts";
+import { msToNs, nsToMs } from "../../model/time.ts";
 import type { Rule, StoredGroup } from "./group.ts";
 
 type Pairs = MessageOf<typeof RULE>["labels"];
@@ -20,8 +20,8 @@ export function groupToProto(group: StoredGroup): MessageInit<typeof RULE_GROUP>
     namespace,
     limit,
     user: group.tenant,
-    interval: nsOf(group.intervalMs),
-    queryOffset: queryOffsetMs > 0 ? nsOf(queryOffsetMs) : undefined,
+    interval: msToNs(group.intervalMs),
+    queryOffset: queryOffsetMs > 0 ? msToNs(queryOffsetMs) : undefined,
     labels: labelsToProto(group.labels),
     rules: group.rules.map(ruleToProto),
   };
@@ -34,8 +34,8 @@ export function groupFromProto(message: MessageOf<typeof RULE_GROUP>, tenant: Te
     namespace,
     limit,
     tenant,
-    intervalMs: msOf(message.interval ?? 0n),
-    queryOffsetMs: msOf(message.queryOffset ?? 0n),
+    intervalMs: nsToMs(message.interval ?? 0n),
+    queryOffsetMs: nsToMs(message.queryOffset ?? 0n),
     labels: labelsFromProto(message.labels),
     rules: message.rules.map(ruleFromProto),
   };
@@ -46,8 +46,8 @@ export function ruleToProto({ alert, record, expr, ...rule }: Rule): MessageInit
     alert,
     record,
     expr,
-    for: nsOf(rule.forMs),
-    keepFiringFor: rule.keepFiringForMs > 0 ? nsOf(rule.keepFiringForMs) : undefined,
+    for: msToNs(rule.forMs),
+    keepFiringFor: rule.keepFiringForMs > 0 ? msToNs(rule.keepFiringForMs) : undefined,
     labels: labelsToProto(rule.labels),
     annotations: labelsToProto(rule.annotations),
   };
@@ -58,8 +58,8 @@ export function ruleFromProto({ alert, record, expr, ...message }: MessageOf<typ
     alert,
     record,
     expr,
-    forMs: msOf(message.for ?? 0n),
-    keepFiringForMs: msOf(message.keepFiringFor ?? 0n),
+    forMs: nsToMs(message.for ?? 0n),
+    keepFiringForMs: nsToMs(message.keepFiringFor ?? 0n),
     labels: labelsFromProto(message.labels),
     annotations: labelsFromProto(message.annotations),
   };

@@ -4,7 +4,7 @@ import { getQueryAdvice } from "../../logql/syntax/advice.ts";
 import { ParseError } from "../../logql/syntax/errors.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { type Labels, METRIC_NAME } from "../../model/labels.ts";
-import type { Place } from "../../model/place.ts";
+import type { SourcePosition } from "../../model/source-position.ts";
 import { checkTemplate } from "../template/expand.ts";
 import { parseExpression } from "./expression.ts";
 import { getRuleName, LABEL_NAME, type Rule } from "./group.ts";
@@ -15,7 +15,7 @@ export interface RuleError {
   /** The name of the invalid label or annotation. */
   readonly key?: string;
   /** The position within the expression. */
-  readonly within?: Place;
+  readonly within?: SourcePosition;
   readonly advice?: string | undefined;
 }
 

@@ -16,8 +16,8 @@ import { byName } from "../../lib/labels/labels.ts";
 import { nearest } from "../../lib/text/nearest.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Label, Labels } from "../../model/labels.ts";
-import type { Place } from "../../model/place.ts";
-import { msOf } from "../../model/time.ts";
+import type { SourcePosition } from "../../model/source-position.ts";
+import { nsToMs } from "../../model/time.ts";
 import type { RuleProblem } from "./group.ts";
 
 type OptionalNode = YamlNode | undefined;
@@ -30,7 +30,7 @@ export class YamlFields {
   readonly problems: RuleProblem[];
   readonly root: OptionalNode;
   /** Where a second document begins. */
-  readonly rest: Place | undefined;
+  readonly rest: SourcePosition | undefined;
   readonly #isStrict: boolean;
 
   /** Strict mode rejects unknown fields. */
@@ -98,7 +98,7 @@ export class YamlFields {
   }
 
   durationMs(node: OptionalNode): number {
-    return this.parsed(node, (text) => msOf(parsePromDuration(text))) ?? 0;
+    return this.parsed(node, (text) => nsToMs(parsePromDuration(text))) ?? 0;
   }
 
   /** Returns undefined if the value is missing or invalid. */
@@ -120,7 +120,11 @@ export class YamlFields {
       .sort(byName);
   }
 
-  report({ line, column }: Place, text: string, kind: RuleProblem["kind"] = "value"): void {
+  report(
+    { line, column }: SourcePosition,
+    text: string,
+    kind: RuleProblem["kind"] = "value",
+  ): void {
     this.problems.push({ line, column, kind, text });
   }
 

@@ -4,8 +4,8 @@
  */
 import { utf8 } from "../../lib/bytes/text.ts";
 import { escapeHtmlInJson } from "../../lib/go/json-text.ts";
-import { nsOf, printNanos } from "../../model/time.ts";
-import type { Journal } from "../../ports/journal.ts";
+import { msToNs, printNanos } from "../../model/time.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { Alert } from "../evaluation/alert-state.ts";
 import type { AlertNotification } from "../evaluation/context.ts";
@@ -167,7 +167,8 @@ export class AlertQueue {
 
 /** The API versions differ in key order and timestamp precision. */
 function encodeAlerts(notifications: readonly AlertNotification[], version: 1 | 2): string {
-  const time = (ms: number) => (version === 1 ? printNanos(nsOf(ms)) : new Date(ms).toISOString());
+  const time = (ms: number) =>
+    version === 1 ? printNanos(msToNs(ms)) : new Date(ms).toISOString();
   const alerts = notifications.map(({ generatorUrl: generatorURL, ...notification }) => {
     const labels = Object.fromEntries(notification.labels);
     const annotations = Object.fromEntries(notification.annotations);

@@ -3,7 +3,7 @@
  * discovery.
  */
 
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import { relabel } from "../../lib/labels/relabel.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { AlertNotification } from "../evaluation/context.ts";
@@ -56,7 +56,7 @@ export class Notifier {
           new Map([...this.#externalLabels, ...notification.labels]),
           configured.relabelling,
         );
-        return labels?.size ? [{ ...notification, labels: labelsOf(labels) }] : [];
+        return labels?.size ? [{ ...notification, labels: createLabels(labels) }] : [];
       });
       const urls = await this.#resolveUrls(configured);
       // Mark the alerts as unsent, so that the next evaluation sends them.

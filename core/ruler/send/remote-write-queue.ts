@@ -3,7 +3,7 @@
  * order.
  */
 
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import { relabel } from "../../lib/labels/relabel.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { publicErrorMessage } from "../error-message.ts";
@@ -50,7 +50,7 @@ export class WriteQueue {
       const labels =
         relabelling.length === 0
           ? point.labels
-          : labelsOf(relabel(new Map(point.labels), relabelling) ?? []);
+          : createLabels(relabel(new Map(point.labels), relabelling) ?? []);
       if (labels.length === 0) continue;
       const count = this.#batch.push({ ...point, labels });
       if (count >= samplesMax) this.#flush();

@@ -4,7 +4,7 @@ import type { Item, Value } from "../../config/value.ts";
 import { parsePromDuration } from "../../lib/go/duration.ts";
 import { compileRelabel, type RelabelConfig, type RelabelRule } from "../../lib/labels/relabel.ts";
 import { BadRequest } from "../../model/errors.ts";
-import { msOf } from "../../model/time.ts";
+import { nsToMs } from "../../model/time.ts";
 
 const RELABEL_STRING_KEYS = ["separator", "regex", "target_label", "replacement", "action"];
 
@@ -49,7 +49,7 @@ export class UntypedBlock {
   ms(key: string): number {
     const value = this.values[key] ?? 0n;
     return this.withKeyContext(key, () =>
-      msOf(typeof value === "bigint" ? value : parsePromDuration(String(value))),
+      nsToMs(typeof value === "bigint" ? value : parsePromDuration(String(value))),
     );
   }
 

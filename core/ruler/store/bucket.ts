@@ -5,7 +5,7 @@
 
 import { RULE_GROUP } from "../../cluster/rpc/ruler.ts";
 import { fromBase64, fromUtf8, toBase64, utf8, utf8Size } from "../../lib/bytes/text.ts";
-import { pooled } from "../../lib/concurrency/pooled.ts";
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { BadRequest, Corrupt } from "../../model/errors.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
@@ -42,7 +42,9 @@ export class BucketRuleStore implements RuleStore {
         return { groups: [], errors: [{ ...ref, text }] };
       }
     };
-    return mergeRules(await pooled(await this.#listGroups(tenant, namespace), CONCURRENCY, read));
+    return mergeRules(
+      await mapConcurrent(await this.#listGroups(tenant, namespace), CONCURRENCY, read),
+    );
   }
 
   async get(tenant: Tenant, namespace: string, name: string): Promise<StoredGroup | undefined> {
@@ -66,7 +68,7 @@ export class BucketRuleStore implements RuleStore {
         ? (await this.#listGroups(tenant, namespace)).map(({ group }) => group)
         : [name];
     if (names.length === 0) throw namespaceNotFound();
-    await pooled(names, CONCURRENCY, (groupName) =>
+    await mapConcurrent(names, CONCURRENCY, (groupName) =>
       this.#objects.delete(buildKey(tenant, namespace, groupName)),
     );
   }

@@ -5,7 +5,7 @@
 
 import { decodeTextFile } from "../../config/decode-text-file.ts";
 import { utf8, utf8Size } from "../../lib/bytes/text.ts";
-import { pooled } from "../../lib/concurrency/pooled.ts";
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
@@ -39,7 +39,7 @@ export class FolderRuleStore implements RuleStore {
     if (namespace !== undefined) return await this.#readFile(tenant, validateNamespace(namespace));
     try {
       const names = (await this.#files.names(tenant)).filter((name) => !LEFTOVER.test(name));
-      return mergeRules(await pooled(names, 1, (name) => this.#readFile(tenant, name)));
+      return mergeRules(await mapConcurrent(names, 1, (name) => this.#readFile(tenant, name)));
     } catch (error) {
       return {
         groups: [],
@@ -82,7 +82,7 @@ export class FolderRuleStore implements RuleStore {
 
   async #readAll(): Promise<StoredRules> {
     const tenants = (await this.#files.tenants()).flatMap((name) => storedTenant(name) ?? []);
-    const all = mergeRules(await pooled(tenants, 1, (tenant) => this.read(tenant)));
+    const all = mergeRules(await mapConcurrent(tenants, 1, (tenant) => this.read(tenant)));
     const paths = new Set(
       all.groups.map(({ tenant, namespace }) => this.#files.pathOf(tenant, namespace)),
     );

@@ -4,11 +4,17 @@
  * change is sent, and periodically to show that it is current. A group without alerts has no
  * object.
  */
-import { decodeOwn, encodeOwn, UnknownVersion, wholeOf } from "../../lib/bytes/own-json.ts";
+
 import { sha256 } from "../../lib/bytes/sha256.ts";
 import { toHex, utf8 } from "../../lib/bytes/text.ts";
+import {
+  decodeVersionedJson,
+  encodeVersionedJson,
+  readIntegerField,
+  UnknownVersion,
+} from "../../lib/bytes/versioned-json.ts";
 import { Corrupt } from "../../model/errors.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { SavedGroup } from "../evaluation/group-state.ts";
 
@@ -86,18 +92,18 @@ export function encodeSaved({ atMs, rules }: SavedGroup): Uint8Array {
     identity,
     alerts: alerts.map((alert) => ({ ...alert, value: `${alert.value}` })),
   }));
-  return encodeOwn({ atMs, rules: written });
+  return encodeVersionedJson({ atMs, rules: written });
 }
 
 /** Throws Corrupt. */
 export function decodeSaved(bytes: Uint8Array): SavedGroup {
-  const fields = decodeOwn(bytes);
+  const fields = decodeVersionedJson(bytes);
   if (fields["crc32c"] === undefined) throw new Corrupt("it has no checksum");
   const rules = (fields["rules"] as SavedGroup["rules"]).map(({ identity, alerts }) => ({
     identity,
     alerts: alerts.map((alert) => ({ ...alert, value: Number(alert.value) })),
   }));
-  return { atMs: wholeOf(fields, "atMs"), rules };
+  return { atMs: readIntegerField(fields, "atMs"), rules };
 }
 
 /**

@@ -3,16 +3,16 @@
  * a `query` call aborts the template, which runs again once the result is cached.
  */
 import { GoError } from "../../lib/go/go-error.ts";
-import { isShortCircuit } from "../../lib/template/funcs.ts";
+import { isShortCircuit } from "../../lib/template/function-table.ts";
 import { define, type FunctionTable } from "../../lib/template/functions.ts";
-import { TemplateEffort } from "../../lib/template/limits.ts";
+import { TemplateBudget } from "../../lib/template/limits.ts";
 import { parseTemplate } from "../../lib/template/parse.ts";
 import { runTemplate, type Source } from "../../lib/template/run.ts";
-import { regexCache } from "../../lib/template/template.ts";
+import { createRegexCache } from "../../lib/template/template.ts";
 import type { Value } from "../../lib/template/values.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Label, Labels } from "../../model/labels.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import { publicErrorMessage } from "../error-message.ts";
 import type { Sample } from "../evaluation/queries.ts";
 import { FUNCTIONS, labelMap, sampleValue } from "./functions.ts";
@@ -39,7 +39,7 @@ const VARIABLES =
 const QUERIES_MAX = 200;
 const TEXT_MAX = 16_000_000;
 
-const regex = regexCache();
+const regex = createRegexCache();
 
 /**
  * Throws TemplateError. `$externalURL` is rejected as in Loki, which may have to read the stored
@@ -119,13 +119,13 @@ export class Expander {
       throw new GoError(`the templates of one rule may make ${TEXT_MAX} characters`);
     const source = this.#sources.get(text) ?? parseSource(this.#deps.alert, VARIABLES + text);
     this.#sources.set(text, source);
-    const timeNs = nsOf(this.#deps.timeMs);
+    const timeNs = msToNs(this.#deps.timeMs);
     const find = (name: string) => this.#functions[name] ?? FUNCTIONS[name];
     const output = runTemplate(source, data, {
       row: { line: "", timeNs },
       now: () => timeNs,
       regex,
-      effort: new TemplateEffort(),
+      effort: new TemplateBudget(),
       find,
     });
     this.#outputChars += output.length;

@@ -20,7 +20,7 @@ import {
   type Value,
 } from "../../lib/template/values.ts";
 import type { Labels } from "../../model/labels.ts";
-import { msOf, nsOf } from "../../model/time.ts";
+import { msToNs, nsToMs } from "../../model/time.ts";
 import type { Sample } from "../evaluation/queries.ts";
 import { formatDigits, humanize, humanize1024, humanizeDuration } from "./humanize.ts";
 
@@ -49,8 +49,8 @@ export const FUNCTIONS: FunctionTable = {
   ),
   toTime: defineNumeric(toTime),
   toDuration: defineNumeric((seconds) => new Int(toNanoseconds(seconds), "time.Duration")),
-  now: define([], (_, context) => msOf(context.now()) / 1000),
-  parseDuration: define(["string"], ([text]) => msOf(parsePromDuration(text)) / 1000),
+  now: define([], (_, context) => nsToMs(context.now()) / 1000),
+  parseDuration: define(["string"], ([text]) => nsToMs(parsePromDuration(text)) / 1000),
   title: TEXT_FUNCTIONS["title"]!,
   toUpper: TEXT_FUNCTIONS["upper"]!,
   toLower: TEXT_FUNCTIONS["lower"]!,
@@ -110,7 +110,7 @@ function defineNumeric(run: (value: number) => Value) {
 }
 
 function toTime(seconds: number): Time {
-  return new Time(nsOf(msOf(toNanoseconds(seconds))), UTC);
+  return new Time(msToNs(nsToMs(toNanoseconds(seconds))), UTC);
 }
 
 function toNanoseconds(seconds: number): bigint {

@@ -7,7 +7,7 @@ import { labelsKey, labelValue } from "../../lib/labels/labels.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { METRIC_NAME } from "../../model/labels.ts";
 import type { MatrixSeries, QueryResult } from "../../model/result.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import type { RangeRequest } from "../../ports/query-service.ts";
 import { escapeValue } from "../../server/telemetry/metrics.ts";
 import { recordedSeries } from "../evaluation/series.ts";
@@ -43,8 +43,8 @@ export async function evaluateRange(
   { firstMs, lastMs }: BackfillRange,
   runQuery: (request: RangeRequest) => Promise<QueryResult>,
 ): Promise<MatrixSeries[]> {
-  const start = nsOf(Math.ceil(firstMs / stepMs) * stepMs);
-  const end = nsOf(Math.floor(lastMs / stepMs) * stepMs);
+  const start = msToNs(Math.ceil(firstMs / stepMs) * stepMs);
+  const end = msToNs(Math.floor(lastMs / stepMs) * stepMs);
   if (start > end) return [];
   const result = await runQuery({
     kind: "range",

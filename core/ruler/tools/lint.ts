@@ -2,7 +2,7 @@
 import { printPromDuration } from "../../lib/go/duration.ts";
 import type { MetricExpr } from "../../logql/syntax/ast.ts";
 import { longestRange } from "../../logql/syntax/visit.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import { parseRuleQuery } from "../rules/expression.ts";
 import {
   getRuleIdentity,
@@ -55,7 +55,7 @@ function* lintRule(rule: Rule, intervalMs: number): Generator<string> {
     return;
   }
   const range = longestRange(expr);
-  const interval = nsOf(intervalMs);
+  const interval = msToNs(intervalMs);
   if (range > 0n && range < interval) {
     yield `it looks at ${printPromDuration(range)} of every ${printPromDuration(interval)}: the lines in between are never seen`;
   }

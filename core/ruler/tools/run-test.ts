@@ -3,11 +3,11 @@ import { Config } from "../../config/config.ts";
 import { printPromDuration } from "../../lib/go/duration.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import { type Labels, METRIC_NAME } from "../../model/labels.ts";
-import type { Place } from "../../model/place.ts";
+import type { SourcePosition } from "../../model/source-position.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { SILENT } from "../../ports/journal.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { publicErrorMessage } from "../error-message.ts";
 import { getAlertState } from "../evaluation/alert-state.ts";
 import type { EvaluationDeps } from "../evaluation/context.ts";
@@ -25,7 +25,7 @@ import { createMemoryQuerier } from "./memory-querier.ts";
 import type { Check, ExpectedAlert, RuleTest } from "./test-file.ts";
 import { TEST_START_MS } from "./test-lines.ts";
 
-export interface TestFailure extends Place {
+export interface TestFailure extends SourcePosition {
   readonly text: string;
 }
 
@@ -44,7 +44,7 @@ export async function runTest(
     evaluateExpression: createDirectEvaluator(runQuery),
     settings,
     clock,
-    journal: SILENT,
+    journal: NOOP_LOGGER,
   };
   // Rules are independent, so only those that the test names are evaluated.
   const runs = groups
@@ -176,5 +176,5 @@ function printWithout(labels: Labels, name: string): string {
 }
 
 function formatTime(ms: number): string {
-  return printPromDuration(nsOf(ms));
+  return printPromDuration(msToNs(ms));
 }

@@ -7,7 +7,7 @@ import { floatError, parseGoFloat } from "../../lib/go/float.ts";
 import { parseLabels } from "../../lib/labels/parse-labels.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
-import type { Place } from "../../model/place.ts";
+import type { SourcePosition } from "../../model/source-position.ts";
 import type { AlertState } from "../evaluation/alert-state.ts";
 import type { Sample } from "../evaluation/queries.ts";
 import type { RuleGroup, RuleProblem } from "../rules/group.ts";
@@ -40,7 +40,7 @@ export interface RuleTest {
 }
 
 export interface Check {
-  readonly place: Place;
+  readonly place: SourcePosition;
   readonly atMs: number;
   readonly kind: "alert" | "record" | "expr";
   /** The rule's name, or the query text. */

@@ -3,7 +3,7 @@ import type { YamlNode } from "../../config/yaml.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { parseLabels } from "../../lib/labels/parse-labels.ts";
 import { BadRequest } from "../../model/errors.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import type { YamlFields } from "../rules/yaml-fields.ts";
 import type { InputLine } from "./memory-querier.ts";
 
@@ -35,7 +35,7 @@ export function readLines(
         return [];
       }
       counts.forEach((count, step) => {
-        const time = nsOf(TEST_START_MS + atMs + step * intervalMs);
+        const time = msToNs(TEST_START_MS + atMs + step * intervalMs);
         // Equal lines with the same timestamp would be deduplicated.
         for (let earlier = 0n; earlier < count; earlier++)
           lines.push({ labels, line, metadata, time: time - earlier });

@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { sha256 } from "../../lib/bytes/digest.ts";
 import { toBase64, utf8 } from "../../lib/bytes/text.ts";
 import { Unavailable } from "../../model/errors.ts";
-import { UNMETERED } from "../../ports/meter.ts";
-import type { ClientCertificate, TokenVerdict } from "../../ports/sign-in.ts";
+import type { ClientCertificate, TokenVerification } from "../../ports/authentication.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Authenticator, type AuthenticatorSettings } from "./authenticate.ts";
 import type { KnownCertificate } from "./certificates.ts";
@@ -18,7 +18,7 @@ const NONE = { read: [], write: [], admin: [] };
 
 const basic = (user: string, password: string) => `Basic ${toBase64(utf8(`${user}:${password}`))}`;
 
-function jwt(verify: (token: string) => TokenVerdict, read: string[] = []) {
+function jwt(verify: (token: string) => TokenVerification, read: string[] = []) {
   const verifier = { verify: async (token: string) => verify(token) };
   return { jwt: { names: NAMES, base: { ...NONE, read }, verifier } };
 }
@@ -41,7 +41,7 @@ async function setup(overrides: Partial<AuthenticatorSettings> = {}) {
       journal: {
         log: (level, message, fields) => lines.push(JSON.stringify([level, message, fields])),
       },
-      meter: UNMETERED,
+      meter: NOOP_METER,
       passwords: {
         verify: async (password, hash) => {
           checked.push(password);

@@ -2,10 +2,15 @@
  * Authenticates a request by password, bearer token, JWT or client certificate. Secrets never
  * appear in responses or logs.
  */
+
+import type {
+  ClientCertificate,
+  PasswordCheck,
+  TokenVerifier,
+} from "../../ports/authentication.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
-import type { ClientCertificate, PasswordCheck, TokenVerifier } from "../../ports/sign-in.ts";
 import { type ParsedAuthorization, parseAuthorization } from "./authorization-header.ts";
 import { findToken, type StoredToken } from "./bearer-tokens.ts";
 import { findCertificate, type KnownCertificate } from "./certificates.ts";

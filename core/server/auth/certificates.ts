@@ -6,7 +6,7 @@ import {
   type CERTIFICATE_FIELDS,
   type ClientCertificate,
   normalizeDigest,
-} from "../../ports/sign-in.ts";
+} from "../../ports/authentication.ts";
 import type { Grants } from "./grants.ts";
 
 export interface KnownCertificate {

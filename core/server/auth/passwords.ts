@@ -8,8 +8,8 @@ import { sha256 } from "../../lib/bytes/digest.ts";
 import { toHex } from "../../lib/bytes/text.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { Unavailable } from "../../model/errors.ts";
+import type { PasswordCheck } from "../../ports/authentication.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { PasswordCheck } from "../../ports/sign-in.ts";
 import type { Grants } from "./grants.ts";
 
 export interface User {
@@ -69,7 +69,7 @@ export class PasswordVerifier {
     if (this.#hashSlots.waiting >= WAITING_MAX) {
       throw new Unavailable(`authentication is busy: ${WAITING_MAX} passwords wait to be checked`);
     }
-    const isValid = await this.#hashSlots.through(() => this.#check.verify(password, hash));
+    const isValid = await this.#hashSlots.run(() => this.#check.verify(password, hash));
     if (!isValid || user === undefined) return undefined;
     this.#addToCache(await this.#cacheKey(name, password));
     return user;

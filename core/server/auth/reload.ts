@@ -8,7 +8,7 @@
 import { sha256 } from "../../lib/bytes/digest.ts";
 import { toHex } from "../../lib/bytes/text.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 
 export type ReadText = (path: string) => Promise<string>;

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { answer } from "../../../fixtures/http/fakes.ts";
-import { jsonLabels, jsonStreamLabels, jsonText } from "../../lib/go/json-text.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { jsonLabels, jsonStreamLabels, quoteJson } from "../../lib/go/json-text.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import type { QueryResult, ResultStream } from "../../model/result.ts";
 import { newScanStats } from "../../model/stats.ts";
 import { type EncodeOptions, encodeAnswer } from "./encode-json.ts";
@@ -20,7 +20,7 @@ function encode(result: QueryResult, options?: EncodeOptions, warnings: string[]
 }
 
 const stream = (labels: Record<string, string>, ...entries: [bigint, string][]): ResultStream => ({
-  labels: labelsOf(labels),
+  labels: createLabels(labels),
   entries: entries.map(([time, line]) => ({ time, line })),
 });
 
@@ -44,7 +44,11 @@ test("encodeAnswer() gives Loki's shapes", () => {
     {
       kind: "matrix",
       series: [
-        { labels: labelsOf({ n: "0" }), times: [1795410000000, 1795410000500], values: [1, 0.5] },
+        {
+          labels: createLabels({ n: "0" }),
+          times: [1795410000000, 1795410000500],
+          values: [1, 0.5],
+        },
       ],
     },
     '{"status":"success","data":{"resultType":"matrix","result":[{"metric":{"n":"0"},"values":[[1795410000,"1"],[1795410000.5,"0.5"]]}]}',
@@ -95,12 +99,12 @@ test("labels of streams, metadata and those of a tail are written in one way", (
 
 test("lines and metrics escape for HTML, labels of streams do not", () => {
   const text = 'a<b>&"\\\n\u2028';
-  assert.equal(jsonText(text), '"a\\u003cb\\u003e\\u0026\\"\\\\\\n\\u2028"');
+  assert.equal(quoteJson(text), '"a\\u003cb\\u003e\\u0026\\"\\\\\\n\\u2028"');
   assert.equal(jsonStreamLabels([["k", 'a<b>&"\n']]), '{"k":"a<b>&\\"\\n"}');
   assert.equal(jsonLabels([["k", "<"]]), '{"k":"\\u003c"}');
   fc.assert(
     fc.property(fc.string({ unit: "binary" }), (any) => {
-      const json = jsonText(any);
+      const json = quoteJson(any);
       assert.equal(JSON.parse(json), any);
       assert.doesNotMatch(json, /[<>&\u2028\u2029]/);
     }),
@@ -147,12 +151,12 @@ test("categorize-labels says where labels came from and regroups by stream", () 
   const entry = {
     time: 1n,
     line: "l",
-    metadata: labelsOf({ trace: "t" }),
-    parsed: labelsOf({ a: "1" }),
+    metadata: createLabels({ trace: "t" }),
+    parsed: createLabels({ a: "1" }),
   };
   const streams = [
-    { labels: labelsOf({ ...app, trace: "t", a: "1" }), entries: [entry] },
-    { labels: labelsOf(app), entries: [{ time: 2n, line: "l2" }] },
+    { labels: createLabels({ ...app, trace: "t", a: "1" }), entries: [entry] },
+    { labels: createLabels(app), entries: [{ time: 2n, line: "l2" }] },
   ];
   assert.equal(
     encode({ kind: "streams", streams }, { categorize: true, direction: "forward" }),

@@ -7,12 +7,12 @@ import {
   escapeHtmlInJson,
   jsonLabels,
   jsonStreamLabels,
-  jsonText,
+  quoteJson,
 } from "../../lib/go/json-text.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { MatrixSeries, QueryResult, ResultEntry, ResultStream } from "../../model/result.ts";
 import { streamLabels } from "../../model/result.ts";
-import type { Direction, QueryAnswer } from "../../ports/query-service.ts";
+import type { Direction, QueryOutput } from "../../ports/query-service.ts";
 import { jsonStats } from "./stats-json.ts";
 import { warningsMember } from "./warnings.ts";
 
@@ -29,7 +29,7 @@ export interface EncodeOptions {
 
 /** `{"status":"success","data":{"resultType":…,"result":[…],"stats":{…}}}` */
 export function* encodeAnswer(
-  { result, stats, warnings, cursor }: QueryAnswer,
+  { result, stats, warnings, cursor }: QueryOutput,
   options: EncodeOptions = {},
 ): Generator<string> {
   const warned = warnings.length === 0 ? "" : `${warningsMember(warnings)},`;
@@ -43,7 +43,7 @@ export function* encodeAnswer(
     piece = "";
   }
   const end = result.kind === "streams" ? "\n" : "";
-  const rest = cursor === undefined ? "" : `,"cursor":${jsonText(cursor)}`;
+  const rest = cursor === undefined ? "" : `,"cursor":${quoteJson(cursor)}`;
   yield `${piece},"stats":${jsonStats(stats, entriesOf(result), warnings)}${rest}}}${end}`;
 }
 
@@ -120,7 +120,7 @@ function categorizedPart(entries: readonly ResultEntry[], first: number): Part {
 
 /** `["<ns>","line"]`, and with categories the labels of the entry's own. */
 export function encodeEntry(entry: ResultEntry, { categorize }: EncodeOptions): string {
-  const pair = `["${entry.time}",${jsonText(entry.line)}`;
+  const pair = `["${entry.time}",${quoteJson(entry.line)}`;
   return categorize ? `${pair},${encodeCategories(entry)}]` : `${pair}]`;
 }
 

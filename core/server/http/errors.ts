@@ -3,7 +3,7 @@
  * doing the answer tells only what cannot hold a secret; the rest is for the log.
  */
 import { BadRequest, Bug, Corrupt, LimitExceeded, Unavailable } from "../../model/errors.ts";
-import type { Level } from "../../ports/journal.ts";
+import type { Level } from "../../ports/logger.ts";
 import { redact } from "../telemetry/redact.ts";
 import { sizedResponse } from "./responses.ts";
 

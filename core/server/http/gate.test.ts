@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { everyRoute } from "../../../fixtures/http/routes.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
 import { parseNetwork } from "../../lib/net/addresses.ts";
-import { SILENT } from "../../ports/journal.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Authenticator } from "../auth/authenticate.ts";
 import { createGrants } from "../auth/grants.ts";
@@ -38,8 +38,8 @@ async function signIn(): Promise<Authenticator> {
     },
     {
       clock: new SimClock(),
-      journal: SILENT,
-      meter: UNMETERED,
+      journal: NOOP_LOGGER,
+      meter: NOOP_METER,
       passwords: { verify: async () => false },
       salt: "",
     },

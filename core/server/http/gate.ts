@@ -10,7 +10,7 @@ import {
   type Network,
   parseAddress,
 } from "../../lib/net/addresses.ts";
-import type { ClientCertificate } from "../../ports/sign-in.ts";
+import type { ClientCertificate } from "../../ports/authentication.ts";
 import type { Authenticator, Credential } from "../auth/authenticate.ts";
 import { type Access, administersAll, type Grants, permits } from "../auth/grants.ts";
 import { urlOf } from "./address.ts";

@@ -3,7 +3,7 @@
  * each time, so the text can be kept with it, and goes when the stream does.
  */
 
-import { jsonText } from "../../lib/go/json-text.ts";
+import { quoteJson } from "../../lib/go/json-text.ts";
 import type { Labels } from "../../model/labels.ts";
 
 /** Texts kept, in UTF-16 units. When there are more all are forgotten and made anew. */
@@ -41,7 +41,7 @@ function flatJson(labels: Labels): string {
   const parts = ["{"];
   for (const [name, value] of labels) {
     if (parts.length > 1) parts.push(",");
-    parts.push(jsonText(name), ":", jsonText(value));
+    parts.push(quoteJson(name), ":", quoteJson(value));
   }
   parts.push("}");
   return parts.join("");

@@ -1,28 +1,28 @@
 /** The shapes of the old `/api/prom` endpoints. */
 
-import { jsonText } from "../../lib/go/json-text.ts";
+import { quoteJson } from "../../lib/go/json-text.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import type { StreamsResult } from "../../model/result.ts";
 import { printNanos } from "../../model/time.ts";
-import type { QueryAnswer } from "../../ports/query-service.ts";
+import type { QueryOutput } from "../../ports/query-service.ts";
 import { jsonStats } from "./stats-json.ts";
 
 /** `{"streams":[{"labels":"{…}","entries":[{"ts":"…","line":"…"}]}],"stats":{…}}` */
 export function* encodeLegacyAnswer(
   result: StreamsResult,
-  { stats, warnings }: Pick<QueryAnswer, "stats" | "warnings">,
+  { stats, warnings }: Pick<QueryOutput, "stats" | "warnings">,
 ): Generator<string> {
   let entries = 0;
   yield '{"streams":[';
   for (const [index, stream] of result.streams.entries()) {
     entries += stream.entries.length;
     const lines = stream.entries.map(({ time, line }) => encodeLegacyEntry(time, line));
-    const labels = jsonText(printLabels(stream.labels));
+    const labels = quoteJson(printLabels(stream.labels));
     yield `${index > 0 ? "," : ""}{"labels":${labels},"entries":[${lines.join(",")}]}`;
   }
   yield `],"stats":${jsonStats(stats, entries, warnings)}}\n`;
 }
 
 export function encodeLegacyEntry(time: bigint, line: string): string {
-  return `{"ts":"${printNanos(time)}","line":${jsonText(line)}}`;
+  return `{"ts":"${printNanos(time)}","line":${quoteJson(line)}}`;
 }

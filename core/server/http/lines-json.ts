@@ -4,9 +4,9 @@
  * end: `{"error":"…"}`, `{"warnings":[…]}`, `{"cursor":"…"}`.
  */
 
-import { jsonLabels, jsonText } from "../../lib/go/json-text.ts";
+import { jsonLabels, quoteJson } from "../../lib/go/json-text.ts";
 import { printNanos } from "../../model/time.ts";
-import type { LineEntry, LinesAnswer } from "../../ports/query-service.ts";
+import type { LineEntry, LinesOutput } from "../../ports/query-service.ts";
 import { answerOf, BehindFrontend } from "./errors.ts";
 import { refuseWarnings, warningsMember } from "./warnings.ts";
 
@@ -24,7 +24,7 @@ export interface LinesOptions {
 }
 
 /** Waits for the first lines: a query that fails before it has any is refused like every other. */
-export async function linesResponse(answer: LinesAnswer, options: LinesOptions): Promise<Response> {
+export async function linesResponse(answer: LinesOutput, options: LinesOptions): Promise<Response> {
   const batches = answer.batches[Symbol.asyncIterator]();
   let first: IteratorResult<readonly LineEntry[]>;
   try {
@@ -72,7 +72,7 @@ async function* restOf(
 /** Each text ends with a line's end. */
 async function* textOf(
   batches: AsyncGenerator<readonly LineEntry[]>,
-  answer: LinesAnswer,
+  answer: LinesOutput,
   { categorize, cursor, strict = false }: LinesOptions,
 ): AsyncGenerator<string> {
   const labelTexts = new WeakMap<object, string>();
@@ -95,16 +95,16 @@ async function* textOf(
     }
     if (strict) refuseWarnings(answer.scan.warnings);
   } catch (error) {
-    yield `{"error":${jsonText(answerOf(error).text)}}\n`;
+    yield `{"error":${quoteJson(answerOf(error).text)}}\n`;
     return;
   }
   const { warnings } = answer.scan;
   if (warnings.length > 0) yield `{${warningsMember(warnings)}}\n`;
   const next = cursor ? answer.cursor() : undefined;
-  if (next !== undefined) yield `{"cursor":${jsonText(next)}}\n`;
+  if (next !== undefined) yield `{"cursor":${quoteJson(next)}}\n`;
 }
 
 function encode({ time, line, group, match }: LineEntry, labels: string): string {
   const around = group === undefined ? "" : `,"group":${group},"match":${match === true}`;
-  return `{${labels},"line":${jsonText(line)},"timestamp":"${printNanos(time)}"${around}}\n`;
+  return `{${labels},"line":${quoteJson(line)},"timestamp":"${printNanos(time)}"${around}}\n`;
 }

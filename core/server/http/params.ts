@@ -7,7 +7,7 @@ import { parsePromDuration } from "../../lib/go/duration.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { NS_PER_MS, NS_PER_SECOND } from "../../model/time.ts";
 import type {
-  Around,
+  ContextSize,
   Direction,
   InstantRequest,
   LinesRequest,
@@ -56,7 +56,7 @@ function lineOptions(form: Form): Pick<RangeRequest, "cursor" | "around"> {
 }
 
 /** `before` and `after`: lines around a line. */
-export function parseAround(form: Form, missing = 0): Around {
+export function parseAround(form: Form, missing = 0): ContextSize {
   const count = (name: string) => {
     const text = form.get(name);
     return text === "" ? missing : Number(named(name, () => parseInteger(text, "Atoi")));

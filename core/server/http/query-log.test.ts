@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Served } from "../../../fixtures/http/served.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import { Metrics } from "../telemetry/metrics.ts";
 import { withTags } from "./query-log.ts";
 

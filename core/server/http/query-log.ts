@@ -2,17 +2,17 @@
  * One line of log a query, with what it asked, what it took and who says they asked (`X-Query-Tags`):
  * the line that Loki's operators search for as `metrics.go`, with its keys. And the same in metrics.
  */
-import { printByteSize } from "../../lib/go/bytes-size.ts";
+import { printByteSize } from "../../lib/go/byte-size.ts";
 import { printGoDuration } from "../../lib/go/duration.ts";
 import type { QueryResult } from "../../model/result.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { NS_PER_MS } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type {
-  QueryAnswer,
   QueryKind,
+  QueryOutput,
   QueryRequest,
   QueryService,
 } from "../../ports/query-service.ts";
@@ -44,7 +44,7 @@ export interface AboutQuery {
 }
 
 /** Runs a query and tells of it, however it ends. */
-export type QueryLog = (about: AboutQuery, run: () => Promise<QueryAnswer>) => Promise<QueryAnswer>;
+export type QueryLog = (about: AboutQuery, run: () => Promise<QueryOutput>) => Promise<QueryOutput>;
 
 export function makeQueryLog(parts: QueryLogParts): QueryLog {
   const { clock, journal, meter, slowMs = 0 } = parts;
@@ -60,7 +60,7 @@ export function makeQueryLog(parts: QueryLogParts): QueryLog {
     const { http, tenants, request, kind: type } = about;
     const startMs = clock.ticksMs();
     count(1);
-    const tell = (status: number, answer?: QueryAnswer) => {
+    const tell = (status: number, answer?: QueryOutput) => {
       const tookMs = clock.ticksMs() - startMs;
       const fields = {
         caller: "metrics.go",
@@ -134,7 +134,7 @@ function traceField(traceparent: string | null): Record<string, unknown> {
 
 function meterScan(
   meter: Meter,
-  { stats: { scan } }: QueryAnswer,
+  { stats: { scan } }: QueryOutput,
   { tookMs, labels }: { tookMs: number; labels: Readonly<Record<string, string>> },
 ): void {
   const name = "loki_logql_querystats";
@@ -164,7 +164,7 @@ function askedFields(request: QueryRequest, now: bigint): Record<string, unknown
   };
 }
 
-function answerFields(answer: QueryAnswer | undefined, tookMs: number): Record<string, unknown> {
+function answerFields(answer: QueryOutput | undefined, tookMs: number): Record<string, unknown> {
   if (answer === undefined) return {};
   const { scan, queueMs, splits, shards } = answer.stats;
   const bytes = scan.headBytes + scan.decompressedBytes;

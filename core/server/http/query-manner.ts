@@ -4,13 +4,13 @@
  */
 
 import { NS_PER_MS } from "../../model/time.ts";
-import type { QueryManner } from "../../ports/query-service.ts";
+import type { QueryHints } from "../../ports/query-service.ts";
 import type { Form } from "./form.ts";
 
 /** Logs Drilldown draws what there is rather than an error. */
 const DRILLDOWN = /(^|,)\s*source\s*=\s*grafana-lokiexplore-app\s*(,|$)/i;
 
-export function mannerOf({ headers }: Request, form: Form): QueryManner {
+export function mannerOf({ headers }: Request, form: Form): QueryHints {
   const tags = headers.get("x-query-tags") ?? "";
   const partialSeries = DRILLDOWN.test(tags);
   const pieceOf = contextOf(headers.get("x-loki-query-limits-context"));
@@ -31,7 +31,7 @@ export function mannerOf({ headers }: Request, form: Form): QueryManner {
  * `{"expr":"…","from":"…","to":"…"}`, times in RFC 3339. Grafana cuts long queries itself and sends it with the
  * first piece. What is no such object says nothing.
  */
-function contextOf(text: string | null): QueryManner["pieceOf"] {
+function contextOf(text: string | null): QueryHints["pieceOf"] {
   if (text === null) return undefined;
   let json: unknown;
   try {

@@ -4,7 +4,7 @@
  */
 // The HTTP framework, which runs on every runtime: https://hono.dev.
 import { type Context, Hono } from "hono";
-import type { Observer } from "../telemetry/observer.ts";
+import type { RequestObserver } from "../telemetry/request-observer.ts";
 import { urlOf } from "./address.ts";
 import { refuseCrossSite } from "./cross-site.ts";
 import { answerOf, causeOf, textResponse } from "./errors.ts";
@@ -16,7 +16,7 @@ import { takeSocketHeaders } from "./socket-headers.ts";
 export interface MountOptions {
   /** Stands before every path. */
   readonly prefix: string;
-  readonly observer: Observer;
+  readonly observer: RequestObserver;
   /** Without one everybody may ask for everything. */
   readonly gate?: Gate | undefined;
 }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { answer, testQuery, testServices } from "../../../fixtures/http/fakes.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { QueryService } from "../../ports/query-service.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { makeApp } from "../routes/app.ts";

@@ -3,7 +3,7 @@ import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { QueryAnswer } from "../../ports/query-service.ts";
+import type { QueryOutput } from "../../ports/query-service.ts";
 import type { AboutQuery } from "./query-log.ts";
 import { JSON_TYPE, jsonResponse } from "./responses.ts";
 import { type Call, type Route, route } from "./route.ts";
@@ -33,8 +33,8 @@ export class RunningQueries {
   /** Runs a query under a signal that `cancel` aborts. */
   async run(
     about: AboutQuery,
-    work: (cancelled: AbortSignal) => Promise<QueryAnswer>,
-  ): Promise<QueryAnswer> {
+    work: (cancelled: AbortSignal) => Promise<QueryOutput>,
+  ): Promise<QueryOutput> {
     const startedMs = this.#clock.nowMs();
     const id = `${startedMs.toString(36)}-${(this.#count++).toString(36)}`;
     const ending = new AbortController();

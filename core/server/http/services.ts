@@ -3,16 +3,16 @@
  * exist. The interfaces of the data path are ports, so that the layers below can implement them.
  */
 
-import type { LimitsOf } from "../../model/limits.ts";
+import type { LimitsProvider } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import type { Journal, Level } from "../../ports/journal.ts";
+import type { Journal, Level } from "../../ports/logger.ts";
 import type { PatternSource } from "../../ports/patterns.ts";
 import type { Profiler } from "../../ports/profiler.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { QueryService } from "../../ports/query-service.ts";
-import type { StreamRateBook } from "../../ports/stream-rates.ts";
+import type { StreamRateLookup } from "../../ports/stream-rates.ts";
 import type { Tracer } from "../../ports/tracer.ts";
 import type { Metrics } from "../telemetry/metrics.ts";
 import type { Gate } from "./gate.ts";
@@ -23,7 +23,7 @@ export interface Services {
   /** How many distributors share a tenant's rate; one when left out. */
   readonly distributors?: () => number;
   /** How fast streams come; without it none is divided into shards. */
-  readonly streamRates?: StreamRateBook;
+  readonly streamRates?: StreamRateLookup;
   /** `ingester.max_chunk_age`, for streams that are divided by time; Loki's default when left out. */
   readonly chunkAgeMaxMs?: number;
   readonly query?: QueryService;
@@ -31,7 +31,7 @@ export interface Services {
   /** Rings by the path that shows them, such as `/ring`; a text says why one is not used. */
   readonly rings?: Readonly<Record<string, RingView | string>>;
   readonly admin: Admin;
-  readonly limits: LimitsOf;
+  readonly limits: LimitsProvider;
   readonly clock: Clock;
   readonly codecs: Codecs;
   readonly journal: Journal;

@@ -1,6 +1,6 @@
 /** Frames of a tail as JSON: every entry is a stream of its own, as in Loki. */
 
-import { jsonStreamLabels, jsonText } from "../../lib/go/json-text.ts";
+import { jsonStreamLabels, quoteJson } from "../../lib/go/json-text.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import { streamLabels } from "../../model/result.ts";
 import type { TailEntry } from "../../ports/tail.ts";
@@ -38,10 +38,10 @@ function encodeTailEntry(entry: TailEntry, options: EncodeOptions): string {
 export function encodeLegacyTailFrame({ entries, dropped, droppedMore = 0 }: TailFrame): string {
   const streams = entries.map(
     ({ labels, time, line }) =>
-      `{"labels":${jsonText(printLabels(labels))},"entries":[${encodeLegacyEntry(time, line)}]}`,
+      `{"labels":${quoteJson(printLabels(labels))},"entries":[${encodeLegacyEntry(time, line)}]}`,
   );
   const drops = dropped.map(
-    ({ time, labels }) => `{"timestamp":"${time}","labels":${jsonText(printLabels(labels))}}`,
+    ({ time, labels }) => `{"timestamp":"${time}","labels":${quoteJson(printLabels(labels))}}`,
   );
   const dropList = drops.length === 0 ? "null" : `[${drops.join(",")}]`;
   const more = droppedMore === 0 ? "" : `,"dropped_more":${droppedMore}`;

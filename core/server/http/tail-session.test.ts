@@ -1,14 +1,14 @@
 /** Tails: frames, pings, what a slow client misses, and the ways to end. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { TailBatch, TailEntry } from "../../ports/tail.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
 import { encodeLegacyTailFrame, encodeTailFrame } from "./tail-json.ts";
 import { tailSession } from "./tail-session.ts";
 
-const LABELS = labelsOf({ g: "x" });
+const LABELS = createLabels({ g: "x" });
 
 function entries(first: number, count: number): TailEntry[] {
   return Array.from({ length: count }, (_, index) => ({
@@ -184,9 +184,9 @@ test("frames of the old path, and with categories", () => {
     encodeLegacyTailFrame({ entries: [exact], dropped: [] }),
     '{"streams":[{"labels":"{g=\\"x\\"}","entries":[{"ts":"2026-11-23T06:44:04.525792471Z","line":"\\u003cl\\u003e"}]}],"dropped_entries":null}\n',
   );
-  const labels = labelsOf({ g: "x", trace: "t" });
+  const labels = createLabels({ g: "x", trace: "t" });
   const frame = {
-    entries: [{ ...exact, labels, metadata: labelsOf({ trace: "t" }) }],
+    entries: [{ ...exact, labels, metadata: createLabels({ trace: "t" }) }],
     dropped: [],
   };
   assert.equal(

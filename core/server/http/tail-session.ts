@@ -3,7 +3,7 @@
  * waits for the client; what a slow one cannot take is dropped, and the next frame says so.
  */
 
-import { Drops } from "../../model/drops.ts";
+import { DroppedEntries } from "../../model/dropped-entries.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { ABNORMAL_CLOSURE } from "../../ports/http-server.ts";
@@ -116,7 +116,7 @@ async function ping(socket: TailSocket, clock: Clock, signal: AbortSignal): Prom
 /** Frames on their way to the client. */
 class FrameQueue {
   readonly #frames: (readonly TailEntry[])[] = [];
-  readonly #dropped = new Drops<DroppedEntry>(DROPPED_MAX);
+  readonly #dropped = new DroppedEntries<DroppedEntry>(DROPPED_MAX);
   #sending = false;
   /** Called when something may have changed for whoever waits. */
   readonly #waiting = new Set<() => void>();
@@ -124,7 +124,7 @@ class FrameQueue {
   /** Takes a batch whole unless there is a backlog: the past that a client asked for may be long. */
   add({ entries, dropped = [], droppedMore = 0 }: TailBatch): void {
     this.#drop(dropped);
-    this.#dropped.addMore(droppedMore);
+    this.#dropped.addUnlisted(droppedMore);
     for (let at = 0; at < entries.length; at += ENTRIES_MAX) {
       const frame = entries.slice(at, at + ENTRIES_MAX);
       const isBacklog = this.#frames.length >= FRAMES_MAX && at === 0;

@@ -7,7 +7,7 @@
  * With `strict=true` such an answer is an error instead.
  */
 import { utf8 } from "../../lib/bytes/text.ts";
-import { jsonText } from "../../lib/go/json-text.ts";
+import { quoteJson } from "../../lib/go/json-text.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Form } from "./form.ts";
 import type { Headers } from "./responses.ts";
@@ -33,7 +33,7 @@ export function warningHeaders(warnings: readonly string[]): Headers {
 
 /** `"warnings":["…"]`, or "" for a whole answer. */
 export function warningsMember(warnings: readonly string[]): string {
-  return warnings.length === 0 ? "" : `"warnings":[${warnings.map(jsonText).join(",")}]`;
+  return warnings.length === 0 ? "" : `"warnings":[${warnings.map(quoteJson).join(",")}]`;
 }
 
 export function isStrict(form: Form): boolean {

@@ -8,8 +8,8 @@ import { JSON_TYPE, jsonResponse, sizedResponse } from "../http/responses.ts";
 import { type Call, type Route, type RouteDoc, route } from "../http/route.ts";
 import { jsonAnswer, MEMBERS, OPERATING, PAGE, parameter, textAnswer } from "../http/route-docs.ts";
 import type { Admin, HttpSettings, Services } from "../http/services.ts";
-import { contentTypeOf, formatFor } from "../telemetry/exposition.ts";
-import { levelNamed } from "../telemetry/journal.ts";
+import { metricsContentType, negotiateFormat } from "../telemetry/exposition.ts";
+import { parseLogLevel } from "../telemetry/logger.ts";
 
 const CONFIG_MODE = parameter("mode", "All, what differs from the defaults, or these.", {
   otherwise: "all",
@@ -50,8 +50,8 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
 
   /** In OpenMetrics for who likes that best. */
   function metricsPage({ request }: Call): Response {
-    const format = formatFor(request.headers.get("accept") ?? "");
-    const headers = { "Content-Type": contentTypeOf(format), Vary: "Accept" };
+    const format = negotiateFormat(request.headers.get("accept") ?? "");
+    const headers = { "Content-Type": metricsContentType(format), Vary: "Accept" };
     return sizedResponse(metrics.print(format), { headers });
   }
 
@@ -131,7 +131,7 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
 }
 
 function logLevelResponse(admin: Admin, name: string): Response {
-  const level = levelNamed(name);
+  const level = parseLogLevel(name);
   if (level === undefined) {
     const text = `unrecognized log level ${JSON.stringify(name)}`;
     return jsonResponse(

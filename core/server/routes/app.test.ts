@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { appOf, ask, DATA, TEXT } from "../../../fixtures/http/asking.ts";
 import { answer, testQuery, testServices } from "../../../fixtures/http/fakes.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
 import type { QueryService } from "../../ports/query-service.ts";
@@ -196,7 +196,7 @@ test("label endpoints leave out empty data; series do not", async () => {
     },
     series: async (_, request) => {
       seen.push(request.groups);
-      return [labelsOf({ b: "2", a: "1" })];
+      return [createLabels({ b: "2", a: "1" })];
     },
   });
   const some = appOf({ query: full });

@@ -8,7 +8,7 @@ import { makeQueryLog } from "../http/query-log.ts";
 import type { Route } from "../http/route.ts";
 import { mount } from "../http/router.ts";
 import { DEFAULT_HTTP_SETTINGS, type HttpSettings, type Services } from "../http/services.ts";
-import { makeObserver } from "../telemetry/observer.ts";
+import { createRequestObserver } from "../telemetry/request-observer.ts";
 import { adminRoutes } from "./admin-routes.ts";
 import { contextRoutes } from "./context-routes.ts";
 import { countRoutes } from "./count-routes.ts";
@@ -38,7 +38,7 @@ export function makeApp(
   settings: HttpSettings = DEFAULT_HTTP_SETTINGS,
   added: readonly Route[] = [],
 ): Hono {
-  const observer = makeObserver({
+  const observer = createRequestObserver({
     clock: services.clock,
     meter: services.metrics,
     journal: services.journal,

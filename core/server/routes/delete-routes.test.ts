@@ -5,7 +5,7 @@ import { ask, DATA, TEXT } from "../../../fixtures/http/asking.ts";
 import { testServices } from "../../../fixtures/http/fakes.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { SILENT } from "../../ports/journal.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { BucketDeleteRequests } from "../../storage/deletes/bucket-home.ts";
@@ -37,7 +37,7 @@ function given(options: { intervalMaxMs?: number } = {}) {
   const requests = new BucketDeleteRequests({
     objects: new MemoryObjectStore(),
     clock,
-    journal: SILENT,
+    journal: NOOP_LOGGER,
   });
   let changes = 0;
   const services = testServices({ limits, clock, metrics });

@@ -1,6 +1,6 @@
 /** The delete API: there when retention is on, and for tenants whose deletion_mode is not disabled. */
 
-import { jsonText } from "../../lib/go/json-text.ts";
+import { quoteJson } from "../../lib/go/json-text.ts";
 import { grouped } from "../../lib/text/grouped.ts";
 import type { DeleteReceipt, DeleteRequest } from "../../model/delete-request.ts";
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
@@ -159,7 +159,7 @@ export function deleteRoutes(context: DeleteContext): Route[] {
 
   async function generation(call: Call): Promise<Response> {
     const { tenant } = asking(call);
-    return jsonResponse(`${jsonText(await requests.generation(tenant))}\n`, JSON_TYPE.data);
+    return jsonResponse(`${quoteJson(await requests.generation(tenant))}\n`, JSON_TYPE.data);
   }
 
   return [
@@ -193,8 +193,8 @@ function printWish(parts: readonly DeleteRequest[], cancelPeriodMs: number): str
   const until =
     status === "received" ? `,"cancel_until":${(createdMs + cancelPeriodMs) / 1000}` : "";
   return (
-    `{"request_id":${jsonText(id)},"start_time":${start / 1000},"end_time":${end / 1000},` +
-    `"query":${jsonText(query)},"status":"${status}","created_at":${createdMs / 1000}${until}` +
+    `{"request_id":${quoteJson(id)},"start_time":${start / 1000},"end_time":${end / 1000},` +
+    `"query":${quoteJson(query)},"status":"${status}","created_at":${createdMs / 1000}${until}` +
     `${receipts.length === 0 ? "" : `,"receipt":${printReceipt(receipts)}`}}`
   );
 }

@@ -5,7 +5,7 @@ import { normalizeFieldValue } from "../../analysis/patterns/field-type.ts";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { compareText } from "../../lib/bytes/text.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
-import { jsonText } from "../../lib/go/json-text.ts";
+import { quoteJson } from "../../lib/go/json-text.ts";
 import { parseLogQuery, parseSelector } from "../../logql/syntax/parse.ts";
 import type { Labels } from "../../model/labels.ts";
 import { NS_PER_MS } from "../../model/time.ts";
@@ -52,7 +52,7 @@ export function detectedRoutes(context: AskContext): Route[] {
       query.series(asking.tenants, { ...request, warn }, signal),
     );
     const items = cardinalities(found).map(
-      ([name, count]) => `{"label":${jsonText(name)},"cardinality":${count}}`,
+      ([name, count]) => `{"label":${quoteJson(name)},"cardinality":${count}}`,
     );
     const list = items.join(",");
     return listed(items.length === 0 ? "{}" : `{"detectedLabels":[${list}]}`, warnings);
@@ -89,7 +89,7 @@ export function detectedRoutes(context: AskContext): Route[] {
     const { fields, warnings } = await detect(asking, Number.POSITIVE_INFINITY);
     const offered = Array.from(fields.get(call.params["name"]!)?.values ?? [], normalizeFieldValue);
     const found = [...new Set(offered)].sort(compareText);
-    const list = found.slice(0, limit).map(jsonText).join(",");
+    const list = found.slice(0, limit).map(quoteJson).join(",");
     return listed(found.length === 0 ? "{}" : `{"values":[${list}],"limit":${limit}}`, warnings);
   }
 
@@ -177,10 +177,10 @@ function cardinalities(series: readonly Labels[]): [name: string, values: number
 
 /** Metadata has no parsers, and says so with null: Grafana tells the two apart by that. */
 function jsonField({ label, type, values, parsers, jsonPath }: DetectedField): string {
-  const path = jsonPath === undefined ? "" : `,"jsonPath":[${jsonPath.map(jsonText).join(",")}]`;
-  const by = parsers === undefined ? "null" : `[${[...parsers].sort().map(jsonText).join(",")}]`;
+  const path = jsonPath === undefined ? "" : `,"jsonPath":[${jsonPath.map(quoteJson).join(",")}]`;
+  const by = parsers === undefined ? "null" : `[${[...parsers].sort().map(quoteJson).join(",")}]`;
   return (
-    `{"label":${jsonText(label)},"type":"${type ?? "string"}","cardinality":${values.size},` +
+    `{"label":${quoteJson(label)},"type":"${type ?? "string"}","cardinality":${values.size},` +
     `"parsers":${by}${path}}`
   );
 }

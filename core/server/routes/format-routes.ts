@@ -1,6 +1,6 @@
 /** `format_query`: a query laid out for people. Its errors are JSON too. */
 
-import { jsonText } from "../../lib/go/json-text.ts";
+import { quoteJson } from "../../lib/go/json-text.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { prettyExpr } from "../../logql/syntax/pretty.ts";
 import { BadRequest } from "../../model/errors.ts";
@@ -14,10 +14,10 @@ export function formatRoutes(door: BodyDoor): Route[] {
     const form = await readForm(request, door);
     try {
       const text = prettyExpr(parseQuery(form.get("query")));
-      return jsonResponse(`{"status":"success","data":${jsonText(text)}}\n`, JSON_TYPE.handler);
+      return jsonResponse(`{"status":"success","data":${quoteJson(text)}}\n`, JSON_TYPE.handler);
     } catch (error) {
       if (!(error instanceof BadRequest)) throw error;
-      const text = `{"status":"invalid-query","error":${jsonText(error.message)}}\n`;
+      const text = `{"status":"invalid-query","error":${quoteJson(error.message)}}\n`;
       return jsonResponse(text, JSON_TYPE.handler, 400);
     }
   }

@@ -1,7 +1,7 @@
 /** `histogram`: how many lines a log query has, by level and step of time, as they are counted. Loki has no such thing. */
 
 import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
-import { jsonText } from "../../lib/go/json-text.ts";
+import { quoteJson } from "../../lib/go/json-text.ts";
 import { NS_PER_MS } from "../../model/time.ts";
 import type { LinesRequest } from "../../ports/query-service.ts";
 import { type AskContext, ask } from "../http/asking.ts";
@@ -72,7 +72,7 @@ async function* texts(
       if (next.value.length > 0) yield next.value.map(print).join("");
     }
   } catch (error) {
-    yield `{"error":${jsonText(answerOf(error).text)}}\n`;
+    yield `{"error":${quoteJson(answerOf(error).text)}}\n`;
     return;
   } finally {
     await steps.return(undefined);

@@ -2,7 +2,7 @@
 import { parseSelector } from "../../logql/syntax/parse.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { NS_PER_MS } from "../../model/time.ts";
-import type { QueryAnswer, VolumeRequest } from "../../ports/query-service.ts";
+import type { QueryOutput, VolumeRequest } from "../../ports/query-service.ts";
 import { type AskContext, type Asking, ask } from "../http/asking.ts";
 import { bounds, parseStep, parseVolumeLimit } from "../http/params.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
@@ -99,7 +99,7 @@ export function indexRoutes(context: AskContext): Route[] {
 }
 
 /** A matrix of nothing is a vector in Loki. */
-function withoutData(answer: QueryAnswer): QueryAnswer {
+function withoutData(answer: QueryOutput): QueryOutput {
   const { result } = answer;
   if (result.kind !== "matrix" || result.series.length > 0) return answer;
   return { ...answer, result: { kind: "vector", samples: [] } };

@@ -6,7 +6,7 @@
 
 import type { Distributor, PartialSuccess } from "../../ingest/distributor/distributor.ts";
 import { ProtoWriter } from "../../lib/bytes/proto.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import { answerOf } from "../http/errors.ts";
 import { leavesBody } from "../http/form.ts";
 import { type PushDoor, withPush } from "../http/read-push.ts";

@@ -1,9 +1,9 @@
 /** `/patterns`: what lines look alike, and how many there were. */
 
-import { jsonText } from "../../lib/go/json-text.ts";
+import { quoteJson } from "../../lib/go/json-text.ts";
 import { parseSelector } from "../../logql/syntax/parse.ts";
 import { BadRequest } from "../../model/errors.ts";
-import { msOf, NS_PER_MS } from "../../model/time.ts";
+import { NS_PER_MS, nsToMs } from "../../model/time.ts";
 import type { PatternRequest, PatternSeries, PatternSource } from "../../ports/patterns.ts";
 import { type AskContext, type Asking, ask } from "../http/asking.ts";
 import { boundsInAnyOrder, parseStep } from "../http/params.ts";
@@ -49,10 +49,10 @@ function requestOf({ form, now }: Asking): PatternRequest {
   const matchers = parseSelector(form.get("query"), { checked: true });
   const { start, end } = boundsInAnyOrder(form, now);
   const stepMs = Number(parseStep(form, { start, end }) / NS_PER_MS);
-  return { matchers, startMs: msOf(start), endMs: msOf(end), stepMs };
+  return { matchers, startMs: nsToMs(start), endMs: nsToMs(end), stepMs };
 }
 
 function jsonSeries({ pattern, level, times, counts }: PatternSeries): string {
   const samples = times.map((time, index) => `[${Math.floor(time / 1000)},${counts[index]}]`);
-  return `{"pattern":${jsonText(pattern)},"level":${jsonText(level)},"samples":[${samples.join(",")}]}`;
+  return `{"pattern":${quoteJson(pattern)},"level":${quoteJson(level)},"samples":[${samples.join(",")}]}`;
 }

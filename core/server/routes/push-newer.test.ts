@@ -10,7 +10,7 @@ import { givenRows, pushStream } from "../../../fixtures/push/rows.ts";
 import { withLevels } from "../../ingest/distributor/detect-level.ts";
 import { withFields } from "../../ingest/distributor/discover-fields.ts";
 import { divideByTime } from "../../ingest/distributor/time-shards.ts";
-import { atOnce } from "../../lib/concurrency/steps.ts";
+import { runStepsSync } from "../../lib/concurrency/steps.ts";
 import type { Limits, StreamPolicies, StreamPolicy } from "../../model/limits.ts";
 import type { Matcher } from "../../model/matcher.ts";
 
@@ -170,7 +170,7 @@ test("discover_generic_fields: from labels, metadata, JSON or logfmt, under one 
     want: Record<string, string> | undefined,
   ) => {
     const pushed = pushStream(labels, [[1n, line, metadata]]);
-    const rows = atOnce(withFields(pushed.rows, pushed.labels, wanted));
+    const rows = runStepsSync(withFields(pushed.rows, pushed.labels, wanted));
     const [[, , found] = []] = givenRows({ ...pushed, rows });
     assert.deepEqual(found, want, line);
   };
@@ -196,7 +196,7 @@ test("a level is known from OpenTelemetry's number, before the line is looked in
   const names = { logLevelFields: ["level"], logLevelFromJsonMaxDepth: 2 };
   const given = (number: string, want: string) => {
     const pushed = pushStream({ a: "b" }, [[1n, "info", { severity_number: number }]]);
-    const rows = atOnce(withLevels(pushed.rows, pushed.labels, names));
+    const rows = runStepsSync(withLevels(pushed.rows, pushed.labels, names));
     const [[, , found] = []] = givenRows({ ...pushed, rows });
     assert.equal(found?.["detected_level"], want, number);
   };

@@ -3,7 +3,7 @@
 import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
-import type { QueryAnswer, QueryRequest } from "../../ports/query-service.ts";
+import type { QueryOutput, QueryRequest } from "../../ports/query-service.ts";
 import { type AskContext, type Asking, ask } from "../http/asking.ts";
 import { type EncodeOptions, encodeAnswer } from "../http/encode-json.ts";
 import { BehindFrontend } from "../http/errors.ts";
@@ -54,7 +54,7 @@ export function queryRoutes(context: AskContext, log: QueryLog = SILENT_LOG): Ro
   const tracked = (
     about: AboutQuery,
     asking: Asking,
-    run: (signal: AbortSignal) => Promise<QueryAnswer>,
+    run: (signal: AbortSignal) => Promise<QueryOutput>,
   ) =>
     log(about, () =>
       running.run(about, (cancelled) =>
@@ -168,7 +168,7 @@ export function queryRoutes(context: AskContext, log: QueryLog = SILENT_LOG): Ro
 
 /** Lines and numbers differ in their content types, and in the newline at the end. */
 export function answerResponse(
-  answer: QueryAnswer,
+  answer: QueryOutput,
   options: EncodeOptions & { instant?: boolean } = {},
 ): Response {
   const { instant = false } = options;
@@ -181,8 +181,8 @@ export function answerResponse(
 /** The work, which with `strict=true` gives a whole answer or none. */
 export function whole(
   { form }: Asking,
-  work: (signal: AbortSignal) => Promise<QueryAnswer>,
-): (signal: AbortSignal) => Promise<QueryAnswer> {
+  work: (signal: AbortSignal) => Promise<QueryOutput>,
+): (signal: AbortSignal) => Promise<QueryOutput> {
   if (!isStrict(form)) return work;
   return async (signal) => {
     const answer = await work(signal);

@@ -4,9 +4,9 @@ import { parsePromDuration } from "../../lib/go/duration.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import { BadRequest } from "../../model/errors.ts";
-import type { LimitsOf } from "../../model/limits.ts";
+import type { LimitsProvider } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { msOf } from "../../model/time.ts";
+import { nsToMs } from "../../model/time.ts";
 import type { LossReport } from "../../storage/compactor/losses.ts";
 import type { Outlook } from "../../storage/compactor/outlook.ts";
 import { administersAll } from "../auth/grants.ts";
@@ -22,7 +22,7 @@ export interface RetentionContext {
   readonly outlook: Outlook;
   /** Room on the disk that has the chunks; undefined when they lie on none. */
   readonly freeBytes: () => Promise<number | undefined>;
-  readonly limits: LimitsOf;
+  readonly limits: LimitsProvider;
   readonly settings: HttpSettings;
 }
 
@@ -93,7 +93,7 @@ export function retentionRoutes({
 
 function aheadMs(text: string): number {
   try {
-    return msOf(parsePromDuration(text));
+    return nsToMs(parsePromDuration(text));
   } catch (cause) {
     throw new BadRequest(`preview is ${quote(text)}, want a duration such as 0s or 24h`, { cause });
   }

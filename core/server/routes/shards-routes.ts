@@ -1,5 +1,5 @@
 /** `index/shards`: into how many pieces a query may be cut so that each weighs as much as asked. */
-import { parseByteSize } from "../../lib/go/bytes-size.ts";
+import { parseByteSize } from "../../lib/go/byte-size.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { collectSelectors } from "../../logql/syntax/visit.ts";
 import { BadRequest } from "../../model/errors.ts";

@@ -5,7 +5,7 @@ import { testServices } from "../../../fixtures/http/fakes.ts";
 import { loadConfig } from "../../config/load.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
 import { toHex } from "../../lib/bytes/text.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
 import { makeApp } from "../routes/app.ts";
 import { Metrics } from "../telemetry/metrics.ts";

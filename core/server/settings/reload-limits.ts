@@ -1,6 +1,6 @@
 /** Reloads the tenants' overrides (`runtime_config`) while we run, with log lines and metrics of it. */
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { TenantLimits } from "./tenant-limits.ts";
 

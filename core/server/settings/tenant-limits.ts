@@ -8,7 +8,7 @@ import type { Item } from "../../config/value.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
 import { toHex } from "../../lib/bytes/text.ts";
 import { BadRequest } from "../../model/errors.ts";
-import type { BlockedQuery, Limits, LimitsOf, RetentionRule } from "../../model/limits.ts";
+import type { BlockedQuery, Limits, LimitsProvider, RetentionRule } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { otlpConfigOf } from "./otlp-config.ts";
 import { discoveredFieldsOf, momentOf, policiesOf, selectorOf } from "./policies.ts";
@@ -16,7 +16,7 @@ import { discoveredFieldsOf, momentOf, policiesOf, selectorOf } from "./policies
 const MB = 2 ** 20;
 
 /** Limits of every tenant. The file of overrides may be read again at any time. */
-export class TenantLimits implements LimitsOf {
+export class TenantLimits implements LimitsProvider {
   readonly #loaded: LoadedConfig;
   readonly #readFile: (path: string) => Promise<string>;
   readonly #base: Limits;

@@ -1,6 +1,6 @@
 /**
- * Metrics as text, for who scrapes them: Prometheus' format 0.0.4 and OpenMetrics 1.0.0. They differ in how
- * counters are named and bounds of buckets are written, and in that OpenMetrics tells its end.
+ * Formats metrics as Prometheus text 0.0.4 or OpenMetrics 1.0.0. They differ in counter names, in
+ * bucket bounds, and in the EOF marker of OpenMetrics.
  */
 import type { Kind } from "./metric-family.ts";
 
@@ -25,31 +25,31 @@ export interface Histogram {
   count: number;
 }
 
-const TYPES: Readonly<Record<Format, string>> = {
+const CONTENT_TYPES: Readonly<Record<Format, string>> = {
   text: "text/plain; version=0.0.4; charset=utf-8",
   openmetrics: "application/openmetrics-text; version=1.0.0; charset=utf-8",
 };
 
-export function contentTypeOf(format: Format): string {
-  return TYPES[format];
+export function metricsContentType(format: Format): string {
+  return CONTENT_TYPES[format];
 }
 
-/** What a client likes best of the two; the old format when it says nothing. */
-export function formatFor(accept: string): Format {
+/** Selects the format that an Accept header prefers; Prometheus text by default. */
+export function negotiateFormat(accept: string): Format {
   let best: { format: Format; weight: number } = { format: "text", weight: 0 };
   for (const item of accept.split(",")) {
     const [type = "", ...parameters] = item.split(";").map((part) => part.trim().toLowerCase());
-    const of = (name: string) =>
-      parameters.find((each) => each.startsWith(`${name}=`))?.slice(name.length + 1);
-    const format = formatOf(type, of("version"));
-    const weight = Number.parseFloat(of("q") ?? "1");
-    // Of equal ones the first counts.
+    const getParameter = (name: string) =>
+      parameters.find((parameter) => parameter.startsWith(`${name}=`))?.slice(name.length + 1);
+    const format = parseMediaType(type, getParameter("version"));
+    const weight = Number.parseFloat(getParameter("q") ?? "1");
+    // On a tie the first wins.
     if (format !== undefined && weight > best.weight) best = { format, weight };
   }
   return best.format;
 }
 
-function formatOf(type: string, version: string | undefined): Format | undefined {
+function parseMediaType(type: string, version: string | undefined): Format | undefined {
   if (type === "application/openmetrics-text") {
     return version === undefined || version === "1.0.0" ? "openmetrics" : undefined;
   }
@@ -64,9 +64,9 @@ export function printFamilies(families: ReadonlyMap<string, Family>, format: For
 
 function printFamily(name: string, family: Family, format: Format): string {
   const { kind, help, series } = family;
-  const [told, type] = format === "text" ? [name, kind] : openMetricsName(name, kind);
-  let text = help === "" ? "" : `# HELP ${told} ${help}\n`;
-  text += `# TYPE ${told} ${type}\n`;
+  const [familyName, type] = format === "text" ? [name, kind] : openMetricsName(name, kind);
+  let text = help === "" ? "" : `# HELP ${familyName} ${help}\n`;
+  text += `# TYPE ${familyName} ${type}\n`;
   for (const [labels, { value, histogram }] of series) {
     if (histogram === undefined) text += `${name}${labels} ${printNumber(value)}\n`;
     else text += printHistogram(name, labels, { sum: value, histogram, format });
@@ -75,8 +75,8 @@ function printFamily(name: string, family: Family, format: Format): string {
 }
 
 /**
- * A counter is called by its name without `_total` there, and has it on its samples. Loki's counters whose
- * name has no such end keep it, since dashboards ask for it: they are of an unknown kind.
+ * OpenMetrics names a counter family without `_total`, which its samples must have. Loki's counters
+ * without that suffix keep their names for dashboards, and get the type `unknown`.
  */
 function openMetricsName(name: string, kind: Kind): readonly [name: string, type: string] {
   if (kind !== "counter") return [name, kind];
@@ -98,16 +98,16 @@ function printHistogram(
   const open = labels === "" ? "{" : `${labels.slice(0, -1)},`;
   const printBound = format === "text" ? printNumber : printFloat;
   let text = "";
-  let below = 0;
+  let cumulative = 0;
   for (const [index, bound] of bounds.entries()) {
-    below += counts[index]!;
-    text += `${name}_bucket${open}le="${printBound(bound)}"} ${below}\n`;
+    cumulative += counts[index]!;
+    text += `${name}_bucket${open}le="${printBound(bound)}"} ${cumulative}\n`;
   }
   text += `${name}_bucket${open}le="+Inf"} ${count}\n`;
   return `${text}${name}_sum${labels} ${printNumber(sum)}\n${name}_count${labels} ${count}\n`;
 }
 
-/** OpenMetrics' canonical form: a float that happens to be whole has a point all the same. */
+/** In the canonical form of OpenMetrics, an integral float still has a decimal point. */
 function printFloat(value: number): string {
   const text = printNumber(value);
   return /^-?\d+$/.test(text) ? `${text}.0` : text;

@@ -1,6 +1,8 @@
 /** Bounds of Loki's histograms, by metric name. Dashboards take quantiles of them. */
 
-/** `loki_request_duration_seconds` and every other duration of ours, seconds. */
+/**
+ * The default buckets in seconds, used by `loki_request_duration_seconds` and all other durations.
+ */
 const DURATION_BUCKETS: readonly number[] = [
   0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100,
 ];
@@ -28,7 +30,7 @@ const BUCKETS: Readonly<Record<string, readonly number[]>> = {
   loki_logql_querystats_bytes_processed_per_seconds: exponential(1 << 20, 2, 16),
 };
 
-export function bucketsOf(name: string): readonly number[] {
+export function getBuckets(name: string): readonly number[] {
   return BUCKETS[name] ?? DURATION_BUCKETS;
 }
 

@@ -1,8 +1,8 @@
-/** The metrics of chunks, index and compactor that Loki's dashboards and alerts ask for. */
-import { ONE, OUTCOMES, type Row } from "./metric-family.ts";
+/** The chunk, index and compactor metrics that Loki's dashboards and alerts use. */
+import { type FamilyDefinition, OUTCOMES, UNLABELLED } from "./metric-family.ts";
 
-/** Counted elsewhere, next to the work: here they have their texts. */
-export const STORE: readonly Row[] = [
+/** These are only the definitions; each subsystem records its own values. */
+export const STORE_METRICS: readonly FamilyDefinition[] = [
   ["loki_tsdb_shipper_tables_upload_operation_total", "counter", "Uploads of index files."],
   [
     "loki_tsdb_shipper_tables_sync_operation_total",
@@ -16,7 +16,7 @@ export const STORE: readonly Row[] = [
     "loki_tsdb_shipper_tables_download_operation_duration_seconds",
     "gauge",
     "Time that the last look for index files took, 0 where they are not fetched.",
-    ONE,
+    UNLABELLED,
   ],
   ["loki_boltdb_shipper_request_duration_seconds", "histogram", "Requests for the index."],
   ["loki_s3_request_duration_seconds", "histogram", "Requests to S3, each try."],
@@ -40,7 +40,7 @@ export const STORE: readonly Row[] = [
     "loki_chunk_store_deduped_chunks_total",
     "counter",
     "Chunks that a replica had stored already.",
-    ONE,
+    UNLABELLED,
   ],
   [
     "loki_tsdb_wal_truncation_attempts_total",
@@ -64,9 +64,9 @@ export const STORE: readonly Row[] = [
   ["lokits_segment_pending_chunks", "gauge", "Stored chunks that wait for their index segment."],
   ["lokits_segment_written_bytes_total", "counter", "Bytes of index segments written."],
   ["lokits_segments_written_total", "counter", "Index segments written."],
-  ["lokits_segments_damaged_total", "counter", "Index segments found damaged.", ONE],
+  ["lokits_segments_damaged_total", "counter", "Index segments found damaged.", UNLABELLED],
   ["lokits_index_open_bytes", "gauge", "Index files that are kept open, decompressed."],
-  ["loki_boltdb_shipper_compactor_running", "gauge", "Whether this process compacts.", ONE],
+  ["loki_boltdb_shipper_compactor_running", "gauge", "Whether this process compacts.", UNLABELLED],
   [
     "loki_boltdb_shipper_compact_tables_operation_total",
     "counter",
@@ -77,31 +77,31 @@ export const STORE: readonly Row[] = [
     "loki_boltdb_shipper_compact_tables_operation_duration_seconds",
     "gauge",
     "Time that the last compaction of all tables took.",
-    ONE,
+    UNLABELLED,
   ],
   [
     "loki_boltdb_shipper_compact_tables_operation_last_successful_run_timestamp_seconds",
     "gauge",
     "When all tables were last compacted, Unix seconds.",
-    ONE,
+    UNLABELLED,
   ],
   [
     "loki_boltdb_shipper_apply_retention_last_successful_run_timestamp_seconds",
     "gauge",
     "When retention was last applied, Unix seconds; the name of Loki 2.9.",
-    ONE,
+    UNLABELLED,
   ],
   [
     "loki_compactor_apply_retention_last_successful_run_timestamp_seconds",
     "gauge",
     "When retention was last applied, Unix seconds.",
-    ONE,
+    UNLABELLED,
   ],
   [
     "loki_compactor_apply_retention_operation_duration_seconds",
     "gauge",
     "Time that retention last took over all tables.",
-    ONE,
+    UNLABELLED,
   ],
   [
     "loki_compactor_apply_retention_operation_total",
@@ -113,7 +113,7 @@ export const STORE: readonly Row[] = [
     "loki_boltdb_shipper_retention_sweeper_marker_files_current",
     "gauge",
     "Objects with marks that wait for their time.",
-    ONE,
+    UNLABELLED,
   ],
   ["loki_compactor_delete_requests_received_total", "counter", "Delete requests taken."],
   ["loki_compactor_delete_requests_processed_total", "counter", "Delete requests carried out."],

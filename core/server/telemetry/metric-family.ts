@@ -1,4 +1,4 @@
-/** What is known of a metric before anybody counts it. */
+/** The definition of a metric family: its type, help text and initial series. */
 export interface FamilyInfo {
   readonly kind: Kind;
   readonly help: string;
@@ -9,8 +9,8 @@ export type Kind = "counter" | "gauge" | "histogram";
 
 export type MetricLabels = Readonly<Record<string, string>>;
 
-/** A family as the lists of them write it. */
-export type Row = readonly [
+/** The compact form used in the definition tables. */
+export type FamilyDefinition = readonly [
   name: string,
   kind: Kind,
   help: string,
@@ -18,10 +18,10 @@ export type Row = readonly [
 ];
 
 /** One series without labels. */
-export const ONE: readonly MetricLabels[] = [{}];
+export const UNLABELLED: readonly MetricLabels[] = [{}];
 
-export function each(label: string, values: readonly string[]): readonly MetricLabels[] {
+export function seriesPerValue(label: string, values: readonly string[]): readonly MetricLabels[] {
   return values.map((value) => ({ [label]: value }));
 }
 
-export const OUTCOMES = each("status", ["success", "failure"]);
+export const OUTCOMES = seriesPerValue("status", ["success", "failure"]);

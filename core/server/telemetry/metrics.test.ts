@@ -1,8 +1,8 @@
-/** The text of `/metrics` (Prometheus' exposition format 0.0.4), and the lines of our own log. */
+/** Tests the Prometheus text output of `/metrics`, and the format of log lines. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimClock } from "../../sim/clock.ts";
-import { makeJournal } from "./journal.ts";
+import { createLogger } from "./logger.ts";
 import { Metrics } from "./metrics.ts";
 
 test("Metrics prints counters, gauges and histograms, sorted by name", () => {
@@ -33,7 +33,7 @@ loki_ingester_chunk_utilization_count{x="y"} 3
   );
 });
 
-test("families that are known beforehand have texts, and series before anything is counted", () => {
+test("predefined families have help texts and initial series", () => {
   const metrics = new Metrics(
     new Map([
       [
@@ -67,7 +67,7 @@ test("an observation may count several times", () => {
   );
 });
 
-test("Metrics asks its collectors before each print", () => {
+test("Metrics calls its collectors before each print", () => {
   const metrics = new Metrics();
   let value = 1;
   metrics.onPrint((meter) => meter.gauge("g", value++));
@@ -84,15 +84,15 @@ test("a family keeps a bounded number of series and counts the rest", () => {
   assert.match(text, /^lokits_metrics_series_dropped_total\{metric="c_total"\} 5$/m);
 });
 
-function journalLines(format: "logfmt" | "json") {
+function createCapturingLogger(format: "logfmt" | "json") {
   const lines: string[] = [];
   const clock = new SimClock(1_698_743_494_892_385_377n);
-  const journal = makeJournal({ clock, level: "info", format, write: (line) => lines.push(line) });
+  const journal = createLogger({ clock, level: "info", format, write: (line) => lines.push(line) });
   return { journal, lines };
 }
 
-test("makeJournal() writes logfmt with Loki's keys", () => {
-  const { journal, lines } = journalLines("logfmt");
+test("createLogger() writes logfmt with Loki's keys", () => {
+  const { journal, lines } = createCapturingLogger("logfmt");
   journal.log("debug", "not this");
   journal.log("info", "flushing stream", {
     user: "fake",
@@ -111,8 +111,8 @@ test("makeJournal() writes logfmt with Loki's keys", () => {
   ]);
 });
 
-test("makeJournal() writes JSON, and its level may change", () => {
-  const { journal, lines } = journalLines("json");
+test("createLogger() writes JSON, and its level can be changed", () => {
+  const { journal, lines } = createCapturingLogger("json");
   journal.level = "debug";
   journal.log("debug", "m", { err: new Error("e"), at: 5n, tree: { a: [1n] } });
   assert.deepEqual(lines, [
@@ -120,11 +120,11 @@ test("makeJournal() writes JSON, and its level may change", () => {
   ]);
 });
 
-test("makeJournal() tells the file and line that speaks, unless the line has its own", () => {
+test("createLogger() adds the caller unless the fields already have one", () => {
   const lines: string[] = [];
   const clock = new SimClock(1_698_743_494_892_385_377n);
   const write = (line: string) => lines.push(line);
-  const journal = makeJournal({ clock, level: "info", write, callers: true });
+  const journal = createLogger({ clock, level: "info", write, callers: true });
   journal.log("info", "m");
   journal.log("info", "m", { caller: "metrics.go" });
   assert.match(lines[0]!, /^level=info ts=\S+ caller=metrics\.test\.ts:\d+ msg=m$/);
@@ -132,7 +132,7 @@ test("makeJournal() tells the file and line that speaks, unless the line has its
 });
 
 test("secrets in errors stay out of the log", () => {
-  const { journal, lines } = journalLines("logfmt");
+  const { journal, lines } = createCapturingLogger("logfmt");
   journal.log("warn", "store", {
     err: new Error(
       "GET https://user:hunter2@s3/x?X-Amz-Credential=AKIA%2F&X-Amz-Signature=abcdef&a=b failed",

@@ -1,10 +1,10 @@
-/** The meter that `/metrics` prints. A family takes its kind from the first call that names it. */
+/** The metrics registry behind `/metrics`. A family takes its type from its first use. */
 import type { Meter } from "../../ports/meter.ts";
 import { type Family, type Format, printFamilies, type Series } from "./exposition.ts";
-import { bucketsOf } from "./metric-buckets.ts";
+import { getBuckets } from "./metric-buckets.ts";
 import type { FamilyInfo, Kind, MetricLabels } from "./metric-family.ts";
 
-/** Series that one family may have; what comes after is counted, not kept, so labels cannot eat the memory. */
+/** The limit on series per family, which bounds memory. Further series are dropped and counted. */
 const SERIES_MAX = 20_000;
 
 const DROPPED = "lokits_metrics_series_dropped_total";
@@ -12,12 +12,12 @@ const DROPPED = "lokits_metrics_series_dropped_total";
 export class Metrics implements Meter {
   readonly #families = new Map<string, Family>();
   readonly #collectors: ((meter: Meter) => void)[] = [];
-  readonly #known: ReadonlyMap<string, FamilyInfo>;
+  readonly #definitions: ReadonlyMap<string, FamilyInfo>;
 
-  /** What is known of families beforehand: their texts, and series that are there from the start. */
-  constructor(known: ReadonlyMap<string, FamilyInfo> = new Map()) {
-    this.#known = known;
-    for (const [name, { kind, initial }] of known) {
+  /** `definitions` gives help texts, and the series that exist from startup. */
+  constructor(definitions: ReadonlyMap<string, FamilyInfo> = new Map()) {
+    this.#definitions = definitions;
+    for (const [name, { kind, initial }] of definitions) {
       for (const labels of initial) this.#series(name, kind, labels);
     }
   }
@@ -48,7 +48,7 @@ export class Metrics implements Meter {
     this.#families.delete(name);
   }
 
-  /** Calls `collector` before each print: for gauges that somebody else knows, such as memory in use. */
+  /** Calls `collector` before each print, for gauges that are sampled, such as memory in use. */
   onPrint(collector: (meter: Meter) => void): void {
     this.#collectors.push(collector);
   }
@@ -61,7 +61,8 @@ export class Metrics implements Meter {
   #series(name: string, kind: Kind, labels: MetricLabels = {}): Series | undefined {
     let family = this.#families.get(name);
     if (family === undefined) {
-      const help = this.#known.get(name)?.help ?? (this.#known.size > 0 ? inWords(name) : "");
+      const help =
+        this.#definitions.get(name)?.help ?? (this.#definitions.size > 0 ? defaultHelp(name) : "");
       this.#families.set(name, (family = { kind, help, series: new Map() }));
     }
     const key = printLabels(labels);
@@ -77,14 +78,14 @@ export class Metrics implements Meter {
   }
 }
 
-/** A family that nobody has a text for is told by its own name: `lokits inflight pushes`. */
-function inWords(name: string): string {
+/** Derives a help text from the name: `lokits inflight pushes.` */
+function defaultHelp(name: string): string {
   return `${name.replace(/_total$/, "").replaceAll("_", " ")}.`;
 }
 
 function newSeries(name: string, kind: Kind): Series {
   if (kind !== "histogram") return { value: 0 };
-  const bounds = bucketsOf(name);
+  const bounds = getBuckets(name);
   const counts = new Float64Array(bounds.length + 1);
   return { value: 0, histogram: { bounds, counts, count: 0 } };
 }

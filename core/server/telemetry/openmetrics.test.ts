@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { appOf } from "../../../fixtures/http/asking.ts";
-import { formatFor } from "./exposition.ts";
+import { negotiateFormat } from "./exposition.ts";
 import { Metrics } from "./metrics.ts";
 
 const TEXT = "text/plain; version=0.0.4; charset=utf-8";
 const OPEN = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-test("counters, gauges and histograms are named and written as OpenMetrics has them", () => {
+test("counters, gauges and histograms are written in OpenMetrics format", () => {
   const metrics = new Metrics(
     new Map([["a_total", { kind: "counter", help: "What a is.", initial: [] }]]),
   );
@@ -43,35 +43,36 @@ loki_stream_sharding_count 1
   );
 });
 
-test("formatFor() takes what is liked best, of equals the first", () => {
-  const given = (accept: string, want: string) => assert.equal(formatFor(accept), want, accept);
-  given("", "text");
-  given("*/*", "text");
-  given("text/html,application/xhtml+xml,*/*;q=0.8", "text");
-  given("application/openmetrics-text", "openmetrics");
-  given("application/openmetrics-text; version=1.0.0", "openmetrics");
-  given("Application/OpenMetrics-Text;Version=1.0.0; charset=utf-8", "openmetrics");
-  given("application/openmetrics-text;version=0.0.1", "text");
-  given("application/openmetrics-text;version=2.0.0,text/plain", "text");
-  given("text/plain,application/openmetrics-text", "text");
-  given("text/plain;q=0.5,application/openmetrics-text;q=0.6", "openmetrics");
-  given("application/openmetrics-text;q=0", "text");
-  given("application/openmetrics-text;q=x", "text");
-  // As Prometheus 2.42 and 3.0 ask.
-  given(
+test("negotiateFormat() selects the highest weight, and the first on a tie", () => {
+  const check = (accept: string, want: string) =>
+    assert.equal(negotiateFormat(accept), want, accept);
+  check("", "text");
+  check("*/*", "text");
+  check("text/html,application/xhtml+xml,*/*;q=0.8", "text");
+  check("application/openmetrics-text", "openmetrics");
+  check("application/openmetrics-text; version=1.0.0", "openmetrics");
+  check("Application/OpenMetrics-Text;Version=1.0.0; charset=utf-8", "openmetrics");
+  check("application/openmetrics-text;version=0.0.1", "text");
+  check("application/openmetrics-text;version=2.0.0,text/plain", "text");
+  check("text/plain,application/openmetrics-text", "text");
+  check("text/plain;q=0.5,application/openmetrics-text;q=0.6", "openmetrics");
+  check("application/openmetrics-text;q=0", "text");
+  check("application/openmetrics-text;q=x", "text");
+  // The Accept headers of Prometheus 2.42 and 3.0.
+  check(
     "application/openmetrics-text;version=1.0.0,application/openmetrics-text;version=0.0.1;q=0.75,text/plain;version=0.0.4;q=0.5,*/*;q=0.1",
     "openmetrics",
   );
-  given(
+  check(
     "application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.6,application/openmetrics-text;version=0.0.1;q=0.5,text/plain;version=1.0.0;escaping=allow-utf-8;q=0.4,text/plain;version=0.0.4;q=0.3,*/*;q=0.2",
     "openmetrics",
   );
 });
 
-test("/metrics answers in the format asked for, compressed when that is taken", async () => {
+test("/metrics honours Accept and Accept-Encoding", async () => {
   const metrics = new Metrics();
   for (let index = 0; index < 100; index++) metrics.count("c_total", 1, { index: String(index) });
-  const given = async (headers: Readonly<Record<string, string>>) => {
+  const check = async (headers: Readonly<Record<string, string>>) => {
     const { headers: got, ...response } = await appOf({ metrics }).request("/metrics", { headers });
     return { got, response };
   };
@@ -79,11 +80,11 @@ test("/metrics answers in the format asked for, compressed when that is taken", 
     ["*/*", TEXT],
     ["application/openmetrics-text", OPEN],
   ] as const) {
-    const plain = await given({ Accept: accept });
+    const plain = await check({ Accept: accept });
     assert.equal(plain.got.get("content-type"), type);
     assert.equal(plain.got.get("vary"), "Accept, Accept-Encoding");
     assert.equal(plain.got.get("content-encoding"), null);
-    const packed = await given({ Accept: accept, "Accept-Encoding": "gzip" });
-    assert.equal(packed.got.get("content-encoding"), "gzip");
+    const compressed = await check({ Accept: accept, "Accept-Encoding": "gzip" });
+    assert.equal(compressed.got.get("content-encoding"), "gzip");
   }
 });

@@ -39,10 +39,10 @@ export function encodePprof(profile: Profile): Uint8Array<ArrayBuffer> {
   for (const type of profile.types) out.message(1, tables.valueType(type));
   for (const { frames, values } of profile.samples) {
     const ids = frames.map((frame) => tables.location(frame));
-    out.message(2, new ProtoWriter().bytes(1, packed(ids)).bytes(2, packed(values)));
+    out.message(2, new ProtoWriter().bytes(1, encodePacked(ids)).bytes(2, encodePacked(values)));
   }
   for (const location of tables.locations) out.message(4, location);
-  for (const each of tables.functions) out.message(5, each);
+  for (const message of tables.functions) out.message(5, message);
   const periodType = profile.period && tables.valueType(profile.period.type);
   for (const text of tables.strings) out.string(6, text);
   out.int64(9, profile.time);
@@ -51,7 +51,7 @@ export function encodePprof(profile: Profile): Uint8Array<ArrayBuffer> {
   return out.take();
 }
 
-/** What samples refer to by number, each once. */
+/** Interns the strings, functions and locations that samples refer to by id. */
 class Tables {
   readonly locations: ProtoWriter[] = [];
   readonly functions: ProtoWriter[] = [];
@@ -67,14 +67,14 @@ class Tables {
   }
 
   location({ name, file, line }: Frame): number {
-    return this.#once(`line ${line} ${file}\n${name}`, this.locations, (id) => {
-      const place = new ProtoWriter().uint(1, this.#function(name, file)).uint(2, line);
-      return new ProtoWriter().uint(1, id).message(4, place);
+    return this.#intern(`line ${line} ${file}\n${name}`, this.locations, (id) => {
+      const lineMessage = new ProtoWriter().uint(1, this.#function(name, file)).uint(2, line);
+      return new ProtoWriter().uint(1, id).message(4, lineMessage);
     });
   }
 
   #function(name: string, file: string): number {
-    return this.#once(`function ${file}\n${name}`, this.functions, (id) => {
+    return this.#intern(`function ${file}\n${name}`, this.functions, (id) => {
       const text = this.#string(name);
       const writer = new ProtoWriter().uint(1, id).uint(2, text).uint(3, text);
       return writer.uint(4, this.#string(file));
@@ -82,9 +82,9 @@ class Tables {
   }
 
   /** Ids count from 1 in each list. */
-  #once(key: string, list: ProtoWriter[], make: (id: number) => ProtoWriter): number {
-    const known = this.#ids.get(key);
-    if (known !== undefined) return known;
+  #intern(key: string, list: ProtoWriter[], make: (id: number) => ProtoWriter): number {
+    const existing = this.#ids.get(key);
+    if (existing !== undefined) return existing;
     const id = list.length + 1;
     list.push(make(id));
     this.#ids.set(key, id);
@@ -92,14 +92,14 @@ class Tables {
   }
 
   #string(text: string): number {
-    const known = this.#strings.get(text);
-    if (known !== undefined) return known;
+    const existing = this.#strings.get(text);
+    if (existing !== undefined) return existing;
     this.#strings.set(text, this.#strings.size);
     return this.#strings.size - 1;
   }
 }
 
-function packed(values: readonly number[]): Uint8Array {
+function encodePacked(values: readonly number[]): Uint8Array {
   const out = new ByteWriter(16);
   for (const value of values) out.uvarint(value);
   return out.take();

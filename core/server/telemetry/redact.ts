@@ -1,11 +1,11 @@
-/** Texts that came from elsewhere, without what lets somebody in: for the log, and for answers. */
+/** Removes credentials from external text before it reaches a log or a response. */
 import { maskParameters } from "../../config/mask.ts";
 
-/** Names under which URLs and messages of stores carry what nobody else may see. */
+/** The parameter names under which URLs and object store errors carry secrets. */
 const SECRETS =
   /((?:signature|credential|security-token|secret[\w-]*|password|passwd|access[_-]?key[\w-]*)["']?\s*[=:]\s*["']?)[^\s&"',;]+/gi;
 
-/** Takes passwords, keys and signatures out of a text that came from elsewhere, such as a URL of a store. */
+/** Masks passwords, keys and signatures in a text such as an object store URL. */
 export function redact(text: string): string {
   return maskParameters(text)
     .replace(/(\/\/)[^/\s@]*@/g, "$1***@")

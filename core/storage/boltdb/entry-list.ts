@@ -3,7 +3,7 @@
  * one of few row keys, so they are sorted by the row's rank and the next bytes; whole keys are
  * compared only on a tie.
  */
-import { grown } from "../../lib/bytes/copy.ts";
+import { growArray } from "../../lib/bytes/copy.ts";
 import { compareText } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 
@@ -46,10 +46,10 @@ export class EntryList {
   ): void {
     const entry = this.#count++;
     const at = 2 * entry;
-    if (at + 2 >= this.#starts.length) this.#starts = grown(this.#starts);
+    if (at + 2 >= this.#starts.length) this.#starts = growArray(this.#starts);
     if (entry === this.#rows.length) {
-      this.#rows = grown(this.#rows);
-      this.#rowSizes = grown(this.#rowSizes);
+      this.#rows = growArray(this.#rows);
+      this.#rowSizes = growArray(this.#rowSizes);
     }
     this.#rows[entry] = number;
     if (number > 0) {

@@ -1,5 +1,5 @@
 /** A table of numbers in one typed array, whose rows can be grouped by their first column. */
-import { grown } from "../../lib/bytes/copy.ts";
+import { growArray } from "../../lib/bytes/copy.ts";
 import { release } from "../../lib/bytes/release.ts";
 
 type Cells = Float64Array | Uint32Array;
@@ -19,7 +19,7 @@ export class RowTable {
     const at = this.#width * this.#count++;
     const width = this.#width;
     if (at + width > this.#cells.length) {
-      const larger = grown(this.#cells);
+      const larger = growArray(this.#cells);
       this.free();
       this.#cells = larger;
     }

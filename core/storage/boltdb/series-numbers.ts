@@ -2,7 +2,7 @@
  * Assigns consecutive numbers to the series of a file, by tenant and id, without allocating
  * strings. An id is a hash, so its first twenty characters are enough to identify it.
  */
-import { grown } from "../../lib/bytes/copy.ts";
+import { growArray } from "../../lib/bytes/copy.ts";
 
 /** The words of a key: one for the tenant, and five with four id characters each. */
 const WORDS = 6;
@@ -32,7 +32,7 @@ export class SeriesNumbers {
     const stored = this.#slots[slot]!;
     if (stored > 0) return stored - 1;
     const number = this.#count++;
-    if (WORDS * this.#count > this.#keys.length) this.#keys = grown(this.#keys);
+    if (WORDS * this.#count > this.#keys.length) this.#keys = growArray(this.#keys);
     this.#keys.set(key, WORDS * number);
     this.#slots[slot] = number + 1;
     if (2 * this.#count > this.#slots.length) this.#rehash();

@@ -2,7 +2,7 @@
 
 import { labelValue } from "../../lib/labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
-import { periodAt, reachOf, type Schema } from "../../model/schema.ts";
+import { periodAt, periodRange, type Schema } from "../../model/schema.ts";
 import { chunkKey } from "../chunk/keys.ts";
 import type { IndexReader } from "../tsdb/reader.ts";
 import { type Table, TENANT_LABEL, withoutTenant } from "../tsdb/table.ts";
@@ -25,7 +25,7 @@ export async function writeBoltIndex(
   sink: Sink,
 ): Promise<void> {
   const { period, fromMs, throughMs } = table;
-  const reach = reachOf(schema, schema.indexOf(period));
+  const reach = periodRange(schema, schema.indexOf(period));
   const entries = new IndexEntries({
     schema: period.schema,
     rowShards: period.rowShards ?? ROW_SHARDS,

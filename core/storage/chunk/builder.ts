@@ -5,7 +5,7 @@
 
 import { release } from "../../lib/bytes/release.ts";
 import type { Block } from "../../model/block.ts";
-import type { Loan } from "../../model/loan.ts";
+import type { ReadLease } from "../../model/read-lease.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { type ChunkCheckpoint, encodeHead, readCheckpoint } from "./checkpoint.ts";
@@ -191,7 +191,7 @@ export class ChunkBuilder {
   }
 
   /** The blocks in the order they were cut, and the head, for queries while the chunk is in memory. */
-  handles(loan?: Loan): BlockHandle[] {
+  handles(loan?: ReadLease): BlockHandle[] {
     const handles = this.cutHandles(loan);
     const head = this.#head;
     if (head.rows > 0) {
@@ -205,7 +205,7 @@ export class ChunkBuilder {
   }
 
   /** Like `handles`, without the head. */
-  cutHandles(loan?: Loan): BlockHandle[] {
+  cutHandles(loan?: ReadLease): BlockHandle[] {
     return this.#blocks.list.map((block) => block.handle(this.#symbols.list, loan));
   }
 

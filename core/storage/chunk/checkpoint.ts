@@ -1,7 +1,7 @@
 /** Encodes and decodes a chunk and its head block for WAL checkpoints. See FORMAT.md. */
 
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
-import { lanesOf } from "../../lib/bytes/lanes.ts";
+import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
 import { assert, Corrupt } from "../../model/errors.ts";
@@ -69,7 +69,7 @@ export function decodeHead(bytes: Uint8Array, symbols: readonly string[]): Block
 }
 
 function writeRows(out: ByteWriter, { rows, times, text, starts, ends, metadata }: Block): void {
-  const lanes = lanesOf(times);
+  const lanes = toLanes(times);
   for (let row = 0; row < rows; row++) {
     out.varint64From(lanes, row);
     out.uvarint(ends[row]! - starts[row]!);

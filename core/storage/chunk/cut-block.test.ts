@@ -1,7 +1,7 @@
 /** Blocks handed to a query must stay valid when their chunk changes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { takeBuffer } from "../../lib/bytes/spare.ts";
+import { takeBuffer } from "../../lib/bytes/buffer-pool.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";

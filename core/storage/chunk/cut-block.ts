@@ -2,12 +2,12 @@
  * An immutable in-memory block. It holds its raw payload until compression, which may be
  * asynchronous, completes.
  */
-import { isTaken, returnBuffer } from "../../lib/bytes/spare.ts";
+import { isPooled, returnBuffer } from "../../lib/bytes/buffer-pool.ts";
 import type { Block } from "../../model/block.ts";
 import { assert } from "../../model/errors.ts";
-import type { Loan } from "../../model/loan.ts";
+import type { ReadLease } from "../../model/read-lease.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../../ports/codecs.ts";
-import type { BlockHandle, PackedRows } from "../../ports/log-source.ts";
+import type { BlockHandle, CompressedRows } from "../../ports/log-source.ts";
 import { decodeBlock } from "./decode.ts";
 import type { CompressedBlock } from "./encode.ts";
 import type { HeadBlock } from "./head.ts";
@@ -89,7 +89,7 @@ export class CutBlock {
    * Returns a handle that is valid during the lease, or indefinitely without one. `symbols` must be
    * those the block was written with, because reordering a chunk renumbers them.
    */
-  handle(symbols: readonly string[], loan?: Loan): BlockHandle {
+  handle(symbols: readonly string[], loan?: ReadLease): BlockHandle {
     assert(this.#ownership !== "returned", "a block has left memory");
     // Bytes that are still being compressed cannot be leased.
     if (!this.isCompressed || !loan?.add(this.#bytes)) this.#ownership = "given away";
@@ -114,12 +114,12 @@ export class CutBlock {
    */
   release(): void {
     // Until it is packed its bytes are the head's, which returns them itself.
-    if (this.#ownership === "own" && this.isCompressed && isTaken(this.#bytes))
+    if (this.#ownership === "own" && this.isCompressed && isPooled(this.#bytes))
       returnBuffer(this.#bytes);
     this.#ownership = "returned";
   }
 
-  #content(symbols: readonly string[]): PackedRows {
+  #content(symbols: readonly string[]): CompressedRows {
     const { format, encoding } = this.#form;
     if (this.#pending !== undefined) this.#pending.head = undefined;
     return {

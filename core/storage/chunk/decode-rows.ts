@@ -3,7 +3,7 @@
  * hottest query loop after decompression, so it allocates nothing per row and reads common widths
  * (9-byte timestamp, 1- or 2-byte length) without a loop.
  */
-import { grown, viewOf } from "../../lib/bytes/copy.ts";
+import { growArray, toDataView } from "../../lib/bytes/copy.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -34,7 +34,7 @@ export function splitRows(text: Uint8Array, options: RowsOptions): Block {
   };
   const pairs = new MetadataCollector(rowsMax);
   const cursor = new ByteCursor(text);
-  const view = viewOf(text);
+  const view = toDataView(text);
   let row = 0;
   while (cursor.at < text.length) {
     if (row === rowsMax)
@@ -175,7 +175,7 @@ class MetadataCollector {
     if (size > this.#pairs.length) {
       // Rows have about as many pairs as this one, and a pair takes two bytes at least.
       const expected = Math.min(2 * (count + 1) * this.#rowsMax, cursor.left);
-      this.#pairs = grown(this.#pairs, Math.max(size, 2 * this.#pairs.length, expected));
+      this.#pairs = growArray(this.#pairs, Math.max(size, 2 * this.#pairs.length, expected));
     }
     const { bytes, end } = cursor;
     const pairs = this.#pairs;

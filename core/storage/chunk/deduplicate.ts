@@ -1,5 +1,5 @@
 /** Finds the rows of a block that duplicate an earlier row. */
-import { lanesOf } from "../../lib/bytes/lanes.ts";
+import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import {
   getRowPairs,
@@ -91,7 +91,7 @@ class EntryComparer {
   #canonicalPairs: Uint32Array | undefined;
 
   constructor(block: Block) {
-    this.lanes = lanesOf(block.times);
+    this.lanes = toLanes(block.times);
     const { text, starts, ends, metadata } = block;
     this.#columns = { lanes: this.lanes, text, starts, ends };
     this.#metadata = metadata;

@@ -3,7 +3,7 @@
  * from the first late one on are hashed (or all, if many share a timestamp), so one late push does
  * not hash every head.
  */
-import { compareTimes, firstRowAfter } from "../../lib/bytes/lanes.ts";
+import { compareTimes, firstRowAfter } from "../../lib/bytes/timestamp-lanes.ts";
 import { type Pairs, samePairs, sameTimeAndLine, type TimedLines } from "./entry-equality.ts";
 import { hashEntry, NO_ROW, RowIndex } from "./row-index.ts";
 

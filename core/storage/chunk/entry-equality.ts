@@ -2,7 +2,7 @@
  * Entry equality for all deduplication: the same timestamp, line and structured metadata, in any
  * pair order.
  */
-import { compareTimes } from "../../lib/bytes/lanes.ts";
+import { compareTimes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { MetadataColumn } from "../../model/block.ts";
 
 export interface Lines {

@@ -4,12 +4,13 @@
  *
  * Rows may arrive in any order, and duplicates are dropped. Format 3 stores no metadata.
  */
-import { copyBytes, grown, viewOf } from "../../lib/bytes/copy.ts";
-import { compareTimes, lanesOf } from "../../lib/bytes/lanes.ts";
-import { returnBuffer, takeBuffer } from "../../lib/bytes/spare.ts";
+
+import { returnBuffer, takeBuffer } from "../../lib/bytes/buffer-pool.ts";
+import { copyBytes, growArray, toDataView } from "../../lib/bytes/copy.ts";
+import { compareTimes, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { uvarintSize, writeUvarint, writeVarint64 } from "../../lib/bytes/varint.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
-import type { Loan } from "../../model/loan.ts";
+import type { ReadLease } from "../../model/read-lease.ts";
 import { DuplicateDetector } from "./duplicate-detector.ts";
 import { NO_PAIRS, type Pairs } from "./entry-equality.ts";
 import { PAIR_SIZE, type WrittenFormat } from "./layout.ts";
@@ -140,7 +141,7 @@ export class HeadBlock {
    * Returns the rows in time order. The shared text stays valid during the lease, or indefinitely
    * without one.
    */
-  block(loan?: Loan): Block {
+  block(loan?: ReadLease): Block {
     this.#text.share(loan);
     this.#snapshot ??= sortedByTime(this.#inArrivalOrder());
     return this.#snapshot;
@@ -239,19 +240,24 @@ export class HeadBlock {
  * Cached views of the last source block. Rows arrive in batches, and a view costs more than an
  * append.
  */
-let cachedViews = { times: NO_TIMES, bytes: NO_BYTES, lanes: NO_NUMBERS, text: viewOf(NO_BYTES) };
+let cachedViews = {
+  times: NO_TIMES,
+  bytes: NO_BYTES,
+  lanes: NO_NUMBERS,
+  text: toDataView(NO_BYTES),
+};
 
 function getViews({ times, text }: Block): { lanes: Uint32Array; text: DataView } {
   if (times !== cachedViews.times || text !== cachedViews.bytes) {
-    const view = text === cachedViews.bytes ? cachedViews.text : viewOf(text);
-    cachedViews = { times, bytes: text, lanes: lanesOf(times), text: view };
+    const view = text === cachedViews.bytes ? cachedViews.text : toDataView(text);
+    cachedViews = { times, bytes: text, lanes: toLanes(times), text: view };
   }
   return cachedViews;
 }
 
 // HeadText holds the encoded bytes of an open block and tracks the ownership of their buffer.
 
-const NO_VIEW = viewOf(NO_BYTES);
+const NO_VIEW = toDataView(NO_BYTES);
 /** Maximum bytes of a row's timestamp and length. */
 const VARINTS_MAX = 16;
 
@@ -301,7 +307,7 @@ class HeadText {
   }
 
   /** Keeps the written bytes valid during the lease, or indefinitely without one. */
-  share(loan: Loan | undefined): void {
+  share(loan: ReadLease | undefined): void {
     if (!loan?.add(this.bytes)) this.#isDisowned = true;
   }
 
@@ -320,7 +326,7 @@ class HeadText {
     bytes.set(this.written());
     this.release();
     this.bytes = bytes;
-    this.#view = viewOf(bytes);
+    this.#view = toDataView(bytes);
     this.#isDisowned = false;
   }
 }
@@ -348,14 +354,14 @@ class HeadPairs {
   add(row: number, pairs: Uint32Array): void {
     const at = 2 * this.count;
     if (at + pairs.length > this.#pairs.length)
-      this.#pairs = grown(
+      this.#pairs = growArray(
         this.#pairs,
         Math.max(at + pairs.length, nextCapacity(this.#pairs.length, 4)),
       );
     for (let index = 0; index < pairs.length; index++) this.#pairs[at + index] = pairs[index]!;
     this.count += pairs.length >> 1;
     if (row + 1 === this.#firsts.length)
-      this.#firsts = grown(this.#firsts, nextCapacity(row + 1, 4));
+      this.#firsts = growArray(this.#firsts, nextCapacity(row + 1, 4));
     this.#firsts[row + 1] = this.count;
   }
 

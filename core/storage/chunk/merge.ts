@@ -1,6 +1,6 @@
 /** Merges and deduplicates the blocks of one stream. */
 
-import { firstRowAt, lanesOf, timeOrder } from "../../lib/bytes/lanes.ts";
+import { firstRowAt, timeOrder, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { assert } from "../../model/errors.ts";
 import { withoutDuplicates } from "./deduplicate.ts";
@@ -18,7 +18,7 @@ export function mergeBlocks(
 ): { block: Block; duplicates: number } {
   if (blocks.length === 1) return { block: blocks[0]!, duplicates: 0 };
   const all = concatenate(blocks);
-  const lanes = lanesOf(all.times);
+  const lanes = toLanes(all.times);
   const order = timeOrder(lanes, all.rows);
   const found = withoutDuplicates(all, order);
   if (found === undefined) {
@@ -72,7 +72,7 @@ export function rowsWithin(
 ): { first: number; end: number } {
   // Fast path: most blocks lie inside the time asked for.
   if (rows > 0 && times[0]! >= from && times[rows - 1]! < through) return { first: 0, end: rows };
-  const lanes = lanesOf(times);
+  const lanes = toLanes(times);
   const first = firstRowAt(lanes, rows, from);
   return { first, end: Math.max(first, firstRowAt(lanes, rows, through)) };
 }

@@ -5,7 +5,7 @@ import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { snappyFrame, snappyUnframe } from "../../lib/compress/snappy-frame.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { chunkKey, filesystemKey, fromFilesystemKey, parseChunkKey } from "./keys.ts";
 import { type ChunkObject, decodeObject, encodeObject } from "./object.ts";
@@ -15,7 +15,7 @@ const OBJECT: ChunkObject = {
   fingerprint: 2n ** 64n - 1n,
   fromMs: 1_700_000_000_007,
   throughMs: 1_700_000_001_000,
-  labels: labelsOf({ app: "shop", Zone: "b", fingerprint: "123" }),
+  labels: createLabels({ app: "shop", Zone: "b", fingerprint: "123" }),
   chunk: utf8("any bytes"),
 };
 
@@ -29,12 +29,12 @@ test("decodeObject() gives back what was encoded", () => {
   check({ labels: [], chunk: new Uint8Array(0), fingerprint: 0n });
   check({ fromMs: -1500, throughMs: -7 });
   check({ fromMs: 0, throughMs: 999 });
-  check({ labels: labelsOf({ a: '"fingerprint":7,', b: '\\"\n\r\t\b\u0001\u2028ü😀</>&' }) });
+  check({ labels: createLabels({ a: '"fingerprint":7,', b: '\\"\n\r\t\b\u0001\u2028ü😀</>&' }) });
   for (let ms = 0; ms < 1000; ms++) check({ fromMs: 1_698_462_000_000 + ms });
 });
 
 test("encodeObject() writes JSON in Loki's order and escapes", () => {
-  const labels = labelsOf({ app: "\b\u0001<\n>\u007f", Zone: "b" });
+  const labels = createLabels({ app: "\b\u0001<\n>\u007f", Zone: "b" });
   const bytes = encodeObject({ ...OBJECT, labels });
   const size = new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
   assert.equal(
@@ -55,7 +55,7 @@ test("decodeObject() accepts legacy encodings", () => {
   }).replace("{", '{ "fingerprint" : 9 , ');
   for (const counted of [0, 4]) {
     const object = decodeObject(buildObject(json, { counted }));
-    assert.deepEqual(object.labels, labelsOf({ a: "1", b: "2" }));
+    assert.deepEqual(object.labels, createLabels({ a: "1", b: "2" }));
     const { fingerprint, fromMs, throughMs, tenant, chunk } = object;
     assert.deepEqual([fingerprint, fromMs, throughMs, tenant], [9n, 1000, 2500, "t"]);
     assert.equal(fromUtf8(chunk), "chunk");

@@ -7,8 +7,8 @@ import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { snappyFrame, snappyUnframe } from "../../lib/compress/snappy-frame.ts";
-import { jsonTextOfChunk } from "../../lib/go/json-text.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { quoteChunkJson } from "../../lib/go/json-text.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { type Label, type Labels, METRIC_NAME } from "../../model/labels.ts";
 import { MAGIC } from "./layout.ts";
@@ -110,10 +110,10 @@ function split(bytes: Uint8Array): [metadata: Uint8Array, chunk: Uint8Array] {
 }
 
 function metadataJson({ tenant, fingerprint, fromMs, throughMs, labels }: ChunkObject): string {
-  const metric = labelsOf([...labels, [METRIC_NAME, METRIC]])
-    .map(([name, value]) => `${jsonTextOfChunk(name)}:${jsonTextOfChunk(value)}`)
+  const metric = createLabels([...labels, [METRIC_NAME, METRIC]])
+    .map(([name, value]) => `${quoteChunkJson(name)}:${quoteChunkJson(value)}`)
     .join(",");
-  return `{"fingerprint":${fingerprint},"userID":${jsonTextOfChunk(tenant)},"from":${seconds(fromMs)},"through":${seconds(throughMs)},"metric":{${metric}},"encoding":${LOG_CHUNK}}`;
+  return `{"fingerprint":${fingerprint},"userID":${quoteChunkJson(tenant)},"from":${seconds(fromMs)},"through":${seconds(throughMs)},"metric":{${metric}},"encoding":${LOG_CHUNK}}`;
 }
 
 /** Seconds with three decimals, or none when they are whole. */
@@ -138,7 +138,7 @@ function parseMetadata(text: string): Omit<ChunkObject, "chunk"> {
     fingerprint: parseFingerprint(text),
     fromMs: toMilliseconds(from),
     throughMs: toMilliseconds(through),
-    labels: labelsOf(Object.entries(metric).filter(isStreamLabel)),
+    labels: createLabels(Object.entries(metric).filter(isStreamLabel)),
   };
 }
 

@@ -2,7 +2,7 @@
  * Reduces an encoded block to the rows that contain a search string, so that other rows are never
  * decoded or passed to stages.
  */
-import { copyBytes, viewOf } from "../../lib/bytes/copy.ts";
+import { copyBytes, toDataView } from "../../lib/bytes/copy.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { RowTail } from "./decode-rows.ts";
 
@@ -35,7 +35,7 @@ export function prefilterRows(
     if (end > text.length || bounds.length >= 2 * rowsMax) return undefined;
     bounds.push(start, end);
   }
-  return copyRanges(viewOf(text), bounds);
+  return copyRanges(toDataView(text), bounds);
 }
 
 /** The rows at these stored positions, ascending. The others are skipped without being parsed. */
@@ -49,7 +49,7 @@ export function takeRows(text: Uint8Array, positions: readonly number[], tail: R
     if (row <= position || end > text.length) throw new Corrupt(`block has no row ${position}`);
     bounds.push(start, end);
   }
-  return copyRanges(viewOf(text), bounds);
+  return copyRanges(toDataView(text), bounds);
 }
 
 function copyRanges(view: DataView, bounds: readonly number[]): RowBytes {
@@ -57,7 +57,7 @@ function copyRanges(view: DataView, bounds: readonly number[]): RowBytes {
   for (let index = 0; index < bounds.length; index += 2)
     size += bounds[index + 1]! - bounds[index]!;
   const kept = new Uint8Array(size);
-  const target = viewOf(kept);
+  const target = toDataView(kept);
   for (let index = 0, at = 0; index < bounds.length; index += 2) {
     copyBytes(view, bounds[index]!, bounds[index + 1]!, target, at);
     at += bounds[index + 1]! - bounds[index]!;

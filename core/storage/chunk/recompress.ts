@@ -2,7 +2,7 @@
  * Recompresses a chunk at a higher level, block by block, preserving rows, time bounds and block
  * order. The output is verified against the input.
  */
-import { sameBytes } from "../../lib/bytes/same.ts";
+import { bytesEqual } from "../../lib/bytes/equal.ts";
 import { assert } from "../../model/errors.ts";
 import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
 import {
@@ -66,6 +66,6 @@ async function recompress(
   const text = await codecs.decompress(table.encoding, bytes, { sizeMax });
   const packed = await codecs.compress(ENCODINGS.zstd, text, HIGH_COMPRESSION);
   const roundTripped = await codecs.decompress(ENCODINGS.zstd, packed, { sizeMax: text.length });
-  assert(sameBytes(text, roundTripped), "what was compressed is not what comes out");
+  assert(bytesEqual(text, roundTripped), "what was compressed is not what comes out");
   return packed;
 }

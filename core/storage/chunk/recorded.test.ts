@@ -16,7 +16,7 @@ import { BUCKETS, recordedLines } from "../../../fixtures/golden/recordings.ts";
 import { toHex } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import { ChunkBuilder, encodeChunk } from "./builder.ts";
@@ -40,7 +40,7 @@ for (const [bucket, name] of Object.entries(recorded.names)) {
   test(`the recorded object of ${bucket} holds its stream, and nothing is lost writing it`, async () => {
     const object = checkedObject(readFixture(`recorded/${bucket}`), name);
     assert.equal(object.tenant, "fake");
-    assert.deepEqual(object.labels, labelsOf(recorded.labels));
+    assert.deepEqual(object.labels, createLabels(recorded.labels));
     assert.equal(object.fingerprint, fingerprint(object.labels));
     const expected = recorded.entries.map(({ time, line, index }) =>
       createRow(time, line, bucket.startsWith("v13") ? index : undefined),
@@ -147,7 +147,7 @@ function createRow(time: string, line: string, index: number | undefined): TestR
 }
 
 function entryText({ labels, ts, line }: CorpusEntry, index: number | undefined): string {
-  return rowText(printLabels(labelsOf(labels)), createRow(ts, line, index));
+  return rowText(printLabels(createLabels(labels)), createRow(ts, line, index));
 }
 
 function rowText(labels: string, [time, line, pairs = []]: TestRow): string {

@@ -4,7 +4,7 @@
  *
  * Entries already placed keep their order, even if a third replica has them reversed.
  */
-import { compareTimes } from "../../lib/bytes/lanes.ts";
+import { compareTimes } from "../../lib/bytes/timestamp-lanes.ts";
 import { NO_ROW } from "./row-index.ts";
 
 /** The concatenated rows of several replicas. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blockToRows } from "../../../fixtures/chunk/rows.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
 import { blockOf } from "../../query/engine/scan/memory-scanner.ts";
 import { Random } from "../../sim/random.ts";
@@ -14,7 +14,7 @@ const whole = blockOf(
       labels: [],
       time: BigInt(row),
       line: `n=${row}`,
-      metadata: labelsOf({ id: `${row}` }),
+      metadata: createLabels({ id: `${row}` }),
     };
   }),
 );

@@ -3,8 +3,8 @@
  * different rows.
  */
 
-import { viewOf } from "../../lib/bytes/copy.ts";
-import { compareTimes, lanesOf } from "../../lib/bytes/lanes.ts";
+import { toDataView } from "../../lib/bytes/copy.ts";
+import { compareTimes, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Block } from "../../model/block.ts";
 import { getRowPairs, samePairs } from "./entry-equality.ts";
 import { mergeBlocks, rowsWithin } from "./merge.ts";
@@ -67,10 +67,10 @@ function compact(block: Block): Block {
 function isSliceOf(part: Block, whole: Block): boolean {
   const { first, end } = rowsWithin(whole, part.times[0]!, part.times[part.rows - 1]! + 1n);
   if (end - first !== part.rows) return false;
-  const lanes = lanesOf(part.times);
-  const wholeLanes = lanesOf(whole.times);
-  const text = viewOf(part.text);
-  const wholeText = viewOf(whole.text);
+  const lanes = toLanes(part.times);
+  const wholeLanes = toLanes(whole.times);
+  const text = toDataView(part.text);
+  const wholeText = toDataView(whole.text);
   const hasPairs = part.metadata !== undefined || whole.metadata !== undefined;
   for (let row = 0, other = first; other < end; row++, other++) {
     const size = part.ends[row]! - part.starts[row]!;

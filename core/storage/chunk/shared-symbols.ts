@@ -4,7 +4,7 @@
  * appended once to shared memory.
  */
 import { ByteWriter } from "../../lib/bytes/writer.ts";
-import type { HeldBlock, SharedSymbols } from "../../ports/log-source.ts";
+import type { InMemoryBlock, SharedSymbols } from "../../ports/log-source.ts";
 import { decodeSymbols } from "./symbols.ts";
 
 const encodedCache = new WeakMap<readonly string[], SharedSymbols>();
@@ -39,9 +39,9 @@ export function decodeSharedSymbols(shared: SharedSymbols): readonly string[] {
 
 /** Returns the content with its symbol list replaced. */
 export function withSymbols(
-  content: HeldBlock["content"],
+  content: InMemoryBlock["content"],
   symbols: readonly string[],
-): HeldBlock["content"] {
+): InMemoryBlock["content"] {
   if ("packed" in content) return { ...content, symbols };
   return content.metadata ? { ...content, metadata: { ...content.metadata, symbols } } : content;
 }

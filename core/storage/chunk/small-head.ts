@@ -2,7 +2,7 @@
  * Holds a chunk's first rows as encoded bytes, without columns. At high cardinality most streams
  * have one or two lines, for which a HeadBlock would need ten times the memory.
  */
-import { lanesOf } from "../../lib/bytes/lanes.ts";
+import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
 import { splitRows } from "./decode-rows.ts";
@@ -54,7 +54,7 @@ export class SmallHead {
     if (rows > 1 && maxTime <= before.maxTime) return undefined;
     out.reset();
     out.raw(before.#payload);
-    out.varint64From(lanesOf(times), row);
+    out.varint64From(toLanes(times), row);
     out.uvarint(lineSize);
     out.slice(text, starts[row]!, ends[row]!);
     if (kind.format >= 4) out.u16(EMPTY_TAIL);

@@ -1,11 +1,11 @@
 /** Sorts and selects rows without moving their text. */
 
-import { lanesOf, timeOrder } from "../../lib/bytes/lanes.ts";
+import { timeOrder, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 
 /** Stably sorts the rows by time. The text is shared. */
 export function sortedByTime(block: Block): Block {
-  const order = timeOrder(lanesOf(block.times), block.rows);
+  const order = timeOrder(toLanes(block.times), block.rows);
   return order === undefined ? block : pickRows(block, order);
 }
 
@@ -13,8 +13,8 @@ export function sortedByTime(block: Block): Block {
 export function pickRows(block: Block, order: Uint32Array): Block {
   const rows = order.length;
   const times = new BigInt64Array(rows);
-  const source = lanesOf(block.times);
-  const lanes = lanesOf(times);
+  const source = toLanes(block.times);
+  const lanes = toLanes(times);
   const starts = new Uint32Array(rows);
   const ends = new Uint32Array(rows);
   let scattered = false;

@@ -11,7 +11,7 @@ import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { fromHex, toHex } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import { ENCODINGS, type Encoding, type EncodingName } from "../../ports/codecs.ts";
 import { ChunkBuilder, type ChunkOptions, encodeChunk } from "./builder.ts";
 import { decodeHead } from "./checkpoint.ts";
@@ -202,7 +202,7 @@ test("empty lines and times before 1970 are read as Loki left them, and kept whe
 });
 
 test("the stored object, its checksum and its keys are Loki's", () => {
-  const labels = labelsOf({ app: "a", env: 'pröd<&>"\\' });
+  const labels = createLabels({ app: "a", env: 'pröd<&>"\\' });
   const object = {
     tenant: "fake",
     fingerprint: fingerprint(labels),

@@ -2,7 +2,7 @@
  * Visits each tenant's index file in the tables that ended a while ago, once. Which files are done is recorded
  * after the work; without the record the work is repeated and finds nothing to gain.
  */
-import { decodeOwn, encodeOwn } from "../../lib/bytes/own-json.ts";
+import { decodeVersionedJson, encodeVersionedJson } from "../../lib/bytes/versioned-json.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
@@ -88,7 +88,7 @@ async function visitTable(
     const file = await job.visit(table, tenant, files[0]!);
     if (dryRun || file === undefined) continue;
     done.set(tenant, file);
-    await objects.put(recordKey, encodeOwn({ files: Object.fromEntries(done) }));
+    await objects.put(recordKey, encodeVersionedJson({ files: Object.fromEntries(done) }));
   }
 }
 
@@ -97,7 +97,7 @@ async function readRecord(objects: ObjectStore, key: string): Promise<Map<string
   const bytes = await objects.get(key);
   if (bytes === undefined) return new Map();
   try {
-    return new Map(Object.entries(decodeOwn(bytes)["files"] as Record<string, string>));
+    return new Map(Object.entries(decodeVersionedJson(bytes)["files"] as Record<string, string>));
   } catch (error) {
     if (!(error instanceof Corrupt)) throw error;
     return new Map();

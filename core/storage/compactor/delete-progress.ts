@@ -3,16 +3,17 @@
  * chunk. It only makes receipts exact. Where it is damaged the deletes go on, and the log says that receipts
  * may be too small; where a later release wrote it, they wait for that one.
  */
-import {
-  decodeOwn,
-  type OwnFields,
-  parseOwn,
-  printOwn,
-  UnknownVersion,
-} from "../../lib/bytes/own-json.ts";
+
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import {
+  decodeVersionedJson,
+  formatVersionedJson,
+  type JsonRecord,
+  parseVersionedJson,
+  UnknownVersion,
+} from "../../lib/bytes/versioned-json.ts";
 import { Corrupt } from "../../model/errors.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { BATCH, PROGRESS } from "./places.ts";
 
@@ -43,7 +44,7 @@ export async function readBatch({ store, journal }: ReadParts): Promise<Batch | 
   const bytes = await store.get(BATCH);
   if (bytes === undefined) return undefined;
   try {
-    const { requests, isDone } = decodeOwn(bytes);
+    const { requests, isDone } = decodeVersionedJson(bytes);
     if (!Array.isArray(requests)) throw new Corrupt("it has no list of requests");
     return { requests: new Set(requests as string[]), isDone: isDone === true };
   } catch (error) {
@@ -75,7 +76,7 @@ export async function readProgress(
   const lines = bytes === undefined ? [] : fromUtf8(bytes).split("\n").slice(0, -1);
   return lines.flatMap((line) => {
     try {
-      return [foundOf(parseOwn(line))];
+      return [foundOf(parseVersionedJson(line))];
     } catch (error) {
       tellDamage(journal, key, error);
       return [];
@@ -83,7 +84,7 @@ export async function readProgress(
   });
 }
 
-function foundOf({ chunk, outcome, lines }: OwnFields): ChunkOutcome {
+function foundOf({ chunk, outcome, lines }: JsonRecord): ChunkOutcome {
   if (typeof chunk !== "string" || !Array.isArray(lines)) {
     throw new Corrupt("it does not say what was deleted");
   }
@@ -109,5 +110,5 @@ export async function keysOf(store: ObjectStore): Promise<string[]> {
 }
 
 export function printProgress(found: readonly ChunkOutcome[]): Uint8Array {
-  return utf8(found.map((each) => printOwn({ ...each })).join(""));
+  return utf8(found.map((each) => formatVersionedJson({ ...each })).join(""));
 }

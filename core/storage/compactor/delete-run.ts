@@ -10,14 +10,14 @@
  * A request that selects a chunk which cannot be read is not done: what the chunk holds may be read again
  * one day, and queries must go on hiding it. It waits for the next run, in which others join it.
  */
-import { encodeOwn } from "../../lib/bytes/own-json.ts";
+import { encodeVersionedJson } from "../../lib/bytes/versioned-json.ts";
 import type { DeleteReceipt, DeleteRequest } from "../../model/delete-request.ts";
-import type { LimitsOf } from "../../model/limits.ts";
+import type { LimitsProvider } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkName } from "../chunk/keys.ts";
 import { type DeleteCounts, DeleteFilter } from "../deletes/filter.ts";
@@ -56,7 +56,7 @@ export interface DeleteParts {
   readonly signal?: AbortSignal;
   readonly store: ObjectStore;
   readonly requests: DeleteRequests;
-  readonly limits: LimitsOf;
+  readonly limits: LimitsProvider;
   readonly clock: Clock;
   readonly random: Random;
   readonly journal: Journal;
@@ -123,7 +123,7 @@ export class DeleteRun {
       next.length > 0 && parts.barrier ? await parts.barrier(next, parts.signal) : next;
     const due = inOrder([...left, ...(await withoutCancelled(stored, parts))]);
     if (due.length === 0) return undefined;
-    if (!dryRun) await store.put(BATCH, encodeOwn({ requests: due.map(idOf) }));
+    if (!dryRun) await store.put(BATCH, encodeVersionedJson({ requests: due.map(idOf) }));
     return new DeleteRun(parts, due);
   }
 
@@ -209,7 +209,7 @@ export class DeleteRun {
     const fresh = stampedKey(PROGRESS, clock.nowMs(), random);
     if (kept.length > 0) await store.put(fresh, printProgress(kept));
     for (const key of old) if (key !== fresh) await store.delete(key);
-    await store.put(BATCH, encodeOwn({ requests: [...this.#waiting], isDone: true }));
+    await store.put(BATCH, encodeVersionedJson({ requests: [...this.#waiting], isDone: true }));
   }
 
   /** Of each chunk what was found last. */

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DAY_MS } from "../../model/schema.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import { runPass, runSweep } from "./pass.ts";
 import { DAY_0, HOUR_MS, World } from "./testing/world.ts";
 

@@ -8,13 +8,13 @@
  * mark. When the old file is still there it is merged in again, and all of this happens once more.
  */
 
-import { pooled } from "../../lib/concurrency/pooled.ts";
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
-import { indexVersionOf, type Schema } from "../../model/schema.ts";
+import { getIndexVersion, type Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import type { ChunkName } from "../chunk/keys.ts";
 import type { Cutoffs } from "../deletes/cutoffs.ts";
 import type { DeleteFilter } from "../deletes/filter.ts";
@@ -98,7 +98,7 @@ class TenantRun {
     this.#job = job;
     this.#parts = parts;
     this.#filter = parts.deletes?.filterOf(tenant, reader.fromMs, reader.throughMs);
-    this.#writer = new IndexWriter({ version: indexVersionOf(table.period) });
+    this.#writer = new IndexWriter({ version: getIndexVersion(table.period) });
   }
 
   /** Goes through the chunks of one series. A promise when chunks must be read or marks written. */
@@ -148,7 +148,7 @@ class TenantRun {
   #isTouched(labels: Labels, ref: ChunkRef): boolean {
     // Fast path: no request is about this tenant and time.
     if (this.#filter === undefined) return false;
-    return this.#filter.of(labels, nsOf(ref.fromMs), nsOf(ref.throughMs)) !== undefined;
+    return this.#filter.of(labels, msToNs(ref.fromMs), msToNs(ref.throughMs)) !== undefined;
   }
 
   async #siftTouched(
@@ -173,8 +173,8 @@ class TenantRun {
   ): Promise<ChunkRef | undefined> {
     const { tenant, table } = this.#job;
     const { deletes, chunks } = this.#parts;
-    const from = nsOf(ref.fromMs);
-    const through = nsOf(ref.throughMs);
+    const from = msToNs(ref.fromMs);
+    const through = msToNs(ref.throughMs);
     const own = this.#filter!.of(labels, from, through)!;
     const name = { tenant, fingerprint, ...ref };
     // Of a chunk that its index does not know the entries of they are counted as they go.
@@ -252,6 +252,6 @@ class TenantRun {
     if (dryRun) return;
     await marker.mark(marks);
     await deletes?.save();
-    await pooled(puts, PUTS, (chunk) => chunks.put(chunk));
+    await mapConcurrent(puts, PUTS, (chunk) => chunks.put(chunk));
   }
 }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Unavailable } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { isFull } from "./full-store.ts";
 import { runPass, runRetention } from "./pass.ts";

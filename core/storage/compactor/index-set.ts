@@ -2,13 +2,13 @@
 
 import { release } from "../../lib/bytes/release.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
-import { pooled } from "../../lib/concurrency/pooled.ts";
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Unavailable } from "../../model/errors.ts";
-import { indexVersionOf, isBolt } from "../../model/schema.ts";
+import { getIndexVersion, isBolt } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { BoltTable } from "../boltdb/write-index.ts";
 import { fetchStoredIndex, named, packIndex } from "../store/index/stored-index.ts";
@@ -89,7 +89,7 @@ export async function readTenant(
   const merged = merge.tenants.get(tenant);
   if (merged === undefined || merged.seriesCount === 0) return undefined;
   const file = new ByteWriter(64 * 1024);
-  await writeIndex(merged, indexVersionOf(table.period), (piece) => file.raw(piece));
+  await writeIndex(merged, getIndexVersion(table.period), (piece) => file.raw(piece));
   return IndexReader.open(file.view());
 }
 
@@ -112,11 +112,11 @@ export async function packMerged(
   const { period } = place.table;
   if (isBolt(period)) {
     const file = new ByteWriter(64 * 1024);
-    const written = await writeIndex(merged, indexVersionOf(period), (piece) => file.raw(piece));
+    const written = await writeIndex(merged, getIndexVersion(period), (piece) => file.raw(piece));
     return { ...(await packWhole(file.view(), place, codecs)), written };
   }
   const gzip = codecs.gzip();
-  const written = await writeIndex(merged, indexVersionOf(period), (piece) => gzip.write(piece));
+  const written = await writeIndex(merged, getIndexVersion(period), (piece) => gzip.write(piece));
   return { stored: await gzip.finish(), bounds: written, written };
 }
 
@@ -158,7 +158,7 @@ export async function removeIndex(
     ...(tenant === undefined ? {} : { "user-id": tenant }),
     count: keys.length,
   });
-  await pooled(keys, INDEX_LANES, (key) => store.delete(key));
+  await mapConcurrent(keys, INDEX_LANES, (key) => store.delete(key));
 }
 
 /** Runs `read`, and says of which file it is when that file is damaged. */

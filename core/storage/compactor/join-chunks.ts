@@ -1,11 +1,11 @@
 /** Encodes the entries of several chunks of one stream as fewer chunks, each entry once, and verifies the result. */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
-import { compareTimes, lanesOf } from "../../lib/bytes/lanes.ts";
+import { compareTimes, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { Block } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { msCeilOf, msOf } from "../../model/time.ts";
+import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import { ChunkBuilder } from "../chunk/builder.ts";
 import { type ChunkTable, readBlock, readSymbols, readTable } from "../chunk/decode.ts";
@@ -71,7 +71,7 @@ export async function joinChunks(
     );
     const chunk = await builder.close();
     const { minTime, maxTime } = builder.bounds();
-    const bounds = { fromMs: msOf(minTime), throughMs: msCeilOf(maxTime) };
+    const bounds = { fromMs: nsToMs(minTime), throughMs: nsToMsCeil(maxTime) };
     const object = encodeObject({ ...header, ...bounds, chunk });
     const kb = kbOf(builder.uncompressedSize);
     joined.push({
@@ -103,8 +103,8 @@ async function verify(
 
 /** Marks the row of `output` that has each entry of `input`. */
 function findEntries(input: Block, output: Block, found: Uint8Array): void {
-  const inputTimes = lanesOf(input.times);
-  const outputTimes = lanesOf(output.times);
+  const inputTimes = toLanes(input.times);
+  const outputTimes = toLanes(output.times);
   const isSame = (row: number, at: number) =>
     at < output.rows &&
     compareTimes(inputTimes, row, outputTimes, at) === 0 &&

@@ -5,7 +5,7 @@ import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { literalTenant } from "../../model/tenant.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { QueryService } from "../../ports/query-service.ts";
 import { Querier } from "../../query/engine/service.ts";
@@ -63,8 +63,8 @@ async function answers(querier: QueryService): Promise<unknown[]> {
       .prepare([literalTenant("t")], {
         kind: "range",
         query,
-        start: nsOf(DAY_0),
-        end: nsOf(DAY_0 + 2 * DAY_MS),
+        start: msToNs(DAY_0),
+        end: msToNs(DAY_0 + 2 * DAY_MS),
         stepMs: DAY_MS,
         interval: 0n,
         limit: 5000,

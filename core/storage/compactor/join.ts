@@ -6,12 +6,12 @@
  * none names has a mark. While both index files exist, queries drop the duplicates as they do those of replicas.
  */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
-import { inFlight } from "../../lib/concurrency/in-flight.ts";
+import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
-import { pooled } from "../../lib/concurrency/pooled.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { indexVersionOf } from "../../model/schema.ts";
+import { getIndexVersion } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { ChunkName } from "../chunk/keys.ts";
 import type { ChunkPlace, StoredChunk } from "../store/sink.ts";
@@ -94,7 +94,7 @@ class TenantJoin {
     const { signal, schema, codecs, dryRun, joining } = this.#options;
     const place = { table: this.#table, tenant: this.#tenant };
     const reader = await fetchIndex(file, this.#options);
-    const writer = new IndexWriter({ version: indexVersionOf(place.table.period) });
+    const writer = new IndexWriter({ version: getIndexVersion(place.table.period) });
     const visit = async (series: SeriesRefs) => {
       const refs = new Set(series.chunks);
       for (const group of planJoins(series.chunks, place.table, joining.targetSize)) {
@@ -103,7 +103,7 @@ class TenantJoin {
       }
       writer.add(series.labels, series.fingerprint, [...refs]);
     };
-    await inFlight(reader.wholeSeries(), visit, {
+    await forEachConcurrent(reader.wholeSeries(), visit, {
       width: STREAMS_AT_ONCE,
       bytesMax: DECODED_BYTES_MAX,
       sizeOf: ({ chunks }) => chunks.reduce((sum, ref) => sum + decodedBytes(ref), 0),
@@ -130,7 +130,7 @@ class TenantJoin {
   ): Promise<void> {
     const { joining, codecs } = this.#options;
     const tenant = this.#tenant;
-    const read = await pooled(group, REQUESTS_AT_ONCE, (ref) =>
+    const read = await mapConcurrent(group, REQUESTS_AT_ONCE, (ref) =>
       this.#read({ tenant, fingerprint, ref }),
     );
     const inputs = read.filter((chunk) => chunk !== undefined);
@@ -179,7 +179,7 @@ class TenantJoin {
     await this.#marker.mark(
       pending.map(({ tenant, fingerprint, ref }) => ({ tenant, fingerprint, ...ref })),
     );
-    await pooled(pending, REQUESTS_AT_ONCE, async (chunk) => {
+    await mapConcurrent(pending, REQUESTS_AT_ONCE, async (chunk) => {
       await chunks.put(chunk);
       const stored = await chunks.part(chunk, undefined, signal);
       if (stored === undefined || crc32c(stored) !== chunk.ref.checksum) {

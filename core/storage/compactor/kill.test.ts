@@ -136,9 +136,9 @@ test("a kill at any call of the first run or the sweep after it loses nothing an
 async function callsOf(origin: World): Promise<string[]> {
   const calls: string[] = [];
   const faults = new (class extends Faults {
-    override strike(op: string, path: string) {
+    override match(op: string, path: string) {
       calls.push(op);
-      return super.strike(op, path);
+      return super.match(op, path);
     }
   })();
   const world = await copyOf(origin, faults);

@@ -1,8 +1,12 @@
 /** The terms of a lease as objects of the store: written once, read by everybody (lease.ts). */
-import { decodeOwn, encodeOwn, wholeOf } from "../../lib/bytes/own-json.ts";
+import {
+  decodeVersionedJson,
+  encodeVersionedJson,
+  readIntegerField,
+} from "../../lib/bytes/versioned-json.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { type Journal, SILENT } from "../../ports/journal.ts";
+import { type Journal, NOOP_LOGGER } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { LEASES } from "./places.ts";
 
@@ -43,7 +47,11 @@ export async function makeTerm(
   number: number,
   { atMs, endMs }: TermTime,
 ): Promise<boolean> {
-  if (!(await store.put(keyOf(number), encodeOwn({ holder, atMs, endMs }), { ifAbsent: true }))) {
+  if (
+    !(await store.put(keyOf(number), encodeVersionedJson({ holder, atMs, endMs }), {
+      ifAbsent: true,
+    }))
+  ) {
     // A put whose answer was lost is ours all the same.
     const made = await readTerm(store, number).catch(() => undefined);
     if (made?.holder !== holder || made.endMs !== endMs) return false;
@@ -92,7 +100,7 @@ export async function oldTerms(store: ObjectStore): Promise<string[]> {
 
 /** The term that counts; one that cannot be read as one that is held for so long after it was written. */
 export async function lastTerm(parts: LeaseParts, number: number): Promise<Term | undefined> {
-  const { store, clock, journal = SILENT, unreadMs = UNREAD_MS } = parts;
+  const { store, clock, journal = NOOP_LOGGER, unreadMs = UNREAD_MS } = parts;
   try {
     return await readTerm(store, number);
   } catch (error) {
@@ -121,9 +129,9 @@ async function writtenMs(store: ObjectStore, key: string): Promise<number> {
 export async function readTerm(store: ObjectStore, number: number): Promise<Term | undefined> {
   const bytes = await store.get(keyOf(number));
   if (bytes === undefined) return undefined;
-  const fields = decodeOwn(bytes);
-  const atMs = wholeOf(fields, "atMs");
-  const endMs = wholeOf(fields, "endMs");
+  const fields = decodeVersionedJson(bytes);
+  const atMs = readIntegerField(fields, "atMs");
+  const endMs = readIntegerField(fields, "endMs");
   const { holder } = fields;
   if (typeof holder !== "string") throw new Corrupt(`holder is ${JSON.stringify(holder)}`);
   // Nobody takes a longer one: without a checksum, a flipped digit would hold the bucket for years.

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { Lease } from "./lease.ts";

@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Inbox, inboxBarrier } from "../../ingest/inbox/inbox.ts";
 import { PUSHES } from "../../ingest/inbox/push-object.ts";
-import { encodeOwn } from "../../lib/bytes/own-json.ts";
+import { encodeVersionedJson } from "../../lib/bytes/versioned-json.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { literalTenant } from "../../model/tenant.ts";
-import { SILENT } from "../../ports/journal.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { runPass } from "./pass.ts";
 import { RULES } from "./places.ts";
 import { DAY_0, World } from "./testing/world.ts";
@@ -39,7 +39,10 @@ for (const record of ["this release", "this release, in an empty bucket", "an ea
     if (record.includes("earlier")) {
       await world.objects.put(
         RULES,
-        encodeOwn({ tenants: { old: { periodMs: 31 * DAY_MS, streams: [] } }, sizeBytes: 0 }),
+        encodeVersionedJson({
+          tenants: { old: { periodMs: 31 * DAY_MS, streams: [] } },
+          sizeBytes: 0,
+        }),
       );
     }
     await store(world, "new");
@@ -76,7 +79,7 @@ test("a delete request waits for earlier pushes to an edge worker", async () => 
   const { objects } = world;
   const options = world.options();
   const push = () => new Inbox({ ...options, objects }).push(literalTenant("t"), []);
-  const deletes = { ...options.deletes!, barrier: inboxBarrier(objects, SILENT) };
+  const deletes = { ...options.deletes!, barrier: inboxBarrier(objects, NOOP_LOGGER) };
   await push();
   await world.delete({ tenant: "t", id: "00000001", query: '{app="x"}', startMs: 0, endMs: NOW });
   await world.clock.advance(2 * DAY_MS);

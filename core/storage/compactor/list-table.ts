@@ -1,8 +1,8 @@
 /** Lists the index files of a table: those directly in its folder are common, a folder below it is a tenant. */
 
-import { pooled } from "../../lib/concurrency/pooled.ts";
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { ObjectInfo, ObjectStore } from "../../ports/object-store.ts";
 import { parseFileName, tablePrefix } from "../tsdb/table.ts";
 import type { TableFiles } from "./plan.ts";
@@ -26,7 +26,9 @@ export async function listTable(
     if (tenant === undefined) warn(`${base}${folder}/`);
     return tenant ?? [];
   });
-  const listings = await pooled(tenants, LISTINGS, (tenant) => store.folders(`${base}${tenant}/`));
+  const listings = await mapConcurrent(tenants, LISTINGS, (tenant) =>
+    store.folders(`${base}${tenant}/`),
+  );
 
   const own = new Map<Tenant, string[]>();
   tenants.forEach((tenant, index) => {

@@ -9,7 +9,7 @@ import { compareText } from "../../lib/bytes/text.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type {
   CallOptions,
   Folders,

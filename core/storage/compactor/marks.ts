@@ -5,8 +5,8 @@
  * round a mark proves nothing: who deletes by it asks the index first (sweep.ts).
  */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
-import { UnknownVersion } from "../../lib/bytes/own-json.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import { UnknownVersion } from "../../lib/bytes/versioned-json.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { concatBytes } from "../../lib/compress/concat.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
@@ -38,7 +38,7 @@ async function merged(
 function whole(version: 2 | 3, files: readonly (readonly Series[])[], tenant?: string): Uint8Array {
   const writer = new IndexWriter({ version });
   for (const [labels, chunks] of files.flat()) {
-    const set = labelsOf(labels);
+    const set = createLabels(labels);
     writer.add(tenant === undefined ? set : withTenant(set, tenant), fingerprint(set), chunks);
   }
   return writer.finish();

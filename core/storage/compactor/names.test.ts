@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import { DAY_MS } from "../../model/schema.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
@@ -22,7 +22,7 @@ const DAY = 19_658;
 async function putCommon(store: MemoryObjectStore, seconds: number, tenants: readonly string[]) {
   const writer = new IndexWriter({ version: 3 });
   for (const tenant of tenants) {
-    const labels = labelsOf({ app: `${seconds}` });
+    const labels = createLabels({ app: `${seconds}` });
     const fromMs = DAY * DAY_MS + seconds;
     const ref = { fromMs, throughMs: fromMs + 5, checksum: seconds, kb: 1, entries: 1 };
     writer.add(withTenant(labels, tenant), fingerprint(labels), [ref]);
@@ -39,7 +39,7 @@ async function compacted(store: MemoryObjectStore) {
     },
   };
   const parts = { store, codecs: portableCodecs, prefix: "index/", schema: SIM_SCHEMA, journal };
-  const { failures } = await compactAll({ ...parts, clock: new SimClock(nsOf(DAY * DAY_MS)) });
+  const { failures } = await compactAll({ ...parts, clock: new SimClock(msToNs(DAY * DAY_MS)) });
   const files: Record<string, string[]> = {};
   for await (const { key } of store.list("index/")) {
     const bytes = await portableCodecs.decompress(ENCODINGS.gzip, (await store.get(key))!, {

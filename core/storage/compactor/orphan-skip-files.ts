@@ -3,7 +3,7 @@
  * earlier releases delete a chunk without them.
  */
 
-import { pooled } from "../../lib/concurrency/pooled.ts";
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { type ChunkName, parseChunkKey } from "../chunk/keys.ts";
 import { LEGACY_SKIP_PREFIX } from "../store/segments/legacy-skip-files.ts";
 import { namedAmong, type SweepOptions } from "./sweep.ts";
@@ -34,7 +34,7 @@ async function deleteOrphans(
   const indexed = await namedAmong(batch, options);
   const unindexed = [...batch].filter(([text]) => !indexed.has(text));
   let deleted = 0;
-  await pooled(unindexed, workers, async ([text, name]) => {
+  await mapConcurrent(unindexed, workers, async ([text, name]) => {
     signal?.throwIfAborted();
     // A chunk that was just flushed is in no index yet.
     const place = { ...name, ref: { ...name, kb: 0, entries: 0 } };

@@ -6,7 +6,7 @@
  * in both cases, because queries deduplicate; retention and deletes then treat it like any other chunk.
  */
 
-import { pooled } from "../../lib/concurrency/pooled.ts";
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
@@ -218,7 +218,7 @@ class OrphanScan {
       replaced.push(orphan);
       return true;
     };
-    const results = await pooled(batch, CONCURRENT_READS, (orphan) =>
+    const results = await mapConcurrent(batch, CONCURRENT_READS, (orphan) =>
       recover(orphan).catch((err: unknown) => {
         if (!(err instanceof Corrupt)) throw err;
         journal.log("warn", "orphaned chunk is damaged", { key: orphan.key, err: err.message });

@@ -2,8 +2,8 @@
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { SILENT } from "../../ports/journal.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { Losses, type LossReport } from "./losses.ts";
 import type { PassOptions } from "./pass.ts";
 import { runRetention } from "./pass.ts";
@@ -33,7 +33,7 @@ const LISTING_LIFE_MS_MAX = 900_000;
 
 export function outlookOf(given: Omit<PassOptions, "journal" | "meter" | "deletes">): Outlook {
   // A look must not pass for a run in the log or the metrics.
-  const options = { ...given, journal: SILENT, meter: UNMETERED, dryRun: true };
+  const options = { ...given, journal: NOOP_LOGGER, meter: NOOP_METER, dryRun: true };
   const { clock, retention } = options;
   const stores = new Set(options.sites.map(({ objects }) => objects));
   const turns = new Semaphore(1);
@@ -72,7 +72,7 @@ export function outlookOf(given: Omit<PassOptions, "journal" | "meter" | "delete
     },
     async preview(tenant, aheadMs, signal) {
       const run = () => runRetention({ ...options, signal, preview: { tenant, aheadMs } });
-      const report = await turns.through(run, signal);
+      const report = await turns.run(run, signal);
       const [failure] = report?.failures ?? [];
       if (failure !== undefined) {
         throw new Unavailable(`table ${failure.table} cannot be read just now`, {
@@ -83,7 +83,7 @@ export function outlookOf(given: Omit<PassOptions, "journal" | "meter" | "delete
       return { losses: told(report?.losses), withheld: told(report?.withheld) };
     },
     async weigh(tenant, signal) {
-      const folders = await turns.through(() => list(signal), signal);
+      const folders = await turns.run(() => list(signal), signal);
       return {
         own: folders.get(tenant) ?? 0,
         all: [...folders.values()].reduce((a, b) => a + b, 0),

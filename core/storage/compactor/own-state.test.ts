@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { DAY_MS } from "../../model/schema.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import { runPass } from "./pass.ts";
 import { BATCH, PROGRESS, RULES } from "./places.ts";
 import { DAY_0, HOUR_MS, World } from "./testing/world.ts";

@@ -11,10 +11,10 @@ import {
 } from "../../../fixtures/repair/small-bucket.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
-import { SILENT } from "../../ports/journal.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import type { MemoryObjectStore } from "../../sim/store.ts";
@@ -42,9 +42,9 @@ function optionsOf(objects: MemoryObjectStore, schema: Schema): PackOptions {
     schema,
     chunks: bucketOver(objects, { schema }).chunks,
     codecs: portableCodecs,
-    clock: new SimClock(nsOf(WRITTEN_MS)),
+    clock: new SimClock(msToNs(WRITTEN_MS)),
     random,
-    journal: SILENT,
+    journal: NOOP_LOGGER,
     packing: { afterMs: DAY_MS, codecs },
   };
 }
@@ -69,7 +69,7 @@ async function sizeOf(objects: MemoryObjectStore): Promise<number> {
 /** Deletes what is marked and named by no index. */
 async function swept(objects: MemoryObjectStore, schema: Schema): Promise<void> {
   const options = optionsOf(objects, schema);
-  await sweep({ ...options, indexes: [options], meter: UNMETERED, delayMs: 0, workers: 1 });
+  await sweep({ ...options, indexes: [options], meter: NOOP_METER, delayMs: 0, workers: 1 });
 }
 
 test("chunks of old days become smaller, keep their lines, and are looked at once", async () => {

@@ -7,11 +7,11 @@
  */
 
 import { crc32c } from "../../lib/bytes/crc32c.ts";
-import { inFlight } from "../../lib/concurrency/in-flight.ts";
-import { pooled } from "../../lib/concurrency/pooled.ts";
+import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { indexVersionOf } from "../../model/schema.ts";
+import { getIndexVersion } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import { encodeObject } from "../chunk/object.ts";
@@ -81,7 +81,7 @@ class PackRun {
     const { signal, schema, codecs } = this.#options;
     const before = this.report.packed;
     const reader = await fetchIndex(file, this.#options);
-    const writer = new IndexWriter({ version: indexVersionOf(table.period) });
+    const writer = new IndexWriter({ version: getIndexVersion(table.period) });
     const visit = async ({ labels, fingerprint, chunks }: SeriesRefs) => {
       const refs: ChunkRef[] = [];
       for (const ref of chunks)
@@ -89,7 +89,7 @@ class PackRun {
       writer.add(labels, fingerprint, refs);
     };
     const bounds = { width: WIDTH, bytesMax: Number.POSITIVE_INFINITY, sizeOf: () => 0, signal };
-    await inFlight(reader.wholeSeries(), visit, bounds);
+    await forEachConcurrent(reader.wholeSeries(), visit, bounds);
     signal?.throwIfAborted();
     await this.#flush();
     if (this.report.packed === before) return file;
@@ -143,6 +143,6 @@ class PackRun {
     });
     if (names.length === 0) return;
     await this.#marker.mark(names);
-    await pooled(waiting, PUTS, (chunk) => this.#options.chunks.put(chunk));
+    await mapConcurrent(waiting, PUTS, (chunk) => this.#options.chunks.put(chunk));
   }
 }

@@ -4,10 +4,10 @@
  * was visited and the replaced chunks are swept.
  */
 
-import { UnknownVersion } from "../../lib/bytes/own-json.ts";
+import { UnknownVersion } from "../../lib/bytes/versioned-json.ts";
 import { grouped } from "../../lib/text/grouped.ts";
 import { Corrupt } from "../../model/errors.ts";
-import type { LimitsOf } from "../../model/limits.ts";
+import type { LimitsProvider } from "../../model/limits.ts";
 import type { Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
@@ -54,7 +54,7 @@ import { reportProcessed, tellOfRetention } from "./tell.ts";
 
 export interface PassOptions extends MaintenanceOptions {
   readonly random: Random;
-  readonly tenantLimits: LimitsOf;
+  readonly tenantLimits: LimitsProvider;
   readonly choice: TableChoice;
   readonly retention: RetentionSettings;
   readonly sweeping: { readonly delayMs: number; readonly workers: number };

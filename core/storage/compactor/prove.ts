@@ -3,9 +3,9 @@
  * otherwise, and damaged it would be found by the query that misses its lines.
  */
 
-import { pooled } from "../../lib/concurrency/pooled.ts";
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { SILENT } from "../../ports/journal.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { tableNumber } from "../tsdb/table.ts";
 import { fetchIndex, type IndexParts } from "./index-set.ts";
 import { listTable } from "./list-table.ts";
@@ -23,7 +23,7 @@ export function leftAlone(files: TableFiles, jobs: readonly TenantJob[]): string
 /** Reads all of them, and throws Corrupt with the first damaged one when there are any; the log has the others. */
 export async function proveIndexes(keys: readonly string[], parts: IndexParts): Promise<void> {
   const damaged: Corrupt[] = [];
-  await pooled(keys, PROVED_AT_ONCE, async (key) => {
+  await mapConcurrent(keys, PROVED_AT_ONCE, async (key) => {
     try {
       await fetchIndex(key, parts);
     } catch (error) {
@@ -51,7 +51,7 @@ export async function proveUnknown(
   const older: string[] = [];
   for (const table of (await store.folders(prefix)).folders) {
     if (known.has(table) || tableNumber(table) === undefined) continue;
-    const { common, own } = await listTable(store, prefix, table, SILENT);
+    const { common, own } = await listTable(store, prefix, table, NOOP_LOGGER);
     const keys = [...common, ...[...own.values()].flat()];
     if (keys.length === 0) {
       older.push(table);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { PassOptions } from "./pass.ts";
 import { runRetention, runSweep } from "./pass.ts";
 import { DAY_0, HOUR_MS, type Line, World } from "./testing/world.ts";

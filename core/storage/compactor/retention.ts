@@ -5,7 +5,7 @@
  */
 
 import { Unavailable } from "../../model/errors.ts";
-import type { LimitsOf } from "../../model/limits.ts";
+import type { LimitsProvider } from "../../model/limits.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { Random } from "../../ports/clock.ts";
 import type { Meter } from "../../ports/meter.ts";
@@ -40,7 +40,7 @@ export interface RetentionOptions extends CompactOptions {
   /** Where chunks lie, and what the compactor keeps for itself. */
   readonly objects: ObjectStore;
   readonly chunks: ChunkStore;
-  readonly tenantLimits: LimitsOf;
+  readonly tenantLimits: LimitsProvider;
   readonly random: Random;
   readonly meter: Meter;
   readonly retention: RetentionSettings;

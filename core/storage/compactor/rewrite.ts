@@ -2,7 +2,7 @@
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import type { Block } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
-import { msCeilOf, msOf, nsOf } from "../../model/time.ts";
+import { msToNs, nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import { ChunkBuilder } from "../chunk/builder.ts";
 import { readBlock, readSymbols, readTable } from "../chunk/decode.ts";
@@ -65,8 +65,8 @@ export async function rewriteChunk(
   }
   const chunk = await builder.close();
   const { minTime, maxTime } = builder.bounds();
-  const fromMs = msOf(minTime);
-  const throughMs = msCeilOf(maxTime);
+  const fromMs = nsToMs(minTime);
+  const throughMs = nsToMsCeil(maxTime);
   const bytes = encodeObject({ ...object, fromMs, throughMs, chunk });
   const ref: ChunkRef = {
     fromMs,
@@ -84,6 +84,6 @@ export async function rewriteSelected(
   filter: DeleteFilter | undefined,
   parts: Parameters<typeof rewriteChunk>[2],
 ): Promise<Rewritten> {
-  const deletes = filter?.of(chunk.labels, nsOf(chunk.ref.fromMs), nsOf(chunk.ref.throughMs));
+  const deletes = filter?.of(chunk.labels, msToNs(chunk.ref.fromMs), msToNs(chunk.ref.throughMs));
   return deletes === undefined ? { kind: "same" } : await rewriteChunk(chunk, deletes, parts);
 }

@@ -1,10 +1,10 @@
 /** Which rules of retention are kept to in this run: those that are configured, unless they keep less than before. */
-import { UnknownVersion } from "../../lib/bytes/own-json.ts";
+import { UnknownVersion } from "../../lib/bytes/versioned-json.ts";
 import { Corrupt } from "../../model/errors.ts";
-import type { LimitsOf } from "../../model/limits.ts";
+import type { LimitsProvider } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { bothOf, type Cutoffs, cutoffsOf, KEEP_ALL, rulesOf } from "../deletes/cutoffs.ts";
 import { RULES } from "./places.ts";
@@ -29,7 +29,7 @@ export interface RulesParts {
   readonly store: ObjectStore;
   readonly clock: Clock;
   readonly journal: Journal;
-  readonly tenantLimits: LimitsOf;
+  readonly tenantLimits: LimitsProvider;
   readonly dryRun?: boolean;
   readonly preview?: { readonly aheadMs: number } | undefined;
 }

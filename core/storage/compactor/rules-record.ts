@@ -3,7 +3,12 @@
  * configuration does not delete on its own what the bucket's owner thought safe. A bucket without a
  * record takes the rules as they are, as Loki does.
  */
-import { decodeOwn, encodeOwn, type OwnFields, wholeOf } from "../../lib/bytes/own-json.ts";
+import {
+  decodeVersionedJson,
+  encodeVersionedJson,
+  type JsonRecord,
+  readIntegerField,
+} from "../../lib/bytes/versioned-json.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { RetentionRule } from "../../model/limits.ts";
@@ -26,16 +31,19 @@ export interface AppliedRules {
 export async function readRules(store: ObjectStore): Promise<AppliedRules | undefined> {
   const bytes = await store.get(RULES);
   if (bytes === undefined) return undefined;
-  const fields = decodeOwn(bytes);
+  const fields = decodeVersionedJson(bytes);
   const tenants = Object.entries(fieldsOf(fields["tenants"], "tenants"));
   const known = tenants.map(([tenant, rules]) => [tenant as Tenant, read(rules)] as const);
   const defaults = fields["defaults"] === undefined ? undefined : read(fields["defaults"]);
-  return { tenants: new Map(known), defaults, sizeBytes: wholeOf(fields, "sizeBytes") };
+  return { tenants: new Map(known), defaults, sizeBytes: readIntegerField(fields, "sizeBytes") };
 }
 
 export async function writeRules(store: ObjectStore, applied: AppliedRules): Promise<void> {
   const { tenants, defaults, sizeBytes } = applied;
-  await store.put(RULES, encodeOwn({ tenants: Object.fromEntries(tenants), defaults, sizeBytes }));
+  await store.put(
+    RULES,
+    encodeVersionedJson({ tenants: Object.fromEntries(tenants), defaults, sizeBytes }),
+  );
 }
 
 export function sameRules(a: AppliedRules, b: AppliedRules): boolean {
@@ -77,7 +85,7 @@ function read(written: unknown): RetentionRules {
   const fields = fieldsOf(written, "rules of a tenant");
   const { streams } = fields;
   if (!Array.isArray(streams)) throw new Corrupt(`streams is ${JSON.stringify(streams)}`);
-  return { periodMs: wholeOf(fields, "periodMs"), streams: streams.map(readRule) };
+  return { periodMs: readIntegerField(fields, "periodMs"), streams: streams.map(readRule) };
 }
 
 function readRule(written: unknown): RetentionRule {
@@ -90,15 +98,15 @@ function readRule(written: unknown): RetentionRule {
   });
   return {
     selector: matchers,
-    priority: wholeOf(fields, "priority"),
-    periodMs: wholeOf(fields, "periodMs"),
+    priority: readIntegerField(fields, "priority"),
+    periodMs: readIntegerField(fields, "periodMs"),
   };
 }
 
 /** A list in the place of an object has no entries: it must not pass for one that has none. */
-function fieldsOf(value: unknown, what: string): OwnFields {
+function fieldsOf(value: unknown, what: string): JsonRecord {
   if (typeof value === "object" && value !== null && !Array.isArray(value)) {
-    return value as OwnFields;
+    return value as JsonRecord;
   }
   throw new Corrupt(`${what}: ${JSON.stringify(value)} is no object`);
 }

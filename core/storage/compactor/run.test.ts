@@ -11,12 +11,12 @@ import fc from "fast-check";
 import { BUCKETS } from "../../../fixtures/golden/recordings.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import { type Journal, SILENT } from "../../ports/journal.ts";
+import { type Journal, NOOP_LOGGER } from "../../ports/logger.ts";
 import type { ObjectInfo, ObjectStore } from "../../ports/object-store.ts";
 import { IndexReader } from "../tsdb/reader.ts";
 import { tenantMatcher, withoutTenant, withTenant } from "../tsdb/table.ts";
@@ -113,7 +113,7 @@ test("a new file never takes the name of an old one", async () => {
   // bounds and second, hence the same name, but another content.
   const sets = ["x", "y"].map((app) => ({ app, b: "1", c: "1", d: "1", e: "1" }));
   const [low] = sets.toSorted((a, b) =>
-    fingerprint(labelsOf(a)) < fingerprint(labelsOf(b)) ? -1 : 1,
+    fingerprint(createLabels(a)) < fingerprint(createLabels(b)) ? -1 : 1,
   );
   const both = sets.map((labels) => entry(labels, 1));
   const store = new TestStore([
@@ -344,7 +344,7 @@ function entry(labels: Record<string, string>, number: number): TestEntry {
 function file(entries: readonly TestEntry[], options: { checksum?: number } = {}): Uint8Array {
   const writer = new IndexWriter({ version: 2 });
   for (const { labels, number } of entries) {
-    const set = labelsOf(labels);
+    const set = createLabels(labels);
     writer.add(set, fingerprint(set), [chunkOf(number, options.checksum)]);
   }
   return gzipSync(writer.finish());
@@ -353,7 +353,7 @@ function file(entries: readonly TestEntry[], options: { checksum?: number } = {}
 function common(entries: readonly (readonly [tenant: string, entry: TestEntry])[]): Uint8Array {
   const writer = new IndexWriter({ version: 2 });
   for (const [tenant, { labels, number }] of entries) {
-    const set = labelsOf(labels);
+    const set = createLabels(labels);
     writer.add(withTenant(set, tenant), fingerprint(set), [chunkOf(number)]);
   }
   return gzipSync(writer.finish());
@@ -396,7 +396,15 @@ function optionsOf<T extends object>(
     ticksMs: () => 0,
     sleep: async () => {},
   };
-  return { store, codecs: GZIP, prefix: "index/", schema: SCHEMA, clock, journal: SILENT, ...more };
+  return {
+    store,
+    codecs: GZIP,
+    prefix: "index/",
+    schema: SCHEMA,
+    clock,
+    journal: NOOP_LOGGER,
+    ...more,
+  };
 }
 
 const SCHEMA: Schema = (["v12", "v13"] as const).map((schema, index) => ({

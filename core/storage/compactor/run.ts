@@ -6,7 +6,7 @@
  * tenant has its new file. Until then a chunk may be named by an old file and a new one, which readers
  * and the next run take as one. What this rests on: a file that was uploaded never changes.
  */
-import { pooled } from "../../lib/concurrency/pooled.ts";
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkStore } from "../store/chunks/chunks.ts";
 import type { SegmentCatalog } from "../store/segments/catalog.ts";
@@ -83,7 +83,7 @@ export async function compactAll(
 
   const failures: { table: string; error: unknown }[] = [];
   let done = 0;
-  const reports = await pooled(wanted, choice.parallelism, async ({ name }) => {
+  const reports = await mapConcurrent(wanted, choice.parallelism, async ({ name }) => {
     signal?.throwIfAborted();
     try {
       const report = await compactTable({ ...options, table: name });
@@ -135,7 +135,7 @@ export async function compactTable(
 
   if (jobs.length > 0 && !options.dryRun)
     journal.log("info", "uploading tables", { "table-name": table.name });
-  const reports = await pooled(jobs, UPLOADS, (job) => run.replace(job));
+  const reports = await mapConcurrent(jobs, UPLOADS, (job) => run.replace(job));
   if (!(await run.keepStrays(files.common))) await run.remove(files.common);
   // Last: what is damaged there keeps nothing here from being merged.
   if (options.provesAll) await proveIndexes(leftAlone(files, jobs), options);

@@ -1,11 +1,12 @@
 /** The compactor's maintenance of index segments: reconciles each tenant and day with the index, newest first. */
+
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
-import { pooled } from "../../lib/concurrency/pooled.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import { type Journal, SILENT } from "../../ports/journal.ts";
+import { type Journal, NOOP_LOGGER } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { SourceChunk } from "../store/segments/build.ts";
 import { listSegments } from "../store/segments/files.ts";
@@ -246,8 +247,8 @@ function addCounts(sum: SegmentCounts, counts: SegmentCounts): void {
 async function listTables(site: Site): Promise<ListedTable[]> {
   const { folders } = await site.store.folders(site.prefix);
   const names = folders.filter((name) => tableNumber(name) !== undefined);
-  return await pooled(names, CONCURRENT_REQUESTS, async (name) => {
-    return { site, name, ...(await listTable(site.store, site.prefix, name, SILENT)) };
+  return await mapConcurrent(names, CONCURRENT_REQUESTS, async (name) => {
+    return { site, name, ...(await listTable(site.store, site.prefix, name, NOOP_LOGGER)) };
   });
 }
 
@@ -272,7 +273,7 @@ function openFiles(
   const files = day.tables.flatMap((table) =>
     keys(table).map((key) => ({ key, site: table.site })),
   );
-  return pooled(files, CONCURRENT_REQUESTS, ({ key, site }) =>
+  return mapConcurrent(files, CONCURRENT_REQUESTS, ({ key, site }) =>
     fetchIndex(key, { ...options, ...site }),
   );
 }

@@ -7,7 +7,7 @@
 import { Corrupt } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { fromFilesystemKey, parseChunkKey } from "../chunk/keys.ts";
 import { parseListing, partitionDay } from "../store/segments/keys.ts";

@@ -5,7 +5,7 @@
  * that was written again is marked before it is put.
  */
 
-import { pooled } from "../../lib/concurrency/pooled.ts";
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import { DAY_MS } from "../../model/schema.ts";
@@ -57,7 +57,7 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
   const report = { markFiles: 0, chunksDeleted: 0, chunksNamed: 0 };
   for await (const { keys, gone, named, damaged } of batchesOf(listed, options)) {
     left += damaged;
-    await pooled(gone, options.workers, (name) => deleteChunk(name, options));
+    await mapConcurrent(gone, options.workers, (name) => deleteChunk(name, options));
     for (const key of keys) await objects.delete(key);
     report.markFiles += keys.length;
     report.chunksDeleted += gone.length;
@@ -123,7 +123,7 @@ async function dropMarkedAgain(
   young: readonly string[],
   objects: ObjectStore,
 ): Promise<void> {
-  await pooled(young, MARK_READS_AT_ONCE, async (key) => {
+  await mapConcurrent(young, MARK_READS_AT_ONCE, async (key) => {
     const bytes = await objects.get(key);
     try {
       for (const name of bytes === undefined ? [] : decodeMarks(bytes))

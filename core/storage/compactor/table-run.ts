@@ -1,9 +1,9 @@
 /** The steps of one table's compaction. `run.ts` has their order, and why a kill between them loses nothing. */
 import { release } from "../../lib/bytes/release.ts";
-import { pooled } from "../../lib/concurrency/pooled.ts";
-import { printByteSize } from "../../lib/go/bytes-size.ts";
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
+import { printByteSize } from "../../lib/go/byte-size.ts";
 import { printGoDuration } from "../../lib/go/duration.ts";
-import { indexVersionOf, isBolt, type Schema } from "../../model/schema.ts";
+import { getIndexVersion, isBolt, type Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Table } from "../tsdb/table.ts";
 import type { WrittenIndex } from "../tsdb/write-merged.ts";
@@ -81,7 +81,7 @@ export class TableRun {
     signal?.throwIfAborted();
     const table = this.#table;
     // Of an older index what is read is always of this version.
-    const version = isBolt(table.period) ? 2 : indexVersionOf(table.period);
+    const version = isBolt(table.period) ? 2 : getIndexVersion(table.period);
     const merged = this.#merge.tenants.get(tenant);
     if (merged === undefined || merged.seriesCount === 0) {
       await this.remove(own, tenant);
@@ -123,7 +123,7 @@ export class TableRun {
   /** Fetches files and adds them one by one; a few are under way at a time. */
   async #each(keys: readonly string[], add: (bytes: Uint8Array) => unknown): Promise<void> {
     const { journal, clock } = this.#options;
-    await pooled(keys, DOWNLOADS, async (key) => {
+    await mapConcurrent(keys, DOWNLOADS, async (key) => {
       const startMs = clock.ticksMs();
       const bytes = await fetchBytes(key, this.#options);
       // `13 kB`, as Loki says it.

@@ -1,6 +1,6 @@
 /** Reports retention and deletes in the log and the metrics. */
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { FinishedRequest } from "./delete-run.ts";
 import type { Losses } from "./losses.ts";

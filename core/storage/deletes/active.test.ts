@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
-import type { DeleteRequest, UnreadRequest } from "../../model/delete-request.ts";
+import type { DeleteRequest, UnreadableDeleteRequest } from "../../model/delete-request.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { SILENT } from "../../ports/journal.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
 import { ActiveDeletes } from "./active.ts";
 
@@ -31,7 +31,7 @@ function given() {
   const clock = new SimClock();
   const state = {
     list: [] as DeleteRequest[],
-    unread: [] as UnreadRequest[],
+    unread: [] as UnreadableDeleteRequest[],
     reads: 0,
     fails: false,
   };
@@ -49,7 +49,7 @@ function given() {
     },
     unread: () => state.unread,
   };
-  const parts = { requests, limits, clock, journal: SILENT, meter: UNMETERED };
+  const parts = { requests, limits, clock, journal: NOOP_LOGGER, meter: NOOP_METER };
   return { state, clock, active: new ActiveDeletes({ ...parts, search: portableSearch }) };
 }
 

@@ -5,20 +5,20 @@
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { grouped } from "../../lib/text/grouped.ts";
-import type { DeleteRequest, UnreadRequest } from "../../model/delete-request.ts";
-import type { LimitsOf } from "../../model/limits.ts";
+import type { DeleteRequest, UnreadableDeleteRequest } from "../../model/delete-request.ts";
+import type { LimitsProvider } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { DeleteFilter } from "./filter.ts";
 import type { DeleteFilters } from "./filtered-source.ts";
 
 export interface ActiveParts {
   readonly requests: Pick<DeleteRequests, "list" | "unread">;
-  readonly limits: LimitsOf;
+  readonly limits: LimitsProvider;
   readonly clock: Clock;
   readonly journal: Journal;
   readonly meter: Meter;
@@ -48,7 +48,7 @@ export class ActiveDeletes implements DeleteFilters {
   #byTenant = new Map<Tenant, TenantFilter>();
   #generations = new Map<Tenant, string>();
   #pending: readonly DeleteRequest[] = [];
-  #unread: readonly UnreadRequest[] = [];
+  #unread: readonly UnreadableDeleteRequest[] = [];
   #loadedAt: number | undefined;
   #loading: Promise<void> | undefined;
   /** Counts changes, so that a list that was read meanwhile is not taken for the newest. */

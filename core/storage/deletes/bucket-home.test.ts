@@ -6,7 +6,7 @@ import type { DeleteReceipt, DeleteRequest } from "../../model/delete-request.ts
 import type { Tenant } from "../../model/tenant.ts";
 import { deleteRequestsContract } from "../../ports/delete-requests.contract.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
-import { type Journal, SILENT } from "../../ports/journal.ts";
+import { type Journal, NOOP_LOGGER } from "../../ports/logger.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { BucketDeleteRequests } from "./bucket-home.ts";
@@ -20,7 +20,7 @@ const RECEIPT: DeleteReceipt = {
   chunksRewritten: 1,
 };
 
-function homeOn(objects: MemoryObjectStore, journal: Journal = SILENT): BucketDeleteRequests {
+function homeOn(objects: MemoryObjectStore, journal: Journal = NOOP_LOGGER): BucketDeleteRequests {
   return new BucketDeleteRequests({ objects, clock: new SimClock(), journal });
 }
 
@@ -39,7 +39,7 @@ function wish(id: string, parts = 2): DeleteRequest[] {
 
 deleteRequestsContract("bucket", async () => {
   const objects = new MemoryObjectStore();
-  return { home: homeOn(objects), again: async () => homeOn(objects) };
+  return { store: homeOn(objects), reopen: async () => homeOn(objects) };
 });
 
 test("two homes on one bucket see each other's changes, and one of two cancels wins", async () => {

@@ -2,13 +2,17 @@
  * Delete requests kept in the bucket: for nodes without a disk, and the copy that a lost node leaves.
  * Safe with several writers and when killed at any moment, since no object ever changes.
  */
-import { pooled } from "../../lib/concurrency/pooled.ts";
-import type { DeleteReceipt, DeleteRequest, UnreadRequest } from "../../model/delete-request.ts";
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
+import type {
+  DeleteReceipt,
+  DeleteRequest,
+  UnreadableDeleteRequest,
+} from "../../model/delete-request.ts";
 import { assert, BadRequest, Corrupt } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { DeleteRequests, RewrittenRequest } from "../../ports/delete-requests.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import {
   DELETES_PREFIX,
@@ -65,7 +69,7 @@ export class BucketDeleteRequests implements DeleteRequests {
   readonly #read = new Map<string, unknown>();
   /** What is wrong with objects, by key. They are read again each time: somebody may bring back the sound one. */
   readonly #damage = new Map<string, string>();
-  #unread: readonly UnreadRequest[] = [];
+  #unread: readonly UnreadableDeleteRequest[] = [];
 
   constructor(parts: BucketHomeParts) {
     this.#parts = parts;
@@ -89,7 +93,7 @@ export class BucketDeleteRequests implements DeleteRequests {
     return wishes.flatMap(({ parts }) => parts ?? []).sort(byAge);
   }
 
-  unread(): readonly UnreadRequest[] {
+  unread(): readonly UnreadableDeleteRequest[] {
     return this.#unread;
   }
 
@@ -156,7 +160,9 @@ export class BucketDeleteRequests implements DeleteRequests {
       }
       listed.push({ one, key, place });
     }
-    await pooled(listed, READS_AT_ONCE, ({ one, key, place }) => this.#readInto(one, key, place));
+    await mapConcurrent(listed, READS_AT_ONCE, ({ one, key, place }) =>
+      this.#readInto(one, key, place),
+    );
     return Array.from(found.values(), keptOf);
   }
 
@@ -237,7 +243,7 @@ export function byAge(a: DeleteRequest, b: DeleteRequest): number {
 }
 
 /** A wish that was cancelled takes nothing, whatever it was. */
-export function unreadOf(wishes: readonly KeptWish[]): UnreadRequest[] {
+export function unreadOf(wishes: readonly KeptWish[]): UnreadableDeleteRequest[] {
   return wishes.flatMap(({ tenant, id, damage, isCancelled }) =>
     damage === undefined || isCancelled ? [] : [{ tenant, id, why: damage }],
   );

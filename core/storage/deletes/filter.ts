@@ -14,7 +14,7 @@ import type { DeleteRequest } from "../../model/delete-request.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import { rowsWithin } from "../chunk/merge.ts";
 import { pickRows } from "../chunk/sort.ts";
@@ -54,8 +54,8 @@ export class DeleteFilter {
         problems.push(`delete request ${request.id}: ${query}`);
         broken.push(request);
       } else {
-        const start = nsOf(request.startMs);
-        const end = nsOf(request.endMs + 1);
+        const start = msToNs(request.startMs);
+        const end = msToNs(request.endMs + 1);
         known.push({ request, query, start, end });
       }
     }

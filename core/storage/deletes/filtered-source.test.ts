@@ -9,14 +9,14 @@ import { DEFAULT_INGESTER } from "../../ingest/ingester/settings.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
-import { labelsOf, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { blockOf } from "../../logql/stages/testing/blocks.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { SILENT } from "../../ports/journal.ts";
 import type { LogSource, Span } from "../../ports/log-source.ts";
-import { UNMETERED } from "../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import { Querier } from "../../query/engine/service.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
@@ -92,12 +92,12 @@ async function querierOf(all: readonly Line[], given: readonly Rule[]): Promise<
     limits: LIMITS,
     codecs: portableCodecs,
     clock,
-    journal: SILENT,
+    journal: NOOP_LOGGER,
   };
   const place = { form: "plain", indexPrefix: "index/", uploader: "m-1" } as const;
   const bucket = new Bucket({ ...parts, ...place, objects: new MemoryObjectStore() });
   const settings = { ...DEFAULT_INGESTER, chunkBlockSize: 200, chunkTargetSize: 500 };
-  const ingester = new Ingester({ ...parts, settings, meter: UNMETERED });
+  const ingester = new Ingester({ ...parts, settings, meter: NOOP_METER });
   const half = all.length >> 1;
   await push(ingester, all.slice(0, half));
   await new Flusher(ingester, bucket).sweep({ force: true });
@@ -120,7 +120,7 @@ async function push(ingester: Ingester, all: readonly Line[]): Promise<void> {
       .filter(({ stream }) => stream === name)
       .map(({ ms, line }) => ({ time: BigInt(EPOCH_MS + ms) * 1_000_000n, line }));
     if (rows.length === 0) continue;
-    const labels = labelsOf({ app: "x", stream: name });
+    const labels = createLabels({ app: "x", stream: name });
     const labelText = printLabels(labels);
     await ingester.push(SINGLE_TENANT, [{ labels, labelText, rows: blockOf(rows) }]);
   }
@@ -186,7 +186,7 @@ test("spans that go whole are not opened, those that no request touches are pass
       return [];
     },
   });
-  const stream = { labels: labelsOf({ app: "x" }), fingerprint: 1n };
+  const stream = { labels: createLabels({ app: "x" }), fingerprint: 1n };
   const spans = [span(0), span(10), span(20), span(30)];
   const source = { streams: async () => [{ stream, spans }] } as unknown as LogSource;
   const rule = { stream: undefined, needle: undefined, startMs: 10, endMs: 25 };

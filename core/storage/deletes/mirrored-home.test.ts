@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { DeleteReceipt, DeleteRequest } from "../../model/delete-request.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { deleteRequestsContract } from "../../ports/delete-requests.contract.ts";
-import { SILENT } from "../../ports/journal.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { BucketDeleteRequests } from "./bucket-home.ts";
@@ -35,16 +35,16 @@ function wish(id: string): DeleteRequest[] {
 /** A node: its disk and the bucket. A second home in memory stands for SQLite, which only Bun has. */
 function nodeOn(objects: MemoryObjectStore, disk = new MemoryObjectStore()) {
   const clock = new SimClock();
-  const bucket = new BucketDeleteRequests({ objects, clock, journal: SILENT });
-  const local = new BucketDeleteRequests({ objects: disk, clock, journal: SILENT });
-  const home = new MirroredDeleteRequests({ local, bucket, clock, journal: SILENT });
+  const bucket = new BucketDeleteRequests({ objects, clock, journal: NOOP_LOGGER });
+  const local = new BucketDeleteRequests({ objects: disk, clock, journal: NOOP_LOGGER });
+  const home = new MirroredDeleteRequests({ local, bucket, clock, journal: NOOP_LOGGER });
   return { home, local, clock };
 }
 
 deleteRequestsContract("mirrored", async () => {
   const objects = new MemoryObjectStore();
   const disk = new MemoryObjectStore();
-  return { home: nodeOn(objects, disk).home, again: async () => nodeOn(objects, disk).home };
+  return { store: nodeOn(objects, disk).home, reopen: async () => nodeOn(objects, disk).home };
 });
 
 test("a lost disk is filled again from the bucket", async () => {

@@ -5,16 +5,20 @@
  */
 
 import { grouped } from "../../lib/text/grouped.ts";
-import type { DeleteReceipt, DeleteRequest, UnreadRequest } from "../../model/delete-request.ts";
+import type {
+  DeleteReceipt,
+  DeleteRequest,
+  UnreadableDeleteRequest,
+} from "../../model/delete-request.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { msOf } from "../../model/time.ts";
+import { nsToMs } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type {
   DeleteRequestList,
   DeleteRequests,
   RewrittenRequest,
 } from "../../ports/delete-requests.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import { type BucketDeleteRequests, type KeptWish, unreadOf } from "./bucket-home.ts";
 
 export interface MirroredParts {
@@ -31,7 +35,7 @@ export class MirroredDeleteRequests implements DeleteRequests {
   readonly #parts: MirroredParts;
   #syncedAt: number | undefined;
   /** Damaged in the bucket, and not on this disk. */
-  #unread: readonly UnreadRequest[] = [];
+  #unread: readonly UnreadableDeleteRequest[] = [];
   #hasSynced = false;
   #syncing: Promise<void> | undefined;
   #turn: Promise<unknown> = Promise.resolve();
@@ -52,7 +56,7 @@ export class MirroredDeleteRequests implements DeleteRequests {
     return await this.#parts.local.list(tenant);
   }
 
-  unread(): readonly UnreadRequest[] {
+  unread(): readonly UnreadableDeleteRequest[] {
     return this.#unread;
   }
 
@@ -167,7 +171,7 @@ export class MirroredDeleteRequests implements DeleteRequests {
         tenant,
         id,
         part,
-        receipt ?? { ...UNKNOWN, processedMs: msOf(changedAt) },
+        receipt ?? { ...UNKNOWN, processedMs: nsToMs(changedAt) },
       );
     }
     if (isCancelled && here !== undefined) await local.cancel(tenant, id);

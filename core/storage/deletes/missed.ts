@@ -5,7 +5,7 @@
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import { filtersByTenant } from "./filter.ts";
 import { requestId } from "./request.ts";
 
@@ -30,7 +30,7 @@ export function repeatedRequests(
   }
   const repeated = new Map<string, DeleteRequest>();
   for (const { tenant, query, startMs, endMs, createdMs } of selecting) {
-    const id = requestId(tenant, nsOf(walWrittenMs), `${startMs} ${endMs} ${query}`);
+    const id = requestId(tenant, msToNs(walWrittenMs), `${startMs} ${endMs} ${query}`);
     repeated.set(id, { tenant, id, part: 0, query, startMs, endMs, createdMs, status: "received" });
   }
   return [...repeated.values()];

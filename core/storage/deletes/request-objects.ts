@@ -9,7 +9,11 @@
  *
  * Each has `at`, the moment of its writing in Unix nanoseconds as decimal text.
  */
-import { decodeOwn, encodeOwn, wholeOf } from "../../lib/bytes/own-json.ts";
+import {
+  decodeVersionedJson,
+  encodeVersionedJson,
+  readIntegerField,
+} from "../../lib/bytes/versioned-json.ts";
 import type { DeleteReceipt, DeleteRequest } from "../../model/delete-request.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
@@ -59,12 +63,12 @@ export interface StoredReceipt {
 export function encodeWish(parts: readonly DeleteRequest[], at: bigint): Uint8Array {
   const { query, createdMs } = parts[0]!;
   const bounds = parts.map(({ part, startMs, endMs }) => [part, startMs, endMs]);
-  return encodeOwn({ at: `${at}`, query, createdMs, parts: bounds });
+  return encodeVersionedJson({ at: `${at}`, query, createdMs, parts: bounds });
 }
 
 /** Throws Corrupt. */
 export function decodeWish({ tenant, id }: RequestPlace, bytes: Uint8Array): StoredWish {
-  const { at, query, createdMs, parts } = decodeOwn(bytes);
+  const { at, query, createdMs, parts } = decodeVersionedJson(bytes);
   if (typeof query !== "string" || !isWhole(createdMs) || !Array.isArray(parts)) {
     throw new Corrupt("no delete request: query, createdMs or parts is missing");
   }
@@ -81,13 +85,13 @@ export function decodeWish({ tenant, id }: RequestPlace, bytes: Uint8Array): Sto
 }
 
 export function encodeReceipt(receipt: DeleteReceipt, at: bigint): Uint8Array {
-  return encodeOwn({ at: `${at}`, ...receipt });
+  return encodeVersionedJson({ at: `${at}`, ...receipt });
 }
 
 /** Throws Corrupt. */
 export function decodeReceipt(bytes: Uint8Array): StoredReceipt {
-  const fields = decodeOwn(bytes);
-  const number = (name: keyof DeleteReceipt) => wholeOf(fields, name);
+  const fields = decodeVersionedJson(bytes);
+  const number = (name: keyof DeleteReceipt) => readIntegerField(fields, name);
   const receipt = {
     processedMs: number("processedMs"),
     linesMatched: number("linesMatched"),
@@ -99,12 +103,12 @@ export function decodeReceipt(bytes: Uint8Array): StoredReceipt {
 }
 
 export function encodeMoment(at: bigint): Uint8Array {
-  return encodeOwn({ at: `${at}` });
+  return encodeVersionedJson({ at: `${at}` });
 }
 
 /** Throws Corrupt. */
 export function decodeMoment(bytes: Uint8Array): bigint {
-  return momentOf(decodeOwn(bytes)["at"]);
+  return momentOf(decodeVersionedJson(bytes)["at"]);
 }
 
 function momentOf(value: unknown): bigint {

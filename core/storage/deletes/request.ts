@@ -9,7 +9,7 @@ import { parseRfc3339 } from "../../lib/go/rfc3339.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { msOf, nsOf } from "../../model/time.ts";
+import { msToNs, nsToMs } from "../../model/time.ts";
 import { CompiledQuery } from "./compiled.ts";
 
 /** The parameters as they were sent, "" for those that were not. */
@@ -40,7 +40,7 @@ export function newRequest(params: DeleteParams, given: NewRequest): DeleteReque
   const [startMs, endMs] = boundsOf(params, now);
   const intervalMs = intervalOf(params.maxInterval, endMs - startMs, given.intervalMaxMs);
   const id = requestId(tenant, now, params.query);
-  const wish = { tenant, id, query: params.query, createdMs: msOf(now) } as const;
+  const wish = { tenant, id, query: params.query, createdMs: nsToMs(now) } as const;
   return split(startMs, endMs, intervalMs).map(([start, end], part) => ({
     ...wish,
     part,
@@ -75,8 +75,8 @@ function checkQuery(query: string): void {
 function boundsOf({ start, end }: DeleteParams, now: bigint): [number, number] {
   if (start === "") throw new BadRequest("start time not set");
   const startMs = timeOf(start, "start");
-  const endMs = end === "" ? msOf(now) : timeOf(end, "end");
-  if (endMs > msOf(now)) throw new BadRequest("deletes in the future are not allowed");
+  const endMs = end === "" ? nsToMs(now) : timeOf(end, "end");
+  if (endMs > nsToMs(now)) throw new BadRequest("deletes in the future are not allowed");
   if (startMs > endMs) throw new BadRequest("start time can't be greater than end time");
   return [startMs, endMs];
 }
@@ -85,7 +85,7 @@ function boundsOf({ start, end }: DeleteParams, now: bigint): [number, number] {
 function timeOf(text: string, which: "start" | "end"): number {
   if (/^\d{10}$/.test(text)) return Number(text) * SECOND_MS;
   const ns = parseRfc3339(text);
-  if (ns !== undefined) return msOf(ns);
+  if (ns !== undefined) return nsToMs(ns);
   throw new BadRequest(`invalid ${which} time: require unix seconds or RFC3339 format`);
 }
 
@@ -94,24 +94,24 @@ function intervalOf(text: string, spanMs: number, mostMs: number): number {
   // What nobody asked for must not refuse a wish: parts are then as long as their number demands.
   if (text === "") return mostMs === 0 ? 0 : Math.max(mostMs, Math.ceil((spanMs + 1) / PARTS_MAX));
   const ns = durationOf(text);
-  if (ns === undefined || ns < nsOf(SECOND_MS)) {
+  if (ns === undefined || ns < msToNs(SECOND_MS)) {
     throw new BadRequest("invalid max_interval: valid time units are 's', 'm', 'h'");
   }
-  if (mostMs !== 0 && ns > nsOf(mostMs)) {
-    throw new BadRequest(`max_interval can't be greater than ${printGoDuration(nsOf(mostMs))}`);
+  if (mostMs !== 0 && ns > msToNs(mostMs)) {
+    throw new BadRequest(`max_interval can't be greater than ${printGoDuration(msToNs(mostMs))}`);
   }
   if (spanMs < SECOND_MS) {
     throw new BadRequest("difference between start time and end time must be at least one second");
   }
-  if (ns > nsOf(spanMs)) {
-    const span = printGoDuration(nsOf(spanMs));
+  if (ns > msToNs(spanMs)) {
+    const span = printGoDuration(msToNs(spanMs));
     throw new BadRequest(`max_interval can't be greater than the interval to be deleted (${span})`);
   }
-  const intervalMs = msOf(ns);
+  const intervalMs = nsToMs(ns);
   const parts = Math.ceil((spanMs + 1) / intervalMs);
   if (parts > PARTS_MAX) {
     throw new BadRequest(
-      `max_interval ${printGoDuration(ns)} makes ${parts} parts of ${printGoDuration(nsOf(spanMs))}, ` +
+      `max_interval ${printGoDuration(ns)} makes ${parts} parts of ${printGoDuration(msToNs(spanMs))}, ` +
         `at most ${PARTS_MAX} are allowed`,
     );
   }

@@ -1,7 +1,7 @@
 /** Time stands still in these tests but for `run`, which moves it until the work is done. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Away, Corrupt, Unavailable } from "../../model/errors.ts";
+import { Corrupt, StoreUnreachable, Unavailable } from "../../model/errors.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { Caller, explain } from "./caller.ts";
@@ -163,7 +163,7 @@ function impatient(given: ReturnType<typeof givenPatient>) {
     const how = { impatient: true };
     const call = given.caller.call("get", PLACE, request, how);
     const result = await given.run(call, stepMs).catch((error: unknown) => {
-      assert.ok(error instanceof Away, String(error));
+      assert.ok(error instanceof StoreUnreachable, String(error));
       return "away";
     });
     return [result, given.clock.ticksMs() - startMs] as const;

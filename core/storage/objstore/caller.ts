@@ -98,7 +98,7 @@ export class Caller {
       try {
         const number = failures + slowdowns + 1;
         const attempt = () => this.#try(operation, number, request, size, signal);
-        return await this.#semaphore.through(attempt, signal);
+        return await this.#semaphore.run(attempt, signal);
       } catch (error) {
         signal?.throwIfAborted();
         if (!(error instanceof RemoteFailure)) throw error;
@@ -120,7 +120,7 @@ export class Caller {
 
   /** One try, whatever comes of it. */
   once<T>(operation: Operation, request: (attempt: Attempt) => Promise<T>): Promise<T> {
-    return this.#semaphore.through(() => this.#try(operation, 1, request, 0, undefined));
+    return this.#semaphore.run(() => this.#try(operation, 1, request, 0, undefined));
   }
 
   async #try<T>(

@@ -7,7 +7,7 @@
  *
  * Which of them it is shows in use. It is said once, and the header is left out from then on.
  */
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import { RemoteFailure } from "./failure.ts";
 
 /** Codes of a 400 that may be about a header. An answer without a body has only its status. */

@@ -3,7 +3,7 @@
 import type { Fetch } from "../../lib/net/transport.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
 import type { Digests } from "../../ports/digests.ts";
-import { type Journal, SILENT } from "../../ports/journal.ts";
+import { type Journal, NOOP_LOGGER } from "../../ports/logger.ts";
 import { Caller, type ObserveRequest } from "./caller.ts";
 import { RemoteStore } from "./remote-store.ts";
 import type { Wire } from "./wire.ts";
@@ -59,6 +59,6 @@ export function openRemote(wire: Wire, settings: RemoteSettings, world: RemoteWo
     chunkDelimiter: settings.chunkDelimiter,
     clock: world.clock,
     random: world.random,
-    journal: world.journal ?? SILENT,
+    journal: world.journal ?? NOOP_LOGGER,
   });
 }

@@ -1,5 +1,5 @@
 /** Writes a large object in parts: some on the way at once, each tried again by itself. */
-import { pooled } from "../../lib/concurrency/pooled.ts";
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type { Caller } from "./caller.ts";
 import { isConflict, isTaken, RemoteFailure } from "./failure.ts";
 import { crcBase64, type Integrity, WHOLE_CRC } from "./integrity.ts";
@@ -82,7 +82,7 @@ async function sendParts(
   const either = signal ? AbortSignal.any([signal, failed.signal]) : failed.signal;
   const numbers = Array.from({ length: count }, (_, index) => index + 1);
   // All are waited for, so that no part arrives after the upload was dropped.
-  return await pooled(numbers, PARTS_AT_ONCE, async (number) => {
+  return await mapConcurrent(numbers, PARTS_AT_ONCE, async (number) => {
     const part = integrity.payload(bytes.subarray((number - 1) * partSize, number * partSize));
     const place = { ...upload, number };
     const send = async (attempt: Attempt) => {

@@ -5,7 +5,7 @@
  */
 
 import { deferred } from "../../lib/concurrency/deferred.ts";
-import { Away } from "../../model/errors.ts";
+import { StoreUnreachable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { setDeadline } from "./deadline.ts";
 
@@ -24,7 +24,7 @@ export class Presence {
   /** Tries that failed since the last sign of life. */
   #failures = 0;
   #failingMs = 0;
-  #away: Away | undefined;
+  #away: StoreUnreachable | undefined;
   #probedMs = Number.NEGATIVE_INFINITY;
   #probing: Promise<unknown> = Promise.resolve();
 
@@ -83,10 +83,10 @@ export class Presence {
     return await promise;
   }
 
-  #gone(why: string): Away {
+  #gone(why: string): StoreUnreachable {
     if (this.#away === undefined) {
       const since = new Date(this.#clock.nowMs()).toISOString().slice(0, 19);
-      this.#away = new Away(`the object store does not answer since ${since}Z: ${why}`);
+      this.#away = new StoreUnreachable(`the object store does not answer since ${since}Z: ${why}`);
     }
     return this.#away;
   }

@@ -10,7 +10,7 @@ import { compareText } from "../../lib/bytes/text.ts";
 import { assert } from "../../model/errors.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
 import type { Digests } from "../../ports/digests.ts";
-import type { Journal } from "../../ports/journal.ts";
+import type { Journal } from "../../ports/logger.ts";
 import type {
   CallOptions,
   Folders,

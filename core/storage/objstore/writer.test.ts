@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SILENT } from "../../ports/journal.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { Caller } from "./caller.ts";
@@ -62,7 +62,7 @@ async function race(world: World, writers: number): Promise<(boolean | undefined
   };
   const works = Array.from({ length: writers }, async () => {
     const caller = new Caller({ clock, random, policy });
-    const parts = { wire: wireOf(world), caller, clock, random, journal: SILENT };
+    const parts = { wire: wireOf(world), caller, clock, random, journal: NOOP_LOGGER };
     const store = new RemoteStore({ ...parts, buckets: ["b"] });
     await clock.sleep(random.int(0, 4000));
     return await store.put("lease", new Uint8Array(10), { ifAbsent: true }).catch(() => undefined);

@@ -20,7 +20,7 @@ import { rounds } from "../../../fixtures/rounds.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { SchemaVersion } from "../../model/schema.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import { ENCODINGS, type EncodingName } from "../../ports/codecs.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
@@ -178,7 +178,7 @@ async function verified(store: MemoryObjectStore): Promise<Finding[]> {
   await verifyBucket({
     store,
     codecs: portableCodecs,
-    clock: new SimClock(nsOf(WRITTEN_MS)),
+    clock: new SimClock(msToNs(WRITTEN_MS)),
     indexPrefix: "index/",
     sample: { share: 1, seed: 1 },
     graceMs: 3_600_000,

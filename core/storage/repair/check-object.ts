@@ -4,7 +4,7 @@ import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { msCeilOf, msOf } from "../../model/time.ts";
+import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { NamedChunk } from "./chunk-name.ts";
 import type { Finding, FindingKind } from "./finding.ts";
@@ -75,7 +75,7 @@ async function readBlocks(
       damaged(`block ${index + 1} of ${chunk.table.blocks.length}: ${error.message}`);
       continue;
     }
-    if (msOf(meta.minTime) < chunk.fromMs || msCeilOf(meta.maxTime) > chunk.throughMs) {
+    if (nsToMs(meta.minTime) < chunk.fromMs || nsToMsCeil(meta.maxTime) > chunk.throughMs) {
       damaged(
         `block ${index + 1} of ${chunk.table.blocks.length} lies outside of the chunk's time`,
       );

@@ -8,7 +8,7 @@ import { printLabels } from "../../lib/labels/labels.ts";
 import { grouped } from "../../lib/text/grouped.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { DAY_MS, indexVersionOf, type Schema } from "../../model/schema.ts";
+import { DAY_MS, getIndexVersion, type Schema } from "../../model/schema.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkStore } from "../store/chunks/chunks.ts";
@@ -179,7 +179,7 @@ function targetsOf({ table, day, days }: IndexObject, series: readonly TenantSer
 async function write(target: Target, options: MigrateIndexOptions): Promise<void> {
   const { table, tenant, series } = target;
   const { store, codecs, indexPrefix, schema } = options;
-  const writer = new IndexWriter({ version: indexVersionOf(tableNamed(schema, table)?.period) });
+  const writer = new IndexWriter({ version: getIndexVersion(tableNamed(schema, table)?.period) });
   for (const { labels, fingerprint, chunks } of series) writer.add(labels, fingerprint, chunks);
   const bytes = writer.finish();
   const reader = IndexReader.open(bytes);

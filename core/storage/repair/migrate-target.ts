@@ -1,9 +1,9 @@
 /** The bucket that migrate.ts copies into, and the index files that name what was put there. */
-import { sameBytes } from "../../lib/bytes/same.ts";
+import { bytesEqual } from "../../lib/bytes/equal.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
-import { DAY_MS, indexVersionOf, type Schema } from "../../model/schema.ts";
+import { DAY_MS, getIndexVersion, type Schema } from "../../model/schema.ts";
 import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkStore } from "../store/chunks/chunks.ts";
@@ -43,7 +43,7 @@ export async function writeIndex(
     for (const { name, number, period } of tablesFor(target.schema, ref.fromMs, ref.throughMs)) {
       let table = writers.get(name);
       if (table === undefined) {
-        table = { writer: new IndexWriter({ version: indexVersionOf(period) }), day: number };
+        table = { writer: new IndexWriter({ version: getIndexVersion(period) }), day: number };
         writers.set(name, table);
       }
       table.writer.add(labels, fingerprint, [ref]);
@@ -89,7 +89,7 @@ async function isOf(stored: Uint8Array, bytes: Uint8Array, codecs: Codecs): Prom
   try {
     const limit = { sizeMax: bytes.length };
     const content = await codecs.decompress(ENCODINGS.gzip, stored, limit);
-    return sameBytes(content, bytes);
+    return bytesEqual(content, bytes);
   } catch (error) {
     // Damaged, or larger than the limit.
     if (error instanceof Corrupt) return false;

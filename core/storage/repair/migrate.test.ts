@@ -12,7 +12,7 @@ import {
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { DAY_MS, type Schema, type SchemaVersion } from "../../model/schema.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { SimClock } from "../../sim/clock.ts";
@@ -54,7 +54,7 @@ async function problemsOf(store: ObjectStore): Promise<Finding[]> {
   await verifyBucket({
     store,
     codecs: portableCodecs,
-    clock: new SimClock(nsOf(WRITTEN_MS + DAY_MS)),
+    clock: new SimClock(msToNs(WRITTEN_MS + DAY_MS)),
     indexPrefix: "index/",
     sample: { share: 1, seed: 1 },
     graceMs: 0,

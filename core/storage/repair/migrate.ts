@@ -5,12 +5,12 @@
  * same chunks get the same keys, and an index that names a chunk twice names it once.
  */
 
-import { inFlight } from "../../lib/concurrency/in-flight.ts";
+import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
-import { chunkFormatOf, periodAt } from "../../model/schema.ts";
+import { getChunkFormat, periodAt } from "../../model/schema.ts";
 import { literalTenant } from "../../model/tenant.ts";
-import { msOf } from "../../model/time.ts";
+import { nsToMs } from "../../model/time.ts";
 import type { Encoding } from "../../ports/codecs.ts";
 import { chunkKey } from "../chunk/keys.ts";
 import { namesOf } from "./chunk-name.ts";
@@ -122,8 +122,8 @@ class Migration {
   ): Promise<Map<string, Source[]>> {
     const known = new RefTable();
     const tenants = new Map<string, Source[]>();
-    const fromMs = msOf(this.#options.from);
-    const toMs = msOf(this.#options.to - 1n);
+    const fromMs = nsToMs(this.#options.from);
+    const toMs = nsToMs(this.#options.to - 1n);
     for (const place of places) {
       this.#options.signal?.throwIfAborted();
       try {
@@ -156,7 +156,7 @@ class Migration {
     const name = literalTenant(this.#options.tenants?.get(tenant) ?? tenant);
     const written: Written[] = [];
     const before = this.#counts;
-    const ended = await inFlight(chunks, (chunk) => this.#chunk(chunk, name, written), {
+    const ended = await forEachConcurrent(chunks, (chunk) => this.#chunk(chunk, name, written), {
       width: WIDTH,
       bytesMax: BYTES_MAX,
       sizeOf: () => BYTES_MAX / WIDTH,
@@ -193,7 +193,7 @@ class Migration {
           `object is of tenant ${chunk.tenant}, stream ${chunk.fingerprint.toString(16)}`,
         );
       const isSound = chunk.checksum === source.checksum;
-      const format = chunkFormatOf(periodAt(target.schema, chunk.fromMs));
+      const format = getChunkFormat(periodAt(target.schema, chunk.fromMs));
       const form = { tenant, format, encoding, from, to };
       const { object, ref, linesIn, linesOut, damage } = await reencode(
         { chunk, bytes, isSound },

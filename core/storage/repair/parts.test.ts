@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { smallBucket, WRITTEN_MS } from "../../../fixtures/repair/small-bucket.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
-import { inFlight } from "../../lib/concurrency/in-flight.ts";
+import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { ChunkStore } from "../store/chunks/chunks.ts";
 import { DistinctCount } from "./distinct.ts";
@@ -73,7 +73,7 @@ test("inFlight() keeps to its bounds, tells what is passed in order, and stops a
     active--;
     bytes -= size;
   };
-  assert.equal(await inFlight(sizes, work, options), true);
+  assert.equal(await forEachConcurrent(sizes, work, options), true);
   assert.deepEqual(
     passed,
     sizes.map(({ index }) => index),
@@ -81,7 +81,7 @@ test("inFlight() keeps to its bounds, tells what is passed in order, and stops a
   assert.ok(widest > 1 && widest <= 4 && most <= 20, `${widest} and ${most}`);
 
   const begun: number[] = [];
-  const failing = inFlight(
+  const failing = forEachConcurrent(
     sizes,
     async ({ index }) => {
       begun.push(index);
@@ -94,12 +94,16 @@ test("inFlight() keeps to its bounds, tells what is passed in order, and stops a
   assert.ok(begun.length < 10, `${begun.length} begun`);
 
   const controller = new AbortController();
-  const stopped = inFlight(sizes, async ({ index }) => void (index === 3 && controller.abort()), {
-    width: 1,
-    bytesMax: 1000,
-    sizeOf: () => 1,
-    signal: controller.signal,
-  });
+  const stopped = forEachConcurrent(
+    sizes,
+    async ({ index }) => void (index === 3 && controller.abort()),
+    {
+      width: 1,
+      bytesMax: 1000,
+      sizeOf: () => 1,
+      signal: controller.signal,
+    },
+  );
   assert.equal(await stopped, false);
 });
 

@@ -1,6 +1,6 @@
 /** Reads the chunks of a rebuild for what an index says of each. One that reaches into the next table is read once. */
-import { inFlight } from "../../lib/concurrency/in-flight.ts";
-import { sameLabels } from "../../lib/labels/labels.ts";
+import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
+import { labelsEqual } from "../../lib/labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
@@ -50,7 +50,7 @@ export class EntryReader {
     const known = new KnownLabels();
     const carried = new Map<number, IndexEntry | undefined>();
     const wantedNext = new Set(next?.tenant === job.tenant ? next.rows : []);
-    const ended = await inFlight(
+    const ended = await forEachConcurrent(
       job.rows,
       async (row) => {
         const entry = this.#carried.has(row) ? this.#carried.get(row) : await this.#read(row);
@@ -116,7 +116,7 @@ class KnownLabels {
 
   same({ fingerprint, labels }: IndexEntry): Labels {
     const known = this.#known.get(fingerprint);
-    if (known !== undefined && sameLabels(known, labels)) return known;
+    if (known !== undefined && labelsEqual(known, labels)) return known;
     this.#known.set(fingerprint, labels);
     return labels;
   }

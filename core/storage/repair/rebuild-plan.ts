@@ -3,7 +3,7 @@
  * what that index leaves out. A chunk that no index names and no compactor has marked was lost by
  * whoever stored it; the others went on purpose.
  */
-import { grown } from "../../lib/bytes/copy.ts";
+import { growArray } from "../../lib/bytes/copy.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";
 import { storedTenant } from "../../model/tenant.ts";
@@ -50,7 +50,7 @@ class ChunkList {
 
   add(id: ChunkId, naming: number, size: number): number {
     const row = this.#refs.add(id, { kb: 0, entries: 0 });
-    if (row >= this.#namings.length) this.#namings = grown(this.#namings);
+    if (row >= this.#namings.length) this.#namings = growArray(this.#namings);
     this.#namings[row] = naming;
     this.bytes += size;
     return row;

@@ -15,7 +15,7 @@ import {
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import { DAY_MS } from "../../model/schema.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { SimClock } from "../../sim/clock.ts";
@@ -31,7 +31,7 @@ async function rebuilt(store: ObjectStore, more: Partial<RebuildOptions> = {}) {
   const report = await rebuildIndex({
     store,
     codecs: portableCodecs,
-    clock: new SimClock(nsOf(WRITTEN_MS)),
+    clock: new SimClock(msToNs(WRITTEN_MS)),
     indexPrefix: "index/",
     tablePrefix: "index_",
     replace: false,

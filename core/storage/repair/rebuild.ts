@@ -9,7 +9,7 @@
  */
 
 import { Corrupt } from "../../model/errors.ts";
-import { indexVersionOf, isBolt } from "../../model/schema.ts";
+import { getIndexVersion, isBolt } from "../../model/schema.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
@@ -123,7 +123,7 @@ class Rebuild {
     const { codecs, clock, indexPrefix, replace, onJob } = this.#options;
     if (entries.length === 0) return;
     const { home } = job;
-    const version = home === undefined ? versionOf(entries) : indexVersionOf(home.period);
+    const version = home === undefined ? versionOf(entries) : getIndexVersion(home.period);
     const writer = new IndexWriter({ version });
     for (const { labels, fingerprint, ref } of entries) writer.add(labels, fingerprint, [ref]);
     const series = writer.seriesCount;

@@ -3,7 +3,7 @@ import { crc32c } from "../../lib/bytes/crc32c.ts";
 import type { Block } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { assert, BadRequest, Corrupt } from "../../model/errors.ts";
-import { msCeilOf, msOf } from "../../model/time.ts";
+import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Codecs, Encoding } from "../../ports/codecs.ts";
 import { encodeChunk } from "../chunk/builder.ts";
 import type { WrittenFormat } from "../chunk/layout.ts";
@@ -124,5 +124,5 @@ function timesOf(blocks: readonly Block[]): { fromMs: number; throughMs: number 
     if (times[0]! < min) min = times[0]!;
     if (times[rows - 1]! > max) max = times[rows - 1]!;
   }
-  return { fromMs: msOf(min), throughMs: msCeilOf(max) };
+  return { fromMs: nsToMs(min), throughMs: nsToMsCeil(max) };
 }

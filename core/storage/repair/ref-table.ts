@@ -2,7 +2,7 @@
  * References of chunks, each once, in columns: about 60 bytes a chunk, so that a bucket of ten million
  * takes some hundreds of megabytes. What an index names can so be held against what a listing finds.
  */
-import { grown } from "../../lib/bytes/copy.ts";
+import { growArray } from "../../lib/bytes/copy.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 
 /** What a chunk is known by: the parts of its key. */
@@ -124,9 +124,9 @@ export class RefTable {
 
   #grow(): void {
     const rows = 2 * this.#marks.length;
-    this.#words = grown(this.#words, WORDS * rows);
-    this.#times = grown(this.#times, 2 * rows);
-    this.#marks = grown(this.#marks, rows);
+    this.#words = growArray(this.#words, WORDS * rows);
+    this.#times = growArray(this.#times, 2 * rows);
+    this.#marks = growArray(this.#marks, rows);
     this.#slots = new Uint32Array(2 * rows);
     for (let row = 0; row < this.#count; row++) {
       const at = WORDS * row;

@@ -13,7 +13,7 @@ import {
 } from "../../../fixtures/repair/small-bucket.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { DAY_MS } from "../../model/schema.ts";
-import { nsOf } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { SimClock } from "../../sim/clock.ts";
@@ -32,7 +32,7 @@ async function verified(store: ObjectStore, more: Partial<VerifyOptions> = {}) {
   const report = await verifyBucket({
     store,
     codecs: portableCodecs,
-    clock: new SimClock(nsOf(WRITTEN_MS + 2 * HOUR_MS)),
+    clock: new SimClock(msToNs(WRITTEN_MS + 2 * HOUR_MS)),
     indexPrefix: "index/",
     sample: { share: 1, seed: 1 },
     graceMs: HOUR_MS,
@@ -104,7 +104,7 @@ test("verifyBucket() gives its state every second, however few objects that are"
   const { objects } = await smallBucket();
   const states: VerifyState[] = [];
   await verified(objects, {
-    clock: new SlowClock(500, nsOf(WRITTEN_MS)),
+    clock: new SlowClock(500, msToNs(WRITTEN_MS)),
     onState: (state) => void states.push(state),
   });
   assert.equal(states.length, 2);

@@ -8,7 +8,7 @@
  * the schema's first period, and nobody else stores such chunks: those are lost, however young they are.
  */
 import { compareText } from "../../lib/bytes/text.ts";
-import { inFlight } from "../../lib/concurrency/in-flight.ts";
+import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { chunkKey } from "../chunk/keys.ts";
 import { checkObject } from "./check-object.ts";
@@ -126,7 +126,7 @@ class Verification {
 
   #readObjects(progress: VerifyProgress): Promise<boolean> {
     const { signal } = this.#options;
-    return inFlight(this.#wanted(), (chunk) => this.#readObject(chunk, progress), {
+    return forEachConcurrent(this.#wanted(), (chunk) => this.#readObject(chunk, progress), {
       width: WIDTH,
       bytesMax: BYTES_MAX,
       sizeOf: ({ size }) => size,

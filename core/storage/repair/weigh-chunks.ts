@@ -3,7 +3,7 @@
  * chunks have it. Of a large chunk only its beginning and its end are read.
  */
 import { utf8Size } from "../../lib/bytes/text.ts";
-import { pooled } from "../../lib/concurrency/pooled.ts";
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Codecs } from "../../ports/codecs.ts";
@@ -38,7 +38,7 @@ export async function weighSeries(
   const places = series.flatMap(({ tenant, fingerprint, chunks }) =>
     chunks.map((ref) => ({ tenant, fingerprint, ref })),
   );
-  const weighed = await pooled(places, WIDTH, async (place) => {
+  const weighed = await mapConcurrent(places, WIDTH, async (place) => {
     parts.signal?.throwIfAborted();
     return place.ref.entries > 0 ? place.ref : await weigh(place, parts);
   });

@@ -2,7 +2,7 @@
  * Computes and encodes digests: sums of entry hashes per time cell, which let replicas be compared
  * without reading their lines. The hash and the encoding are stored and sent between processes.
  */
-import { viewOf } from "../../lib/bytes/copy.ts";
+import { toDataView } from "../../lib/bytes/copy.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
@@ -32,7 +32,7 @@ export function computeDigests(
   let at = 0;
   for (const { rows, times: blockTimes, text, starts, ends, metadata } of blocks) {
     const lanes = new Int32Array(blockTimes.buffer, blockTimes.byteOffset, 2 * rows);
-    const view = viewOf(text);
+    const view = toDataView(text);
     for (let row = 0; row < rows; row++) {
       hash[0] = lanes[2 * row]!;
       hash[1] = lanes[2 * row + 1]!;

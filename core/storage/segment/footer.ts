@@ -1,5 +1,5 @@
 /** The footer of a segment: its row groups, sections, blocks and chunks. */
-import { viewOf } from "../../lib/bytes/copy.ts";
+import { toDataView } from "../../lib/bytes/copy.ts";
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -82,10 +82,10 @@ export async function encodeFooter(
 
 /** The size of the footer with its trailer, from the last bytes of a segment. */
 export function readFooterSize(tail: Uint8Array, segmentSize: number): number {
-  if (tail.length < TRAILER_BYTES || viewOf(tail).getUint32(tail.length - 4) !== MAGIC) {
+  if (tail.length < TRAILER_BYTES || toDataView(tail).getUint32(tail.length - 4) !== MAGIC) {
     throw new Corrupt("not an index segment of a known version");
   }
-  const size = viewOf(tail).getUint32(tail.length - TRAILER_BYTES);
+  const size = toDataView(tail).getUint32(tail.length - TRAILER_BYTES);
   if (size < TRAILER_BYTES || size > segmentSize) throw new Corrupt(`footer claims ${size} bytes`);
   return size;
 }
@@ -93,7 +93,7 @@ export function readFooterSize(tail: Uint8Array, segmentSize: number): number {
 /** A section without its checksum. Throws Corrupt if they disagree. */
 export function checkSection(section: Uint8Array): Uint8Array {
   const size = section.length - CHECKSUM_BYTES;
-  if (size < 0 || crc32c(section, 0, size) !== viewOf(section).getUint32(size)) {
+  if (size < 0 || crc32c(section, 0, size) !== toDataView(section).getUint32(size)) {
     throw new Corrupt("checksum mismatch");
   }
   return section.subarray(0, size);

@@ -1,5 +1,5 @@
 /** Turns the chunks of one row group into its sections. */
-import { viewOf } from "../../lib/bytes/copy.ts";
+import { toDataView } from "../../lib/bytes/copy.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { type Block, lineBytes } from "../../model/block.ts";
 import type { Timestamps } from "../../ports/chunk-index.ts";
@@ -85,7 +85,7 @@ export class GroupBuilder {
 
   async add({ blocks, timestamps, bytes }: DecodedChunk): Promise<void> {
     for (const block of blocks) {
-      const view = viewOf(block.text);
+      const view = toDataView(block.text);
       const size = lineBytes(block);
       this.#lineBytes += size;
       this.#addLines(block, view);

@@ -1,5 +1,5 @@
 /** Which keys the id index holds for a line or a metadata pair, and which a search looks up. */
-import { viewOf } from "../../lib/bytes/copy.ts";
+import { toDataView } from "../../lib/bytes/copy.ts";
 import { ALPHANUMERIC, CLASSES, CONNECTOR, DIGIT } from "./byte-classes.ts";
 import { hashGram, mix } from "./hash.ts";
 import type { IntList } from "./int-list.ts";
@@ -68,7 +68,7 @@ export function searchKeys(
   start: number,
   end: number,
 ): number[][] {
-  const view = viewOf(literal);
+  const view = toDataView(literal);
   const alignments: number[][] = [];
   for (let offset = start === 0 ? 0 : stride - 1; offset < stride; offset++) {
     const last = Math.floor((end - gram - start - offset) / stride);

@@ -1,4 +1,4 @@
-import { grown } from "../../lib/bytes/copy.ts";
+import { growArray } from "../../lib/bytes/copy.ts";
 
 /** A growable list of 32-bit integers. */
 export class IntList {
@@ -7,7 +7,7 @@ export class IntList {
 
   push(value: number): void {
     if (this.length === this.values.length)
-      this.values = grown(this.values, (this.length < 1 << 20 ? 4 : 2) * this.length);
+      this.values = growArray(this.values, (this.length < 1 << 20 ? 4 : 2) * this.length);
     this.values[this.length++] = value;
   }
 

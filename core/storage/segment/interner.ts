@@ -1,4 +1,4 @@
-import { copyBytes, grown, viewOf } from "../../lib/bytes/copy.ts";
+import { copyBytes, growArray, toDataView } from "../../lib/bytes/copy.ts";
 import { hashBytes } from "./hash.ts";
 
 /** Keeps time linear when hashes collide. Beyond it a string gets a new id on every call. */
@@ -9,7 +9,7 @@ export class Interner {
   count = 0;
   /** String i is `bytes[offsets[i], offsets[i + 1])`. */
   bytes = new Uint8Array(64);
-  view = viewOf(this.bytes);
+  view = toDataView(this.bytes);
   offsets = new Int32Array(9);
   /** `hashBytes` of each string, plus its tag. */
   hashes = new Int32Array(8);
@@ -58,8 +58,8 @@ export class Interner {
     const from = this.offsets[id]!;
     const to = from + end - start;
     if (to > this.bytes.length) {
-      this.bytes = grown(this.bytes, 2 * to);
-      this.view = viewOf(this.bytes);
+      this.bytes = growArray(this.bytes, 2 * to);
+      this.view = toDataView(this.bytes);
     }
     copyBytes(text, start, end, this.view, from);
     this.offsets[id + 1] = to;
@@ -69,8 +69,8 @@ export class Interner {
   }
 
   #grow(): void {
-    const hashes = (this.hashes = grown(this.hashes, 4 * this.count));
-    this.offsets = grown(this.offsets, hashes.length + 1);
+    const hashes = (this.hashes = growArray(this.hashes, 4 * this.count));
+    this.offsets = growArray(this.offsets, hashes.length + 1);
     const slots = (this.#slots = new Int32Array(2 * hashes.length));
     const shift = (this.#shift -= 2);
     for (let id = 0; id < this.count; id++) {

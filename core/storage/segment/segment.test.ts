@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
-import { viewOf } from "../../lib/bytes/copy.ts";
+import { toDataView } from "../../lib/bytes/copy.ts";
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { toHex, utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -9,7 +9,7 @@ import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { blockOf, type TestEntry } from "../../logql/stages/testing/blocks.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
-import { msCeilOf } from "../../model/time.ts";
+import { nsToMsCeil } from "../../model/time.ts";
 import type { IndexedChunk } from "../../ports/chunk-index.ts";
 import { Random } from "../../sim/random.ts";
 import { SegmentBuilder } from "./builder.ts";
@@ -74,7 +74,7 @@ test("chunks keep their rows, times, lengths and digests across groups", async (
     const lengths = await group.lengths(access);
     assert.deepEqual(
       times(rows, (row) => `${baseMs + offsets[firstRow + row]!} ${lengths[firstRow + row]}`),
-      entries.map(({ time, line }) => `${msCeilOf(time)} ${line.length}`),
+      entries.map(({ time, line }) => `${nsToMsCeil(time)} ${line.length}`),
     );
     assert.deepEqual([minTime, maxTime], [entries[0]!.time, entries.at(-1)!.time]);
     assert.deepEqual(
@@ -206,7 +206,7 @@ test("garbage under a valid checksum fails with nothing but Corrupt", async () =
     const start = footer.offsets[section]!;
     const end = footer.offsets[section + 1]! - 4;
     bytes.set(random.bytes(3), random.int(start, end));
-    viewOf(bytes).setUint32(end, crc32c(bytes, start, end));
+    toDataView(bytes).setUint32(end, crc32c(bytes, start, end));
     const segment = await openSegment(memorySource(bytes), access);
     for (const result of await Promise.allSettled(
       readAll(segment.find(inputs[0]!.fingerprint, inputs[0]!.ref)!),

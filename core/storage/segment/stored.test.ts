@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { entries } from "../../../fixtures/segment/entries.ts";
-import { msCeilOf } from "../../model/time.ts";
+import { nsToMsCeil } from "../../model/time.ts";
 import { openSegment } from "./reader.ts";
 import { binaryText, compareFields, hasRow, searchChecker } from "./testing/compare.ts";
 import { access, memorySource } from "./testing/segments.ts";
@@ -20,7 +20,7 @@ test("a stored segment of version 1 gives correct results", async () => {
   const search = searchChecker(group, entries);
   for (let row = 0; row < entries.length; row += 7) {
     const { time, line, metadata } = entries[row]!;
-    assert.equal(baseMs + offsets[row]!, msCeilOf(time));
+    assert.equal(baseMs + offsets[row]!, nsToMsCeil(time));
     assert.ok(hasRow(await group.searchMetadata(...metadata[0]!, access), row));
     await search(binaryText(line).slice(row % 20, 70));
   }

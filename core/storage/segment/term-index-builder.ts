@@ -1,6 +1,6 @@
 /** Builds a row group's term index: a dictionary of terms, and the rows that have each. */
 import { hexValue } from "../../lib/bytes/ascii.ts";
-import { grown, viewOf } from "../../lib/bytes/copy.ts";
+import { growArray, toDataView } from "../../lib/bytes/copy.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import {
   ALPHANUMERIC,
@@ -52,14 +52,14 @@ export class TermIndexBuilder implements TermSink {
   #counts = new Int32Array(1024);
   /** The current line. */
   #text: Uint8Array = new Uint8Array(0);
-  #view = viewOf(this.#text);
+  #view = toDataView(this.#text);
   #lineStart = 0;
   #lineEnd = 0;
 
   constructor() {
     // A marker's text is a control character, which no search looks up.
     for (let marker = 0; marker < MARKER_COUNT; marker++) {
-      this.#terms.intern(viewOf(Uint8Array.of(marker)), 0, 1, 0);
+      this.#terms.intern(toDataView(Uint8Array.of(marker)), 0, 1, 0);
     }
   }
 
@@ -108,8 +108,8 @@ export class TermIndexBuilder implements TermSink {
 
   #add(term: number): void {
     if (term >= this.#counts.length) {
-      this.#counts = grown(this.#counts);
-      this.#lastRows = grown(this.#lastRows);
+      this.#counts = growArray(this.#counts);
+      this.#lastRows = growArray(this.#lastRows);
     }
     const stamp = this.#rowEnds.length + 1;
     if (this.#lastRows[term] === stamp) return;

@@ -1,5 +1,5 @@
 /** Substring search over a row group's terms. */
-import { viewOf } from "../../lib/bytes/copy.ts";
+import { toDataView } from "../../lib/bytes/copy.ts";
 import { lowerBound } from "../../lib/bytes/lower-bound.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import type { IndexAccess, RowMatch, RowSet } from "../../ports/chunk-index.ts";
@@ -99,7 +99,8 @@ export class TermIndex {
   async #searchDropped(word: Uint8Array, access: IndexAccess): Promise<RowSet> {
     const { gramFilter } = this.#group;
     if (gramFilter !== null && word.length >= FILTER_GRAM) {
-      if (!mayHaveGrams(await this.#sections.raw(gramFilter, access), viewOf(word))) return "none";
+      if (!mayHaveGrams(await this.#sections.raw(gramFilter, access), toDataView(word)))
+        return "none";
     }
     return await this.marked(MARKERS.dropped, access);
   }

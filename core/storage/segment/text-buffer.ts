@@ -1,16 +1,16 @@
-import { viewOf } from "../../lib/bytes/copy.ts";
+import { toDataView } from "../../lib/bytes/copy.ts";
 import { encodeInto } from "../../logql/stages/decode-text.ts";
 
 /** Holds one string at a time as UTF-8, in reused memory. */
 export class TextBuffer {
   #bytes = new Uint8Array(256);
-  view = viewOf(this.#bytes);
+  view = toDataView(this.#bytes);
 
   /** Returns the size in bytes. May replace `view`. */
   encode(text: string): number {
     if (3 * text.length > this.#bytes.length) {
       this.#bytes = new Uint8Array(6 * text.length);
-      this.view = viewOf(this.#bytes);
+      this.view = toDataView(this.#bytes);
     }
     const bytes = this.#bytes;
     let bits = 0;

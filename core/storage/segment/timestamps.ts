@@ -1,6 +1,6 @@
 /** Row timestamps as milliseconds, rounded up, relative to a base. */
 import type { Block } from "../../model/block.ts";
-import { msCeilOf, nsOf } from "../../model/time.ts";
+import { msToNs, nsToMsCeil } from "../../model/time.ts";
 import type { Timestamps } from "../../ports/chunk-index.ts";
 
 /** About 49 days. In nanoseconds this is below 2^53, so differences are exact as doubles. */
@@ -11,16 +11,16 @@ export function blockTimestamps(all: readonly Block[]): Timestamps | undefined {
   const blocks = all.filter(({ rows }) => rows > 0);
   if (blocks.length === 0) return undefined;
   let last = blocks[0]!.times[0]!;
-  const baseMs = msCeilOf(last);
+  const baseMs = nsToMsCeil(last);
   let count = 0;
   for (const { rows, times } of blocks) {
     if (times[0]! < last) return undefined;
     last = times[rows - 1]!;
     count += rows;
   }
-  if (msCeilOf(last) - baseMs > MAX_SPAN_MS) return undefined;
-  const baseLow = Number(BigInt.asUintN(32, nsOf(baseMs)));
-  const baseHigh = Number(nsOf(baseMs) >> 32n);
+  if (nsToMsCeil(last) - baseMs > MAX_SPAN_MS) return undefined;
+  const baseLow = Number(BigInt.asUintN(32, msToNs(baseMs)));
+  const baseHigh = Number(msToNs(baseMs) >> 32n);
   const offsets = new Uint32Array(count);
   let at = 0;
   for (const { rows, times } of blocks) {

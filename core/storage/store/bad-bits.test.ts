@@ -11,7 +11,7 @@ import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
-import { SILENT } from "../../ports/journal.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { Querier } from "../../query/engine/service.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
@@ -44,7 +44,7 @@ async function read(objects: MemoryObjectStore): Promise<{ lines: string[]; warn
     codecs: portableCodecs,
     clock,
     limits,
-    journal: SILENT,
+    journal: NOOP_LOGGER,
     form: "plain",
     indexPrefix: "index/",
     uploader: "u",

@@ -5,7 +5,7 @@
 
 import { MemoryCache } from "../../lib/cache/cache.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
-import type { LimitsOf } from "../../model/limits.ts";
+import type { LimitsProvider } from "../../model/limits.ts";
 import {
   DAY_MS,
   isBolt,
@@ -16,9 +16,9 @@ import {
 import { NS_PER_SECOND } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import type { Journal } from "../../ports/journal.ts";
 import type { LogSource } from "../../ports/log-source.ts";
-import { type Meter, UNMETERED } from "../../ports/meter.ts";
+import type { Journal } from "../../ports/logger.ts";
+import { type Meter, NOOP_METER } from "../../ports/meter.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { overlaps, UNBOUNDED_WINDOW } from "../tsdb/chunk-list.ts";
 import {
@@ -54,7 +54,7 @@ export interface BucketOptions {
   readonly indexObjects?: ObjectStore;
   readonly codecs: Codecs;
   readonly clock: Clock;
-  readonly limits: LimitsOf;
+  readonly limits: LimitsProvider;
   readonly journal: Journal;
   /** Undefined for a bucket of which only the name is known: it can be read. */
   readonly schema?: Schema;
@@ -95,7 +95,7 @@ export class Bucket implements ChunkSink {
 
   constructor(options: BucketOptions) {
     const { objects, codecs, clock, journal, limits, schema, form, cacheBytes } = options;
-    const { meter = UNMETERED, memory = new MemoryCache() } = options;
+    const { meter = NOOP_METER, memory = new MemoryCache() } = options;
     this.#options = options;
     this.schema = schema;
     this.objects = objects;
@@ -175,7 +175,7 @@ export class Bucket implements ChunkSink {
   }
 
   async uploadIndex(): Promise<void> {
-    const { uploader, codecs, schema, journal, meter = UNMETERED } = this.#options;
+    const { uploader, codecs, schema, journal, meter = NOOP_METER } = this.#options;
     if (schema === undefined) return;
     const keys: string[] = [];
     await this.#head.flush(async (tables) => {

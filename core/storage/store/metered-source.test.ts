@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogSource, Select } from "../../ports/log-source.ts";
-import { type Meter, UNMETERED } from "../../ports/meter.ts";
+import { type Meter, NOOP_METER } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { meteredSource } from "./metered.ts";
 
@@ -24,7 +24,7 @@ function given(failure?: Error) {
     volume: answer,
   };
   const meter: Meter = {
-    ...UNMETERED,
+    ...NOOP_METER,
     observe: (name, value, labels = {}) =>
       void seen.push([name, value, ...Object.values(labels)].join(" ")),
   };

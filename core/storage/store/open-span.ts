@@ -5,7 +5,7 @@ import type { Block } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { addWarning, type ScanStats } from "../../model/stats.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import type { BlockHandle, HeldBlock, RowSelection, SpanData } from "../../ports/log-source.ts";
+import type { BlockHandle, InMemoryBlock, RowSelection, SpanData } from "../../ports/log-source.ts";
 import type { BlockMeta } from "../chunk/decode.ts";
 import {
   type BlockCodecs,
@@ -97,7 +97,7 @@ function selecting(codecs: Codecs, rows: readonly number[], chunk: Uint8Array): 
 }
 
 function heldHandle(
-  block: HeldBlock,
+  block: InMemoryBlock,
   { codecs, blockCodecs = codecs, stats }: OpenOptions,
 ): BlockHandle {
   const { minTime, maxTime, rows, bytes, symbols } = block;
@@ -139,6 +139,6 @@ export function handleOf(block: Block): BlockHandle {
 }
 
 /** Of a block in memory, as plain data. */
-export function heldBlock({ minTime, maxTime, rows, bytes, content }: BlockHandle): HeldBlock {
+export function heldBlock({ minTime, maxTime, rows, bytes, content }: BlockHandle): InMemoryBlock {
   return { minTime, maxTime, rows, bytes, content: content!() };
 }

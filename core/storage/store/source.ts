@@ -4,8 +4,8 @@ import { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt, LimitExceeded } from "../../model/errors.ts";
-import type { LimitsOf } from "../../model/limits.ts";
-import { nsOf } from "../../model/time.ts";
+import type { LimitsProvider } from "../../model/limits.ts";
+import { msToNs } from "../../model/time.ts";
 import type { ChunkIndex } from "../../ports/chunk-index.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
@@ -41,7 +41,7 @@ interface StoreOptions {
   readonly segments: ChunkIndex;
   readonly codecs: Codecs;
   readonly clock: Clock;
-  readonly limits: LimitsOf;
+  readonly limits: LimitsProvider;
   readonly meter: Meter;
 }
 
@@ -169,12 +169,12 @@ class ChunkSpan implements Span, ChunkPlace {
   }
 
   get minTime(): bigint {
-    return nsOf(this.ref.fromMs);
+    return msToNs(this.ref.fromMs);
   }
 
   /** The index rounds up to the millisecond, so this bound is never too early. */
   get maxTime(): bigint {
-    return nsOf(this.ref.throughMs);
+    return msToNs(this.ref.throughMs);
   }
 
   held(): number {

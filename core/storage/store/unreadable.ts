@@ -1,15 +1,15 @@
 /** A damaged or unreachable object costs its own lines, not the query, whose result names it. */
-import { Away, Corrupt } from "../../model/errors.ts";
+import { Corrupt, StoreUnreachable } from "../../model/errors.ts";
 import { addWarning, type ScanStats } from "../../model/stats.ts";
 
 /** Rethrows any other error. */
-export function unreadable(error: unknown): Corrupt | Away {
-  if (error instanceof Corrupt || error instanceof Away) return error;
+export function unreadable(error: unknown): Corrupt | StoreUnreachable {
+  if (error instanceof Corrupt || error instanceof StoreUnreachable) return error;
   throw error;
 }
 
 /** An outage is reported once, not for each object. */
 export function warnUnreadable(stats: ScanStats | undefined, object: string, error: unknown): void {
   const { message } = unreadable(error);
-  addWarning(stats, error instanceof Away ? message : `${object}: ${message}`);
+  addWarning(stats, error instanceof StoreUnreachable ? message : `${object}: ${message}`);
 }

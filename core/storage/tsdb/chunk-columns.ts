@@ -2,7 +2,7 @@
  * Reusable columns for the chunk references of one series, so that ten million chunks can be
  * written without an object for each.
  */
-import { grown } from "../../lib/bytes/copy.ts";
+import { growArray } from "../../lib/bytes/copy.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 
 const INSERTION_SORT_MAX = 16;
@@ -111,10 +111,10 @@ export class ChunkColumns {
   }
 
   #grow(): void {
-    this.fromMs = grown(this.fromMs);
-    this.throughMs = grown(this.throughMs);
-    this.checksum = grown(this.checksum);
-    this.kb = grown(this.kb);
-    this.entries = grown(this.entries);
+    this.fromMs = growArray(this.fromMs);
+    this.throughMs = growArray(this.throughMs);
+    this.checksum = growArray(this.checksum);
+    this.kb = growArray(this.kb);
+    this.entries = growArray(this.entries);
   }
 }

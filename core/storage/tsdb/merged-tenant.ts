@@ -2,7 +2,7 @@
  * One tenant's deduplicated series from many index files, with labels as string IDs and chunks in a
  * ChunkLog.
  */
-import { grown } from "../../lib/bytes/copy.ts";
+import { growArray } from "../../lib/bytes/copy.ts";
 import type { ChunkColumns } from "./chunk-columns.ts";
 import { ChunkLog, NO_RECORD } from "./chunk-log.ts";
 import type { RawSeries } from "./series-walk.ts";
@@ -111,13 +111,13 @@ export class MergedTenant {
 
   #reserve(count: number): void {
     if (this.#count >= this.#high.length) {
-      this.#high = grown(this.#high);
-      this.#low = grown(this.#low);
-      this.#records = grown(this.#records);
-      this.#firsts = grown(this.#firsts);
+      this.#high = growArray(this.#high);
+      this.#low = growArray(this.#low);
+      this.#records = growArray(this.#records);
+      this.#firsts = growArray(this.#firsts);
     }
     const end = 2 * (this.#firsts[this.#count - 1]! + count);
-    while (end > this.#pairs.length) this.#pairs = grown(this.#pairs);
+    while (end > this.#pairs.length) this.#pairs = growArray(this.#pairs);
   }
 
   #rehash(): void {

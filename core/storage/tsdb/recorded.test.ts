@@ -10,7 +10,7 @@ import { gunzipSync } from "node:zlib";
 import { BUCKETS } from "../../../fixtures/golden/recordings.ts";
 import { fromHex, toHex } from "../../lib/bytes/text.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { IndexReader } from "./reader.ts";
 import { parseFileName, TENANT_LABEL, withoutTenant } from "./table.ts";
@@ -22,8 +22,8 @@ const VECTORS: Record<"v2" | "v3" | "v3-pages", string> = JSON.parse(
   readFileSync(join(FIXTURES, "vectors.json"), "utf8"),
 );
 
-const A = { labels: labelsOf({ app: "a", env: "x" }), fingerprint: 0x4b4cfa794560761cn };
-const B = { labels: labelsOf({ app: "b" }), fingerprint: 0x2051f58e9c6d0d02n };
+const A = { labels: createLabels({ app: "a", env: "x" }), fingerprint: 0x4b4cfa794560761cn };
+const B = { labels: createLabels({ app: "b" }), fingerprint: 0x2051f58e9c6d0d02n };
 const A_CHUNKS = [
   ref(1700000000000, 1700000001000, 0xdeadbeef, 3, 10),
   ref(1700000000500, 1700000000600, 0x01020304, 1, 200),
@@ -61,7 +61,7 @@ test("IndexWriter writes the vectors of Loki", () => {
   };
   check("v2", both);
   check("v3", both);
-  check("v3-pages", (writer) => writer.add(labelsOf({ a: "b" }), 0x608891b6a4fd3588n, PAGES));
+  check("v3-pages", (writer) => writer.add(createLabels({ a: "b" }), 0x608891b6a4fd3588n, PAGES));
   // Order and repetition of what is added make no difference.
   check("v2", (writer) => {
     writer.add(B.labels, B.fingerprint, B_CHUNKS);

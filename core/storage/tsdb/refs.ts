@@ -1,5 +1,5 @@
 /** Set operations on ascending lists of series references. */
-import { shortened } from "../../lib/bytes/copy.ts";
+import { truncateArray } from "../../lib/bytes/copy.ts";
 
 export type Refs = Uint32Array;
 
@@ -15,7 +15,7 @@ export function intersect(a: Refs, b: Refs): Refs {
   forEachMembership(short, long, (reference, isMember) => {
     if (isMember) both[count++] = reference;
   });
-  return shortened(both, count);
+  return truncateArray(both, count);
 }
 
 /** The references of `from` that are not in `without`. */
@@ -26,7 +26,7 @@ export function subtract(from: Refs, without: Refs): Refs {
   forEachMembership(from, without, (reference, isMember) => {
     if (!isMember) rest[count++] = reference;
   });
-  return shortened(rest, count);
+  return truncateArray(rest, count);
 }
 
 export function union(lists: readonly Refs[]): Refs {
@@ -42,7 +42,7 @@ export function union(lists: readonly Refs[]): Refs {
   for (let index = 0; index < all.length; index++) {
     if (index === 0 || all[index] !== all[index - 1]) all[count++] = all[index]!;
   }
-  return shortened(all, count);
+  return truncateArray(all, count);
 }
 
 /** Index of the first reference that is at least `wanted`, looking from `low` on. */

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
-import { labelsOf, labelValue, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, labelValue, printLabels } from "../../lib/labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import type { Labels } from "../../model/labels.ts";
@@ -39,7 +39,7 @@ const value = fc.constantFrom(
 );
 const labels = fc
   .dictionary(name, value, { maxKeys: 4 })
-  .map((pairs) => labelsOf(Object.entries(pairs)));
+  .map((pairs) => createLabels(Object.entries(pairs)));
 const chunk = fc
   .record({
     fromMs: fc.integer({ min: 1, max: 200 }),
@@ -141,7 +141,7 @@ test("labelNames() and labelValues() give what matching series have", () => {
 test("a matcher deferred to the candidates selects the same series as a scan", () => {
   // One app has few of many pods: only those few are tried.
   const all = Array.from({ length: 500 }, (_, index) => ({
-    labels: labelsOf({ app: `app-${index % 100}`, pod: `pod-${index}` }),
+    labels: createLabels({ app: `app-${index % 100}`, pod: `pod-${index}` }),
     chunks: [{ fromMs: 1, throughMs: 2, checksum: index, kb: 1, entries: 1 }],
   }));
   const reader = IndexReader.open(buildIndex(all, 2));
@@ -164,7 +164,7 @@ test("a matcher deferred to the candidates selects the same series as a scan", (
 
 test("a shard of a large file is found through the table of fingerprints", () => {
   const all = Array.from({ length: 5000 }, (_, index) => ({
-    labels: labelsOf({ pod: `pod-${index}` }),
+    labels: createLabels({ pod: `pod-${index}` }),
     chunks: [{ fromMs: 1, throughMs: 2, checksum: index, kb: 1, entries: 1 }],
   }));
   const reader = IndexReader.open(buildIndex(all, 3));

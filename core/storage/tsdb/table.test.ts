@@ -1,7 +1,7 @@
 /** Tables, names and keys. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { labelsOf } from "../../lib/labels/labels.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import { DAY_MS, type Schema, type SchemaPeriod } from "../../model/schema.ts";
 import {
   compactedFileName,
@@ -139,12 +139,12 @@ test("parseIndexKey() inverts indexKey()", () => {
 
 test("withTenant() puts the label in its place and withoutTenant() takes it away", () => {
   const check = (labels: Record<string, string>, expected: string[]) => {
-    const with_ = withTenant(labelsOf(labels), "fake");
+    const with_ = withTenant(createLabels(labels), "fake");
     assert.deepEqual(
       with_.map(([name]) => name),
       expected,
     );
-    assert.deepEqual(withoutTenant(with_), labelsOf(labels));
+    assert.deepEqual(withoutTenant(with_), createLabels(labels));
   };
   check({}, ["__loki_tenant__"]);
   check({ app: "x" }, ["__loki_tenant__", "app"]);

@@ -6,7 +6,7 @@
 import { compareText } from "../../lib/bytes/text.ts";
 import { type CompiledMatcher, compileMatcher } from "../../lib/labels/matcher.ts";
 import type { Labels } from "../../model/labels.ts";
-import { reachOf, type Schema, type SchemaPeriod } from "../../model/schema.ts";
+import { periodRange, type Schema, type SchemaPeriod } from "../../model/schema.ts";
 
 /** In multi-tenant files each series has this label, which its fingerprint excludes. */
 export const TENANT_LABEL = "__loki_tenant__";
@@ -32,7 +32,7 @@ export interface Table {
 /** The tables of [fromMs, throughMs], both inclusive, oldest first. A chunk is indexed in every table that it touches. */
 export function tablesFor(schema: Schema, fromMs: number, throughMs: number): Table[] {
   return schema.flatMap((period, index) => {
-    const reach = reachOf(schema, index);
+    const reach = periodRange(schema, index);
     const first = Math.floor(Math.max(fromMs, reach.fromMs) / period.tableMs);
     const final = Math.floor(Math.min(throughMs, reach.endMs - 1) / period.tableMs);
     const count = Math.max(0, final - first + 1);
@@ -49,7 +49,7 @@ export function tableNamed(schema: Schema, name: string): Table | undefined {
     const isLate = late !== undefined && name === `${late.indexPrefix}${number}`;
     if (!isLate && name !== `${period.indexPrefix}${number}`) continue;
     const table = { ...createTable(isLate ? late.home : period, number), name };
-    const { fromMs, endMs } = reachOf(schema, index);
+    const { fromMs, endMs } = periodRange(schema, index);
     if (table.throughMs >= fromMs && table.fromMs < endMs) return table;
   }
   return undefined;

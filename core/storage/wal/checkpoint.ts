@@ -5,7 +5,7 @@
  */
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { assert } from "../../model/errors.ts";
-import type { LogDisk, LogFile } from "../../ports/log-disk.ts";
+import type { WalDisk, WalFile } from "../../ports/wal-disk.ts";
 import { type CheckpointSeries, encodeCheckpointSeries } from "./checkpoint-record.ts";
 import { framedSizeMax, frameRecord, padPage } from "./frame.ts";
 import { checkpointName, parseCheckpoint, SEGMENT_SIZE, segmentName } from "./layout.ts";
@@ -21,7 +21,7 @@ export interface CheckpointOptions {
 
 /** Writes `checkpoint.<index>` and returns its name. A failure leaves no checkpoint. */
 export async function writeCheckpoint(
-  disk: LogDisk,
+  disk: WalDisk,
   index: number,
   series: Iterable<CheckpointSeries> | AsyncIterable<CheckpointSeries>,
   options: CheckpointOptions = {},
@@ -50,7 +50,7 @@ export async function writeCheckpoint(
 
 /** The checkpoint that a replay starts with: the finished one of the highest index. */
 export async function latestCheckpoint(
-  disk: LogDisk,
+  disk: WalDisk,
 ): Promise<{ name: string; index: number } | undefined> {
   let latest: { name: string; index: number } | undefined;
   for (const name of await disk.list("")) {
@@ -63,15 +63,15 @@ export async function latestCheckpoint(
 
 /** Writes the segments of a checkpoint. */
 class CheckpointWriter {
-  readonly #disk: LogDisk;
+  readonly #disk: WalDisk;
   readonly #folder: string;
   readonly #segmentSize: number;
   readonly #buffer = new ByteWriter(BATCH_SIZE);
-  #file: LogFile | undefined;
+  #file: WalFile | undefined;
   #segments = 0;
   #offset = 0;
 
-  constructor(disk: LogDisk, folder: string, segmentSize: number) {
+  constructor(disk: WalDisk, folder: string, segmentSize: number) {
     this.#disk = disk;
     this.#folder = folder;
     this.#segmentSize = segmentSize;
@@ -98,7 +98,7 @@ class CheckpointWriter {
     await this.#disk.remove(this.#folder).catch(() => {});
   }
 
-  async #nextSegment(): Promise<LogFile> {
+  async #nextSegment(): Promise<WalFile> {
     this.#offset = 0;
     return this.#disk.append(`${this.#folder}/${segmentName(this.#segments++)}`);
   }
@@ -113,7 +113,7 @@ class CheckpointWriter {
     await file.close();
   }
 
-  async #flush(file: LogFile): Promise<void> {
+  async #flush(file: WalFile): Promise<void> {
     await file.write(this.#buffer.view());
     this.#buffer.reset();
   }

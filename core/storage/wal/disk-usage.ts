@@ -1,8 +1,8 @@
-import type { LogDisk } from "../../ports/log-disk.ts";
+import type { WalDisk } from "../../ports/wal-disk.ts";
 import { parseCheckpoint, parseSegmentNames } from "./layout.ts";
 
 /** Returns the bytes on disk of all segments and checkpoints. */
-export async function measureWalSize(disk: LogDisk): Promise<number> {
+export async function measureWalSize(disk: WalDisk): Promise<number> {
   const names = await disk.list("");
   const files = parseSegmentNames(names).map(({ name }) => name);
   for (const folder of names.filter((name) => parseCheckpoint(name) !== undefined)) {

@@ -2,10 +2,10 @@
  * Encodes and decodes the rows of an entries record. Timestamps are deltas from the record's first
  * entry, computed in 32-bit halves because a BigInt per row would dominate the cost.
  */
-import { viewOf } from "../../lib/bytes/copy.ts";
+import { toDataView } from "../../lib/bytes/copy.ts";
 import type { ByteCursor } from "../../lib/bytes/cursor.ts";
-import { lanesOf } from "../../lib/bytes/lanes.ts";
 import { TextCache } from "../../lib/bytes/text-cache.ts";
+import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -28,10 +28,10 @@ export class RowWriter {
   /** Writes the count and the rows of one stream: all, or those of a selection in its order. */
   write(rows: Block, selection: Uint32Array | undefined): void {
     const { text, starts, ends, metadata } = rows;
-    if (text !== this.#text) this.#view = viewOf((this.#text = text));
+    if (text !== this.#text) this.#view = toDataView((this.#text = text));
     const out = this.#out;
     const delta = this.#delta;
-    const lanes = lanesOf(rows.times);
+    const lanes = toLanes(rows.times);
     const pairs = metadata && new PairWriter(metadata);
     const count = selection === undefined ? rows.rows : selection.length;
     out.uvarint(count);
@@ -86,7 +86,7 @@ export function readRows(cursor: ByteCursor, base: bigint, options: { metadata: 
   // A row takes at least two bytes. Checking first keeps a corrupt count from allocating memory.
   if (count > cursor.left / 2) throw new Corrupt(`${count} entries in ${cursor.left} bytes`);
   const times = new BigInt64Array(count);
-  const lanes = lanesOf(times);
+  const lanes = toLanes(times);
   const starts = new Uint32Array(count);
   const ends = new Uint32Array(count);
   const metadata = options.metadata ? new PairReader(count) : undefined;

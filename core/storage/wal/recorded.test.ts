@@ -7,13 +7,13 @@ import { fromUtf8, toHex, utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import type { Labels } from "../../model/labels.ts";
-import type { LogDisk } from "../../ports/log-disk.ts";
+import type { WalDisk } from "../../ports/wal-disk.ts";
 import { encodeCheckpointSeries } from "./checkpoint-record.ts";
 import { frameRecord, padPage } from "./frame.ts";
 import { encodeEntries, encodeSeries, type WalRecord } from "./record.ts";
 import { type RecordLocation, replay } from "./replay.ts";
 
-async function readRecords(disk: LogDisk) {
+async function readRecords(disk: WalDisk) {
   const records: { record: WalRecord; place: RecordLocation }[] = [];
   const report = await replay(disk, (record, place) => void records.push({ record, place }));
   return { records, report };

@@ -1,11 +1,11 @@
 /** Removes WAL files. A failure is logged, and the file is left for the next attempt. */
-import type { Journal } from "../../ports/journal.ts";
-import type { LogDisk } from "../../ports/log-disk.ts";
+import type { Journal } from "../../ports/logger.ts";
+import type { WalDisk } from "../../ports/wal-disk.ts";
 import { parseCheckpoint, parseSegmentNames } from "./layout.ts";
 
 /** Removes the segments up to `through` and the checkpoints before it. */
 export async function removeThrough(
-  disk: LogDisk,
+  disk: WalDisk,
   through: number,
   journal: Journal,
 ): Promise<void> {
@@ -21,7 +21,7 @@ export async function removeThrough(
   }
 }
 
-export async function removeOrWarn(disk: LogDisk, name: string, journal: Journal): Promise<void> {
+export async function removeOrWarn(disk: WalDisk, name: string, journal: Journal): Promise<void> {
   try {
     await disk.remove(name);
   } catch (error) {

@@ -5,7 +5,7 @@
  */
 import { snappyDecodeBlock } from "../../lib/compress/snappy.ts";
 import { Corrupt } from "../../model/errors.ts";
-import type { LogDisk } from "../../ports/log-disk.ts";
+import type { WalDisk } from "../../ports/wal-disk.ts";
 import { latestCheckpoint } from "./checkpoint.ts";
 import type { Damage } from "./damage.ts";
 import {
@@ -56,7 +56,7 @@ export interface ReplayReport {
 const REPORTED_DAMAGE_MAX = 100;
 
 export async function replay(
-  disk: LogDisk,
+  disk: WalDisk,
   visit: RecordVisitor,
   options: ReplayOptions = {},
 ): Promise<ReplayReport> {
@@ -87,7 +87,7 @@ interface SegmentFile {
   readonly index: number;
 }
 
-async function listSegments(disk: LogDisk, folder: string, from: number): Promise<SegmentFile[]> {
+async function listSegments(disk: WalDisk, folder: string, from: number): Promise<SegmentFile[]> {
   const segments = parseSegmentNames(await disk.list(folder));
   const prefix = folder === "" ? "" : `${folder}/`;
   return segments
@@ -97,7 +97,7 @@ async function listSegments(disk: LogDisk, folder: string, from: number): Promis
 
 /** The state and counters of one replay. */
 class Replay {
-  readonly #disk: LogDisk;
+  readonly #disk: WalDisk;
   readonly #visit: RecordVisitor;
   readonly #options: ReplayOptions;
   readonly #sizes = new Map<string, number>();
@@ -108,7 +108,7 @@ class Replay {
   readonly #counts = { corrupt: 0, torn: 0, hole: 0 };
   readonly #damage: Damage[] = [];
 
-  constructor(disk: LogDisk, visit: RecordVisitor, options: ReplayOptions) {
+  constructor(disk: WalDisk, visit: RecordVisitor, options: ReplayOptions) {
     this.#disk = disk;
     this.#visit = visit;
     this.#options = options;

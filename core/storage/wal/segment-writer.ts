@@ -7,9 +7,9 @@
  */
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Unavailable } from "../../model/errors.ts";
-import { type Journal, SILENT } from "../../ports/journal.ts";
-import type { LogDisk, LogFile } from "../../ports/log-disk.ts";
-import { type Meter, UNMETERED } from "../../ports/meter.ts";
+import { type Journal, NOOP_LOGGER } from "../../ports/logger.ts";
+import { type Meter, NOOP_METER } from "../../ports/meter.ts";
+import type { WalDisk, WalFile } from "../../ports/wal-disk.ts";
 import { frameRecord, padPage } from "./frame.ts";
 import { PAGE_SIZE, SEGMENT_SIZE, segmentName } from "./layout.ts";
 
@@ -36,7 +36,7 @@ export interface RecordGroup {
 
 interface Segment {
   readonly index: number;
-  readonly file: LogFile;
+  readonly file: WalFile;
   offset: number;
   /** Whether it holds anything that was acknowledged. */
   acknowledged: boolean;
@@ -47,7 +47,7 @@ interface Segment {
 export class SegmentWriter {
   /** The batch size limit, which only the records of a single call may exceed. */
   readonly batchSizeMax: number;
-  readonly #disk: LogDisk;
+  readonly #disk: WalDisk;
   readonly #options: SegmentOptions;
   readonly #journal: Journal;
   readonly #meter: Meter;
@@ -58,11 +58,11 @@ export class SegmentWriter {
   #nextIndex: number;
   #failing = false;
 
-  constructor(disk: LogDisk, options: SegmentOptions, next: number) {
+  constructor(disk: WalDisk, options: SegmentOptions, next: number) {
     this.#disk = disk;
     this.#options = options;
-    this.#journal = options.journal ?? SILENT;
-    this.#meter = options.meter ?? UNMETERED;
+    this.#journal = options.journal ?? NOOP_LOGGER;
+    this.#meter = options.meter ?? NOOP_METER;
     this.#segmentSize = options.segmentSize ?? SEGMENT_SIZE;
     this.batchSizeMax = Math.min(BATCH_SIZE_MAX, this.#segmentSize);
     this.#nextIndex = next;

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { Bug, LimitExceeded, Unavailable } from "../../model/errors.ts";
-import type { LogDisk, LogFile } from "../../ports/log-disk.ts";
+import type { WalDisk, WalFile } from "../../ports/wal-disk.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
 import { SimDisk } from "../../sim/disk.ts";
 import { type Fault, Faults } from "../../sim/faults.ts";
@@ -12,17 +12,17 @@ import { readSegment } from "./segment-reader.ts";
 import { type WalOptions, WalWriter } from "./writer.ts";
 
 /** A disk with 1 ms writes and 10 ms syncs that records its operations. */
-class SlowDisk implements LogDisk {
-  readonly #disk: LogDisk;
+class SlowDisk implements WalDisk {
+  readonly #disk: WalDisk;
   readonly #clock: SimClock;
   readonly operations: string[] = [];
 
-  constructor(disk: LogDisk, clock: SimClock) {
+  constructor(disk: WalDisk, clock: SimClock) {
     this.#disk = disk;
     this.#clock = clock;
   }
 
-  async append(path: string): Promise<LogFile> {
+  async append(path: string): Promise<WalFile> {
     const file = await this.#disk.append(path);
     return {
       write: async (bytes) => {
@@ -61,7 +61,7 @@ async function openWal(options: Partial<WalOptions> = {}, ...faults: Fault[]) {
 }
 
 /** The texts of all records, by segment. */
-async function readContents(disk: LogDisk): Promise<Record<string, string[]>> {
+async function readContents(disk: WalDisk): Promise<Record<string, string[]>> {
   const content: Record<string, string[]> = {};
   for (const { name } of parseSegmentNames(await disk.list(""))) {
     const texts: string[] = [];

@@ -5,8 +5,8 @@
  */
 import { assert, LimitExceeded, Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { type Journal, SILENT } from "../../ports/journal.ts";
-import type { LogDisk } from "../../ports/log-disk.ts";
+import { type Journal, NOOP_LOGGER } from "../../ports/logger.ts";
+import type { WalDisk } from "../../ports/wal-disk.ts";
 import { framedSizeMax } from "./frame.ts";
 import { parseCheckpoint, parseSegmentNames, RECORD_SIZE_MAX } from "./layout.ts";
 import { removeOrWarn, removeThrough } from "./remove.ts";
@@ -31,7 +31,7 @@ interface PendingWrite extends RecordGroup {
 }
 
 export class WalWriter {
-  readonly #disk: LogDisk;
+  readonly #disk: WalDisk;
   readonly #options: WalOptions;
   readonly #journal: Journal;
   readonly #segments: SegmentWriter;
@@ -48,10 +48,10 @@ export class WalWriter {
    * Continues after the last segment; the first log() creates the next. Opening writes nothing, so
    * a server can start on a full disk. Partial checkpoints are removed.
    */
-  static async open(disk: LogDisk, options: WalOptions): Promise<WalWriter> {
+  static async open(disk: WalDisk, options: WalOptions): Promise<WalWriter> {
     const names = await disk.list("");
     let next = (parseSegmentNames(names).at(-1)?.index ?? -1) + 1;
-    const journal = options.journal ?? SILENT;
+    const journal = options.journal ?? NOOP_LOGGER;
     for (const name of names) {
       const checkpoint = parseCheckpoint(name);
       if (checkpoint === undefined) continue;
@@ -61,10 +61,10 @@ export class WalWriter {
     return new WalWriter(disk, options, next);
   }
 
-  private constructor(disk: LogDisk, options: WalOptions, next: number) {
+  private constructor(disk: WalDisk, options: WalOptions, next: number) {
     this.#disk = disk;
     this.#options = options;
-    this.#journal = options.journal ?? SILENT;
+    this.#journal = options.journal ?? NOOP_LOGGER;
     this.#segments = new SegmentWriter(disk, options, next);
   }
 

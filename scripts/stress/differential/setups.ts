@@ -9,7 +9,7 @@ import { eventually, skipIfMissing } from "../../../cmd/testing/external-program
 import type { Settings } from "../../../cmd/testing/member-settings.ts";
 import { program, testedRuntime } from "../../../cmd/testing/process.ts";
 import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
-import { SILENT } from "../../../core/ports/journal.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { Random } from "../../../core/sim/random.ts";
 import { BucketDeleteRequests } from "../../../core/storage/deletes/bucket-home.ts";
 import { DELETES_PREFIX } from "../../../core/storage/deletes/request-objects.ts";
@@ -331,7 +331,7 @@ async function addDueDeletions({ data }: Testbed, bucket: string): Promise<Bucke
   const requests = new BucketDeleteRequests({
     objects: new DiskObjectStore(bucket),
     clock: systemClock,
-    journal: SILENT,
+    journal: NOOP_LOGGER,
   });
   for (const [index, { pod, contains, start, end }] of data.deletions.entries()) {
     await requests.add([

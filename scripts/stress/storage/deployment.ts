@@ -18,9 +18,9 @@ import { portableSearch as search } from "../../../core/lib/bytes/search.ts";
 import { DEFAULT_LIMITS } from "../../../core/model/default-limits.ts";
 import type { Limits } from "../../../core/model/limits.ts";
 import { ENCODINGS } from "../../../core/ports/codecs.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
-import { UNMETERED } from "../../../core/ports/meter.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
+import { NOOP_METER } from "../../../core/ports/meter.ts";
 import type { RingMembers } from "../../../core/ports/ring.ts";
 import { Querier } from "../../../core/query/engine/service.ts";
 import { IngestersSource } from "../../../core/query/remote/ingesters-source.ts";
@@ -114,7 +114,7 @@ function openContext(process: SimProcess, setup: Setup, server?: Server) {
     codecs: CODECS,
     schema: SCHEMA_V13,
     limits: { of: () => LIMITS },
-    meter: UNMETERED,
+    meter: NOOP_METER,
   };
   const onUpload = async (table: string, file: string, stored: Uint8Array) => {
     if (server === undefined || setup.topology !== "cluster") return;

@@ -1,9 +1,9 @@
 /** One seed: 40 minutes of pushes, queries, deletes and passes under faults, then recovery and an audit of the bucket. */
 
-import { labelsOf, printLabels } from "../../../core/lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../../core/lib/labels/labels.ts";
 import { blockOf } from "../../../core/logql/stages/testing/blocks.ts";
 import { literalTenant, type Tenant } from "../../../core/model/tenant.ts";
-import { nsOf } from "../../../core/model/time.ts";
+import { msToNs } from "../../../core/model/time.ts";
 import type { Querier } from "../../../core/query/engine/service.ts";
 import { placeOf } from "../../../core/storage/deletes/request-objects.ts";
 import { Deployment, PASS_INTERVAL_MS, RETENTION_MS, type Setup } from "./deployment.ts";
@@ -150,8 +150,8 @@ class StorageRun {
     const send = async () => {
       const { running, name } = random.pick(this.#deployment.withRole("ingester"));
       if (running === undefined || lines.some(({ user }) => user.state !== "active")) return;
-      const labels = labelsOf({ app });
-      const rows = blockOf(lines.map(({ timeMs, text }) => ({ time: nsOf(timeMs), line: text })));
+      const labels = createLabels({ app });
+      const rows = blockOf(lines.map(({ timeMs, text }) => ({ time: msToNs(timeMs), line: text })));
       try {
         await running.ingester!.push(tenant, [{ labels, labelText: printLabels(labels), rows }]);
       } catch (error) {
@@ -254,7 +254,7 @@ class StorageRun {
       .prepare([tenant], {
         kind: "range",
         query,
-        start: nsOf(clock.nowMs() - 2 * RETENTION_MS),
+        start: msToNs(clock.nowMs() - 2 * RETENTION_MS),
         end: clock.now(),
         stepMs: HOUR_MS,
         interval: 0n,

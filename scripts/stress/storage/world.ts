@@ -1,15 +1,15 @@
 /** What simulated processes run on: a clock, a bucket with lagging listings, disks, and the faults of all three. */
 import { Unavailable } from "../../../core/model/errors.ts";
-import { nsOf } from "../../../core/model/time.ts";
+import { msToNs } from "../../../core/model/time.ts";
 import type { Codecs } from "../../../core/ports/codecs.ts";
-import { type Journal, SILENT } from "../../../core/ports/journal.ts";
-import type { LogDisk } from "../../../core/ports/log-disk.ts";
+import { type Journal, NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type {
   CallOptions,
   Folders,
   ObjectInfo,
   ObjectStore,
 } from "../../../core/ports/object-store.ts";
+import type { WalDisk } from "../../../core/ports/wal-disk.ts";
 import { SimClock } from "../../../core/sim/clock.ts";
 import { MemberClock } from "../../../core/sim/member-clock.ts";
 import { Random } from "../../../core/sim/random.ts";
@@ -55,7 +55,7 @@ export interface FaultRates {
 export const NO_FAULTS: FaultRates = { kill: 0, failure: 0, slow: 0, lagMs: 0, lagPrefix: "" };
 
 export class World {
-  readonly clock = new SimClock(nsOf(START_MS), () => new Promise((done) => setImmediate(done)));
+  readonly clock = new SimClock(msToNs(START_MS), () => new Promise((done) => setImmediate(done)));
   readonly random: Random;
   readonly bucket = new LaggingBucket(this);
   readonly counts = { requests: 0, failedRequests: 0, kills: 0, staleListings: 0 };
@@ -158,7 +158,7 @@ export class SimProcess {
       const pairs = Object.entries(fields).map(([key, value]) => `${key}=${value}`);
       trace?.(`${name} ${level}: ${message} ${pairs.join(" ")}`);
     };
-    this.journal = trace ? { log } : SILENT;
+    this.journal = trace ? { log } : NOOP_LOGGER;
   }
 
   get isAlive(): boolean {
@@ -203,7 +203,7 @@ export class SimProcess {
   }
 
   /** The same disk with a possible kill before each change. */
-  disk(disk: LogDisk, onWrite: () => void): LogDisk {
+  disk(disk: WalDisk, onWrite: () => void): WalDisk {
     const change = async <T>(apply: () => Promise<T>): Promise<T> => {
       // Disk writes far outnumber those to the bucket.
       if (this.#world.random.chance(this.#world.faults.kill / 8)) this.kill();

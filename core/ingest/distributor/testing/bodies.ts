@@ -2,7 +2,7 @@
 
 import { ProtoWriter } from "../../../lib/bytes/proto.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
-import { atOnce, type Steps } from "../../../lib/concurrency/steps.ts";
+import { runStepsSync, type Steps } from "../../../lib/concurrency/steps.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { jsonSteps } from "../../codec/decode-json.ts";
 import { decodeProto } from "../../codec/decode-proto.ts";
@@ -11,10 +11,10 @@ import { otlpProtoSteps } from "../../codec/otlp-proto.ts";
 import { otlpRulesOf } from "../../codec/otlp-rules.ts";
 import { OtlpStreams } from "../../codec/otlp-streams.ts";
 
-export const decodeJson = (body: Uint8Array) => atOnce(jsonSteps(body));
+export const decodeJson = (body: Uint8Array) => runStepsSync(jsonSteps(body));
 const otlp = (decode: (bytes: Uint8Array, into: OtlpStreams) => Steps) => (bytes: Uint8Array) => {
   const into = new OtlpStreams(otlpRulesOf(DEFAULT_LIMITS.otlp), 7n);
-  atOnce(decode(bytes, into));
+  runStepsSync(decode(bytes, into));
   return into.take();
 };
 export const DECODERS = {

@@ -1,4 +1,4 @@
-/** Sprig's functions over paths and addresses. */
+/** Sprig's functions on paths and URLs. */
 import { GoError } from "../../go/go-error.ts";
 import { define, type FunctionTable } from "../functions.ts";
 import { isObject, type Value } from "../values.ts";
@@ -7,8 +7,8 @@ export const SPRIG_PATHS: FunctionTable = {
   base: define(["string"], ([path]) =>
     path === "" ? "." : (path.replace(/\/+$/, "").split("/").at(-1) ?? "") || "/",
   ),
-  dir: define(["string"], ([path]) => cleaned(path.slice(0, path.lastIndexOf("/") + 1))),
-  clean: define(["string"], ([path]) => cleaned(path)),
+  dir: define(["string"], ([path]) => cleanPath(path.slice(0, path.lastIndexOf("/") + 1))),
+  clean: define(["string"], ([path]) => cleanPath(path)),
   ext: define(["string"], ([path]) => /\.[^./]*$/.exec(path)?.[0] ?? ""),
   isAbs: define(["string"], ([path]) => path.startsWith("/")),
   urlParse: define(["string"], ([text]) => {
@@ -22,17 +22,17 @@ export const SPRIG_PATHS: FunctionTable = {
   }),
   urlJoin: define(["any"], ([parts]) => {
     if (!isObject(parts)) return fail("unable to join: no map");
-    const of = (name: string): string => textIn(parts[name]);
-    const user = of("userinfo") === "" ? "" : `${of("userinfo")}@`;
-    const authority = of("host") === "" ? "" : `//${user}${of("host")}`;
-    const scheme = of("scheme") === "" ? "" : `${of("scheme")}:`;
-    const query = of("query") === "" ? "" : `?${of("query")}`;
-    const fragment = of("fragment") === "" ? "" : `#${of("fragment")}`;
-    return scheme + authority + of("path") + query + fragment;
+    const field = (name: string): string => stringOrEmpty(parts[name]);
+    const user = field("userinfo") === "" ? "" : `${field("userinfo")}@`;
+    const authority = field("host") === "" ? "" : `//${user}${field("host")}`;
+    const scheme = field("scheme") === "" ? "" : `${field("scheme")}:`;
+    const query = field("query") === "" ? "" : `?${field("query")}`;
+    const fragment = field("fragment") === "" ? "" : `#${field("fragment")}`;
+    return scheme + authority + field("path") + query + fragment;
   }),
 };
 
-function textIn(value: Value): string {
+function stringOrEmpty(value: Value): string {
   return typeof value === "string" ? value : "";
 }
 
@@ -40,7 +40,7 @@ function fail(message: string): never {
   throw new GoError(message);
 }
 
-function cleaned(path: string): string {
+function cleanPath(path: string): string {
   const out: string[] = [];
   const isRooted = path.startsWith("/");
   for (const part of path.split("/")) {

@@ -7,16 +7,16 @@ import type { Regex } from "../../regex/regex.ts";
 import { type CallContext, define, type FunctionTable } from "../functions.ts";
 
 const find = define(["string", "string"], ([pattern, s], context) => {
-  const [match] = matchesOf(must(pattern, context), s, 1, context);
+  const [match] = findMatches(mustCompile(pattern, context), s, 1, context);
   return match === undefined ? "" : s.slice(match.start, match.end);
 });
 const findAll = define(["string", "string", "int"], ([pattern, s, { value }], context) =>
-  matchesOf(must(pattern, context), s, Number(value), context).map(({ start, end }) =>
+  findMatches(mustCompile(pattern, context), s, Number(value), context).map(({ start, end }) =>
     s.slice(start, end),
   ),
 );
 const split = define(["string", "string", "int"], ([pattern, s, { value }], context) =>
-  splitBy(must(pattern, context), s, Number(value), context),
+  splitBy(mustCompile(pattern, context), s, Number(value), context),
 );
 
 export const SPRIG_REGEX: FunctionTable = {
@@ -39,8 +39,8 @@ export const SPRIG_REGEX: FunctionTable = {
   regexQuoteMeta: define(["string"], ([s]) => s.replace(/[\\.+*?()|[\]{}^$]/g, "\\$&")),
 };
 
-/** As regexp.MustCompile says it. */
-function must(pattern: string, context: CallContext): Regex {
+/** Throws the message of regexp.MustCompile. */
+function mustCompile(pattern: string, context: CallContext): Regex {
   try {
     return context.regex(pattern);
   } catch (error) {
@@ -49,8 +49,8 @@ function must(pattern: string, context: CallContext): Regex {
   }
 }
 
-/** The first so many matches, all when the count is negative. */
-function matchesOf(regex: Regex, text: string, count: number, { effort }: CallContext) {
+/** Returns the first `count` matches, or all if it is negative. */
+function findMatches(regex: Regex, text: string, count: number, { effort }: CallContext) {
   const found: RegexMatch[] = [];
   effort.step(text.length);
   if (count === 0) return found;
@@ -68,7 +68,7 @@ function splitBy(regex: Regex, text: string, count: number, context: CallContext
   const parts: string[] = [];
   let at = 0;
   let end = 0;
-  for (const match of matchesOf(regex, text, count, context)) {
+  for (const match of findMatches(regex, text, count, context)) {
     if (count > 0 && parts.length === count - 1) break;
     end = match.start;
     if (match.end !== 0) parts.push(text.slice(at, end));

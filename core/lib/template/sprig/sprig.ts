@@ -1,19 +1,20 @@
 /**
- * The functions of promtail's templates: Go's own, sprig's (https://masterminds.github.io/sprig), and Go's names of text
- * functions. Where sprig has a name of Go's, such as `slice`, sprig's counts. Left out are those that make keys and
- * certificates, ask the network, or compare versions.
+ * The function set of promtail's templates: Go's built-ins, sprig
+ * (https://masterminds.github.io/sprig), and Go's string functions. Sprig wins a name conflict,
+ * such as `slice`. Functions for keys, certificates, the network and version comparison are
+ * omitted.
  */
 import { BUILTINS } from "../builtins.ts";
-import { isShortCircuit } from "../funcs.ts";
 import { NUMBER_FUNCTIONS } from "../funcs-number.ts";
 import { TEXT_FUNCTIONS } from "../funcs-text.ts";
 import { TIME_FUNCTIONS } from "../funcs-time.ts";
+import { isShortCircuit } from "../function-table.ts";
 import type { FunctionTable, GoFunction } from "../functions.ts";
-import { SPRIG_CODES } from "./codes.ts";
+import { SPRIG_ENCODING } from "./encoding.ts";
 import { SPRIG_LISTS } from "./lists.ts";
-import { type Machine, machineFunctions } from "./machine.ts";
 import { SPRIG_PATHS } from "./paths.ts";
 import { SPRIG_REGEX } from "./regex.ts";
+import { createSystemFunctions, type SprigDeps } from "./system.ts";
 import { SPRIG_TEXT } from "./text.ts";
 import { SPRIG_TIME } from "./time.ts";
 import { SPRIG_VALUES } from "./values.ts";
@@ -30,7 +31,7 @@ const LOKI_ONLY = new Set(
   ),
 );
 
-/** Other names of functions, and what they are there. */
+/** Maps each alias to its function. */
 const ALIASES: Readonly<Record<string, string>> = {
   trimall: "trimAll",
   biggest: "max",
@@ -64,7 +65,7 @@ const ALIASES: Readonly<Record<string, string>> = {
   osIsAbs: "isAbs",
 };
 
-export function sprigFunctions(machine: Machine): Functions {
+export function sprigFunctions(deps: SprigDeps): Functions {
   const loki: FunctionTable = { ...TEXT_FUNCTIONS, ...NUMBER_FUNCTIONS, ...TIME_FUNCTIONS };
   const table = new Map(
     Object.entries({
@@ -75,12 +76,12 @@ export function sprigFunctions(machine: Machine): Functions {
       ...SPRIG_VALUES,
       ...SPRIG_REGEX,
       ...SPRIG_TIME,
-      ...SPRIG_CODES,
+      ...SPRIG_ENCODING,
       ...SPRIG_PATHS,
-      ...machineFunctions(machine),
+      ...createSystemFunctions(deps),
     } satisfies FunctionTable),
   );
-  for (const [name, same] of Object.entries(ALIASES)) table.set(name, table.get(same)!);
+  for (const [name, target] of Object.entries(ALIASES)) table.set(name, table.get(target)!);
   return {
     has: (name) => isShortCircuit(name) || table.has(name),
     find: (name) => table.get(name),

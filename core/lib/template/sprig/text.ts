@@ -8,9 +8,9 @@ import { checkSize } from "../limits.ts";
 import { Int, isArray, printValue, type Value } from "../values.ts";
 
 export const SPRIG_TEXT: FunctionTable = {
-  abbrev: define(["int", "string"], ([{ value }, s]) => abbreviated(s, Number(value))),
+  abbrev: define(["int", "string"], ([{ value }, s]) => abbreviate(s, Number(value))),
   abbrevboth: define(["int", "int", "string"], ([left, right, s]) =>
-    abbreviatedBoth(s, Number(left.value), Number(right.value)),
+    abbreviateBoth(s, Number(left.value), Number(right.value)),
   ),
   untitle: define(["string"], ([s]) => s.replace(/(^|\s)(\S)/g, (_, a, b) => a + toLower(b))),
   swapcase: define(["string"], ([s]) =>
@@ -20,79 +20,79 @@ export const SPRIG_TEXT: FunctionTable = {
   initials: define(["string"], ([s]) =>
     Array.from(s.matchAll(/(?:^|\s)(\S)/gu), (match) => match[1]).join(""),
   ),
-  snakecase: define(["string"], ([s]) => words(s).join("_")),
-  kebabcase: define(["string"], ([s]) => words(s).join("-")),
-  camelcase: define(["string"], ([s]) => words(s).map(toTitle).join("")),
-  wrap: define(["int", "string"], ([{ value }, s]) => wrapped(s, Number(value), "\n")),
+  snakecase: define(["string"], ([s]) => splitWords(s).join("_")),
+  kebabcase: define(["string"], ([s]) => splitWords(s).join("-")),
+  camelcase: define(["string"], ([s]) => splitWords(s).map(toTitle).join("")),
+  wrap: define(["int", "string"], ([{ value }, s]) => wrapText(s, Number(value), "\n")),
   wrapWith: define(["int", "string", "string"], ([{ value }, line, s]) =>
-    wrapped(s, Number(value), line),
+    wrapText(s, Number(value), line),
   ),
   plural: define(["string", "string", "int"], ([one, many, { value }]) =>
     value === 1n ? one : many,
   ),
   quote: defineVariadic([], "any", (_, values) =>
-    present(values)
-      .map((value) => quote(textOf(value)))
+    withoutNils(values)
+      .map((value) => quote(valueToString(value)))
       .join(" "),
   ),
   squote: defineVariadic([], "any", (_, values) =>
-    present(values)
-      .map((value) => `'${textOf(value)}'`)
+    withoutNils(values)
+      .map((value) => `'${valueToString(value)}'`)
       .join(" "),
   ),
-  cat: defineVariadic([], "any", (_, values) => present(values).map(textOf).join(" ")),
-  toString: define(["any"], ([value]) => textOf(value)),
-  toStrings: define(["any"], ([value]) => textsOf(value)),
+  cat: defineVariadic([], "any", (_, values) => withoutNils(values).map(valueToString).join(" ")),
+  toString: define(["any"], ([value]) => valueToString(value)),
+  toStrings: define(["any"], ([value]) => toStringList(value)),
   join: define(["string", "any"], ([separator, value]) => {
-    const texts = textsOf(value);
+    const texts = toStringList(value);
     checkSize(texts.reduce((size, text) => size + text.length + separator.length, 0));
     return texts.join(separator);
   }),
   splitList: define(["string", "string"], ([separator, s]) => s.split(separator)),
-  split: define(["string", "string"], ([separator, s]) => numbered(s.split(separator))),
+  split: define(["string", "string"], ([separator, s]) => toIndexedMap(s.split(separator))),
   splitn: define(["string", "int", "string"], ([separator, count, s]) =>
-    numbered(cutAt(s, separator, Number(count.value))),
+    toIndexedMap(splitN(s, separator, Number(count.value))),
   ),
-  sortAlpha: define(["any"], ([value]) => [...textsOf(value)].sort()),
+  sortAlpha: define(["any"], ([value]) => [...toStringList(value)].sort()),
   atoi: define(["string"], ([s]) => new Int(/^[+-]?\d+$/.test(s) ? BigInt(s) : 0n)),
 };
 
-/** What Go prints with %v, and sprig takes for the text of a value. */
-export function textOf(value: Value): string {
+/** Converts a value to a string like %v, as sprig does. */
+export function valueToString(value: Value): string {
   return printValue(value);
 }
 
-/** A list of texts; of one value a list of it. */
-export function textsOf(value: Value): readonly string[] {
+/** Converts a list, or a single value, to a list of strings. */
+export function toStringList(value: Value): readonly string[] {
   if (value === undefined || value === null) return [];
-  return isArray(value) ? present(value).map(textOf) : [textOf(value)];
+  return isArray(value) ? withoutNils(value).map(valueToString) : [valueToString(value)];
 }
 
-function present(values: readonly Value[]): Value[] {
+function withoutNils(values: readonly Value[]): Value[] {
   return values.filter((value) => value !== undefined && value !== null);
 }
 
-function numbered(parts: readonly string[]): Value {
+function toIndexedMap(parts: readonly string[]): Value {
   return Object.fromEntries(parts.map((part, index) => [`_${index}`, part]));
 }
 
-function cutAt(text: string, separator: string, count: number): string[] {
+function splitN(text: string, separator: string, count: number): string[] {
   const parts = text.split(separator);
   if (count < 0 || parts.length <= count) return parts;
   if (count === 0) return [];
   return [...parts.slice(0, count - 1), parts.slice(count - 1).join(separator)];
 }
 
-/** The least width that has room for three dots and a letter. */
+/** The smallest width that fits an ellipsis and one character. */
 const ABBREVIATED_MIN = 4;
 
-function abbreviated(text: string, width: number): string {
+function abbreviate(text: string, width: number): string {
   const size = byteSize(text);
   if (width < ABBREVIATED_MIN || size <= width) return text;
   return `${sliceBytes(text, 0, width - 3)}...`;
 }
 
-function abbreviatedBoth(text: string, offset: number, width: number): string {
+function abbreviateBoth(text: string, offset: number, width: number): string {
   const size = byteSize(text);
   const isTooSmall = width < ABBREVIATED_MIN || (offset > 0 && width < 7);
   if (isTooSmall || size <= width) return text;
@@ -101,13 +101,13 @@ function abbreviatedBoth(text: string, offset: number, width: number): string {
   if (start <= 4) return `${sliceBytes(text, 0, width - 3)}...`;
   if (width < 7) throw new GoError("stringutils illegal argument: Minimum abbreviation width is 7");
   if (start + width - 3 < size) {
-    return `...${abbreviated(sliceBytes(text, start, size), width - 3)}`;
+    return `...${abbreviate(sliceBytes(text, start, size), width - 3)}`;
   }
   return `...${sliceBytes(text, size - (width - 3), size)}`;
 }
 
 /** `HTTPServer_id-2` → http, server, id, 2. */
-function words(text: string): string[] {
+function splitWords(text: string): string[] {
   return text
     .replace(/([\p{Lu}]+)([\p{Lu}][\p{Ll}])/gu, "$1 $2")
     .replace(/([\p{Ll}\d])([\p{Lu}])/gu, "$1 $2")
@@ -116,7 +116,7 @@ function words(text: string): string[] {
     .map(toLower);
 }
 
-function wrapped(text: string, width: number, lineEnd: string): string {
+function wrapText(text: string, width: number, lineEnd: string): string {
   const size = Math.max(1, width);
   let out = "";
   let rest = text;

@@ -1,13 +1,13 @@
 /** Sprig's functions over values of any type: defaults, types, JSON, numbers. */
 import { GoError } from "../../go/go-error.ts";
-import { escapeHtmlInJson, jsonText } from "../../go/json-text.ts";
+import { escapeHtmlInJson, quoteJson } from "../../go/json-text.ts";
 import { formatTime, RFC3339_NANO } from "../../go/time-layout.ts";
 import { toFloat64, toInt64 } from "../cast.ts";
 import { define, defineVariadic, type FunctionTable } from "../functions.ts";
 import { Int, isArray, isObject, isTrue, LabelMap, Time, typeName, type Value } from "../values.ts";
-import { keyOf } from "./lists.ts";
+import { equalityKey } from "./lists.ts";
 
-const toJson = define(["any"], ([value]) => jsonOf(value));
+const toJson = define(["any"], ([value]) => encodeJson(value));
 
 export const SPRIG_VALUES: FunctionTable = {
   empty: define(["any"], ([value]) => !isTrue(value)),
@@ -28,21 +28,21 @@ export const SPRIG_VALUES: FunctionTable = {
   ),
   kindOf: define(["any"], ([value]) => kindOf(value)),
   kindIs: define(["string", "any"], ([name, value]) => kindOf(value) === name),
-  deepEqual: define(["any", "any"], ([a, b]) => keyOf(a) === keyOf(b)),
-  deepCopy: define(["any"], ([value]) => copyOf(value)),
+  deepEqual: define(["any", "any"], ([a, b]) => equalityKey(a) === equalityKey(b)),
+  deepCopy: define(["any"], ([value]) => deepCopy(value)),
   toJson,
   mustToJson: toJson,
-  toRawJson: define(["any"], ([value]) => JSON.stringify(plainOf(value))),
+  toRawJson: define(["any"], ([value]) => JSON.stringify(toJsonValue(value))),
   toPrettyJson: define(["any"], ([value]) =>
-    escapeHtmlInJson(JSON.stringify(plainOf(value), undefined, 2)),
+    escapeHtmlInJson(JSON.stringify(toJsonValue(value), undefined, 2)),
   ),
   int64: define(["any"], ([value]) => new Int(toInt64(value), "int64")),
-  toDecimal: define(["any"], ([value]) => new Int(octal(value), "int64")),
+  toDecimal: define(["any"], ([value]) => new Int(parseOctal(value), "int64")),
   add1: define(["any"], ([value]) => new Int(BigInt.asIntN(64, toInt64(value) + 1n), "int64")),
   add1f: define(["any"], ([value]) => toFloat64(value) + 1),
 };
 
-function octal(value: Value): bigint {
+function parseOctal(value: Value): bigint {
   const text = String(value instanceof Int ? value.value : (value ?? ""));
   return /^[0-7]+$/.test(text) ? BigInt(`0o${text}`) : 0n;
 }
@@ -59,26 +59,26 @@ function kindOf(value: Value): string {
   return typeName(value);
 }
 
-function copyOf(value: Value): Value {
-  if (isArray(value)) return value.map(copyOf);
+function deepCopy(value: Value): Value {
+  if (isArray(value)) return value.map(deepCopy);
   if (!isObject(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, copyOf(item)]));
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, deepCopy(item)]));
 }
 
-function jsonOf(value: Value): string {
+function encodeJson(value: Value): string {
   return typeof value === "string"
-    ? jsonText(value)
-    : escapeHtmlInJson(JSON.stringify(plainOf(value)));
+    ? quoteJson(value)
+    : escapeHtmlInJson(JSON.stringify(toJsonValue(value)));
 }
 
-/** What JSON.stringify prints as encoding/json does, keys in order. */
-function plainOf(value: Value): unknown {
+/** Converts a value so that JSON.stringify matches encoding/json, with sorted keys. */
+function toJsonValue(value: Value): unknown {
   if (value === undefined || value === null) return null;
   if (value instanceof Int) return Number(value.value);
   if (value instanceof Time) return formatTime(value.ns, RFC3339_NANO, value.zone);
-  if (isArray(value)) return value.map(plainOf);
+  if (isArray(value)) return value.map(toJsonValue);
   if (value instanceof LabelMap) return Object.fromEntries(value.entries());
   if (!isObject(value)) return value;
   const keys = Object.keys(value).sort();
-  return Object.fromEntries(keys.map((key) => [key, plainOf(value[key])]));
+  return Object.fromEntries(keys.map((key) => [key, toJsonValue(value[key])]));
 }

@@ -1,7 +1,7 @@
 /** Blocks made of plain entries, for tests. */
 
 import { fingerprint } from "../../../lib/labels/fingerprint.ts";
-import { labelsOf } from "../../../lib/labels/labels.ts";
+import { createLabels } from "../../../lib/labels/labels.ts";
 import type { Block, MetadataColumn, StreamId } from "../../../model/block.ts";
 import type { Labels } from "../../../model/labels.ts";
 
@@ -12,7 +12,7 @@ export interface TestEntry {
 }
 
 export function streamOf(labels: Readonly<Record<string, string>>): StreamId {
-  const sorted = labelsOf(labels);
+  const sorted = createLabels(labels);
   return { labels: sorted, fingerprint: fingerprint(sorted) };
 }
 

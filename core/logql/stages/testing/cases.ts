@@ -1,5 +1,5 @@
 /** Reads the cases of fixtures/logql/stages; their form is described there. */
-import { labelsOf } from "../../../lib/labels/labels.ts";
+import { createLabels } from "../../../lib/labels/labels.ts";
 import type { Label, Labels } from "../../../model/labels.ts";
 
 export type Outcome =
@@ -99,7 +99,7 @@ function readLabels(text: string): Labels {
   const pairs = [...text.matchAll(/(\w+)=("(?:[^"\\]|\\.)*")/g)].map(
     ([, name, value]): Label => [name!, JSON.parse(value!) as string],
   );
-  return pairs.every(([, value]) => value !== "") ? labelsOf(pairs) : sorted(pairs);
+  return pairs.every(([, value]) => value !== "") ? createLabels(pairs) : sorted(pairs);
 }
 
 function sorted(pairs: Label[]): Labels {

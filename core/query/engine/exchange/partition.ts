@@ -2,7 +2,7 @@
 
 import type { StreamId } from "../../../model/block.ts";
 import type { ScanStats } from "../../../model/stats.ts";
-import type { HeldBlock, Span, SpanData } from "../../../ports/log-source.ts";
+import type { InMemoryBlock, Span, SpanData } from "../../../ports/log-source.ts";
 import { readOrWarn } from "../../../storage/store/open-span.ts";
 
 import { clipSpan, type OrderedSpan } from "../scan/scan-order.ts";
@@ -136,7 +136,7 @@ export function taskFetcher(stats: ScanStats): (partition: Partition) => Promise
 
 /** Decodes a span that has no serializable form. */
 async function decodeLocally(span: Span, stats: ScanStats): Promise<SpanData> {
-  const blocks: HeldBlock[] = [];
+  const blocks: InMemoryBlock[] = [];
   for (const handle of await span.open()) {
     const { minTime, maxTime, rows, bytes } = handle;
     const content = await readOrWarn(handle, stats);

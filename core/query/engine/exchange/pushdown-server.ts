@@ -1,4 +1,4 @@
-import type { MemoryShare } from "../../../lib/concurrency/memory-pool.ts";
+import type { MemoryReservation } from "../../../lib/concurrency/memory-pool.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
 import { newScanStats } from "../../../model/stats.ts";
@@ -48,7 +48,7 @@ export async function aggregateWindows(
     streams.push({ stream, spans: within.sort(byLow) });
     await pacer.step();
   }
-  const aggregate = async (memory?: MemoryShare) => {
+  const aggregate = async (memory?: MemoryReservation) => {
     const stats = newScanStats();
     const ended = new AbortController();
     const signal = deriveSignal(options.signal, ended.signal);

@@ -1,6 +1,6 @@
 /** The worker's side of a scan: decodes the spans of a task and runs its pipelines. */
 
-import { MemoryShare } from "../../../lib/concurrency/memory-pool.ts";
+import { MemoryReservation } from "../../../lib/concurrency/memory-pool.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import type { Block, StreamBlock, StreamId } from "../../../model/block.ts";
 import type { DeleteRequest } from "../../../model/delete-request.ts";
@@ -71,12 +71,12 @@ async function runMetricTask(task: MetricTask, context: TaskContext): Promise<Me
       decoder.release(next.block);
     }
   }
-  const share = claim && new MemoryShare(claim);
+  const share = claim && new MemoryReservation(claim);
   try {
     return await aggregateBlocks(blocks(), plan, new Budget(memoryBytesMax, share), context);
   } finally {
     share?.close();
-    if (share !== undefined && share.most >= COLLECT_BYTES) context.collect?.();
+    if (share !== undefined && share.peak >= COLLECT_BYTES) context.collect?.();
   }
 }
 

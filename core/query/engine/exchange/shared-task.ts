@@ -2,8 +2,8 @@
  * Prepares a task for another thread. Cloning copies the whole buffer behind each view, and a head
  * block's buffer is allocated at full size, so the used bytes are moved to shared memory.
  */
-import { shared } from "../../../lib/bytes/copy.ts";
-import type { HeldBlock } from "../../../ports/log-source.ts";
+import { toSharedMemory } from "../../../lib/bytes/copy.ts";
+import type { InMemoryBlock } from "../../../ports/log-source.ts";
 import { shareSymbols, withSymbols } from "../../../storage/chunk/shared-symbols.ts";
 import type { QueryTask, TaskSpan } from "./tasks.ts";
 
@@ -23,7 +23,7 @@ function sharedSpan(span: TaskSpan): TaskSpan {
   return { ...span, data: { ...data, blocks: data.blocks.map(sharedBlock) } };
 }
 
-function sharedBlock(block: HeldBlock): HeldBlock {
+function sharedBlock(block: InMemoryBlock): InMemoryBlock {
   let { content } = block;
   if ("packed" in content) content = { ...content, packed: sharedIfLarge(content.packed) };
   else content = { ...content, text: sharedIfLarge(content.text) };
@@ -33,5 +33,5 @@ function sharedBlock(block: HeldBlock): HeldBlock {
 }
 
 function sharedIfLarge(bytes: Uint8Array): Uint8Array {
-  return bytes.buffer.byteLength < SHARED_MIN ? bytes : shared(bytes);
+  return bytes.buffer.byteLength < SHARED_MIN ? bytes : toSharedMemory(bytes);
 }

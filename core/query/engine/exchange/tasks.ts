@@ -1,6 +1,6 @@
 /** Tasks: parts of a scan as plain data, which run on this thread or on another. */
 
-import type { ClockState } from "../../../analysis/logfile/line-clock.ts";
+import type { TimestamperState } from "../../../analysis/logfile/line-timestamper.ts";
 import type { MemoryClaim } from "../../../lib/concurrency/memory-pool.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { Block, StreamId } from "../../../model/block.ts";
@@ -71,7 +71,7 @@ export interface TextTask {
   readonly stream: StreamId;
   readonly text: Uint8Array;
   /** The state of timestamp inference at the start of the text. */
-  readonly clock: ClockState;
+  readonly clock: TimestamperState;
   /** Whether a stack trace is joined to the preceding line. */
   readonly isMultiline: boolean;
   readonly lineBytes: number;

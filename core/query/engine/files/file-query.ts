@@ -1,12 +1,12 @@
 /** Log queries over files. Each file keeps its own order, and several are merged by time. */
 
-import { LineBounds } from "../../../analysis/logfile/line-pieces.ts";
+import { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
 import { rawText } from "../../../lib/bytes/raw-text.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import type { MatchedRows } from "../../../logql/stages/matched-rows.ts";
 import type { RowRange } from "../../../logql/stages/stage-runner.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
-import type { Around } from "../../../ports/query-service.ts";
+import type { ContextSize } from "../../../ports/query-service.ts";
 import { ContextWindow, checkAround } from "../operators/context-of-matches.ts";
 import { LogQuery } from "../operators/log-query.ts";
 import { mergeRuns, type Run, type SortedBatch } from "../operators/merge.ts";
@@ -33,7 +33,7 @@ interface FileQuery {
   readonly params: QueryParams;
   /** A limit takes the last lines, which are still returned in file order. */
   readonly isLast: boolean;
-  readonly around?: Around | undefined;
+  readonly around?: ContextSize | undefined;
   readonly numbered: boolean;
   /** Whether the statistics must count every line that was searched. */
   readonly isMeasured: boolean;
@@ -75,7 +75,7 @@ export function queryFiles(all: readonly FileStream[], query: FileQuery, context
     hasMore = run.hasMore;
   }
 
-  async function* groups({ before, after }: Around): Batches {
+  async function* groups({ before, after }: ContextSize): Batches {
     const batches = scan(new LinePipeline(expr, context));
     const isForward = params.direction === "forward";
     if (isForward && !isTail) return yield* firstMatches(batches, limit, after);

@@ -1,9 +1,9 @@
 /** Reads log files as blocks. */
 
-import { joinEvents } from "../../../analysis/logfile/events.ts";
-import type { LineClock } from "../../../analysis/logfile/line-clock.ts";
-import type { LineBounds } from "../../../analysis/logfile/line-pieces.ts";
+import type { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
+import type { LineTimestamper } from "../../../analysis/logfile/line-timestamper.ts";
 import type { LogReader } from "../../../analysis/logfile/log-reader.ts";
+import { joinEvents } from "../../../analysis/logfile/multiline.ts";
 import { compileMatcher, matchesAll } from "../../../lib/labels/matcher.ts";
 import type { Block, StreamId } from "../../../model/block.ts";
 import type { Matcher } from "../../../model/matcher.ts";
@@ -32,7 +32,7 @@ export function selectFiles(files: readonly FileStream[], matchers: readonly Mat
 /** Whole lines of a file. */
 export interface FileText {
   readonly text: Uint8Array;
-  readonly clock: LineClock;
+  readonly clock: LineTimestamper;
   readonly isMultiline: boolean;
 }
 

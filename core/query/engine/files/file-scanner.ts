@@ -1,8 +1,8 @@
 /** The scan of log files for metric queries and `analyze`. Blocks come in file order, not by time. */
 
-import { LineClock } from "../../../analysis/logfile/line-clock.ts";
 import { LINE_LABELS } from "../../../analysis/logfile/line-labels.ts";
-import { LineBounds } from "../../../analysis/logfile/line-pieces.ts";
+import { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
+import { LineTimestamper } from "../../../analysis/logfile/line-timestamper.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import { sortedByTime } from "../../../storage/chunk/sort.ts";
 import type { TaskWorkers, TextResult, TextTask } from "../exchange/tasks.ts";
@@ -88,7 +88,7 @@ export async function runTextTask(task: TextTask, context: PipelineContext): Pro
   const needsLineLabels = plan.consumers.some(({ usage }) =>
     LINE_LABELS.some((name) => hasName(usage.required, name)),
   );
-  const clock = new LineClock(task.clock);
+  const clock = new LineTimestamper(task.clock);
   const bounds = new LineBounds();
   bounds.split(text);
   const { block } = parseBlock({ text, clock, isMultiline }, bounds, needsLineLabels);

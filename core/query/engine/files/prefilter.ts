@@ -1,6 +1,6 @@
 /** Finds the lines that may pass a query's line filters, without splitting the text into lines. */
 
-import type { LineBounds } from "../../../analysis/logfile/line-pieces.ts";
+import type { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { type BytePattern, bytePattern } from "../../../lib/regex/byte-pattern.ts";
 import { simplifyRegex } from "../../../lib/regex/simplify.ts";

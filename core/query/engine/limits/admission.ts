@@ -7,7 +7,7 @@ import type { Expr, MetricExpr } from "../../../logql/syntax/ast.ts";
 import { collectSelectors, longestRange } from "../../../logql/syntax/visit.ts";
 import { BadRequest, LimitExceeded } from "../../../model/errors.ts";
 import type { BlockedQuery, Limits } from "../../../model/limits.ts";
-import { nsOf } from "../../../model/time.ts";
+import { msToNs } from "../../../model/time.ts";
 import type { QueryKind } from "../../../ports/query-service.ts";
 import type { QueryParams } from "../plan/params.ts";
 import { type MetricPlan, makePlan, type Plan } from "../plan/plan.ts";
@@ -57,7 +57,7 @@ export function allowedRange(
 
 /** The first moment that a tenant may look back to; undefined when it is any. */
 function oldestOf({ maxQueryLookbackMs }: Limits, now: bigint): bigint | undefined {
-  return maxQueryLookbackMs > 0 ? now - nsOf(maxQueryLookbackMs) : undefined;
+  return maxQueryLookbackMs > 0 ? now - msToNs(maxQueryLookbackMs) : undefined;
 }
 
 /** Throws when so many nanoseconds are too long for one query; 0 is no limit. */
@@ -66,7 +66,7 @@ function checkLength(
   { maxQueryLengthMs }: Limits,
   options: { atFrontend: boolean },
 ): void {
-  const most = nsOf(maxQueryLengthMs);
+  const most = msToNs(maxQueryLengthMs);
   if (most <= 0n || length <= most) return;
   throw new LimitExceeded(
     "max_query_length",
@@ -150,7 +150,7 @@ function checkDataLength(expr: MetricExpr, { steps }: MetricPlan, limits: Limits
   const range = longestRange(expr);
   const whole = lastStep(steps) - steps.first;
   // Loki's querier sees a piece of the time at once, which is not shorter than a range or a step.
-  const split = nsOf(limits.splitQueriesByIntervalMs);
+  const split = msToNs(limits.splitQueriesByIntervalMs);
   const piece = [split, range, steps.step].reduce((a, b) => (a > b ? a : b));
   const length = (split > 0n && piece < whole ? piece : whole) + range;
   checkLength(length, limits, { atFrontend: false });
@@ -166,7 +166,7 @@ function youngEnough(plan: MetricPlan, limits: Limits, now: bigint): MetricPlan 
     from: from(scan.from),
     reads: scan.reads.map((read) => {
       if (read.through <= oldest) {
-        const lookback = printPromDuration(nsOf(limits.maxQueryLookbackMs));
+        const lookback = printPromDuration(msToNs(limits.maxQueryLookbackMs));
         throw new LimitExceeded(
           "max_query_lookback",
           `this data is no longer available, it is past now - max_query_lookback (${lookback})`,

@@ -1,10 +1,10 @@
 /** What a query would touch, from the index alone; and the limit on it. */
 
-import { pooled } from "../../../lib/concurrency/pooled.ts";
-import { printBinarySize } from "../../../lib/go/bytes-size.ts";
+import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
+import { printBinarySize } from "../../../lib/go/byte-size.ts";
 import { LimitExceeded } from "../../../model/errors.ts";
 import type { Limits } from "../../../model/limits.ts";
-import { nsOf } from "../../../model/time.ts";
+import { msToNs } from "../../../model/time.ts";
 import type { LogSource, Select, StreamVolume } from "../../../ports/log-source.ts";
 import type { IndexStats } from "../../../ports/query-service.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -57,12 +57,12 @@ export async function checkBytesRead(
     const first = pieceOf(scan.from, splitMs);
     const last = pieceOf(scan.through - 1n, splitMs);
     if (first >= last) throw splitTooLarge(scan.bytes, maxQuerierBytesRead);
-    const middle = ((first + last + 1n) / 2n) * nsOf(splitMs);
+    const middle = ((first + last + 1n) / 2n) * msToNs(splitMs);
     await checkSplits(await measure({ ...scan, through: middle }));
     await checkSplits(await measure({ ...scan, from: middle }));
   }
 
-  const scans = await pooled(readings, 1, measure);
+  const scans = await mapConcurrent(readings, 1, measure);
   const bytes = scans.reduce((sum, scan) => sum + scan.bytes, 0);
   checkWhole(bytes, maxQueryBytesRead);
   if (maxQuerierBytesRead > 0) for (const scan of scans) await checkSplits(scan);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { test } from "node:test";
 import fc from "fast-check";
-import { labelsOf, printLabels } from "../../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../../lib/labels/labels.ts";
 import type { StreamId } from "../../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { LimitExceeded } from "../../../model/errors.ts";
@@ -21,7 +21,7 @@ const volume: fc.Arbitrary<StreamVolume> = fc
     bytes: fc.integer({ min: 0, max: 3 }),
   })
   .map(({ pairs, bytes }) => ({
-    stream: { labels: labelsOf(pairs), fingerprint: 0n },
+    stream: { labels: createLabels(pairs), fingerprint: 0n },
     chunks: 1,
     entries: 1,
     bytes,
@@ -66,7 +66,7 @@ test("by label: the sums of all streams that have a name", async () => {
 
 test("more sets than volume_max_series are refused, so many are not", async () => {
   const all = ["x", "y", "z"].map((value) => ({
-    stream: { labels: labelsOf({ a: value }), fingerprint: 0n },
+    stream: { labels: createLabels({ a: value }), fingerprint: 0n },
     chunks: 1,
     entries: 1,
     bytes: 1,

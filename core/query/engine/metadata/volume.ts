@@ -9,7 +9,7 @@ import { getOrInsert } from "../../../model/maps.ts";
 import { ALL_LABEL } from "../../../model/matcher.ts";
 import type { QueryResult } from "../../../model/result.ts";
 import { DAY_MS } from "../../../model/schema.ts";
-import { msOf, nsOf } from "../../../model/time.ts";
+import { msToNs, nsToMs } from "../../../model/time.ts";
 import type { StreamVolume } from "../../../ports/log-source.ts";
 import type { VolumeRequest } from "../../../ports/query-service.ts";
 
@@ -28,9 +28,9 @@ export interface VolumeRange {
 
 /** Longer times are asked for at one go: Loki refuses them unless its limits are raised. */
 const DAYS_MAX = 32;
-const DAY_NS = nsOf(DAY_MS);
+const DAY_NS = msToNs(DAY_MS);
 /** An index counts in milliseconds: with less between them, two times that follow one another would share one. */
-const MS = nsOf(1);
+const MS = msToNs(1);
 
 /**
  * Sizes over several days are summed day by day, as in Loki, which counts a stream and a chunk that
@@ -38,7 +38,7 @@ const MS = nsOf(1);
  */
 export function byDay({ start, end }: VolumeRange): readonly VolumeRange[] {
   const midnightAfter = (time: bigint) => (time / DAY_NS + 1n) * DAY_NS;
-  if (start < 0n || end < midnightAfter(start) || end - start > nsOf(DAYS_MAX * DAY_MS)) {
+  if (start < 0n || end < midnightAfter(start) || end - start > msToNs(DAYS_MAX * DAY_MS)) {
     return [{ start, end }];
   }
   const days: VolumeRange[] = [];
@@ -71,14 +71,14 @@ export async function volumeAnswer(
     const volumes: StreamVolume[] = [];
     for (const day of byDay({ start, end })) for (const one of await ask(day)) volumes.push(one);
     const found = rank(volumes, request, limits);
-    const timeMs = msOf(end);
+    const timeMs = nsToMs(end);
     return {
       kind: "vector",
       samples: found.map((sum) => ({ labels: sum.labels, timeMs, value: Math.round(sum.bytes) })),
     };
   }
   const series = new Map<string, { labels: Labels; times: number[]; values: number[] }>();
-  const step = nsOf(stepMs);
+  const step = msToNs(stepMs);
   const wholeKb = stepMs >= LONG_STEP_MS;
   for (let at = start, next = start; at < end; at = next) {
     next = (at / step + 1n) * step;
@@ -86,7 +86,7 @@ export async function volumeAnswer(
     for (const sum of rank(await ask({ start: at, end: through, wholeKb }), request, limits)) {
       const empty = () => ({ labels: sum.labels, times: [], values: [] });
       const points = getOrInsert(series, printLabels(sum.labels), empty);
-      points.times.push(msOf(request.atStepEnd ? through : at));
+      points.times.push(nsToMs(request.atStepEnd ? through : at));
       points.values.push(Math.round(sum.bytes));
     }
   }

@@ -1,11 +1,11 @@
 /** The neighbours of a line: those just before and after it in the same stream. */
 import { fnv1 } from "../../../lib/bytes/fnv1.ts";
-import { sameLabels } from "../../../lib/labels/labels.ts";
+import { labelsEqual } from "../../../lib/labels/labels.ts";
 import { BadRequest, LimitExceeded } from "../../../model/errors.ts";
 import type { Labels } from "../../../model/labels.ts";
 import type { Limits } from "../../../model/limits.ts";
 import type { QueryResult } from "../../../model/result.ts";
-import { nsOf } from "../../../model/time.ts";
+import { msToNs } from "../../../model/time.ts";
 import type { ContextRequest } from "../../../ports/query-service.ts";
 import { Budget } from "../runtime/budget.ts";
 import type { QueryContext, ScanRequest } from "../runtime/context.ts";
@@ -35,7 +35,7 @@ export async function lineContext(
     for await (const batch of batches) {
       for (const found of batch) {
         budget.hold(lineMemory(found));
-        if (only !== undefined && !sameLabels(found.stream.labels, only)) continue;
+        if (only !== undefined && !labelsEqual(found.stream.labels, only)) continue;
         if (lines.push(found) === count) return lines;
       }
     }
@@ -71,9 +71,9 @@ export async function lineContext(
 
 /** Where neighbours are looked for: not too far, and not where the tenant may not look. */
 function searchRange(time: bigint, { maxQueryLengthMs, maxQueryLookbackMs }: Limits, now: bigint) {
-  const allowed = nsOf(maxQueryLengthMs) / 2n;
+  const allowed = msToNs(maxQueryLengthMs) / 2n;
   const reach = allowed > 0n && allowed < REACH ? allowed : REACH;
-  const oldest = maxQueryLookbackMs > 0 ? now - nsOf(maxQueryLookbackMs) : time - reach;
+  const oldest = maxQueryLookbackMs > 0 ? now - msToNs(maxQueryLookbackMs) : time - reach;
   const from = oldest > time - reach ? oldest : time - reach;
   return { from, through: time + reach };
 }

@@ -7,7 +7,7 @@ import type { RowRange } from "../../../logql/stages/stage-runner.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { StreamId } from "../../../model/block.ts";
 import { BadRequest, LimitExceeded } from "../../../model/errors.ts";
-import type { Around, LineEntry } from "../../../ports/query-service.ts";
+import type { ContextSize, LineEntry } from "../../../ports/query-service.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import type { Position } from "../cursor.ts";
 import type { LogPlan } from "../plan/plan.ts";
@@ -24,7 +24,7 @@ const REACH = 3_600_000_000_000n;
 const BATCH_LINES = 1024;
 
 /** Throws BadRequest for numbers of neighbours that are none, and for queries whose lines have none. */
-export function checkAround({ before, after }: Around, expr?: LogExpr): void {
+export function checkAround({ before, after }: ContextSize, expr?: LogExpr): void {
   for (const [name, count] of Object.entries({ before, after })) {
     if (!Number.isInteger(count) || count < 0) {
       throw new BadRequest(`${name} is ${count}, want a whole number of at least 0`);
@@ -49,10 +49,10 @@ export class ContextWindow<Line extends LineEntry> {
   owed = 0;
   /** The number of the open group. Omitting a line closes it. */
   group: number | undefined;
-  readonly #around: Around;
+  readonly #around: ContextSize;
   readonly #nextGroup: () => number;
 
-  constructor(around: Around, nextGroup: () => number) {
+  constructor(around: ContextSize, nextGroup: () => number) {
     this.#around = around;
     this.#nextGroup = nextGroup;
   }
@@ -88,7 +88,7 @@ export class ContextWindow<Line extends LineEntry> {
 /** Groups of lines, each of one stream and in the query's direction. Matches count up to `last`. */
 export async function* linesAround(
   { log, from, through, direction }: LogPlan,
-  { around, last, budget }: { around: Around; last: Position | undefined; budget: Budget },
+  { around, last, budget }: { around: ContextSize; last: Position | undefined; budget: Budget },
   context: QueryContext,
 ): AsyncGenerator<readonly LineEntry[]> {
   const backward = direction === "backward";

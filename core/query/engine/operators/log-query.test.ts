@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../../lib/bytes/search.ts";
 import { fingerprint } from "../../../lib/labels/fingerprint.ts";
-import { labelsOf, labelValue } from "../../../lib/labels/labels.ts";
+import { createLabels, labelValue } from "../../../lib/labels/labels.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
@@ -35,7 +35,9 @@ interface Case {
 /** Entries in the order in which they came in; `moments` of them bound how many share a time. */
 function given(seed: number, moments: number): Case {
   const random = new Random(seed);
-  const streams = Array.from({ length: random.int(1, 5) }, (_, app) => labelsOf({ app: `${app}` }));
+  const streams = Array.from({ length: random.int(1, 5) }, (_, app) =>
+    createLabels({ app: `${app}` }),
+  );
   const times = Array.from({ length: random.int(0, 120) }, (_, index) =>
     moments === 0 ? index : random.int(0, moments),
   );

@@ -4,7 +4,7 @@ import { isExtensionStage } from "../../../logql/stages/reorder.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { BadRequest } from "../../../model/errors.ts";
 import type { Limits } from "../../../model/limits.ts";
-import type { Around, LineEntry } from "../../../ports/query-service.ts";
+import type { ContextSize, LineEntry } from "../../../ports/query-service.ts";
 import type { Position } from "../cursor.ts";
 import { planLogScan } from "../plan/physical.ts";
 import type { LogPlan } from "../plan/plan.ts";
@@ -89,7 +89,7 @@ export class LogQuery {
   }
 
   /** Under a limit, a first scan finds the last match, since groups do not come in time order. */
-  async *withContext(around: Around): AsyncGenerator<readonly LineEntry[]> {
+  async *withContext(around: ContextSize): AsyncGenerator<readonly LineEntry[]> {
     if (Number.isFinite(this.#plan.limit)) {
       for await (const _ of this.lines());
       if (this.position === undefined) return;

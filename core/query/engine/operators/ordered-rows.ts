@@ -2,7 +2,7 @@
  * Scan, pipeline and merge: lines or samples in time order. Memory is bounded by one block per
  * stream, however long the range is. Equal timestamps go by stream fingerprint, then by arrival.
  */
-import { BufferLoan } from "../../../lib/bytes/spare.ts";
+import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { labelValue } from "../../../lib/labels/labels.ts";
 import { hashText } from "../../../logql/stages/decode-text.ts";
@@ -75,7 +75,7 @@ export function lineAt(rows: MatchedRows, index: number, stream: StreamId): Orde
 export async function* orderedLines(input: LinesInput): AsyncGenerator<readonly OrderedLine[]> {
   const { request, limit, budget, context } = input;
   const pacer = new Pacer(context.clock, context.signal);
-  const loan = new BufferLoan();
+  const loan = new BufferLease();
   const runs = blockRuns({ ...request, loan }, context, (block, rows) =>
     lineReader(block, rows, input),
   );

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { portableSearch } from "../../../lib/bytes/search.ts";
-import { labelsOf } from "../../../lib/labels/labels.ts";
+import { createLabels } from "../../../lib/labels/labels.ts";
 import { concatMatchedRows, MatchedRows } from "../../../logql/stages/matched-rows.ts";
 import type { RunOptions } from "../../../logql/stages/pipeline.ts";
 import type { RowRange } from "../../../logql/stages/stage-runner.ts";
@@ -180,10 +180,10 @@ test("a query over stretches gives what it gives over whole blocks", async () =>
       fc.constantFrom(3, 50, 5000),
       async (lines, query, direction, limit) => {
         const entries = lines.map((text, index) => ({
-          labels: labelsOf({ app: "x" }),
+          labels: createLabels({ app: "x" }),
           time: BASE + BigInt(Math.floor(index / 3)),
           line: text,
-          metadata: index % 5 === 0 ? labelsOf({ trace: "t" }) : [],
+          metadata: index % 5 === 0 ? createLabels({ trace: "t" }) : [],
         }));
         const ask = (clock: Clock) =>
           evaluate(
@@ -210,7 +210,7 @@ const STILL: Clock = { now: () => BASE, nowMs: () => 0, ticksMs: () => 0, sleep:
 
 test("a query is stopped within a block", async () => {
   const lines = Array.from({ length: 20_000 }, (_, index) => ({
-    labels: labelsOf({ app: "x" }),
+    labels: createLabels({ app: "x" }),
     time: BASE + BigInt(index % 10_000),
     line: "x".repeat(100),
     metadata: [],

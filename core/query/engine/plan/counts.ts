@@ -11,7 +11,7 @@ import type { LabelFilter, Stage } from "../../../logql/syntax/ast-stages.ts";
 import { RESERVED } from "../../../logql/syntax/tokens.ts";
 import { DETECTED_LEVEL } from "../../../model/levels.ts";
 import { DETECT_LEVEL_TEMPLATE } from "../../../model/line-level.ts";
-import { NS_PER_MS, nsOf } from "../../../model/time.ts";
+import { msToNs, NS_PER_MS } from "../../../model/time.ts";
 import type { CountRequest } from "../../../ports/counts.ts";
 import { hasOpenTemplate, readsError } from "./label-usage.ts";
 import { floorTo, type Steps } from "./steps.ts";
@@ -82,7 +82,7 @@ function planAggregation(log: LogExpr, request: CountRequest): CountPlan["aggreg
     const { kind, by, stepMs } = request;
     const names = [...new Set([DETECTED_LEVEL, by || DETECTED_LEVEL])];
     const queries = (lines: LogExpr) =>
-      coveringSteps(start, end, nsOf(stepMs)).map((steps) => ({
+      coveringSteps(start, end, msToNs(stepMs)).map((steps) => ({
         expr: countBy(lines, names, steps.step),
         steps,
       }));

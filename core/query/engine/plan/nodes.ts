@@ -1,5 +1,5 @@
 /** The part of a metric plan that puts numbers together: a tree whose ends are leaves and constants. */
-import { labelsOf } from "../../../lib/labels/labels.ts";
+import { createLabels } from "../../../lib/labels/labels.ts";
 import { pushGrouping } from "../../../logql/stages/sample-extractor.ts";
 import { calculate, isSetOp, type NumberOp, type SetOp } from "../../../logql/syntax/arithmetic.ts";
 import type {
@@ -108,7 +108,7 @@ function rangeNode(expr: RangeAggregation, leaves: LeafSet): VectorNode {
 function absentLabels(matchers: readonly Matcher[]): Labels {
   const isOnly = ({ name }: Matcher) => matchers.filter((it) => it.name === name).length === 1;
   const fixed = matchers.filter((matcher) => matcher.op === "=" && isOnly(matcher));
-  return labelsOf(fixed.map(({ name, value }) => [name, value]));
+  return createLabels(fixed.map(({ name, value }) => [name, value]));
 }
 
 function aggregateNode(expr: VectorAggregation, leaves: LeafSet): VectorNode {

@@ -10,7 +10,7 @@ import type { Expr, LogExpr, MetricExpr } from "../../../logql/syntax/ast.ts";
 import { collectRanges, longestRange, walk } from "../../../logql/syntax/visit.ts";
 import { BadRequest, LimitExceeded } from "../../../model/errors.ts";
 import type { Matcher } from "../../../model/matcher.ts";
-import { nsOf } from "../../../model/time.ts";
+import { msToNs } from "../../../model/time.ts";
 import type { Direction } from "../../../ports/query-service.ts";
 import { type Node, nodeOf } from "./nodes.ts";
 import { checkParams, type QueryParams } from "./params.ts";
@@ -97,7 +97,7 @@ function checkMetric(expr: MetricExpr, { limits }: QueryParams): void {
   if (expr.kind === "variants" && !limits.enableMultiVariantQueries) {
     throw new BadRequest("multi variant queries are disabled for this instance");
   }
-  const allowed = nsOf(limits.maxQueryRangeMs);
+  const allowed = msToNs(limits.maxQueryRangeMs);
   for (const { log, range } of collectRanges(expr)) {
     const beyond = log.stages.find(isExtensionStage);
     if (beyond !== undefined) {

@@ -1,7 +1,7 @@
 /** The cost of a query depends on its meaning, not its spelling, and `analyze` reports that cost. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { labelsOf } from "../../../lib/labels/labels.ts";
+import { createLabels } from "../../../lib/labels/labels.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import {
   EPOCH,
@@ -29,10 +29,10 @@ const ENTRIES = IDS.flatMap((id, row) => {
     access: `10.0.0.1 GET /cart ${status} ${id}`,
   };
   return Object.entries(lines).map(([s, line]) => ({
-    labels: labelsOf({ s }),
+    labels: createLabels({ s }),
     time: EPOCH + BigInt(1 + row * 30) * 1_000_000n,
     line: row < 5 ? "starting up" : line,
-    metadata: labelsOf({ zone: row < 20 ? "z1" : "z2", trace: id }),
+    metadata: createLabels({ zone: row < 20 ? "z1" : "z2", trace: id }),
   }));
 });
 

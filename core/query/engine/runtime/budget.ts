@@ -1,15 +1,15 @@
 /** The memory that one query holds, counted where it grows, so that a query ends before the process does. */
-import type { MemoryShare } from "../../../lib/concurrency/memory-pool.ts";
+import type { MemoryReservation } from "../../../lib/concurrency/memory-pool.ts";
 import { LimitExceeded } from "../../../model/errors.ts";
 
 export class Budget {
   readonly #allowed: number;
   /** Where it counts as well, of what all queries may hold. */
-  readonly #share: MemoryShare | undefined;
+  readonly #share: MemoryReservation | undefined;
   #held = 0;
 
   /** `allowed` bytes; 0 is no limit. */
-  constructor(allowed: number, share?: MemoryShare) {
+  constructor(allowed: number, share?: MemoryReservation) {
     this.#allowed = allowed;
     this.#share = share;
   }

@@ -1,8 +1,8 @@
 /** What a running query is given, and the interface through which it reads rows. */
-import type { MemoryShare } from "../../../lib/concurrency/memory-pool.ts";
+import type { MemoryReservation } from "../../../lib/concurrency/memory-pool.ts";
 import type { StreamBlock } from "../../../model/block.ts";
-import type { Loan } from "../../../model/loan.ts";
 import type { Matcher } from "../../../model/matcher.ts";
+import type { ReadLease } from "../../../model/read-lease.ts";
 import type { ScanStats } from "../../../model/stats.ts";
 import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Clock } from "../../../ports/clock.ts";
@@ -15,7 +15,7 @@ export interface ScanContext {
   readonly clock: Clock;
   readonly stats: ScanStats;
   /** The query's reservation in the memory of all queries; without it only its own limit counts. */
-  readonly memory?: MemoryShare | undefined;
+  readonly memory?: MemoryReservation | undefined;
   /** When aborted, the query rejects with the signal's reason at the next block. */
   readonly signal?: AbortSignal | undefined;
   /** Ingesters may aggregate their own rows. The query must then be retried after ReaderLost. */
@@ -37,7 +37,7 @@ export interface ScanRequest {
   /** Rows that this consumer would drop may be left out. */
   readonly consumer?: LogConsumer;
   /** Blocks are invalid once it has ended. */
-  readonly loan?: Loan;
+  readonly loan?: ReadLease;
 }
 
 export interface Scanner {

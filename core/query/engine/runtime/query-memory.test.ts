@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MemoryPool, type MemoryShare } from "../../../lib/concurrency/memory-pool.ts";
+import { MemoryPool, type MemoryReservation } from "../../../lib/concurrency/memory-pool.ts";
 import { LimitExceeded } from "../../../model/errors.ts";
-import { UNMETERED } from "../../../ports/meter.ts";
+import { NOOP_METER } from "../../../ports/meter.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { QueryMemory } from "./query-memory.ts";
 
@@ -14,13 +14,13 @@ function given({ used = 0, limit = 256 * MB } = {}) {
   const pool = new MemoryPool(64 * MB);
   let collected = 0;
   const process = { limit, used: () => used, collect: () => void collected++ };
-  const memory = new QueryMemory({ pool, process, clock, meter: UNMETERED, waitMs: 1000 });
+  const memory = new QueryMemory({ pool, process, clock, meter: NOOP_METER, waitMs: 1000 });
   return { clock, pool, memory, collected: () => collected };
 }
 
 /** Holds one megabyte after the other, with a pause after each. */
 function growing(clock: SimClock, size: number) {
-  return async (share: MemoryShare) => {
+  return async (share: MemoryReservation) => {
     for (let held = 0; held < size; held++) {
       share.hold(MB);
       await clock.sleep(1);
@@ -80,7 +80,7 @@ test("a small query is not called too large because those who had the memory are
   const { pool, memory } = given();
   const other = pool.share();
   other.hold(50 * MB);
-  const work = async (share: MemoryShare) => {
+  const work = async (share: MemoryReservation) => {
     try {
       share.hold(20 * MB);
       return "answer";

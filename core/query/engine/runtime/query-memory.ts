@@ -2,9 +2,9 @@
  * Runs queries within the shared memory pool. A query reserves memory as it grows. If the pool is
  * exhausted, it releases everything, queues for priority and restarts, so one always makes progress.
  */
-import type { MemoryPool, MemoryShare } from "../../../lib/concurrency/memory-pool.ts";
+import type { MemoryPool, MemoryReservation } from "../../../lib/concurrency/memory-pool.ts";
 import { Semaphore } from "../../../lib/concurrency/semaphore.ts";
-import { LimitExceeded, MemoryShort } from "../../../model/errors.ts";
+import { LimitExceeded, MemoryExhausted } from "../../../model/errors.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import type { ProcessMemory } from "../../../ports/process-memory.ts";
@@ -46,12 +46,12 @@ export class QueryMemory {
   }
 
   /** For work that cannot start over, and needs little. Whoever asks closes it. */
-  share(): MemoryShare {
+  share(): MemoryReservation {
     return this.#parts.pool.share();
   }
 
   /** Runs `work`, and runs it anew when others took the memory that it needs. */
-  async run<T>(work: (share: MemoryShare) => Promise<T>, signal: AbortSignal): Promise<T> {
+  async run<T>(work: (share: MemoryReservation) => Promise<T>, signal: AbortSignal): Promise<T> {
     const first = await this.#attempt(work, false);
     if (first !== RETRY) return first;
     const { clock, meter, waitMs } = this.#parts;
@@ -64,7 +64,7 @@ export class QueryMemory {
     void clock.sleep(waitMs, timeout.signal).then(() => timeout.abort(refusal));
     const waiting = AbortSignal.any([signal, timeout.signal]);
     try {
-      return await this.#first.through(async () => {
+      return await this.#first.run(async () => {
         for (;;) {
           while (this.#isFull() && !waiting.aborted) await clock.sleep(LOOK_MS, waiting);
           waiting.throwIfAborted();
@@ -80,27 +80,27 @@ export class QueryMemory {
     }
   }
 
-  async #attempt<T>(work: (share: MemoryShare) => Promise<T>, isFirst: boolean) {
+  async #attempt<T>(work: (share: MemoryReservation) => Promise<T>, isFirst: boolean) {
     const { pool, process } = this.#parts;
     const share = pool.share({ isFirst });
     let isShort = false;
     try {
       return await work(share);
     } catch (error) {
-      if (!(error instanceof MemoryShort)) throw error;
+      if (!(error instanceof MemoryExhausted)) throw error;
       isShort = true;
       share.close();
-      const wanted = Math.max(error.wanted, share.most);
+      const wanted = Math.max(error.wanted, share.peak);
       // Others may have left since it found no room: of a small one that is known only when it had the first right.
       const isKnown = isFirst || wanted > pool.allowed / 2;
       if (isKnown && pool.held <= OTHERS_PART * pool.allowed) throw tooLarge(wanted, pool.allowed);
       return RETRY;
     } finally {
       share.close();
-      if (isShort || share.most >= COLLECT_BYTES) {
+      if (isShort || share.peak >= COLLECT_BYTES) {
         const used = process.used();
         const isFull = used > FULL_PART * process.limit;
-        if (isShort || isFull || share.most >= COLLECT_PART * used) process.collect(isFull);
+        if (isShort || isFull || share.peak >= COLLECT_PART * used) process.collect(isFull);
       }
     }
   }

@@ -213,7 +213,7 @@ async function* runTasks(
     const bytes = spans.reduce((sum, { span }) => sum + span.bytes, 0);
     const start = () => run(partition, bytes);
     const bypasses = permits === undefined || bytes < SEMAPHORE_BYPASS_BYTES;
-    running.push(deferRejection(bypasses ? start() : permits.through(start, signal)));
+    running.push(deferRejection(bypasses ? start() : permits.run(start, signal)));
   }
   while (running.length > 0) yield await running.shift()!;
 }

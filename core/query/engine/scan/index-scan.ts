@@ -8,10 +8,10 @@ import { lowerBound } from "../../../lib/bytes/lower-bound.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { countsBytes } from "../../../logql/syntax/ast.ts";
 import type { StreamId } from "../../../model/block.ts";
-import { Away, Corrupt, Unavailable } from "../../../model/errors.ts";
+import { Corrupt, StoreUnreachable, Unavailable } from "../../../model/errors.ts";
 import type { Label } from "../../../model/labels.ts";
 import { addTextReason } from "../../../model/stats.ts";
-import { msCeilOf, NS_PER_MS } from "../../../model/time.ts";
+import { NS_PER_MS, nsToMsCeil } from "../../../model/time.ts";
 import type {
   IndexedChunk,
   RowGroup,
@@ -83,7 +83,9 @@ const OVERLAP = 2;
 const EDGE = 3;
 
 export function isIndexFailure(error: unknown): boolean {
-  return error instanceof Corrupt || error instanceof Unavailable || error instanceof Away;
+  return (
+    error instanceof Corrupt || error instanceof Unavailable || error instanceof StoreUnreachable
+  );
 }
 
 /** Sets the index entry of each target that has one. */
@@ -306,9 +308,9 @@ export class IndexScan {
         continue;
       }
       if (minTime > chunk.minTime && (minTime - 1n) % NS_PER_MS !== 0n)
-        mark(EDGE, -Infinity, msCeilOf(minTime));
+        mark(EDGE, -Infinity, nsToMsCeil(minTime));
       if (maxTime < chunk.maxTime && maxTime % NS_PER_MS !== 0n)
-        mark(EDGE, msCeilOf(maxTime), Infinity);
+        mark(EDGE, nsToMsCeil(maxTime), Infinity);
       const lastMs = baseMs + offsets[chunk.firstRow + chunk.rows - 1]!;
       let edge = lowerBound(edges, baseMs + offsets[chunk.firstRow]!, 0, edges.length);
       const endEdge = lowerBound(edges, lastMs + 1, edge, edges.length);
@@ -318,7 +320,7 @@ export class IndexScan {
       // Duplicates share a timestamp. Both copies are marked, and the text scan keeps one.
       for (const other of overlaps) {
         const times = await other.chunk?.group.timestamps(this.#context);
-        mark(OVERLAP, msCeilOf(other.low), msCeilOf(other.high), (ms) => {
+        mark(OVERLAP, nsToMsCeil(other.low), nsToMsCeil(other.high), (ms) => {
           const same = times && rowsBetween(other.chunk!, times, ms, ms);
           return same === undefined || same.first < same.end;
         });
@@ -413,7 +415,7 @@ function selectRows(candidates: Candidates, timestamps: Timestamps | undefined):
   for (const { chunk, extent } of targets) {
     const { first, end } =
       timestamps && extent && isPartial(extent, chunk)
-        ? rowsBetween(chunk, timestamps, msCeilOf(extent.low), msCeilOf(extent.high))
+        ? rowsBetween(chunk, timestamps, nsToMsCeil(extent.low), nsToMsCeil(extent.high))
         : { first: chunk.firstRow, end: chunk.firstRow + chunk.rows };
     bounds.push(listRows(possible, first, end, rows, bounds.at(-1)!));
   }

@@ -7,7 +7,7 @@ import { compileMatcher, matchesAll } from "../../../lib/labels/matcher.ts";
 import type { Block, Entry, StreamId } from "../../../model/block.ts";
 import type { Labels } from "../../../model/labels.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
-import type { HeldBlock, Select, StreamSpans } from "../../../ports/log-source.ts";
+import type { InMemoryBlock, Select, StreamSpans } from "../../../ports/log-source.ts";
 import { handleOf, openSpan } from "../../../storage/store/open-span.ts";
 import type { Scanner } from "../runtime/context.ts";
 import { SourceScanner } from "./scanner.ts";
@@ -43,7 +43,7 @@ export class MemoryScanner implements Scanner {
     }
     for (const { stream, rows } of streams.values()) {
       rows.sort((a, b) => (a.time < b.time ? -1 : a.time > b.time ? 1 : 0));
-      const blocks: HeldBlock[] = [];
+      const blocks: InMemoryBlock[] = [];
       for (let at = 0; at < rows.length; ) {
         const size = typeof blockRows === "number" ? blockRows : blockRows();
         blocks.push(counted(blockOf(rows.slice(at, at + size)), () => this.handedOut++));
@@ -71,7 +71,7 @@ export class MemoryScanner implements Scanner {
   }
 }
 
-function counted(block: Block, onRead: () => void): HeldBlock {
+function counted(block: Block, onRead: () => void): InMemoryBlock {
   return {
     ...handleOf(block),
     get content() {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../../lib/bytes/search.ts";
-import { labelsOf } from "../../../lib/labels/labels.ts";
+import { createLabels } from "../../../lib/labels/labels.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
@@ -36,7 +36,7 @@ async function fetched(query: string, direction: "forward" | "backward", streams
     return { minTime, maxTime, bytes: at < CHUNKS - held ? 1_500_000 : 0, open };
   };
   const found = Array.from({ length: streams }, (_, at) => ({
-    stream: { labels: labelsOf({ pod: `${at}` }), fingerprint: BigInt(at) },
+    stream: { labels: createLabels({ pod: `${at}` }), fingerprint: BigInt(at) },
     spans: Array.from({ length: CHUNKS }, spanOf),
   }));
   const scanner = new SourceScanner(SINGLE_TENANT, [{ streams: async () => found }]);
@@ -118,7 +118,7 @@ test("spans that overlap across waves give each line once, in order", async () =
     const random = new Random(seed);
     const written = new Set<string>();
     const found = ["a", "b"].map((name, at) => ({
-      stream: { labels: labelsOf({ name }), fingerprint: BigInt(at) },
+      stream: { labels: createLabels({ name }), fingerprint: BigInt(at) },
       spans: Array.from({ length: 12 }, () => {
         const own = times.slice(random.pick(times)).slice(0, random.int(1, 12));
         for (const time of own) written.add(`${name}@${time}`);
@@ -136,7 +136,7 @@ test("spans that overlap across waves give each line once, in order", async () =
 test("the same stream of two tenants has one order at a timestamp, wherever blocks start", async () => {
   const tied = async (earlier: string) => {
     const found = ["a", "b"].map((name) => ({
-      stream: { labels: labelsOf({ __tenant_id__: name }), fingerprint: 1n },
+      stream: { labels: createLabels({ __tenant_id__: name }), fingerprint: 1n },
       spans: [largeSpan(name, name === earlier ? [1, 2] : [2])],
     }));
     return (await readLines(found, "forward")).slice(1);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryPool } from "../../../lib/concurrency/memory-pool.ts";
-import { MemoryShort } from "../../../model/errors.ts";
+import { MemoryExhausted } from "../../../model/errors.ts";
 import type { Span } from "../../../ports/log-source.ts";
 import { FETCH_BOUNDS, Prefetcher } from "./prefetch.ts";
 
@@ -38,5 +38,5 @@ test("a span that others leave no room for ends the query, which then waits for 
   const pool = new MemoryPool(64 * MB);
   pool.share().hold(48 * MB);
   const ahead = new Prefetcher(spans, FETCH_BOUNDS, pool.share());
-  await assert.rejects(ahead.take(spans[0]!), MemoryShort);
+  await assert.rejects(ahead.take(spans[0]!), MemoryExhausted);
 });

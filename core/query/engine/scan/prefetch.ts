@@ -1,5 +1,5 @@
 /** Prefetches spans in scan order, within a byte limit. */
-import type { MemoryShare } from "../../../lib/concurrency/memory-pool.ts";
+import type { MemoryReservation } from "../../../lib/concurrency/memory-pool.ts";
 import type { BlockHandle, Span } from "../../../ports/log-source.ts";
 
 export interface FetchBounds {
@@ -29,7 +29,7 @@ interface Opening {
 export class Prefetcher {
   readonly #spans: readonly Span[];
   readonly #bounds: FetchBounds;
-  readonly #memory: MemoryShare | undefined;
+  readonly #memory: MemoryReservation | undefined;
   readonly #opening = new Map<Span, Opening>();
   readonly #taken = new Set<Span>();
   #next = 0;
@@ -41,7 +41,7 @@ export class Prefetcher {
   #takenSpans = 0;
 
   /** Spans in roughly the order in which they will be taken. The caller may append more. */
-  constructor(spans: readonly Span[], bounds = FETCH_BOUNDS, memory?: MemoryShare) {
+  constructor(spans: readonly Span[], bounds = FETCH_BOUNDS, memory?: MemoryReservation) {
     this.#spans = spans;
     this.#bounds = bounds;
     this.#memory = memory;
@@ -82,7 +82,7 @@ export class Prefetcher {
       const isRequired =
         requiredBytes !== undefined && this.#openedBytes + span.bytes <= requiredBytes;
       if (!isRequired && this.#opening.size >= window) return;
-      if (span.bytes > 0 && this.#memory?.holdSpare(span.bytes) === false) return;
+      if (span.bytes > 0 && this.#memory?.tryHoldOptional(span.bytes) === false) return;
       this.#open(span);
     }
   }

@@ -7,11 +7,11 @@ import { Ingester } from "../../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../../ingest/ingester/settings.ts";
 import { portableSearch as search } from "../../../lib/bytes/search.ts";
 import { portableCodecs as codecs } from "../../../lib/compress/codecs.ts";
-import { labelsOf, printLabels } from "../../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
-import { SILENT } from "../../../ports/journal.ts";
-import { UNMETERED } from "../../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../../ports/logger.ts";
+import { NOOP_METER } from "../../../ports/meter.ts";
 import {
   ask,
   EPOCH,
@@ -30,7 +30,7 @@ import { startInlineBuild } from "../../../storage/store/segments/build.ts";
 import { Querier } from "../service.ts";
 import { blockOf, type TestEntry } from "./memory-scanner.ts";
 
-const labels = labelsOf({ app: "x" });
+const labels = createLabels({ app: "x" });
 const COUNT = 'sum(count_over_time({app="x"}[1m]))';
 const SCAN = 'sum(count_over_time({app="x"} | pattern "n=<n> <_>" | n != "" [1m]))';
 
@@ -42,7 +42,7 @@ function entriesOf(random: Random, count: number): TestEntry[] {
     // Many lie on the edge of a millisecond, or just behind it.
     time: (time += BigInt(random.pick([...gapsNs, 1e6 - Number(time % 1_000_000n) + (index % 2)]))),
     line: `n=${index} level=${random.pick(["info", "warn", "error"])}`,
-    metadata: index % 3 === 0 ? labelsOf({ side: `${index % 2}`, zone: "a" }) : [],
+    metadata: index % 3 === 0 ? createLabels({ side: `${index % 2}`, zone: "a" }) : [],
   }));
 }
 
@@ -52,7 +52,7 @@ async function stored(replicas: readonly { entries: TestEntry[]; chunkRows: numb
   const limits = {
     of: () => ({ ...DEFAULT_LIMITS, allowStructuredMetadata: true, splitQueriesByIntervalMs: 0 }),
   };
-  const parts = { schema: SIM_SCHEMA, limits, codecs, clock, journal: SILENT };
+  const parts = { schema: SIM_SCHEMA, limits, codecs, clock, journal: NOOP_LOGGER };
   const bucket = new Bucket({
     ...parts,
     objects: new MemoryObjectStore(),
@@ -63,7 +63,7 @@ async function stored(replicas: readonly { entries: TestEntry[]; chunkRows: numb
   });
   for (const { entries, chunkRows } of replicas) {
     const settings = { ...DEFAULT_INGESTER, chunkBlockSize: 2000, chunkEncoding: "none" } as const;
-    const ingester = new Ingester({ ...parts, settings, meter: UNMETERED });
+    const ingester = new Ingester({ ...parts, settings, meter: NOOP_METER });
     for (let first = 0; first < entries.length; first += chunkRows) {
       const rows = blockOf(entries.slice(first, first + chunkRows));
       await ingester.push(SINGLE_TENANT, [{ labels, labelText: printLabels(labels), rows }]);
@@ -110,7 +110,7 @@ test("entries that differ in a nanosecond, a byte or a pair of metadata are not 
     ({ time }) => ({ time: time + 1n }),
     ({ line }) => ({ line: `${line.slice(0, -1)}!` }),
     ({ line }) => ({ line: `${line}\0` }),
-    () => ({ metadata: labelsOf({ side: "a", zone: "0" }) }),
+    () => ({ metadata: createLabels({ side: "a", zone: "0" }) }),
     () => ({ metadata: [] }),
   ];
   for (const change of changes) {

@@ -8,8 +8,8 @@
  * Intervals are bisected until the sums agree, down to the stored resolution. The text scan does the rest.
  */
 import type { Pacer } from "../../../lib/concurrency/pacer.ts";
-import { type Digest, type Digests, digestOf, timeOf } from "../../../model/digests.ts";
-import { msCeilOf, NS_PER_MS, nsOf } from "../../../model/time.ts";
+import { coveredRange, type Digest, type Digests, digestRange } from "../../../model/digests.ts";
+import { msToNs, NS_PER_MS, nsToMsCeil } from "../../../model/time.ts";
 import { areDisjoint, byLow, clipSpan, type OrderedSpan } from "./scan-order.ts";
 
 /** An interval with more spans than this is bisected without comparing them. */
@@ -88,8 +88,8 @@ function assignLanes(
     const free = laneEnds.findIndex((end) => end <= begun);
     const lane = free >= 0 ? free : Math.min(laneEnds.length, COMPARED_MAX);
     laneEnds[lane] = span.high;
-    const wanted = { fromMs: msCeilOf(span.low), endMs: msCeilOf(span.high) + 1 };
-    return [{ span, digests, wanted, lane, dropped: [], ...timeOf(digests) }];
+    const wanted = { fromMs: nsToMsCeil(span.low), endMs: nsToMsCeil(span.high) + 1 };
+    return [{ span, digests, wanted, lane, dropped: [], ...coveredRange(digests) }];
   });
 }
 
@@ -136,7 +136,7 @@ interface DigestSum extends Digest {
 /** One or two copies whose digest equals the sum of at most two others. */
 function findRedundant(copies: readonly Copy[], time: Interval): readonly Copy[] | undefined {
   const singles: DigestSum[] = copies.map((copy) => ({
-    ...digestOf(copy.digests, time),
+    ...digestRange(copy.digests, time),
     copies: [copy],
     lane: copy.lane,
   }));
@@ -172,10 +172,10 @@ function remainingSpans({ span, dropped, fromMs, endMs }: Copy): OrderedSpan[] {
   for (const gap of dropped) {
     if (!longest.has(gap)) continue;
     // Timestamps are rounded up to milliseconds.
-    const high = nsOf(gap.fromMs - 1);
+    const high = msToNs(gap.fromMs - 1);
     if (gap.fromMs > fromMs) left.push(...clipSpan(span, { low, high }));
     if (gap.endMs >= endMs) return left;
-    low = nsOf(gap.endMs - 1) + 1n;
+    low = msToNs(gap.endMs - 1) + 1n;
   }
   return [...left, ...clipSpan(span, { low, high: span.high })];
 }

@@ -3,11 +3,11 @@
  * for a forward scan and negated timestamps for a backward one, so one algorithm serves both.
  */
 
-import { firstRowAt, lanesOf } from "../../../lib/bytes/lanes.ts";
-import { sameLabels } from "../../../lib/labels/labels.ts";
+import { firstRowAt, toLanes } from "../../../lib/bytes/timestamp-lanes.ts";
+import { labelsEqual } from "../../../lib/labels/labels.ts";
 import type { Block, StreamId } from "../../../model/block.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
-import { msCeilOf, msOf, nsOf } from "../../../model/time.ts";
+import { msToNs, nsToMs, nsToMsCeil } from "../../../model/time.ts";
 import type { IndexedChunk } from "../../../ports/chunk-index.ts";
 import type { BlockHandle, Span, StreamSpans } from "../../../ports/log-source.ts";
 import { sliceRows, trimBlockText } from "../../../storage/chunk/replicas.ts";
@@ -105,7 +105,7 @@ export class StreamTable {
     let progress = this.#byIdentity.get(stream);
     if (progress !== undefined) return progress;
     const candidates = this.#byFingerprint.get(stream.fingerprint) ?? [];
-    progress = candidates.find((other) => sameLabels(other.stream.labels, stream.labels));
+    progress = candidates.find((other) => labelsEqual(other.stream.labels, stream.labels));
     if (progress === undefined) {
       progress = { stream, spans: [], next: 0, pending: [], ready: undefined };
       candidates.push(progress);
@@ -176,7 +176,7 @@ export function takeUpTo(
 ): Block {
   if (of.high <= high) return block;
   const isForward = window.direction === "forward";
-  const cut = firstRowAt(lanesOf(block.times), block.rows, isForward ? high + 1n : -high);
+  const cut = firstRowAt(toLanes(block.times), block.rows, isForward ? high + 1n : -high);
   const early = sliceRows(block, 0, cut);
   const late = sliceRows(block, cut, block.rows);
   const [taken, rest] = isForward ? [early, late] : [late, early];
@@ -229,7 +229,7 @@ export function clipSpan(span: OrderedSpan, bounds: ScanBounds): OrderedSpan[] {
 
 /** Widens forward bounds to the index's resolution. Finer ones would force a block to be decoded. */
 export function inWholeMs({ low, high }: ScanBounds): ScanBounds {
-  return { low: nsOf(msOf(low - 1n)) + 1n, high: nsOf(msCeilOf(high)) };
+  return { low: msToNs(nsToMs(low - 1n)) + 1n, high: msToNs(nsToMsCeil(high)) };
 }
 
 export function byLow(a: ScanBounds, b: ScanBounds): number {

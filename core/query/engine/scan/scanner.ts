@@ -1,5 +1,5 @@
 /** The scan over any set of sources: a bucket, an ingester's memory, remote ingesters. */
-import { BufferLoan } from "../../../lib/bytes/spare.ts";
+import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
 import type { StreamBlock } from "../../../model/block.ts";
@@ -81,7 +81,7 @@ export class SourceScanner implements Scanner {
       through,
       direction: "forward",
       literals: plan.literals,
-      loan: new BufferLoan(),
+      loan: new BufferLease(),
       byStream: true,
       allowsPushdown: context.allowsPushdown ?? false,
     } as const;

@@ -3,7 +3,7 @@
  * characters and other scripts. The same random numbers give the same of both.
  */
 import { fingerprint } from "../../../lib/labels/fingerprint.ts";
-import { labelsOf } from "../../../lib/labels/labels.ts";
+import { createLabels } from "../../../lib/labels/labels.ts";
 import type { Entry } from "../../../model/block.ts";
 import type { Random } from "../../../sim/random.ts";
 import type { ReferenceStream } from "./reference-metrics.ts";
@@ -59,9 +59,11 @@ export function damagedStreams(random: Random, epoch: bigint): ReferenceStream[]
     { app: "x", lvl: "Error", a: "0" },
   ];
   return all.slice(0, random.int(1, 4)).map((given) => {
-    const labels = labelsOf(given);
+    const labels = createLabels(given);
     const entries = Array.from({ length: random.int(1, 9) }, (): Entry => {
-      const metadata = random.chance(0.15) ? labelsOf({ sm: "m", a: random.pick(["1", "x"]) }) : [];
+      const metadata = random.chance(0.15)
+        ? createLabels({ sm: "m", a: random.pick(["1", "x"]) })
+        : [];
       return {
         time: epoch + BigInt(random.int(0, 60)) * 1_000_000_000n,
         line: damagedLine(random),

@@ -3,7 +3,7 @@
  * and so is a query that changes when it is printed and read again.
  */
 import { portableSearch } from "../../../lib/bytes/search.ts";
-import { labelsOf } from "../../../lib/labels/labels.ts";
+import { createLabels } from "../../../lib/labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../../lib/labels/matcher.ts";
 import { blockOf, streamOf } from "../../../logql/stages/testing/blocks.ts";
 import type { Expr } from "../../../logql/syntax/ast.ts";
@@ -117,7 +117,7 @@ const BLOCKS: readonly StreamBlock[] = ["x", "y"].flatMap((app, stream) =>
       LINES.map((line, index) => ({
         line,
         time: EPOCH + BigInt(part * 2 * LINES.length + index * 2 + stream) * 500_000_000n,
-        metadata: index % 4 === 0 ? labelsOf({ trace: `t${index}`, a: "9" }) : [],
+        metadata: index % 4 === 0 ? createLabels({ trace: `t${index}`, a: "9" }) : [],
       })),
     ),
   })),

@@ -9,7 +9,7 @@ import { Unavailable } from "../../../model/errors.ts";
 import type { Tenant } from "../../../model/tenant.ts";
 import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import type { Journal } from "../../../ports/journal.ts";
+import type { Journal } from "../../../ports/logger.ts";
 import type { RpcPeer } from "../../../ports/rpc.ts";
 import type { Fetch } from "../../../query/frontend/http-messages.ts";
 import { DeleteFilter } from "../../../storage/deletes/filter.ts";

@@ -7,7 +7,7 @@ import { portableSearch } from "../../../lib/bytes/search.ts";
 import type { DeleteRequest } from "../../../model/delete-request.ts";
 import { literalTenant, type Tenant } from "../../../model/tenant.ts";
 import type { DeleteRequests } from "../../../ports/delete-requests.ts";
-import { SILENT } from "../../../ports/journal.ts";
+import { NOOP_LOGGER } from "../../../ports/logger.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { SimRpc } from "../../../sim/rpc.ts";
 import { compactorByHttp, compactorByRpc, compactorClient } from "./compactor-client.ts";
@@ -24,7 +24,7 @@ function given(requests: readonly DeleteRequest[], generation = "") {
     transport: compactorByRpc(peer),
     clock,
     search: portableSearch,
-    journal: SILENT,
+    journal: NOOP_LOGGER,
   });
   return { peer, client, clock, listener };
 }
@@ -119,7 +119,12 @@ test("a slow compactor is waited for, so that an old generation does not select 
     deletes: async () => [],
     generation: () => clock.sleep(1000).then(() => `${++calls}`),
   };
-  const client = compactorClient({ transport, clock, search: portableSearch, journal: SILENT });
+  const client = compactorClient({
+    transport,
+    clock,
+    search: portableSearch,
+    journal: NOOP_LOGGER,
+  });
   for (const expected of ["1", "2"]) {
     const generation = client.generation([literalTenant("t")]);
     await clock.advance(25_000);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { DeleteRequest } from "../../../model/delete-request.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
-import { SILENT } from "../../../ports/journal.ts";
+import { NOOP_LOGGER } from "../../../ports/logger.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { SimRpc } from "../../../sim/rpc.ts";
 import { flushBarrier, remoteFlush, serveFlush } from "./flush-barrier.ts";
@@ -37,7 +37,7 @@ for (const [names, atOnce, afterDelay] of [
     net.listen("loki", {});
     const ingesters = () =>
       new Map(names.map((name) => [name, remoteFlush(net.dialer("compactor").connect(name))]));
-    const barrier = flushBarrier({ ingesters, flushDelayMs: 1000, clock, journal: SILENT });
+    const barrier = flushBarrier({ ingesters, flushDelayMs: 1000, clock, journal: NOOP_LOGGER });
     assert.equal((await barrier([request])).length, atOnce);
     await clock.advance(1000);
     assert.equal((await barrier([request])).length, afterDelay);

@@ -6,7 +6,7 @@ import { FLUSH_FOR_DELETES } from "../../../cluster/rpc/methods.ts";
 import type { DeleteRequest } from "../../../model/delete-request.ts";
 import { literalTenant } from "../../../model/tenant.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import type { Journal } from "../../../ports/journal.ts";
+import type { Journal } from "../../../ports/logger.ts";
 import type { RpcHandlers, RpcPeer } from "../../../ports/rpc.ts";
 import type { FlushBarrier } from "../../../storage/compactor/delete-run.ts";
 import { deleteMessage, pendingDelete } from "./compactor-service.ts";

@@ -9,7 +9,7 @@ import { labelValue, printLabels } from "../../../lib/labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../../lib/labels/matcher.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import type { Labels } from "../../../model/labels.ts";
-import { msCeilOf, msOf, nsOf } from "../../../model/time.ts";
+import { msToNs, nsToMs, nsToMsCeil } from "../../../model/time.ts";
 import type { LogSource, Select, Span } from "../../../ports/log-source.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { SimRpc } from "../../../sim/rpc.ts";
@@ -37,8 +37,8 @@ function indexOf(calls: Calls): LogSource {
   }
   const known = [...streams.values()].map(({ labels, times, bytes }) => {
     const stream = { labels, fingerprint: fingerprint(labels) };
-    const fromMs = msOf(times[0]!);
-    const throughMs = msCeilOf(times.at(-1)!);
+    const fromMs = nsToMs(times[0]!);
+    const throughMs = nsToMsCeil(times.at(-1)!);
     const checksum = checksums.get(stream.fingerprint) ?? 0;
     const ref: ChunkRef = {
       fromMs,
@@ -49,8 +49,8 @@ function indexOf(calls: Calls): LogSource {
     };
     const span: Span = {
       stored: { tenant: "fake", fingerprint: stream.fingerprint, ref },
-      minTime: nsOf(fromMs),
-      maxTime: nsOf(throughMs),
+      minTime: msToNs(fromMs),
+      maxTime: msToNs(throughMs),
       bytes,
       open: async () => [],
     };

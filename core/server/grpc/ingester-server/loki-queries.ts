@@ -17,7 +17,7 @@ import { BadRequest } from "../../../model/errors.ts";
 import { groupBy } from "../../../model/maps.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import type { Direction } from "../../../ports/query-service.ts";
-import type { ServedCall } from "../../../ports/rpc.ts";
+import type { ServerCallContext } from "../../../ports/rpc.ts";
 import { LogQuery } from "../../../query/engine/operators/log-query.ts";
 import { type OrderedLine, orderedSamples } from "../../../query/engine/operators/ordered-rows.ts";
 import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
@@ -34,7 +34,7 @@ const BATCH_SAMPLES = 512;
 
 export async function* serveLines(
   request: MessageOf<typeof QUERY_REQUEST>,
-  call: ServedCall,
+  call: ServerCallContext,
   parts: MemoryParts,
 ) {
   const expr = parseLogQuery(request.selector);
@@ -59,7 +59,7 @@ export async function* serveLines(
 
 export async function* serveSamples(
   request: MessageOf<typeof SAMPLE_QUERY_REQUEST>,
-  call: ServedCall,
+  call: ServerCallContext,
   parts: MemoryParts,
 ) {
   const aggregation = rangeAggregation(parseQuery(request.selector));
@@ -89,7 +89,7 @@ export async function* serveSamples(
 /** One message per stream and push. The querier reads the past separately. */
 export async function* serveTail(
   query: string,
-  call: ServedCall,
+  call: ServerCallContext,
   parts: MemoryParts,
   follow: Follow,
 ) {
@@ -118,7 +118,7 @@ export async function* serveTail(
   }
 }
 
-function startQuery(request: ScopedRequest, call: ServedCall, parts: MemoryParts) {
+function startQuery(request: ScopedRequest, call: ServerCallContext, parts: MemoryParts) {
   const { source, store } = parts;
   const sources = store && !isOurQuerier(call) ? [source, store] : [source];
   const scanner = new SourceScanner(

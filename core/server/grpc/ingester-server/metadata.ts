@@ -9,7 +9,7 @@ import { toObject } from "../../../lib/labels/labels.ts";
 import { distinctStreams } from "../../../lib/labels/stream-numbers.ts";
 import { getOrInsert } from "../../../model/maps.ts";
 import type { LogSource, Select } from "../../../ports/log-source.ts";
-import type { RpcHandlers, ServedCall } from "../../../ports/rpc.ts";
+import type { RpcHandlers, ServerCallContext } from "../../../ports/rpc.ts";
 import {
   indexStats,
   parseIndexRequest,
@@ -82,7 +82,11 @@ interface Bounds {
 
 const ANY_TIME: Bounds = { start: -(2n ** 63n), end: 2n ** 63n - 1n };
 
-function selectOf(matchers: string, { start = 0n, end = 0n }: Bounds, call: ServedCall): Select {
+function selectOf(
+  matchers: string,
+  { start = 0n, end = 0n }: Bounds,
+  call: ServerCallContext,
+): Select {
   const select = parseIndexRequest({ matchers, from: 0, through: 0 }, call);
   return { ...select, from: start, through: end };
 }

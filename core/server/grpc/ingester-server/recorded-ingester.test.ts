@@ -19,8 +19,8 @@ import { printLabels } from "../../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import type { Limits } from "../../../model/limits.ts";
 import { DAY_MS } from "../../../model/schema.ts";
-import { SILENT } from "../../../ports/journal.ts";
-import { UNMETERED } from "../../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../../ports/logger.ts";
+import { NOOP_METER } from "../../../ports/meter.ts";
 import type { RpcFailure } from "../../../ports/rpc.ts";
 import { SimClock, settle } from "../../../sim/clock.ts";
 import { SimRpc } from "../../../sim/rpc.ts";
@@ -57,8 +57,8 @@ function given(of: Partial<Limits> = {}) {
     limits,
     codecs: portableCodecs,
     clock,
-    journal: SILENT,
-    meter: UNMETERED,
+    journal: NOOP_LOGGER,
+    meter: NOOP_METER,
   });
   const net = new SimRpc({ clock });
   const source = new IngesterSource(ingester);

@@ -15,7 +15,7 @@ import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import type { Block } from "../../../model/block.ts";
 import type { PushStream } from "../../../model/push.ts";
 import type { BlockHandle, Select, Span } from "../../../ports/log-source.ts";
-import type { ServedCall } from "../../../ports/rpc.ts";
+import type { ServerCallContext } from "../../../ports/rpc.ts";
 import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
 import { decodeMessage } from "../../../query/engine/plan/message.ts";
 import { AS_PUSHED } from "../../../query/remote/sent-streams.ts";
@@ -29,7 +29,7 @@ const SYMBOL_BYTES = 3;
 
 export async function* serveRows(
   request: MessageOf<typeof QUERY_REQUEST>,
-  call: ServedCall,
+  call: ServerCallContext,
   parts: MemoryParts & { readonly release: string | undefined },
 ): AsyncGenerator<Uint8Array> {
   const { selector, reader, start: from = 0n, end: through = 0n } = request;

@@ -3,13 +3,13 @@
 import { tenantOfCall } from "../../../cluster/rpc/caller.ts";
 import type { QUERY_REQUEST } from "../../../cluster/rpc/logproto.ts";
 import type { MessageOf } from "../../../cluster/rpc/message.ts";
-import type { LimitsOf } from "../../../model/limits.ts";
+import type { LimitsProvider } from "../../../model/limits.ts";
 import type { Schema } from "../../../model/schema.ts";
-import { msOf } from "../../../model/time.ts";
+import { nsToMs } from "../../../model/time.ts";
 import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { LogSource } from "../../../ports/log-source.ts";
-import type { ServedCall } from "../../../ports/rpc.ts";
+import type { ServerCallContext } from "../../../ports/rpc.ts";
 import { DeleteFilter } from "../../../storage/deletes/filter.ts";
 import { FilteredSource } from "../../../storage/deletes/filtered-source.ts";
 import { inShards, resolveShards } from "../../../storage/store/index/shard.ts";
@@ -18,7 +18,7 @@ import type { UploadedChunks } from "../../../storage/store/index/uploaded-chunk
 export interface MemoryParts {
   /** What is in memory, each line once. */
   readonly source: LogSource;
-  readonly limits: LimitsOf;
+  readonly limits: LimitsProvider;
   readonly search: ByteSearch;
   readonly clock: Clock;
   /** Chunks that are in the store, where others may not see them yet. */
@@ -34,12 +34,12 @@ export interface MemoryParts {
 export type ScopedRequest = Pick<MessageOf<typeof QUERY_REQUEST>, "start" | "shards" | "deletes">;
 
 /** Restricts a source to the shards of a request, and hides the lines of its pending deletes. */
-export function requestScope(request: ScopedRequest, call: ServedCall, parts: MemoryParts) {
+export function requestScope(request: ScopedRequest, call: ServerCallContext, parts: MemoryParts) {
   const tenant = tenantOfCall(call);
   const shards = resolveShards(request.shards, parts.schema, request.start ?? 0n);
   if (request.deletes.length === 0) return (source: LogSource) => inShards(source, shards);
   const deletes = request.deletes.map(({ selector: query, start, end }) => {
-    const range = { startMs: msOf(start), endMs: msOf(end), createdMs: 0 };
+    const range = { startMs: nsToMs(start), endMs: nsToMs(end), createdMs: 0 };
     return { ...range, tenant, query, id: query, part: 0, status: "received" } as const;
   });
   const filter = new DeleteFilter(deletes, { search: parts.search });

@@ -12,17 +12,17 @@ import {
   type SNAPSHOT_RESPONSE,
 } from "../../../cluster/rpc/snapshot.ts";
 import { encodePush } from "../../../ingest/codec/encode-proto.ts";
-import { BufferLoan } from "../../../lib/bytes/spare.ts";
+import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
-import { type Digests, joinDigests } from "../../../model/digests.ts";
+import { type Digests, mergeDigests } from "../../../model/digests.ts";
 import { BadRequest, Unavailable } from "../../../model/errors.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Codecs } from "../../../ports/codecs.ts";
-import type { HeldBlock, Span, StreamWindow } from "../../../ports/log-source.ts";
-import type { ServedCall } from "../../../ports/rpc.ts";
+import type { InMemoryBlock, Span, StreamWindow } from "../../../ports/log-source.ts";
+import type { ServerCallContext } from "../../../ports/rpc.ts";
 import {
   aggregateWindows,
   type PushdownOptions,
@@ -79,7 +79,7 @@ const sealedDigests = new WeakMap<Uint8Array, Digests>();
 
 export async function* serveSnapshot(
   requests: AsyncGenerator<Request>,
-  call: ServedCall,
+  call: ServerCallContext,
   parts: MemoryParts & SnapshotOptions,
 ): AsyncGenerator<Response> {
   const opening: Request["opening"] = (await requests.next()).value?.opening;
@@ -92,7 +92,7 @@ export async function* serveSnapshot(
   const memoryBytesMax = parts.limits.of(tenant).maxQueryMemoryBytes;
   const pacer = new Pacer(parts.clock, signal);
   const decoder = new BlockDecoder(parts, []);
-  const loan = new BufferLoan();
+  const loan = new BufferLease();
   try {
     const select = { tenant, matchers, from: bounds.low, through: bounds.high + 1n, signal, loan };
     const streams = await inShards(parts.source, opening.shards).streams(select);
@@ -163,7 +163,7 @@ async function* describeStreams(snapshot: Snapshot): AsyncGenerator<Response> {
     const labels = printLabels(stream.labels);
     const spans = (await findRuns(chunks, snapshot)).map(({ storedAs: ref, ...run }) => ({
       ...run,
-      digests: encodeDigests(joinDigests(run.digests)),
+      digests: encodeDigests(mergeDigests(run.digests)),
       storedAs: ref && { from: ref.fromMs, through: ref.throughMs, checksum: ref.checksum },
     }));
     streams.push({ labels, spans });
@@ -212,7 +212,7 @@ function tryAppend(run: Run, next: Run): boolean {
 }
 
 /** Undefined without rows in bounds. A head block cannot be cached, so only those rows are digested. */
-async function blockDigests(held: HeldBlock, { bounds, decoder, pacer }: Snapshot) {
+async function blockDigests(held: InMemoryBlock, { bounds, decoder, pacer }: Snapshot) {
   if (held.maxTime < bounds.low || held.minTime > bounds.high) return undefined;
   const key = "packed" in held.content ? held.content.packed : undefined;
   // Look again after yielding: the splits of one query want the same blocks.

@@ -15,7 +15,7 @@ import { Quorum } from "../../../cluster/rpc/quorum.ts";
 import { isUnimplemented } from "../../../cluster/rpc/status.ts";
 import { printMatchers } from "../../../lib/labels/matcher.ts";
 import { getOrInsert } from "../../../model/maps.ts";
-import { nsOf } from "../../../model/time.ts";
+import { msToNs } from "../../../model/time.ts";
 import type { PatternSource } from "../../../ports/patterns.ts";
 import type { Ring } from "../../../ports/ring.ts";
 
@@ -32,7 +32,7 @@ export function clusterPatterns(cluster: ClusterPatternsOptions): PatternSource 
     async patterns(tenant, { matchers, startMs, endMs, stepMs }, signal) {
       const step = Math.max(BUCKET_MS, stepMs);
       const query = printMatchers(matchers);
-      const request = { query, start: nsOf(startMs), end: nsOf(endMs), step };
+      const request = { query, start: msToNs(startMs), end: msToNs(endMs), step };
       const call = asTenant(tenant, { signal });
       const quorum = new Quorum(() => ingesters.everybody("read"), cluster, call);
       const replicas = quorum.call((peer, options) =>

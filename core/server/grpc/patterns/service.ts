@@ -10,7 +10,7 @@ import { observeAll } from "../../../ingest/ingester/observe.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { parseSelector } from "../../../logql/syntax/parse.ts";
-import { msOf } from "../../../model/time.ts";
+import { nsToMs } from "../../../model/time.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { PatternRequest } from "../../../ports/patterns.ts";
 import type { Pusher } from "../../../ports/pusher.ts";
@@ -67,5 +67,10 @@ function parseRequest({
   end = 0n,
   step,
 }: MessageOf<typeof PATTERNS_REQUEST>): PatternRequest {
-  return { matchers: parseSelector(query), startMs: msOf(start), endMs: msOf(end), stepMs: step };
+  return {
+    matchers: parseSelector(query),
+    startMs: nsToMs(start),
+    endMs: nsToMs(end),
+    stepMs: step,
+  };
 }

@@ -3,7 +3,7 @@
  * and the cluster has to be whole again by itself.
  */
 import { utf8 } from "../../../lib/bytes/text.ts";
-import { labelsOf, printLabels } from "../../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../../lib/labels/labels.ts";
 import { assert } from "../../../model/errors.ts";
 import type { PushStream } from "../../../model/push.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
@@ -232,7 +232,7 @@ function streamOf(
   time: bigint,
   line: string,
 ): PushStream {
-  const set = labelsOf(labels);
+  const set = createLabels(labels);
   const text = utf8(line);
   const starts = Uint32Array.of(0);
   const ends = Uint32Array.of(text.length);

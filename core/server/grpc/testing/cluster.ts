@@ -25,8 +25,8 @@ import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { Unavailable } from "../../../model/errors.ts";
 import type { Limits } from "../../../model/limits.ts";
-import { SILENT } from "../../../ports/journal.ts";
-import { UNMETERED } from "../../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../../ports/logger.ts";
+import { NOOP_METER } from "../../../ports/meter.ts";
 import type { Pusher } from "../../../ports/pusher.ts";
 import type { Ring } from "../../../ports/ring.ts";
 import { Querier } from "../../../query/engine/service.ts";
@@ -146,8 +146,8 @@ export class SimCluster {
     const address = `${host}:7946`;
     const mistake = this.#mistake;
     const codec = mistakenCodec(ringCodec(clock, 300_000), mistake);
-    const store = new KeyValueStore([codec], SILENT);
-    const told = { clock, random: this.random, journal: SILENT, meter: UNMETERED };
+    const store = new KeyValueStore([codec], NOOP_LOGGER);
+    const told = { clock, random: this.random, journal: NOOP_LOGGER, meter: NOOP_METER };
     const gossip = new GossipMember({
       self: {
         name: `${name}-${member.boots}`,
@@ -171,7 +171,7 @@ export class SimCluster {
         mistake === "nobody looks for lost members" || gossip.hasAliveMember(to),
       settings: { pauseMinMs: 1000, pauseMaxMs: 60_000, triesMax: 10, rejoinMs: 0 },
       clock,
-      journal: SILENT,
+      journal: NOOP_LOGGER,
       signal: ending.signal,
     };
     void joinOnce(joining).then(async (reached) => {
@@ -189,7 +189,7 @@ export class SimCluster {
     const pusher = new RingPusher({
       ring: asked,
       clock,
-      meter: UNMETERED,
+      meter: NOOP_METER,
       retryMs: PUSH_TIMEOUT_MS,
       pusherAt: (instance) => {
         const way = remotePusher(peers.at(instance.address), PUSH_TIMEOUT_MS);
@@ -216,8 +216,8 @@ export class SimCluster {
       limits,
       codecs: portableCodecs,
       clock,
-      journal: SILENT,
-      meter: UNMETERED,
+      journal: NOOP_LOGGER,
+      meter: NOOP_METER,
     });
     const life = new IngesterLife(
       ...([ingester, NO_STORE] as const),
@@ -234,7 +234,7 @@ export class SimCluster {
       key: KEY,
       clock,
       random: this.random,
-      journal: SILENT,
+      journal: NOOP_LOGGER,
       self: { id: name, address: calls, zone: "" },
       settings: {
         ...DEFAULT_LIFECYCLER,

@@ -13,8 +13,8 @@ import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import type { Limits } from "../../../model/limits.ts";
 import { DAY_MS, type Schema } from "../../../model/schema.ts";
-import { SILENT } from "../../../ports/journal.ts";
-import { UNMETERED } from "../../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../../ports/logger.ts";
+import { NOOP_METER } from "../../../ports/meter.ts";
 import type { RingMembers } from "../../../ports/ring.ts";
 import type { RpcPeer } from "../../../ports/rpc.ts";
 import { inlineWorkers } from "../../../ports/workers.ts";
@@ -154,8 +154,8 @@ export class TestIngesters {
       limits,
       codecs: portableCodecs,
       clock,
-      journal: SILENT,
-      meter: UNMETERED,
+      journal: NOOP_LOGGER,
+      meter: NOOP_METER,
     });
     const source = new IngesterSource(ingester);
     const stored = store?.(clock);

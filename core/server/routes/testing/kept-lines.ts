@@ -10,8 +10,8 @@ import { printLabels } from "../../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import type { QueryResult } from "../../../model/result.ts";
 import { SINGLE_TENANT, type Tenant } from "../../../model/tenant.ts";
-import { SILENT } from "../../../ports/journal.ts";
-import { UNMETERED } from "../../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../../ports/logger.ts";
+import { NOOP_METER } from "../../../ports/meter.ts";
 import { inlineWorkers } from "../../../ports/workers.ts";
 import { runTask } from "../../../query/engine/exchange/run-task.ts";
 import { sharedTask } from "../../../query/engine/exchange/shared-task.ts";
@@ -86,7 +86,7 @@ export async function querierOf(
     limits: LIMITS,
     codecs: portableCodecs,
     clock,
-    journal: SILENT,
+    journal: NOOP_LOGGER,
   };
   const bucket = new Bucket({
     ...parts,
@@ -101,7 +101,7 @@ export async function querierOf(
   const { blockSize: chunkBlockSize, targetSize: chunkTargetSize } = cut;
   const chunkRetainPeriodMs = cut.retained ? 60_000 : 0;
   const settings = { ...DEFAULT_INGESTER, chunkBlockSize, chunkTargetSize, chunkRetainPeriodMs };
-  const ingester = new Ingester({ ...parts, settings, meter: UNMETERED });
+  const ingester = new Ingester({ ...parts, settings, meter: NOOP_METER });
   const count = Math.floor((given.length * cut.flushed) / 10);
   const first = given.slice(0, count);
   const step = cut.flushLines ?? count;

@@ -3,12 +3,12 @@
 import { Flusher } from "../../../ingest/ingester/flush.ts";
 import { portableSearch as search } from "../../../lib/bytes/search.ts";
 import { portableCodecs as codecs } from "../../../lib/compress/codecs.ts";
-import { labelsOf } from "../../../lib/labels/labels.ts";
+import { createLabels } from "../../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import type { DeleteRequest } from "../../../model/delete-request.ts";
 import type { Limits } from "../../../model/limits.ts";
 import { SINGLE_TENANT, type Tenant } from "../../../model/tenant.ts";
-import { SILENT } from "../../../ports/journal.ts";
+import { NOOP_LOGGER } from "../../../ports/logger.ts";
 import type { TestEntry } from "../../../query/engine/scan/memory-scanner.ts";
 import { Querier } from "../../../query/engine/service.ts";
 import { SimClock } from "../../../sim/clock.ts";
@@ -42,10 +42,10 @@ export function replicaEntries(random: Random, count: number): TestEntry[] {
     const toEdge = 1e6 - Number(time % 1_000_000n) + (index % 2);
     time += BigInt(Math.floor(random.pick([...gapsNs, toEdge])));
     return {
-      labels: labelsOf({ app: "x", pod: index % 50 === 0 ? "slow" : `p${random.int(0, 3)}` }),
+      labels: createLabels({ app: "x", pod: index % 50 === 0 ? "slow" : `p${random.int(0, 3)}` }),
       time,
       line: `n=${index} level=${random.pick(["info", "warn", "error"])} said="${"so ".repeat(20)}"`,
-      metadata: index % 3 === 0 ? labelsOf({ side: `${index % 2}`, zone: "a" }) : [],
+      metadata: index % 3 === 0 ? createLabels({ side: `${index % 2}`, zone: "a" }) : [],
     };
   });
 }
@@ -60,7 +60,7 @@ export async function clusterOf(replicas: readonly Replica[], options: ReplicaOp
     limits,
     codecs,
     clock: new SimClock(now),
-    journal: SILENT,
+    journal: NOOP_LOGGER,
     objects: new MemoryObjectStore(),
     form: "plain",
     indexPrefix: "index/",

@@ -3,7 +3,7 @@
 import { crc32c } from "../../../lib/bytes/crc32c.ts";
 import { ByteWriter } from "../../../lib/bytes/writer.ts";
 import { fingerprint } from "../../../lib/labels/fingerprint.ts";
-import { labelsOf, labelValue, printLabels } from "../../../lib/labels/labels.ts";
+import { createLabels, labelValue, printLabels } from "../../../lib/labels/labels.ts";
 import { blockOf } from "../../../logql/stages/testing/blocks.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import type { DeleteRequest } from "../../../model/delete-request.ts";
@@ -11,10 +11,10 @@ import type { Labels } from "../../../model/labels.ts";
 import type { Limits } from "../../../model/limits.ts";
 import { DAY_MS, type Schema } from "../../../model/schema.ts";
 import type { Tenant } from "../../../model/tenant.ts";
-import { nsOf } from "../../../model/time.ts";
+import { msToNs } from "../../../model/time.ts";
 import { type Codecs, ENCODINGS } from "../../../ports/codecs.ts";
-import { SILENT } from "../../../ports/journal.ts";
-import { UNMETERED } from "../../../ports/meter.ts";
+import { NOOP_LOGGER } from "../../../ports/logger.ts";
+import { NOOP_METER } from "../../../ports/meter.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { Random } from "../../../sim/random.ts";
@@ -71,12 +71,12 @@ export class World {
   #uploads = 0;
 
   constructor(options: { nowMs: number; objects?: MemoryObjectStore }) {
-    this.clock = new SimClock(nsOf(options.nowMs));
+    this.clock = new SimClock(msToNs(options.nowMs));
     this.objects = options.objects ?? new MemoryObjectStore({ nowMs: () => this.clock.nowMs() });
     this.requests = new BucketDeleteRequests({
       objects: this.objects,
       clock: this.clock,
-      journal: SILENT,
+      journal: NOOP_LOGGER,
     });
   }
 
@@ -91,8 +91,10 @@ export class World {
     bucket = this.bucket(`up-${this.#uploads++}`),
   ): Promise<void> {
     for (const { tenant, labels, lines } of chunks) {
-      const set = labelsOf(labels);
-      const block = blockOf(lines.map(({ timeMs, ...rest }) => ({ time: nsOf(timeMs), ...rest })));
+      const set = createLabels(labels);
+      const block = blockOf(
+        lines.map(({ timeMs, ...rest }) => ({ time: msToNs(timeMs), ...rest })),
+      );
       const chunk = await encodeChunk([block], {
         format: 4,
         encoding: ENCODINGS.none,
@@ -141,8 +143,8 @@ export class World {
       schema: SCHEMA,
       codecs: CODECS,
       clock: this.clock,
-      journal: SILENT,
-      meter: UNMETERED,
+      journal: NOOP_LOGGER,
+      meter: NOOP_METER,
       random: new Random(7),
       tenantLimits: {
         of: (tenant) => ({ ...DEFAULT_LIMITS, ...this.#limits.get(tenant) }),
@@ -229,7 +231,7 @@ export class World {
       objects: this.objects,
       codecs: CODECS,
       clock: this.clock,
-      journal: SILENT,
+      journal: NOOP_LOGGER,
       limits: { of: () => DEFAULT_LIMITS },
       schema: SCHEMA,
       form: "plain",

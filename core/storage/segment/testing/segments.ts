@@ -7,7 +7,7 @@ import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import type { TestEntry } from "../../../logql/stages/testing/blocks.ts";
 import type { Corrupt } from "../../../model/errors.ts";
 import { newScanStats } from "../../../model/stats.ts";
-import { msCeilOf, msOf } from "../../../model/time.ts";
+import { nsToMs, nsToMsCeil } from "../../../model/time.ts";
 import type { IndexAccess } from "../../../ports/chunk-index.ts";
 import { ENCODINGS } from "../../../ports/codecs.ts";
 import { writeChunk } from "../../chunk/encode.ts";
@@ -61,8 +61,8 @@ export function makeChunk(entries: readonly TestEntry[], blockRows = 50): Segmen
     blocks,
   });
   const ref = {
-    fromMs: msOf(entries[0]?.time ?? 0n),
-    throughMs: msCeilOf(entries.at(-1)?.time ?? 0n),
+    fromMs: nsToMs(entries[0]?.time ?? 0n),
+    throughMs: nsToMsCeil(entries.at(-1)?.time ?? 0n),
     checksum: crc32c(chunk),
   };
   return { fingerprint: 2n ** 64n - 1n, ref, chunk };

@@ -3,9 +3,9 @@
  * name: a bucket that was copied between a disk and S3 keeps the names that it had.
  */
 
-import { shared } from "../../../lib/bytes/copy.ts";
+import { toSharedMemory } from "../../../lib/bytes/copy.ts";
 import { type CacheRegion, MemoryCache } from "../../../lib/cache/cache.ts";
-import { Away, Corrupt } from "../../../model/errors.ts";
+import { Corrupt, StoreUnreachable } from "../../../model/errors.ts";
 import { getOrInsert } from "../../../model/maps.ts";
 import { periodAt, type Schema, type SchemaVersion } from "../../../model/schema.ts";
 import type { ScanStats } from "../../../model/stats.ts";
@@ -131,7 +131,7 @@ export class ChunkStore {
       kb = blocks?.reduce((sum, block) => sum + block.uncompressedSize / 1024, 0);
     } catch (error) {
       // Not cached, because an outage ends.
-      if (unreadable(error) instanceof Away) return place.ref.kb;
+      if (unreadable(error) instanceof StoreUnreachable) return place.ref.kb;
     }
     kb ??= place.ref.kb;
     this.#sizes.set(key, kb, SIZE_ENTRY_BYTES);
@@ -153,7 +153,7 @@ export class ChunkStore {
       if (stats !== undefined) stats.chunkRequestBytes += bytes.length;
       meter?.observe("loki_chunk_fetcher_fetched_size_bytes", bytes.length, { source: "store" });
       // A cached chunk is copied to shared memory once, not for each task that reads it.
-      chunk = openAs(place, isShared && this.#cache.maxBytes > 0 ? shared(bytes) : bytes);
+      chunk = openAs(place, isShared && this.#cache.maxBytes > 0 ? toSharedMemory(bytes) : bytes);
       return chunk;
     } finally {
       const status = chunk ? "success" : "failure";

@@ -6,7 +6,7 @@ import { bucketOver, linesOf, smallBucket } from "../../../../fixtures/repair/sm
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { ENCODINGS } from "../../../ports/codecs.ts";
-import type { Journal } from "../../../ports/journal.ts";
+import type { Journal } from "../../../ports/logger.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
 import { Buckets } from "../objects/buckets.ts";
 import { takeBoltLeftovers } from "./leftovers.ts";

@@ -8,8 +8,8 @@ import { Served, START } from "../../../../fixtures/http/served.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
-import type { Journal } from "../../../ports/journal.ts";
-import { UNMETERED } from "../../../ports/meter.ts";
+import type { Journal } from "../../../ports/logger.ts";
+import { NOOP_METER } from "../../../ports/meter.ts";
 import type { GetOptions } from "../../../ports/object-store.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
@@ -82,7 +82,7 @@ class World {
       cache,
       clock,
       journal,
-      meter: UNMETERED,
+      meter: NOOP_METER,
       resyncMs: 300_000,
       ready: {
         of: (tenant) => tenants[tenant] ?? readyDays,

@@ -13,7 +13,7 @@ import { crc32c } from "../../../lib/bytes/crc32c.ts";
 import { Corrupt, Unavailable } from "../../../model/errors.ts";
 import { groupBy } from "../../../model/maps.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import type { Journal } from "../../../ports/journal.ts";
+import type { Journal } from "../../../ports/logger.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { listKeys } from "../objects/list-keys.ts";
 

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryCache } from "../../../lib/cache/cache.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
-import { labelsOf } from "../../../lib/labels/labels.ts";
+import { createLabels } from "../../../lib/labels/labels.ts";
 import { Unavailable } from "../../../model/errors.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
-import { UNMETERED } from "../../../ports/meter.ts";
+import { NOOP_METER } from "../../../ports/meter.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
 import { IndexWriter } from "../../tsdb/writer.ts";
@@ -27,13 +27,13 @@ async function given(readersBytes: number, memory = new MemoryCache()) {
     prefix: "index/",
     readersBytes,
     memory,
-    meter: { ...UNMETERED, gauge: (_, bytes) => (gauge.bytes = bytes) },
+    meter: { ...NOOP_METER, gauge: (_, bytes) => (gauge.bytes = bytes) },
   });
   for (const name of FILES) {
     const writer = new IndexWriter({ version: 3 });
     for (let at = 0; at < SERIES; at++) {
       const chunk = { fromMs: 1, throughMs: 2, checksum: at, kb: 1, entries: 1 };
-      writer.add(labelsOf({ app: `${name}-${at}` }), BigInt(at), [chunk]);
+      writer.add(createLabels({ app: `${name}-${at}` }), BigInt(at), [chunk]);
     }
     await files.upload("index_1", `${SINGLE_TENANT}/${name}.tsdb`, writer.finish());
   }

@@ -6,8 +6,8 @@
 import { type CacheRegion, MemoryCache, type Sized } from "../../../lib/cache/cache.ts";
 import type { SchemaVersion } from "../../../model/schema.ts";
 import { type Codecs, ENCODINGS } from "../../../ports/codecs.ts";
-import type { Journal } from "../../../ports/journal.ts";
-import { type Meter, UNMETERED } from "../../../ports/meter.ts";
+import type { Journal } from "../../../ports/logger.ts";
+import { type Meter, NOOP_METER } from "../../../ports/meter.ts";
 import { IndexReader } from "../../tsdb/reader.ts";
 import { GZIP_SUFFIX, isBoltKey, parseIndexKey, TENANT_LABEL } from "../../tsdb/table.ts";
 import { counted } from "../metered.ts";
@@ -125,7 +125,7 @@ export class IndexFiles {
     bytes: Uint8Array,
     packed?: Uint8Array,
   ): Promise<string> {
-    const { codecs, prefix, objects, meter = UNMETERED, cache } = this.#options;
+    const { codecs, prefix, objects, meter = NOOP_METER, cache } = this.#options;
     const stored = packed ?? (await codecs.compress(ENCODINGS.gzip, bytes));
     const key = `${prefix}${table}/${name}${GZIP_SUFFIX}`;
     const put = () => objects.put(key, stored);

@@ -7,7 +7,7 @@ import { labelsKey } from "../../../lib/labels/labels.ts";
 import { matchesAll } from "../../../lib/labels/matcher.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import { getOrInsert } from "../../../model/maps.ts";
-import { indexVersionOf } from "../../../model/schema.ts";
+import { getIndexVersion } from "../../../model/schema.ts";
 import type { Tenant } from "../../../model/tenant.ts";
 import { overlaps } from "../../tsdb/chunk-list.ts";
 import { type IndexedSeries, orderChunks } from "../../tsdb/series-cache.ts";
@@ -81,7 +81,7 @@ export class IndexHead {
 }
 
 export function buildHeadFile({ table, tenants }: HeadTable): Uint8Array {
-  const writer = new IndexWriter({ version: indexVersionOf(table.period) });
+  const writer = new IndexWriter({ version: getIndexVersion(table.period) });
   for (const [tenant, series] of tenants) {
     for (const { stream, chunks } of series.values()) {
       writer.add(withTenant(stream.labels, tenant), stream.fingerprint, chunks);

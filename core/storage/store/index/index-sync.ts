@@ -4,10 +4,10 @@
  * so do tables that nobody asks for.
  */
 
-import { pooled } from "../../../lib/concurrency/pooled.ts";
+import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
 import { DAY_MS } from "../../../model/schema.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import type { Journal } from "../../../ports/journal.ts";
+import type { Journal } from "../../../ports/logger.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import { parseIndexKey, tableNumber } from "../../tsdb/table.ts";
 import { counted } from "../metered.ts";
@@ -83,7 +83,7 @@ export class IndexSync {
       wanted.push(...(await files.folder(`${table}/${tenant}`, { fresh: true })).keys);
     }
     journal.log("debug", "listed files", { "table-name": table, count: wanted.length });
-    await pooled(wanted, CONCURRENT_FETCHES, async (file) => {
+    await mapConcurrent(wanted, CONCURRENT_FETCHES, async (file) => {
       try {
         if (!(await cache.has(files.cachePath(file)))) await files.download(file);
       } catch (err) {

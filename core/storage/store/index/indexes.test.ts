@@ -6,7 +6,7 @@ import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
-import { SILENT } from "../../../ports/journal.ts";
+import { NOOP_LOGGER } from "../../../ports/logger.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
 import { Bucket } from "../bucket.ts";
@@ -40,7 +40,7 @@ async function ask(objects: ChangingStore): Promise<{ chunks: number; warnings: 
     objects,
     codecs: portableCodecs,
     clock: new SimClock(START),
-    journal: SILENT,
+    journal: NOOP_LOGGER,
     limits: { of: () => DEFAULT_LIMITS },
     form: "plain",
     indexPrefix: "index/",

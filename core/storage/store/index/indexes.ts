@@ -3,16 +3,16 @@
  * (all tenants together) and from the compactor (one tenant each); several may name one chunk.
  */
 
-import { pooled } from "../../../lib/concurrency/pooled.ts";
-import { startedAhead } from "../../../lib/concurrency/started-ahead.ts";
+import { mapWithLookahead } from "../../../lib/concurrency/lookahead.ts";
+import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
 import { labelValue } from "../../../lib/labels/labels.ts";
 import { compileMatcher } from "../../../lib/labels/matcher.ts";
-import { distinctStreams, numbersByPlace } from "../../../lib/labels/stream-numbers.ts";
+import { distinctStreams, numbersByFingerprint } from "../../../lib/labels/stream-numbers.ts";
 import type { StreamId } from "../../../model/block.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import { DAY_MS } from "../../../model/schema.ts";
 import { addWarning } from "../../../model/stats.ts";
-import { msOf } from "../../../model/time.ts";
+import { nsToMs } from "../../../model/time.ts";
 import type { Select } from "../../../ports/log-source.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import { overlaps, type Window } from "../../tsdb/chunk-list.ts";
@@ -61,7 +61,7 @@ export class Indexes {
 
   async streams(select: Select): Promise<StreamId[]> {
     const streams = (await this.#find(select, "chunks")).map(({ stream }) => stream);
-    return distinctStreams([streams], numbersByPlace);
+    return distinctStreams([streams], numbersByFingerprint);
   }
 
   async labelNames(select: Select): Promise<string[]> {
@@ -115,9 +115,9 @@ export class Indexes {
     const visited = new Set<string>();
     let tables = (await files.tables(freshness)).filter((name) => isWanted(name, window)).reverse();
     for (let round = 0; round < LISTINGS_MAX && tables.length > 0; round++) {
-      const listed = await pooled(tables, CONCURRENT_FETCHES, list);
+      const listed = await mapConcurrent(tables, CONCURRENT_FETCHES, list);
       const keys = listed.flat().filter((key) => !visited.has(key));
-      const opened = startedAhead(keys, CONCURRENT_FETCHES, (key) =>
+      const opened = mapWithLookahead(keys, CONCURRENT_FETCHES, (key) =>
         files.open(key).catch(unreadable),
       );
       for await (const [key, file] of opened) {
@@ -139,12 +139,12 @@ export class Indexes {
 
 /** An index window excludes its end: one more millisecond keeps what shares the last one. */
 export function indexWindow({ from, through }: Select): Window {
-  return { fromMs: msOf(from), throughMs: msOf(through) + 1 };
+  return { fromMs: nsToMs(from), throughMs: nsToMs(through) + 1 };
 }
 
 /** Each stream once, with its chunks in order. The inputs are shared and stay unchanged. */
 function mergeSeries(found: readonly IndexedSeries[]): IndexedSeries[] {
-  const numbers = numbersByPlace([found.map(({ stream }) => stream)])[0]!;
+  const numbers = numbersByFingerprint([found.map(({ stream }) => stream)])[0]!;
   const merged: IndexedSeries[] = [];
   const combined = new Array<ChunkRef[] | undefined>(found.length);
   for (let at = 0; at < found.length; at++) {

@@ -12,7 +12,7 @@ import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { DAY_MS, type Schema } from "../../../model/schema.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import { ENCODINGS } from "../../../ports/codecs.ts";
-import type { Journal } from "../../../ports/journal.ts";
+import type { Journal } from "../../../ports/logger.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
 import { frameRecord } from "../../wal/frame.ts";

@@ -14,7 +14,7 @@ import { fromUtf8 } from "../../../lib/bytes/text.ts";
 import { Corrupt } from "../../../model/errors.ts";
 import { groupBy } from "../../../model/maps.ts";
 import { type Codecs, ENCODINGS } from "../../../ports/codecs.ts";
-import type { Journal } from "../../../ports/journal.ts";
+import type { Journal } from "../../../ports/logger.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { IndexReader } from "../../tsdb/reader.ts";
 import { boltIngesterName, parseFileName } from "../../tsdb/table.ts";

@@ -1,7 +1,7 @@
 /** Listings that are kept, renewed beside those who ask, and that lag. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Away, Unavailable } from "../../../model/errors.ts";
+import { StoreUnreachable, Unavailable } from "../../../model/errors.ts";
 import type { CallOptions, Folders, GetOptions } from "../../../ports/object-store.ts";
 import { SimClock, settle } from "../../../sim/clock.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
@@ -31,7 +31,7 @@ class OddStore extends MemoryObjectStore {
   override async folders(prefix: string, options?: CallOptions): Promise<Folders> {
     this.asked.push(`list ${prefix}`);
     if (this.mode === "hangs") return await new Promise(() => {});
-    if (this.mode === "away") throw new Away("no answer");
+    if (this.mode === "away") throw new StoreUnreachable("no answer");
     return this.#old.get(prefix) ?? (await super.folders(prefix, options));
   }
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { fingerprint } from "../../../lib/labels/fingerprint.ts";
-import { labelsOf, printLabels } from "../../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../../lib/labels/labels.ts";
 import { compileMatcher } from "../../../lib/labels/matcher.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import { Corrupt } from "../../../model/errors.ts";
@@ -49,7 +49,7 @@ const chunks = fc.oneof(
 const series = fc.uniqueArray(
   fc.record({
     tenant: fc.constantFrom(...TENANTS),
-    labels: fc.dictionary(name, value, { maxKeys: 3 }).map((pairs) => labelsOf(pairs)),
+    labels: fc.dictionary(name, value, { maxKeys: 3 }).map((pairs) => createLabels(pairs)),
     // Some share a fingerprint that is not that of their labels.
     collides: fc.boolean(),
     chunks,
@@ -125,7 +125,7 @@ test("a damaged file says the same of its damage, and gives the same of the rest
 test("a selected series is decoded once, and not cached where there is no room", () => {
   const all = ["x", "y", "z"].map((value, at) => ({
     tenant: TENANT,
-    labels: labelsOf({ a: value }),
+    labels: createLabels({ a: value }),
     collides: false,
     chunks: [{ fromMs: 10, throughMs: 20, checksum: at, kb: 1, entries: 1 }],
   }));

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { fingerprint } from "../../../lib/labels/fingerprint.ts";
-import { labelsOf } from "../../../lib/labels/labels.ts";
+import { createLabels } from "../../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
-import { SILENT } from "../../../ports/journal.ts";
+import { NOOP_LOGGER } from "../../../ports/logger.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { SIM_SCHEMA } from "../../../sim/schema.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
@@ -21,7 +21,7 @@ test("an ingester that comes back names what it uploaded in the last minutes", a
   const started = (instance: string) => {
     const uploader = `${instance}-${clock.now()}`;
     const place = { objects, form: "plain", indexPrefix: "index/", uploader } as const;
-    const own = { schema: SIM_SCHEMA, limits: { of: () => DEFAULT_LIMITS }, journal: SILENT };
+    const own = { schema: SIM_SCHEMA, limits: { of: () => DEFAULT_LIMITS }, journal: NOOP_LOGGER };
     const buckets = new Buckets([new Bucket({ ...own, ...place, codecs: portableCodecs, clock })]);
     // The chunks themselves do not matter here.
     const put = async (chunk: StoredChunk) => buckets.remember(chunk);
@@ -29,7 +29,7 @@ test("an ingester that comes back names what it uploaded in the last minutes", a
     return { buckets, uploaded: new UploadedChunks(sink, { clock, schema: SIM_SCHEMA }) };
   };
   const stores = async ({ uploaded }: ReturnType<typeof started>, app: string) => {
-    const labels = labelsOf({ app });
+    const labels = createLabels({ app });
     const fromMs = clock.nowMs();
     const ref = { fromMs, throughMs: fromMs + 1000, checksum: 7, kb: 1, entries: 1 };
     const place = { tenant: SINGLE_TENANT, labels, fingerprint: fingerprint(labels), ref };

@@ -7,7 +7,7 @@
 import type { StreamId } from "../../../model/block.ts";
 import { BadRequest } from "../../../model/errors.ts";
 import { isBolt, periodAt, type Schema } from "../../../model/schema.ts";
-import { msOf } from "../../../model/time.ts";
+import { nsToMs } from "../../../model/time.ts";
 import type { LogSource } from "../../../ports/log-source.ts";
 import { computeRowShard, computeSeriesId } from "../../boltdb/series-id.ts";
 
@@ -39,7 +39,7 @@ export function resolveShards(
   start: bigint,
 ): readonly string[] {
   if (shards === undefined) return [];
-  if (!isBolt(periodAt(schema ?? [], msOf(start)))) return shards;
+  if (!isBolt(periodAt(schema ?? [], nsToMs(start)))) return shards;
   return shards.map((text) => (NUMBERED.test(text) ? BY_SERIES_ID + text : text));
 }
 

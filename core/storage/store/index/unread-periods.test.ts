@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { DAY_MS, type Schema, type SchemaPeriod } from "../../../model/schema.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
-import { nsOf } from "../../../model/time.ts";
+import { msToNs } from "../../../model/time.ts";
 import { describeUnread, unreadPeriods, unreadSource, writtenSchema } from "./unread-periods.ts";
 
 /** The first days of these months of 2024. */
@@ -59,8 +59,8 @@ test("only a question that reaches back is told", async () => {
   const source = unreadSource(unreadPeriods(SCHEMA));
   const told = async (fromMs: number, throughMs: number) => {
     const stats = newScanStats();
-    const from = nsOf(fromMs);
-    const through = nsOf(throughMs);
+    const from = msToNs(fromMs);
+    const through = msToNs(throughMs);
     const select = { tenant: SINGLE_TENANT, matchers: [], from, through, stats };
     assert.deepEqual(await source.streams(select), []);
     return stats.warnings.length;

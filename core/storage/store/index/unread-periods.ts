@@ -5,7 +5,7 @@
  */
 import type { Schema, SchemaPeriod } from "../../../model/schema.ts";
 import { addWarning } from "../../../model/stats.ts";
-import { msOf } from "../../../model/time.ts";
+import { nsToMs } from "../../../model/time.ts";
 import type { LogSource, Select } from "../../../ports/log-source.ts";
 
 export interface UnreadPeriod {
@@ -71,7 +71,7 @@ function dayOf(ms: number): string {
 export function unreadSource(periods: readonly UnreadPeriod[]): LogSource {
   const warn = async ({ from, through, stats }: Select) => {
     for (const period of periods) {
-      if (msOf(from) < period.endMs && msOf(through) > period.fromMs) {
+      if (nsToMs(from) < period.endMs && nsToMs(through) > period.fromMs) {
         addWarning(stats, describeUnread(period));
       }
     }

@@ -9,7 +9,7 @@ import { type Labels, METRIC_NAME } from "../../../model/labels.ts";
 import { getOrInsert, groupBy } from "../../../model/maps.ts";
 import { periodAt, type Schema } from "../../../model/schema.ts";
 import { storedTenant } from "../../../model/tenant.ts";
-import { msOf } from "../../../model/time.ts";
+import { nsToMs } from "../../../model/time.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Select, StreamVolume } from "../../../ports/log-source.ts";
 import { chunkKey } from "../../chunk/keys.ts";
@@ -117,7 +117,11 @@ export class UploadedChunks implements ChunkSink {
 
   /** The same chunks by stream, with the sizes that the index has for them. */
   volumes(select: Select): StreamVolume[] {
-    const window = { fromMs: msOf(select.from), throughMs: msOf(select.through), wholeKb: true };
+    const window = {
+      fromMs: nsToMs(select.from),
+      throughMs: nsToMs(select.through),
+      wholeKb: true,
+    };
     const streams = groupBy(this.#matching(select), ({ labels }) => printLabels(labels));
     return Array.from(streams.values(), (chunks) => {
       const { labels, fingerprint } = chunks[0]!;
@@ -128,8 +132,8 @@ export class UploadedChunks implements ChunkSink {
 
   *#matching({ tenant, matchers, from, through }: Select): Generator<IndexEntry> {
     const compiled = matchers.filter(({ name }) => name !== METRIC_NAME).map(compileMatcher);
-    const fromMs = msOf(from);
-    const throughMs = msOf(through);
+    const fromMs = nsToMs(from);
+    const throughMs = nsToMs(through);
     const tested = new Map<Labels, boolean>();
     const seenMs = this.#parts.clock.nowMs() - SEEN_MS;
     for (const { chunks, doneMs } of this.#uploads) {

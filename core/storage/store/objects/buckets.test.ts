@@ -7,13 +7,13 @@ import { DEFAULT_INGESTER } from "../../../ingest/ingester/settings.ts";
 import { portableSearch } from "../../../lib/bytes/search.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
-import { labelsOf, printLabels } from "../../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { DAY_MS, type Schema } from "../../../model/schema.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
-import { nsOf } from "../../../model/time.ts";
-import { SILENT } from "../../../ports/journal.ts";
-import { UNMETERED } from "../../../ports/meter.ts";
+import { msToNs } from "../../../model/time.ts";
+import { NOOP_LOGGER } from "../../../ports/logger.ts";
+import { NOOP_METER } from "../../../ports/meter.ts";
 import { Querier } from "../../../query/engine/service.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
@@ -38,10 +38,16 @@ interface World {
 const LIMITS = {
   of: () => ({ ...DEFAULT_LIMITS, rejectOldSamples: false, maxEntriesLimitPerQuery: 0 }),
 };
-const clock = new SimClock(nsOf((BORDER + 2) * DAY_MS));
+const clock = new SimClock(msToNs((BORDER + 2) * DAY_MS));
 
 function bucketsOf(world: World): Buckets {
-  const shared = { codecs: portableCodecs, clock, limits: LIMITS, journal: SILENT, schema: SCHEMA };
+  const shared = {
+    codecs: portableCodecs,
+    clock,
+    limits: LIMITS,
+    journal: NOOP_LOGGER,
+    schema: SCHEMA,
+  };
   const make = (name: string, objects: MemoryObjectStore, form: "filesystem" | "plain") =>
     new Bucket({
       ...shared,
@@ -57,15 +63,15 @@ function bucketsOf(world: World): Buckets {
 /** Stores a line of stream `{app}` at each moment, counted in minutes from the border, in one chunk. */
 async function store(world: World, app: string, minutes: readonly number[]): Promise<void> {
   const settings = { ...DEFAULT_INGESTER, maxChunkAgeMs: 10 * DAY_MS };
-  const parts = { limits: LIMITS, codecs: portableCodecs, clock, journal: SILENT };
-  const ingester = new Ingester({ ...parts, settings, schema: SCHEMA, meter: UNMETERED });
-  const labels = labelsOf({ app });
+  const parts = { limits: LIMITS, codecs: portableCodecs, clock, journal: NOOP_LOGGER };
+  const ingester = new Ingester({ ...parts, settings, schema: SCHEMA, meter: NOOP_METER });
+  const labels = createLabels({ app });
   const texts = minutes.map((minute) => `${app} ${minute}`);
   const ends = new Uint32Array(texts.length);
   texts.reduce((end, text, row) => (ends[row] = end + text.length), 0);
   const rows = {
     rows: texts.length,
-    times: BigInt64Array.from(minutes, (minute) => nsOf(BORDER * DAY_MS + minute * MINUTE)),
+    times: BigInt64Array.from(minutes, (minute) => msToNs(BORDER * DAY_MS + minute * MINUTE)),
     text: utf8(texts.join("")),
     starts: ends.map((end, row) => end - texts[row]!.length),
     ends,
@@ -77,7 +83,7 @@ async function store(world: World, app: string, minutes: readonly number[]): Pro
 async function lines(world: World, query = '{app=~".+"}'): Promise<string[]> {
   const sources = [bucketsOf(world).source];
   const querier = new Querier({ sources, limits: LIMITS, clock, search: portableSearch });
-  const range = { start: nsOf((BORDER - 9) * DAY_MS), end: nsOf((BORDER + 9) * DAY_MS) };
+  const range = { start: msToNs((BORDER - 9) * DAY_MS), end: msToNs((BORDER + 9) * DAY_MS) };
   const answer = querier.lines(
     [SINGLE_TENANT],
     {
@@ -150,8 +156,8 @@ test("tables of a period that is in another store are not looked at", async () =
   const found = await sources.streams({
     tenant: SINGLE_TENANT,
     matchers: [],
-    from: nsOf((BORDER - 5) * DAY_MS),
-    through: nsOf(BORDER * DAY_MS - 1),
+    from: msToNs((BORDER - 5) * DAY_MS),
+    through: msToNs(BORDER * DAY_MS - 1),
   });
   assert.deepEqual(found, []);
 });

@@ -3,7 +3,7 @@
  * Loki's roles use too, ranges of index segments, and tsdb index files. A cache is not believed: its bytes are held against a checksum, and a chunk
  * that it says a replica has stored is looked for in the store.
  */
-import { shared } from "../../../lib/bytes/copy.ts";
+import { toSharedMemory } from "../../../lib/bytes/copy.ts";
 import { crc32c } from "../../../lib/bytes/crc32c.ts";
 import { ByteCursor } from "../../../lib/bytes/cursor.ts";
 import { ByteWriter } from "../../../lib/bytes/writer.ts";
@@ -32,7 +32,7 @@ export function cachedObjects(store: ObjectStore, caches: ObjectCaches): ObjectS
     if (chunk === undefined) return await store.get(name, options);
     const [known] = await cache.get([chunk.key]);
     if (known !== undefined && crc32c(known) === chunk.checksum)
-      return options.shared ? shared(known) : new Uint8Array(known);
+      return options.shared ? toSharedMemory(known) : new Uint8Array(known);
     const bytes = await store.get(name, options);
     if (bytes !== undefined) void cache.put(chunk.key, bytes);
     return bytes;

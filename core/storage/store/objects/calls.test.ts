@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Unavailable } from "../../../model/errors.ts";
-import { SILENT } from "../../../ports/journal.ts";
+import { NOOP_LOGGER } from "../../../ports/logger.ts";
 import { objectStoreContract } from "../../../ports/object-store.contract.ts";
 import type { CallOptions } from "../../../ports/object-store.ts";
 import { SimClock } from "../../../sim/clock.ts";
@@ -9,7 +9,7 @@ import { MemoryObjectStore } from "../../../sim/store.ts";
 import { StoreCalls } from "./calls.ts";
 
 objectStoreContract("among calls", async () =>
-  new StoreCalls({ clock: new SimClock(), journal: SILENT }).through(new MemoryObjectStore()),
+  new StoreCalls({ clock: new SimClock(), journal: NOOP_LOGGER }).through(new MemoryObjectStore()),
 );
 
 const BOUNDS = { silenceMs: 3000, totalMs: 20_000 };

@@ -4,7 +4,7 @@
  */
 import { Unavailable } from "../../../model/errors.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import type { Journal } from "../../../ports/journal.ts";
+import type { Journal } from "../../../ports/logger.ts";
 import type { CallOptions, ObjectStore } from "../../../ports/object-store.ts";
 
 export interface StopBounds {

@@ -1,13 +1,13 @@
 /** Builds and stores the segments for a set of chunks. Flush, catch-up, merge and rewrite all end here. */
 import { crc32c } from "../../../lib/bytes/crc32c.ts";
+import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
-import { pooled } from "../../../lib/concurrency/pooled.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import { Corrupt } from "../../../model/errors.ts";
 import type { Labels } from "../../../model/labels.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Codecs } from "../../../ports/codecs.ts";
-import type { Journal } from "../../../ports/journal.ts";
+import type { Journal } from "../../../ports/logger.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { decodeObject } from "../../chunk/object.ts";
@@ -108,7 +108,9 @@ async function writeSegment(
     while (batches.length > 0 && !isFull) {
       signal?.throwIfAborted();
       const batch = batches.shift()!;
-      const inputs = await pooled(batch, CONCURRENT_FETCHES, (chunk) => readInput(chunk, context));
+      const inputs = await mapConcurrent(batch, CONCURRENT_FETCHES, (chunk) =>
+        readInput(chunk, context),
+      );
       added.push(...batch.filter((_, i) => inputs[i] !== undefined));
       isFull = await build.add(inputs.filter((input) => input !== undefined));
     }

@@ -1,6 +1,6 @@
 /** Finds the segments that cover chunks: one listing per partition and one read per footer, both cached. */
 import type { CacheRegion, MemoryCache } from "../../../lib/cache/cache.ts";
-import { pooled } from "../../../lib/concurrency/pooled.ts";
+import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
 import { unlessAborted } from "../../../lib/concurrency/unless-aborted.ts";
 import { Corrupt, Unavailable } from "../../../model/errors.ts";
 import type {
@@ -11,7 +11,7 @@ import type {
 } from "../../../ports/chunk-index.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Codecs } from "../../../ports/codecs.ts";
-import type { Journal } from "../../../ports/journal.ts";
+import type { Journal } from "../../../ports/logger.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { openSegment, type Segment } from "../../segment/reader.ts";
@@ -109,7 +109,7 @@ export class SegmentCatalog implements ChunkIndex {
       }
       return found;
     };
-    const done = pooled(groupByPartition(keys), CONCURRENT_PARTITIONS, async (partition) => {
+    const done = mapConcurrent(groupByPartition(keys), CONCURRENT_PARTITIONS, async (partition) => {
       let found = 0;
       let searched: Listing | undefined;
       for (const ttlMs of [LISTING_TTL_MS, INCOMPLETE_LISTING_TTL_MS]) {
@@ -119,7 +119,9 @@ export class SegmentCatalog implements ChunkIndex {
         const files = listing.files.filter((file) =>
           partition.endsMs.some((ms) => file.firstEndMs <= ms && ms <= file.lastEndMs),
         );
-        const segments = await pooled(files, CONCURRENT_FOOTERS, (it) => this.#open(it, access));
+        const segments = await mapConcurrent(files, CONCURRENT_FOOTERS, (it) =>
+          this.#open(it, access),
+        );
         for (const [at, segment] of segments.entries())
           if (segment !== undefined) found += find(segment, files[at]!, partition);
         if (found === partition.positions.length) break;

@@ -5,7 +5,7 @@
  * There is no state besides the objects. Replacements are stored before their inputs are removed, and
  * a chunk belongs to the newest segment that lists it, so the work can be killed at any step.
  */
-import { startedAhead } from "../../../lib/concurrency/started-ahead.ts";
+import { mapWithLookahead } from "../../../lib/concurrency/lookahead.ts";
 import { Corrupt } from "../../../model/errors.ts";
 import { DAY_MS } from "../../../model/schema.ts";
 import type { ChunkPlace } from "../sink.ts";
@@ -152,7 +152,7 @@ async function survey(partition: Partition, context: ReconcileContext, counts: S
   const uncovered = new Set(weights.keys());
   const segments: SegmentState[] = [];
   const inspect = (file: SegmentFile) => inspectSegment(file, context, context.verifies);
-  for await (const [file, segment] of startedAhead(
+  for await (const [file, segment] of mapWithLookahead(
     files,
     context.verifies ? 1 : CONCURRENT_FOOTERS,
     inspect,

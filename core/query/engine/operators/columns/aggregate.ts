@@ -1,7 +1,7 @@
 /** Adds the samples of a column batch to range aggregations. */
 
 import { lowerBound } from "../../../../lib/bytes/lower-bound.ts";
-import { msCeilOf, NS_PER_MS } from "../../../../model/time.ts";
+import { NS_PER_MS, nsToMsCeil } from "../../../../model/time.ts";
 import type { Codes, Timestamps } from "../../../../ports/chunk-index.ts";
 import type { MetricConsumer } from "../../plan/physical.ts";
 import type { Accumulator } from "../range/accumulator.ts";
@@ -68,7 +68,7 @@ export class ColumnAggregator {
   }
 
   #edgeMs(time: bigint): number {
-    const ms = msCeilOf(time);
+    const ms = nsToMsCeil(time);
     if (time % NS_PER_MS !== 0n) this.ambiguousMs.push(ms);
     return ms;
   }

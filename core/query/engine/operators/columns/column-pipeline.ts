@@ -4,7 +4,7 @@
  * index cannot serve is left to the text scan.
  */
 
-import { viewOf } from "../../../../lib/bytes/copy.ts";
+import { toDataView } from "../../../../lib/bytes/copy.ts";
 import { lowerBound } from "../../../../lib/bytes/lower-bound.ts";
 import { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import { labelsKey } from "../../../../lib/labels/labels.ts";
@@ -107,7 +107,7 @@ export class ColumnPipeline implements FieldReader {
   #inputs = new Interner();
   #outcomes: Outcome[] = [];
   readonly #input = new Uint8Array(INPUT_BYTES_MAX);
-  readonly #inputView = viewOf(this.#input);
+  readonly #inputView = toDataView(this.#input);
   /** False once a stage needs the text: no later one ever runs. */
   #isReachable = true;
   #canDrop = false;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../../../fixtures/rounds.ts";
-import { labelsOf } from "../../../../lib/labels/labels.ts";
+import { createLabels } from "../../../../lib/labels/labels.ts";
 import { PipelineError } from "../../../../logql/stages/pipeline-error.ts";
 import { SINGLE_TENANT } from "../../../../model/tenant.ts";
 import {
@@ -75,10 +75,14 @@ class Generator extends Random {
     const pairs = (name: () => string, values: readonly string[]) =>
       Object.fromEntries(this.some(0, 2, () => [name(), this.pick(values)]));
     const streams = ["p", "q", "r"].map((pod) =>
-      labelsOf({ app: "x", pod, ...pairs(() => this.pick([...NAMES, ..."cdefg"]), ["1", "ask"]) }),
+      createLabels({
+        app: "x",
+        pod,
+        ...pairs(() => this.pick([...NAMES, ..."cdefg"]), ["1", "ask"]),
+      }),
     );
     const lines = this.some(4, 24, () => this.line());
-    const metadata = this.some(1, 4, () => labelsOf(pairs(() => this.name(), VALUES)));
+    const metadata = this.some(1, 4, () => createLabels(pairs(() => this.name(), VALUES)));
     return Array.from({ length: 120 }, (_, at) => ({
       labels: this.pick(streams),
       time: EPOCH + BigInt(at >> 3) * SECOND + this.pick(JITTER),
@@ -199,7 +203,7 @@ test("a query gives the same result from index columns as from text", async () =
 });
 
 const WORDS: TestEntry[] = Array.from({ length: 20 }, (_, at) => ({
-  labels: labelsOf({ app: "x" }),
+  labels: createLabels({ app: "x" }),
   time: EPOCH + BigInt(at) * SECOND,
   line: `a=word ${" ".repeat(60)}`,
   metadata: [],

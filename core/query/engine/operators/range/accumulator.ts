@@ -1,6 +1,6 @@
 /** What one series has collected: the state of a range aggregation between its samples and its steps. */
 
-import { grown } from "../../../../lib/bytes/copy.ts";
+import { growArray } from "../../../../lib/bytes/copy.ts";
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import type { Points } from "../vector/series.ts";
 import type { Origin } from "./fold.ts";
@@ -28,7 +28,7 @@ export function grownHeld<A extends Float64Array | Int32Array>(
 ): A {
   const length = Math.max(size, 2 * array.length);
   hold((length - array.length) * array.BYTES_PER_ELEMENT);
-  return grown(array, length);
+  return growArray(array, length);
 }
 
 /** The partial states of many series in two columns. Each accumulator defines its numbers per pane. */
@@ -81,10 +81,13 @@ export class StateWriter {
     this.paneCount += paneCount;
     this.numberCount += numberCount;
     if (this.paneCount > this.#panes.length) {
-      this.#panes = grown(this.#panes, Math.max(this.paneCount, 2 * this.#panes.length));
+      this.#panes = growArray(this.#panes, Math.max(this.paneCount, 2 * this.#panes.length));
     }
     if (this.numberCount > this.#numbers.length) {
-      this.#numbers = grown(this.#numbers, Math.max(this.numberCount, 2 * this.#numbers.length));
+      this.#numbers = growArray(
+        this.#numbers,
+        Math.max(this.numberCount, 2 * this.#numbers.length),
+      );
     }
   }
 }

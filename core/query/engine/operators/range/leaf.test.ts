@@ -8,7 +8,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import { fingerprint } from "../../../../lib/labels/fingerprint.ts";
-import { labelsOf } from "../../../../lib/labels/labels.ts";
+import { createLabels } from "../../../../lib/labels/labels.ts";
 import { LabelSet } from "../../../../logql/stages/label-set.ts";
 import type { StreamId } from "../../../../model/block.ts";
 import { NS_PER_MS } from "../../../../model/time.ts";
@@ -24,7 +24,7 @@ const BASE = 1_700_002_800_000_000_000n;
 const CLOCK = { now: () => BASE, nowMs: () => 0, ticksMs: () => 0, sleep: async () => {} };
 
 const STREAMS: readonly StreamId[] = ["a", "b", "c"].map((name) => {
-  const labels = labelsOf({ stream: name });
+  const labels = createLabels({ stream: name });
   return { labels, fingerprint: fingerprint(labels) };
 });
 
@@ -82,7 +82,7 @@ async function run(
   { unit, blockRows }: { unit: bigint; blockRows: number },
 ): Promise<(number | undefined)[]> {
   const leafRun = new LeafRun(leaf, steps, () => {});
-  const set = new LabelSet(labelsOf({ g: "x" }), new Uint8Array(1));
+  const set = new LabelSet(createLabels({ g: "x" }), new Uint8Array(1));
   const blocks = STREAMS.flatMap((stream, number) => {
     const own = given.filter((sample) => sample.stream === number).sort((a, b) => a.at - b.at);
     const pieces = [];

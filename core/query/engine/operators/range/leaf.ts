@@ -1,6 +1,6 @@
 /** A range aggregation at work: takes the samples of blocks, then gives its series at each step. */
 
-import { lanesOf } from "../../../../lib/bytes/lanes.ts";
+import { toLanes } from "../../../../lib/bytes/timestamp-lanes.ts";
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import { LabelSet } from "../../../../logql/stages/label-set.ts";
 import type { Samples } from "../../../../logql/stages/samples.ts";
@@ -62,12 +62,12 @@ export class LeafRun {
   /** Whether a row is in any window. */
   counts({ times }: Block, row: number): boolean {
     const { scale, live } = this.panes;
-    return live[this.panes.at(scale.at(lanesOf(times), row))] === 1;
+    return live[this.panes.at(scale.at(toLanes(times), row))] === 1;
   }
 
   /** Takes samples of a block. Their rows ascend; those outside all windows are passed over. */
   take(stream: StreamId, block: Block, { count, rows, labels, values }: Samples): void {
-    const lanes = lanesOf(block.times);
+    const lanes = toLanes(block.times);
     const panes = this.panes;
     const origin = { time: 0, hash: this.addsUp ? 0 : hashOf(stream) };
     let pane = 0;

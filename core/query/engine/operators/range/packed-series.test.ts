@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { labelsOf, printLabels } from "../../../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../../../lib/labels/labels.ts";
 import type { Accumulator } from "./accumulator.ts";
 import { StateWriter } from "./accumulator.ts";
 import { sumFold } from "./fold.ts";
@@ -35,7 +35,7 @@ test("SeriesReader gives the keys, labels and states that packSeries() was given
     fc.property(given, (all) => {
       const series = new Map(
         all.map(({ values, panes }) => {
-          const labels = labelsOf(values.map((each, at) => [NAMES[at]!, each]));
+          const labels = createLabels(values.map((each, at) => [NAMES[at]!, each]));
           return [printLabels(labels), { labels, accumulator: columnOf(panes) }] as const;
         }),
       );

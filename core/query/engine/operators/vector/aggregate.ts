@@ -1,5 +1,5 @@
 /** Vector aggregations that reduce the samples of each group and step to one value. */
-import { labelsOf, printLabels } from "../../../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../../../lib/labels/labels.ts";
 import type { Grouping } from "../../../../logql/syntax/ast.ts";
 import { type Labels, METRIC_NAME } from "../../../../model/labels.ts";
 import {
@@ -64,7 +64,7 @@ export async function* aggregate(
     const known = groups.get(key);
     if (known instanceof Group) return known.add(series);
     // Series that differ in an empty label are separate groups, which then have the same labels.
-    const output = grouping?.without ? labelsOf(labels) : labels;
+    const output = grouping?.without ? createLabels(labels) : labels;
     // Fast path: a grouping that was pushed down leaves one series per group, which is its result.
     if (known === undefined && output.length === series.labels.length && !reducer.finish) {
       context.budget.hold(seriesBytes(series));

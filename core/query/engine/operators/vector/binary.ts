@@ -1,5 +1,5 @@
 /** Binary operators: between a vector and a scalar, and between two vectors. */
-import { labelsOf, printLabels } from "../../../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../../../lib/labels/labels.ts";
 import { calculate, compare, isComparison } from "../../../../logql/syntax/arithmetic.ts";
 import type { VectorMatching } from "../../../../logql/syntax/ast.ts";
 import { BadRequest } from "../../../../model/errors.ts";
@@ -169,7 +169,7 @@ function signature(labels: Labels, { on, names }: VectorMatching): Labels {
 function outputLabels(matching: VectorMatching, many: Labels, one: Labels): Labels {
   if (matching.card === "one-to-one") return signature(many, matching);
   const included = one.filter(([name]) => matching.include.includes(name));
-  return labelsOf([...many.filter(([name]) => !matching.include.includes(name)), ...included]);
+  return createLabels([...many.filter(([name]) => !matching.include.includes(name)), ...included]);
 }
 
 function ambiguous({ card }: VectorMatching): MatchError {

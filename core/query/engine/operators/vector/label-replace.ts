@@ -1,6 +1,6 @@
 /** `label_replace(v, target, replacement, source, pattern)`. */
 
-import { labelsOf, labelValue, printLabels } from "../../../../lib/labels/labels.ts";
+import { createLabels, labelValue, printLabels } from "../../../../lib/labels/labels.ts";
 import { compileRegex } from "../../../../lib/regex/regex.ts";
 import { LimitExceeded } from "../../../../model/errors.ts";
 import type { LabelReplaceNode } from "../../plan/nodes.ts";
@@ -19,7 +19,10 @@ export async function* replaceLabels(
     const groups = regex.exec(labelValue(series.labels, source));
     if (groups === undefined) return series;
     const others = series.labels.filter(([name]) => name !== target);
-    const labels = labelsOf([...others, [target, expand(replacement, groups, regex.groupNames)]]);
+    const labels = createLabels([
+      ...others,
+      [target, expand(replacement, groups, regex.groupNames)],
+    ]);
     const key = printLabels(labels);
     budget.hold(2 * key.length);
     return { ...series, labels, key };

@@ -1,6 +1,6 @@
 /** The series that vector operators consume and produce. */
 
-import { grown } from "../../../../lib/bytes/copy.ts";
+import { growArray } from "../../../../lib/bytes/copy.ts";
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import { printLabels } from "../../../../lib/labels/labels.ts";
 import type { Labels } from "../../../../model/labels.ts";
@@ -78,8 +78,8 @@ export class Points {
 
   add(step: number, value: number): void {
     if (this.#count === this.#steps.length) {
-      this.#steps = grown(this.#steps);
-      this.#values = grown(this.#values);
+      this.#steps = growArray(this.#steps);
+      this.#values = growArray(this.#values);
     }
     this.#steps[this.#count] = step;
     this.#values[this.#count++] = value;

@@ -1,0 +1,108 @@
+/** Extracts the timestamp of a line with a layout or field that the user specified. */
+
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import { BadRequest } from "../../model/errors.ts";
+import { DateParser, type DateParserOptions } from "./date-parser.ts";
+import type { DetectedTimeFormat } from "./detect-timestamp.ts";
+import { readLineField } from "./read-field.ts";
+import { findInJson, findInLogfmt, type TimestampTest } from "./time-fields.ts";
+import { createTimeParser, FORMAT_NAMES, type TimePrefixParser } from "./time-format.ts";
+import type { TimeGuess } from "./time-of-day-parser.ts";
+import { findDateStart } from "./timestamp-prefix.ts";
+import { stripColours, unwrap } from "./unwrap.ts";
+
+/** The maximum length of a timestamp. */
+const TIME_BYTES = 64;
+
+/** The number of word starts at which a timestamp is tried. */
+const WORDS_MAX = 24;
+const WORD_START = /(?<=^|[\s[(<"'=|,;])[\w[]/g;
+/** In the middle of a line a smaller number is a count or an id, not a Unix time: September 2001. */
+const SECONDS_MIN = 1e9;
+
+export class ConfiguredTimestampFinder {
+  seconds = 0;
+  nanos = 0;
+  readonly learnt: DetectedTimeFormat = {
+    settled: undefined,
+    csv: undefined,
+    isDayFirst: undefined,
+  };
+  readonly repeatSeconds = 0;
+  readonly guesses: ReadonlySet<TimeGuess>;
+  readonly #field: string | undefined;
+  readonly #read: TimePrefixParser;
+
+  /** Throws BadRequest for a layout without any date or time element. */
+  constructor(
+    { layout, field }: { layout?: string | undefined; field?: string | undefined },
+    { zone, near }: DateParserOptions,
+  ) {
+    const date = new DateParser({ zone, near });
+    this.guesses = date.guesses;
+    this.#field = field;
+    const read =
+      layout === undefined
+        ? createAutoParser(date)
+        : createTimeParser(layout, { zone, nearMs: 1000 * near });
+    if (read === undefined) {
+      throw new BadRequest(
+        `"${layout}" is no form of times: want one such as 2006-01-02 15:04:05, %Y-%m-%d %H:%M:%S or ${FORMAT_NAMES.join(", ")}`,
+      );
+    }
+    this.#read = read;
+  }
+
+  /** Does nothing, since the format is specified. */
+  learn(): void {}
+
+  find(text: Uint8Array, start: number, end: number): boolean {
+    if (this.#field !== undefined) {
+      const line = fromUtf8(text, start, end);
+      const value =
+        readLineField(line, this.#field) ?? readLineField(unwrap(line).message, this.#field);
+      return value !== undefined && this.#parse(value);
+    }
+    const parseAt = this.#parseAt;
+    if (parseAt(text, start, end) || parseAt(text, findDateStart(text, start, end), end))
+      return true;
+    if (findInJson(text, start, end, parseAt) || findInLogfmt(text, start, end, parseAt))
+      return true;
+    return this.#findAtWordStarts(stripColours(fromUtf8(text, start, end)));
+  }
+
+  #findAtWordStarts(line: string): boolean {
+    if (/^\s/.test(line)) return false;
+    let words = 0;
+    for (const { index } of line.matchAll(WORD_START)) {
+      if (this.#parse(line.slice(index, index + TIME_BYTES)) && this.seconds >= SECONDS_MIN)
+        return true;
+      if (++words === WORDS_MAX) break;
+    }
+    return false;
+  }
+
+  readonly #parseAt: TimestampTest = (text, start, end) =>
+    this.#parse(fromUtf8(text, start, Math.min(end, start + TIME_BYTES)));
+
+  #parse(time: string): boolean {
+    const found = this.#read(time);
+    if (found === undefined) return false;
+    const seconds = Math.floor(Number(found.ns / 1_000_000_000n));
+    const nanos = Number(found.ns % 1_000_000_000n);
+    this.seconds = nanos < 0 ? seconds - 1 : seconds;
+    this.nanos = nanos < 0 ? nanos + 1e9 : nanos;
+    return true;
+  }
+}
+
+function createAutoParser(date: DateParser): TimePrefixParser {
+  return (time) => {
+    const text = utf8(time);
+    if (!date.read(text, 0, text.length)) return undefined;
+    return {
+      ns: BigInt(date.seconds) * 1_000_000_000n + BigInt(date.nanos),
+      rest: time.slice(date.end),
+    };
+  };
+}

@@ -1,0 +1,308 @@
+/**
+ * Parses the common timestamp formats of logs at a byte offset, without allocating strings:
+ *
+ *     2023-10-28T03:00:01.123Z     2023/10/28 03:00:01       2023-10-28 03:00:01,123 +0200
+ *     28/Oct/2023:03:00:01 +0200   28-Oct-2023 03:00:01      28.10.2023 03:00:01
+ *     Oct 28 03:00:01              Sat Oct 28 03:00:01 2023  Sat, 28 Oct 2023 03:00:01 GMT
+ *     10/28/2023 03:00:01 AM       20231028T030001Z          I1028 03:00:01.123456
+ *     1698462001.5                 1698462001123
+ */
+import { isDigit, isLetter } from "../../lib/bytes/ascii.ts";
+import type { Zone } from "../../lib/go/zone.ts";
+import { DAY_SECONDS, daysSinceEpoch, isDate, parseMonth } from "./calendar.ts";
+import { isColon, TimeOfDayParser } from "./time-of-day-parser.ts";
+
+/** The family of a date format. The lines of one log usually share it. */
+export type DateShape =
+  | "year-first"
+  | "day-first"
+  | "month-first"
+  | "month-name"
+  | "klog"
+  | "epoch";
+
+export interface DateParserOptions {
+  /** The zone of dates that name none. */
+  readonly zone: Zone;
+  /**
+   * The reference time in Unix seconds. A date without a year is its last occurrence up to about
+   * then.
+   */
+  readonly near: number;
+}
+
+export class DateParser extends TimeOfDayParser {
+  shape: DateShape = "year-first";
+  /**
+   * Whether 03/04/2023 is 3 April. It is learnt from the first unambiguous date; until then such
+   * dates are rejected.
+   */
+  isDayFirst: boolean | undefined;
+
+  readonly #referenceSeconds: number;
+  readonly #referenceYear: number;
+  /** Caches the text of the last minute that was parsed, and its wall-clock seconds. */
+  #minute: Uint8Array = new Uint8Array(0);
+  #minuteWall = 0;
+
+  constructor({ zone, near }: DateParserOptions) {
+    super(zone);
+    this.#referenceSeconds = near;
+    this.#referenceYear = new Date(near * 1000).getUTCFullYear();
+  }
+
+  /** True when [at, stop) begins with a date and a time of day. */
+  read(text: Uint8Array, at: number, stop: number): boolean {
+    this.text = text;
+    this.stop = stop;
+    this.end = at;
+    const first = text[at]!;
+    if (at >= stop) return false;
+    if (isDigit(first)) return this.#readCachedMinute(at) || this.#readNumeric(at);
+    return isLetter(first) && (this.#readKlog(at) || this.#readMonthName(at));
+  }
+
+  /** Like `read`, for a Unix time in seconds, milliseconds, microseconds or nanoseconds. */
+  readNumber(text: Uint8Array, at: number, stop: number): boolean {
+    this.text = text;
+    this.stop = stop;
+    return isDigit(text[at]!) && this.#readEpoch(at, this.countDigits(at));
+  }
+
+  /** Fast path: lines of one minute begin with the same date, hour and minute. */
+  #readCachedMinute(at: number): boolean {
+    const text = this.text;
+    const minute = this.#minute;
+    if (minute.length === 0 || at + MINUTE_SIZE + 2 > this.stop) return false;
+    for (let index = MINUTE_SIZE - 1; index >= 0; index--)
+      if (text[at + index] !== minute[index]) return false;
+    const second = this.readTwoDigits(at + MINUTE_SIZE);
+    let end = at + MINUTE_SIZE + 2;
+    if (second < 0 || second > 59) return false;
+    this.nanos = 0;
+    if ((text[end] === DOT || text[end] === COMMA) && isDigit(text[end + 1]!))
+      end = this.readFraction(end + 1);
+    // AM and PM need the slow path.
+    if (text[end] === SPACE && (text[end + 2]! | 0x20) === M) return false;
+    this.shape = "year-first";
+    return this.finishAt(this.#minuteWall + second, end);
+  }
+
+  /** Caches a prefix of the form `2023-10-28T03:00:` for the fast path. */
+  #cacheMinute(at: number, wall: number): void {
+    const text = this.text;
+    if (!isColon(text[at + 13]) || !isColon(text[at + 16]) || !isDigit(text[at + 11]!)) return;
+    if (this.hasAmPm(at + 10)) return;
+    this.#minute = text.slice(at, at + MINUTE_SIZE);
+    this.#minuteWall = wall - (((wall % 60) + 60) % 60);
+  }
+
+  #readNumeric(at: number): boolean {
+    const count = this.countDigits(at);
+    const next = this.text[at + count];
+    if (count === 4 && isDateSeparator(next)) {
+      this.shape = "year-first";
+      const month = this.readTwoDigits(at + 5);
+      if (this.text[at + 7] !== next || month < 0) return false;
+      const isTime = this.#readTimeAfterDate(
+        this.readDigits(at, 4),
+        month,
+        this.readTwoDigits(at + 8),
+        at + 10,
+      );
+      if (isTime) this.#cacheMinute(at, this.wall);
+      return isTime;
+    }
+    if (count === 8) return this.#readCompact(at);
+    if (count <= 2 && count > 0) return this.#readYearLast(at, count);
+    return count >= 10 && this.#readEpoch(at, count);
+  }
+
+  /** `20231028T030001` and `20231028 03:00:01`. */
+  #readCompact(at: number): boolean {
+    this.shape = "year-first";
+    const year = this.readDigits(at, 4);
+    const month = this.readTwoDigits(at + 4);
+    const day = this.readTwoDigits(at + 6);
+    if (this.countDigits(at + 9) !== 6) return this.#readTimeAfterDate(year, month, day, at + 8);
+    const time =
+      3600 * this.readTwoDigits(at + 9) +
+      60 * this.readTwoDigits(at + 11) +
+      this.readTwoDigits(at + 13);
+    this.nanos = 0;
+    return (
+      isDate(year, month, day) && this.finishOnDay(daysSinceEpoch(year, month, day), time, at + 15)
+    );
+  }
+
+  /** `28/Oct/2023`, `28 Oct 2023`, `28.10.2023`, `10/28/2023`. */
+  #readYearLast(at: number, count: number): boolean {
+    const text = this.text;
+    const first = this.readDigits(at, count);
+    const separator = text[at + count];
+    const secondAt = at + count + 1;
+    const named = this.#month(secondAt);
+    if (named > 0) {
+      this.shape = "day-first";
+      const yearAt = secondAt + 4;
+      if (this.countDigits(yearAt) !== 4) return false;
+      return this.#readTimeAfterDate(this.readDigits(yearAt, 4), named, first, yearAt + 4);
+    }
+    if (!isDateSeparator(separator)) return false;
+    const size = this.countDigits(secondAt);
+    const yearAt = secondAt + size + 1;
+    if (
+      size < 1 ||
+      size > 2 ||
+      text[secondAt + size] !== separator ||
+      this.countDigits(yearAt) !== 4
+    )
+      return false;
+    const second = this.readDigits(secondAt, size);
+    const year = this.readDigits(yearAt, 4);
+    // Dots mean day first. With slashes a number over 12 decides, or else AM or PM suggests month
+    // first.
+    const isUnambiguous = separator === DOT || first > 12 || second > 12;
+    if (isUnambiguous && separator !== DOT) this.isDayFirst ??= first > 12;
+    const isDayFirst = isUnambiguous ? separator === DOT || first > 12 : this.isDayFirst;
+    if (isDayFirst === undefined) {
+      if (!this.hasAmPm(text[yearAt + 4] === COMMA ? yearAt + 5 : yearAt + 4)) return false;
+      if (first !== second) this.guesses.add("day-order");
+    }
+    this.shape = isDayFirst ? "day-first" : "month-first";
+    const [month, day] = isDayFirst ? [second, first] : [first, second];
+    return this.#readTimeAfterDate(year, month, day, yearAt + 4);
+  }
+
+  /** `Oct 28 03:00:01`, with a weekday before it or a year behind it; `Sat, 28 Oct 2023 03:00:01 GMT`. */
+  #readMonthName(start: number): boolean {
+    const text = this.text;
+    let at = start;
+    if (this.#month(at) < 0 || text[at + 3] === COMMA) {
+      // Skip the weekday.
+      if (!isLetter(text[at + 1]!) || !isLetter(text[at + 2]!)) return false;
+      at += 3;
+      if (text[at] === COMMA) at++;
+      if (text[at] !== SPACE) return false;
+      at++;
+      if (isDigit(text[at]!)) {
+        const count = this.countDigits(at);
+        return count <= 2 && this.#readYearLast(at, count);
+      }
+    }
+    const hasWeekday = at > start;
+    const month = this.#month(at);
+    if (month < 0 || text[at + 3] !== SPACE) return false;
+    at += 4;
+    if (text[at] === SPACE) at++;
+    const count = this.countDigits(at);
+    if (count < 1 || count > 2) return false;
+    const day = this.readDigits(at, count);
+    at += count;
+    if (text[at] === COMMA) at++;
+    if (text[at] !== SPACE) return false;
+    this.shape = "month-name";
+    if (this.countDigits(at + 1) === 4)
+      return this.#readTimeAfterDate(this.readDigits(at + 1, 4), month, day, at + 5);
+    const time = this.readTimeOfDay(at + 1);
+    if (time < 0) return false;
+    const { end } = this;
+    const year = this.#yearAt(end);
+    if (year > 0)
+      return (
+        isDate(year, month, day) &&
+        this.finishOnDay(daysSinceEpoch(year, month, day), time, end + 5)
+      );
+    // `date` prints a weekday, and the zone between the time and the year.
+    let zoneEnd = end + 1;
+    while (hasWeekday && zoneEnd < end + 7 && text[zoneEnd]! > SPACE) zoneEnd++;
+    const later = hasWeekday ? this.#yearAt(zoneEnd) : -1;
+    if (!isDate(later, month, day)) return this.#inferYear(month, day, time);
+    this.finishOnDay(daysSinceEpoch(later, month, day), time, end);
+    if (this.end !== zoneEnd) this.guesses.add("abbreviation");
+    this.end = zoneEnd + 5;
+    return true;
+  }
+
+  /** The year after a space, or −1: a host name may begin with four digits too. */
+  #yearAt(at: number): number {
+    if (this.text[at] !== SPACE || this.countDigits(at + 1) !== 4 || !this.endsWord(at + 5))
+      return -1;
+    const year = this.readDigits(at + 1, 4);
+    // `2001:db8::1` is an address.
+    const isAddress =
+      isColon(this.text[at + 5]) && at + 6 < this.stop && this.text[at + 6] !== SPACE;
+    return year >= 1970 && year < 2100 && !isAddress ? year : -1;
+  }
+
+  /** `I1028 03:00:01.123456`: the level, month and day of Kubernetes' logs. */
+  #readKlog(at: number): boolean {
+    const text = this.text;
+    if (!KLOG_LEVELS.has(text[at]!) || this.countDigits(at + 1) !== 4 || text[at + 5] !== SPACE)
+      return false;
+    this.shape = "klog";
+    const time = this.readTimeOfDay(at + 6);
+    return (
+      time >= 0 && this.#inferYear(this.readTwoDigits(at + 1), this.readTwoDigits(at + 3), time)
+    );
+  }
+
+  /**
+   * Picks the latest year that is at most a day in the future, which allows for clock skew and
+   * zones.
+   */
+  #inferYear(month: number, day: number, time: number): boolean {
+    const { end } = this;
+    this.guesses.add("year");
+    // 29 February may be up to eight years back.
+    for (let year = this.#referenceYear + 1; year > this.#referenceYear - 9; year--) {
+      if (!isDate(year, month, day)) continue;
+      this.finishOnDay(daysSinceEpoch(year, month, day), time, end);
+      if (this.seconds <= this.#referenceSeconds + DAY_SECONDS) return true;
+    }
+    return false;
+  }
+
+  /** Parses the time of day that follows a date. */
+  #readTimeAfterDate(year: number, month: number, day: number, at: number): boolean {
+    if (!isDate(year, month, day)) return false;
+    const text = this.text;
+    let from = at;
+    if (text[from] === COMMA) from++;
+    if (!TIME_SEPARATORS.has(text[from]!)) return false;
+    // MariaDB pads the hour with a space.
+    const time = this.readTimeOfDay(text[from + 1] === SPACE ? from + 2 : from + 1);
+    return time >= 0 && this.finishOnDay(daysSinceEpoch(year, month, day), time, this.end);
+  }
+
+  #readEpoch(at: number, count: number): boolean {
+    const isTime = this.readUnixTime(at, count);
+    if (isTime) this.shape = "epoch";
+    return isTime;
+  }
+
+  /** Returns the month of a three-letter name, or −1. */
+  #month(at: number): number {
+    if (at + 3 > this.stop) return -1;
+    const text = this.text;
+    return parseMonth(text[at]!, text[at + 1]!, text[at + 2]!);
+  }
+}
+
+/** Bytes of `2023-10-28T03:00:`. */
+const MINUTE_SIZE = 17;
+
+const M = 0x6d;
+const SPACE = 0x20;
+const COMMA = 0x2c;
+const DASH = 0x2d;
+const DOT = 0x2e;
+const SLASH = 0x2f;
+
+/** The characters that may separate a date from its time. */
+const TIME_SEPARATORS = new Set([..."Tt :_-"].map((char) => char.charCodeAt(0)));
+const KLOG_LEVELS = new Set([..."IWEF"].map((char) => char.charCodeAt(0)));
+
+function isDateSeparator(byte: number | undefined): boolean {
+  return byte === DASH || byte === SLASH || byte === DOT;
+}

@@ -1,0 +1,140 @@
+/** Splits a byte stream into batches of whole lines, reusing one buffer. */
+
+import { growArray } from "../../lib/bytes/copy.ts";
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import type { ByteStream } from "../../ports/log-file.ts";
+
+/** A longer line is split. All of it is searched, but a match across a split is missed. */
+const LINE_BYTES_MAX = 64 << 20;
+const NEWLINE = 10;
+
+export class LineSplitter {
+  /** The number of splits made in overlong lines. */
+  cutLines = 0;
+  readonly #stream: ByteStream;
+  #buffer: Uint8Array;
+  /** The range of buffered bytes after the last batch. */
+  #from = 0;
+  #end = 0;
+  /** Whether the stream has ended. Unread bytes may remain in the buffer. */
+  isEof = false;
+
+  constructor(stream: ByteStream, bufferBytes: number) {
+    this.#stream = stream;
+    this.#buffer = new Uint8Array(bufferBytes);
+  }
+
+  /**
+   * Returns one or more lines, valid until the next call, or undefined at the end. The last line
+   * lacks its newline only at the end of input. It returns what is available without waiting for a
+   * full buffer.
+   */
+  next(): Uint8Array | undefined | Promise<Uint8Array | undefined> {
+    if (this.isEof) {
+      const rest = this.#buffer.subarray(this.#from, this.#end);
+      this.#from = this.#end;
+      return rest.length === 0 ? undefined : rest;
+    }
+    this.#buffer.copyWithin(0, this.#from, this.#end);
+    this.#end -= this.#from;
+    this.#from = 0;
+    return this.#fill();
+  }
+
+  /** Pushes back the end of the last batch, so that the next batch starts with it. */
+  unread(bytes: number): void {
+    this.#from -= bytes;
+  }
+
+  #fill(): Uint8Array | undefined | Promise<Uint8Array | undefined> {
+    for (;;) {
+      if (this.#end === this.#buffer.length) {
+        if (this.#end >= LINE_BYTES_MAX) {
+          this.cutLines++;
+          return this.#cutAt(this.#end);
+        }
+        this.#buffer = growArray(this.#buffer);
+      }
+      const size = this.#stream.read(this.#buffer.subarray(this.#end));
+      // File reads are synchronous, and a needless await costs more than a search.
+      if (typeof size !== "number") {
+        return size.then((count) => (this.#onRead(count) ? this.#ready() : this.#fill()));
+      }
+      if (this.#onRead(size)) return this.#ready();
+    }
+  }
+
+  /** Returns whether a batch is ready. */
+  #onRead(size: number): boolean {
+    const before = this.#end;
+    this.#end += size;
+    this.isEof = size === 0;
+    if (this.isEof) {
+      this.#from = this.#end;
+      return true;
+    }
+    const last = this.#buffer.subarray(before, this.#end).lastIndexOf(NEWLINE);
+    this.#from = before + last + 1;
+    return last >= 0;
+  }
+
+  #ready(): Uint8Array | undefined {
+    return this.#from === 0 ? undefined : this.#buffer.subarray(0, this.#from);
+  }
+
+  #cutAt(end: number): Uint8Array {
+    this.#from = end;
+    return this.#buffer.subarray(0, end);
+  }
+}
+
+/** The start and end offsets of lines, excluding line endings. */
+export class LineBounds {
+  starts = new Uint32Array(1 << 12);
+  ends = new Uint32Array(1 << 12);
+  count = 0;
+
+  /** Finds up to `limit` lines. */
+  split(text: Uint8Array, limit = Number.POSITIVE_INFINITY): void {
+    this.count = 0;
+    for (let at = 0; at < text.length && this.count < limit; ) {
+      const newline = text.indexOf(NEWLINE, at);
+      const stop = newline < 0 ? text.length : newline;
+      this.add(text, at, stop);
+      at = stop + 1;
+    }
+  }
+
+  /** Appends a line; `stop` is the offset of its newline. */
+  add(text: Uint8Array, start: number, stop: number): void {
+    if (this.count === this.starts.length) {
+      this.starts = growArray(this.starts);
+      this.ends = growArray(this.ends);
+    }
+    this.starts[this.count] = start;
+    this.ends[this.count++] = stop > start && text[stop - 1] === RETURN ? stop - 1 : stop;
+  }
+}
+
+const RETURN = 13;
+
+/** The offsets of selected lines in a buffer. Other lines may lie between them. */
+export interface Rows {
+  readonly starts: Uint32Array;
+  readonly ends: Uint32Array;
+  readonly count: number;
+}
+
+/**
+ * Rows denser than one per this many bytes are decoded in one call, since a call costs that much.
+ */
+const DENSE_BYTES = 1024;
+
+/** Gives the rows as strings. They may be views of one large string: copy those that are kept. */
+export function rowTexts(text: Uint8Array, { starts, ends, count }: Rows): (row: number) => string {
+  const all = count * DENSE_BYTES > text.length ? fromUtf8(text) : "";
+  // With one character for each byte, the offsets are the same.
+  return all.length === text.length
+    ? (row) => all.slice(starts[row]!, ends[row]!)
+    : (row) => fromUtf8(text, starts[row]!, ends[row]!);
+}

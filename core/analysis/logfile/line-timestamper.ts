@@ -1,0 +1,259 @@
+/**
+ * Assigns timestamps to the lines of a log. A line without one inherits that of the preceding line,
+ * so each line of a stack trace has the timestamp of its first, even if a filter skips that.
+ */
+
+import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
+import { loadZone, UTC } from "../../lib/go/zone.ts";
+import { ConfiguredTimestampFinder } from "./configured-timestamp.ts";
+import { type DetectedTimeFormat, TimestampDetector } from "./detect-timestamp.ts";
+import { type LabelState, LineLabels } from "./line-labels.ts";
+import type { Rows } from "./line-splitter.ts";
+import { findCsvTimeColumn } from "./time-fields.ts";
+import type { TimeGuess } from "./time-of-day-parser.ts";
+
+export interface TimestampOptions {
+  /** The zone of dates that name none. */
+  readonly zone: string;
+  /** The format that the user specified: a Go layout, or a unit such as `UnixMs`. */
+  readonly layout?: string | undefined;
+  /** The JSON or logfmt field that has the time, where the user named one. */
+  readonly field?: string | undefined;
+  /**
+   * The reference time in Unix seconds. A date without a year is its last occurrence up to about
+   * then.
+   */
+  readonly near: number;
+}
+
+/** The complete state at one position in a log, as plain data. */
+export interface TimestamperState {
+  readonly rules: TimestampOptions;
+  readonly learnt: DetectedTimeFormat;
+  readonly isKnown: boolean;
+  readonly before: UnixTime;
+  readonly labels?: LabelState;
+}
+
+export interface UnixTime {
+  /** Unix seconds, and the nanoseconds beyond them. */
+  readonly seconds: number;
+  readonly nanos: number;
+}
+
+/** A smaller step backwards is reordering, not the end of daylight saving time. */
+const JITTER_SECONDS = 60;
+const NEWLINE = 10;
+
+export class LineTimestamper {
+  /** The number of lines without a timestamp seen by `fill`, excluding blank and indented ones. */
+  untimed = 0;
+  /** CI steps carry over between lines as timestamps do, so both advance together. */
+  readonly labels: LineLabels;
+  /** How far `#resolveRepeatedHour` has scanned the current buffer, and the timestamp there. */
+  #cursor: { at: number; time: UnixTime } | undefined;
+  readonly #rules: TimestampOptions;
+  readonly #finder: TimestampDetector | ConfiguredTimestampFinder;
+  #isKnown: boolean;
+  #before: UnixTime;
+
+  constructor({ rules, learnt, isKnown, before, labels }: TimestamperState) {
+    this.labels = new LineLabels(labels);
+    const options = { zone: loadZone(rules.zone) ?? UTC, near: rules.near };
+    this.#rules = rules;
+    this.#finder =
+      (rules.layout ?? rules.field) === undefined
+        ? new TimestampDetector(options, learnt)
+        : new ConfiguredTimestampFinder(rules, options);
+    this.#isKnown = isKnown;
+    this.#before = before;
+  }
+
+  /** Creates the initial state. Lines get the reference time until a timestamp is found. */
+  static create(rules: TimestampOptions): LineTimestamper {
+    const before = { seconds: rules.near, nanos: 0 };
+    const learnt = { settled: undefined, csv: undefined, isDayFirst: undefined };
+    return new LineTimestamper({ rules, learnt, isKnown: false, before });
+  }
+
+  get state(): TimestamperState {
+    const { learnt } = this.#finder;
+    return {
+      rules: this.#rules,
+      learnt,
+      isKnown: this.#isKnown,
+      before: this.#before,
+      labels: this.labels.state,
+    };
+  }
+
+  /** The assumptions that were needed to parse the timestamps so far. */
+  get guesses(): ReadonlySet<TimeGuess> {
+    return this.#finder.guesses;
+  }
+
+  /** Whether any line has had a time. */
+  get isKnown(): boolean {
+    return this.#isKnown;
+  }
+
+  /** The timestamp that the first line of the current buffer inherits if it has none. */
+  get before(): UnixTime {
+    return this.#before;
+  }
+
+  /**
+   * Detects the format from the first lines. Lines before the first timestamp get that timestamp.
+   */
+  learn(text: Uint8Array, { starts, ends, count }: Rows): void {
+    this.#finder.learn(text, starts.subarray(0, count), ends.subarray(0, count));
+    for (let row = 0; row < count && !this.#isKnown; row++) {
+      if (!this.#finder.find(text, starts[row]!, ends[row]!)) continue;
+      this.#isKnown = true;
+      this.#before = copyTime(this.#finder);
+    }
+  }
+
+  /**
+   * Fills `times` for rows that ascend in the text. `own` marks the rows with their own timestamp.
+   */
+  fill(
+    text: Uint8Array,
+    { starts, ends, count }: Rows,
+    times: BigInt64Array,
+    own?: Uint8Array,
+  ): void {
+    const column = new TimeColumn(times);
+    column.set(this.#before);
+    this.#cursor = undefined;
+    /** The end of the previous row. The current timestamp accounts for all text up to there. */
+    let scannedTo = 0;
+    for (let row = 0; row < count; row++) {
+      const start = starts[row]!;
+      if (!this.#isKnown) {
+        column.put(row);
+        continue;
+      }
+      if (this.#finder.find(text, start, ends[row]!)) {
+        column.set(this.#resolveRepeatedHour(text, start));
+        if (own !== undefined) own[row] = 1;
+      } else {
+        if (!isContinuation(text[start]) && !this.#isHeader(text, start, ends[row]!))
+          this.untimed++;
+        this.#inheritTimestamp(text, start, scannedTo, column);
+      }
+      column.put(row);
+      scannedTo = ends[row]!;
+    }
+  }
+
+  /** Whether a line starts a new event, as opposed to continuing one like a stack trace. */
+  startsEvent(text: Uint8Array, start: number, end: number): boolean {
+    return this.#isKnown ? this.#finder.find(text, start, end) : !isContinuation(text[start]);
+  }
+
+  /** Advances past a buffer. Call it before processing the next. */
+  pass(text: Uint8Array): void {
+    this.labels.pass(text);
+    if (!this.#isKnown) return;
+    this.#cursor = undefined;
+    const start = this.#findPreviousTimestamp(text, text.length, 0);
+    if (start >= 0) this.#before = copyTime(this.#resolveRepeatedHour(text, start));
+  }
+
+  /**
+   * Returns the timestamp just found in the line at `start`. In the hour that daylight saving time
+   * repeats, the order of all lines decides, including those that a filter skipped.
+   */
+  #resolveRepeatedHour(text: Uint8Array, start: number): UnixTime {
+    const times = this.#finder;
+    if (times.repeatSeconds === 0) return times;
+    this.#cursor ??= { at: 0, time: this.#before };
+    const cursor = this.#cursor;
+    while (cursor.at <= start) {
+      const newline = text.indexOf(NEWLINE, cursor.at);
+      const end = newline < 0 ? text.length : newline;
+      if (times.find(text, cursor.at, end)) {
+        const { seconds, nanos, repeatSeconds } = times;
+        const isSecondPass = seconds < cursor.time.seconds - JITTER_SECONDS;
+        cursor.time = { seconds: isSecondPass ? seconds + repeatSeconds : seconds, nanos };
+      }
+      cursor.at = end + 1;
+    }
+    return cursor.time;
+  }
+
+  /** A CSV header is not expected to have a timestamp. */
+  #isHeader(text: Uint8Array, start: number, end: number): boolean {
+    return (
+      this.#finder.learnt.csv !== undefined && findCsvTimeColumn(text, start, end) !== undefined
+    );
+  }
+
+  #inheritTimestamp(text: Uint8Array, start: number, scannedTo: number, column: TimeColumn): void {
+    const found = this.#findPreviousTimestamp(text, start, scannedTo);
+    if (found >= 0) column.set(this.#resolveRepeatedHour(text, found));
+  }
+
+  /** Finds the last time in the lines before `end` that begin at or after `from`: where its line starts, or −1. */
+  #findPreviousTimestamp(text: Uint8Array, end: number, from: number): number {
+    for (let stop = end - 1; stop > from; ) {
+      const start = text.lastIndexOf(NEWLINE, stop - 1) + 1;
+      if (start < from) return -1;
+      if (this.#finder.find(text, start, stop)) return start;
+      stop = start - 1;
+    }
+    return -1;
+  }
+}
+
+function copyTime({ seconds, nanos }: UnixTime): UnixTime {
+  return { seconds, nanos };
+}
+
+/** Blank, or indented as a stack trace is. */
+function isContinuation(first: number | undefined): boolean {
+  return first === undefined || first <= 0x20 || first === 0x7d;
+}
+
+const TWO_16 = 2 ** 16;
+const TWO_32 = 2 ** 32;
+
+/**
+ * Writes 64-bit nanosecond timestamps as 32-bit lanes. BigInt arithmetic would cost more than
+ * parsing.
+ */
+class TimeColumn {
+  readonly #lanes: Uint32Array;
+  #second = Number.NaN;
+  #secondLow = 0;
+  #secondHigh = 0;
+  #low = 0;
+  #high = 0;
+
+  constructor(times: BigInt64Array) {
+    this.#lanes = toLanes(times);
+  }
+
+  set({ seconds, nanos }: UnixTime): void {
+    if (seconds !== this.#second) this.#setSecond(seconds);
+    const low = this.#secondLow + nanos;
+    const carry = low >= TWO_32 ? 1 : 0;
+    this.#low = low - carry * TWO_32;
+    this.#high = this.#secondHigh + carry;
+  }
+
+  put(row: number): void {
+    this.#lanes[2 * row] = this.#low;
+    this.#lanes[2 * row + 1] = this.#high;
+  }
+
+  /** Multiplies in 16-bit halves, so that every product is an exact integer. */
+  #setSecond(seconds: number): void {
+    this.#second = seconds;
+    const upper = Math.floor(seconds / TWO_16) * 1e9;
+    const lower = (upper % TWO_16) * TWO_16 + (seconds % TWO_16) * 1e9;
+    this.#secondLow = lower % TWO_32;
+    this.#secondHigh = Math.floor(upper / TWO_16) + Math.floor(lower / TWO_32);
+  }
+}

@@ -1,0 +1,28 @@
+/** Joins continuation lines, such as those of a stack trace, to their first line. */
+
+import type { LineBounds } from "./line-splitter.ts";
+import type { LineTimestamper } from "./line-timestamper.ts";
+
+/** Rewrites `bounds` to one row per event, and returns the zero-based first line number of each. */
+export function joinEvents(
+  text: Uint8Array,
+  bounds: LineBounds,
+  clock: LineTimestamper,
+): Uint32Array {
+  const { starts, ends, count } = bounds;
+  const lines = new Uint32Array(count);
+  let rows = 0;
+  for (let line = 0; line < count; line++) {
+    const isContinuation = rows > 0 && !clock.startsEvent(text, starts[line]!, ends[line]!);
+    if (isContinuation) {
+      // Trailing blank lines are not part of the event.
+      if (ends[line]! > starts[line]!) ends[rows - 1] = ends[line]!;
+      continue;
+    }
+    starts[rows] = starts[line]!;
+    ends[rows] = ends[line]!;
+    lines[rows++] = line;
+  }
+  bounds.count = rows;
+  return lines;
+}

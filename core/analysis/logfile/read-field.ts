@@ -1,0 +1,57 @@
+/** Reads one named field of a JSON or logfmt line. */
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import { LogfmtScanner } from "../../logql/stages/logfmt-scan.ts";
+
+/**
+ * Reads a field as JSON if the line starts like an object, otherwise as logfmt. `a.b` is a nested
+ * field.
+ */
+export function readLineField(line: string, field: string): string | undefined {
+  return /^\s*\{/.test(line) ? jsonField(line, field) : logfmtField(line, field);
+}
+
+function jsonField(line: string, field: string): string | undefined {
+  let value: unknown;
+  try {
+    value = JSON.parse(line);
+  } catch {
+    // Not an object after all: the line has no such field.
+    return undefined;
+  }
+  for (const name of field in Object(value) ? [field] : field.split(".")) {
+    if (typeof value !== "object" || value === null || !Object.hasOwn(value, name))
+      return undefined;
+    value = (value as Readonly<Record<string, unknown>>)[name];
+  }
+  if (typeof value === "string") return value;
+  if (typeof value !== "number") return undefined;
+  return Number.isSafeInteger(value)
+    ? String(value)
+    : (findNumberText(line, field, value) ?? String(value));
+}
+
+/** Returns the number's source text, because nanoseconds exceed the precision of a double. */
+function findNumberText(line: string, field: string, value: number): string | undefined {
+  for (const name of new Set([field, field.split(".").at(-1)!])) {
+    const key = JSON.stringify(name);
+    for (let at = line.indexOf(key); at >= 0; at = line.indexOf(key, at + 1)) {
+      const text = /^\s*:\s*(-?\d+(?:\.\d+)?)/.exec(
+        line.slice(at + key.length, at + key.length + 64),
+      );
+      if (text !== null && Number(text[1]) === value) return text[1];
+    }
+  }
+  return undefined;
+}
+
+function logfmtField(line: string, field: string): string | undefined {
+  const text = utf8(line);
+  const scan = new LogfmtScanner();
+  scan.start(text, 0, text.length);
+  while (scan.next()) {
+    if (scan.error !== undefined) continue;
+    if (fromUtf8(text, scan.keyStart, scan.keyEnd) !== field) continue;
+    return scan.escaped ? scan.unescape() : fromUtf8(text, scan.valueStart, scan.valueEnd);
+  }
+  return undefined;
+}

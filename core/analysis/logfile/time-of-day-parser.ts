@@ -1,0 +1,321 @@
+/**
+ * The base class of `DateParser`. It parses times of day, zones and Unix times without allocating
+ * strings.
+ */
+import { isDigit, isLetter } from "../../lib/bytes/ascii.ts";
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { fromWallClock } from "../../lib/go/civil-time.ts";
+import { loadZone, type Zone } from "../../lib/go/zone.ts";
+import { DAY_SECONDS } from "./calendar.ts";
+
+/** An assumption that was needed because a timestamp is ambiguous. */
+export type TimeGuess = "zone" | "abbreviation" | "year" | "day-order" | "repeated-hour";
+
+export class TimeOfDayParser {
+  readonly guesses = new Set<TimeGuess>();
+  /** If daylight saving time repeats this local time, the seconds until it recurs; otherwise 0. */
+  repeatSeconds = 0;
+  /** The last result: Unix seconds, nanoseconds, and the end offset. */
+  seconds = 0;
+  nanos = 0;
+  end = 0;
+
+  protected text: Uint8Array = new Uint8Array(0);
+  protected stop = 0;
+  /** The wall-clock time of the last date, in seconds as if it were UTC. */
+  protected wall = 0;
+  readonly #zone: Zone;
+  /** Caches the zone offset of the last wall-clock quarter hour. */
+  #quarter = Number.NaN;
+  #offset = 0;
+  #repeat = 0;
+
+  /** `zone` applies to timestamps that name none. */
+  constructor(zone: Zone) {
+    this.#zone = zone;
+  }
+
+  /** Parses `3:00:01.123 PM` to seconds of the day, or −1. The fraction goes to `nanos`. */
+  protected readTimeOfDay(at: number): number {
+    const text = this.text;
+    const count = this.countDigits(at);
+    if (count < 1 || count > 2 || !isColon(text[at + count])) return -1;
+    let hour = this.readDigits(at, count);
+    const minute = this.readTwoDigits(at + count + 1);
+    let end = at + count + 3;
+    let second = 0;
+    if (isColon(text[end])) {
+      second = this.readTwoDigits(end + 1);
+      end += 3;
+    }
+    if (hour > 23 || minute < 0 || minute > 59 || second < 0 || second > 60 || end > this.stop)
+      return -1;
+    this.nanos = 0;
+    if ((text[end] === DOT || text[end] === COMMA) && isDigit(text[end + 1]!)) {
+      end = this.readFraction(end + 1);
+    }
+    const meridiem = text[end] === SPACE ? text[end + 1]! | 0x20 : 0;
+    if (
+      (meridiem === A || meridiem === P) &&
+      (text[end + 2]! | 0x20) === M &&
+      this.endsWord(end + 3)
+    ) {
+      if (hour <= 12) hour = (hour % 12) + (meridiem === P ? 12 : 0);
+      end += 3;
+    }
+    this.end = end;
+    return 3600 * hour + 60 * minute + second;
+  }
+
+  /** Whether a word ends here, which distinguishes `PM` from `PM2` and `pm.example.com`. */
+  protected endsWord(at: number): boolean {
+    if (at >= this.stop) return at === this.stop;
+    const next = this.text[at] === DOT ? at + 1 : at;
+    return next === this.stop || !isWord(this.text[next]!);
+  }
+
+  protected hasAmPm(at: number): boolean {
+    const { end, nanos } = this;
+    const found = this.readTimeOfDay(at + 1) >= 0 && (this.text[this.end - 1]! | 0x20) === M;
+    this.end = end;
+    this.nanos = nanos;
+    return found;
+  }
+
+  /** Reads fractional digits into `nanos`, and returns their end. */
+  protected readFraction(at: number): number {
+    let nanos = 0;
+    let end = at;
+    for (let unit = 100_000_000; end < this.stop && isDigit(this.text[end]!); end++) {
+      nanos += unit * (this.text[end]! - ZERO);
+      unit = Math.floor(unit / 10);
+    }
+    this.nanos = nanos;
+    return end;
+  }
+
+  /** Sets the result from days since 1970 and seconds of the day, with the zone written at `at`. */
+  protected finishOnDay(days: number, time: number, at: number): true {
+    return this.finishAt(DAY_SECONDS * days + time, at);
+  }
+
+  /** Sets the result from wall-clock seconds, with the zone written at `at`. */
+  protected finishAt(wall: number, at: number): true {
+    this.end = at;
+    this.wall = wall;
+    this.repeatSeconds = 0;
+    const offset = at < this.stop ? this.#offsetAt(at) : undefined;
+    this.seconds = offset === undefined ? this.#fromWall(wall) : wall - offset;
+    return true;
+  }
+
+  /**
+   * Returns the offset in seconds of `Z`, `+02:00`, ` +0200` or ` UTC`; undefined if there is no
+   * zone.
+   */
+  #offsetAt(at: number): number | undefined {
+    const text = this.text;
+    if (text[at] === ZULU && !isLetter(text[at + 1]!)) {
+      this.end = at + 1;
+      return 0;
+    }
+    const from = text[at] === SPACE ? at + 1 : at;
+    const sign = text[from];
+    if (sign === PLUS || sign === DASH) {
+      const hours = this.readTwoDigits(from + 1);
+      const gap = isColon(text[from + 3]) ? 1 : 0;
+      const minutes = this.readTwoDigits(from + 3 + gap);
+      if (hours < 0 || hours > 14 || (gap === 1 && minutes < 0)) return undefined;
+      // `03:00:01 -0400` is a zone, `03:00:01 -42 items` and `03:00:01 - started` are not.
+      if (minutes < 0 && (from === at ? isDigit(text[from + 3]!) : !this.#endsField(from + 3)))
+        return undefined;
+      this.end = minutes < 0 ? from + 3 : from + 5 + gap;
+      return (sign === DASH ? -1 : 1) * (3600 * hours + 60 * Math.max(minutes, 0));
+    }
+    return isCapital(sign!) ? this.#namedOffset(from) : undefined;
+  }
+
+  /** Whether a field ends here, as after PostgreSQL's `-03`. */
+  #endsField(at: number): boolean {
+    const next = this.text[at] === SPACE ? at + 1 : at;
+    return next >= this.stop || '[]",'.includes(String.fromCharCode(this.text[next]!));
+  }
+
+  /** Returns the offset of `CEST`, `GMT+0200` or `Europe/Berlin`. */
+  #namedOffset(from: number): number | undefined {
+    const text = this.text;
+    let end = from;
+    let key = 0;
+    for (; end < this.stop && isLetter(text[end]!); end++) key = (key << 7) | text[end]!;
+    if (text[end] === SLASH) return this.#regionOffset(from);
+    const hours = end - from <= 4 ? ZONE_HOURS.get(key) : undefined;
+    if (hours === undefined) return undefined;
+    const shifted =
+      hours === 0 && (text[end] === PLUS || text[end] === DASH)
+        ? (this.#offsetAt(end) ?? this.#shortOffset(end))
+        : undefined;
+    if (shifted !== undefined || !this.endsWord(end)) return shifted;
+    this.end = end;
+    if (hours !== null) return 3600 * hours;
+    this.guesses.add("abbreviation");
+    return undefined;
+  }
+
+  /** The offset of `UTC+8` or `GMT+5:30`, whose hours have one digit. */
+  #shortOffset(sign: number): number | undefined {
+    const text = this.text;
+    const minutes = text[sign + 2] === 0x3a ? this.readTwoDigits(sign + 3) : -1;
+    const end = sign + (minutes < 0 ? 2 : 5);
+    if (!isDigit(text[sign + 1]!) || !this.endsWord(end)) return undefined;
+    this.end = end;
+    const seconds = 3600 * (text[sign + 1]! - 0x30) + 60 * Math.max(minutes, 0);
+    return text[sign] === DASH ? -seconds : seconds;
+  }
+
+  #regionOffset(from: number): number | undefined {
+    const name = REGION.exec(fromUtf8(this.text, from, Math.min(this.stop, from + 40)))?.[0];
+    const zone = name === undefined ? undefined : loadZone(name);
+    if (zone === undefined) return undefined;
+    this.end = from + name!.length;
+    return this.wall - fromWallClock(this.wall, zone);
+  }
+
+  /** Converts a wall-clock time to Unix seconds. A repeated time gives its first occurrence. */
+  #fromWall(wall: number): number {
+    const quarter = Math.floor(wall / 900);
+    if (quarter !== this.#quarter) {
+      const offsetAt = (seconds: number) => this.#zone.at(seconds).seconds;
+      const before = offsetAt(wall - DAY_SECONDS);
+      const after = offsetAt(wall + DAY_SECONDS);
+      const isRepeated =
+        before > after && offsetAt(wall - before) === before && offsetAt(wall - after) === after;
+      this.#quarter = quarter;
+      this.#offset = isRepeated ? before : wall - fromWallClock(wall, this.#zone);
+      this.#repeat = isRepeated ? before - after : 0;
+      if (this.#offset !== 0) this.guesses.add("zone");
+      if (isRepeated) this.guesses.add("repeated-hour");
+    }
+    this.repeatSeconds = this.#repeat;
+    return wall - this.#offset;
+  }
+
+  /** The length gives the unit: ten digits are seconds, thirteen milliseconds, and so on. */
+  protected readUnixTime(at: number, count: number): boolean {
+    const places = EPOCH_PLACES.get(count);
+    if (places === undefined) return false;
+    this.repeatSeconds = 0;
+    this.seconds = this.readDigits(at, 10);
+    this.nanos = 0;
+    this.end = at + count;
+    if (places > 0) this.nanos = this.readDigits(at + 10, places) * 10 ** (9 - places);
+    else if (this.text[this.end] === DOT && isDigit(this.text[this.end + 1]!))
+      this.end = this.readFraction(this.end + 1);
+    // Digits that continue into a word are an identifier.
+    return this.end >= this.stop || !isWord(this.text[this.end]!);
+  }
+
+  protected countDigits(at: number): number {
+    let end = at;
+    while (end < this.stop && isDigit(this.text[end]!)) end++;
+    return end - at;
+  }
+
+  protected readDigits(at: number, size: number): number {
+    let number = 0;
+    for (let index = at; index < at + size; index++)
+      number = 10 * number + this.text[index]! - ZERO;
+    return number;
+  }
+
+  /** Two digits, or −1. */
+  protected readTwoDigits(at: number): number {
+    const tens = this.text[at]!;
+    const ones = this.text[at + 1]!;
+    if (at + 2 > this.stop || !isDigit(tens) || !isDigit(ones)) return -1;
+    return 10 * (tens - ZERO) + ones - ZERO;
+  }
+}
+
+const ZERO = 0x30;
+const A = 0x61;
+const M = 0x6d;
+const P = 0x70;
+const SPACE = 0x20;
+const PLUS = 0x2b;
+const COMMA = 0x2c;
+const DASH = 0x2d;
+const DOT = 0x2e;
+const ZULU = 0x5a;
+const SLASH = 0x2f;
+
+const REGION =
+  /^(?:Africa|America|Antarctica|Asia|Atlantic|Australia|Europe|Indian|Pacific|Etc|US)\/[\w/+-]+/;
+
+/** Offsets from UTC in hours; null for an abbreviation that several zones share. */
+const ABBREVIATIONS = {
+  UTC: 0,
+  GMT: 0,
+  WET: 0,
+  WEST: 1,
+  CET: 1,
+  CEST: 2,
+  EET: 2,
+  EEST: 3,
+  MSK: 3,
+  SAST: 2,
+  HKT: 8,
+  SGT: 8,
+  AWST: 8,
+  JST: 9,
+  KST: 9,
+  ACST: 9.5,
+  ACDT: 10.5,
+  AEST: 10,
+  AEDT: 11,
+  NZST: 12,
+  NZDT: 13,
+  BRT: -3,
+  ADT: -3,
+  EDT: -4,
+  EST: -5,
+  CDT: -5,
+  MDT: -6,
+  MST: -7,
+  PDT: -7,
+  PST: -8,
+  AKDT: -8,
+  AKST: -9,
+  HST: -10,
+  AST: null,
+  BST: null,
+  CST: null,
+  GST: null,
+  IST: null,
+};
+/** Keyed by the letters packed into a number, so that a lookup allocates no string. */
+const ZONE_HOURS = new Map(
+  Object.entries(ABBREVIATIONS).map(([name, hours]) => [
+    [...name].reduce((key, letter) => (key << 7) | letter.charCodeAt(0), 0),
+    hours,
+  ]),
+);
+
+function isCapital(byte: number): boolean {
+  return byte >= 0x41 && byte <= 0x5a;
+}
+
+/** Maps the length of a Unix time to its number of sub-second digits. */
+const EPOCH_PLACES: ReadonlyMap<number, number> = new Map([
+  [10, 0],
+  [13, 3],
+  [16, 6],
+  [19, 9],
+]);
+
+function isWord(byte: number): boolean {
+  return isDigit(byte) || isLetter(byte) || byte === 0x5f || byte === DASH || byte === DOT;
+}
+
+export function isColon(byte: number | undefined): boolean {
+  return byte === 0x3a;
+}

@@ -1,0 +1,76 @@
+/** Skips the prefixes that may precede the timestamp of a line. */
+import { isDigit, isLetter } from "../../lib/bytes/ascii.ts";
+
+const [ESCAPE, SPACE, QUOTE, PAREN, COLON, LESS, PIPE, OPEN] = [
+  0x1b, 0x20, 0x22, 0x28, 0x3a, 0x3c, 0x7c, 0x5b,
+] as const;
+/** The longest name that `docker compose logs` puts before a line. */
+const NAME_MAX = 64;
+
+/**
+ * Returns the offset after any colour codes, syslog priority, container name, level and bracket.
+ */
+export function findDateStart(text: Uint8Array, start: number, end: number): number {
+  let at = skipColours(text, start, end);
+  if (text[at] === LESS) at = skipPriority(text, at, end);
+  else if (isLetter(text[at]!)) at = skipContainerName(text, at, end);
+  at = skipColours(text, at, end);
+  if (isLetter(text[at]!)) at = skipLevel(text, at, end);
+  if (text[at] === OPEN || text[at] === PAREN || text[at] === QUOTE) at++;
+  return at;
+}
+
+/** `ESC[32m`, any number of them. */
+function skipColours(text: Uint8Array, start: number, end: number): number {
+  let at = start;
+  while (text[at] === ESCAPE && text[at + 1] === OPEN) {
+    let close = at + 2;
+    while (close < end && !isLetter(text[close]!)) close++;
+    at = close + 1;
+  }
+  return at;
+}
+
+/** `<134>` of syslog, and `1 ` of its newer form. */
+function skipPriority(text: Uint8Array, start: number, end: number): number {
+  let at = start + 1;
+  while (at < end && isDigit(text[at]!)) at++;
+  if (at === start + 1 || text[at] !== 0x3e) return start;
+  at++;
+  return text[at] === 0x31 && text[at + 1] === SPACE ? at + 2 : at;
+}
+
+/** `web-1  | `: what `docker compose logs` puts there. */
+function skipContainerName(text: Uint8Array, start: number, end: number): number {
+  const stop = Math.min(end, start + NAME_MAX);
+  let at = start;
+  while (at < stop && text[at]! > SPACE) at++;
+  while (at < stop && text[at] === SPACE) at++;
+  return text[at] === PIPE && text[at + 1] === SPACE ? at + 2 : start;
+}
+
+const LEVELS = new Set([
+  "trace",
+  "debug",
+  "info",
+  "notice",
+  "warn",
+  "warning",
+  "error",
+  "critical",
+  "fatal",
+  "severe",
+]);
+const LEVEL_MAX = 8;
+
+/** `ERROR `, `info: `, `WARN [`. */
+function skipLevel(text: Uint8Array, start: number, end: number): number {
+  let word = "";
+  let at = start;
+  for (; at < end && isLetter(text[at]!) && word.length <= LEVEL_MAX; at++) {
+    word += String.fromCharCode(text[at]! | 0x20);
+  }
+  if (!LEVELS.has(word)) return start;
+  while (at < end && (text[at] === SPACE || text[at] === COLON)) at++;
+  return at;
+}

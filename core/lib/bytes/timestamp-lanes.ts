@@ -1,0 +1,116 @@
+/**
+ * Compares, searches and sorts 64-bit timestamp columns as pairs of 32-bit lanes, low lane first.
+ * BigInt arithmetic costs forty times as much per row. All supported runtimes are little-endian.
+ */
+
+/** Returns a view that shares the column's memory. */
+export function toLanes(times: BigInt64Array): Uint32Array {
+  return new Uint32Array(times.buffer, times.byteOffset, 2 * times.length);
+}
+
+/** Negative, zero or positive as time `a` of one column is before, at or after time `b` of another. */
+export function compareTimes(left: Uint32Array, a: number, right: Uint32Array, b: number): number {
+  const high = (left[2 * a + 1]! | 0) - (right[2 * b + 1]! | 0);
+  return high !== 0 ? high : left[2 * a]! - right[2 * b]!;
+}
+
+/** The first of `rows` rows that is not before `time`; `rows` when all are. The column is ascending. */
+export function firstRowAt(lanes: Uint32Array, rows: number, time: bigint): number {
+  // A bound, such as an open end, may not fit in 64 bits.
+  if (time > TIME_MAX) return rows;
+  if (time < TIME_MIN) return 0;
+  TARGET_TIME[0] = time;
+  return firstRowBeyond(lanes, rows, -1);
+}
+
+/** The first of `rows` ascending rows that is later than row `row` of the same column; `rows` when none is. */
+export function firstRowAfter(lanes: Uint32Array, rows: number, row: number): number {
+  TARGET[0] = lanes[2 * row]!;
+  TARGET[1] = lanes[2 * row + 1]!;
+  return firstRowBeyond(lanes, rows, 0);
+}
+
+/** Scratch space for the timestamp being searched for. */
+const TARGET_TIME = new BigInt64Array(1);
+const TARGET = toLanes(TARGET_TIME);
+
+/** Returns the first row whose comparison with the target is greater than `order`. */
+function firstRowBeyond(lanes: Uint32Array, rows: number, order: -1 | 0): number {
+  let low = 0;
+  let high = rows;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (compareTimes(lanes, middle, TARGET, 0) <= order) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+const TIME_MAX = 2n ** 63n - 1n;
+const TIME_MIN = -(2n ** 63n);
+
+/**
+ * Returns the row indexes in stable ascending time order, or undefined if they are already sorted.
+ * A natural merge sort suits the common inputs: concatenated blocks and slightly late lines.
+ */
+export function timeOrder(lanes: Uint32Array, rows: number): Uint32Array | undefined {
+  let runs = findRuns(lanes, rows);
+  if (runs.length <= 2) return undefined;
+
+  let order = new Uint32Array(rows);
+  for (let row = 0; row < rows; row++) order[row] = row;
+  let scratch = new Uint32Array(rows);
+  while (runs.length > 2) {
+    const mergedRuns: number[] = [];
+    let index = 0;
+    for (; index + 2 < runs.length; index += 2) {
+      mergedRuns.push(runs[index]!);
+      mergeRuns(lanes, order, scratch, [runs[index]!, runs[index + 1]!, runs[index + 2]!]);
+    }
+    if (index + 1 < runs.length) {
+      mergedRuns.push(runs[index]!);
+      scratch.set(order.subarray(runs[index], rows), runs[index]);
+    }
+    mergedRuns.push(rows);
+    [order, scratch] = [scratch, order];
+    runs = mergedRuns;
+  }
+  return order;
+}
+
+/** Returns the start of each sorted run, followed by the end of the last. */
+function findRuns(lanes: Uint32Array, rows: number): number[] {
+  const runs = [0];
+  for (let row = 1; row < rows; row++) {
+    const high = lanes[2 * row + 1]! | 0;
+    const before = lanes[2 * row - 1]! | 0;
+    if (high < before || (high === before && lanes[2 * row]! < lanes[2 * row - 2]!)) runs.push(row);
+  }
+  runs.push(rows);
+  return runs;
+}
+
+/** Merges two runs next to each other, source[start, middle) and source[middle, end), into target. */
+function mergeRuns(
+  lanes: Uint32Array,
+  source: Uint32Array,
+  target: Uint32Array,
+  [start, middle, end]: readonly [number, number, number],
+): void {
+  let left = start;
+  let right = middle;
+  let at = start;
+  while (left < middle && right < end) {
+    const a = source[left]!;
+    const b = source[right]!;
+    if (compareTimes(lanes, a, lanes, b) <= 0) {
+      target[at++] = a;
+      left++;
+    } else {
+      target[at++] = b;
+      right++;
+    }
+  }
+  while (left < middle) target[at++] = source[left++]!;
+  while (right < end) target[at++] = source[right++]!;
+}

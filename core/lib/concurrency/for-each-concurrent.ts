@@ -1,0 +1,73 @@
+/** Runs an async function over a stream of items, limiting the items and bytes in flight. */
+
+export interface ForEachOptions<T> {
+  /** The maximum number of items in flight. */
+  readonly width: number;
+  /** The limit on their total size. A single item may exceed it. */
+  readonly bytesMax: number;
+  sizeOf(item: T): number;
+  /** After an abort no more items start, and running ones are awaited. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Called for each item in order, once it and all earlier items are done, so it can record a
+   * checkpoint.
+   */
+  passed?(item: T): void;
+}
+
+/**
+ * Returns whether all items were processed. After a failure no more items start; running ones are
+ * awaited, and then the first failure is thrown.
+ */
+export async function forEachConcurrent<T>(
+  items: AsyncIterable<T> | Iterable<T>,
+  work: (item: T) => Promise<void>,
+  { width, bytesMax, sizeOf, signal, passed }: ForEachOptions<T>,
+): Promise<boolean> {
+  const failures: unknown[] = [];
+  /** The started items that have not been reported as done, in order. */
+  const queue: { readonly item: T; done: boolean }[] = [];
+  let active = 0;
+  let bytes = 0;
+  let wake = () => {};
+
+  const start = async (entry: { readonly item: T; done: boolean }): Promise<void> => {
+    const size = sizeOf(entry.item);
+    active++;
+    bytes += size;
+    try {
+      await work(entry.item);
+      entry.done = true;
+      while (queue[0]?.done) {
+        const { item } = queue.shift()!;
+        passed?.(item);
+      }
+    } catch (error) {
+      failures.push(error);
+    }
+    active--;
+    bytes -= size;
+    wake();
+  };
+  const changed = () =>
+    new Promise<void>((done) => {
+      wake = done;
+    });
+  const stopped = () => failures.length > 0 || signal?.aborted === true;
+
+  let isComplete = true;
+  for await (const item of items) {
+    while (active > 0 && (active >= width || bytes + sizeOf(item) > bytesMax) && !stopped())
+      await changed();
+    if (stopped()) {
+      isComplete = false;
+      break;
+    }
+    const entry = { item, done: false };
+    queue.push(entry);
+    void start(entry);
+  }
+  while (active > 0) await changed();
+  if (failures.length > 0) throw failures[0];
+  return isComplete;
+}

@@ -1,0 +1,108 @@
+/**
+ * Assigns a number to each distinct stream (by fingerprint, then labels) and caches it on the
+ * stream object. Equal streams from different sources can then be compared without reading their
+ * labels.
+ *
+ * Cached numbers only grow. When the table is full it is reset and `#base` is raised, which
+ * invalidates all earlier numbers. It retains labels but not stream objects, which would keep their
+ * data alive.
+ */
+import type { StreamId } from "../../model/block.ts";
+import type { Labels } from "../../model/labels.ts";
+import { labelsEqual } from "./labels.ts";
+
+/**
+ * The table holds at least this many streams before a reset. Each retains a few hundred bytes of
+ * labels.
+ */
+export const INTERNED_STREAMS_MAX = 2 ** 18;
+/** A fingerprint up to this value may be a remapped collision, which differs between sources. */
+const MAPPED_MAX = 2 ** 20;
+const LOW_LANE = 2 ** 32;
+const SLOTS_MIN = 2 ** 10;
+
+export class StreamNumbering {
+  /** Starts at 1, because a cached 0 means that a stream has no number. */
+  #base = 1;
+  #labels: Labels[] = [];
+  #fingerprints: bigint[] = [];
+  /**
+   * Open addressing, at most half full. A slot is a pair: the list index plus one (0 if free), and
+   * the hash.
+   */
+  #slots = new Uint32Array(2 * SLOTS_MIN);
+
+  /** Changes with each reset. */
+  get generation(): number {
+    return this.#base;
+  }
+
+  get count(): number {
+    return this.#labels.length;
+  }
+
+  /**
+   * Ensures capacity for `size` more streams. Until the next call, numbers stay valid and below
+   * `count`.
+   */
+  prepare(size: number): void {
+    if (this.count + size <= Math.max(INTERNED_STREAMS_MAX, 2 * size)) return;
+    this.#base += this.count;
+    this.#labels = [];
+    this.#fingerprints = [];
+    this.#slots = new Uint32Array(2 * SLOTS_MIN);
+  }
+
+  intern(stream: StreamId): number {
+    const { known } = stream;
+    // Fast path: the cached number is still valid.
+    if (known !== undefined && known >= this.#base) return known - this.#base;
+    const number = this.#find(stream);
+    if (!hasMappedFingerprint(stream)) stream.known = this.#base + number;
+    return number;
+  }
+
+  #find({ labels, fingerprint }: StreamId): number {
+    const hash = hashFingerprint(fingerprint);
+    const mask = this.#slots.length - 1;
+    let slot = (2 * hash) & mask;
+    for (; this.#slots[slot] !== 0; slot = (slot + 2) & mask) {
+      const number = this.#slots[slot]! - 1;
+      if (this.#slots[slot + 1] !== hash || this.#fingerprints[number] !== fingerprint) continue;
+      if (labelsEqual(this.#labels[number]!, labels)) return number;
+    }
+    this.#fingerprints.push(fingerprint);
+    const count = this.#labels.push(labels);
+    this.#slots[slot] = count;
+    this.#slots[slot + 1] = hash;
+    if (4 * count > this.#slots.length) this.#grow();
+    return count - 1;
+  }
+
+  #grow(): void {
+    const before = this.#slots;
+    const slots = new Uint32Array(2 * before.length);
+    const mask = slots.length - 1;
+    for (let at = 0; at < before.length; at += 2) {
+      if (before[at] === 0) continue;
+      let slot = (2 * before[at + 1]!) & mask;
+      while (slots[slot] !== 0) slot = (slot + 2) & mask;
+      slots[slot] = before[at]!;
+      slots[slot + 1] = before[at + 1]!;
+    }
+    this.#slots = slots;
+  }
+}
+
+/**
+ * Whether the fingerprint may be unrelated to the labels. Such a stream never caches its number.
+ */
+export function hasMappedFingerprint({ fingerprint }: StreamId): boolean {
+  return Number(fingerprint) <= MAPPED_MAX;
+}
+
+/** Returns the high 32 bits of a fingerprint, or all of a small one. */
+function hashFingerprint(fingerprint: bigint): number {
+  const rounded = Number(fingerprint);
+  return (rounded < LOW_LANE ? rounded : rounded / LOW_LANE) >>> 0;
+}

@@ -1,0 +1,54 @@
+/** Sprig's functions that use environment variables or randomness, both of which are injected. */
+
+import type { Random } from "../../../ports/clock.ts";
+import { toHex } from "../../bytes/text.ts";
+import { toInt64 } from "../cast.ts";
+import { define, type FunctionTable, type GoFunction } from "../functions.ts";
+import { checkSize } from "../limits.ts";
+import { Int } from "../values.ts";
+
+export interface SprigDeps {
+  readonly random: Random;
+  readonly environment: Readonly<Record<string, string | undefined>>;
+}
+
+export function createSystemFunctions({ random, environment }: SprigDeps): FunctionTable {
+  const randomString = (alphabet: string): GoFunction =>
+    define(["int"], ([{ value }]) => {
+      checkSize(Number(value));
+      const pick = () => alphabet[random.int(0, alphabet.length)];
+      return Array.from({ length: Number(value) }, pick).join("");
+    });
+  return {
+    env: define(["string"], ([name]) => environment[name] ?? ""),
+    expandenv: define(["string"], ([s]) =>
+      s.replace(/\$(?:\{(\w+)\}|(\w+))/g, (_, a, b) => environment[a ?? b] ?? ""),
+    ),
+    randAlphaNum: randomString(UPPER + LOWER + DIGITS),
+    randAlpha: randomString(UPPER + LOWER),
+    randNumeric: randomString(DIGITS),
+    randAscii: randomString(String.fromCharCode(...Array.from({ length: 95 }, (_, at) => 32 + at))),
+    randInt: define(
+      ["any", "any"],
+      ([low, high]) => new Int(random.int(Number(toInt64(low)), Number(toInt64(high)))),
+    ),
+    shuffle: define(["string"], ([s]) => {
+      const chars = [...s];
+      for (let at = chars.length - 1; at > 0; at--) {
+        const other = random.int(0, at + 1);
+        [chars[at], chars[other]] = [chars[other]!, chars[at]!];
+      }
+      return chars.join("");
+    }),
+    uuidv4: define([], () => {
+      const bytes = random.bytes(16).slice();
+      bytes[6] = (bytes[6]! & 0x0f) | 0x40;
+      bytes[8] = (bytes[8]! & 0x3f) | 0x80;
+      return toHex(bytes).replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+    }),
+  };
+}
+
+const UPPER = "ABCDEFGHIJKLMNOPQRSTUVWXYZ";
+const LOWER = "abcdefghijklmnopqrstuvwxyz";
+const DIGITS = "0123456789";

@@ -1,0 +1,31 @@
+/** The entries that a tail drops for a slow client: a bounded list, and a count of the rest. */
+export class DroppedEntries<T> {
+  readonly #listedMax: number;
+  #listed: T[] = [];
+  #unlisted = 0;
+
+  constructor(listedMax: number) {
+    this.#listedMax = listedMax;
+  }
+
+  get isEmpty(): boolean {
+    return this.#listed.length === 0 && this.#unlisted === 0;
+  }
+
+  add(drop: T): void {
+    if (this.#listed.length < this.#listedMax) this.#listed.push(drop);
+    else this.#unlisted++;
+  }
+
+  /** Counts drops that an upstream source did not list. */
+  addUnlisted(count: number): void {
+    this.#unlisted += count;
+  }
+
+  /** Removes and returns up to `limit` listed drops, and the count of unlisted ones. */
+  take(limit = Infinity): { named: T[]; more: number } {
+    const taken = { named: this.#listed.splice(0, limit), more: this.#unlisted };
+    this.#unlisted = 0;
+    return taken;
+  }
+}

@@ -1,0 +1,24 @@
+/**
+ * Deduplicates lines where one read starts at the timestamp at which another ended. It is a
+ * multiset, because distinct lines can be identical: each emitted line suppresses one duplicate.
+ */
+export class EmittedLines {
+  readonly #counts = new Map<string, number>();
+
+  add(key: string): void {
+    this.#counts.set(key, (this.#counts.get(key) ?? 0) + 1);
+  }
+
+  /** Removes one occurrence of the key, and returns whether there was one. */
+  consume(key: string): boolean {
+    const count = this.#counts.get(key);
+    if (count === undefined) return false;
+    if (count === 1) this.#counts.delete(key);
+    else this.#counts.set(key, count - 1);
+    return true;
+  }
+
+  clear(): void {
+    this.#counts.clear();
+  }
+}

@@ -1,0 +1,56 @@
+/**
+ * The bounded queue of a tail subscriber. Producers never block: a slow subscriber loses lines,
+ * which are reported to it.
+ */
+import type { StreamBlock, StreamId } from "./block.ts";
+import { DroppedEntries } from "./dropped-entries.ts";
+
+const QUEUED_BYTES_MAX = 8 << 20;
+/** The number of dropped entries that are listed individually. Further ones are only counted. */
+const DROPS_MAX = 50_000;
+
+interface Dropped {
+  readonly stream: StreamId;
+  readonly time: bigint;
+}
+
+export class SubscriberQueue {
+  #rows: StreamBlock[] = [];
+  #bytes = 0;
+  readonly #dropped = new DroppedEntries<Dropped>(DROPS_MAX);
+  #wake: (() => void) | undefined;
+
+  /** `bytes` is the memory that the rows retain. */
+  add(rows: StreamBlock, bytes: number): void {
+    if (this.#bytes + bytes > QUEUED_BYTES_MAX) {
+      for (const time of rows.block.times) this.#dropped.add({ stream: rows.stream, time });
+    } else {
+      this.#rows.push(rows);
+      this.#bytes += bytes;
+    }
+    this.#wake?.();
+  }
+
+  /** Drains the queue without waiting. Both lists may be empty. */
+  take(): { rows: StreamBlock[]; dropped: Dropped[]; droppedMore: number } {
+    const { named: dropped, more: droppedMore } = this.#dropped.take();
+    const batch = { rows: this.#rows, dropped, droppedMore };
+    this.#rows = [];
+    this.#bytes = 0;
+    return batch;
+  }
+
+  /** Resolves when there is something to take, or the signal is aborted. */
+  async wait(signal: AbortSignal): Promise<void> {
+    if (this.#rows.length > 0 || !this.#dropped.isEmpty || signal.aborted) return;
+    await new Promise<void>((resolve) => {
+      const done = () => {
+        signal.removeEventListener("abort", done);
+        this.#wake = undefined;
+        resolve();
+      };
+      this.#wake = done;
+      signal.addEventListener("abort", done);
+    });
+  }
+}

@@ -1,0 +1,50 @@
+/** The ports of authentication: password hashing, token verification and client certificates. */
+
+/** Compares a password with its stored hash, bcrypt or argon2. */
+export interface PasswordCheck {
+  /**
+   * Returns false for a wrong password or a malformed hash, and never throws. It is deliberately
+   * slow.
+   */
+  verify(password: string, hash: string): Promise<boolean>;
+}
+
+/** Verifies tokens signed by an external issuer. */
+export interface TokenVerifier {
+  /**
+   * Returns the claims, or the reason for rejection. Throws Unavailable if the keys cannot be
+   * fetched.
+   */
+  verify(token: string): Promise<TokenVerification>;
+}
+
+export type TokenVerification =
+  | { readonly ok: true; readonly claims: Readonly<Record<string, unknown>> }
+  /** `why` is for the log: it names the check that failed and nothing of the token. */
+  | { readonly ok: false; readonly why: string };
+
+/** The identity in a verified client certificate. */
+export interface ClientCertificate {
+  /** The common names of the subject. */
+  readonly commonNames: readonly string[];
+  /** `DNS:agent.example`, `URI:spiffe://example/agent`, `email:a@b.example`, `IP:10.0.0.1` */
+  readonly altNames: readonly string[];
+  /** The digest of the DER encoding, in lower-case hex. */
+  readonly sha256: string;
+  /** Unix milliseconds. A connection may live longer than the certificate that opened it. */
+  readonly expiresMs: number;
+}
+
+/** How a password is hashed. The cost is passes for argon2, and the logarithm of rounds for bcrypt. */
+export interface HashOptions {
+  readonly algorithm: "argon2id" | "bcrypt";
+  readonly cost: number;
+}
+
+/** The fields by which the configuration can identify a client certificate. */
+export const CERTIFICATE_FIELDS = ["common_name", "alt_name", "sha256"] as const;
+
+/** Accepts a digest with or without openssl's colons. */
+export function normalizeDigest(text: string): string {
+  return text.replaceAll(":", "").toLowerCase();
+}

@@ -1,0 +1,148 @@
+/** Tests the start and stop order of modules, failure handling, and reported states. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { defineModule, type Module } from "./module.ts";
+import { ModuleManager, type ModuleManagerOptions } from "./module-manager.ts";
+
+const OPTIONS: ModuleManagerOptions = { journal: NOOP_LOGGER, within: (stop) => stop(500) };
+
+/** Creates modules that take one second to start and two to stop, and log both. */
+function setUp(
+  needs: Readonly<Record<string, string>>,
+  overrides: readonly Partial<Module>[] = [],
+) {
+  const clock = new SimClock();
+  const log: string[] = [];
+  const record = (event: string) => void log.push(`${clock.ticksMs() / 1000} ${event}`);
+  const modules = Object.entries(needs).map(
+    ([name, needed]): Module => ({
+      name,
+      needs: needed.split(" ").filter((item) => item !== ""),
+      start: () => clock.sleep(1000).then(() => record(`+${name}`)),
+      stop: () => clock.sleep(2000).then(() => record(`-${name}`)),
+      ...overrides.find((item) => item.name === name),
+    }),
+  );
+  const target = (names: string) => new ModuleManager(names.split(" "), modules, OPTIONS);
+  const formatStates = (manager: ModuleManager) =>
+    manager.states().map(({ name, state }) => `${name} ${state}`);
+  return { clock, log, target, statesOf: formatStates };
+}
+
+const DEPENDENCIES = {
+  api: "disk memory",
+  memory: "disk",
+  disk: "",
+  sweeper: "disk",
+  unused: "disk",
+};
+
+test("modules start after their dependencies, and stop as soon as their dependents have", async () => {
+  const { clock, log, target } = setUp(DEPENDENCIES);
+  const manager = target("sweeper api");
+  const started = manager.start();
+  await clock.advance(10_000);
+  await started;
+  assert.deepEqual(log.splice(0), ["1 +disk", "2 +sweeper", "3 +memory", "4 +api"]);
+  const stopped = manager.stop();
+  await clock.advance(10_000);
+  await stopped;
+  assert.deepEqual(log, ["12 -api", "12 -sweeper", "14 -memory", "16 -disk"]);
+});
+
+test("a failed start stops the earlier modules and skips the later ones", async () => {
+  const start = () => Promise.reject(new Error("no room"));
+  const {
+    clock,
+    log,
+    target,
+    statesOf: formatStates,
+  } = setUp(DEPENDENCIES, [{ name: "memory", start }]);
+  const manager = target("disk sweeper memory api");
+  const failed = assert.rejects(manager.start(), /no room/);
+  await clock.advance(10_000);
+  await failed;
+  assert.deepEqual(log, ["1 +disk", "2 +sweeper", "4 -sweeper", "6 -disk"]);
+  assert.deepEqual(formatStates(manager), [
+    ...["disk Terminated", "sweeper Terminated", "memory Failed", "api New"],
+  ]);
+});
+
+test("a failed stop does not prevent other modules from stopping", async () => {
+  const stop = () => Promise.reject(new Error("store is away"));
+  const { clock, log, target } = setUp(DEPENDENCIES, [{ name: "memory", stop }]);
+  const manager = target("api");
+  const started = manager.start();
+  await clock.advance(3000);
+  await started;
+  const failed = assert.rejects(manager.stop(), /store is away/);
+  await clock.advance(10_000);
+  await failed;
+  assert.deepEqual(log.slice(3), ["5 -api", "7 -disk"]);
+});
+
+test("shutdown aborts the start signal at once and passes the grace period to stop()", async () => {
+  const events: string[] = [];
+  const { clock, target } = setUp({ watcher: "", api: "watcher" }, [
+    {
+      name: "watcher",
+      start: (signal) => signal.addEventListener("abort", () => events.push("ending")),
+    },
+    { name: "api", stop: (waitMs) => events.push(`within ${waitMs}`) },
+  ]);
+  const manager = target("api");
+  const started = manager.start();
+  await clock.advance(1000);
+  await started;
+  const stopped = manager.stop();
+  await clock.advance(2000);
+  await stopped;
+  assert.deepEqual(events, ["ending", "within 500"]);
+});
+
+test("states() lists the target's modules, and ready() checks all modules", async () => {
+  let reason: string | undefined = "replaying";
+  let state: "Terminated" | undefined;
+  const memory = { name: "memory", unready: () => reason, state: () => state };
+  const { clock, target, statesOf: formatStates } = setUp(DEPENDENCIES, [memory]);
+  const manager = target("memory api");
+  assert.deepEqual(manager.ready(), { ok: false, text: "replaying" });
+  const started = manager.start();
+  await clock.advance(1500);
+  assert.deepEqual(formatStates(manager), ["memory Starting", "api New"]);
+  reason = undefined;
+  await clock.advance(1000);
+  const text = "Some services are not Running:\nRunning: 1\nStarting: 1";
+  assert.deepEqual(manager.ready(), { ok: false, text });
+  await clock.advance(1000);
+  await started;
+  assert.deepEqual(manager.ready(), { ok: true, text: "ready" });
+  state = "Terminated";
+  assert.deepEqual(formatStates(manager), ["memory Terminated", "api Running"]);
+  manager.leave();
+  assert.deepEqual(manager.ready(), { ok: false, text: "Application is stopping" });
+});
+
+test("an unknown module and a dependency cycle are rejected", () => {
+  const { target } = setUp({ a: "b", b: "a", c: "d" });
+  assert.throws(() => target("a"), /parts need each other: a, b, a/);
+  assert.throws(() => target("c"), /there is no part d/);
+});
+
+test("a module's instance is available from its start, and is passed to close()", async () => {
+  const closed: string[] = [];
+  const file = defineModule({
+    name: "file",
+    needs: [],
+    open: async () => "handle",
+    close: (instance) => closed.push(instance),
+  });
+  assert.throws(() => file.instance, /file is used before it has started/);
+  const manager = new ModuleManager(["file"], [file], OPTIONS);
+  await manager.start();
+  assert.equal(file.instance, "handle");
+  await manager.stop();
+  assert.deepEqual(closed, ["handle"]);
+});

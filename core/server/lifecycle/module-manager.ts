@@ -1,0 +1,129 @@
+/**
+ * Runs the modules that the target names, and their dependencies. They start one at a time in
+ * dependency order, and stop in reverse.
+ */
+
+import { Bug } from "../../model/errors.ts";
+import type { Journal } from "../../ports/logger.ts";
+import type { Readiness, ServiceState } from "../http/services.ts";
+import type { Module } from "./module.ts";
+
+type State = ServiceState["state"];
+
+export interface ModuleManagerOptions {
+  readonly journal: Journal;
+  /** Runs the shutdown under its timeout, passing it the time allowed for requests in flight. */
+  within(stop: (waitMs: number) => Promise<void>): Promise<void>;
+}
+
+export class ModuleManager {
+  readonly #names: readonly string[];
+  /** In the order in which they start. */
+  readonly #modules: readonly Module[];
+  readonly #options: ModuleManagerOptions;
+  readonly #states = new Map<Module, State>();
+  readonly #shutdown = new AbortController();
+  #leaving = false;
+
+  /** Independent modules start in the order of `names`. */
+  constructor(names: readonly string[], modules: readonly Module[], options: ModuleManagerOptions) {
+    this.#names = names;
+    this.#modules = sortByDependencies(names, modules);
+    this.#options = options;
+  }
+
+  /** If a module fails to start, the earlier ones are stopped and its error is thrown. */
+  async start(): Promise<void> {
+    for (const module of this.#modules) {
+      this.#states.set(module, "Starting");
+      try {
+        await module.start?.(this.#shutdown.signal);
+      } catch (error) {
+        this.#states.set(module, "Failed");
+        const { journal } = this.#options;
+        await this.stop().catch((err) => journal.log("error", "start not undone", { err }));
+        throw error;
+      }
+      this.#states.set(module, "Running");
+    }
+  }
+
+  /** Makes `ready` report that the process is stopping. The modules keep running. */
+  leave(): void {
+    this.#leaving = true;
+  }
+
+  /**
+   * Stops each module after its dependents. If one fails the others still stop, and the first error
+   * is thrown.
+   */
+  async stop(): Promise<void> {
+    this.leave();
+    this.#shutdown.abort();
+    await this.#options.within((waitMs) => this.#stopAll(waitMs));
+  }
+
+  async #stopAll(waitMs: number): Promise<void> {
+    const stops = new Map<string, Promise<void>>();
+    for (const module of this.#modules.toReversed()) {
+      const dependents = this.#modules.filter(({ needs }) => needs.includes(module.name));
+      const before = Promise.allSettled(dependents.map(({ name }) => stops.get(name)));
+      stops.set(
+        module.name,
+        before.then(() => this.#stopModule(module, waitMs)),
+      );
+    }
+    const results = await Promise.allSettled(stops.values());
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+  }
+
+  async #stopModule(module: Module, waitMs: number): Promise<void> {
+    if (this.#states.get(module) !== "Running") return;
+    this.#states.set(module, "Stopping");
+    try {
+      await module.stop?.(waitMs);
+      this.#states.set(module, "Terminated");
+    } catch (error) {
+      this.#states.set(module, "Failed");
+      throw error;
+    }
+  }
+
+  /** Returns the states of the modules that the target names. */
+  states(): ServiceState[] {
+    return this.#names.map((name) => {
+      const module = this.#modules.find((other) => other.name === name)!;
+      return { name, state: module.state?.() ?? this.#states.get(module) ?? "New" };
+    });
+  }
+
+  /** Reports readiness with Loki's messages. */
+  ready(): Readiness {
+    if (this.#leaving) return { ok: false, text: "Application is stopping" };
+    for (const module of this.#modules) {
+      const reason = module.unready?.();
+      if (reason !== undefined) return { ok: false, text: reason };
+    }
+    const states = this.states().map(({ state }) => state);
+    if (states.every((state) => state === "Running")) return { ok: true, text: "ready" };
+    const counts = [...new Set(states)].map(
+      (state) => `${state}: ${states.filter((other) => other === state).length}`,
+    );
+    return { ok: false, text: ["Some services are not Running:", ...counts].join("\n") };
+  }
+}
+
+/** Returns the named modules and their dependencies in topological order. */
+function sortByDependencies(names: readonly string[], modules: readonly Module[]): Module[] {
+  const order = new Set<Module>();
+  const add = (name: string, dependents: readonly string[]) => {
+    const module = modules.find((other) => other.name === name);
+    if (module === undefined) throw new Bug(`there is no part ${name}`);
+    const path = [...dependents, name];
+    if (dependents.includes(name)) throw new Bug(`parts need each other: ${path.join(", ")}`);
+    for (const dependency of module.needs) add(dependency, path);
+    order.add(module);
+  };
+  for (const name of names) add(name, []);
+  return [...order];
+}

@@ -1,0 +1,56 @@
+/** Tests the shutdown timeout with an object store that never responds. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { StoreCalls } from "../../storage/store/objects/calls.ts";
+import { withShutdownTimeout } from "./shutdown-timeout.ts";
+
+function setUp(canRelyOnWal: boolean) {
+  const clock = new SimClock();
+  const calls = new StoreCalls({ clock, journal: NOOP_LOGGER });
+  const hangs = (_: string, { signal }: { signal?: AbortSignal } = {}) =>
+    new Promise<never>((_, reject) =>
+      signal?.addEventListener("abort", () => reject(signal.reason as Error)),
+    );
+  const store = calls.through({ get: hangs } as unknown as ObjectStore);
+  const options = { totalMs: 10_000, canRelyOnWal, calls, clock };
+  /** Returns the time and outcome of the shutdown. */
+  const stop = async (work: (waitMs: number) => Promise<unknown>) => {
+    const ended = withShutdownTimeout(options, async (waitMs) => void (await work(waitMs))).then(
+      () => `${clock.ticksMs()} done`,
+      (error: Error) => `${clock.ticksMs()} ${error.message}`,
+    );
+    await clock.advance(60_000);
+    return ended;
+  };
+  return { clock, store, stop };
+}
+
+const STORE_TIMEOUT_MESSAGE = "the store did not answer before this process had to stop";
+
+test("requests may take all but the last two seconds", async () => {
+  const { clock, stop } = setUp(true);
+  assert.equal(await stop((waitMs) => clock.sleep(waitMs)), "8000 done");
+});
+
+test("shutdown waits three seconds for an unresponsive store if the WAL has all lines", async () => {
+  const { store, stop } = setUp(true);
+  assert.equal(await stop(() => store.get("a")), `3000 ${STORE_TIMEOUT_MESSAGE}`);
+});
+
+test("shutdown waits longer, and has no hard deadline, if lines would be lost", async () => {
+  const { store, stop } = setUp(false);
+  assert.equal(await stop(() => store.get("a")), `8000 ${STORE_TIMEOUT_MESSAGE}`);
+  const slow = setUp(false);
+  assert.equal(await slow.stop(() => slow.clock.sleep(30_000)), "30000 done");
+});
+
+test("a hanging shutdown fails at the deadline if no lines would be lost", async () => {
+  const { stop } = setUp(true);
+  assert.equal(
+    await stop(() => new Promise(() => {})),
+    "10000 it took longer than server.graceful_shutdown_timeout, 10s",
+  );
+});

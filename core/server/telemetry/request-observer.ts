@@ -1,0 +1,111 @@
+/** Instruments HTTP requests with metrics, traces and a request log. */
+
+import { maskParameters } from "../../config/mask.ts";
+import { Corrupt } from "../../model/errors.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Journal, Level } from "../../ports/logger.ts";
+import type { Meter } from "../../ports/meter.ts";
+import type { Tracer } from "../../ports/tracer.ts";
+import { measureResponseSize } from "./response-size.ts";
+
+/** Observes the route, status and error of every request. */
+export interface RequestObserver {
+  /** Wraps a response to record the size of its body. If absent, sizes are not recorded. */
+  sized?(response: Response, labels: { readonly method: string; readonly route: string }): Response;
+  begin(request: Request, route: string): (status: number, failure?: Failure) => void;
+}
+
+export interface Failure {
+  readonly cause: unknown;
+  /** The log level; undefined for a client error. */
+  readonly level: Level | undefined;
+}
+
+export interface ObserverOptions {
+  readonly clock: Clock;
+  readonly meter: Meter;
+  readonly journal: Journal;
+  /** Logs successful requests at info instead of debug. */
+  readonly logAtInfo: boolean;
+  readonly tracer?: Tracer | undefined;
+}
+
+/** The limit on characters of the path and query in the log. */
+const LOGGED_MAX = 2048;
+
+const METHODS: ReadonlySet<string> = new Set([
+  ...["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "CONNECT", "TRACE"],
+]);
+
+/** Maps unknown methods to one label value, to bound cardinality. */
+function methodLabel(method: string): string {
+  return METHODS.has(method) ? method : "other";
+}
+
+export function createRequestObserver(options: ObserverOptions): RequestObserver {
+  const { clock, meter, journal, logAtInfo, tracer } = options;
+  const inflight = new Map<string, number>();
+
+  function addInflight(method: string, route: string, change: number): void {
+    const key = `${method} ${route}`;
+    const value = (inflight.get(key) ?? 0) + change;
+    inflight.set(key, value);
+    meter.gauge("loki_inflight_requests", value, { method, route });
+  }
+
+  return {
+    sized(response, { method, route }) {
+      const labels = { method: methodLabel(method), route };
+      return measureResponseSize(response, (bytes) =>
+        meter.observe("loki_response_message_bytes", bytes, labels),
+      );
+    },
+
+    begin(request, route) {
+      const method = methodLabel(request.method);
+      const span = tracer?.start(`${method} ${route}`, {
+        parent: request.headers.get("traceparent") ?? undefined,
+        attributes: { "http.request.method": method, "http.route": route },
+      });
+      const startMs = clock.ticksMs();
+      addInflight(method, route, 1);
+      const size = Number(request.headers.get("content-length") ?? "0");
+      if (size > 0) meter.observe("loki_request_message_bytes", size, { method, route });
+      return (status, failure) => {
+        addInflight(method, route, -1);
+        const tookMs = clock.ticksMs() - startMs;
+        span?.set("http.response.status_code", status);
+        span?.end(status >= 500);
+        const ws = String(request.headers.get("upgrade")?.toLowerCase() === "websocket");
+        const labels = { method, route, status_code: String(status), ws };
+        meter.observe("loki_request_duration_seconds", tookMs / 1000, labels);
+        const { cause, level = "debug" } = failure ?? {};
+        if (level === "error" && !(cause instanceof Corrupt)) meter.count("loki_panic_total", 1);
+        const fields = {
+          method,
+          path: pathAndQuery(request),
+          status,
+          duration: `${tookMs.toFixed(1)}ms`,
+          ...(span?.traceId === undefined ? {} : { traceID: span.traceId }),
+          ...(cause === undefined ? {} : { err: cause }),
+          ...(level === "error" && cause instanceof Error ? { at: formatStackTop(cause) } : {}),
+        };
+        journal.log(level === "debug" && logAtInfo ? "info" : level, "request", fields);
+      };
+    },
+  };
+}
+
+/** Returns the first frames of an error's stack, without its message. */
+function formatStackTop({ stack = "" }: Error): string {
+  const calls = stack.split("\n").filter((line) => /^\s*at |@/.test(line));
+  return calls
+    .slice(0, 4)
+    .map((line) => line.trim())
+    .join(" < ");
+}
+
+function pathAndQuery(request: Request): string {
+  const path = request.url.replace(/^https?:\/\/[^/?#]*|#.*/g, "");
+  return maskParameters(path).slice(0, LOGGED_MAX);
+}
