@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { Ingester } from "../../core/ingest/ingester/ingester.ts";
-import { IngesterLife } from "../../core/ingest/ingester/lifecycle.ts";
+import { IngesterLifecycle } from "../../core/ingest/ingester/lifecycle.ts";
 import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
 import { IngesterSource } from "../../core/ingest/ingester/source.ts";
 import { utf8 } from "../../core/lib/bytes/text.ts";
@@ -148,7 +148,7 @@ const limits = {
 /** An ingester with its WAL and its bucket on the small disk. */
 class Process {
   readonly ingester: Ingester;
-  readonly life: IngesterLife;
+  readonly life: IngesterLifecycle;
   readonly acknowledged: string[];
   readonly #clock = new SimClock(START);
   readonly #open: WalFile[] = [];
@@ -177,7 +177,7 @@ class Process {
       if (this.#isDead) await file.close();
       return file;
     };
-    this.life = new IngesterLife(this.ingester, bucket, wal);
+    this.life = new IngesterLifecycle(this.ingester, bucket, wal);
   }
 
   /** What the system does for a process that is gone: its files are closed, and nothing else. */

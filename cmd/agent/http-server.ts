@@ -6,7 +6,7 @@ import type { HttpListener } from "../../core/ports/http-server.ts";
 import type { Journal } from "../../core/ports/logger.ts";
 import { listen } from "../platform/listen.ts";
 import { readTextFile } from "../platform/text-file.ts";
-import { readTls, speaksTls } from "../server/auth/listener-tls.ts";
+import { isTlsEnabled, readTls } from "../server/auth/listener-tls.ts";
 import { errorMessage } from "./sources/source.ts";
 
 /** `path` excludes the server's path prefix. */
@@ -39,7 +39,7 @@ export async function openListener(
       return handle(request, pathname.startsWith(prefix) ? pathname.slice(prefix.length - 1) : "");
     },
   };
-  const tls = speaksTls(config) ? await readTls(config, readTextFile) : undefined;
+  const tls = isTlsEnabled(config) ? await readTls(config, readTextFile) : undefined;
   try {
     const listening = await (tls === undefined
       ? listen(options)

@@ -5,9 +5,9 @@ import { type ArgsDef, defineCommand } from "citty";
 import { DiskLogDisk } from "../../adapters/disk/log-disk.ts";
 import { Flusher } from "../../core/ingest/ingester/flush.ts";
 import { Ingester } from "../../core/ingest/ingester/ingester.ts";
-import { Recovery } from "../../core/ingest/ingester/recover.ts";
 import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
 import { WalLines } from "../../core/ingest/ingester/wal-lines.ts";
+import { Recovery } from "../../core/ingest/ingester/wal-replay.ts";
 import { NOOP_METER } from "../../core/ports/meter.ts";
 import type { Damage } from "../../core/storage/wal/damage.ts";
 import { replay } from "../../core/storage/wal/replay.ts";
@@ -81,7 +81,7 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
   const report = await replay(
     disk,
     async (record) => {
-      for await (const entry of lines.of(record)) {
+      for await (const entry of lines.read(record)) {
         if (tenant !== undefined && entry.tenant !== tenant) continue;
         count++;
         if (verify) continue;

@@ -11,8 +11,8 @@ import { NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { Metrics } from "../../core/server/telemetry/metrics.ts";
 import { BucketDeleteRequests } from "../../core/storage/deletes/bucket-home.ts";
 import { runtime } from "../platform/runtime.ts";
-import { cacheGeneration, openDeletesElsewhere } from "../server/compactor/deletes-elsewhere.ts";
 import { commandBarrier } from "../server/compactor/flush-barrier.ts";
+import { cacheGeneration, openRemoteDeletes } from "../server/compactor/remote-deletes.ts";
 import { type AppSettings, loadSettings } from "../server/config.ts";
 import { inFolder, pushLines, startServer } from "../testing/process.ts";
 
@@ -145,7 +145,7 @@ test("without a compactor address, frontend and querier agree on a cache generat
     for (const id of ["00000001", "00000002", "00000003"]) {
       const frontend = await (await cacheGeneration(settings, telemetry))!([SINGLE_TENANT]);
       assert.equal(
-        await (await openDeletesElsewhere(settings, telemetry)).generation?.([SINGLE_TENANT]),
+        await (await openRemoteDeletes(settings, telemetry)).generation?.([SINGLE_TENANT]),
         frontend,
       );
       seen.add(frontend);

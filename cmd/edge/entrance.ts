@@ -15,7 +15,7 @@ import { Authenticator } from "../../core/server/auth/authenticate.ts";
 import { createGrants } from "../../core/server/auth/grants.ts";
 import { type AdminRoutes, type Gate, makeGate } from "../../core/server/http/gate.ts";
 import type { TenantSettings } from "../../core/server/http/tenant.ts";
-import { SignInFiles } from "../server/auth/sign-in.ts";
+import { CredentialLoader } from "../server/auth/credentials.ts";
 import { type Bindings, readerOf, textOf } from "./bindings.ts";
 
 const OPEN =
@@ -44,7 +44,7 @@ export async function openGate(bindings: Bindings, parts: EntranceParts): Promis
     throw new BadRequest(`LOKITS_TOKEN has ${token.length} characters, want ${TOKEN_LENGTH_MIN}`);
   }
   const read = readerOf(bindings);
-  const settings = await new SignInFiles(config, { clock, journal }).settings(read);
+  const settings = await new CredentialLoader(config, { clock, journal }).settings(read);
   if (settings.users.some(({ passwordHash }) => passwordHash.startsWith("$argon2")))
     throw new BadRequest(ARGON2);
   const own = token === undefined ? [] : [await everything(token)];

@@ -26,7 +26,7 @@ import { FilteredSource } from "../../core/storage/deletes/filtered-source.ts";
 import { Bucket } from "../../core/storage/store/bucket.ts";
 import { discoverSchema } from "../../core/storage/store/index/discover.ts";
 import { BUILD } from "../platform/version.ts";
-import { pageOf } from "../server/page-files.ts";
+import { createUiSource } from "../server/page-files.ts";
 import { type Bindings, readerOf } from "./bindings.ts";
 import { codecs } from "./codecs.ts";
 import { loadEdgeConfig } from "./config.ts";
@@ -117,7 +117,7 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
       shutdown: async () => false,
     },
     limitsPage: limitsPage(loaded, tenantLimits),
-    ...(config.bool("page.enabled") && { page: pageOf(config, journal) }),
+    ...(config.bool("page.enabled") && { page: createUiSource(config, journal) }),
     admin: {
       ready: () => ({ ok: true, text: "ready" }),
       config: loaded.text,

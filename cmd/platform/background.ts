@@ -7,7 +7,7 @@ import type { BackgroundTask } from "../background-thread.ts";
 import { runtime } from "./runtime.ts";
 import { canStartThreads } from "./thread-support.ts";
 
-/** A smaller segment is built before a thread has started. */
+/** Building a smaller segment takes less time than starting a thread. */
 const INLINE_BUILD_KB = 256;
 
 const HAS_THREADS = canStartThreads();

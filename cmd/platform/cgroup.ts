@@ -25,8 +25,8 @@ export function cpuLimit(read: ReadText = readIfPresent, cores = availableParall
 }
 
 /**
- * Of our group and all above it: a container sees its own as the root, a service of systemd lies below. `controller`
- * is "" for version 2.
+ * Returns the directories of this process's group and its ancestors. A container sees its group as
+ * the root; a systemd service lies deeper. `controller` is "" for version 2.
  */
 function folders(controller: string, read: ReadText): string[] {
   const lines = [...(read("/proc/self/cgroup") ?? "").matchAll(/^\d+:([^:]*):(.*)$/gm)];

@@ -1,7 +1,10 @@
-/** Puts the configuration keys before an error of `begin`: a system's own words name a path, or nothing at all. */
-export async function withKeysInError<T>(keys: string, begin: () => T | Promise<T>): Promise<T> {
+/**
+ * Prefixes an error of `action` with the configuration keys involved, which system errors do not
+ * name.
+ */
+export async function withKeysInError<T>(keys: string, action: () => T | Promise<T>): Promise<T> {
   try {
-    return await begin();
+    return await action();
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new Error(`${keys}: ${reason}`, { cause: error });

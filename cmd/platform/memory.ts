@@ -12,7 +12,10 @@ export function memoryLimit(
   return Math.min(totalmem(), addressSpaceLeft(readText), cgroupMemory(readText));
 }
 
-/** As the process was at its start: what `ulimit -v` bounds is mostly addresses that no memory lies behind. */
+/**
+ * The limit is fixed at start, because `ulimit -v` mostly counts reserved addresses with no memory
+ * behind them.
+ */
 export function processMemory(): ProcessMemory {
   return {
     limit: memoryLimit(),
@@ -21,7 +24,7 @@ export function processMemory(): ProcessMemory {
   };
 }
 
-/** What the process has, and what `ulimit -v` lets it have beside the addresses that it took already. */
+/** Returns the resident bytes plus the address space that `ulimit -v` still allows. */
 function addressSpaceLeft(readText: (path: string) => string | undefined): number {
   const bytes = /^Max address space +(\d+)/m.exec(readText("/proc/self/limits") ?? "")?.[1];
   if (bytes === undefined) return Number.POSITIVE_INFINITY;

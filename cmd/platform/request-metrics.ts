@@ -38,9 +38,9 @@ function meteredHandler(route: string, handler: RpcHandler, meter: Meter): RpcHa
       async unary(request, call) {
         const finish = start();
         try {
-          const answer = await handler.unary(request, call);
+          const response = await handler.unary(request, call);
           finish("success");
-          return answer;
+          return response;
         } catch (error) {
           finish(failureStatus(error, call));
           throw error;

@@ -1,4 +1,4 @@
-/** What this runtime gives: clock, codecs, byte search, chance. The binary runs on Bun; core does not care. */
+/** The runtime's adapters: clock, codecs, byte search, randomness and worker threads. */
 import { bunSearch } from "../../adapters/runtime/bun/byte-search.ts";
 import { systemClock } from "../../adapters/runtime/bun/clock.ts";
 import { bunCodecs } from "../../adapters/runtime/bun/codecs.ts";

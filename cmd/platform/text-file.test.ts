@@ -29,13 +29,13 @@ for (const [name, bytes] of Object.entries(FORMS)) {
   });
 }
 
-const REFUSED: Readonly<Record<string, [Uint8Array, RegExp]>> = {
+const INVALID: Readonly<Record<string, [Uint8Array, RegExp]>> = {
   "Latin-1": [Buffer.from(`a: b\n${TEXT}`, "latin1"), /line 2: invalid UTF-8/],
   "half a letter of UTF-16": [utf16(TEXT, "little").subarray(0, -1), /invalid UTF-16/],
 };
 
-for (const [name, [bytes, message]] of Object.entries(REFUSED)) {
-  test(`readTextFile() refuses ${name}`, async () => {
+for (const [name, [bytes, message]] of Object.entries(INVALID)) {
+  test(`readTextFile() rejects ${name}`, async () => {
     await inFolder(async (folder) => {
       const file = join(folder, "c.yaml");
       await writeFile(file, bytes);

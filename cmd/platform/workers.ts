@@ -10,10 +10,10 @@ import { threadStartBytes } from "./thread-start.ts";
 import { canStartThreads } from "./thread-support.ts";
 
 /** Scanning fewer bytes than this is faster than sending them to a thread. */
-const HERE_BYTES = 1 << 20;
+const INLINE_BYTES_MAX = 1 << 20;
 
-/** The text of a log file was copied for its task alone. */
-function movesWith(task: QueryTask): readonly ArrayBuffer[] {
+/** A log file's text was copied for this task alone, so it can be transferred. */
+function transferList(task: QueryTask): readonly ArrayBuffer[] {
   return task.kind === "text" ? [task.text.buffer as ArrayBuffer] : [];
 }
 
@@ -23,17 +23,17 @@ const QUERY_NICENESS = 11;
 const never = new AbortController().signal;
 
 export function queryWorkers(tools: TaskTools): TaskWorkers {
-  const here = (task: QueryTask, signal = never) => runTask(task, tools, signal);
+  const runInline = (task: QueryTask, signal = never) => runTask(task, tools, signal);
   const threads = canStartThreads()
     ? new Threads<QueryTask, TaskResult>({
         width: cpuLimit(),
-        movesWith,
+        movesWith: transferList,
         sentAs: sharedTask,
         niceness: QUERY_NICENESS,
       })
     : undefined;
-  if (threads === undefined || threads.width === 1) return { width: 1, run: here };
-  return startOnDemand(here, threads, threadStartBytes());
+  if (threads === undefined || threads.width === 1) return { width: 1, run: runInline };
+  return startOnDemand(runInline, threads, threadStartBytes());
 }
 
 /**
@@ -41,25 +41,27 @@ export function queryWorkers(tools: TaskTools): TaskWorkers {
  * `startBytes`, or two queries scan at once.
  */
 export function startOnDemand(
-  here: TaskWorkers["run"],
+  runInline: TaskWorkers["run"],
   threads: TaskWorkers,
   startBytes: number,
 ): TaskWorkers {
   const bytesByQuery = new WeakMap<AbortSignal, number>();
-  const runningHere: AbortSignal[] = [];
+  const runningInline: AbortSignal[] = [];
   let areStarted = false;
   return {
     width: threads.width,
     run: (task, signal = never) => {
-      if (task.lineBytes < HERE_BYTES) return here(task, signal);
+      if (task.lineBytes < INLINE_BYTES_MAX) return runInline(task, signal);
       const bytes = (bytesByQuery.get(signal) ?? 0) + task.lineBytes;
       bytesByQuery.set(signal, bytes);
       // The scan of a file has made this choice already.
       areStarted ||=
-        task.kind === "text" || bytes > startBytes || runningHere.some((other) => other !== signal);
+        task.kind === "text" ||
+        bytes > startBytes ||
+        runningInline.some((other) => other !== signal);
       if (areStarted) return threads.run(task, signal);
-      runningHere.push(signal);
-      return here(task, signal).finally(() => runningHere.pop());
+      runningInline.push(signal);
+      return runInline(task, signal).finally(() => runningInline.pop());
     },
   };
 }

@@ -1,11 +1,11 @@
-/** The one composition root of a server: settings and this machine's adapters in, a running process out. */
+/** The server's composition root: builds and starts the modules that its roles need. */
 import { watchGarbage, watchLimit, watchSpares } from "../../adapters/runtime/bun/garbage.ts";
 import type { Role } from "../../core/config/targets.ts";
 import type { QueryMemory } from "../../core/query/engine/runtime/query-memory.ts";
 import { Querier } from "../../core/query/engine/service.ts";
 import { serveCompactor } from "../../core/server/grpc/compactor/compactor-service.ts";
 import { serveFlush } from "../../core/server/grpc/compactor/flush-barrier.ts";
-import { httpCalls } from "../../core/server/grpc/http-service.ts";
+import { serveHttpOverGrpc } from "../../core/server/grpc/http-service.ts";
 import { serveIndex } from "../../core/server/grpc/index-gateway/index-gateway.ts";
 import { defineModule, type Module } from "../../core/server/lifecycle/module.ts";
 import { ModuleManager } from "../../core/server/lifecycle/module-manager.ts";
@@ -20,36 +20,40 @@ import { memoryLimit } from "../platform/memory.ts";
 import { meteredBucket } from "../platform/request-metrics.ts";
 import { runtime } from "../platform/runtime.ts";
 import { throughCalls } from "../stores/store-config.ts";
-import { makeAdmin } from "./auth/admin.ts";
-import { type Cluster, openCluster, placesOf } from "./cluster/cluster.ts";
+import { createAdmin } from "./auth/admin.ts";
+import { type Cluster, openCluster, ringsToJoin } from "./cluster/cluster.ts";
 import { openIndex } from "./cluster/index-gateways.ts";
-import { follow, ingesterCalls, sourcesOf } from "./cluster/ingester-calls.ts";
+import {
+  createIngesterHandlers,
+  createQuerySources,
+  createTailSource,
+} from "./cluster/ingester-rpc.ts";
 import { ringPages } from "./cluster/ring-pages.ts";
 import { sharesRings } from "./cluster/rings.ts";
-import { startedRoles } from "./cluster/roles.ts";
+import { resolveRoles } from "./cluster/roles.ts";
 import { startCompactor } from "./compactor/compactor.ts";
 import { type Deletes, openDeletes } from "./compactor/deletes.ts";
-import { openDeletesElsewhere } from "./compactor/deletes-elsewhere.ts";
 import { localFlush, serverBarrier } from "./compactor/flush-barrier.ts";
-import { retentionOf } from "./compactor/retention.ts";
+import { openRemoteDeletes } from "./compactor/remote-deletes.ts";
+import { wireRetentionRoutes } from "./compactor/retention.ts";
 import type { AppSettings } from "./config.ts";
-import { beginFolder } from "./data-folder.ts";
-import { openWay } from "./ingest/distributor.ts";
+import { initDataFolder } from "./data-folder.ts";
+import { openForwarding } from "./ingest/distributor.ts";
 import {
-  type IngesterParts,
-  ingesterPart,
-  instanceOf,
-  isKept,
+  createIngesterModule,
+  instanceName,
+  isCoveredByWal,
+  type LocalIngester,
   openIngester,
 } from "./ingest/ingester.ts";
-import { isPrepared } from "./ingest/shutdown-marker.ts";
-import { lockWalFolder } from "./ingest/wal-folder.ts";
+import { isMarkerSet } from "./ingest/shutdown-marker.ts";
+import { lockWalFolder } from "./ingest/wal-lock.ts";
 import { openFrontend } from "./query/frontend.ts";
 import { Patterns } from "./query/patterns.ts";
 import { queryMemory } from "./query/query-memory.ts";
-import { openScheduler, workerPart } from "./query/query-queue.ts";
-import { evaluatesHere, openRuler } from "./ruler/ruler.ts";
-import { openServer, type Served } from "./server.ts";
+import { createWorkerModule, openScheduler } from "./query/query-queue.ts";
+import { evaluatesLocally, openRuler } from "./ruler/ruler.ts";
+import { openServer, type ServerDeps } from "./server.ts";
 import { makeChunkFolder } from "./storage/chunk-folder.ts";
 import { fetchBounds, ServedStore } from "./storage/served-store.ts";
 import { openMetrics } from "./telemetry/metrics.ts";
@@ -61,8 +65,8 @@ export interface App {
   readonly url: string;
   readonly journal: LineLogger;
   /** Resolves when a request asked the process to end. */
-  readonly asked: Promise<void>;
-  /** From now on /ready says that this process is about to stop, and everything else goes on. */
+  readonly stopRequested: Promise<void>;
+  /** Makes /ready report the coming shutdown while the server keeps serving. */
   leave(): void;
   stop(): Promise<void>;
 }
@@ -71,38 +75,38 @@ export async function startApp(settings: AppSettings): Promise<App> {
   const { clock } = runtime;
   const { schema, limits, loaded } = settings;
   const { config } = loaded;
-  const roles = startedRoles(settings);
-  const isA = (role: Role) => roles.includes(role);
+  const roles = resolveRoles(settings);
+  const hasRole = (role: Role) => roles.includes(role);
   const metrics = openMetrics(config);
   if (settings.target.includes("overrides-exporter")) exportOverrides(settings, metrics);
   const journal = openJournal(settings, metrics);
-  if (settings.isNewFolder) await beginFolder(settings.dataDir);
-  if (isA("ingester")) await makeChunkFolder(config, schema);
+  if (settings.isNewFolder) await initDataFolder(settings.dataDir);
+  if (hasRole("ingester")) await makeChunkFolder(config, schema);
 
-  const told = { journal, meter: metrics };
+  const telemetry = { journal, meter: metrics };
   const calls = new StoreCalls({ clock, journal });
   const storage = throughCalls(settings.storage, {
     through: (objects) => calls.through(meteredBucket(objects, metrics)),
   });
-  const uploader = `${instanceOf(settings)}-${clock.now()}`;
-  const store = new ServedStore({ config, storage, limits, uploader, roles, ...told });
+  const uploader = `${instanceName(settings)}-${clock.now()}`;
+  const store = new ServedStore({ config, storage, limits, uploader, roles, ...telemetry });
   const { buckets } = store;
   const patterns = config.bool("pattern_ingester.enabled")
     ? new Patterns(config, roles, () => cluster.instance)
     : undefined;
   const ingesters = () => cluster.instance.rings.ring("ingester").instances().length;
-  const memory = isA("ingester")
+  const ingester = hasRole("ingester")
     ? openIngester(settings, {
-        ...told,
+        ...telemetry,
         buckets,
         ingesters,
         patterns: patterns?.store,
         hasPatternIngesters: () => patterns?.hasPatternIngesters() === true,
-        place: () => cluster.instance.rings.place("ingester"),
+        lifecycler: () => cluster.instance.rings.lifecycler("ingester"),
       })
     : undefined;
-  const forQueries = queryMemory(config, metrics);
-  const { promise: asked, resolve: askToStop } = Promise.withResolvers<void>();
+  const queryBudget = queryMemory(config, metrics);
+  const { promise: stopRequested, resolve: requestStop } = Promise.withResolvers<void>();
 
   const wal = defineModule({
     name: "wal",
@@ -113,130 +117,138 @@ export async function startApp(settings: AppSettings): Promise<App> {
   });
   const deletes = defineModule({
     name: "deletes",
-    // Whoever has that folder has the others.
-    needs: isA("ingester") ? ["wal"] : [],
+    // The lock on the WAL directory protects the other directories too.
+    needs: hasRole("ingester") ? ["wal"] : [],
     open: (signal) =>
-      isA("compactor")
+      hasRole("compactor")
         ? openDeletes({ ...settings, storage }, { journal, metrics })
-        : openDeletesElsewhere({ ...settings, storage }, { journal, metrics, signal }),
-    close: (it) => it.close(),
+        : openRemoteDeletes({ ...settings, storage }, { journal, metrics, signal }),
+    close: (instance) => instance.close(),
   });
   const tracing = defineModule({
     name: "tracing",
     needs: [],
     open: () => openTracer(config),
-    close: (it) => it?.close(),
+    close: (instance) => instance?.close(),
   });
   const cluster = defineModule({
     name: "ring",
     needs: [],
-    open: (signal) => openCluster(settings, { ...told, roles, signal }),
-    close: (it) => it.close(),
+    open: (signal) => openCluster(settings, { ...telemetry, roles, signal }),
+    close: (instance) => instance.close(),
   });
-  const { querier, frontend, scheduler, rules, ruler } = readingParts(
+  const { querier, frontend, scheduler, rules, ruler } = createReadModules(
     { ...settings, storage },
-    { told, roles, cluster, deletes, memory, buckets, forQueries },
+    { telemetry, roles, cluster, deletes, ingester, buckets, queryBudget },
   );
-  // The door opens before the replay, so that /ready can tell how far it is; pushes wait behind it.
+  // The listener opens before the WAL replay so that /ready can report progress. Pushes wait for
+  // the replay.
   const server = defineModule({
     name: "server",
     needs: [
       ...["tracing", "ring"],
-      ...(isA("querier") ? ["querier"] : []),
-      ...(isA("query-frontend") ? ["frontend"] : []),
-      ...(isA("ruler") ? ["rules"] : []),
-      ...(isA("querier") || isA("compactor") ? ["deletes"] : []),
+      ...(hasRole("querier") ? ["querier"] : []),
+      ...(hasRole("query-frontend") ? ["frontend"] : []),
+      ...(hasRole("ruler") ? ["rules"] : []),
+      ...(hasRole("querier") || hasRole("compactor") ? ["deletes"] : []),
     ],
     open: (signal) => {
       watchGarbage(signal);
       watchSpares(signal);
       watchLimit(signal, memoryLimit());
       const { rings, peers, routes } = cluster.instance;
-      const way = { ingester: memory?.ingester, rings, peers, meter: metrics };
-      const served: Served = {
-        admin: makeAdmin(settings, { target, journal }),
+      const forwardingDeps = { ingester: ingester?.ingester, rings, peers, meter: metrics };
+      const served: ServerDeps = {
+        admin: createAdmin(settings, { target, journal }),
         journal,
         metrics,
-        askToStop,
-        ingester: memory,
+        requestStop,
+        ingester,
         tracer: tracing.instance,
-        patterns: patterns?.source(isA("query-frontend") ? frontend.instance?.patterns : undefined),
-        routes: isA("ruler") ? [...routes, ...rules.instance.routes] : routes,
-        distributor: isA("distributor") ? openWay(settings, way) : undefined,
-        querier: isA("querier") ? querier.instance : undefined,
-        frontend: isA("query-frontend") ? frontend.instance?.service : undefined,
-        deletes: isA("querier") || isA("compactor") ? deletes.instance : undefined,
+        patterns: patterns?.source(
+          hasRole("query-frontend") ? frontend.instance?.patterns : undefined,
+        ),
+        routes: hasRole("ruler") ? [...routes, ...rules.instance.routes] : routes,
+        distributor: hasRole("distributor") ? openForwarding(settings, forwardingDeps) : undefined,
+        querier: hasRole("querier") ? querier.instance : undefined,
+        frontend: hasRole("query-frontend") ? frontend.instance?.service : undefined,
+        deletes: hasRole("querier") || hasRole("compactor") ? deletes.instance : undefined,
         rings: ringPages(config, rings),
-        retention: isA("compactor") ? retentionOf(settings, buckets) : [],
+        retention: hasRole("compactor") ? wireRetentionRoutes(settings, buckets) : [],
       };
       return openServer(settings, served, signal);
     },
-    close: (it, waitMs) => it.stop(waitMs),
+    close: (instance, waitMs) => instance.stop(waitMs),
   });
   const serves = (role: "query-scheduler" | "index-gateway") =>
-    isA(role) || (sharesRings(config) && placesOf(settings, roles).includes(role));
-  const calling = defineModule({
+    hasRole(role) || (sharesRings(config) && ringsToJoin(settings, roles).includes(role));
+  const grpc = defineModule({
     name: "grpc",
     needs: ["server", ...(serves("query-scheduler") ? ["scheduler"] : [])],
     open: () =>
       cluster.instance.serve({
-        ...httpCalls(server.instance.answer),
-        ...(memory && ingesterCalls(memory, settings, forQueries)),
-        ...(isA("query-frontend") && frontend.instance?.handlers),
+        ...serveHttpOverGrpc(server.instance.handleRpc),
+        ...(ingester && createIngesterHandlers(ingester, settings, queryBudget)),
+        ...(hasRole("query-frontend") && frontend.instance?.handlers),
         ...(serves("query-scheduler") && scheduler.instance.handlers()),
         ...(serves("index-gateway") && serveIndex(buckets.source, schema)),
-        ...(isA("compactor") &&
+        ...(hasRole("compactor") &&
           serveCompactor(deletes.instance.requests, deletes.instance.isActive)),
-        ...(memory && serveFlush(localFlush(memory))),
+        ...(ingester && serveFlush(localFlush(ingester))),
         ...patterns?.handlers(),
-        ...(isA("ruler") && rules.instance.handlers),
+        ...(hasRole("ruler") && rules.instance.handlers),
       }),
-    close: (it) => it?.stop(GRPC_STOP_MS),
+    close: (instance) => instance?.stop(GRPC_STOP_MS),
   });
   const compactor = defineModule({
     name: "compactor",
-    needs: ["grpc", "deletes", isA("ingester") ? "ingester" : "store"],
+    needs: ["grpc", "deletes", hasRole("ingester") ? "ingester" : "store"],
     open: () => {
       const { rings } = cluster.instance;
-      const barrier = serverBarrier(settings, cluster.instance, memory, journal);
+      const barrier = serverBarrier(settings, cluster.instance, ingester, journal);
       return startCompactor(settings, {
         rings,
         buckets,
         barrier,
         requests: deletes.instance.requests,
-        ...told,
+        ...telemetry,
       });
     },
-    close: (it) => it.stop(),
+    close: (instance) => instance.stop(),
   });
-  const parts: readonly Module[] = [
-    ...[wal, deletes, tracing, cluster, querier, scheduler, server, calling, compactor],
+  const modules: readonly Module[] = [
+    ...[wal, deletes, tracing, cluster, querier, scheduler, server, grpc, compactor],
     ...[frontend, rules, ruler],
-    // What they do others ask them for.
+    // These modules only serve calls from other processes.
     {
       name: "query-frontend",
       needs: ["frontend", "grpc"],
-      // Queriers bring the answers of running queries as calls.
+      // Running queries must finish before gRPC stops, since their results arrive over it.
       stop: (waitMs) => frontend.instance && server.instance.stop(waitMs),
     },
     { name: "query-scheduler", needs: ["scheduler", "grpc"] },
     { name: "index-gateway", needs: ["store", "grpc"] },
-    workerPart(config, {
+    createWorkerModule(config, {
       cluster: () => cluster.instance,
       server: () => server.instance,
       deletes: () => deletes.instance,
       journal,
     }),
     { name: "store", needs: [], start: () => store.start(), stop: () => store.close() },
-    ...(patterns ? [patterns.part(deletes)] : []),
+    ...(patterns ? [patterns.createModule(deletes)] : []),
     { name: "runtime-config", needs: ["limits"] },
-    ...(memory === undefined
+    ...(ingester === undefined
       ? []
-      : [ingesterPart(settings, memory, { rings: () => cluster.instance.rings, needs: ["grpc"] })]),
-    // Whoever is being answered is answered before their data goes away.
+      : [
+          createIngesterModule(settings, ingester, {
+            rings: () => cluster.instance.rings,
+            needs: ["grpc"],
+          }),
+        ]),
+    // In-flight requests finish before the ingester stops.
     {
       name: "distributor",
-      needs: ["server", "limits", ...(isA("ingester") ? ["ingester"] : [])],
+      needs: ["server", "limits", ...(hasRole("ingester") ? ["ingester"] : [])],
       stop: (waitMs) => server.instance.stop(waitMs),
     },
     {
@@ -244,70 +256,70 @@ export async function startApp(settings: AppSettings): Promise<App> {
       needs: [],
       start: (signal) => {
         const everyMs = settings.limitsReloadMs;
-        void reloadLimits(limits, { everyMs, clock, ...told, signal });
+        void reloadLimits(limits, { everyMs, clock, ...telemetry, signal });
       },
     },
   ];
-  const target = new ModuleManager(namesOf(settings, roles), parts, {
+  const target = new ModuleManager(listModuleNames(settings, roles), modules, {
     journal,
     within: async (stop) => {
-      const kept = memory === undefined || (await isKept(settings, memory));
+      const kept = ingester === undefined || (await isCoveredByWal(settings, ingester));
       await withShutdownTimeout(
         { totalMs: settings.gracefulStopMs, canRelyOnWal: kept, calls, clock },
         stop,
       );
     },
   });
-  if (memory !== undefined && (await isPrepared(memory.marker, journal)))
+  if (ingester !== undefined && (await isMarkerSet(ingester.marker, journal)))
     journal.log("info", "prepared for shutdown: the next stop flushes");
   await target.start();
   return {
     url: server.instance.url,
     journal,
-    asked,
+    stopRequested,
     leave: () => target.leave(),
     stop: () => target.stop(),
   };
 }
 
-/** How long calls of other processes may take at the end. */
+/** The grace period for incoming gRPC calls at shutdown. */
 const GRPC_STOP_MS = 1000;
 
-// The parts of a process that run queries or hand them on: querier, frontend, scheduler and rules.
+// The read path: querier, frontend, scheduler and ruler.
 
-interface ReadingNeeds {
-  readonly told: { readonly journal: LineLogger; readonly meter: Metrics };
+interface ReadModuleDeps {
+  readonly telemetry: { readonly journal: LineLogger; readonly meter: Metrics };
   readonly roles: readonly Role[];
-  /** These two are open by the time a part that needs them is. */
+  /** `cluster` and `deletes` are open before any module that depends on them. */
   readonly cluster: { readonly instance: Cluster };
   readonly deletes: { readonly instance: Deletes };
-  /** Undefined of a process that is no ingester. */
-  readonly memory: IngesterParts | undefined;
+  /** Undefined without the ingester role. */
+  readonly ingester: LocalIngester | undefined;
   readonly buckets: Buckets;
-  readonly forQueries: QueryMemory;
+  readonly queryBudget: QueryMemory;
 }
 
-function readingParts(
+function createReadModules(
   settings: AppSettings,
-  { told, roles, cluster, deletes, memory, buckets, forQueries }: ReadingNeeds,
+  { telemetry, roles, cluster, deletes, ingester, buckets, queryBudget }: ReadModuleDeps,
 ) {
   const { clock, search } = runtime;
   const {
     limits,
     loaded: { config },
   } = settings;
-  const { journal } = told;
-  const isA = (role: Role) => roles.includes(role);
+  const { journal } = telemetry;
+  const hasRole = (role: Role) => roles.includes(role);
   const querier = defineModule({
     name: "querier",
     needs: ["deletes", "ring"],
     open: async (signal) => {
-      // Whoever answers for the index reads it.
-      const index = isA("index-gateway")
+      // An index gateway reads the index directly.
+      const index = hasRole("index-gateway")
         ? buckets.source
         : await openIndex(settings, cluster.instance, { buckets, journal, signal });
       const withinMs = config.ms("querier.query_ingesters_within");
-      const from = sourcesOf(memory, cluster.instance, {
+      const from = createQuerySources(ingester, cluster.instance, {
         buckets,
         index,
         withinMs,
@@ -316,42 +328,46 @@ function readingParts(
       return new Querier({
         sources: querierSources(config, from).map(deletes.instance.through),
         schema: settings.schema,
-        follow: follow(memory, cluster.instance),
+        follow: createTailSource(ingester, cluster.instance),
         limits,
         search,
         clock,
         workers: runtime.workers,
-        memory: forQueries,
+        memory: queryBudget,
         fetch: fetchBounds(config),
       });
     },
   });
   const frontend = defineModule({
     name: "frontend",
-    needs: ["ring", "limits", ...(isA("querier") ? ["querier"] : [])],
+    needs: ["ring", "limits", ...(hasRole("querier") ? ["querier"] : [])],
     open: async () => {
-      // A process that has lines in its memory, or knows no others, answers by itself.
-      if (isA("querier") && (isA("ingester") || !sharesRings(config))) return undefined;
-      const own = isA("querier") ? querier.instance : undefined;
-      return await openFrontend(settings, cluster.instance, { limits, querier: own, ...told });
+      // A querier that is also an ingester, or is not clustered, needs no frontend.
+      if (hasRole("querier") && (hasRole("ingester") || !sharesRings(config))) return undefined;
+      const localQuerier = hasRole("querier") ? querier.instance : undefined;
+      return await openFrontend(settings, cluster.instance, {
+        limits,
+        querier: localQuerier,
+        ...telemetry,
+      });
     },
-    close: (it) => it?.close(),
-    // Nobody is answered before there is a querier to ask.
-    unready: (it) => it?.unready(),
+    close: (instance) => instance?.close(),
+    // The frontend is not ready until it can reach a querier.
+    unready: (instance) => instance?.unready(),
   });
   const scheduler = defineModule({
     name: "scheduler",
     needs: ["ring", "limits"],
-    open: (signal) => openScheduler(config, { limits, signal, ...told }),
+    open: (signal) => openScheduler(config, { limits, signal, ...telemetry }),
   });
   const rules = defineModule({
     name: "rules",
-    needs: ["deletes", evaluatesHere(config) ? "querier" : "ring"],
+    needs: ["deletes", evaluatesLocally(config) ? "querier" : "ring"],
     open: () => {
-      const asks = evaluatesHere(config) ? querier.instance : undefined;
+      const localQuerier = evaluatesLocally(config) ? querier.instance : undefined;
       return openRuler(settings, {
-        ...told,
-        querier: asks,
+        ...telemetry,
+        querier: localQuerier,
         deletes: deletes.instance.filters,
         rings: cluster.instance.rings,
       });
@@ -362,7 +378,7 @@ function readingParts(
     needs: [
       "grpc",
       "limits",
-      ...(isA("ingester") ? ["ingester"] : evaluatesHere(config) ? ["store"] : []),
+      ...(hasRole("ingester") ? ["ingester"] : evaluatesLocally(config) ? ["store"] : []),
     ],
     start: () => rules.instance.start(),
     stop: (waitMs) => rules.instance.stop(waitMs),
@@ -370,10 +386,11 @@ function readingParts(
   return { querier, frontend, scheduler, rules, ruler };
 }
 
-// The parts that a process starts for its roles, by the names that Loki has for them.
-
-/** Loki's names of what this process has, in the order in which they start. */
-function namesOf({ loaded, limitsReloadMs }: AppSettings, roles: readonly Role[]): string[] {
+/** Returns Loki's names of the modules to run, in start order. */
+function listModuleNames(
+  { loaded, limitsReloadMs }: AppSettings,
+  roles: readonly Role[],
+): string[] {
   const { config } = loaded;
   const isShared = sharesRings(config);
   // A querier beside an ingester answers its own port, and works for a queue only when one is configured.

@@ -1,4 +1,7 @@
-/** The page of a program that runs from its sources. In every bundle the finished files stand in for this module (scripts/build/bundles.ts). */
+/**
+ * Builds the web UI when running from source. scripts/bundles.ts replaces this module with the
+ * prebuilt files.
+ */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -6,7 +9,7 @@ import { buildPage, type PageFiles } from "../ui/build.ts";
 
 export async function builtPage(): Promise<PageFiles> {
   if ("Bun" in globalThis) return await buildPage();
-  // The bundler is Bun's.
+  // The build needs Bun's bundler.
   const { bun } = await import("../program.mjs");
   const script = join(import.meta.dirname, "../../scripts/build/page.ts");
   const { stdout } = await promisify(execFile)(bun(), [script], { maxBuffer: 64 << 20 });

@@ -1,6 +1,6 @@
 /**
- * What becomes of each key of the configuration: a file reads it, or whoever sets it is warned that nothing comes
- * of it. A new key has to be in the table below, in core/config/unused-blocks.ts or to carry a note.
+ * Checks that every configuration key is either read by a source file or warns that it has no
+ * effect. A new key must be in the table below, be declared as ignored, or carry a note.
  */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -25,11 +25,15 @@ const KVSTORES = [
 ].map((ring) => `${ring}.kvstore`);
 
 /** The same names below each of several blocks. */
-function each(blocks: readonly string[], below: string, list: string): Record<string, string> {
+function underBlocks(
+  blocks: readonly string[],
+  below: string,
+  list: string,
+): Record<string, string> {
   return Object.fromEntries(blocks.map((block) => [block + below, list]));
 }
 
-/** The keys that a file reads: names by the block they stand in, or a block that it reads all of. */
+/** For each file, the keys or whole blocks that it reads, grouped by parent block. */
 const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "cmd/cli/serve/serve.ts": {
     "": "legacy_read_target",
@@ -54,7 +58,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "cmd/server/auth/cluster-auth.ts": { cluster_auth: "mode secret secret_file" },
   "cmd/server/cluster/seeds.ts": { memberlist: "bind_addr" },
   "core/config/validate-auth.ts": { lbac: "enabled" },
-  "cmd/server/auth/auth.ts": {
+  "cmd/server/auth/http-listener.ts": {
     auth: "open_paths",
     internal_server: "enable http_listen_address http_listen_port",
     server: "admin_routes files_reload_period trusted_proxies",
@@ -114,11 +118,11 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       "abort_if_cluster_join_fails advertise_addr advertise_port bind_port broadcast_timeout_for_local_updates_on_shutdown cluster_label cluster_label_verification_disabled compression_enabled dead_node_reclaim_time gossip_interval gossip_nodes gossip_to_dead_nodes_time join_members leave_timeout left_ingesters_timeout max_join_backoff max_join_retries min_join_backoff node_name packet_dial_timeout packet_write_timeout pull_push_interval randomize_node_name rejoin_interval retransmit_factor stream_timeout",
   },
   "cmd/server/cluster/ring-stores.ts": {
-    ...each(KVSTORES, ".consul", "host acl_token http_client_timeout consistent_reads"),
-    ...each(KVSTORES, ".etcd", "endpoints dial_timeout username password"),
+    ...underBlocks(KVSTORES, ".consul", "host acl_token http_client_timeout consistent_reads"),
+    ...underBlocks(KVSTORES, ".etcd", "endpoints dial_timeout username password"),
   },
   "cmd/server/cluster/grpc.ts": {
-    ...each(
+    ...underBlocks(
       KVSTORES,
       ".etcd",
       "tls_ca_path tls_cert_path tls_enabled tls_insecure_skip_verify tls_key_path tls_server_name",
@@ -142,9 +146,9 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   "cmd/server/storage/caches.ts": {
     storage_config: "memory_cache_bytes",
-    ...each(RESULT_CACHES, ".embedded_cache", "max_size_mb ttl"),
-    ...each(CACHES, "", "default_validity memcached.batch_size memcached.expiration"),
-    ...each(
+    ...underBlocks(RESULT_CACHES, ".embedded_cache", "max_size_mb ttl"),
+    ...underBlocks(CACHES, "", "default_validity memcached.batch_size memcached.expiration"),
+    ...underBlocks(
       CACHES,
       ".memcached_client",
       "addresses circuit_breaker_consecutive_failures circuit_breaker_timeout host max_item_size service timeout update_interval tls_enabled tls_ca_path tls_cert_path tls_key_path tls_server_name tls_insecure_skip_verify",
@@ -155,7 +159,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "storage_config.tsdb_shipper.index_gateway_client": "server_address",
     "storage_config.boltdb_shipper.index_gateway_client": "server_address",
   },
-  "cmd/server/compactor/deletes-elsewhere.ts": {
+  "cmd/server/compactor/remote-deletes.ts": {
     common: "compactor_address compactor_grpc_address",
   },
   "cmd/server/query/frontend.ts": {
@@ -220,11 +224,11 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "storage_config.named_stores": "azure bos gcs alibabacloud cos",
   },
   "cmd/server/ruler/ruler.ts": { ruler: "enable_api enable_sharding evaluation.mode" },
-  "cmd/server/ruler/rule-place.ts": {
+  "cmd/server/ruler/rule-storage.ts": {
     "": "ruler_storage",
     "ruler.storage": "type local.directory local.writable",
   },
-  "cmd/server/ruler/ruler-parts.ts": {
+  "cmd/server/ruler/ruler-factory.ts": {
     ruler: "sharding_algo query_stats_enabled wal.dir evaluation.query_frontend.address",
   },
   "core/ruler/settings.ts": {
@@ -244,7 +248,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     page: "enabled",
     server: "http_server_idle_timeout http_server_write_timeout",
   },
-  "cmd/server/auth/sign-in.ts": {
+  "cmd/server/auth/credentials.ts": {
     auth: "certificates client_certificate failures_max failures_window jwt realm tokens users",
   },
   "cmd/cli/compact/migrate-index.ts": { "storage_config.boltdb": "directory" },
@@ -309,20 +313,20 @@ const WIRED = [
   ...["aws", "gcs", "azure", "bos", "cos", "alibabacloud"].map((name) => `storage_config.${name}`),
 ];
 
-/** What reaches another block by the rules of \`common\`, and is read there. */
+/** Keys of `common` that are copied to other blocks and read there. */
 const COPIED = [
   ...["s3", "gcs", "azure", "bos", "filesystem"].map((name) => `common.storage.${name}`),
   ...["common.instance_addr", "common.ring", "common.replication_factor", "common.persist_tokens"],
 ];
 
-/** Who the members of rings are, as the pages of the rings show them. */
+/** Keys that describe a ring member. */
 const MEMBERS =
   /^(common\.ring|common|ingester\.lifecycler|\w+\.(ring|compactor_ring|scheduler_ring))\.(instance_\w+|heartbeat_period|num_tokens|id|address|port|availability_zone|interface_names)$/;
 
 const ROOT = join(import.meta.dirname, "../..");
 const sources = new Map<string, string>();
 
-function sourceOf(file: string): string {
+function readSource(file: string): string {
   const known = sources.get(file) ?? readFileSync(join(ROOT, file), "utf8");
   sources.set(file, known);
   return known;
@@ -342,14 +346,14 @@ const WIRE = [
 );
 
 /** Whether a file has the end of a path in quotes: "wal.dir", or "dir" where the block is put before it. */
-function names(file: string, path: string): boolean {
+function mentionsKey(file: string, path: string): boolean {
   const parts = path.split(".");
   return parts.some((_, at) =>
-    new RegExp(`["'\`.]${parts.slice(at).join("\\.")}["'\`]`).test(sourceOf(file)),
+    new RegExp(`["'\`.]${parts.slice(at).join("\\.")}["'\`]`).test(readSource(file)),
   );
 }
 
-/** The paths of the tables, and who reads each. */
+/** Maps each key path in `READERS` to its file. */
 function readers(): Map<string, string> {
   const out = new Map<string, string>();
   for (const [file, blocks] of Object.entries(READERS)) {
@@ -361,7 +365,7 @@ function readers(): Map<string, string> {
 }
 
 /** Some value that is not the key's default. */
-function another({ type, initial }: Key): Value {
+function nonDefaultValue({ type, initial }: Key): Value {
   if (typeof type === "object") return "list" in type ? [{}] : { a: {} };
   if (type === "bool") return initial !== true;
   if (type === "duration" || type === "span") return ((initial ?? 0n) as bigint) + 1n;
@@ -369,19 +373,20 @@ function another({ type, initial }: Key): Value {
   return typeof initial === "number" ? initial + 1 : "another";
 }
 
-/** Some keys have no effect only where others say so. */
-const OTHERS = new Map<string, Value>([
+/** Some keys are ignored only in combination with these settings. */
+const COMPANION_SETTINGS = new Map<string, Value>([
   ["schema_config.configs", [{ object_store: "filesystem" }]],
   ["internal_server.enable", true],
 ]);
 
 function warns(key: Key): boolean {
-  const layers = [new Map([[key.path, another(key)]])];
-  // What asks for less than its default says has its warning when it asks for it.
-  const asked = [new Map([[key.path, key.initial ?? ""]])];
-  return [layers, asked].some(
+  const layers = [new Map([[key.path, nonDefaultValue(key)]])];
+  // Some keys warn when they are explicitly set to their default.
+  const explicitDefault = [new Map([[key.path, key.initial ?? ""]])];
+  return [layers, explicitDefault].some(
     (set) =>
-      noteWarnings(set).length > 0 || unusedWarnings(new Config([...set, OTHERS]), set).length > 0,
+      noteWarnings(set).length > 0 ||
+      unusedWarnings(new Config([...set, COMPANION_SETTINGS]), set).length > 0,
   );
 }
 
@@ -392,7 +397,9 @@ test("every key has a reader or a warning", () => {
     if (warns(key) || MEMBERS.test(path)) return false;
     const above = path.split(".").map((_, at, parts) => parts.slice(0, at + 1).join("."));
     if (above.some((name) => known.has(name) || COPIED.includes(name))) return false;
-    return !WIRED.some((block) => above.includes(block)) || !WIRE.some((file) => names(file, path));
+    return (
+      !WIRED.some((block) => above.includes(block)) || !WIRE.some((file) => mentionsKey(file, path))
+    );
   });
   assert.deepEqual(
     silent.map(({ path }) => path),
@@ -400,14 +407,14 @@ test("every key has a reader or a warning", () => {
   );
 });
 
-test("every reader names the keys that it is said to read", () => {
+test("every file in READERS mentions the keys listed for it", () => {
   const wrong = [...readers()].flatMap(([path, file]) =>
-    keysBelow(path).length === 0 || !names(file, path) ? [`${file}: ${path}`] : [],
+    keysBelow(path).length === 0 || !mentionsKey(file, path) ? [`${file}: ${path}`] : [],
   );
   assert.deepEqual(wrong, []);
 });
 
-test("no key that is read is said to be without effect", () => {
+test("no key that is read warns that it has no effect", () => {
   const paths = [...readers().keys()].flatMap(keysBelow).filter(({ note }) => !note.deprecated);
   assert.deepEqual(
     paths.filter(warns).map(({ path }) => path),

@@ -1,4 +1,4 @@
-/** The way from a configuration to settings: defaults agree with those in core, and stores open or say why not. */
+/** Tests the conversion of a configuration to settings and opened stores. */
 import assert from "node:assert/strict";
 import { mkdtemp, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -30,7 +30,7 @@ function fixture(name: string): string {
   return fileURLToPath(new URL(`../../fixtures/config/${name}`, import.meta.url));
 }
 
-async function fileOf(text: string): Promise<string> {
+async function writeConfig(text: string): Promise<string> {
   const file = join(await mkdtemp(join(tmpdir(), "lokits-config-")), "config.yaml");
   await writeFile(file, text);
   return file;
@@ -38,10 +38,10 @@ async function fileOf(text: string): Promise<string> {
 
 test("settings of a file that sets nothing are core's defaults, but chunks are zstd", async () => {
   const { limits, ingester } = await loadSettings([
-    `-config.file=${await fileOf(SCHEMA + FOLDER)}`,
+    `-config.file=${await writeConfig(SCHEMA + FOLDER)}`,
     "-ingester.wal-replay-memory-ceiling=4GB",
   ]);
-  // The names of level fields stand ready for those who turn the finding of levels on.
+  // Level field names have defaults even while level discovery is off.
   const { logLevelFields, ...own } = limits.of(TENANT);
   const { logLevelFields: none, ...defaults } = DEFAULT_LIMITS;
   assert.deepEqual(own, defaults);
@@ -49,7 +49,7 @@ test("settings of a file that sets nothing are core's defaults, but chunks are z
   assert.deepEqual(ingester, { ...DEFAULT_INGESTER, chunkEncoding: "zstd" });
 });
 
-test("without a file everything is in one folder of this machine", async () => {
+test("without a configuration file, all data is in one local directory", async () => {
   const settings = await loadSettings([]);
   assert.equal(settings.verifyOnly, false);
   assert.equal(settings.zeroConfig, true);
@@ -77,7 +77,7 @@ test("the chart's configuration is checked without opening its store", async () 
     "-verify-config",
   ]);
   assert.equal(settings.verifyOnly, true);
-  // Loki's own two are among them; ours are core/config's.
+  // These two warnings are Loki's. The tests of core/config cover the others.
   for (const own of ["max_look_back_period is deprecated", "global timeout not configured"]) {
     assert.ok(
       settings.warnings.some((text) => text.includes(own)),
@@ -88,30 +88,30 @@ test("the chart's configuration is checked without opening its store", async () 
   assert.equal(settings.limits.of(TENANT).maxQueryLookbackMs, 48 * 3_600_000);
 });
 
-test("a store that is not there yet says so", async () => {
+test("an unsupported or incomplete store is rejected with the reason", async () => {
   const seed = await storeOfConfig(fixture("seed-rendered.yaml"), undefined);
   assert.equal(seed.stores[0]?.form, "plain");
-  const refused = async (change: [string, string], message: string) => {
-    const file = await fileOf((SCHEMA + FOLDER).replace(...change));
+  const assertRejected = async (change: [string, string], message: string) => {
+    const file = await writeConfig((SCHEMA + FOLDER).replace(...change));
     await assert.rejects(storeOfConfig(file, undefined), { message });
   };
-  await refused(
+  await assertRejected(
     ["object_store: filesystem", "object_store: swift"],
     "not implemented: swift store, whose S3 API is asked as object_store: s3 with storage_config.aws",
   );
-  await refused(
+  await assertRejected(
     ["object_store: filesystem", "object_store: gcs"],
     "the object store gcs has no bucket: set bucket_name",
   );
-  await refused(
+  await assertRejected(
     ["object_store: filesystem", "object_store: foo"],
     "Unrecognized storage client foo, choose one of: aws, s3, gcs, azure, alibabacloud, swift, bos, cos, filesystem",
   );
-  await refused(
+  await assertRejected(
     ["store: tsdb", "store: foo"],
     "Unrecognized storage client foo, choose one of: boltdb-shipper, tsdb",
   );
-  await refused(
+  await assertRejected(
     [FOLDER, ""],
     "the object store filesystem has no folder: set storage_config.filesystem.directory",
   );
@@ -141,7 +141,7 @@ storage_config:
   aws: {s3: "inmemory:///x"}
   named_stores: {filesystem: {cold: {directory: ./cold}}}
 `;
-  const { schema, stores } = await storeOfConfig(await fileOf(text), undefined);
+  const { schema, stores } = await storeOfConfig(await writeConfig(text), undefined);
   assert.equal(schema.length, 5);
   assert.deepEqual(
     stores.map(({ form, periods = [], indexPrefix }) => [
@@ -157,34 +157,34 @@ storage_config:
     ],
   );
   assert.equal(stores[1]?.objects, stores[3]?.objects);
-  const place = { store: undefined, config: await fileOf(text), journal: NOOP_LOGGER };
-  await assert.rejects(openBucket(place), UsageError);
-  assert.equal((await openBuckets(place)).all.length, 4);
+  const location = { store: undefined, config: await writeConfig(text), journal: NOOP_LOGGER };
+  await assert.rejects(openBucket(location), UsageError);
+  assert.equal((await openBuckets(location)).all.length, 4);
 });
 
 test("shared_store keeps the index apart from the chunks", async () => {
   const shared = `storage_config: {filesystem: {directory: ./data}, aws: {s3: "inmemory:///x"}, tsdb_shipper: {shared_store: s3}}\n`;
-  const [store] = (await storeOfConfig(await fileOf(SCHEMA + shared), undefined)).stores;
+  const [store] = (await storeOfConfig(await writeConfig(SCHEMA + shared), undefined)).stores;
   assert.ok(store?.indexObjects !== undefined && store.indexObjects !== store.objects);
   const same = `storage_config: {filesystem: {directory: ./data}, tsdb_shipper: {shared_store: filesystem}}\n`;
-  const [one] = (await storeOfConfig(await fileOf(SCHEMA + same), undefined)).stores;
+  const [one] = (await storeOfConfig(await writeConfig(SCHEMA + same), undefined)).stores;
   assert.equal(one?.indexObjects, undefined);
 });
 
-async function prefixOf(text: string): Promise<string | undefined> {
-  return (await storeOfConfig(await fileOf(text), undefined)).stores[0]?.indexPrefix;
+async function readIndexPrefix(text: string): Promise<string | undefined> {
+  return (await storeOfConfig(await writeConfig(text), undefined)).stores[0]?.indexPrefix;
 }
 
-test("the place of the index is the shipper's, or the period's own", async () => {
+test("a period's index prefix overrides the shipper's", async () => {
   const shipper = `storage_config: {filesystem: {directory: d}, tsdb_shipper: {shared_store_key_prefix: a/}}`;
-  assert.equal(await prefixOf(SCHEMA + shipper), "a/");
+  assert.equal(await readIndexPrefix(SCHEMA + shipper), "a/");
   const own = SCHEMA.replace("period: 24h", "period: 24h, path_prefix: b/");
-  assert.equal(await prefixOf(own + shipper), "b/");
+  assert.equal(await readIndexPrefix(own + shipper), "b/");
 });
 
-test("overrides are read at the start and again, and stay when a file is wrong", async () => {
-  const overrides = await fileOf("overrides: {a: {max_query_series: 7}}");
-  const file = await fileOf(`${SCHEMA}${FOLDER}runtime_config: {file: ${overrides}}\n`);
+test("overrides are reloaded, and an invalid file keeps the previous ones", async () => {
+  const overrides = await writeConfig("overrides: {a: {max_query_series: 7}}");
+  const file = await writeConfig(`${SCHEMA}${FOLDER}runtime_config: {file: ${overrides}}\n`);
   const { limits } = await loadSettings([`-config.file=${file}`]);
   assert.equal(limits.of(TENANT).maxQuerySeries, 7);
   assert.equal(limits.of(checkTenant("b")).maxQuerySeries, 500);
@@ -198,8 +198,8 @@ test("overrides are read at the start and again, and stay when a file is wrong",
   assert.equal(limits.of(TENANT).maxQuerySeries, 8);
 });
 
-test("a file that is not UTF-8 is refused with its line", async () => {
-  const file = await fileOf("");
+test("a file that is not UTF-8 is rejected with the line number", async () => {
+  const file = await writeConfig("");
   await writeFile(file, Buffer.from("target: all\nhttp_prefix: \xff\n", "latin1"));
   await assert.rejects(loadSettings([`-config.file=${file}`]), {
     message: `failed parsing config: ${file}: yaml: line 2: invalid UTF-8; the file has to be written in UTF-8`,
@@ -234,7 +234,7 @@ test("object_prefix puts every object of a bucket below a folder", async () => {
   const text = (kind: string) =>
     SCHEMA.replace("filesystem", kind) +
     `storage_config: {object_prefix: loki/, aws: {s3: "inmemory:///x"}, filesystem: {directory: d}}\n`;
-  const { stores } = await storeOfConfig(await fileOf(text("s3")), undefined);
+  const { stores } = await storeOfConfig(await writeConfig(text("s3")), undefined);
   const { put } = MemoryObjectStore.prototype;
   const keys: string[] = [];
   MemoryObjectStore.prototype.put = async (key) => keys.push(key) > 0;
@@ -244,23 +244,23 @@ test("object_prefix puts every object of a bucket below a folder", async () => {
     MemoryObjectStore.prototype.put = put;
   }
   assert.deepEqual(keys, ["loki/a"]);
-  await assert.rejects(storeOfConfig(await fileOf(text("filesystem")), undefined), {
+  await assert.rejects(storeOfConfig(await writeConfig(text("filesystem")), undefined), {
     message:
       "not implemented yet: object_prefix in a folder, only in a bucket; filesystem has loki/",
   });
 });
 
-test("querierSources() leaves out what the querier is not to ask", () => {
+test("querierSources() honours query_store_only and query_ingester_only", () => {
   const [ingester, store, named] = [{}, {}, {}] as LogSource[];
-  const given = (...set: string[]) =>
+  const sourcesWith = (...set: string[]) =>
     querierSources(new Config([new Map(set.map((key) => [`querier.${key}`, true]))]), {
       ingester: ingester!,
       store: store!,
       named: named!,
     });
-  assert.deepEqual(given(), [ingester, named]);
-  assert.equal(given("query_store_only")[0], store);
-  assert.equal(given("query_store_only").length, 1);
-  assert.equal(given("query_ingester_only")[0], ingester);
-  assert.equal(given("query_ingester_only").length, 1);
+  assert.deepEqual(sourcesWith(), [ingester, named]);
+  assert.equal(sourcesWith("query_store_only")[0], store);
+  assert.equal(sourcesWith("query_store_only").length, 1);
+  assert.equal(sourcesWith("query_ingester_only")[0], ingester);
+  assert.equal(sourcesWith("query_ingester_only").length, 1);
 });

@@ -1,4 +1,4 @@
-/** Turns a loaded configuration into the settings of this program's parts. */
+/** Converts a loaded configuration into the settings of the server's modules. */
 
 import type { Config } from "../../core/config/config.ts";
 import { type LoadedConfig, loadConfig } from "../../core/config/load.ts";
@@ -36,7 +36,10 @@ export interface CheckedSettings {
   readonly target: readonly string[];
   /** True when the built-in configuration applies: there is no file, or it has no schema. */
   readonly zeroConfig: boolean;
-  /** True when such a start begins the folder of its data, or began it with the newer defaults. */
+  /**
+   * True if a zero-config start creates the data directory, or it was created with the newer
+   * defaults.
+   */
   readonly isNewFolder: boolean;
   /** The folder that holds everything, for messages; "" when the file names none. */
   readonly dataDir: string;
@@ -51,14 +54,14 @@ export interface CheckedSettings {
   readonly logFormat: "logfmt" | "json";
   /** This member's name when the configuration gives it one. */
   readonly instanceId: string | undefined;
-  /** Time between SIGTERM and the stop, in which /ready says no. */
+  /** The time between SIGTERM and shutdown, during which /ready fails. */
   readonly shutdownDelayMs: number;
-  /** How long requests under way may take at the stop. */
+  /** The grace period for in-flight requests at shutdown. */
   readonly gracefulStopMs: number;
   readonly printConfig: (mode: PrintMode) => string;
 }
 
-/** Of a run that starts no server: `-verify-config`, `-list-targets` and `-health`. */
+/** Settings for a run that starts no server: `-verify-config`, `-list-targets` and `-health`. */
 export interface VerifiedSettings extends CheckedSettings {
   readonly verifyOnly: true;
 }
@@ -68,11 +71,11 @@ export interface AppSettings extends CheckedSettings {
   readonly storage: ConfiguredStore;
 }
 
-/** From the command line of `lokits serve`. Throws ConfigError. */
+/** Loads settings from the arguments of `lokits serve`. Throws ConfigError. */
 export async function loadSettings(
   args: readonly string[],
 ): Promise<AppSettings | VerifiedSettings> {
-  answerAtOnce(args);
+  handleVersionAndHelp(args);
   let isNew = false;
   const loaded = await loadConfig({
     args,
@@ -103,7 +106,7 @@ export async function loadSettings(
   return await appSettings(settings);
 }
 
-/** The limits of single tenants, for the first time. */
+/** Performs the first load of the per-tenant overrides. */
 export async function readOverrides({ limits, loaded }: CheckedSettings): Promise<void> {
   const file = loaded.config.text("runtime_config.file");
   const key = file === "" ? "limits_config.per_tenant_override_config" : "runtime_config.file";
@@ -115,8 +118,8 @@ export async function appSettings(settings: CheckedSettings): Promise<AppSetting
   return { ...settings, verifyOnly: false, storage: await openConfigured(settings.loaded.config) };
 }
 
-/** Stores of the schema that lokits has no client of their own for. */
-function doorsOf(config: Config): readonly string[] {
+/** Returns the schema's stores that are accessed through their S3-compatible API. */
+function listS3CompatibleStores(config: Config): readonly string[] {
   const names = config
     .items("schema_config.configs")
     .map((period) => String(period["object_store"]));
@@ -126,8 +129,9 @@ function doorsOf(config: Config): readonly string[] {
 export function checkedSettings(loaded: LoadedConfig): CheckedSettings {
   const { config } = loaded;
   const id = config.text("ingester.lifecycler.id");
-  // One that has no end is written to, and refused.
-  const over = unreadOf(config).filter(({ endMs }) => Number.isFinite(endMs));
+  // An unreadable period without an end would be written to, so it is an error rather than a
+  // warning.
+  const endedPeriods = unreadOf(config).filter(({ endMs }) => Number.isFinite(endMs));
   const advice = moveAdvice(config, runtime.clock.nowMs());
   const isStoreSet = loaded.isSet("ingester.lifecycler.ring.kvstore.store");
   const store = isStoreSet ? storeProblem(config) : undefined;
@@ -141,11 +145,11 @@ export function checkedSettings(loaded: LoadedConfig): CheckedSettings {
         ? ["-target=pattern-ingester has no effect without pattern_ingester.enabled"]
         : []),
       ...(store === undefined ? [] : [store]),
-      ...over.map(
+      ...endedPeriods.map(
         (period) => `${describeUnread(period)}; \`lokits compact rebuild\` makes one that can`,
       ),
       ...(advice === undefined ? [] : [advice]),
-      ...doorsOf(config).map(
+      ...listS3CompatibleStores(config).map(
         (name) =>
           `the object store ${name} is asked by its S3 API; storage_config.aws can say the same`,
       ),
@@ -173,7 +177,9 @@ export function checkedSettings(loaded: LoadedConfig): CheckedSettings {
   };
 }
 
-/** Selectors and times in limits: the parts that read them lie above core/config. */
+/**
+ * Validates selectors and times in limits here, because core/config cannot import their parsers.
+ */
 function limitProblems(config: Config): readonly string[] {
   try {
     limitsFrom(config);
@@ -183,14 +189,14 @@ function limitProblems(config: Config): readonly string[] {
   }
 }
 
-/** `-version` and `-help` go before everything, as in Loki: what else the line says is not looked at. */
-function answerAtOnce(args: readonly string[]): void {
-  const asked = (...names: string[]) => names.some((name) => args.includes(name));
-  if (asked("-version", "--version")) {
+/** As in Loki, `-version` and `-help` take precedence and other arguments are ignored. */
+function handleVersionAndHelp(args: readonly string[]): void {
+  const hasFlag = (...names: string[]) => names.some((name) => args.includes(name));
+  if (hasFlag("-version", "--version")) {
     console.log(formatVersion());
     process.exit(0);
   }
-  if (asked("-help", "--help", "-h")) {
+  if (hasFlag("-help", "--help", "-h")) {
     console.log(flagsPage());
     process.exit(2);
   }
@@ -218,7 +224,7 @@ function ingesterSettings(loaded: LoadedConfig): IngesterSettings {
     chunkTargetSize: number("chunk_target_size"),
     chunkBlockSize: number("chunk_block_size"),
     chunkRetainPeriodMs: ms("chunk_retain_period"),
-    chunkEncoding: encodingOf(config.text("ingester.chunk_encoding")),
+    chunkEncoding: parseEncoding(config.text("ingester.chunk_encoding")),
     flushCheckPeriodMs: ms("flush_check_period"),
     concurrentFlushes: number("concurrent_flushes"),
     maxReturnedStreamErrors: number("max_returned_stream_errors"),
@@ -230,24 +236,27 @@ function ingesterSettings(loaded: LoadedConfig): IngesterSettings {
       flushOnShutdown: config.bool("ingester.wal.flush_on_shutdown"),
       replayMemoryCeiling: loaded.isSet("ingester.wal.replay_memory_ceiling")
         ? number("wal.replay_memory_ceiling")
-        : defaultCeiling(config),
+        : defaultReplayCeiling(config),
       diskFullThreshold: number("wal.disk_full_threshold"),
       sync: config.text("ingester.wal.sync") as IngesterSettings["wal"]["sync"],
     },
   };
 }
 
-/** Others may use a listing for twice its time, and then have to read the files that are new. */
+/**
+ * Time for other processes to read new index files, after using a listing for up to twice its
+ * lifetime.
+ */
 const INDEX_READ_MS = 10_000;
 
-/** Loki's 4 GB, or what leaves a smaller machine room for the work beside the replay. */
-function defaultCeiling(config: Config): number {
-  const most = config.bytes("ingester.wal.replay_memory_ceiling");
-  return Math.min(most, Math.floor((memoryLimit() * 3) / 8));
+/** Returns Loki's 4 GB, reduced on a small machine to leave memory for other work. */
+function defaultReplayCeiling(config: Config): number {
+  const configured = config.bytes("ingester.wal.replay_memory_ceiling");
+  return Math.min(configured, Math.floor((memoryLimit() * 3) / 8));
 }
 
-/** Loki takes the names in any letter case. */
-function encodingOf(name: string): EncodingName {
+/** Names are case-insensitive, as in Loki. */
+function parseEncoding(name: string): EncodingName {
   const names = Object.keys(ENCODINGS) as EncodingName[];
   return names.find((known) => known.toLowerCase() === name.toLowerCase()) ?? "gzip";
 }

@@ -3,13 +3,13 @@ import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { inFolder } from "../testing/process.ts";
-import { beginFolder, isNewFolder } from "./data-folder.ts";
+import { initDataFolder, isNewFolder } from "./data-folder.ts";
 
-test("a folder stays what it was begun as", async () => {
+test("a data directory keeps the defaults it was created with", async () => {
   await inFolder(async (root) => {
     const folder = join(root, "data");
     assert.equal(await isNewFolder(folder), true);
-    await beginFolder(folder);
+    await initDataFolder(folder);
     await mkdir(join(folder, "wal"));
     assert.equal(await isNewFolder(folder), true);
     assert.match(
@@ -19,11 +19,11 @@ test("a folder stays what it was begun as", async () => {
   });
 });
 
-test("a folder that any release began is known", async () => {
+test("data directories of all earlier releases are recognized", async () => {
   const first = join(import.meta.dirname, "../../fixtures/stored/format-1/folder");
   assert.equal(await isNewFolder(first), false);
   await inFolder(async (folder) => {
-    // As the release wrote it that had it first.
+    // The file as written by the release that introduced it.
     await writeFile(
       join(folder, "begun.json"),
       '{"version":1,"defaults":"3","crc32c":"41d0d379"}\n',
@@ -32,7 +32,7 @@ test("a folder that any release began is known", async () => {
   });
 });
 
-test("a folder of an earlier release is none, a new volume is", async () => {
+test("an empty volume counts as new, and an older release's directory does not", async () => {
   await inFolder(async (folder) => {
     await mkdir(join(folder, "lost+found"));
     assert.equal(await isNewFolder(folder), true);
@@ -42,7 +42,7 @@ test("a folder of an earlier release is none, a new volume is", async () => {
 });
 
 for (const text of ['{"version":2}', '{"version":1,"defaults":"4"}', "{", "null", ""]) {
-  test(`a folder that was begun with ${text || "nothing"} is refused by name`, async () => {
+  test(`a begun.json containing ${text || "nothing"} is rejected with its path`, async () => {
     await inFolder(async (folder) => {
       await writeFile(join(folder, "begun.json"), text);
       await assert.rejects(isNewFolder(folder), /^Error: common\.path_prefix .*begun\.json/);

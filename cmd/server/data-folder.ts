@@ -1,10 +1,10 @@
 /**
- * What a folder of data was begun with. A server without a configuration file has the defaults that Logs Drilldown
- * lives on, but not in a folder that an earlier release began: there they would change the labels of its streams.
+ * Records which defaults a data directory was created with. A server without a configuration file
+ * uses the defaults that Logs Drilldown needs, except in an older release's directory, where they
+ * would change stream labels.
  *
- *     lokits-data/begun.json    {"version":1,"defaults":"3","crc32c":"…"}
- *
- * A folder without this file has the defaults of format 1, which are Loki 2.9.1's.
+ * `begun.json` holds `{"version":1,"defaults":"3","crc32c":"…"}`. A directory without it has the
+ * defaults of format 1, which are Loki 2.9.1's.
  */
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -15,14 +15,17 @@ import { Corrupt } from "../../core/model/errors.ts";
 import { withKeysInError } from "../platform/error-keys.ts";
 
 const FILE = "begun.json";
-/** Of Loki 3, as far as Logs Drilldown wants them. */
+/** The Loki 3 defaults that Logs Drilldown needs. */
 const DEFAULTS = "3";
 
-/** Whether it has the newer defaults, or nothing yet. Throws for a file that is damaged or of a later release. */
+/**
+ * Whether the directory is empty or has the newer defaults. Throws if the marker is corrupt or from
+ * a later release.
+ */
 export async function isNewFolder(folder: string): Promise<boolean> {
   return await withKeysInError(`common.path_prefix ${folder}`, async () => {
     const names = await undefinedOn(["ENOENT"], readdir(folder));
-    // A volume that was just made is not quite empty.
+    // A freshly formatted volume contains lost+found.
     if (names === undefined || names.every((name) => name === "lost+found")) return true;
     const bytes = await new DiskObjectStore(folder).get(FILE);
     if (bytes === undefined) return false;
@@ -34,8 +37,11 @@ export async function isNewFolder(folder: string): Promise<boolean> {
   });
 }
 
-/** Remembers it before anything else is written there: after a crash the folder is still what it was begun as. */
-export async function beginFolder(folder: string): Promise<void> {
+/**
+ * Writes the marker. Call this before any other write, so that a crash cannot change the
+ * directory's defaults.
+ */
+export async function initDataFolder(folder: string): Promise<void> {
   await withKeysInError(`common.path_prefix ${folder}`, async () => {
     const store = new DiskObjectStore(folder);
     await store.put(FILE, encodeVersionedJson({ defaults: DEFAULTS }), { ifAbsent: true });

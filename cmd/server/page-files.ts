@@ -1,14 +1,17 @@
-/** The page's files: in the bundle and the executable as they were built with it, from sources built when first asked for. */
+/**
+ * Supplies the web UI's files: prebuilt in a bundle or executable, otherwise built on first
+ * request.
+ */
 import type { Config } from "../../core/config/config.ts";
 import type { Journal } from "../../core/ports/logger.ts";
 import type { PageSource } from "../../core/server/http/services.ts";
 import type { PageFiles } from "../ui/build.ts";
 
-export function pageOf(config: Config, journal: Journal): PageSource {
+export function createUiSource(config: Config, journal: Journal): PageSource {
   let files: Promise<PageFiles> | undefined;
   const load = () => {
     files ??= loadFiles().catch((error) => {
-      // Logs are taken and queries answered without it.
+      // Pushes and queries work without the UI.
       journal.log("error", "the web UI could not be built", { err: error });
       return {};
     });

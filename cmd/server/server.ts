@@ -1,4 +1,4 @@
-/** The HTTP server as a part of the process: what it serves, over which listener. */
+/** Wires the HTTP server: its services, routes and listener. */
 
 import { bunProfiler } from "../../adapters/runtime/bun/profiler.ts";
 import { maskCommandLine } from "../../core/config/mask-command-line.ts";
@@ -15,82 +15,82 @@ import { makeApp } from "../../core/server/routes/app.ts";
 import { limitsPage } from "../../core/server/settings/limits-page.ts";
 import type { Metrics } from "../../core/server/telemetry/metrics.ts";
 import { runtime } from "../platform/runtime.ts";
-import { openEntrance } from "./auth/auth.ts";
+import { createHttpListener } from "./auth/http-listener.ts";
 import { QUERY_QUEUE, rpcCallers } from "./auth/rpc-caller.ts";
 import { sharesRings } from "./cluster/rings.ts";
 import { startRateStore } from "./cluster/stream-rates.ts";
 import type { Deletes } from "./compactor/deletes.ts";
 import type { AppSettings } from "./config.ts";
-import type { WayToIngesters } from "./ingest/distributor.ts";
-import { type IngesterParts, ingesterAdmin } from "./ingest/ingester.ts";
-import { pageOf } from "./page-files.ts";
-import { watch } from "./telemetry/metrics.ts";
+import type { Forwarding } from "./ingest/distributor.ts";
+import { ingesterAdmin, type LocalIngester } from "./ingest/ingester.ts";
+import { createUiSource } from "./page-files.ts";
+import { registerServerGauges } from "./telemetry/metrics.ts";
 
-/** What this process has of each; a role that is not there is undefined. */
-export interface Served {
+/** A role that this process does not run is undefined. */
+export interface ServerDeps {
   readonly admin: Admin;
   readonly journal: Journal;
-  readonly ingester: IngesterParts | undefined;
-  readonly distributor: WayToIngesters | undefined;
+  readonly ingester: LocalIngester | undefined;
+  readonly distributor: Forwarding | undefined;
   readonly querier: QueryService | undefined;
-  /** Where there is one, it is what clients ask. */
+  /** If present, the frontend serves client queries instead of the querier. */
   readonly frontend: QueryService | undefined;
   readonly deletes: Deletes | undefined;
   readonly rings: Services["rings"] & object;
-  /** Of parts that have their own. */
+  /** Additional routes from other modules. */
   readonly routes: readonly Route[];
   readonly retention: readonly Route[];
   readonly patterns: PatternSource | undefined;
   readonly metrics: Metrics;
   readonly tracer: Tracer | undefined;
   /** Called when a request wants the process to end. */
-  readonly askToStop: () => void;
+  readonly requestStop: () => void;
 }
 
 export interface Server {
   readonly url: string;
-  /** Answers HTTP carried over gRPC. */
-  readonly answer: (request: Request, call: ServerCallContext) => Response | Promise<Response>;
-  /** The same past the frontend of this process: for what comes from a queue. */
+  /** Handles HTTP carried over gRPC. */
+  readonly handleRpc: (request: Request, call: ServerCallContext) => Response | Promise<Response>;
+  /** Handles requests from the query queue, bypassing the local frontend. */
   readonly answerQueued: Fetch;
-  /** Lets nobody in any more, and waits so long for those who are being answered. May be called again. */
+  /** Stops accepting requests and waits up to `waitMs` for those in flight. It is idempotent. */
   stop(waitMs: number): Promise<void>;
 }
 
-/** The signal ends what watches over files and rates. */
+/** The signal stops file reloading and rate polling. */
 export async function openServer(
   settings: AppSettings,
-  served: Served,
+  deps: ServerDeps,
   signal: AbortSignal,
 ): Promise<Server> {
   const { clock, codecs } = runtime;
   const { limits, loaded } = settings;
   const { config } = loaded;
-  const { admin, ingester, distributor, querier, deletes, patterns, journal, metrics } = served;
-  const { tracer, rings } = served;
-  const query = served.frontend ?? querier;
-  const watching = { journal, meter: metrics, signal };
-  const entrance = await openEntrance(config, {
+  const { admin, ingester, distributor, querier, deletes, patterns, journal, metrics } = deps;
+  const { tracer, rings } = deps;
+  const query = deps.frontend ?? querier;
+  const backgroundDeps = { journal, meter: metrics, signal };
+  const listener = await createHttpListener(config, {
     tenants: settings.http,
     zeroConfig: settings.zeroConfig,
-    ...watching,
+    ...backgroundDeps,
   });
   const services = {
     ...(tracer === undefined ? {} : { tracer }),
     ...(distributor && {
-      streamRates: startRateStore(distributor.rates, { config, clock, ...watching }),
+      streamRates: startRateStore(distributor.rates, { config, clock, ...backgroundDeps }),
       chunkAgeMaxMs: config.ms("ingester.max_chunk_age"),
       pusher: distributor.pusher,
       distributors: distributor.distributors,
     }),
     ...(query && { query }),
-    ...(ingester && { ingester: ingesterAdmin(ingester, served.askToStop) }),
+    ...(ingester && { ingester: ingesterAdmin(ingester, deps.requestStop) }),
     rings,
     limitsPage: limitsPage(loaded, limits),
     profiler: bunProfiler(clock),
     commandLine: maskCommandLine(process.argv),
     ...(patterns === undefined ? {} : { patterns }),
-    ...(config.bool("page.enabled") ? { page: pageOf(config, journal) } : {}),
+    ...(config.bool("page.enabled") ? { page: createUiSource(config, journal) } : {}),
     admin,
     limits,
     clock,
@@ -98,22 +98,23 @@ export async function openServer(
     journal,
     metrics,
     upgrade,
-    gate: entrance.gate,
+    gate: listener.gate,
   };
-  const routes = [...(deletes?.routes ?? []), ...served.retention, ...served.routes];
+  const routes = [...(deletes?.routes ?? []), ...deps.retention, ...deps.routes];
   const web = makeApp(services, settings.http, routes);
-  const identify = await rpcCallers(config, { isFrontend: served.frontend !== undefined });
+  const identify = await rpcCallers(config, { isFrontend: deps.frontend !== undefined });
   const inner = makeApp(services, { ...settings.http, pathPrefix: "" }, routes);
   const queued =
-    served.frontend && querier
+    deps.frontend && querier
       ? makeApp({ ...services, query: querier }, { ...settings.http, pathPrefix: "" })
       : inner;
-  const listening = await entrance.listen(
+  const listening = await listener.listen(
     {
       hostname: settings.http.address,
       port: settings.http.port,
       fetch: (request, env) => web.fetch(request, env as object),
-      // Bodies are bounded where they are read, and refused with a word; what nobody reads is not held.
+      // Each handler limits the body that it reads and returns its own error. Unread bodies are not
+      // buffered.
       bodyBytesMax: Number.MAX_SAFE_INTEGER,
       idleMs: config.ms("server.http_server_idle_timeout"),
       writeMs: config.ms("server.http_server_write_timeout"),
@@ -122,11 +123,11 @@ export async function openServer(
     settings.http.pathPrefix,
   );
   const { connections } = listening;
-  watch(metrics, { memory: ingester, connections, isShared: sharesRings(config) });
+  registerServerGauges(metrics, { memory: ingester, connections, isShared: sharesRings(config) });
   let stopped: Promise<void> | undefined;
   return {
     url: listening.url,
-    answer: (request, call) => inner.fetch(request, identify(request, call)),
+    handleRpc: (request, call) => inner.fetch(request, identify(request, call)),
     answerQueued: (request) => queued.fetch(request, QUERY_QUEUE),
     stop: (waitMs) => {
       stopped ??= listening.stop(waitMs);

@@ -3,7 +3,7 @@
 import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
 import type { Limits, LimitsProvider } from "../../core/model/limits.ts";
 
-/** The user's own machine and time: only memory and the number of points are bounded. */
+/** Commands run on the user's own machine, so only memory and the number of points are bounded. */
 const LIMITS: Limits = {
   ...DEFAULT_LIMITS,
   maxEntriesLimitPerQuery: 0,

@@ -4,7 +4,7 @@
  */
 
 import { callUnary } from "../cluster/rpc/call.ts";
-import { asTenant } from "../cluster/rpc/caller.ts";
+import { asTenant } from "../cluster/rpc/call-metadata.ts";
 import type { MessageInit, MessageOf } from "../cluster/rpc/message.ts";
 import { RULER } from "../cluster/rpc/methods.ts";
 import type { PeerPool } from "../cluster/rpc/peer-pool.ts";

@@ -4,7 +4,7 @@
  */
 
 import { callUnary } from "../cluster/rpc/call.ts";
-import { asTenant } from "../cluster/rpc/caller.ts";
+import { asTenant } from "../cluster/rpc/call-metadata.ts";
 import { HTTP } from "../cluster/rpc/methods.ts";
 import type { PeerPool } from "../cluster/rpc/peer-pool.ts";
 import { utf8 } from "../lib/bytes/text.ts";

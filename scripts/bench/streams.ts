@@ -6,7 +6,7 @@
  */
 
 import { Ingester } from "../../core/ingest/ingester/ingester.ts";
-import { IngesterLife } from "../../core/ingest/ingester/lifecycle.ts";
+import { IngesterLifecycle } from "../../core/ingest/ingester/lifecycle.ts";
 import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
 import { IngesterSource } from "../../core/ingest/ingester/source.ts";
 import { portableSearch } from "../../core/lib/bytes/search.ts";
@@ -83,7 +83,7 @@ const bucket = new Bucket({
   indexPrefix: "index/",
   uploader: "u",
 });
-const life = new IngesterLife(ingester, bucket, undefined);
+const life = new IngesterLifecycle(ingester, bucket, undefined);
 await life.start();
 const memory = new IngesterSource(ingester);
 

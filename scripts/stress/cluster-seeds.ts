@@ -6,7 +6,7 @@
  */
 import { parseArgs } from "node:util";
 import { runCluster } from "../../core/server/grpc/testing/cluster-run.ts";
-import { MISTAKES, type Mistake } from "../../core/server/grpc/testing/mistakes.ts";
+import { INJECTED_BUGS, type InjectedBug } from "../../core/server/grpc/testing/injected-bugs.ts";
 
 const SEEDS_A_MISTAKE = 400;
 
@@ -41,7 +41,7 @@ process.exit(failed > 0 ? 1 : 0);
 /** Whether each mistake is found, and by which seed. */
 async function findsAll(): Promise<boolean> {
   let all = true;
-  for (const mistake of MISTAKES) {
+  for (const mistake of INJECTED_BUGS) {
     const found = await seedThatFinds(mistake);
     all &&= found !== undefined;
     console.log(`${mistake}: ${found === undefined ? "NOT FOUND" : `found by seed ${found}`}`);
@@ -49,7 +49,7 @@ async function findsAll(): Promise<boolean> {
   return all;
 }
 
-async function seedThatFinds(mistake: Mistake): Promise<number | undefined> {
+async function seedThatFinds(mistake: InjectedBug): Promise<number | undefined> {
   for (let seed = from; seed < from + Math.min(count, SEEDS_A_MISTAKE); seed++) {
     const isFound = await runCluster(seed, { mistake }).then(
       () => false,

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import type { ClientConfig } from "../../../core/agent/config/client.ts";
 import type { Post, PushResult } from "../../../core/agent/sender.ts";
-import { BATCH_HEADER } from "../../../core/ingest/distributor/known-batches.ts";
+import { BATCH_HEADER } from "../../../core/ingest/distributor/idempotency.ts";
 import { describeConnectionError } from "../../client/response.ts";
 import { HttpClient } from "../../platform/http-client.ts";
 import { VERSION } from "../../platform/version.ts";

@@ -19,7 +19,7 @@ import {
 } from "../../../core/storage/store/segments/legacy-skip-files.ts";
 import type { ChunkPlace } from "../../../core/storage/store/sink.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { sitesOf } from "../../server/compactor/compactor.ts";
+import { listIndexLocations } from "../../server/compactor/compactor.ts";
 
 const CONCURRENT_DELETES = 32;
 
@@ -95,7 +95,7 @@ async function buildSegments(
     return row === undefined ? 0 : stored.weightAt(row).kb;
   };
   const { codecs, clock } = runtime;
-  const sites = sitesOf(new Buckets([bucket]));
+  const sites = listIndexLocations(new Buckets([bucket]));
   const options = {
     sites,
     schema: bucket.schema ?? [],

@@ -12,12 +12,16 @@ import { stderrJournal } from "../../platform/journal.ts";
 import { runtime } from "../../platform/runtime.ts";
 import {
   compactorSettings,
-  DEFAULT_JOINING,
+  DEFAULT_CHUNK_MERGE,
   leaseHolder,
-  packingAfter,
-  sitesOf,
+  listIndexLocations,
+  recompressionAfter,
 } from "../../server/compactor/compactor.ts";
-import { appliedDeletes, bucketRequests, importFromLoki } from "../../server/compactor/deletes.ts";
+import {
+  appliedDeletes,
+  importFromLoki,
+  openBucketRequests,
+} from "../../server/compactor/deletes.ts";
 import { commandBarrier } from "../../server/compactor/flush-barrier.ts";
 import { checkedSettings } from "../../server/config.ts";
 import { bucketsOf, writableBuckets } from "../../stores/bucket.ts";
@@ -109,7 +113,7 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
   const showsProgress = !quiet && process.stderr.isTTY === true;
   const journal = stderrJournal(quiet ? "error" : showsProgress ? "warn" : "info");
   const base = await loadPassOptions(flags, journal);
-  const { joining = DEFAULT_JOINING } = base;
+  const { joining = DEFAULT_CHUNK_MERGE } = base;
   const options: LeasedOptions = {
     ...base,
     joining: { ...joining, afterMs: joinAfterMs ?? joining.afterMs },
@@ -118,7 +122,7 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
     buildsSegments: !flags.given("skip-files") || flags.on("skip-files"),
     signal,
     ...(showsProgress && { onTable: drawTable, onJoined: drawJoined }),
-    ...(packAfterMs !== undefined && { packing: packingAfter(packAfterMs) }),
+    ...(packAfterMs !== undefined && { packing: recompressionAfter(packAfterMs) }),
   };
   const report = options.dryRun ? await runPass(options) : await runWithLease(options, runPass);
   if (showsProgress) process.stderr.write("\r\x1b[K");
@@ -167,7 +171,7 @@ export async function loadPassOptions(flags: Flags, journal: Journal): Promise<L
   const { buckets, schema } = await writableBuckets({ store, config, journal });
   return {
     ...runtime,
-    sites: sitesOf(buckets),
+    sites: listIndexLocations(buckets),
     schema,
     journal,
     meter: NOOP_METER,
@@ -199,7 +203,7 @@ async function loadConfiguredOptions(
   const buckets = bucketsOf(storage, { limits, journal, uploader: leaseHolder(), segments });
   const { deletes, retention, ...rest } = compactorSettings(loaded.config);
   const app = { ...settings, verifyOnly: false, storage } as const;
-  const requests = retention.enabled ? await bucketRequests(app, journal) : undefined;
+  const requests = retention.enabled ? await openBucketRequests(app, journal) : undefined;
   // With --store, the working directory of the configuration belongs to another bucket.
   if (requests !== undefined && store === undefined && !flags.on("dry-run")) {
     await importFromLoki(app, requests, journal).catch((err) =>
@@ -209,7 +213,7 @@ async function loadConfiguredOptions(
   return {
     ...runtime,
     ...rest,
-    sites: sitesOf(buckets),
+    sites: listIndexLocations(buckets),
     schema,
     journal,
     meter: NOOP_METER,

@@ -2,7 +2,7 @@
 import type { Config } from "../../../core/config/config.ts";
 import { unauthenticatedPorts } from "../../server/auth/open-ports.ts";
 import type { CheckedSettings } from "../../server/config.ts";
-import { startProblems } from "../../server/start-files.ts";
+import { findStartProblems } from "../../server/verify-config.ts";
 import { failure, ok, type Probe, warning } from "./probe.ts";
 
 export function configProbe(settings: CheckedSettings): Probe {
@@ -12,7 +12,7 @@ export function configProbe(settings: CheckedSettings): Probe {
     subject: settings.loaded.file ?? "built in",
     fix,
     run: async () => {
-      const problems = Object.values(await startProblems(settings)).flat();
+      const problems = Object.values(await findStartProblems(settings)).flat();
       const warnings = [...settings.warnings, ...settings.limits.overrides.warnings];
       return [
         ...(problems.length === 0

@@ -1,7 +1,7 @@
 /** Delete requests that are not processed yet. Their lines are only hidden, so a change of compactor can bring them back. */
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
-import { bucketRequests, deleteRequestStore } from "../../server/compactor/deletes.ts";
+import { deleteRequestStore, openBucketRequests } from "../../server/compactor/deletes.ts";
 import { readLokiDeleteRequests } from "../../server/compactor/loki-deletes.ts";
 import type { AppSettings } from "../../server/config.ts";
 import { failure, ok, type Probe, warning } from "./probe.ts";
@@ -14,7 +14,7 @@ export function deletesProbe(settings: AppSettings): Probe {
     subject: "requests",
     fix: "check compactor.delete_request_store; restore a damaged file from the compactor's disk",
     run: async () => {
-      const requests = await bucketRequests(settings, NOOP_LOGGER);
+      const requests = await openBucketRequests(settings, NOOP_LOGGER);
       const ownRequests = await requests.list();
       const known = new Set(ownRequests.map(requestName));
       const lokiRequests =

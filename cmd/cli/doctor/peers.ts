@@ -9,8 +9,8 @@ import { unusedWhy } from "../../../core/config/unused.ts";
 import { splitEntries, splitHost } from "../../../core/lib/net/members.ts";
 import { isBolt, type Schema } from "../../../core/model/schema.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
+import { addressLookup } from "../../platform/address-lookup.ts";
 import { trustSystemAuthorities } from "../../platform/ca-certificates.ts";
-import { addressLookup } from "../../platform/names.ts";
 import { MEMCACHED_PORT, memcachedTls, serverNames } from "../../server/storage/caches.ts";
 import { ok, type Probe } from "./probe.ts";
 

@@ -5,7 +5,7 @@ import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { tableNamed, tableNumber } from "../../../core/storage/tsdb/table.ts";
 import type { CheckedSettings } from "../../server/config.ts";
-import { hasRules, rulePlace } from "../../server/ruler/rule-place.ts";
+import { hasRules, ruleStorageOpener } from "../../server/ruler/rule-storage.ts";
 import { bucketsOf } from "../../stores/bucket.ts";
 import { openNamed } from "../../stores/named-store.ts";
 import { openConfigured, type PeriodStore } from "../../stores/store-config.ts";
@@ -42,7 +42,7 @@ export async function storageProbes(settings: CheckedSettings): Promise<Probe[]>
   probes.push(
     afterListing(Promise.all(listings), deletesProbe({ ...settings, storage, verifyOnly: false })),
   );
-  const openRules = rulePlace(config);
+  const openRules = ruleStorageOpener(config);
   if (openRules === undefined) return probes;
   const run = async (signal: AbortSignal) => [
     ok((await hasRules(await openRules(FEW_RETRIES), signal)) ? "has rules" : "has no rules"),

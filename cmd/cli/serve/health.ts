@@ -5,7 +5,7 @@
 import { describeConnectionError } from "../../client/response.ts";
 import { fetchWithTransport } from "../../platform/network.ts";
 import { readTextFile } from "../../platform/text-file.ts";
-import { readTls, speaksTls } from "../../server/auth/listener-tls.ts";
+import { isTlsEnabled, readTls } from "../../server/auth/listener-tls.ts";
 import type { CheckedSettings } from "../../server/config.ts";
 
 /** Below the usual health check timeout of five seconds. */
@@ -33,7 +33,7 @@ function buildReadyUrl({ http, loaded: { config } }: CheckedSettings): string {
   const { address, port, pathPrefix } = http;
   const isWildcard = address === "" || address === "0.0.0.0" || address === "::";
   const host = isWildcard ? "127.0.0.1" : address.includes(":") ? `[${address}]` : address;
-  return `${speaksTls(config) ? "https" : "http"}://${host}:${port}${pathPrefix}/ready`;
+  return `${isTlsEnabled(config) ? "https" : "http"}://${host}:${port}${pathPrefix}/ready`;
 }
 
 /**
@@ -41,7 +41,7 @@ function buildReadyUrl({ http, loaded: { config } }: CheckedSettings): string {
  * for mutual TLS.
  */
 async function loadTlsOptions({ loaded: { config } }: CheckedSettings): Promise<object> {
-  if (!speaksTls(config)) return {};
+  if (!isTlsEnabled(config)) return {};
   const { cert, key } = await readTls(config, readTextFile);
   return { tls: { cert, key, rejectUnauthorized: false } };
 }

@@ -9,7 +9,7 @@ import { onStop } from "../../platform/stop-signals.ts";
 import { type App, startApp } from "../../server/app.ts";
 import { startGateway } from "../../server/cluster/gateway.ts";
 import { loadSettings, type VerifiedSettings } from "../../server/config.ts";
-import { startProblems } from "../../server/start-files.ts";
+import { findStartProblems } from "../../server/verify-config.ts";
 import { print } from "../../terminal/output.ts";
 import { welcome } from "./banner.ts";
 
@@ -112,7 +112,7 @@ async function verifyConfig(settings: VerifiedSettings): Promise<number> {
     console.error(`this release starts ${STARTED.join(", ")}`);
     return 0;
   }
-  const { wrong, missing } = await startProblems(settings);
+  const { wrong, missing } = await findStartProblems(settings);
   for (const warning of [...warnings, ...limits.overrides.warnings]) journal.log("warn", warning);
   for (const problem of missing) journal.log("warn", `a start would fail: ${problem}`);
   for (const problem of wrong) journal.log("error", `a start would fail: ${problem}`);
@@ -125,6 +125,6 @@ async function waitForStopRequest(app: App): Promise<void> {
   await new Promise<void>((resolve) => {
     // SIGHUP also terminates Loki. Changed files are reloaded without a signal.
     onStop(["SIGINT", "SIGTERM", "SIGHUP"], resolve);
-    void app.asked.then(resolve);
+    void app.stopRequested.then(resolve);
   });
 }

@@ -1,11 +1,11 @@
-/** What `/ready`, `/services`, `/config` and `/buildinfo` tell of this process. */
+/** Supplies the data for `/ready`, `/services`, `/config` and `/buildinfo`. */
 import type { Admin } from "../../../core/server/http/services.ts";
 import type { ModuleManager } from "../../../core/server/lifecycle/module-manager.ts";
 import type { LineLogger } from "../../../core/server/telemetry/logger.ts";
 import { BUILD } from "../../platform/version.ts";
 import type { AppSettings } from "../config.ts";
 
-export function makeAdmin(
+export function createAdmin(
   settings: AppSettings,
   { target, journal }: { readonly target: ModuleManager; readonly journal: LineLogger },
 ): Admin {

@@ -4,14 +4,17 @@ import type { Config } from "../../../core/config/config.ts";
 import { type ListenerBlock, tlsCiphers, tlsVersionMin } from "../../../core/config/tls.ts";
 import type { ReadText } from "../../../core/server/auth/reload.ts";
 
-export function speaksTls(config: Pick<Config, "text">, block: ListenerBlock = "server"): boolean {
+export function isTlsEnabled(
+  config: Pick<Config, "text">,
+  block: ListenerBlock = "server",
+): boolean {
   return ["cert", "cert_file"].some(
     (name) => config.text(`${block}.http_tls_config.${name}`) !== "",
   );
 }
 
-/** For who has to mend it. */
-export function tlsKeys(config: Config, block: ListenerBlock = "server"): string {
+/** Names the TLS settings and files for an error message. */
+export function describeTlsSettings(config: Config, block: ListenerBlock = "server"): string {
   const files = ["cert_file", "key_file", "client_ca_file"].flatMap((name) => {
     const file = config.text(`${block}.http_tls_config.${name}`);
     return file === "" ? [] : [`${name} ${file}`];
@@ -32,11 +35,11 @@ export async function readTls(
   };
   const mode = config.text(`${block}.http_tls_config.client_auth_type`);
   const areRequired = mode === "RequireAndVerifyClientCert";
-  const areTaken = areRequired || mode === "VerifyClientCertIfGiven";
+  const areVerified = areRequired || mode === "VerifyClientCertIfGiven";
   return {
     cert: await text("cert"),
     key: await text("key"),
-    clients: areTaken ? { authority: await text("client_ca"), areRequired } : undefined,
+    clients: areVerified ? { authority: await text("client_ca"), areRequired } : undefined,
     versionMin: tlsVersionMin(config.text(`${block}.tls_min_version`)) ?? "TLSv1.2",
     ciphers: tlsCiphers(config.text(`${block}.tls_cipher_suites`))?.join(":"),
   };

@@ -13,7 +13,7 @@ async function load(flags: string) {
     .config;
 }
 
-test("the unauthenticated ports of a configuration", async () => {
+test("unauthenticatedPorts() lists the ports that a configuration leaves open", async () => {
   for (const [flags, expected] of [
     ["-target=all", "HTTP"],
     ["-memberlist.join=127.0.0.1", "HTTP gRPC gossip"],
@@ -40,7 +40,7 @@ test("the warning names the ports and the setting", async () => {
   assert.match(warning!, /gRPC 0.0.0.0:9095, gossip 0.0.0.0:7946; set cluster_auth.secret/);
 });
 
-test("settings that would protect nothing are refused by name", async () => {
+test("ineffective auth settings are rejected by name", async () => {
   await assert.rejects(load("-lbac.enabled"), /lbac .* is not supported/);
   await assert.rejects(load("-cluster-auth.mode=send"), /needs secret/);
   await assert.rejects(load(`${SECRET} -cluster-auth.mode=enforced`), /cluster_auth.mode is/);
@@ -54,7 +54,7 @@ test("a link-local address is advertised last", () => {
   assert.deepEqual(advertisable(addresses), ["10.0.0.2", "fd00::2", "169.254.0.2", "fe80::1"]);
 });
 
-test("a replicating seed that would refuse its peers is told how to admit them", async () => {
+test("a replicating seed that would reject its peers warns how to admit them", async () => {
   const warnings = async (flags: string) =>
     (await openPortWarnings(await load(`${AUTH} -distributor.replication-factor=${flags}`))).join();
   for (const seed of ["-ring.store=memberlist", "-memberlist.join=127.0.0.1"]) {

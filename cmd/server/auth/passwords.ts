@@ -1,4 +1,4 @@
-/** Password hashes on the runtime that this process is on. Each reads what the others made. */
+/** Password hashing for the current runtime. Hashes are portable between runtimes. */
 import * as bun from "../../../adapters/runtime/bun/password.ts";
 import type { HashOptions, PasswordCheck } from "../../../core/ports/authentication.ts";
 

@@ -1,4 +1,4 @@
-/** What this process has of a cluster: gossip, rings, its places in them, and calls to other processes. */
+/** Wires cluster membership: gossip, rings and gRPC connections to other processes. */
 
 import { recordRingMetrics } from "../../../core/cluster/ring/metrics.ts";
 import { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
@@ -27,27 +27,27 @@ export interface Cluster {
   /** Ingesters and pattern ingesters by their addresses. */
   readonly peers: PeerPool;
   readonly routes: readonly Route[];
-  /** Undefined where nobody else can know of this process. */
+  /** Starts the gRPC server. Returns undefined if no other process would call it. */
   serve(handlers: RpcHandlers): Promise<RpcListener | undefined>;
   close(): Promise<void>;
 }
 
-interface ClusterTold {
+interface ClusterDeps {
   readonly journal: Journal;
   readonly meter: Metrics;
   readonly roles: readonly Role[];
   readonly signal: AbortSignal;
 }
 
-const NO_CALLS: RpcDialer = {
+const STANDALONE_DIALER: RpcDialer = {
   connect: (address) => {
     throw new Bug(`a process that is alone calls ${address}`);
   },
 };
 
-export async function openCluster(settings: AppSettings, told: ClusterTold): Promise<Cluster> {
+export async function openCluster(settings: AppSettings, deps: ClusterDeps): Promise<Cluster> {
   const { config } = settings.loaded;
-  const { journal, roles } = told;
+  const { journal, roles } = deps;
   const isShared = roles.length > 0 && sharesRings(config);
   const auth = await clusterAuth(config);
   const peersFound = () => {
@@ -63,7 +63,7 @@ export async function openCluster(settings: AppSettings, told: ClusterTold): Pro
   const stores = isShared
     ? await (await import("./ring-stores.ts")).openRingStores(
         config,
-        { ...told, peersFound },
+        { ...deps, peersFound },
         mayStartAlone,
       )
     : undefined;
@@ -71,7 +71,7 @@ export async function openCluster(settings: AppSettings, told: ClusterTold): Pro
   const rings = openRings(config, stores?.store, journal, history);
   history?.watch(
     rings.ring("ingester"),
-    rings.place("ingester").id,
+    rings.lifecycler("ingester").id,
     rings.config("ingester").lookup.replicationFactor,
   );
   if (stores !== undefined && closedWhileSingle(config)) {
@@ -82,18 +82,20 @@ export async function openCluster(settings: AppSettings, told: ClusterTold): Pro
         "single process with an auth block: other members need cluster_auth.secret, or cluster_auth.mode: open, to join it",
       );
   }
-  // The ingester joins by itself, when it has read its log.
-  const places = placesOf(settings, roles).map((name) => rings.place(name));
-  await Promise.all(places.map((place) => place.join()));
-  const called: RingName[] = config.bool("pattern_ingester.enabled")
+  // The ingester joins its ring separately, after the WAL replay.
+  const lifecyclers = ringsToJoin(settings, roles).map((name) => rings.lifecycler(name));
+  await Promise.all(lifecyclers.map((lifecycler) => lifecycler.join()));
+  const peerRings: RingName[] = config.bool("pattern_ingester.enabled")
     ? ["ingester", "pattern-ingester"]
     : ["ingester"];
   const addresses = () =>
-    called.flatMap((name) => rings.ring(name).instances()).map(({ address }) => address);
+    peerRings.flatMap((name) => rings.ring(name).instances()).map(({ address }) => address);
   // A ring in Consul or etcd is followed from its first read, which finds it empty.
-  for (const name of called) rings.members(name);
+  for (const name of peerRings) rings.members(name);
   const peers = new PeerPool({
-    dialer: isShared ? await grpcDialer(config, "ingester_client.grpc_client_config") : NO_CALLS,
+    dialer: isShared
+      ? await grpcDialer(config, "ingester_client.grpc_client_config")
+      : STANDALONE_DIALER,
     clock: runtime.clock,
     checkMs: config.bool("ingester_client.pool_config.health_check_ingesters")
       ? config.ms("ingester_client.pool_config.client_cleanup_period")
@@ -101,21 +103,21 @@ export async function openCluster(settings: AppSettings, told: ClusterTold): Pro
     checkTimeoutMs: config.ms("ingester_client.pool_config.remote_timeout"),
     wanted: () => new Set(addresses()),
   });
-  // Pushes and queries that are under way at a stop still need them.
-  const ending = new AbortController();
-  void peers.run(ending.signal);
-  if (isShared) told.meter.onPrint((meter) => gaugeCluster(meter, rings, gossip));
+  // The connections have their own signal because in-flight requests need them during shutdown.
+  const shutdown = new AbortController();
+  void peers.run(shutdown.signal);
+  if (isShared) deps.meter.onPrint((meter) => updateClusterGauges(meter, rings, gossip));
   return {
     rings,
     peers,
     routes: gossip === undefined ? [] : memberlistRoutes(gossip, runtime.clock),
     serve: async (handlers) =>
       isShared || !roles.includes("distributor")
-        ? await serveGrpc(config, handlers, told)
+        ? await serveGrpc(config, handlers, deps)
         : undefined,
     close: async () => {
-      ending.abort();
-      await Promise.all(places.map((place) => place.leave()));
+      shutdown.abort();
+      await Promise.all(lifecyclers.map((lifecycler) => lifecycler.leave()));
       await stores?.close();
     },
   };
@@ -125,27 +127,30 @@ export async function openCluster(settings: AppSettings, told: ClusterTold): Pro
 function watchForPeers(rings: Rings, found: () => void): void {
   const ring = rings.ring("ingester");
   const check = () => {
-    if (ring.instances().some(({ id }) => id !== rings.place("ingester").id)) found();
+    if (ring.instances().some(({ id }) => id !== rings.lifecycler("ingester").id)) found();
   };
   ring.watch(check);
   check();
 }
 
-function gaugeCluster(meter: Meter, rings: Rings, gossip: Gossip | undefined): void {
+function updateClusterGauges(meter: Meter, rings: Rings, gossip: Gossip | undefined): void {
   if (gossip !== undefined) {
     meter.gauge("loki_memberlist_client_cluster_members_count", gossip.member.nodes().length);
     meter.gauge("loki_memberlist_client_cluster_node_health_score", gossip.member.healthScore);
     meter.gauge("loki_memberlist_client_kv_store_count", gossip.store.keys().length);
   }
   const nowMs = runtime.clock.nowMs();
-  for (const name of new Set<RingName>(["ingester", ...rings.places().keys()])) {
+  for (const name of new Set<RingName>(["ingester", ...rings.lifecyclers().keys()])) {
     const { heartbeatTimeoutMs } = rings.config(name).lookup;
     recordRingMetrics(meter, name, rings.members(name), { nowMs, heartbeatTimeoutMs });
   }
 }
 
-/** The rings that a process joins, but for the ingesters'. Others call it for the work of each. */
-export function placesOf({ loaded: { config } }: AppSettings, roles: readonly Role[]): RingName[] {
+/** Returns the rings that this process joins, apart from the ingester ring. */
+export function ringsToJoin(
+  { loaded: { config } }: AppSettings,
+  roles: readonly Role[],
+): RingName[] {
   const isGlobal = config.text("limits_config.ingestion_rate_strategy") === "global";
   return [
     ...(roles.includes("distributor") && isGlobal ? (["distributor"] as const) : []),

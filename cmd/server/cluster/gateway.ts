@@ -1,13 +1,13 @@
-/** `-target=gateway`: a process without data that passes requests on to the roles of a cluster. */
+/** `-target=gateway`: a stateless reverse proxy in front of a cluster's roles. */
 
 import { AsyncQueue } from "../../../core/lib/concurrency/async-queue.ts";
 import { upgrade } from "../../../core/ports/http-server.ts";
 import { HOP_HEADERS } from "../../../core/query/frontend/http-messages.ts";
-import { makeGateway, type Pass, URL_KEYS } from "../../../core/server/http/gateway.ts";
+import { createGateway, type ProxyHandler, URL_KEYS } from "../../../core/server/http/gateway.ts";
 import { gatewayGate } from "../../../core/server/http/gateway-gate.ts";
 import { openWebSocket, unlimitedFetch } from "../../platform/network.ts";
 import type { App } from "../app.ts";
-import { openEntrance } from "../auth/auth.ts";
+import { createHttpListener } from "../auth/http-listener.ts";
 import type { AppSettings } from "../config.ts";
 import { openMetrics } from "../telemetry/metrics.ts";
 import { openJournal } from "../telemetry/server-journal.ts";
@@ -16,32 +16,32 @@ export async function startGateway(settings: AppSettings): Promise<App> {
   const { config } = settings.loaded;
   const meter = openMetrics(config);
   const journal = openJournal(settings, meter);
-  const ending = new AbortController();
-  const { signal } = ending;
-  const entrance = await openEntrance(config, {
+  const shutdown = new AbortController();
+  const { signal } = shutdown;
+  const listener = await createHttpListener(config, {
     tenants: settings.http,
     zeroConfig: settings.zeroConfig,
     journal,
     meter,
     signal,
   });
-  const authenticate = gatewayGate(entrance.gate, settings.http);
-  const gateway = makeGateway({
+  const authenticate = gatewayGate(listener.gate, settings.http);
+  const gateway = createGateway({
     urlOf: (role) => config.text(URL_KEYS[role]).replace(/\/$/, ""),
-    pass,
-    passSocket,
+    pass: proxyHttp,
+    passSocket: proxyWebSocket,
     failed: (role, err) => journal.log("warn", "a role does not answer", { role, err }),
   });
   let isLeaving = false;
   const ready = () =>
     isLeaving ? new Response("stopping\n", { status: 503 }) : new Response("ready\n");
-  const listening = await entrance.listen({
+  const listening = await listener.listen({
     hostname: settings.http.address,
     port: settings.http.port,
     fetch: async (request, env) =>
       (await authenticate(request, env)) ??
       (new URL(request.url).pathname === "/ready" ? ready() : await gateway(request, env)),
-    // The role behind has its bounds.
+    // The upstream role enforces its own limit.
     bodyBytesMax: Number.MAX_SAFE_INTEGER,
     idleMs: config.ms("server.http_server_idle_timeout"),
     writeMs: config.ms("server.http_server_write_timeout"),
@@ -50,24 +50,24 @@ export async function startGateway(settings: AppSettings): Promise<App> {
   return {
     url: listening.url,
     journal,
-    asked: new Promise(() => {}),
+    stopRequested: new Promise(() => {}),
     leave: () => {
       isLeaving = true;
     },
     stop: async () => {
       await listening.stop(settings.gracefulStopMs);
-      ending.abort();
+      shutdown.abort();
     },
   };
 }
 
-const pass: Pass = async (base, request) => {
+const proxyHttp: ProxyHandler = async (base, request) => {
   const { method, signal } = request;
-  const headers = ownHeaders(request);
-  // Without it fetch asks for compressions of its own.
+  const headers = stripHopHeaders(request);
+  // Without this header, fetch would request compression on its own.
   headers.set("Accept-Encoding", request.headers.get("accept-encoding") ?? "identity");
   const hasBody = method !== "GET" && method !== "HEAD";
-  const answer = await unlimitedFetch(base + pathOf(request), {
+  const response = await unlimitedFetch(base + pathAndQuery(request), {
     method,
     headers,
     signal,
@@ -75,15 +75,18 @@ const pass: Pass = async (base, request) => {
     decompress: false,
     ...(hasBody && { body: request.body }),
   });
-  const { status, statusText } = answer;
-  return new Response(answer.body, { status, statusText, headers: ownHeaders(answer) });
+  const { status, statusText } = response;
+  return new Response(response.body, { status, statusText, headers: stripHopHeaders(response) });
 };
 
-/** What the querier refuses is asked again without a socket, which says why. */
-const passSocket: Pass = async (base, request, env) => {
-  const url = base.replace(/^http/, "ws") + pathOf(request);
+/**
+ * If the querier rejects the upgrade, the request is repeated over plain HTTP to get the error
+ * response.
+ */
+const proxyWebSocket: ProxyHandler = async (base, request, env) => {
+  const url = base.replace(/^http/, "ws") + pathAndQuery(request);
   const headers = Object.fromEntries(
-    [...ownHeaders(request)].filter(([name]) => !name.startsWith("sec-websocket")),
+    [...stripHopHeaders(request)].filter(([name]) => !name.startsWith("sec-websocket")),
   );
   const socket = await openWebSocket(url, { headers });
   const frames = new AsyncQueue<string>();
@@ -97,7 +100,7 @@ const passSocket: Pass = async (base, request, env) => {
       resolve(false);
     };
   });
-  if (!isOpen) return await pass(base, request, env);
+  if (!isOpen) return await proxyHttp(base, request, env);
   const upgraded = upgrade(request, env, async (client) => {
     client.gone.addEventListener("abort", () => socket.close(), { once: true });
     for await (const text of frames) await client.send(text);
@@ -106,14 +109,14 @@ const passSocket: Pass = async (base, request, env) => {
   });
   if (upgraded !== undefined) return upgraded;
   socket.close();
-  return await pass(base, request, env);
+  return await proxyHttp(base, request, env);
 };
 
-function pathOf({ url }: Request): string {
+function pathAndQuery({ url }: Request): string {
   const { pathname, search } = new URL(url);
   return pathname + search;
 }
 
-function ownHeaders({ headers }: { readonly headers: Headers }): Headers {
+function stripHopHeaders({ headers }: { readonly headers: Headers }): Headers {
   return new Headers([...headers].filter(([name]) => !HOP_HEADERS.has(name)));
 }

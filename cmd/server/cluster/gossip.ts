@@ -1,4 +1,4 @@
-/** `memberlist`: this process as a member of the cluster, and what all members know. */
+/** Starts memberlist and its gossiped key-value store from the `memberlist` block. */
 
 import { hostname, networkInterfaces } from "node:os";
 import { openTcpTransport } from "../../../adapters/cluster/memberlist/tcp.ts";
@@ -30,25 +30,25 @@ export interface Gossip {
   readonly member: GossipMember;
   readonly store: KeyValueStore;
   readonly rings: RingStore;
-  /** Tells the others that this member goes, and closes. */
+  /** Broadcasts that this member is leaving, then stops. */
   close(): Promise<void>;
 }
 
-export interface GossipTold {
+export interface GossipDeps {
   readonly journal: Journal;
   readonly meter: Meter;
-  /** Ends the search for others. */
+  /** Stops the attempts to join. */
   readonly signal: AbortSignal;
   /** Called whenever `join_members` resolves to another process, before it is contacted. */
   readonly peersFound?: () => void;
 }
 
-/** Loki's members speak these versions of memberlist, and none of anything built on it. */
+/** The memberlist protocol versions that Loki uses, followed by its unused delegate versions. */
 const VERSIONS = [1, 5, 2, 0, 0, 0] as const;
 
-export async function openGossip(config: Config, told: GossipTold): Promise<Gossip> {
+export async function openGossip(config: Config, deps: GossipDeps): Promise<Gossip> {
   const { clock, random } = runtime;
-  const { journal, meter } = told;
+  const { journal, meter } = deps;
   const ms = (key: string) => config.ms(`memberlist.${key}`);
   const codec = ringCodec(clock, ms("left_ingesters_timeout"));
   const store = new KeyValueStore([codec], journal);
@@ -79,7 +79,7 @@ export async function openGossip(config: Config, told: GossipTold): Promise<Goss
     meter,
   });
   store.setBroadcaster((broadcast) => member.broadcast(broadcast));
-  await join(config, member, { ...told, own: normalizePeerAddress(transport.address) });
+  await join(config, member, { ...deps, own: normalizePeerAddress(transport.address) });
   return {
     member,
     store,
@@ -105,7 +105,10 @@ function gossipSettings(config: Config): GossipSettings {
   };
 }
 
-/** A process that is started again is another member: the old one may still count as alive. */
+/**
+ * The random suffix makes a restarted process a new member, since the old one may still count as
+ * alive.
+ */
 function nodeName(config: Config): string {
   const name = config.text("memberlist.node_name") || hostname();
   if (!config.bool("memberlist.randomize_node_name")) return name;
@@ -127,7 +130,7 @@ async function openTransport(config: Config) {
     tls: await readMemberTls(config),
   });
   const bound = Number(transport.address.slice(transport.address.lastIndexOf(":") + 1));
-  // An address is often given for all that a process listens for; the port is this listener's unless it is given too.
+  // The advertised address is often shared by all listeners, so the port defaults to the bound one.
   const isPortGiven = !config.isDefault("memberlist.advertise_port");
   const port = isPortGiven ? config.number("memberlist.advertise_port") : bound;
   if (advertised !== "") transport.address = joinHost(advertised, port);
@@ -136,7 +139,7 @@ async function openTransport(config: Config) {
   return transport;
 }
 
-/** The first address of this machine in a private network, else any, else its own. */
+/** Returns the first private address, else any external address, else the loopback address. */
 function privateAddress(): string {
   const all = advertisable(
     Object.values(networkInterfaces())
@@ -152,11 +155,11 @@ const PRIVATE =
 async function join(
   config: Config,
   member: GossipMember,
-  { journal, signal, own, peersFound }: GossipTold & { readonly own: string },
+  { journal, signal, own, peersFound }: GossipDeps & { readonly own: string },
 ): Promise<void> {
   const seeds = config.list("memberlist.join_members");
   if (seeds.length === 0) return;
-  const parts: JoinDeps = {
+  const joinDeps: JoinDeps = {
     find: async () => {
       const { addresses, failures } = await resolveSeeds(config);
       if (addresses.length === 0 && failures.length > 0) throw failures[0];
@@ -175,12 +178,12 @@ async function join(
     journal,
     signal,
   };
-  const isNeeded = config.bool("memberlist.abort_if_cluster_join_fails");
-  void rejoinPeriodically(parts);
-  if ((await joinOnce(parts)) > 0) return;
+  const isRequired = config.bool("memberlist.abort_if_cluster_join_fails");
+  void rejoinPeriodically(joinDeps);
+  if ((await joinOnce(joinDeps)) > 0) return;
   const { promise, reject } = Promise.withResolvers<void>();
-  const found = joinWithRetry(parts, reject);
-  // Where the cluster is needed for a start, the start waits for it.
-  if (isNeeded) await Promise.race([found, promise]);
+  const found = joinWithRetry(joinDeps, reject);
+  // Start-up waits for the join only if it is required.
+  if (isRequired) await Promise.race([found, promise]);
   else promise.catch(() => {});
 }

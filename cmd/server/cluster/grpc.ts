@@ -1,4 +1,4 @@
-/** gRPC as the configuration wants it: what this process serves to other roles, and how it calls them. */
+/** Creates the gRPC server and dialers from the configuration. */
 
 import { readFile } from "node:fs/promises";
 import type { Authenticate } from "../../../adapters/cluster/grpc/server.ts";
@@ -17,7 +17,7 @@ import { runtime } from "../../platform/runtime.ts";
 import { clusterAuth, hasGrpcMtls } from "../auth/cluster-auth.ts";
 import { wildcardHost } from "./wildcard-host.ts";
 
-/** Whoever asks for the health of a process that answers hears that it serves. */
+/** The health check always returns SERVING. */
 const SERVING = handleUnary(HEALTH.check, async () => ({ status: 1 }));
 
 interface Telemetry {
@@ -74,7 +74,7 @@ export async function serverTls(config: Config) {
   };
   const [cert, key, ca] = await Promise.all(["cert", "key", "client_ca"].map(read));
   const isRequired = hasGrpcMtls(config);
-  // Half of the settings must not leave the port open to everybody.
+  // Incomplete TLS settings must not leave the port unprotected.
   if (isRequired && ca === undefined)
     throw new Error(`${block}: client_auth_type needs client_ca_file`);
   if ((isRequired || cert || key) && !(cert && key))
@@ -86,7 +86,7 @@ export async function serverTls(config: Config) {
 /** `client` is the block of a client's settings, such as `ingester_client.grpc_client_config`. */
 export async function grpcDialer(config: Config, client: string): Promise<RpcDialer> {
   const text = (key: string) => config.text(`${client}.${key}`);
-  // A process that is alone does not load gRPC.
+  // Imported lazily, so that a standalone process does not load gRPC.
   const { GrpcDialer } = await import("../../../adapters/cluster/grpc/dialer.ts");
   return new GrpcDialer({
     receiveBytesMax: config.number(`${client}.max_recv_msg_size`),

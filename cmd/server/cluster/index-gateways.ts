@@ -1,4 +1,4 @@
-/** The index gateways that a querier asks, by address or by their ring; none where the configuration names none. */
+/** Connects a querier to the index gateways, found by address or through their ring. */
 
 import { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
 import { isBolt } from "../../../core/model/schema.ts";
@@ -7,48 +7,51 @@ import type { LogSource } from "../../../core/ports/log-source.ts";
 import type { Journal } from "../../../core/ports/logger.ts";
 import { IndexGatewaysSource } from "../../../core/query/remote/index-gateways-source.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
-import { addressLookup } from "../../platform/names.ts";
+import { addressLookup } from "../../platform/address-lookup.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { AppSettings } from "../config.ts";
 import type { Cluster } from "./cluster.ts";
 import { grpcDialer } from "./grpc.ts";
 
-interface Told {
+interface IndexDeps {
   readonly buckets: Buckets;
   readonly journal: Journal;
   /** Ends the connections. */
   readonly signal: AbortSignal;
 }
 
-/** Names are looked up so often. */
+/** The interval between DNS lookups. */
 const LOOKUP_MS = 10_000;
-/** Often there is one gateway, and queries wait until it is found to hang. */
+/**
+ * Health checks are frequent: there is often one gateway, and queries block until a hang is
+ * detected.
+ */
 const CHECKS = { checkMs: 2000, checkTimeoutMs: 2000 };
 
-/** The index as a querier reads it: by gateways, or in this process. */
+/** Returns an index source backed by the gateways, or the local index if none is configured. */
 export async function openIndex(
   settings: AppSettings,
   cluster: Cluster,
-  { buckets, journal, signal }: Told,
+  { buckets, journal, signal }: IndexDeps,
 ): Promise<LogSource> {
   const { config } = settings.loaded;
-  const isOlder = isBolt(settings.schema.at(-1)!);
-  const client = `storage_config.${isOlder ? "boltdb_shipper" : "tsdb_shipper"}.index_gateway_client`;
-  const gateways = await gatewaysOf(settings, cluster, { client, journal, signal });
+  const usesBolt = isBolt(settings.schema.at(-1)!);
+  const client = `storage_config.${usesBolt ? "boltdb_shipper" : "tsdb_shipper"}.index_gateway_client`;
+  const gateways = await discoverGateways(settings, cluster, { client, journal, signal });
   if (gateways === undefined) return buckets.source;
   const { clock, random } = runtime;
   const dialer = await grpcDialer(config, `${client}.grpc_client_config`);
   const peers = new PeerPool({ dialer, clock, ...CHECKS });
   void peers.run(signal);
-  const inTurn = (tenant: Tenant) => {
+  const rotateRandomly = (tenant: Tenant) => {
     const all = gateways(tenant);
     const first = all.length > 1 ? random.int(0, all.length) : 0;
     return [...all.slice(first), ...all.slice(0, first)];
   };
-  return new IndexGatewaysSource({ gateways: inTurn, peers, buckets, clock, journal });
+  return new IndexGatewaysSource({ gateways: rotateRandomly, peers, buckets, clock, journal });
 }
 
-async function gatewaysOf(
+async function discoverGateways(
   { loaded: { config }, limits }: AppSettings,
   { rings }: Cluster,
   { client, journal, signal }: { client: string; journal: Journal; signal: AbortSignal },
@@ -64,21 +67,21 @@ async function gatewaysOf(
   }
   const names = config.text(`${client}.server_address`);
   if (names === "") return undefined;
-  let known: readonly string[] = [];
+  let addresses: readonly string[] = [];
   const lookup = addressLookup(names, journal);
-  const look = async () => {
+  const refresh = async () => {
     try {
-      known = await lookup();
+      addresses = await lookup();
     } catch (err) {
       journal.log("warn", "index gateways not found", { names, err });
     }
   };
-  await look();
+  await refresh();
   void (async () => {
     while (!signal.aborted) {
       await runtime.clock.sleep(LOOKUP_MS, signal);
-      if (!signal.aborted) await look();
+      if (!signal.aborted) await refresh();
     }
   })();
-  return () => known;
+  return () => addresses;
 }

@@ -1,7 +1,10 @@
-/** Where other processes find this one, when the configuration does not say it. */
+/** Chooses the address to advertise when none is configured. */
 import { networkInterfaces } from "node:os";
 
-/** Of the first of these interfaces that the machine has, else of eth0 or en0, else its own. */
+/**
+ * Returns the address of the first existing interface of `names` (by default eth0 and en0), else
+ * the loopback address.
+ */
 export function firstAddress(names: readonly string[]): string {
   const interfaces = networkInterfaces();
   for (const name of names.length > 0 ? names : ["eth0", "en0"]) {

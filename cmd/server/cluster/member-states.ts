@@ -1,4 +1,4 @@
-/** What a ring says of an ingester in each phase of its life. */
+/** The ring state for each phase of the ingester's lifecycle. */
 import type { IngesterPhase } from "../../../core/ingest/ingester/lifecycle.ts";
 
 export const MEMBER_STATES: Readonly<Record<IngesterPhase["name"], string>> = {

@@ -1,4 +1,4 @@
-/** Certificates for conversations between members of memberlist, shown by both sides. */
+/** Reads the mutual TLS settings for memberlist connections. */
 
 import { readFile } from "node:fs/promises";
 import type { TcpTransportOptions } from "../../../adapters/cluster/memberlist/tcp.ts";

@@ -1,4 +1,4 @@
-/** What `/ring` and its like show: who is in each ring, and a way to forget those who will not come back. */
+/** Supplies the ring status pages, which list members and can forget dead ones. */
 
 import { isAlive } from "../../../core/cluster/ring/health.ts";
 import { removeMembers } from "../../../core/cluster/ring/lifecycler.ts";
@@ -24,22 +24,22 @@ const NO_DISTRIBUTOR_RING =
 const NO_PATTERN_RING =
   "Patterns are found by the ingesters themselves - there is no ring of pattern ingesters.";
 
-/** By their paths: the ring of ingesters, and those that this process is in. */
+/** Returns, by URL path, views of the ingester ring and the rings that this process joins. */
 export function ringPages(config: Config, rings: Rings): NonNullable<Services["rings"]> {
-  const names = new Set<RingName>(["ingester", ...rings.places().keys()]);
-  const pages = [...names].map((name) => [PATHS[name], viewOf(rings, name)] as const);
+  const names = new Set<RingName>(["ingester", ...rings.lifecyclers().keys()]);
+  const pages = [...names].map((name) => [PATHS[name], createRingView(rings, name)] as const);
   return {
     ...Object.fromEntries(pages),
     ...(!names.has("distributor") && { [PATHS.distributor]: NO_DISTRIBUTOR_RING }),
     ...(config.bool("pattern_ingester.enabled") && {
       [PATHS["pattern-ingester"]]: rings.isShared
-        ? viewOf(rings, "pattern-ingester")
+        ? createRingView(rings, "pattern-ingester")
         : NO_PATTERN_RING,
     }),
   };
 }
 
-function viewOf({ store, config, isShared }: Rings, name: RingName): RingView {
+function createRingView({ store, config, isShared }: Rings, name: RingName): RingView {
   const { key, lookup } = config(name);
   const { heartbeatTimeoutMs } = lookup;
   const members = () => {
@@ -53,7 +53,7 @@ function viewOf({ store, config, isShared }: Rings, name: RingName): RingView {
         registeredMs: registeredSeconds * 1000,
       }));
   };
-  // One that is alone would be back with its next heartbeat.
+  // Forgetting a standalone member is pointless: its next heartbeat restores it.
   if (!isShared) return { members };
   return { members, forget: (id) => store.update(key, (all) => removeMembers(all, [id])) };
 }

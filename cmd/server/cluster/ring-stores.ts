@@ -1,4 +1,4 @@
-/** Where the rings of a cluster are kept: each in memberlist, Consul or etcd, as its `kvstore` says. */
+/** Opens each ring's store (memberlist, Consul or etcd) according to its `kvstore` block. */
 
 import { readFileSync } from "node:fs";
 import { consulKeyValue } from "../../../adapters/cluster/consul/consul.ts";
@@ -13,11 +13,11 @@ import { trustSystemAuthorities } from "../../platform/ca-certificates.ts";
 import { systemFetch } from "../../platform/network.ts";
 import { meteredConsul } from "../../platform/request-metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { type Gossip, type GossipTold, openGossip } from "./gossip.ts";
+import { type Gossip, type GossipDeps, openGossip } from "./gossip.ts";
 import { clientTls } from "./grpc.ts";
 
 export interface RingStores {
-  /** All of them as one. */
+  /** Routes each ring key to its store. */
   readonly store: RingStore;
   readonly gossip: Gossip | undefined;
   close(): Promise<void>;
@@ -25,26 +25,30 @@ export interface RingStores {
 
 const MESSAGE_BYTES = { receiveBytesMax: 16 << 20, sendBytesMax: 16 << 20 };
 
-/** For a process that shares its rings. Throws when the server of the ingesters' ring does not answer, unless `mayStartAlone`. */
+/**
+ * Only for shared rings. Throws if the ingester ring's store is unreachable, unless `mayStartAlone`
+ * is set.
+ */
 export async function openRingStores(
   config: Config,
-  told: GossipTold,
+  deps: GossipDeps,
   mayStartAlone = false,
 ): Promise<RingStores> {
   const { clock, random } = runtime;
-  // Places are left after the signal of the part has ended.
-  const ending = new AbortController();
+  // The stores have their own signal because members leave the rings after the module's signal
+  // aborts.
+  const shutdown = new AbortController();
   const stores = new Map<string, RingStore>();
   let gossip: Gossip | undefined;
   for (const name of Object.keys(RING_KEYS) as RingName[]) {
     const { store, block } = ringHome(config, name)!;
     if (store === "memberlist") {
-      gossip ??= await openGossip(config, told);
+      gossip ??= await openGossip(config, deps);
       stores.set(ringKey(config, name), gossip.rings);
     } else {
-      const client = await openKeyValue(config, block, ending.signal, store);
-      const server = store === "consul" ? meteredConsul(client, name, told.meter) : client;
-      stores.set(ringKey(config, name), new KvRingStore({ ...told, server, clock, random }));
+      const client = await openKeyValue(config, block, shutdown.signal, store);
+      const server = store === "consul" ? meteredConsul(client, name, deps.meter) : client;
+      stores.set(ringKey(config, name), new KvRingStore({ ...deps, server, clock, random }));
     }
   }
   const store: RingStore = {
@@ -56,17 +60,17 @@ export async function openRingStores(
     .update(ringKey(config, "ingester"), () => undefined)
     .catch((err) => {
       if (!mayStartAlone) throw err;
-      told.journal.log("warn", "the ring's store does not answer: serving alone until it does", {
+      deps.journal.log("warn", "the ring's store does not answer: serving alone until it does", {
         err,
         hint: "a single process needs none: set kvstore.store to inmemory",
       });
-      for (const [key, each] of stores) {
-        if (each instanceof KvRingStore)
-          stores.set(key, new DeferredRingStore(each, clock, told.signal));
+      for (const [key, ringStore] of stores) {
+        if (ringStore instanceof KvRingStore)
+          stores.set(key, new DeferredRingStore(ringStore, clock, deps.signal));
       }
     });
   const close = async () => {
-    ending.abort();
+    shutdown.abort();
     await gossip?.close();
   };
   return { store, gossip, close };
@@ -79,17 +83,17 @@ export async function openKeyValue(
   signal: AbortSignal,
   store: string,
 ): Promise<KeyValueStore> {
-  return store === "etcd" ? await etcdOf(config, block, signal) : consulOf(config, block);
+  return store === "etcd" ? await openEtcd(config, block, signal) : openConsul(config, block);
 }
 
-/** As Consul's own clients find it. */
+/** Reads the same variables as Consul's own clients. */
 function consulToken(
   { CONSUL_HTTP_TOKEN_FILE: file, CONSUL_HTTP_TOKEN: token } = process.env,
 ): string {
   return (file && readFileSync(file, "utf8").trim()) || token || "";
 }
 
-function consulOf(config: Config, block: string): KeyValueStore {
+function openConsul(config: Config, block: string): KeyValueStore {
   return consulKeyValue({
     host: config.text(`${block}.consul.host`),
     token: config.text(`${block}.consul.acl_token`) || consulToken(),
@@ -99,14 +103,18 @@ function consulOf(config: Config, block: string): KeyValueStore {
   });
 }
 
-async function etcdOf(config: Config, block: string, signal: AbortSignal): Promise<KeyValueStore> {
+async function openEtcd(
+  config: Config,
+  block: string,
+  signal: AbortSignal,
+): Promise<KeyValueStore> {
   const { GrpcDialer } = await import("../../../adapters/cluster/grpc/dialer.ts");
   const tls = await clientTls(config, `${block}.etcd`);
   const endpoints = config.list(`${block}.etcd.endpoints`);
   if (tls === undefined) for (const url of endpoints) await trustSystemAuthorities(url);
   const peers = endpoints.map((url) => {
-    const manner = { ...MESSAGE_BYTES, tls: url.startsWith("https://") ? (tls ?? {}) : tls };
-    const peer = new GrpcDialer(manner).connect(url.replaceAll(/^https?:\/\/|\/$/g, ""));
+    const options = { ...MESSAGE_BYTES, tls: url.startsWith("https://") ? (tls ?? {}) : tls };
+    const peer = new GrpcDialer(options).connect(url.replaceAll(/^https?:\/\/|\/$/g, ""));
     signal.addEventListener("abort", () => peer.close(), { once: true });
     return peer;
   });

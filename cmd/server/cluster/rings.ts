@@ -1,4 +1,4 @@
-/** The rings of this process: where each is kept, its members as others look them up, and this process's own places. */
+/** Gives access to the hash rings and to this process's lifecycler in each. */
 
 import { hostname } from "node:os";
 import { Lifecycler } from "../../../core/cluster/ring/lifecycler.ts";
@@ -19,22 +19,22 @@ import type { PeerHistory } from "./peer-history.ts";
 import { tokensFile } from "./tokens-file.ts";
 
 export interface Rings {
-  /** Whether other processes are in them. */
+  /** Whether other processes can join the rings. */
   readonly isShared: boolean;
   readonly store: RingStore;
   /** Defined for an ingester in a shared ring. */
   readonly history: PeerHistory | undefined;
   config(name: RingName): RingConfig;
   ring(name: RingName): Ring;
-  /** As they are in the store, whatever their health. */
+  /** Returns all stored members, healthy or not. */
   members(name: RingName): RingMembers;
-  /** This process in a ring; always the same one. It is not there before it joins. */
-  place(name: RingName): Lifecycler;
-  /** The places that were asked for. */
-  places(): ReadonlyMap<RingName, Lifecycler>;
+  /** Returns this process's one lifecycler for a ring. It is not a member until `join()`. */
+  lifecycler(name: RingName): Lifecycler;
+  /** Returns the lifecyclers created so far. */
+  lifecyclers(): ReadonlyMap<RingName, Lifecycler>;
 }
 
-/** Without a store that others share this process is alone in each ring. */
+/** Without a shared store, this process is the only member of each ring. */
 export function openRings(
   config: Config,
   shared: RingStore | undefined,
@@ -43,7 +43,7 @@ export function openRings(
 ): Rings {
   const { clock, random } = runtime;
   const store = shared ?? new MemoryRingStore();
-  const places = new Map<RingName, Lifecycler>();
+  const lifecyclers = new Map<RingName, Lifecycler>();
   return {
     isShared: shared !== undefined,
     store,
@@ -60,24 +60,24 @@ export function openRings(
         history: name === "ingester" ? history : undefined,
       });
     },
-    place: (name) => {
-      const known = places.get(name);
-      if (known !== undefined) return known;
+    lifecycler: (name) => {
+      const existing = lifecyclers.get(name);
+      if (existing !== undefined) return existing;
       const { key, self, life: settings, tokensFile: file } = ringConfig(config, name);
-      const place = new Lifecycler({
+      const lifecycler = new Lifecycler({
         store,
         key,
         settings,
         clock,
         random,
         journal,
-        self: selfOf(self, config.number("server.grpc_listen_port")),
+        self: resolveIdentity(self, config.number("server.grpc_listen_port")),
         tokensFile: file === "" ? undefined : tokensFile(file, journal),
       });
-      places.set(name, place);
-      return place;
+      lifecyclers.set(name, lifecycler);
+      return lifecycler;
     },
-    places: () => places,
+    lifecyclers: () => lifecyclers,
   };
 }
 
@@ -86,7 +86,7 @@ export function sharesRings(config: Config): boolean {
   return ringHome(config, "ingester") !== undefined;
 }
 
-function selfOf({ id, host, port, zone, interfaces }: SelfConfig, grpcPort: number) {
+function resolveIdentity({ id, host, port, zone, interfaces }: SelfConfig, grpcPort: number) {
   return {
     id: id || hostname(),
     address: joinHost(host || firstAddress(interfaces), port || grpcPort),

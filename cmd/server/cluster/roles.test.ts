@@ -1,4 +1,4 @@
-/** The optional workloads of Loki's charts. */
+/** Tests the optional targets that Loki's Helm charts deploy. */
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { test } from "node:test";
@@ -8,21 +8,21 @@ import { msToNs } from "../../../core/model/time.ts";
 import { remoteFlush } from "../../../core/server/grpc/compactor/flush-barrier.ts";
 import { inProcessCluster } from "../../testing/in-process-cluster.ts";
 import { pushLines } from "../../testing/process.ts";
-import { startProblems } from "../start-files.ts";
+import { findStartProblems } from "../verify-config.ts";
 
 const LOGGED_MS = Date.now() - 120_000;
 const text = async (url: string) => (await fetch(url)).text();
 
-function shows(url: string, like: RegExp) {
-  return until(`${url} shows ${like}`, async () => like.test(await text(url)));
+function waitForText(url: string, pattern: RegExp) {
+  return until(`${url} shows ${pattern}`, async () => pattern.test(await text(url)));
 }
 
 /** Lines counted, by the first word of their pattern. */
 async function patternCounts(url: string): Promise<Record<string, number>> {
-  const answer = await text(
+  const body = await text(
     `${url}/loki/api/v1/patterns?query=${encodeURIComponent('{app=~".+"}')}&step=60`,
   );
-  const data: { pattern: string; samples: [number, number][] }[] = JSON.parse(answer).data;
+  const data: { pattern: string; samples: [number, number][] }[] = JSON.parse(body).data;
   return Object.fromEntries(
     data.map(({ pattern, samples }) => [
       pattern.split(" ")[0],
@@ -54,8 +54,8 @@ test("a frontend's patterns count each line once, with and without a pattern ing
   const frontend = await cluster.start("query-frontend");
   const members = [write, await cluster.start("write-1"), await cluster.start("querier")];
   for (const url of members)
-    await shows(`${url}/metrics`, /ring_members\{name="ingester",state="ACTIVE"\} 2/);
-  await shows(`${frontend}/ready`, /^ready/);
+    await waitForText(`${url}/metrics`, /ring_members\{name="ingester",state="ACTIVE"\} 2/);
+  await waitForText(`${frontend}/ready`, /^ready/);
   let time = msToNs(LOGGED_MS);
   const push = (app: string, line: string) =>
     pushLines(
@@ -72,9 +72,12 @@ test("a frontend's patterns count each line once, with and without a pattern ing
   assert.deepEqual(await patternCounts(frontend), { served: 40 });
 
   const patternIngester = await cluster.start("pattern-ingester");
-  for (const url of members) await shows(`${url}/pattern/ring`, /ACTIVE/);
+  for (const url of members) await waitForText(`${url}/pattern/ring`, /ACTIVE/);
   await pushBoth();
-  await shows(`${patternIngester}/metrics`, /_count.*Pattern\/Push",status_code="success".* 2\n/);
+  await waitForText(
+    `${patternIngester}/metrics`,
+    /_count.*Pattern\/Push",status_code="success".* 2\n/,
+  );
   assert.deepEqual(await patternCounts(frontend), { served: 80 });
 
   await remoteFlush(cluster.dial("pattern-ingester"))([
@@ -103,14 +106,14 @@ test("overrides-exporter follows the runtime file", async () => {
     'loki_overrides{limit_name="ingestion_rate_mb",user="a"} 10',
   ]);
   await writeFile(file, "overrides: {b: {query_timeout: 2s}}");
-  await shows(url, /user="b"/);
+  await waitForText(url, /user="b"/);
   assert.deepEqual(
     (await overrides())?.map((line) => Number(line.split(" ")[1])),
     [2e9],
   );
 });
 
-test("an unneeded target says so and becomes ready, alone or beside others", async () => {
+test("an unneeded target warns and becomes ready, alone or with other targets", async () => {
   await using cluster = await inProcessCluster(["member"]);
   for (const target of ["bloom-gateway", "table-manager", "distributor,ui"]) {
     const settings = await cluster.load("member", { target });
@@ -119,7 +122,7 @@ test("an unneeded target says so and becomes ready, alone or beside others", asy
         line.startsWith(`-target=${target.split(",").at(-1)} is not needed`),
       ),
     );
-    await shows(`${await cluster.start("member", { target })}/ready`, /^ready/);
+    await waitForText(`${await cluster.start("member", { target })}/ready`, /^ready/);
     await cluster.stop("member");
   }
 });
@@ -127,7 +130,7 @@ test("an unneeded target says so and becomes ready, alone or beside others", asy
 test("-verify-config and a start agree", async () => {
   await using cluster = await inProcessCluster(["member"]);
   const noFolder = { ingester: { wal: { dir: `${cluster.folder}/member.yaml/wal` } } };
-  for (const [starts, own] of [
+  for (const [starts, overrides] of [
     [false, { target: "querier,ingest-limits" }],
     [false, { target: "gateway,querier" }],
     [false, { target: "ruler" }],
@@ -142,11 +145,11 @@ test("-verify-config and a start agree", async () => {
     [false, { target: "ingester", ...noFolder }],
     [true, { target: "distributor,ui", ...noFolder }],
   ] as const) {
-    const { wrong } = await startProblems(await cluster.load("member", own));
-    const hasStarted = await cluster.start("member", own).then(
+    const { wrong } = await findStartProblems(await cluster.load("member", overrides));
+    const hasStarted = await cluster.start("member", overrides).then(
       () => true,
       () => false,
     );
-    assert.deepEqual([wrong.length === 0, hasStarted], [starts, starts], own.target);
+    assert.deepEqual([wrong.length === 0, hasStarted], [starts, starts], overrides.target);
   }
 });

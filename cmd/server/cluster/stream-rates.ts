@@ -1,4 +1,4 @@
-/** Starts the distributor's store of stream rates, which it asks of the ingesters. */
+/** Starts the distributor's store of stream rates. */
 import type { Config } from "../../../core/config/config.ts";
 import { RateStore } from "../../../core/ingest/distributor/rate-store.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
@@ -6,12 +6,12 @@ import type { Journal } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { StreamRateSource } from "../../../core/ports/stream-rates.ts";
 
-/** It asks until the signal is aborted. */
+/** The store polls the ingesters until the signal aborts. */
 export function startRateStore(
   sources: () => readonly StreamRateSource[],
-  parts: { config: Config; clock: Clock; meter: Meter; journal: Journal; signal: AbortSignal },
+  deps: { config: Config; clock: Clock; meter: Meter; journal: Journal; signal: AbortSignal },
 ): RateStore {
-  const { config, clock, meter, journal, signal } = parts;
+  const { config, clock, meter, journal, signal } = deps;
   const store = new RateStore({
     sources,
     clock,

@@ -1,4 +1,7 @@
-/** Tokens on disk, as Loki writes them: `{"tokens":[1,2,3]}`. A file that cannot be read gives new ones. */
+/**
+ * Persists ring tokens in Loki's format, `{"tokens":[1,2,3]}`. An unreadable file leads to new
+ * tokens.
+ */
 import { mkdir, open, readFile, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { syncFolder } from "../../../adapters/disk/files.ts";
@@ -12,23 +15,23 @@ export function tokensFile(path: string, journal: Journal): TokensFile {
         if (error.code !== "ENOENT") journal.log("warn", "tokens not read", { path, err: error });
         return "{}";
       });
-      return tokensOf(text);
+      return parseTokens(text);
     },
     write: async (tokens) => {
-      const next = `${path}.tmp`;
+      const tempPath = `${path}.tmp`;
       await mkdir(dirname(path), { recursive: true });
-      const file = await open(next, "w");
+      const file = await open(tempPath, "w");
       await file
         .writeFile(JSON.stringify({ tokens }))
         .then(() => file.sync())
         .finally(() => file.close());
-      await rename(next, path);
+      await rename(tempPath, path);
       await syncFolder(dirname(path));
     },
   };
 }
 
-function tokensOf(text: string): readonly number[] {
+function parseTokens(text: string): readonly number[] {
   try {
     const { tokens = [] } = JSON.parse(text) as { tokens?: unknown[] };
     return tokens.filter(

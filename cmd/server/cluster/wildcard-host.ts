@@ -1,4 +1,4 @@
-/** The address that stands for all of this machine's. */
+/** Chooses the wildcard address for listening on all interfaces. */
 import { createServer } from "node:net";
 
 /** `::` accepts both IP families, but cannot be bound on a system without IPv6. */

@@ -15,18 +15,15 @@ export function withoutDeletedLines(buckets: Buckets): LogSource {
   const { clock, search } = runtime;
   const journal = stderrJournal("warn");
   const stores = new Set(buckets.all.map(({ objects }) => objects));
-  const homes = Array.from(
+  const requestStores = Array.from(
     stores,
     (objects) => new BucketDeleteRequests({ objects, clock, journal }),
   );
   const list = async (tenant?: Tenant) => {
-    const lists = await Promise.all(homes.map((home) => home.list(tenant)));
+    const lists = await Promise.all(requestStores.map((store) => store.list(tenant)));
     return lists.flat().sort(byAge);
   };
-  const unread = () => homes.flatMap((home) => home.unread());
-  const parts = { requests: { list, unread }, limits: COMMAND_LIMITS, meter: NOOP_METER };
-  return new FilteredSource(
-    buckets.source,
-    new ActiveDeletes({ ...parts, clock, journal, search }),
-  );
+  const unread = () => requestStores.flatMap((store) => store.unread());
+  const deps = { requests: { list, unread }, limits: COMMAND_LIMITS, meter: NOOP_METER };
+  return new FilteredSource(buckets.source, new ActiveDeletes({ ...deps, clock, journal, search }));
 }

@@ -1,4 +1,4 @@
-/** The compactor of a configuration: its settings, its sites, and the one that a server starts. */
+/** Builds the compactor's settings from the configuration and starts it. */
 
 import { hostname } from "node:os";
 import type { Config } from "../../../core/config/config.ts";
@@ -19,34 +19,34 @@ import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { Rings } from "../cluster/rings.ts";
 import type { AppSettings } from "../config.ts";
+import { createCompactorCodecs } from "./compression-offload.ts";
 import { appliedDeletes } from "./deletes.ts";
-import { packingElsewhere } from "./packing.ts";
 
-export const DEFAULT_JOINING: JoinSettings = {
+export const DEFAULT_CHUNK_MERGE: JoinSettings = {
   afterMs: 0,
   blockSize: DEFAULT_INGESTER.chunkBlockSize,
   targetSize: DEFAULT_INGESTER.chunkTargetSize,
 };
 
-/** With cold chunks packed on other threads. */
+/** The settings recompress cold chunks on background threads. */
 export function compactorSettings(config: Config): CompactorSettings & {
   readonly joining: JoinSettings;
   readonly packing: PackSettings;
 } {
-  const packing = packingAfter(config.ms("compactor.pack_after"));
+  const packing = recompressionAfter(config.ms("compactor.pack_after"));
   const joining = {
     afterMs: config.ms("compactor.join_after"),
     blockSize: config.number("ingester.chunk_block_size"),
-    targetSize: config.number("ingester.chunk_target_size") || DEFAULT_JOINING.targetSize,
+    targetSize: config.number("ingester.chunk_target_size") || DEFAULT_CHUNK_MERGE.targetSize,
   };
   return { ...settingsOf(config), joining, packing };
 }
 
-export function packingAfter(afterMs: number): PackSettings {
-  return { afterMs, codecs: packingElsewhere(runtime.codecs) };
+export function recompressionAfter(afterMs: number): PackSettings {
+  return { afterMs, codecs: createCompactorCodecs(runtime.codecs) };
 }
 
-export function sitesOf({ all }: Buckets): Site[] {
+export function listIndexLocations({ all }: Buckets): Site[] {
   return all.map((bucket) => {
     const {
       indexObjects: store,
@@ -61,12 +61,12 @@ export function sitesOf({ all }: Buckets): Site[] {
   });
 }
 
-/** Tells one process from another in the lease. */
+/** Returns a lease holder ID that is unique to this process. */
 export function leaseHolder(instance = hostname()): string {
   return `${instance}-${process.pid}-${runtime.clock.nowMs()}`;
 }
 
-export interface CompactorParts {
+export interface StartCompactorDeps {
   readonly rings: Rings;
   readonly buckets: Buckets;
   /** Undefined when deletes are off. */
@@ -76,23 +76,23 @@ export interface CompactorParts {
   readonly meter: Meter;
 }
 
-/** Started, and to be stopped before the ingester is. */
-export function startCompactor(settings: AppSettings, parts: CompactorParts): Compactor {
+/** The caller must stop the compactor before the ingester. */
+export function startCompactor(settings: AppSettings, deps: StartCompactorDeps): Compactor {
   const { config } = settings.loaded;
-  const { buckets, requests, barrier, journal, meter } = parts;
+  const { buckets, requests, barrier, journal, meter } = deps;
   const { deletes, ...rest } = compactorSettings(config);
   const compactor = new Compactor({
     ...runtime,
     ...rest,
     journal,
     meter,
-    sites: sitesOf(buckets),
+    sites: listIndexLocations(buckets),
     schema: settings.schema,
     tenantLimits: settings.limits,
     ...(requests && { deletes: { requests, settings: deletes, barrier } }),
     appliedDeletes: () => appliedDeletes(settings, journal),
     holder: leaseHolder(settings.instanceId),
-    isChosen: () => leads(parts.rings),
+    isChosen: () => isLeader(deps.rings),
     compactionIntervalMs: config.ms("compactor.compaction_interval"),
     retentionIntervalMs: config.ms("compactor.apply_retention_interval"),
   });
@@ -100,10 +100,10 @@ export function startCompactor(settings: AppSettings, parts: CompactorParts): Co
   return compactor;
 }
 
-/** Of the compactors of a cluster that live the one works that has the first token. */
-function leads(rings: Rings): boolean {
-  const living = rings.ring("compactor").healthy("write");
-  const firsts = living.map(({ tokens }) => tokens[0] ?? Number.POSITIVE_INFINITY);
-  const leader = living[firsts.indexOf(Math.min(...firsts))];
-  return leader === undefined || leader.id === rings.place("compactor").id;
+/** The leader is the healthy compactor with the lowest token. */
+function isLeader(rings: Rings): boolean {
+  const healthy = rings.ring("compactor").healthy("write");
+  const firstTokens = healthy.map(({ tokens }) => tokens[0] ?? Number.POSITIVE_INFINITY);
+  const leader = healthy[firstTokens.indexOf(Math.min(...firstTokens))];
+  return leader === undefined || leader.id === rings.lifecycler("compactor").id;
 }

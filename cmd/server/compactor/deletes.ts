@@ -38,7 +38,10 @@ import { importLokiDeletes, type RequestSources, readLokiDeleteRequests } from "
 import { importLokiMarkers } from "./loki-markers.ts";
 
 export interface Deletes {
-  /** What queriers tell frontends. Absent where frontends ask the compactor of this very process. */
+  /**
+   * The cache generation that queriers report to frontends. Absent if frontends get it from this
+   * process's compactor.
+   */
   readonly generation?: GenerationOf;
   /** Absent when retention is off. */
   readonly filters?: DeleteFilters & { readonly generation: GenerationOf };
@@ -46,12 +49,15 @@ export interface Deletes {
   /** For the compactor; undefined when retention is off. */
   readonly requests: DeleteRequests | undefined;
   readonly routes: readonly Route[];
-  /** The source without the lines that requests take. */
+  /** Wraps a source so that it omits deleted lines. */
   through(source: LogSource): LogSource;
   close(): Promise<void>;
 }
 
-/** The start waits so long for the first import. The pauses between later ones grow from this to the period. */
+/**
+ * How long start-up waits for the first import. Later imports back off from this to
+ * `IMPORT_PERIOD_MS`.
+ */
 const IMPORT_WAIT_MS = 10_000;
 const IMPORT_PERIOD_MS = 300_000;
 
@@ -70,14 +76,14 @@ export async function openDeletes(
   if (!config.bool("compactor.retention_enabled")) return NO_DELETES;
   const { clock } = runtime;
   const { limits } = settings;
-  const requests = await openHome(settings, journal);
+  const requests = await openRequestStore(settings, journal);
   const active = activeDeletes(settings, requests, { journal, meter: metrics });
-  metrics.onPrint((meter) => gauge(meter, active));
+  metrics.onPrint((meter) => updateGauges(meter, active));
   const closing = new AbortController();
   const importOnce = async () => {
     if (await importFromLoki(settings, requests, journal)) active.changed();
   };
-  await followLoki(importOnce, journal, closing.signal);
+  await importPeriodically(importOnce, journal, closing.signal);
   const routes = deleteRoutes({
     requests,
     active: (tenant) => active.listOf(tenant),
@@ -92,7 +98,7 @@ export async function openDeletes(
     routes,
     filters: active,
     isActive: active.isActive,
-    ...(!namesCompactor(config) && { generation: (tenants) => active.generation(tenants) }),
+    ...(!hasCompactorAddress(config) && { generation: (tenants) => active.generation(tenants) }),
     through: (source) => new FilteredSource(source, active),
     close: () => {
       closing.abort();
@@ -101,7 +107,7 @@ export async function openDeletes(
   };
 }
 
-export function namesCompactor(config: Config): boolean {
+export function hasCompactorAddress(config: Config): boolean {
   return (
     config.text("common.compactor_grpc_address") !== "" ||
     config.text("common.compactor_address") !== ""
@@ -118,9 +124,9 @@ export function activeDeletes(
   return new ActiveDeletes({ requests, limits, clock, journal, meter, search, retainMs });
 }
 
-async function openHome(settings: AppSettings, journal: Journal): Promise<DeleteRequests> {
+async function openRequestStore(settings: AppSettings, journal: Journal): Promise<DeleteRequests> {
   const { clock } = runtime;
-  const bucket = await bucketRequests(settings, journal);
+  const bucket = await openBucketRequests(settings, journal);
   const folder = settings.loaded.config.text("compactor.working_directory");
   if (folder === "") return bucket;
   const path = join(folder, "deletion", "delete_requests", "delete_requests.sqlite");
@@ -129,7 +135,7 @@ async function openHome(settings: AppSettings, journal: Journal): Promise<Delete
   if (local === undefined) return bucket;
   const pending = local.foreign().filter(({ status }) => status === "received");
   for (const [, parts] of grouped(pending, ({ id }) => id)) {
-    // Loki's own requests come along; one that is there already was brought before a crash.
+    // Imports Loki's requests. A duplicate was already imported before a crash.
     await bucket.add(parts).catch((error) => {
       if (!(error instanceof BadRequest)) throw error;
     });
@@ -138,13 +144,13 @@ async function openHome(settings: AppSettings, journal: Journal): Promise<Delete
   return new MirroredDeleteRequests({ local, bucket, clock, journal });
 }
 
-/** Those in the bucket, for a process that has no folder with the server's. */
-export async function bucketRequests(
+/** Opens the bucket's request store, which needs no local directory. */
+export async function openBucketRequests(
   settings: AppSettings,
   journal: Journal,
 ): Promise<BucketDeleteRequests> {
   const { objects } = await deleteRequestStore(settings);
-  // Who asks for a delete is told when the bucket is away, and the compactor comes again.
+  // Failing fast reports an outage to the API client, and the compactor retries in its next run.
   return new BucketDeleteRequests({
     objects: failFastStore(objects),
     clock: runtime.clock,
@@ -152,7 +158,10 @@ export async function bucketRequests(
   });
 }
 
-/** The bucket has all of it: a damaged file is put aside, and one of a later release is left to that, undefined. */
+/**
+ * The bucket has every request, so a corrupt file is set aside. Returns undefined for a file of a
+ * later release, which stays untouched.
+ */
 async function openFile(path: string, journal: Journal): Promise<SqliteDeleteRequests | undefined> {
   const { clock } = runtime;
   // Loaded only here: a server without retention starts without it.
@@ -211,8 +220,8 @@ export async function appliedDeletes(
     own.push(
       await appliedRequests(new BucketDeleteRequests({ objects, clock: runtime.clock, journal })),
     );
-  const ofLoki = (await readLokiDeleteRequests(settings, [...stores].at(-1)!)) ?? [];
-  return [...own.flat(), ...ofLoki.filter(({ status }) => status === "processed")];
+  const fromLoki = (await readLokiDeleteRequests(settings, [...stores].at(-1)!)) ?? [];
+  return [...own.flat(), ...fromLoki.filter(({ status }) => status === "processed")];
 }
 
 /** Takes over what Loki's compactor had pending. True if delete requests changed. */
@@ -229,8 +238,11 @@ export async function importFromLoki(
   }
 }
 
-/** Imports now and then again: in a rolling update Loki's compactor uploads its requests after ours has started. */
-async function followLoki(
+/**
+ * Imports periodically: in a rolling update, Loki's compactor uploads its requests after ours has
+ * started.
+ */
+async function importPeriodically(
   importOnce: () => Promise<void>,
   journal: Journal,
   signal: AbortSignal,
@@ -255,14 +267,14 @@ async function followLoki(
   await Promise.race([first, clock.sleep(IMPORT_WAIT_MS, signal)]);
 }
 
-function gauge(meter: Meter, active: ActiveDeletes): void {
+function updateGauges(meter: Meter, active: ActiveDeletes): void {
   const pending = active.pending();
   const oldest = pending.reduce((least, { createdMs }) => Math.min(least, createdMs), Infinity);
   const ageMs = Math.max(0, runtime.clock.nowMs() - oldest);
-  const wishes = new Set(pending.map(({ tenant, id }) => `${tenant}/${id}`));
-  meter.gauge("loki_compactor_pending_delete_requests_count", wishes.size);
+  const requestIds = new Set(pending.map(({ tenant, id }) => `${tenant}/${id}`));
+  meter.gauge("loki_compactor_pending_delete_requests_count", requestIds.size);
   meter.gauge(
     "loki_compactor_oldest_pending_delete_request_age_seconds",
-    wishes.size === 0 ? 0 : ageMs / 1000,
+    requestIds.size === 0 ? 0 : ageMs / 1000,
   );
 }

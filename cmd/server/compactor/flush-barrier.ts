@@ -1,4 +1,7 @@
-/** How a server, and `lokits compact` without one, make sure that the lines of delete requests are in the store. */
+/**
+ * Ensures that the lines selected by delete requests are flushed, for a server and for `lokits
+ * compact`.
+ */
 import { DiskLogDisk } from "../../../adapters/disk/log-disk.ts";
 import { WalLines } from "../../../core/ingest/ingester/wal-lines.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
@@ -18,18 +21,18 @@ import { runtime } from "../../platform/runtime.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { sharesRings } from "../cluster/rings.ts";
 import type { CheckedSettings } from "../config.ts";
-import type { IngesterParts } from "../ingest/ingester.ts";
+import type { LocalIngester } from "../ingest/ingester.ts";
 
 export function localFlush({
-  life,
+  life: lifecycle,
   patterns,
   journal,
-}: Pick<IngesterParts, "life" | "patterns" | "journal">): FlushForDeletes {
+}: Pick<LocalIngester, "life" | "patterns" | "journal">): FlushForDeletes {
   return async (requests) => {
     const filters = filtersByTenant(requests);
     for (const [tenant, filter] of filters) patterns?.forget(tenant, filter);
     try {
-      await life.flushSelected(
+      await lifecycle.flushSelected(
         ({ tenant, stream, minTime, maxTime }) =>
           filters.get(tenant)?.of(stream.labels, minTime, maxTime) !== undefined,
       );
@@ -44,16 +47,17 @@ export function localFlush({
 export function serverBarrier(
   settings: CheckedSettings,
   { rings, peers }: Cluster,
-  memory: IngesterParts | undefined,
+  localIngester: LocalIngester | undefined,
   journal: Journal,
 ): FlushBarrier {
   const ingesters = () => {
     const all = new Map<string, FlushForDeletes>();
-    if (memory !== undefined) all.set(memory.place().id, localFlush(memory));
+    if (localIngester !== undefined)
+      all.set(localIngester.lifecycler().id, localFlush(localIngester));
     for (const { id, address } of rings.ring("ingester").instances()) {
       if (!all.has(id)) all.set(id, remoteFlush(peers.at(address)));
     }
-    // Pattern ingesters must forget the lines too, but their word alone does not say that lines are stored.
+    // Pattern ingesters must drop the lines too, but their acknowledgement does not prove a flush.
     if (all.size > 0 && settings.loaded.config.bool("pattern_ingester.enabled")) {
       for (const { id, address } of rings.ring("pattern-ingester").instances())
         all.set(`pattern ingester ${id}`, remoteFlush(peers.at(address)));
@@ -68,7 +72,10 @@ export function serverBarrier(
   });
 }
 
-/** A command cannot ask ingesters. It reads the WAL of a single server on this machine, and otherwise goes by time. */
+/**
+ * A command cannot call ingesters. It reads the WAL of a local standalone server, or else relies on
+ * the flush delay.
+ */
 export function commandBarrier(settings: CheckedSettings, journal: Journal): FlushBarrier {
   const { loaded, ingester, schema, walDir } = settings;
   const byTime = flushBarrier({
@@ -82,7 +89,7 @@ export function commandBarrier(settings: CheckedSettings, journal: Journal): Flu
     const disk = new DiskLogDisk(walDir);
     const isLocal = schema.at(-1)?.objectStore === "filesystem" || (await disk.list("")).length > 0;
     if (!isLocal) return await byTime(requests);
-    const waiting = await selectingWal(requests, disk, runtime.codecs);
+    const waiting = await findRequestsMatchingWal(requests, disk, runtime.codecs);
     if (waiting.size > 0) {
       journal.log("warn", "delete requests wait for unflushed lines in the WAL", {
         requests: [...new Set(Array.from(waiting, ({ id }) => id))].join(","),
@@ -93,22 +100,22 @@ export function commandBarrier(settings: CheckedSettings, journal: Journal): Flu
   };
 }
 
-export async function selectingWal(
+export async function findRequestsMatchingWal(
   requests: readonly DeleteRequest[],
   disk: WalDisk,
   codecs: Codecs,
 ): Promise<Set<DeleteRequest>> {
   const filters = filtersByTenant(requests);
   const lines = new WalLines(codecs);
-  const selecting = new Set<DeleteRequest>();
+  const matching = new Set<DeleteRequest>();
   await replay(disk, async (record) => {
     const filter = filters.get(record.tenant as Tenant);
     if (filter === undefined) return;
-    for await (const { stream, time } of lines.of(record)) {
-      for (const request of filter.of(stream, time, time)?.requests ?? []) selecting.add(request);
+    for await (const { stream, time } of lines.read(record)) {
+      for (const request of filter.of(stream, time, time)?.requests ?? []) matching.add(request);
     }
   });
-  return selecting;
+  return matching;
 }
 
 export function flushDelayMs({ ingester }: Pick<CheckedSettings, "ingester">): number {

@@ -1,9 +1,9 @@
-/** After a WAL replay, files again the delete requests that were processed without this ingester. */
+/** After a WAL replay, resubmits the delete requests that were processed without this ingester. */
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { undefinedOn } from "../../../adapters/disk/files.ts";
 import type { Ingester } from "../../../core/ingest/ingester/ingester.ts";
-import type { IngesterLife } from "../../../core/ingest/ingester/lifecycle.ts";
+import type { IngesterLifecycle } from "../../../core/ingest/ingester/lifecycle.ts";
 import { unindexedChunks } from "../../../core/ingest/ingester/unindexed-chunks.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
@@ -11,14 +11,14 @@ import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
 import { type ReplayedRange, repeatedRequests } from "../../../core/storage/deletes/missed.ts";
 import { sharesRings } from "../cluster/rings.ts";
 import type { AppSettings } from "../config.ts";
-import { bucketRequests } from "./deletes.ts";
+import { openBucketRequests } from "./deletes.ts";
 
 const RETRY_MS = 10_000;
 /** The start does not wait longer than this for the store. */
 const START_WAIT_MS = 3000;
 
 export interface MissedDeletesOptions {
-  readonly life: IngesterLife;
+  readonly life: IngesterLifecycle;
   readonly ingester: Ingester;
   readonly openRequests: () => Promise<DeleteRequests>;
   /** When the previous process last wrote to the WAL. */
@@ -31,16 +31,16 @@ export interface MissedDeletesOptions {
 /** Replays the WAL and starts the ingester. */
 export async function startWithMissedDeletes(
   settings: AppSettings,
-  { life, ingester }: Pick<MissedDeletesOptions, "life" | "ingester">,
+  { life: lifecycle, ingester }: Pick<MissedDeletesOptions, "life" | "ingester">,
   signal: AbortSignal,
 ): Promise<void> {
   const { config } = settings.loaded;
-  if (!config.bool("compactor.retention_enabled")) return await life.start();
+  if (!config.bool("compactor.retention_enabled")) return await lifecycle.start();
   await startAndRepeatDeletes({
-    life,
+    life: lifecycle,
     ingester,
     signal,
-    openRequests: () => bucketRequests(settings, ingester.parts.journal),
+    openRequests: () => openBucketRequests(settings, ingester.deps.journal),
     writtenMs: await lastWriteMs(settings.walDir),
     cancelPeriodMs: config.ms("compactor.delete_request_cancel_period"),
     isClustered: sharesRings(config),
@@ -48,9 +48,9 @@ export async function startWithMissedDeletes(
 }
 
 export async function startAndRepeatDeletes(options: MissedDeletesOptions): Promise<void> {
-  const { life, ingester, signal } = options;
-  const { clock, journal } = ingester.parts;
-  await life.start();
+  const { life: lifecycle, ingester, signal } = options;
+  const { clock, journal } = ingester.deps;
+  await lifecycle.start();
   const replayed = Array.from(unindexedChunks(ingester), ({ tenant, stream, minTime, maxTime }) => {
     return { tenant, labels: stream.labels, minTime, maxTime };
   });
@@ -72,7 +72,7 @@ async function repeatMissed(
   { ingester, openRequests, writtenMs, cancelPeriodMs, isClustered }: MissedDeletesOptions,
   replayed: readonly ReplayedRange[],
 ): Promise<void> {
-  const { clock, journal, limits } = ingester.parts;
+  const { clock, journal, limits } = ingester.deps;
   const dueMs = clock.nowMs() - cancelPeriodMs;
   const isMissed = ({ tenant, status, receipt, createdMs }: DeleteRequest) => {
     if (status === "processed" || receipt) return (receipt?.processedMs ?? 0) > writtenMs;

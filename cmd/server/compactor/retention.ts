@@ -1,4 +1,4 @@
-/** The route that tells of retention, over the buckets of a server. */
+/** Wires the retention forecast route to a server's buckets. */
 import { statfs } from "node:fs/promises";
 import type { Route } from "../../../core/server/http/route.ts";
 import { retentionRoutes } from "../../../core/server/routes/retention-routes.ts";
@@ -7,27 +7,27 @@ import { outlookOf } from "../../../core/storage/compactor/outlook.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { AppSettings } from "../config.ts";
-import { sitesOf } from "./compactor.ts";
+import { listIndexLocations } from "./compactor.ts";
 
-export function retentionOf(
+export function wireRetentionRoutes(
   { loaded: { config }, schema, limits, http }: AppSettings,
   buckets: Buckets,
 ): Route[] {
   const { deletes: _, ...pass } = compactorSettings(config);
-  const outlook = outlookOf({
+  const forecast = outlookOf({
     ...runtime,
     ...pass,
-    sites: sitesOf(buckets),
+    sites: listIndexLocations(buckets),
     schema,
     tenantLimits: limits,
   });
   const freeBytes = async () => {
     if (schema.at(-1)?.objectStore !== "filesystem") return undefined;
-    // The folder is not there before somebody has stored a chunk.
+    // The directory does not exist until the first chunk is stored.
     const disk = await statfs(config.text("storage_config.filesystem.directory")).catch(
       () => undefined,
     );
     return disk && disk.bavail * disk.bsize;
   };
-  return retentionRoutes({ outlook, freeBytes, limits, settings: http });
+  return retentionRoutes({ outlook: forecast, freeBytes, limits, settings: http });
 }

@@ -1,4 +1,4 @@
-/** The distributor's way to the ingesters: the one in this process, or those that the ring names. */
+/** Wires how the distributor forwards pushes: to the local ingester, or to those of the ring. */
 
 import { callUnary } from "../../../core/cluster/rpc/call.ts";
 import { HEALTH } from "../../../core/cluster/rpc/methods.ts";
@@ -16,30 +16,30 @@ import type { Rings } from "../cluster/rings.ts";
 import type { AppSettings } from "../config.ts";
 import { meteredPusher } from "../telemetry/metrics.ts";
 
-export interface DistributorParts {
-  /** That of this process, if it has one. */
+export interface ForwardingDeps {
+  /** The local ingester, if any. */
   readonly ingester: Ingester | undefined;
   readonly rings: Rings;
   readonly peers: PeerPool;
   readonly meter: Meter;
 }
 
-export interface WayToIngesters {
+export interface Forwarding {
   readonly pusher: Pusher;
   readonly rates: () => readonly StreamRateSource[];
-  /** How many distributors share the rates of tenants. */
+  /** The number of distributors that share each tenant's rate limit. */
   readonly distributors: () => number;
 }
 
-export function openWay(settings: AppSettings, parts: DistributorParts): WayToIngesters {
-  const { ingester, rings, peers, meter } = parts;
+export function openForwarding(settings: AppSettings, deps: ForwardingDeps): Forwarding {
+  const { ingester, rings, peers, meter } = deps;
   const local = ingester && meteredPusher(ingester, meter);
   if (!rings.isShared && ingester !== undefined)
     return { pusher: local!, rates: () => [ingester.rates], distributors: () => 1 };
 
   const { config } = settings.loaded;
   const ring = rings.ring("ingester");
-  const own = ingester && rings.place("ingester");
+  const lifecycler = ingester && rings.lifecycler("ingester");
   const timeoutMs = config.ms("ingester_client.remote_timeout");
   const replicated = new RingPusher({
     ring,
@@ -47,20 +47,22 @@ export function openWay(settings: AppSettings, parts: DistributorParts): WayToIn
     meter,
     retryMs: timeoutMs,
     pusherAt: ({ id, address }) =>
-      local !== undefined && id === own?.id ? local : remotePusher(peers.at(address), timeoutMs),
+      local !== undefined && id === lifecycler?.id
+        ? local
+        : remotePusher(peers.at(address), timeoutMs),
   });
-  // A connection takes its time: it is there before the first push wants it.
-  const greet = () => {
+  // Connects in advance so that the first push does not wait.
+  const preconnect = () => {
     peers.removeStale();
     for (const { address } of ring.healthy("write"))
       void callUnary(peers.at(address), HEALTH.check, {}, { timeoutMs }).catch(() => {});
   };
-  ring.watch(greet);
-  greet();
+  ring.watch(preconnect);
+  preconnect();
   const ratesMs = config.ms("distributor.rate_store.ingester_request_timeout");
   const distributors = rings.ring("distributor");
   const pusher: Pusher = {
-    // A monolith that nobody has joined yet keeps each line once rather than none.
+    // A monolith without peers stores one replica instead of failing the quorum.
     push: (tenant, streams) =>
       local !== undefined && rings.history?.isStandalone
         ? local.push(tenant, streams)

@@ -1,4 +1,4 @@
-/** The ingester as a part of the process: started, stopped with or without a flush, and stopped by hand. */
+/** Wires the ingester module: start, shutdown with or without a flush, and admin actions. */
 
 import { hostname } from "node:os";
 import { DiskLogDisk } from "../../../adapters/disk/log-disk.ts";
@@ -7,8 +7,8 @@ import type { Lifecycler } from "../../../core/cluster/ring/lifecycler.ts";
 import { checkRingReady, type RingCheck } from "../../../core/cluster/ring/readiness.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { Ingester } from "../../../core/ingest/ingester/ingester.ts";
-import { IngesterLife, type IngesterPhase } from "../../../core/ingest/ingester/lifecycle.ts";
-import { reasonAgainst } from "../../../core/ingest/ingester/readiness.ts";
+import { IngesterLifecycle, type IngesterPhase } from "../../../core/ingest/ingester/lifecycle.ts";
+import { createReadinessCheck } from "../../../core/ingest/ingester/readiness.ts";
 import { ReplayedSource } from "../../../core/ingest/ingester/replayed-source.ts";
 import { IngesterSource } from "../../../core/ingest/ingester/source.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
@@ -24,67 +24,67 @@ import { UploadedChunks } from "../../../core/storage/store/index/uploaded-chunk
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { type Rings, sharesRings } from "../cluster/rings.ts";
+import { createIngesterCodecs } from "../compactor/compression-offload.ts";
 import { startWithMissedDeletes } from "../compactor/missed-deletes.ts";
-import { packingBeside } from "../compactor/packing.ts";
 import type { AppSettings } from "../config.ts";
 import { ActiveIndex } from "../storage/active-index.ts";
-import { isPrepared, openShutdownMarker, stopIngester } from "./shutdown-marker.ts";
+import { isMarkerSet, openShutdownMarker, stopIngester } from "./shutdown-marker.ts";
 
-/** Clients and proxies wait so long for an answer. */
+/** Bounds the wait for a flush, since clients and proxies time out. */
 const FLUSH_WAIT_MS = 10_000;
 
-/** So long others wait for an ingester whose store does not say what it uploaded last. */
-const RECALL_MS = 5000;
+/** How long start-up waits to read this ingester's recently uploaded index files. */
+const RECENT_UPLOADS_WAIT_MS = 5000;
 
 const MIN_READY = "ingester.lifecycler.min_ready_duration";
 const RING = "ingester.lifecycler.ring";
 
-/** What a request has stopped is no longer as the process left it. */
+/** Overrides the module's state, since an admin request can stop the ingester. */
 const STATES: Readonly<Partial<Record<IngesterPhase["name"], ServiceState["state"]>>> = {
   stopping: "Stopping",
   stopped: "Terminated",
 };
 
-export interface IngesterParts {
+export interface LocalIngester {
   readonly ingester: Ingester;
-  readonly life: IngesterLife;
-  /** What is in memory, once the WAL is replayed. */
+  readonly life: IngesterLifecycle;
+  /** Reads in-memory lines once the WAL is replayed. */
   readonly source: LogSource;
   readonly uploaded: UploadedChunks;
   readonly patterns: PatternStore | undefined;
   readonly buckets: Buckets;
   readonly marker: ShutdownMarker | undefined;
   readonly journal: Journal;
-  /** In the ring, once that is open. */
-  readonly place: () => Lifecycler;
+  /** The ring lifecycler. Call it only after the ring is open. */
+  readonly lifecycler: () => Lifecycler;
 }
 
-export interface IngesterTold {
-  readonly place: () => Lifecycler;
+export interface LocalIngesterDeps {
+  readonly lifecycler: () => Lifecycler;
   readonly journal: Journal;
   readonly meter: Meter;
   readonly patterns: PatternStore | undefined;
   readonly buckets: Buckets;
-  /** How many ingesters there are now, where others may be. */
+  /** The current number of ingesters in the ring. */
   readonly ingesters: () => number;
   /** While there are any, distributors send them the lines. */
   readonly hasPatternIngesters: () => boolean;
 }
 
-export function openIngester(settings: AppSettings, told: IngesterTold): IngesterParts {
-  const { schema, limits, loaded, ingester: own } = settings;
+export function openIngester(settings: AppSettings, deps: LocalIngesterDeps): LocalIngester {
+  const { schema, limits, loaded, ingester: ingesterSettings } = settings;
   const { clock } = runtime;
-  const codecs = packingBeside(runtime.codecs);
-  const { journal, meter, patterns, buckets, place } = told;
-  const ingesters = remembered(told.ingesters);
+  const codecs = createIngesterCodecs(runtime.codecs);
+  const { journal, meter, patterns, buckets, lifecycler } = deps;
+  const ingesters = cacheForOneSecond(deps.ingesters);
   const replicationFactor = loaded.config.number(`${RING}.replication_factor`);
   const ingester = new Ingester({
     observe:
       patterns &&
       ((...rows) => {
-        if (!told.hasPatternIngesters()) patterns.observe(...rows);
+        if (!deps.hasPatternIngesters()) patterns.observe(...rows);
       }),
-    settings: own,
+    settings: ingesterSettings,
     schema,
     limits,
     codecs,
@@ -96,81 +96,98 @@ export function openIngester(settings: AppSettings, told: IngesterTold): Ingeste
       return { ingesters: count, replicationFactor: Math.min(count, replicationFactor) };
     },
   });
-  const disk = own.wal.enabled ? new DiskLogDisk(settings.walDir) : undefined;
+  const disk = ingesterSettings.wal.enabled ? new DiskLogDisk(settings.walDir) : undefined;
   const uploaded = new UploadedChunks(buckets, { clock, schema });
-  const life = new IngesterLife(ingester, uploaded, disk);
+  const lifecycle = new IngesterLifecycle(ingester, uploaded, disk);
   const folder = loaded.config.text("ingester.shutdown_marker_path");
   const marker = openShutdownMarker(folder, meter);
-  const source = new ReplayedSource(new IngesterSource(ingester), life.replayed);
-  return { ingester, life, source, uploaded, patterns, buckets, marker, journal, place };
+  const source = new ReplayedSource(new IngesterSource(ingester), lifecycle.replayed);
+  return {
+    ingester,
+    life: lifecycle,
+    source,
+    uploaded,
+    patterns,
+    buckets,
+    marker,
+    journal,
+    lifecycler,
+  };
 }
 
-/** Nobody sends it anything from the first moment on, and it is asked until it has nothing that others lack. */
-async function endIngester(
-  parts: IngesterParts,
+/**
+ * LEAVING stops pushes at once. The ingester stays in the ring for queries until it has stopped.
+ */
+async function stopAndLeaveRing(
+  local: LocalIngester,
   { flush, keepsTokens }: { readonly flush: boolean; readonly keepsTokens: boolean },
 ): Promise<void> {
-  const place = parts.place();
-  // Lines are stored also while the server of the ring is away.
-  const untold = (err: unknown) => parts.journal.log("warn", "the ring was not told", { err });
-  await place.changeState("LEAVING").catch(untold);
-  await stopIngester(parts.life, { ...parts, flush });
-  await place.leave({ keepsTokens }).catch(untold);
+  const lifecycler = local.lifecycler();
+  // The flush must go ahead even if the ring's store is unavailable.
+  const logRingError = (err: unknown) =>
+    local.journal.log("warn", "the ring was not told", { err });
+  await lifecycler.changeState("LEAVING").catch(logRingError);
+  await stopIngester(local.life, { ...local, flush });
+  await lifecycler.leave({ keepsTokens }).catch(logRingError);
 }
 
-/** Others hear of it when it has read its log, and until it has nothing more to give. */
-export function ingesterPart(
+/** The ingester joins the ring after the WAL replay and leaves it after stopping. */
+export function createIngesterModule(
   settings: AppSettings,
-  parts: IngesterParts,
+  local: LocalIngester,
   { rings, needs }: { readonly rings: () => Rings; readonly needs: readonly string[] },
 ): Module {
-  const { life } = parts;
+  const { life: lifecycle } = local;
   const { config, isSet } = settings.loaded;
-  // Loki waits so that others hear of a new ingester first. Alone there are none, so only who asks gets it.
+  // Loki delays readiness so that the ring can propagate. A standalone process waits only if
+  // configured to.
   const waits = isSet(MIN_READY) || sharesRings(config);
   const waitMs = waits ? config.ms(MIN_READY) : 0;
   return {
     name: "ingester",
     needs: ["wal", "store", ...needs],
     start: async (signal) => {
-      if (sharesRings(config)) await new ActiveIndex(config, parts.journal).recall(parts.uploaded);
-      const recalled = sharesRings(config) ? recall(settings, parts) : undefined;
-      await startWithMissedDeletes(settings, parts, signal);
-      await Promise.race([recalled, runtime.clock.sleep(RECALL_MS)]);
+      if (sharesRings(config)) await new ActiveIndex(config, local.journal).recall(local.uploaded);
+      const uploadsLoaded = sharesRings(config) ? loadRecentUploads(settings, local) : undefined;
+      await startWithMissedDeletes(settings, local, signal);
+      await Promise.race([uploadsLoaded, runtime.clock.sleep(RECENT_UPLOADS_WAIT_MS)]);
       const { history } = rings();
       if (history?.hadPeers === false) {
         // Lines accepted alone have one copy, which a quorum read can miss until they are stored.
         history.firstPeer
-          .then(() => life.flush(FLUSH_WAIT_MS))
+          .then(() => lifecycle.flush(FLUSH_WAIT_MS))
           .catch((err) =>
-            parts.journal.log("warn", "unreplicated lines were not flushed", { err }),
+            local.journal.log("warn", "unreplicated lines were not flushed", { err }),
           );
       }
-      await parts.place().join();
+      await local.lifecycler().join();
     },
     stop: async () => {
-      const flush = await flushesAtStop(settings, parts);
-      await endIngester(parts, { flush, keepsTokens: true });
+      const flush = await flushesAtStop(settings, local);
+      await stopAndLeaveRing(local, { flush, keepsTokens: true });
     },
-    unready: reasonAgainst({
-      phase: () => life.phase,
+    unready: createReadinessCheck({
+      phase: () => lifecycle.phase,
       clock: runtime.clock,
       waitMs,
       inRing: () => checkRingReady(rings().members("ingester"), ringCheck(config, rings())),
     }),
-    state: () => STATES[life.phase.name],
+    state: () => STATES[lifecycle.phase.name],
   };
 }
 
-/** The name of this process in index files, but for its time. */
-export function instanceOf({ instanceId }: AppSettings): string {
+/** The uploader name in index files, without its timestamp. */
+export function instanceName({ instanceId }: AppSettings): string {
   return instanceId ?? hostname();
 }
 
-/** Without these names lines would be away for some minutes, for those who have listed the index before. */
-async function recall(settings: AppSettings, parts: IngesterParts): Promise<void> {
-  const { uploaded, buckets, journal } = parts;
-  const instance = instanceOf(settings);
+/**
+ * Without these chunk references, queriers with an older index listing would miss lines for some
+ * minutes.
+ */
+async function loadRecentUploads(settings: AppSettings, local: LocalIngester): Promise<void> {
+  const { uploaded, buckets, journal } = local;
+  const instance = instanceName(settings);
   try {
     await uploaded.recall(buckets, instance);
   } catch (err) {
@@ -181,52 +198,55 @@ async function recall(settings: AppSettings, parts: IngesterParts): Promise<void
 function ringCheck(config: Config, rings: Rings): RingCheck {
   const { heartbeatTimeoutMs } = rings.config("ingester").lookup;
   return {
-    id: rings.place("ingester").id,
+    id: rings.lifecycler("ingester").id,
     heartbeatTimeoutMs,
     clock: runtime.clock,
     ofAll: config.bool("ingester.lifecycler.readiness_check_ring_health"),
   };
 }
 
-/** Whether a stop right now leaves in the log of writes all that the store has not. */
-export async function isKept(settings: AppSettings, parts: IngesterParts): Promise<boolean> {
+/** Whether stopping now would leave all unflushed lines in the WAL. */
+export async function isCoveredByWal(
+  settings: AppSettings,
+  local: LocalIngester,
+): Promise<boolean> {
   if (!settings.ingester.wal.enabled) return false;
-  // Also when a request stops the ingester right now: it wants its lines in the store.
-  return parts.life.phase.name === "running" && !(await flushesAtStop(settings, parts));
+  // A shutdown request that is in progress also expects the lines to reach the store.
+  return local.life.phase.name === "running" && !(await flushesAtStop(settings, local));
 }
 
 async function flushesAtStop(
   { ingester }: AppSettings,
-  { marker, journal }: IngesterParts,
+  { marker, journal }: LocalIngester,
 ): Promise<boolean> {
-  return ingester.wal.flushOnShutdown || (await isPrepared(marker, journal));
+  return ingester.wal.flushOnShutdown || (await isMarkerSet(marker, journal));
 }
 
-/** What operators ask of it; `askToStop` ends the process. */
-export function ingesterAdmin(parts: IngesterParts, askToStop: () => void): IngesterAdmin {
-  const { life, marker } = parts;
+/** Implements the admin routes. `requestStop` ends the process. */
+export function ingesterAdmin(local: LocalIngester, requestStop: () => void): IngesterAdmin {
+  const { life: lifecycle, marker } = local;
   return {
     ...(marker === undefined ? {} : { shutdownMarker: marker }),
-    flush: () => life.flush(FLUSH_WAIT_MS),
+    flush: () => lifecycle.flush(FLUSH_WAIT_MS),
     shutdown: async ({ flush, deleteRingTokens, terminate }) => {
-      if (life.phase.name === "stopping" || life.phase.name === "stopped") return false;
-      await endIngester(parts, { flush, keepsTokens: !deleteRingTokens });
-      if (terminate) askToStop();
+      if (lifecycle.phase.name === "stopping" || lifecycle.phase.name === "stopped") return false;
+      await stopAndLeaveRing(local, { flush, keepsTokens: !deleteRingTokens });
+      if (terminate) requestStop();
       return true;
     },
   };
 }
 
-/** A count that is asked for with each new stream, and changes seldom: it is good for a second. */
-function remembered(count: () => number): () => number {
-  let known = 0;
+/** Caches a count that is read for each new stream but seldom changes. */
+function cacheForOneSecond(count: () => number): () => number {
+  let cached = 0;
   let untilMs = Number.NEGATIVE_INFINITY;
   return () => {
     const nowMs = runtime.clock.ticksMs();
     if (nowMs >= untilMs) {
-      known = count();
+      cached = count();
       untilMs = nowMs + 1000;
     }
-    return known;
+    return cached;
   };
 }

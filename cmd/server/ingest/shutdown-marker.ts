@@ -1,6 +1,6 @@
 /**
- * The file that makes the next stop flush: set through `/ingester/prepare_shutdown`, found by
- * whichever process stops next, and gone once that has flushed.
+ * The marker file that makes the next shutdown flush. `/ingester/prepare_shutdown` sets it; it
+ * survives restarts and is removed after the flush.
  */
 import { mkdir, open, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
@@ -10,7 +10,7 @@ import {
   syncNewFolders,
   undefinedOn,
 } from "../../../adapters/disk/files.ts";
-import type { IngesterLife } from "../../../core/ingest/ingester/lifecycle.ts";
+import type { IngesterLifecycle } from "../../../core/ingest/ingester/lifecycle.ts";
 import type { Journal } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { ShutdownMarker } from "../../../core/server/http/services.ts";
@@ -18,7 +18,9 @@ import type { ShutdownMarker } from "../../../core/server/http/services.ts";
 /** Loki's name, so that a marker set by either is found by the other. */
 const FILE = "shutdown-requested.txt";
 
-/** Undefined when no folder is configured. What `set` and `clear` do lasts when their promises resolve. */
+/**
+ * Returns undefined if no folder is configured. `set` and `clear` are durable once they resolve.
+ */
 export function openShutdownMarker(folder: string, meter: Meter): ShutdownMarker | undefined {
   if (folder === "") return undefined;
   const path = join(folder, FILE);
@@ -51,9 +53,9 @@ export function openShutdownMarker(folder: string, meter: Meter): ShutdownMarker
   };
 }
 
-/** Stops the ingester. The marker goes when this flushed; what somebody stopped without a flush still asks for one. */
+/** Stops the ingester, and removes the marker only if this call flushed. */
 export async function stopIngester(
-  life: IngesterLife,
+  lifecycle: IngesterLifecycle,
   options: {
     readonly flush: boolean;
     readonly marker: ShutdownMarker | undefined;
@@ -61,16 +63,16 @@ export async function stopIngester(
   },
 ): Promise<void> {
   const { flush, marker, journal } = options;
-  const isFirst = !["stopping", "stopped"].includes(life.phase.name);
-  await life.stop({ flush });
+  const isFirst = !["stopping", "stopped"].includes(lifecycle.phase.name);
+  await lifecycle.stop({ flush });
   if (!isFirst || !flush) return;
   await marker
     ?.clear()
     .catch((error) => journal.log("error", "shutdown marker not removed", { err: error }));
 }
 
-/** Whether the stop is to flush. A marker that cannot be read holds nothing up: the WAL has what is not flushed. */
-export async function isPrepared(
+/** An unreadable marker counts as unset, since the WAL keeps the unflushed lines. */
+export async function isMarkerSet(
   marker: ShutdownMarker | undefined,
   journal: Journal,
 ): Promise<boolean> {

@@ -1,4 +1,4 @@
-/** Patterns, when `pattern_ingester.enabled` is set: where this process keeps them, serves them and gets them. */
+/** Wires the storing, serving and querying of patterns when `pattern_ingester.enabled` is set. */
 
 import { PatternStore } from "../../../core/analysis/patterns/pattern-store.ts";
 import type { Config } from "../../../core/config/config.ts";
@@ -43,7 +43,7 @@ export class Patterns {
     return rings.isShared && this.#ring.healthy("write").length > 0;
   }
 
-  /** What the HTTP API answers from. `queued` is that of a frontend in this process. */
+  /** Returns the source for the HTTP API. `queued` is the source of a local frontend. */
   source(queued: PatternSource | undefined): PatternSource {
     const { rings, peers } = this.#cluster();
     if (!this.#roles.includes("querier")) return queued ?? this.store;
@@ -70,20 +70,20 @@ export class Patterns {
     };
   }
 
-  part(deletes: { readonly instance: Deletes }): Module {
+  createModule(deletes: { readonly instance: Deletes }): Module {
     const name = "pattern-ingester";
     const hideDeleted = () => this.store.hideDeleted(deletes.instance.filters);
     if (this.#roles.includes("ingester")) return { name, needs: ["deletes"], start: hideDeleted };
     if (!this.#roles.includes(name)) return { name, needs: [] };
-    const place = () => this.#cluster().rings.place(name);
+    const lifecycler = () => this.#cluster().rings.lifecycler(name);
     return {
       name,
       needs: ["deletes", "grpc"],
       start: async () => {
         hideDeleted();
-        await place().join();
+        await lifecycler().join();
       },
-      stop: () => place().leave(),
+      stop: () => lifecycler().leave(),
     };
   }
 }

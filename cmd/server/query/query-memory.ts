@@ -1,4 +1,4 @@
-/** What all queries of a server may hold of its memory. */
+/** The memory budget shared by all queries of a server. */
 
 import type { Config } from "../../../core/config/config.ts";
 import { MemoryPool } from "../../../core/lib/concurrency/memory-pool.ts";
@@ -8,15 +8,15 @@ import { processMemory } from "../../platform/memory.ts";
 import { runtime } from "../../platform/runtime.ts";
 
 /**
- * Of what the process may use. Several large queries at once need up to three times of what they count, garbage
- * included, and lines that come in need theirs.
+ * The default share of the memory limit. Concurrent large queries use up to three times their
+ * accounted bytes, garbage included, and ingestion needs memory too.
  */
-const QUERY_PART = 1 / 6;
+const QUERY_MEMORY_SHARE = 1 / 6;
 
 export function queryMemory(config: Config, meter: Meter): QueryMemory {
   const process = processMemory();
   const bytes = config.bytes("querier.max_inflight_query_bytes");
-  const pool = new MemoryPool(bytes > 0 ? bytes : QUERY_PART * process.limit);
+  const pool = new MemoryPool(bytes > 0 ? bytes : QUERY_MEMORY_SHARE * process.limit);
   const waitMs = config.ms("querier.memory_wait");
   return new QueryMemory({ pool, process, clock: runtime.clock, meter, waitMs });
 }

@@ -1,4 +1,4 @@
-/** The way of queries between frontends and queriers: the parts of it that this process has. */
+/** Wires the query queue: the frontend's side, the scheduler and the querier's worker. */
 
 import { hostname } from "node:os";
 import { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
@@ -19,7 +19,7 @@ import { SchedulerClient } from "../../../core/query/scheduler/scheduler-client.
 import type { Module } from "../../../core/server/lifecycle/module.ts";
 import { frontendQueue, querierQueue } from "../../../core/server/settings/queue-config.ts";
 import type { Metrics } from "../../../core/server/telemetry/metrics.ts";
-import { addressLookup } from "../../platform/names.ts";
+import { addressLookup } from "../../platform/address-lookup.ts";
 import { systemFetch } from "../../platform/network.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { clusterAuth } from "../auth/cluster-auth.ts";
@@ -28,26 +28,27 @@ import { grpcDialer } from "../cluster/grpc.ts";
 import { firstAddress, joinHost } from "../cluster/member-address.ts";
 import type { Deletes } from "../compactor/deletes.ts";
 
-interface Told {
+interface QueueDeps {
   readonly journal: Journal;
   /** Ends the connections. */
   readonly signal: AbortSignal;
 }
 
-/** Connections of one kind; `checkMs` 0 leaves them to gRPC's own pings. */
-async function poolOf(config: Config, client: string, signal: AbortSignal, checkMs = 0) {
+/** With `checkMs` 0, only gRPC keepalives check the connections. */
+async function openPeerPool(config: Config, client: string, signal: AbortSignal, checkMs = 0) {
   const dialer = await grpcDialer(config, client);
   const pool = new PeerPool({ dialer, clock: runtime.clock, checkMs, checkTimeoutMs: 1000 });
   void pool.run(signal);
   return pool;
 }
 
-const RING_LOOK_MS = 3000;
+const RING_POLL_MS = 3000;
 
-function schedulersOf(addresses: string | "ring", { rings }: Cluster, journal: Journal) {
+function discoverSchedulers(addresses: string | "ring", { rings }: Cluster, journal: Journal) {
   if (addresses !== "ring") return addressLookup(addresses, journal);
   const ring = rings.ring("query-scheduler");
-  // Loki's schedulers work only while they are among the owners of token 0, and its queriers come to no others.
+  // Loki's schedulers are active only while they own token 0, and its queriers connect to no
+  // others.
   return async () =>
     ring.instances().length === 0
       ? []
@@ -57,14 +58,14 @@ function schedulersOf(addresses: string | "ring", { rings }: Cluster, journal: J
 export interface FrontendQueue {
   readonly queriers: Queriers;
   readonly handlers: RpcHandlers;
-  /** In the words of `/ready`. */
+  /** Returns the reason that `/ready` reports, if not ready. */
   readonly unready: () => string | undefined;
 }
 
 export async function openFrontendQueue(
   config: Config,
   cluster: Cluster,
-  { limits, journal, signal }: Told & { readonly limits: LimitsProvider },
+  { limits, journal, signal }: QueueDeps & { readonly limits: LimitsProvider },
 ): Promise<FrontendQueue> {
   const queue = frontendQueue(config);
   if (queue.kind === "http") {
@@ -92,11 +93,11 @@ export async function openFrontendQueue(
     random,
     journal,
     ownAddress: joinHost(host, port),
-    addresses: schedulersOf(queue.addresses, cluster, journal),
+    addresses: discoverSchedulers(queue.addresses, cluster, journal),
     lookupMs:
-      queue.addresses === "ring" ? RING_LOOK_MS : config.ms("frontend.scheduler_dns_lookup_period"),
+      queue.addresses === "ring" ? RING_POLL_MS : config.ms("frontend.scheduler_dns_lookup_period"),
     concurrency: config.number("frontend.scheduler_worker_concurrency"),
-    schedulers: await poolOf(config, "frontend.grpc_client_config", signal),
+    schedulers: await openPeerPool(config, "frontend.grpc_client_config", signal),
   });
   void queriers.run(signal);
   const missing = "number of schedulers this worker is connected to is 0";
@@ -108,13 +109,15 @@ function notReady(why: string): string {
   return `Query Frontend not ready: not ready: ${why}`;
 }
 
-function queueLimits(config: Config, waiting: string, limits: LimitsProvider): QueueLimits {
+function queueLimits(config: Config, limitKey: string, limits: LimitsProvider): QueueLimits {
   return {
-    waitingMax: config.number(waiting),
+    waitingMax: config.number(limitKey),
     queriersOf: (tenants) => {
-      // Of several tenants in one query whoever may have the fewest.
-      const some = tenants.split("|").map((one) => limits.of(one as Tenant).maxQueriersPerTenant);
-      const bounds = some.filter((most) => most > 0);
+      // A multi-tenant query gets the lowest limit of its tenants.
+      const perTenant = tenants
+        .split("|")
+        .map((tenant) => limits.of(tenant as Tenant).maxQueriersPerTenant);
+      const bounds = perTenant.filter((limit) => limit > 0);
       return bounds.length === 0 ? 0 : Math.min(...bounds);
     },
   };
@@ -127,7 +130,7 @@ export async function openScheduler(
     journal,
     meter,
     signal,
-  }: Told & { readonly limits: LimitsProvider; readonly meter: Metrics },
+  }: QueueDeps & { readonly limits: LimitsProvider; readonly meter: Metrics },
 ): Promise<Scheduler> {
   const scheduler = new Scheduler({
     clock: runtime.clock,
@@ -136,20 +139,20 @@ export async function openScheduler(
     limits: queueLimits(
       ...([config, "query_scheduler.max_outstanding_requests_per_tenant", limits] as const),
     ),
-    frontends: await poolOf(config, "query_scheduler.grpc_client_config", signal),
+    frontends: await openPeerPool(config, "query_scheduler.grpc_client_config", signal),
   });
   signal.addEventListener("abort", () => scheduler.stop(), { once: true });
   meter.onPrint((into) => scheduler.gauge(into));
   return scheduler;
 }
 
-/** Frontends are asked for their health so often while a querier has answers for them. */
+/** The interval of a querier's health checks of frontends. */
 const FRONTEND_CHECK_MS = 5000;
 
-/** The querier as a part that takes queries from a queue: those that it has when the process stops are answered first. */
-export function workerPart(
+/** The module that pulls queries from a queue. Running queries finish before it stops. */
+export function createWorkerModule(
   config: Config,
-  parts: {
+  deps: {
     readonly cluster: () => Cluster;
     readonly server: () => { readonly answerQueued: Fetch };
     readonly deletes: () => Deletes;
@@ -161,26 +164,26 @@ export function workerPart(
     name: "querier-worker",
     needs: ["server", "querier", "grpc"],
     start: async (signal) => {
-      const answer = forFrontends(parts.server().answerQueued);
-      const { generation } = parts.deletes();
-      const fetch = generation === undefined ? answer : withGeneration(answer, generation);
-      const told = { journal: parts.journal, signal, fetch };
-      working = (await startWorker(config, parts.cluster(), told))?.done;
+      const handler = forFrontends(deps.server().answerQueued);
+      const { generation } = deps.deletes();
+      const fetch = generation === undefined ? handler : withGeneration(handler, generation);
+      const workerDeps = { journal: deps.journal, signal, fetch };
+      working = (await startWorker(config, deps.cluster(), workerDeps))?.done;
     },
     stop: (waitMs) => Promise.race([working, runtime.clock.sleep(waitMs)]),
   };
 }
 
-/** Undefined where nobody sends queries. */
+/** Returns undefined if no queue is configured. */
 async function startWorker(
   config: Config,
   cluster: Cluster,
-  { journal, signal, fetch }: Told & { readonly fetch: Fetch },
+  { journal, signal, fetch }: QueueDeps & { readonly fetch: Fetch },
 ): Promise<{ readonly done: Promise<void> } | undefined> {
   const queue = querierQueue(config);
   if (queue.kind === "http" || queue.addresses === "") return undefined;
   const { addresses } = queue;
-  const ending = new AbortController();
+  const shutdown = new AbortController();
   const client = "frontend_worker.grpc_client_config";
   const { clock, random } = runtime;
   const done = runWorker(
@@ -192,16 +195,16 @@ async function startWorker(
       fetch,
       addresses:
         queue.kind === "scheduler"
-          ? schedulersOf(addresses, cluster, journal)
+          ? discoverSchedulers(addresses, cluster, journal)
           : addressLookup(addresses, journal),
       lookupMs: config.ms("frontend_worker.dns_lookup_duration"),
       concurrency: config.number("querier.max_concurrent"),
       id: config.text("frontend_worker.id") || hostname(),
-      queues: await poolOf(config, client, ending.signal),
-      frontends: await poolOf(config, client, ending.signal, FRONTEND_CHECK_MS),
+      queues: await openPeerPool(config, client, shutdown.signal),
+      frontends: await openPeerPool(config, client, shutdown.signal, FRONTEND_CHECK_MS),
       sendBytesMax: config.number(`${client}.max_send_msg_size`),
     },
     signal,
   );
-  return { done: done.finally(() => ending.abort()) };
+  return { done: done.finally(() => shutdown.abort()) };
 }

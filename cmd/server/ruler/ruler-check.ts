@@ -1,4 +1,4 @@
-/** A wrong address of an Alertmanager is told at the start, not with the first alert. */
+/** Validates the ruler's configuration at start, so that errors appear before the first alert. */
 
 import type { Config } from "../../../core/config/config.ts";
 import { ConfigError } from "../../../core/config/config-error.ts";
@@ -6,7 +6,7 @@ import { rolesOf } from "../../../core/config/targets.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
-import { hasRules, rulePlace } from "./rule-place.ts";
+import { hasRules, ruleStorageOpener } from "./rule-storage.ts";
 
 const LIST_TIMEOUT_MS = 5000;
 const RECEIVERS = ["alertmanager_url", "webhook_url", "remote_write.enabled"];
@@ -23,15 +23,16 @@ const OTHERS = [
  * `-verify-config` is stricter than a start: it also fails where the server would run without evaluating rules.
  */
 export async function checkRuler(config: Config, { isVerifying = false } = {}): Promise<string[]> {
-  const says = (keys: readonly string[]) => keys.some((key) => !config.isDefault(`ruler.${key}`));
-  if (rulePlace(config) === undefined) {
-    if (!says(RECEIVERS)) return [];
+  const setsAny = (keys: readonly string[]) =>
+    keys.some((key) => !config.isDefault(`ruler.${key}`));
+  if (ruleStorageOpener(config) === undefined) {
+    if (!setsAny(RECEIVERS)) return [];
     const text =
       "the ruler is not started: ruler.storage names no folder, and no bucket of s3, gcs or azure";
     if (isVerifying && includesRuler(config)) throw new ConfigError("values", text, [{ text }]);
     return [text];
   }
-  if (!says([...RECEIVERS, ...OTHERS])) return [];
+  if (!setsAny([...RECEIVERS, ...OTHERS])) return [];
   const { rulerSettings, readTenantSettings } = await import("../../../core/ruler/settings.ts");
   try {
     rulerSettings(config);
@@ -71,8 +72,8 @@ function includesRuler(config: Config): boolean {
 async function canServeWithoutRuler(config: Config): Promise<boolean> {
   if (config.text("target") !== "all") return false;
   try {
-    const place = await rulePlace(config)!({ journal: NOOP_LOGGER, meter: NOOP_METER });
-    return !(await hasRules(place, AbortSignal.timeout(LIST_TIMEOUT_MS)));
+    const storage = await ruleStorageOpener(config)!({ journal: NOOP_LOGGER, meter: NOOP_METER });
+    return !(await hasRules(storage, AbortSignal.timeout(LIST_TIMEOUT_MS)));
   } catch {
     // There may be rules, and their alerts would reach nobody.
     return false;

@@ -1,4 +1,4 @@
-/** From the configuration to requests that servers of this test get. */
+/** Tests the requests that a ruler configuration sends to mock receivers. */
 
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -21,7 +21,7 @@ import { inFolder } from "../../testing/process.ts";
 import { checkRuler } from "./ruler-check.ts";
 import { rulerNetwork } from "./ruler-network.ts";
 
-/** To the one target that the block names. */
+/** Posts to the only target of the `ruler` block. */
 async function post(ruler: object) {
   const { alertTargets, writeTargets } = readTenantSettings(
     (
@@ -37,7 +37,7 @@ async function post(ruler: object) {
   return await deliver([...alertTargets, ...writeTargets][0]!.endpoint, posted, rulerNetwork());
 }
 
-test("each way to sign in becomes its header", () =>
+test("each authentication method sets its Authorization header", () =>
   inFolder((folder) =>
     withWebhook(async ({ url, requests }) => {
       writeFileSync(join(folder, "token"), "filed\n");
@@ -72,7 +72,7 @@ test("each way to sign in becomes its header", () =>
     }),
   ));
 
-test("a redirect is not followed, nor tried again", () =>
+test("a redirect is neither followed nor retried", () =>
   withWebhook(async ({ url, requests }) => {
     assert.deepEqual(await post({ webhook_url: `${url}/moved` }), {
       status: 307,
@@ -83,30 +83,42 @@ test("a redirect is not followed, nor tried again", () =>
   }));
 
 test(
-  "TLS trusts the authority that is named, and shows the certificate",
+  "TLS trusts the configured CA and presents the client certificate",
   { skip: WITHOUT_OPENSSL },
   () =>
     inFolder(async (folder) => {
-      const made = new TestCertificates(folder);
-      made.authority("ca");
-      made.issue("both", "ca");
-      const { cert, key } = made.pair("both");
-      const files = Object.entries({ cert, key, ca: made.pair("ca").cert }).map(([name, text]) => {
-        writeFileSync(join(folder, name), text);
-        return [`tls_${name}_path`, join(folder, name)];
-      });
+      const certificates = new TestCertificates(folder);
+      certificates.authority("ca");
+      certificates.issue("both", "ca");
+      const { cert, key } = certificates.pair("both");
+      const files = Object.entries({ cert, key, ca: certificates.pair("ca").cert }).map(
+        ([name, text]) => {
+          writeFileSync(join(folder, name), text);
+          return [`tls_${name}_path`, join(folder, name)];
+        },
+      );
       const server = createServer(
-        { cert, key, ca: made.pair("ca").cert, requestCert: true, rejectUnauthorized: true },
+        {
+          cert,
+          key,
+          ca: certificates.pair("ca").cert,
+          requestCert: true,
+          rejectUnauthorized: true,
+        },
         (_, response) => response.end(),
       );
       await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
       const alertmanager_url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
-      const isTaken = async (keys: string[][]) =>
+      const isAccepted = async (keys: string[][]) =>
         (await post({ alertmanager_url, alertmanager_client: Object.fromEntries(keys) })) ===
         undefined;
       try {
         assert.deepEqual(
-          [await isTaken(files.slice(0, 2)), await isTaken(files.slice(2)), await isTaken(files)],
+          [
+            await isAccepted(files.slice(0, 2)),
+            await isAccepted(files.slice(2)),
+            await isAccepted(files),
+          ],
           [false, false, true],
         );
       } finally {
@@ -150,22 +162,22 @@ test("sigv4 signs with the keys of the default chain or of a role, in the region
   }
 });
 
-test("azuread gets a token for Azure Monitor in each of its ways", async () => {
+test("azuread gets an Azure Monitor token with each credential type", async () => {
   await using server = await startTokenServer(() => ({ access_token: "t" }));
   const { url, requests } = server;
   const variables = ["AZURE_POD_IDENTITY_AUTHORITY_HOST", "AZURE_AUTHORITY_HOST"];
   for (const name of variables) process.env[name] = url;
-  const who = { client_id: "c", tenant_id: "t" };
+  const identity = { client_id: "c", tenant_id: "t" };
   try {
-    for (const [azuread, asked] of [
+    for (const [azuread, expectedRequest] of [
       [{ managed_identity: { client_id: "" } }, /^.metadata.*monitor.azure.com/],
       [{ sdk: {} }, /monitor.azure.com/],
       [
-        { cloud: "AzureChina", oauth: { ...who, client_secret: "s" } },
+        { cloud: "AzureChina", oauth: { ...identity, client_secret: "s" } },
         /monitor.azure.cn.*client_secret=s/,
       ],
       [
-        { workload_identity: { ...who, token_file_path: import.meta.filename } },
+        { workload_identity: { ...identity, token_file_path: import.meta.filename } },
         /^.t.oauth2.*client_assertion=/,
       ],
     ] as const) {
@@ -173,7 +185,7 @@ test("azuread gets a token for Azure Monitor in each of its ways", async () => {
       // The default credentials first probe the metadata service.
       if ("sdk" in azuread) assert.equal(requests.shift()!.headers["metadata"], undefined);
       const [token, written] = requests.splice(0);
-      assert.match(token!.path + token!.body, asked);
+      assert.match(token!.path + token!.body, expectedRequest);
       assert.equal(written!.headers["authorization"], "Bearer t");
     }
   } finally {

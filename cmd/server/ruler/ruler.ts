@@ -1,10 +1,10 @@
 /**
- * The ruler as a part of the process. Most servers have a place for rules and none in it, so what reads and evaluates
- * them (ruler-parts.ts) is loaded with the first rule, or the first request for one.
+ * The ruler module. Most servers have no rules, so the evaluator (ruler-factory.ts) is loaded only
+ * with the first rule or rule request.
  */
 
 import { handleUnary } from "../../../core/cluster/rpc/call.ts";
-import { tenantOfCall } from "../../../core/cluster/rpc/caller.ts";
+import { getCallTenant } from "../../../core/cluster/rpc/call-metadata.ts";
 import { RULER } from "../../../core/cluster/rpc/methods.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { Role } from "../../../core/config/targets.ts";
@@ -14,8 +14,8 @@ import type { Route } from "../../../core/server/http/route.ts";
 import { ruleRoutes } from "../../../core/server/routes/rule-routes.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { AppSettings } from "../config.ts";
-import { hasRules, rulePlace } from "./rule-place.ts";
-import type { RulerWorld, RunningRuler } from "./ruler-parts.ts";
+import { hasRules, ruleStorageOpener } from "./rule-storage.ts";
+import type { RulerWiringDeps, RunningRuler } from "./ruler-factory.ts";
 
 export interface ServedRuler {
   readonly routes: readonly Route[];
@@ -27,12 +27,15 @@ export interface ServedRuler {
 
 /** The ingester of the same process stops after the ruler, and has lines to store. */
 const STOP_MS = 5000;
-/** A folder without rules is looked at more often than it would be polled: that costs nothing, and somebody is waiting. */
+/**
+ * An empty folder is checked more often than `poll_interval`: it is cheap, and the first rule
+ * starts sooner.
+ */
 const EMPTY_FOLDER_MS = 5000;
 
-/** As in Loki, a target of several roles does without the ruler where rules have no place. */
-export function withRulerIfPlaced(roles: readonly Role[], config: Config): readonly Role[] {
-  if (!roles.includes("ruler") || rulePlace(config) !== undefined) return roles;
+/** As in Loki, a target with several roles omits the ruler if there is no rule storage. */
+export function dropRulerWithoutStorage(roles: readonly Role[], config: Config): readonly Role[] {
+  if (!roles.includes("ruler") || ruleStorageOpener(config) !== undefined) return roles;
   if (roles.length > 1) return roles.filter((role) => role !== "ruler");
   throw new BadRequest(
     "-target=ruler needs a place for rules: ruler.storage.type local with a directory, s3, gcs or azure",
@@ -40,44 +43,47 @@ export function withRulerIfPlaced(roles: readonly Role[], config: Config): reado
 }
 
 /** Whether the ruler reads lines itself. */
-export function evaluatesHere(config: Config): boolean {
+export function evaluatesLocally(config: Config): boolean {
   return config.text("ruler.evaluation.mode") === "local";
 }
 
-export function openRuler(settings: AppSettings, world: Omit<RulerWorld, "signal">): ServedRuler {
+export function openRuler(
+  settings: AppSettings,
+  deps: Omit<RulerWiringDeps, "signal">,
+): ServedRuler {
   const { config } = settings.loaded;
   const { clock } = runtime;
-  const { journal, rings } = world;
-  const member = config.bool("ruler.enable_sharding") ? rings.place("ruler") : undefined;
-  const ending = new AbortController();
-  const { signal } = ending;
+  const { journal, rings } = deps;
+  const member = config.bool("ruler.enable_sharding") ? rings.lifecycler("ruler") : undefined;
+  const shutdown = new AbortController();
+  const { signal } = shutdown;
   let isStarted = false;
   let wasEmpty = false;
-  let made: RunningRuler | undefined;
+  let instance: RunningRuler | undefined;
 
-  const place = once(() => rulePlace(config)!(world));
+  const openStorage = once(() => ruleStorageOpener(config)!(deps));
   const running = once(async () => {
     if (!isStarted) throw new Unavailable("the ruler is not running");
-    const { makeRuler } = await import("./ruler-parts.ts");
-    const it = await makeRuler(settings, await place(), { ...world, signal });
+    const { makeRuler } = await import("./ruler-factory.ts");
+    const created = await makeRuler(settings, await openStorage(), { ...deps, signal });
     if (!isStarted) throw new Unavailable("the ruler has stopped");
-    made = it;
-    await it.ruler.start({ wasEmpty });
-    return it;
+    instance = created;
+    await created.ruler.start({ wasEmpty });
+    return created;
   });
 
   async function awaitRules(): Promise<void> {
-    while (made === undefined && !signal.aborted) {
-      let restMs = config.ms("ruler.poll_interval");
+    while (instance === undefined && !signal.aborted) {
+      let delayMs = config.ms("ruler.poll_interval");
       try {
-        const found = await place();
+        const found = await openStorage();
         if (await hasRules(found, signal)) await running();
         wasEmpty = true;
-        if ("files" in found) restMs = Math.min(restMs, EMPTY_FOLDER_MS);
+        if ("files" in found) delayMs = Math.min(delayMs, EMPTY_FOLDER_MS);
       } catch (err) {
         if (isStarted) journal.log("error", "unable to list rules", { err });
       }
-      await clock.sleep(restMs, signal);
+      await clock.sleep(delayMs, signal);
     }
   }
 
@@ -87,7 +93,7 @@ export function openRuler(settings: AppSettings, world: Omit<RulerWorld, "signal
       : [],
     handlers: handleUnary(
       RULER.rules,
-      async (asked, call) => made?.answer(tenantOfCall(call), asked) ?? {},
+      async (request, call) => instance?.listRules(getCallTenant(call), request) ?? {},
     ),
     start: async () => {
       await member?.join();
@@ -96,22 +102,22 @@ export function openRuler(settings: AppSettings, world: Omit<RulerWorld, "signal
     },
     stop: async (waitMs) => {
       isStarted = false;
-      await made?.ruler.stop(Math.min(waitMs, STOP_MS));
-      ending.abort();
-      // Whoever takes over finds the alerts saved.
+      await instance?.ruler.stop(Math.min(waitMs, STOP_MS));
+      shutdown.abort();
+      // The alerts are saved before another ruler takes over.
       await member?.leave();
     },
   };
 }
 
-/** What failed is tried again by the next who asks. */
+/** Memoizes a successful result. After a failure, the next call retries. */
 function once<T>(make: () => Promise<T>): () => Promise<T> {
-  let making: Promise<T> | undefined;
+  let pending: Promise<T> | undefined;
   return () => {
-    making ??= make().catch((error) => {
-      making = undefined;
+    pending ??= make().catch((error) => {
+      pending = undefined;
       throw error;
     });
-    return making;
+    return pending;
   };
 }

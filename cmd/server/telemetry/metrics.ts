@@ -3,8 +3,8 @@ import { readdirSync, readFileSync } from "node:fs";
 import { arch, hostname, platform } from "node:os";
 import type { Config } from "../../../core/config/config.ts";
 import type { Ingester } from "../../../core/ingest/ingester/ingester.ts";
-import type { IngesterLife } from "../../../core/ingest/ingester/lifecycle.ts";
-import { gaugeMemory } from "../../../core/ingest/ingester/meters.ts";
+import type { IngesterLifecycle } from "../../../core/ingest/ingester/lifecycle.ts";
+import { gaugeMemory } from "../../../core/ingest/ingester/metrics.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { Pusher } from "../../../core/ports/pusher.ts";
@@ -44,17 +44,17 @@ export function openMetrics(config: Config): Metrics {
   return metrics;
 }
 
-/** What is known only once the parts are there. */
-export function watch(
+/** Registers the gauges that need running modules. */
+export function registerServerGauges(
   metrics: Metrics,
   {
     memory,
     connections,
     isShared,
   }: {
-    readonly memory: { readonly ingester: Ingester; readonly life: IngesterLife } | undefined;
+    readonly memory: { readonly ingester: Ingester; readonly life: IngesterLifecycle } | undefined;
     readonly connections: () => number;
-    /** Where others are in the ring it has metrics of its own. */
+    /** A shared ring reports its own metrics. */
     readonly isShared: boolean;
   },
 ): void {
@@ -67,21 +67,21 @@ export function watch(
   });
 }
 
-/** The ring of one: this process's ingester is its only member, and is seen to live right now. */
-function gaugeMembers(meter: Meter, { phase }: IngesterLife): void {
+/** Reports a standalone ingester as the ring's only member, with a current heartbeat. */
+function gaugeMembers(meter: Meter, { phase }: IngesterLifecycle): void {
   const now = runtime.clock.nowMs() / 1000;
   for (const state of ["PENDING", "JOINING", "ACTIVE", "LEAVING", "Unhealthy"]) {
     const labels = { name: "ingester", state };
-    const isIts = MEMBER_STATES[phase.name] === state;
-    meter.gauge("cortex_ring_members", isIts ? 1 : 0, labels);
-    meter.gauge("cortex_ring_oldest_member_timestamp", isIts ? now : 0, labels);
+    const isCurrent = MEMBER_STATES[phase.name] === state;
+    meter.gauge("cortex_ring_members", isCurrent ? 1 : 0, labels);
+    meter.gauge("cortex_ring_oldest_member_timestamp", isCurrent ? now : 0, labels);
   }
 }
 
-/** What Loki's distributor calls of its ingester by gRPC, and dashboards look at as a request of its own. */
+/** Dashboards expect Loki's gRPC push method, so local pushes are reported under it. */
 const PUSH = "/logproto.Pusher/Push";
 
-/** The ingester of this process as its distributor sees it. */
+/** Wraps the local ingester with the metrics of a remote push. */
 export function meteredPusher(pusher: Pusher, meter: Meter): Pusher {
   const labels = { ingester: "self" };
   meter.count("loki_distributor_ingester_appends_total", 0, labels);
@@ -96,7 +96,7 @@ export function meteredPusher(pusher: Pusher, meter: Meter): Pusher {
         await pusher.push(tenant, streams);
       } catch (error) {
         status = answerOf(error).status;
-        // What the sender did wrong is no failure of the ingester.
+        // A client error is not an ingester failure.
         if (!(error instanceof BadRequest)) {
           meter.count("loki_distributor_ingester_append_failures_total", 1, labels);
         }
@@ -108,7 +108,7 @@ export function meteredPusher(pusher: Pusher, meter: Meter): Pusher {
   };
 }
 
-/** Once as its caller saw it, once as it was answered. */
+/** Records both the client-side and the server-side duration. */
 function observePush(meter: Meter, { status, seconds }: { status: number; seconds: number }): void {
   meter.observe("loki_ingester_client_request_duration_seconds", seconds, {
     operation: PUSH,
@@ -138,7 +138,7 @@ export function gaugeProcess(meter: Meter): void {
   gaugeLinux(meter);
 }
 
-/** What only Linux tells; elsewhere these are not there. */
+/** Reports the metrics that need Linux's /proc. */
 function gaugeLinux(meter: Meter): void {
   if (platform() !== "linux") return;
   try {
@@ -149,9 +149,9 @@ function gaugeLinux(meter: Meter): void {
     meter.gauge("go_goroutines", field("Threads"));
     meter.gauge("process_open_fds", readdirSync("/proc/self/fd").length);
     const limits = readFileSync("/proc/self/limits", "utf8");
-    const [, most = "unlimited"] = /^Max open files\s+(\S+)/m.exec(limits) ?? [];
-    if (most !== "unlimited") meter.gauge("process_max_fds", Number(most));
+    const [, maxFiles = "unlimited"] = /^Max open files\s+(\S+)/m.exec(limits) ?? [];
+    if (maxFiles !== "unlimited") meter.gauge("process_max_fds", Number(maxFiles));
   } catch {
-    // A sandbox without /proc: then nobody asks for these.
+    // A sandbox without /proc omits these metrics.
   }
 }

@@ -1,4 +1,4 @@
-/** The log of a server, which begins with what is odd about its configuration. */
+/** Creates the server's logger and logs the configuration warnings. */
 import { drilldownMisses } from "../../../core/config/compatibility.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import { createLogger, type LineLogger } from "../../../core/server/telemetry/logger.ts";

@@ -7,16 +7,16 @@ import { VERSION } from "../../platform/version.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Undefined when nobody collects: then the SDK is not even loaded. */
+/** Returns undefined, without loading the SDK, if tracing is off or has no endpoint. */
 export async function openTracer(
   config: Config,
   env: Environment = process.env,
 ): Promise<OtelTracer | undefined> {
   const url = config.text("tracing.otlp_endpoint");
-  const named = env["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"] ?? env["OTEL_EXPORTER_OTLP_ENDPOINT"];
-  if (!config.bool("tracing.enabled") || (url === "" && (named ?? "") === "")) return undefined;
+  const envUrl = env["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"] ?? env["OTEL_EXPORTER_OTLP_ENDPOINT"];
+  if (!config.bool("tracing.enabled") || (url === "" && (envUrl ?? "") === "")) return undefined;
   const { otelTracer } = await import("../../../adapters/tracing/tracer.ts");
-  await trustSystemAuthorities(url || named);
+  await trustSystemAuthorities(url || envUrl);
   return otelTracer({
     url: url === "" ? undefined : url,
     serviceName: env["OTEL_SERVICE_NAME"] ?? `lokits-${config.text("target")}`,

@@ -6,9 +6,9 @@
 import { LineBounds } from "../../analysis/logfile/line-splitter.ts";
 import { decompressBody, openBody, type PushBody } from "../../ingest/codec/body.ts";
 import { openOtlpBody } from "../../ingest/codec/otlp-body.ts";
-import { otlpRulesOf } from "../../ingest/codec/otlp-rules.ts";
+import { compileOtlpRules } from "../../ingest/codec/otlp-rules.ts";
 import { OtlpStreams } from "../../ingest/codec/otlp-streams.ts";
-import { BATCH_HEADER, KnownBatches } from "../../ingest/distributor/known-batches.ts";
+import { BATCH_HEADER, IdempotencyCache } from "../../ingest/distributor/idempotency.ts";
 import { rawText } from "../../lib/bytes/raw-text.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { runStepsPaced } from "../../lib/concurrency/steps.ts";
@@ -65,7 +65,7 @@ export function pushReceiver(
   const readTimeoutMs = asMillis(scrape.pushApi?.settings["server.http_server_read_timeout"]);
   const gate = new PushGate({ pushesMax: 1000, bytesMax: 2 * BODY_BYTES_MAX, meter });
   const context = { gate, clock, settings: { pushBytesMax: BODY_BYTES_MAX, readTimeoutMs } };
-  const deduplicator = new KnownBatches(meter);
+  const deduplicator = new IdempotencyCache(meter);
   return async (request, path) => {
     if (path === "/ready") return new Response("ready");
     const decode = DECODERS.get(path);
@@ -133,7 +133,7 @@ async function decodeOtlp(
   body: PushBody,
   { codecs, clock }: ReceiverOptions,
 ): Promise<ReceivedStream[]> {
-  const streams = new OtlpStreams(otlpRulesOf(DEFAULT_LIMITS.otlp), clock.now());
+  const streams = new OtlpStreams(compileOtlpRules(DEFAULT_LIMITS.otlp), clock.now());
   const { steps } = await openOtlpBody(body, streams, codecs, BODY_BYTES_MAX);
   await runStepsPaced(steps, new Pacer(clock, undefined, "ingest"));
   return streams.take().map(({ labels, rows }) => ({

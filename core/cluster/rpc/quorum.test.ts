@@ -1,4 +1,4 @@
-/** Of several questions in a row the later ones go to those who were enough for the first. */
+/** Tests preferred members, hedging and zone failover of quorum calls. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Unavailable } from "../../model/errors.ts";
@@ -8,41 +8,41 @@ import { Quorum } from "./quorum.ts";
 
 const [FIRST, SECOND, THIRD] = ["ingester-0", "ingester-1", "ingester-2"] as const;
 
-function given(
+function startCall(
   ids: readonly string[],
-  ofFirst: () => Promise<string> = async () => FIRST,
+  firstResponse: () => Promise<string> = async () => FIRST,
   set = {},
 ) {
   const { ring, clock } = new TestIngesters(3);
-  const asked: string[] = [];
+  const called: string[] = [];
   const peers = { at: (id: string) => id as unknown as RpcPeer };
   const quorum = new Quorum(() => ({ ...ring.everybody("read"), ...set }), { peers, clock }, {});
   quorum.preferred = new Set(ids);
-  const answers = quorum.call(async (peer) => {
+  const responses = quorum.call(async (peer) => {
     const id = String(peer);
-    asked.push(id);
-    return id === FIRST ? await ofFirst() : id;
+    called.push(id);
+    return id === FIRST ? await firstResponse() : id;
   });
-  return { clock, asked, quorum, answers };
+  return { clock, called, quorum, responses };
 }
 
-test("a third member is spared while two answer", async () => {
-  const { clock, asked, answers } = given([FIRST, THIRD]);
-  assert.equal((await answers).length, 2);
+test("the third member is not called while the two preferred ones respond", async () => {
+  const { clock, called, responses } = startCall([FIRST, THIRD]);
+  assert.equal((await responses).length, 2);
   await clock.advance(10_000);
-  assert.deepEqual(asked.sort(), [FIRST, THIRD]);
+  assert.deepEqual(called.sort(), [FIRST, THIRD]);
 });
 
-test("it is asked at once when one of them fails, or has left the ring", async () => {
-  const { answers } = given([FIRST, THIRD], () => Promise.reject(new Unavailable("gone")));
-  assert.deepEqual(await answers, [THIRD, SECOND]);
-  assert.equal(given(["ingester-9", THIRD]).asked.length, 3);
+test("the third member is called at once if a preferred one fails or has left", async () => {
+  const { responses } = startCall([FIRST, THIRD], () => Promise.reject(new Unavailable("gone")));
+  assert.deepEqual(await responses, [THIRD, SECOND]);
+  assert.equal(startCall(["ingester-9", THIRD]).called.length, 3);
 });
 
-test("it takes the place of one that hangs, also for the next question", async () => {
-  const { clock, quorum, answers } = given([FIRST, THIRD], () => new Promise(() => {}));
+test("the third member replaces a hung one, also for the next call", async () => {
+  const { clock, quorum, responses } = startCall([FIRST, THIRD], () => new Promise(() => {}));
   await clock.advance(2000);
-  assert.deepEqual(await answers, [THIRD, SECOND]);
+  assert.deepEqual(await responses, [THIRD, SECOND]);
   assert.deepEqual([...quorum.preferred], [THIRD, SECOND]);
 });
 
@@ -53,16 +53,16 @@ function members(zones: string) {
 
 test("where one response is enough, members are tried one at a time", async () => {
   const set = { instances: members("aaa"), errorsMax: 2 };
-  const { clock, asked, answers } = given([FIRST], () => new Promise(() => {}), set);
+  const { clock, called, responses } = startCall([FIRST], () => new Promise(() => {}), set);
   await clock.advance(10_000);
-  assert.deepEqual(await answers, [SECOND]);
-  assert.deepEqual(asked, [FIRST, SECOND]);
+  assert.deepEqual(await responses, [SECOND]);
+  assert.deepEqual(called, [FIRST, SECOND]);
 });
 
 test("a zone with a failed member is replaced by all members of another", async () => {
   const set = { instances: members("aabcc"), errorsMax: 0, zonesFailingMax: 1 };
   const fail = () => Promise.reject(new Unavailable("gone"));
-  const { answers } = given([FIRST, SECOND, THIRD], fail, set);
-  assert.deepEqual(await answers, [SECOND, THIRD, "ingester-3", "ingester-4"]);
-  await assert.rejects(given([], fail, { ...set, zonesFailingMax: 0 }).answers, /gone/);
+  const { responses } = startCall([FIRST, SECOND, THIRD], fail, set);
+  assert.deepEqual(await responses, [SECOND, THIRD, "ingester-3", "ingester-4"]);
+  await assert.rejects(startCall([], fail, { ...set, zonesFailingMax: 0 }).responses, /gone/);
 });

@@ -1,4 +1,4 @@
-/** From the body of a push request to raw streams: decompressing, then the decoder that its type asks for. */
+/** Decompresses a push body and picks the decoder for its content type. */
 
 import { takeBuffer } from "../../lib/bytes/buffer-pool.ts";
 import { release } from "../../lib/bytes/release.ts";
@@ -15,44 +15,53 @@ import { parseMediaType } from "./media-type.ts";
 import type { RawStream } from "./raw-stream.ts";
 
 export interface PushBody {
-  /** Ours from here on: lines are unescaped in place, and rows are views of it. */
+  /**
+   * The decoder takes ownership: it unescapes lines in place, and rows are views of these bytes.
+   */
   readonly bytes: Uint8Array;
   readonly contentType: string;
   readonly contentEncoding: string;
-  /** Called when so many more bytes are held for this push; may throw. */
+  /** Accounts for additional bytes that this push holds in memory. It may throw. */
   readonly hold?: (bytes: number) => void;
 }
 
-/** A body that is decompressed and not read yet. */
+/** A body that is decompressed but not yet decoded. */
 export interface OpenBody<T> {
   readonly size: number;
   readonly steps: Steps<T>;
 }
 
-/** Loki's own bound on a decompressed push: what passes it gets Loki's text for it. */
+/** Loki's own limit on a decompressed push. A larger push gets Loki's error text. */
 const LOKI_SIZE_MAX = 2_147_483_647;
 
-/** Snappy's densest form is a copy of 64 bytes in three, so more than this was never compressed. */
+/** Snappy encodes at best 64 bytes in three, so a higher claimed ratio means corrupt input. */
 const SNAPPY_RATIO_MAX = 22;
 
-/** Decompresses the body, and gives the steps that read it. Both throw BadRequest on what is no push, LimitExceeded (413) on what is larger than `sizeMax` bytes. */
+/**
+ * Decompresses the body and returns the steps that decode it. Both throw BadRequest for invalid
+ * input, and LimitExceeded (413) above `sizeMax` bytes.
+ */
 export async function openBody(
   body: PushBody,
   codecs: Codecs,
   sizeMax: number,
 ): Promise<OpenBody<RawStream[]>> {
   const type = parseMediaType(body.contentType);
-  const bytes = await unpack(body, codecs, sizeMax);
+  const bytes = await decodeContentEncoding(body, codecs, sizeMax);
   if (type === "application/json") return { size: bytes.length, steps: jsonSteps(bytes) };
-  const message = unpackSnappy(bytes, sizeMax, body.hold);
+  const message = decompressSnappy(bytes, sizeMax, body.hold);
   return { size: message.length, steps: protoSteps(message) };
 }
 
-async function unpack(body: PushBody, codecs: Codecs, sizeMax: number): Promise<Uint8Array> {
+async function decodeContentEncoding(
+  body: PushBody,
+  codecs: Codecs,
+  sizeMax: number,
+): Promise<Uint8Array> {
   const { bytes, contentEncoding } = body;
   switch (contentEncoding) {
     case "":
-    case "snappy": // Snappy belongs to the protobuf form and is undone there.
+    case "snappy": // Snappy is part of the protobuf format and is decompressed with it.
       return bytes;
     case "gzip":
     case "deflate":
@@ -70,39 +79,41 @@ const BODY_ENCODINGS: Readonly<Record<string, Encoding>> = {
   lz4: ENCODINGS.lz4,
 };
 
-/** Undoes one of the encodings that bodies have. */
+/** Decompresses according to Content-Encoding. */
 export async function decompressBody(
   { bytes, contentEncoding, hold }: PushBody,
   codecs: Codecs,
   sizeMax: number,
 ): Promise<Uint8Array> {
   try {
-    const unpacked = await codecs.decompress(BODY_ENCODINGS[contentEncoding]!, bytes, { sizeMax });
-    hold?.(unpacked.length);
-    return unpacked;
+    const decompressed = await codecs.decompress(BODY_ENCODINGS[contentEncoding]!, bytes, {
+      sizeMax,
+    });
+    hold?.(decompressed.length);
+    return decompressed;
   } catch (error) {
     if (error instanceof TooLarge) throw tooLarge(`over ${sizeMax}`, sizeMax);
     if (!(error instanceof Corrupt)) throw error;
-    throw new BadRequest(wordsOf(contentEncoding, bytes, error), { cause: error });
+    throw new BadRequest(describeError(contentEncoding, bytes, error), { cause: error });
   }
 }
 
-/** Bytes of a gzip header without what may follow its flags. */
+/** The size of a gzip header without its optional fields. */
 const GZIP_HEADER = 10;
 
-/** Go's words, as far as it can be told what is wrong; those of others show the codec's. */
-function wordsOf(encoding: string, bytes: Uint8Array, error: Corrupt): string {
+/** Returns Go's error text if the cause is recognized, else the codec's. */
+function describeError(encoding: string, bytes: Uint8Array, error: Corrupt): string {
   if (encoding !== "gzip" && encoding !== "deflate") return `${encoding} body: ${error.message}`;
   const isGzip = encoding === "gzip";
   if (isGzip && bytes.length < GZIP_HEADER) return "unexpected EOF";
   if (isGzip && !(bytes[0] === 0x1f && bytes[1] === 0x8b && bytes[2] === 8)) {
     return "gzip: invalid header";
   }
-  return isCut(error.cause) ? "unexpected EOF" : `${encoding} body: ${error.message}`;
+  return isTruncated(error.cause) ? "unexpected EOF" : `${encoding} body: ${error.message}`;
 }
 
-/** Whether a decompressor wanted more than there was: by zlib's code, or by what Bun's streams say. */
-function isCut(cause: unknown): boolean {
+/** Recognizes truncated input by zlib's error code or Bun's message. */
+function isTruncated(cause: unknown): boolean {
   if (!(cause instanceof Error)) return false;
   const code = "code" in cause ? cause.code : undefined;
   return code === "Z_BUF_ERROR" || /unexpected end of file/.test(cause.message);
@@ -116,7 +127,7 @@ function tooLarge(size: number | string, sizeMax: number): LimitExceeded {
   );
 }
 
-function unpackSnappy(bytes: Uint8Array, sizeMax: number, hold: PushBody["hold"]): Uint8Array {
+function decompressSnappy(bytes: Uint8Array, sizeMax: number, hold: PushBody["hold"]): Uint8Array {
   try {
     const { size } = readBlockSize(bytes);
     if (size > LOKI_SIZE_MAX) {
@@ -125,17 +136,20 @@ function unpackSnappy(bytes: Uint8Array, sizeMax: number, hold: PushBody["hold"]
     if (size > bytes.length * SNAPPY_RATIO_MAX) throw new Corrupt("more than snappy can pack");
     if (size > sizeMax) throw tooLarge(size, sizeMax);
     hold?.(size);
-    const unpacked = snappyDecodeBlock(bytes, sizeMax, takeBuffer);
+    const decompressed = snappyDecodeBlock(bytes, sizeMax, takeBuffer);
     release(bytes);
-    return unpacked;
+    return decompressed;
   } catch (error) {
     if (!(error instanceof Corrupt)) throw error;
-    throw new BadRequest(`snappy: corrupt input${looksLikeJson(bytes)}`, { cause: error });
+    throw new BadRequest(`snappy: corrupt input${jsonHint(bytes)}`, { cause: error });
   }
 }
 
-/** What is sent without a type, as curl does it, is taken for protobuf: says so where it is JSON. */
-function looksLikeJson(bytes: Uint8Array): string {
+/**
+ * A body without a JSON content type, such as curl's, is decoded as protobuf. Returns a hint if it
+ * looks like JSON.
+ */
+function jsonHint(bytes: Uint8Array): string {
   return /^\s*\{\s*"/.test(fromUtf8(bytes, 0, Math.min(bytes.length, 64)))
     ? ", the body is JSON: it needs the header Content-Type: application/json"
     : "";

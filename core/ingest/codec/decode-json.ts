@@ -1,18 +1,22 @@
 /**
- * Reads a push in JSON into columns: `{"streams":[{"stream":{…},"values":[["<ns>","line",{…}],…]}]}`, and the older `{"labels":"{…}","entries":[{"ts":"…","line":"…"}]}`. Lines stay in
- * the body, unescaped in place. What Loki's decoders let pass, passes: unknown members, a fourth
- * element, a missing line, values of labels that are no strings.
+ * Decodes a JSON push into columns:
+ * `{"streams":[{"stream":{…},"values":[["<ns>","line",{…}],…]}]}`, or the older
+ * `{"labels":"{…}","entries":[{"ts":"…","line":"…"}]}`. Lines are unescaped in place. Like Loki, it
+ * accepts unknown members, a fourth element, a missing line and non-string label values.
  */
 
 import { compareText } from "../../lib/bytes/text.ts";
 import { endsStep, type Steps } from "../../lib/concurrency/steps.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { parseRfc3339 } from "../../lib/go/rfc3339.ts";
-import { JsonScanner } from "./json-scan.ts";
+import { JsonScanner } from "./json-scanner.ts";
 import { checkLabelSize, type RawStream, RawStreams } from "./raw-stream.ts";
 import { RowsBuilder, tooMany } from "./rows-builder.ts";
 
-/** Throws BadRequest that says at which byte what was wanted. The body is changed: it holds the lines then. */
+/**
+ * Throws BadRequest with the byte offset and the expected token. The body is modified and holds the
+ * lines afterwards.
+ */
 export function jsonSteps(body: Uint8Array): Steps<RawStream[]> {
   return new PushReader(body).request();
 }
@@ -77,7 +81,7 @@ class PushReader {
     return { labelText, rows: this.#rows.take(json.bytes) };
   }
 
-  /** A member that comes twice counts once: the last is it, as everywhere in JSON. */
+  /** If a member is repeated, the last one wins. */
   *#list(what: string, item: () => void): Steps {
     const json = this.#json;
     this.#rows.drop();
@@ -119,7 +123,7 @@ class PushReader {
       if (key === "ts") {
         json.string("the time");
         const parsed = parseRfc3339(json.text());
-        if (parsed === undefined) throw this.#notThis("a time in RFC 3339");
+        if (parsed === undefined) throw this.#invalid("a time in RFC 3339");
         time = parsed;
       } else if (key === "line") {
         json.string("the line");
@@ -151,30 +155,30 @@ class PushReader {
     return pairs;
   }
 
-  /** The string just read as decimal nanoseconds: the last nine digits, and what is before them. */
+  /** Parses the string just read as decimal nanoseconds, split at the last nine digits. */
   #timestamp(): { seconds: number; nanos: number } {
     const { bytes, start, end } = this.#json;
     const signed = bytes[start] === MINUS || bytes[start] === PLUS;
     const first = signed ? start + 1 : start;
     const middle = Math.max(first, end - NANO_DIGITS);
-    const seconds = digits(bytes, first, middle);
-    const nanos = digits(bytes, middle, end);
+    const seconds = parseDigits(bytes, first, middle);
+    const nanos = parseDigits(bytes, middle, end);
     if (first === end || Number.isNaN(seconds + nanos)) {
-      throw this.#notThis("decimal nanoseconds");
+      throw this.#invalid("decimal nanoseconds");
     }
     const sign = bytes[start] === MINUS ? -1 : 1;
     // Up to 2^63 - 1, or 2^63 below zero: 9223372036854775808.
     const nanosMax = sign < 0 ? 854_775_808 : 854_775_807;
     if (seconds > SECONDS_MAX || (seconds === SECONDS_MAX && nanos > nanosMax)) {
-      throw this.#notThis("nanoseconds of at most 64 bits");
+      throw this.#invalid("nanoseconds of at most 64 bits");
     }
     return { seconds: sign * seconds, nanos: sign * nanos };
   }
 
-  /** For a string that was read and is not what it must be. */
-  #notThis(wanted: string): Error {
+  /** Creates the error for the string just read. */
+  #invalid(expected: string): Error {
     this.#json.at = this.#json.start;
-    return this.#json.unexpected(wanted);
+    return this.#json.unexpected(expected);
   }
 }
 
@@ -186,8 +190,8 @@ const SECONDS_MAX = 9_223_372_036;
 const MINUS = 0x2d;
 const PLUS = 0x2b;
 
-/** NaN when there is another byte between the digits. */
-function digits(bytes: Uint8Array, start: number, end: number): number {
+/** Returns NaN if any byte is not a digit. */
+function parseDigits(bytes: Uint8Array, start: number, end: number): number {
   let value = 0;
   for (let at = start; at < end; at++) {
     const digit = bytes[at]! - 0x30;
@@ -197,14 +201,16 @@ function digits(bytes: Uint8Array, start: number, end: number): number {
   return value;
 }
 
-/** The text that a stream in protobuf would have: both go the same way from here, errors included. */
+/**
+ * Formats labels as a protobuf push carries them, so that both formats share parsing and errors.
+ */
 function printPairs(pairs: ReadonlyMap<string, string>): string {
   checkLabelSize(pairs);
   const sorted = [...pairs].sort(([a], [b]) => compareText(a, b));
-  return `{${sorted.map(([name, value]) => `${name}=${quoted(value)}`).join(", ")}}`;
+  return `{${sorted.map(([name, value]) => `${name}=${quoteValue(value)}`).join(", ")}}`;
 }
 
-/** Bytes that were no UTF-8 are one character by now, which the text of labels may have as an escape only. */
-function quoted(value: string): string {
+/** Invalid UTF-8 has become U+FFFD, which the label parser accepts only as an escape. */
+function quoteValue(value: string): string {
   return quote(value).replaceAll("\ufffd", "\\ufffd");
 }

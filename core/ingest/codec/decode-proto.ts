@@ -1,16 +1,15 @@
 /**
- * Reads `logproto.PushRequest` into columns. Lines are not touched: a row has the
- * offsets of its line in the body. One loop over one array, since this is what promtail and its like
- * send all day.
+ * Decodes `logproto.PushRequest` into columns. Lines are not copied: each row holds offsets into
+ * the body. This is the hot path for Promtail and similar agents.
  */
 
 import { TextCache } from "../../lib/bytes/text-cache.ts";
 import { endsStep, runStepsSync, type Steps } from "../../lib/concurrency/steps.ts";
 import { BadRequest } from "../../model/errors.ts";
+import { readEntriesFast } from "./proto-entries-fast.ts";
+import { FastMetadataReader } from "./proto-metadata-fast.ts";
 import { type RawStream, RawStreams } from "./raw-stream.ts";
 import { RowsBuilder } from "./rows-builder.ts";
-import { readUsualEntries } from "./usual-entries.ts";
-import { UsualPairs } from "./usual-pairs.ts";
 
 const WIRE_VARINT = 0;
 const WIRE_FIXED64 = 1;
@@ -33,14 +32,14 @@ const TAG = {
   value: (2 << 3) | WIRE_BYTES,
 } as const;
 
-/** Roughly the bytes of an entry: for a first size of the columns. */
+/** A typical entry size, used to size the columns initially. */
 const ENTRY_BYTES = 128;
 const ROWS_FIRST_MAX = 65_536;
 
 /** Most names and values of metadata are those of the line before. */
 const TEXTS = new TextCache();
 
-/** Throws BadRequest in the words of Go's protobuf. The rows are views of `body`. */
+/** Throws BadRequest with the error texts of Go's protobuf. The rows are views of `body`. */
 export function decodeProto(body: Uint8Array): RawStream[] {
   return runStepsSync(protoSteps(body));
 }
@@ -52,7 +51,7 @@ export function protoSteps(body: Uint8Array): Steps<RawStream[]> {
 class PushReader {
   readonly #body: Uint8Array;
   readonly #rows: RowsBuilder;
-  readonly #pairs: UsualPairs;
+  readonly #pairs: FastMetadataReader;
   #at = 0;
 
   constructor(body: Uint8Array) {
@@ -60,7 +59,7 @@ class PushReader {
     this.#rows = new RowsBuilder(
       Math.min(ROWS_FIRST_MAX, Math.max(16, Math.ceil(body.length / ENTRY_BYTES))),
     );
-    this.#pairs = new UsualPairs(body, this.#rows, TEXTS);
+    this.#pairs = new FastMetadataReader(body, this.#rows, TEXTS);
   }
 
   *request(): Steps<RawStream[]> {
@@ -75,13 +74,13 @@ class PushReader {
     return streams.take();
   }
 
-  /** Usual entries are no steps: a million take as long as others may wait. */
+  /** The fast path does not yield: a million entries fit in one time slice. */
   *#stream(end: number): Steps<RawStream> {
     let labelText = "";
     this.#pairs.startStream();
     for (let field = 0; this.#at < end; field++) {
       if (endsStep(field)) yield;
-      this.#at = readUsualEntries(this.#body, this.#at, end, this.#rows);
+      this.#at = readEntriesFast(this.#body, this.#at, end, this.#rows);
       if (this.#at === end) break;
       const tag = this.#tag(end);
       if (tag === TAG.entry) this.#entry(this.#span(end));
@@ -94,7 +93,7 @@ class PushReader {
   #entry(end: number): void {
     let seconds = 0;
     let nanos = 0;
-    // An empty line has no field, and must lie between its neighbours all the same.
+    // An empty line has no field, but its offset must still lie between its neighbours'.
     let start = this.#at;
     let stop = start;
     while (this.#at < end) {
@@ -200,7 +199,7 @@ class PushReader {
     return -(inverse + 1);
   }
 
-  /** Skips a field that we do not know; one of `known` numbers comes here when its wire type is wrong. */
+  /** Skips an unknown field. A `known` field number gets here only with the wrong wire type. */
   #skip(tag: number, end: number, known: readonly number[]): void {
     const number = Math.floor(tag / 8);
     const wire = tag & 7;
@@ -222,7 +221,7 @@ class PushReader {
     } else throw new BadRequest(`proto: illegal wireType ${wire}`);
   }
 
-  /** Groups are older than messages; nobody sends them, and every reader goes past them. */
+  /** Groups are deprecated, but decoders must still skip them. */
   #skipGroup(end: number): void {
     for (let depth = 1; depth > 0; ) {
       const wire = this.#tag(end) & 7;

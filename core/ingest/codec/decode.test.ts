@@ -1,6 +1,6 @@
 /**
- * The decoders of pushes. Random pushes are written by JSON.stringify and by the protobuf writer and
- * must come back; damaged bodies must be refused or read, never anything else.
+ * Tests the push decoders: random pushes must round-trip, and corrupt bodies must either decode or
+ * throw BadRequest.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,7 +11,7 @@ import { BadRequest } from "../../model/errors.ts";
 import { decodeJson } from "../distributor/testing/bodies.ts";
 import { decodeProto } from "./decode-proto.ts";
 import type { RawStream } from "./raw-stream.ts";
-import { setTime } from "./set-time.ts";
+import { setTime } from "./timestamp-column.ts";
 
 type Metadata = Record<string, string>;
 type Row = [time: bigint, line: string, metadata?: Metadata];
@@ -19,7 +19,7 @@ type Stream = [labels: string, rows: Row[]];
 
 const SECOND = 1_000_000_000n;
 const BOUNDS = { min: -(2n ** 63n), max: 2n ** 63n - 1n };
-/** Of metadata others are written anew; see metadata-name.test.ts. */
+/** Only names that metadata normalization leaves unchanged. */
 const name = fc.stringMatching(/^_?[a-z][a-z0-9]{0,3}_?$/);
 const metadata = fc.dictionary(name, fc.string({ unit: "binary", maxLength: 6 }), { maxKeys: 3 });
 const row: fc.Arbitrary<Row> = fc.oneof(
@@ -41,8 +41,8 @@ test("jsonSteps() reads what JSON.stringify writes", () => {
       };
       const decoded = decodeJson(utf8(JSON.stringify(body, null, space)));
       assert.deepEqual(
-        decoded.map(({ rows }) => rowsOf(rows)),
-        streams.map(([, rows]) => plain(rows)),
+        decoded.map(({ rows }) => toRows(rows)),
+        streams.map(([, rows]) => normalizeRows(rows)),
       );
     }),
     { seed: 2 },
@@ -55,11 +55,11 @@ test("decodeProto() reads what a client writes", () => {
     fc.property(fc.array(fc.tuple(labels, fc.array(row))), (streams) => {
       const decoded = decodeProto(encode(streams)).map(({ labelText, rows }) => [
         labelText,
-        rowsOf(rows),
+        toRows(rows),
       ]);
       assert.deepEqual(
         decoded,
-        streams.map(([text, rows]) => [text, plain(rows)]),
+        streams.map(([text, rows]) => [text, normalizeRows(rows)]),
       );
     }),
     { seed: 3 },
@@ -71,52 +71,52 @@ test("decodeProto() gives views of the body", () => {
   assert.equal(decodeProto(body)[0]!.rows.text, body);
 });
 
-test("setTime() equals arithmetic of 64 bits and stops at its ends", () => {
-  const given = (seconds: number, nanos: number) => {
+test("setTime() matches 64-bit arithmetic and clamps at its bounds", () => {
+  const check = (seconds: number, nanos: number) => {
     const times = new BigInt64Array(1);
     setTime(new Uint32Array(times.buffer), 0, seconds, nanos);
     const exact = BigInt(seconds) * 1_000_000_000n + BigInt(nanos);
     const want = exact > BOUNDS.max ? BOUNDS.max : exact < BOUNDS.min ? BOUNDS.min : exact;
     assert.equal(times[0], want, `${seconds} s ${nanos} ns`);
   };
-  given(9_223_372_036, 854_775_807);
-  given(9_223_372_036, 854_775_808);
-  given(-9_223_372_036, -854_775_808);
-  given(-9_223_372_037, 0);
-  given(-9_223_372_037, 145_224_191);
-  given(-9_223_372_037, 145_224_192);
-  given(-9_223_372_037, 145_224_193);
-  given(-9_223_372_038, 999_999_999);
-  given(-62_135_596_800, 0);
-  given(2 ** 62, 0);
-  given(0, -1);
+  check(9_223_372_036, 854_775_807);
+  check(9_223_372_036, 854_775_808);
+  check(-9_223_372_036, -854_775_808);
+  check(-9_223_372_037, 0);
+  check(-9_223_372_037, 145_224_191);
+  check(-9_223_372_037, 145_224_192);
+  check(-9_223_372_037, 145_224_193);
+  check(-9_223_372_038, 999_999_999);
+  check(-62_135_596_800, 0);
+  check(2 ** 62, 0);
+  check(0, -1);
   const seconds = fc.integer({ min: -9_223_372_036, max: 9_223_372_036 });
-  fc.assert(fc.property(seconds, fc.integer({ min: -(10 ** 9), max: 10 ** 9 }), given), {
+  fc.assert(fc.property(seconds, fc.integer({ min: -(10 ** 9), max: 10 ** 9 }), check), {
     seed: 4,
     numRuns: 500,
   });
 });
 
-test("jsonSteps() lets pass what Loki lets pass", () => {
-  const given = (text: string, want: [string, ReturnType<typeof rowsOf>][]) =>
+test("jsonSteps() accepts the irregular bodies that Loki accepts", () => {
+  const check = (text: string, want: [string, ReturnType<typeof toRows>][]) =>
     assert.deepEqual(
-      decodeJson(utf8(text)).map(({ labelText, rows }) => [labelText, rowsOf(rows)]),
+      decodeJson(utf8(text)).map(({ labelText, rows }) => [labelText, toRows(rows)]),
       want,
       text,
     );
-  given("{}", []);
-  given(" null ", []);
-  given('{"streams":null}', []);
-  given('{"streams":[]}', []);
-  given('{"streams":[{"stream":{"a":"b"},"values":null}]}', [['{a="b"}', []]]);
-  given('{"streams":[{"stream":null}]}', [["{}", []]]);
-  given('{"streams":[{"values":[["1"]],"stream":{"b":"2","a":"1"}}]}', [
+  check("{}", []);
+  check(" null ", []);
+  check('{"streams":null}', []);
+  check('{"streams":[]}', []);
+  check('{"streams":[{"stream":{"a":"b"},"values":null}]}', [['{a="b"}', []]]);
+  check('{"streams":[{"stream":null}]}', [["{}", []]]);
+  check('{"streams":[{"values":[["1"]],"stream":{"b":"2","a":"1"}}]}', [
     ['{a="1", b="2"}', [[1n, ""]]],
   ]);
-  given('{"streams":[{"stream":{},"values":[["-7","x",{},[1,{"a":null}]]]}]}', [
+  check('{"streams":[{"stream":{},"values":[["-7","x",{},[1,{"a":null}]]]}]}', [
     ["{}", [[-7n, "x"]]],
   ]);
-  given('{"streams":[{"stream":{},"values":[["1","x",null],["2","y",{"k":"v"}]]}]}', [
+  check('{"streams":[{"stream":{},"values":[["1","x",null],["2","y",{"k":"v"}]]}]}', [
     [
       "{}",
       [
@@ -125,20 +125,20 @@ test("jsonSteps() lets pass what Loki lets pass", () => {
       ],
     ],
   ]);
-  given('{"streams":[{"stream":{},"values":[["1","\\ud83d\\ude00\\ud83dx\\udE00\\/\\t"]]}]}', [
+  check('{"streams":[{"stream":{},"values":[["1","\\ud83d\\ude00\\ud83dx\\udE00\\/\\t"]]}]}', [
     ["{}", [[1n, "😀\ufffdx\ufffd/\t"]]],
   ]);
-  given(
+  check(
     '{"streams":[{"labels":"{a=\\"b\\"}","entries":[{"ts":"2023-10-28T03:00:00.5Z","line":"x"}]}]}',
     [['{a="b"}', [[1698462000_500000000n, "x"]]]],
   );
-  given('{"streams":[{"stream":{},"values":[["1","x"]],"values":[["2","y"]]}]}', [
+  check('{"streams":[{"stream":{},"values":[["1","x"]],"values":[["2","y"]]}]}', [
     ["{}", [[2n, "y"]]],
   ]);
 });
 
-test("jsonSteps() says where and what", () => {
-  const given = (text: string, want: string) =>
+test("jsonSteps() reports the offset and the expected token", () => {
+  const check = (text: string, want: string) =>
     assert.throws(
       () => decodeJson(utf8(text)),
       (error) =>
@@ -146,48 +146,48 @@ test("jsonSteps() says where and what", () => {
       text,
     );
   const values = (tuple: string) => `{"streams":[{"stream":{},"values":[${tuple}]}]}`;
-  given("", "byte 0: expected { of a push, the body ends there");
-  given("hello", 'byte 0: expected { of a push, found "hello"');
-  given('{"streams":"x"}', 'byte 11: expected [ of the streams, found "\\"x\\"}"');
-  given(values('[1,"a"]'), 'byte 36: expected a string for the timestamp, found "1,\\"a\\"]]}]}"');
-  given(values('["abc","a"]'), 'byte 37: expected decimal nanoseconds, found "abc\\",\\"a\\"]]}]"');
-  given(values('["",""]'), 'byte 37: expected decimal nanoseconds, found "\\",\\"\\"]]}]}"');
-  given(
+  check("", "byte 0: expected { of a push, the body ends there");
+  check("hello", 'byte 0: expected { of a push, found "hello"');
+  check('{"streams":"x"}', 'byte 11: expected [ of the streams, found "\\"x\\"}"');
+  check(values('[1,"a"]'), 'byte 36: expected a string for the timestamp, found "1,\\"a\\"]]}]}"');
+  check(values('["abc","a"]'), 'byte 37: expected decimal nanoseconds, found "abc\\",\\"a\\"]]}]"');
+  check(values('["",""]'), 'byte 37: expected decimal nanoseconds, found "\\",\\"\\"]]}]}"');
+  check(
     values('["9223372036854775808","a"]'),
     'byte 37: expected nanoseconds of at most 64 bits, found "922337203685"',
   );
-  given(values('["1",5]'), 'byte 40: expected a string for the line, found "5]]}]}"');
-  given(values('["1","a",5]'), 'byte 44: expected { of structured metadata, found "5]]}]}"');
-  given(values("[]"), 'byte 36: expected a string for the timestamp, found "]]}]}"');
-  given(values('["1","a",]'), 'byte 44: expected { of structured metadata, found "]]}]}"');
-  given(values('["1","\\x"]'), 'byte 41: expected an escape of JSON, found "\\\\x\\"]]}]}"');
-  given(
+  check(values('["1",5]'), 'byte 40: expected a string for the line, found "5]]}]}"');
+  check(values('["1","a",5]'), 'byte 44: expected { of structured metadata, found "5]]}]}"');
+  check(values("[]"), 'byte 36: expected a string for the timestamp, found "]]}]}"');
+  check(values('["1","a",]'), 'byte 44: expected { of structured metadata, found "]]}]}"');
+  check(values('["1","\\x"]'), 'byte 41: expected an escape of JSON, found "\\\\x\\"]]}]}"');
+  check(
     values('["1","a",{"k":1}]'),
     'byte 49: expected a string for the value of structured metadata, found "1}]]}]}"',
   );
-  given('{"streams":[{"stream":{"a":01}}]}', 'byte 27: expected a value, found "01}}]}"');
-  given('{"streams":[{"stream":{"a":[,]}}]}', 'byte 28: expected a value, found ",]}}]}"');
-  given('{"streams":[]}{', 'byte 14: expected nothing after the end, found "{"');
-  given('{"a":01}', 'byte 5: expected a value, found "01}"');
-  given(`{"a":${"[".repeat(200)}`, "byte 106: values nested deeper than 100");
-  given(
+  check('{"streams":[{"stream":{"a":01}}]}', 'byte 27: expected a value, found "01}}]}"');
+  check('{"streams":[{"stream":{"a":[,]}}]}', 'byte 28: expected a value, found ",]}}]}"');
+  check('{"streams":[]}{', 'byte 14: expected nothing after the end, found "{"');
+  check('{"a":01}', 'byte 5: expected a value, found "01}"');
+  check(`{"a":${"[".repeat(200)}`, "byte 106: values nested deeper than 100");
+  check(
     '{"streams":[{"stream":{"app":"x"},"values":[["1',
     'byte 47: expected the closing ", the body ends there',
   );
 });
 
-test("decodeProto() refuses in the words of Go's protobuf", () => {
-  const given = (bytes: number[] | Uint8Array, want: string) =>
+test("decodeProto() rejects with the error texts of Go's protobuf", () => {
+  const check = (bytes: number[] | Uint8Array, want: string) =>
     assert.throws(
       () => decodeProto(Uint8Array.from(bytes)),
       (error) => error instanceof BadRequest && error.message === want,
     );
-  given(utf8("garbage garbage"), "proto: illegal wireType 7"); // Recorded, fixtures/push/README.md.
-  given([0x0a, 0x05, 0x0a], "unexpected EOF");
-  given([0x0a], "unexpected EOF");
-  given([0x08, 0x01], "proto: wrong wireType = 0 for field 1");
-  given([0x00, 0x01], "proto: illegal tag 0 (wire type 0)");
-  given([0x0a, ...Array.from({ length: 11 }, () => 0xff)], "proto: integer overflow");
+  check(utf8("garbage garbage"), "proto: illegal wireType 7"); // Recorded, fixtures/push/README.md.
+  check([0x0a, 0x05, 0x0a], "unexpected EOF");
+  check([0x0a], "unexpected EOF");
+  check([0x08, 0x01], "proto: wrong wireType = 0 for field 1");
+  check([0x00, 0x01], "proto: illegal tag 0 (wire type 0)");
+  check([0x0a, ...Array.from({ length: 11 }, () => 0xff)], "proto: integer overflow");
 });
 
 test("a damaged body gives BadRequest or streams, never anything else", () => {
@@ -202,28 +202,29 @@ test("a damaged body gives BadRequest or streams, never anything else", () => {
       ],
     }),
   );
-  for (const [decode, sound] of [
+  for (const [decode, valid] of [
     [decodeJson, json],
     [decodeProto, encode([["{}", rows]])],
   ] as const) {
-    for (let size = 0; size < sound.length; size++) tried(() => decode(sound.slice(0, size)));
-    for (let bit = 0; bit < 8 * sound.length; bit++) {
-      const damaged = sound.slice();
+    for (let size = 0; size < valid.length; size++)
+      assertDecodesOrRejects(() => decode(valid.slice(0, size)));
+    for (let bit = 0; bit < 8 * valid.length; bit++) {
+      const damaged = valid.slice();
       damaged[bit >> 3]! ^= 1 << (bit & 7);
-      tried(() => decode(damaged));
+      assertDecodesOrRejects(() => decode(damaged));
     }
   }
 });
 
-function tried(decode: () => RawStream[]): void {
+function assertDecodesOrRejects(decode: () => RawStream[]): void {
   try {
-    for (const { rows } of decode()) rowsOf(rows);
+    for (const { rows } of decode()) toRows(rows);
   } catch (error) {
     assert.ok(error instanceof BadRequest, String(error));
   }
 }
 
-function rowsOf({ rows, times, text, starts, ends, metadata }: RawStream["rows"]): Row[] {
+function toRows({ rows, times, text, starts, ends, metadata }: RawStream["rows"]): Row[] {
   return Array.from({ length: rows }, (_, index): Row => {
     assert.ok(starts[index]! <= ends[index]! && ends[index]! <= text.length);
     const line = fromUtf8(text, starts[index], ends[index]);
@@ -237,9 +238,8 @@ function rowsOf({ rows, times, text, starts, ends, metadata }: RawStream["rows"]
   });
 }
 
-/** Rows as they come back: empty metadata is none. */
-/** As they are stored: without values that are empty. */
-function plain(rows: Row[]): Row[] {
+/** Returns the rows as decoded, without empty metadata values. */
+function normalizeRows(rows: Row[]): Row[] {
   return rows.map(([time, line, object = {}]) => {
     const pairs = Object.entries(object).filter(([, value]) => value !== "");
     return pairs.length === 0 ? [time, line] : [time, line, Object.fromEntries(pairs)];
@@ -253,8 +253,8 @@ function encode(streams: readonly Stream[]): Uint8Array {
     for (const [time, line, object = {}] of rows) {
       // Nanoseconds count up from a second, before 1970 too.
       const nanos = ((time % SECOND) + SECOND) % SECOND;
-      const moment = new ProtoWriter().int64(1, (time - nanos) / SECOND).int64(2, nanos);
-      const entry = new ProtoWriter().message(1, moment).string(2, line);
+      const timestamp = new ProtoWriter().int64(1, (time - nanos) / SECOND).int64(2, nanos);
+      const entry = new ProtoWriter().message(1, timestamp).string(2, line);
       for (const [key, value] of Object.entries(object)) {
         entry.message(3, new ProtoWriter().string(1, key).string(2, value));
       }

@@ -7,14 +7,16 @@ import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { type Block, lineBytes, type MetadataColumn } from "../../model/block.ts";
 import type { PushStream } from "../../model/push.ts";
 
-/** What an entry usually takes beside its line: buffers that grow cost more than all the rest. */
+/**
+ * The typical overhead of an entry. Buffers are presized because growing them dominates the cost.
+ */
 const ENTRY_BYTES = 24;
 
-/** Scratch, for streams that are not large: fresh memory costs as much as what is written to it. */
-const KEPT_BYTES = 512 << 10;
-let kept: ByteWriter | undefined;
-const front = new ByteWriter(32);
-const back = new ByteWriter(256);
+/** Streams up to this size reuse a scratch buffer, since allocating costs as much as writing. */
+const SCRATCH_BYTES_MAX = 512 << 10;
+let scratch: ByteWriter | undefined;
+const prefix = new ByteWriter(32);
+const suffix = new ByteWriter(256);
 
 export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuffer> {
   const sizes = streams.map(
@@ -22,7 +24,8 @@ export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuff
   );
   const out = new ByteWriter(sizes.reduce((sum, size) => sum + size, 0));
   const largest = sizes.reduce((most, size) => Math.max(most, size), 0);
-  const stream = largest > KEPT_BYTES ? new ByteWriter(largest) : (kept ??= new ByteWriter());
+  const stream =
+    largest > SCRATCH_BYTES_MAX ? new ByteWriter(largest) : (scratch ??= new ByteWriter());
   for (const { labels, labelText, rows } of streams) {
     stream.reset();
     stream.u8(0x0a);
@@ -33,8 +36,8 @@ export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuff
       stream.u8(0x18);
       stream.uvarint64(hash);
     }
-    // Metadata has made it so.
-    if (stream.size > 2 * KEPT_BYTES) kept = undefined;
+    // Drops a scratch buffer that metadata has grown too large.
+    if (stream.size > 2 * SCRATCH_BYTES_MAX) scratch = undefined;
     out.u8(0x0a);
     out.uvarint(stream.size);
     out.raw(stream.view());
@@ -42,36 +45,41 @@ export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuff
   return out.view();
 }
 
-/** What stands before and behind a line is written apart, to know its size: the line is copied once. */
+/**
+ * The fields before and after a line are encoded separately to learn the entry's size, so the line
+ * is copied once.
+ */
 function writeEntries(out: ByteWriter, rows: Block): void {
   const { starts, ends, metadata } = rows;
   const text = toDataView(rows.text);
   const lanes = toLanes(rows.times);
   const symbols = metadata && new EncodedSymbols(metadata.symbols);
-  back.reset();
+  suffix.reset();
   for (let row = 0; row < rows.rows; row++) {
-    front.reset();
-    writeTime(front, lanes[2 * row]!, lanes[2 * row + 1]! | 0);
+    prefix.reset();
+    writeTime(prefix, lanes[2 * row]!, lanes[2 * row + 1]! | 0);
     const size = ends[row]! - starts[row]!;
     if (size > 0) {
-      front.u8(0x12);
-      front.uvarint(size);
+      prefix.u8(0x12);
+      prefix.uvarint(size);
     }
     if (metadata !== undefined) {
-      back.reset();
-      writePairs(back, metadata, row, symbols!);
+      suffix.reset();
+      writePairs(suffix, metadata, row, symbols!);
     }
     out.u8(0x12);
-    out.uvarint(front.size + size + back.size);
-    out.append(front);
+    out.uvarint(prefix.size + size + suffix.size);
+    out.append(prefix);
     out.copy(text, starts[row]!, ends[row]!);
-    if (metadata !== undefined) out.append(back);
+    if (metadata !== undefined) out.append(suffix);
   }
 }
 
 const SECOND = 1_000_000_000;
 
-/** Seconds and what is left of them, from two halves: the quotient is taken in parts that stay below 2^53. */
+/**
+ * Splits two 32-bit halves into seconds and nanoseconds, dividing in steps that stay below 2^53.
+ */
 function writeTime(out: ByteWriter, low: number, high: number): void {
   const upper = high * 4096 + Math.floor(low / 0x100000);
   const seconds = Math.floor(upper / SECOND);
@@ -117,7 +125,7 @@ function writePairs(
   }
 }
 
-/** With its tag. An empty text has no field. */
+/** Includes the tag. An empty string has no field. */
 function fieldSize(written: number): number {
   return written === 1 ? 0 : 1 + written;
 }

@@ -1,7 +1,4 @@
-/**
- * Label sets by the text they came as. Clients send the same few texts for hours; parsing, sorting
- * and printing happen once for each.
- */
+/** Caches parsed label sets by their source text, since clients send the same texts for hours. */
 
 import { internLabels } from "../../lib/labels/intern.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
@@ -14,14 +11,14 @@ export interface ParsedLabels {
   readonly text: string;
 }
 
-/** Characters of text that a cache keeps: some 50,000 label sets of a Kubernetes cluster. */
+/** The capacity in characters: about 50,000 Kubernetes label sets. */
 const CHARS_MAX = 8 * 1024 * 1024;
 
-/** A text longer than this is not kept: it would push thousands of others out. */
+/** A longer text is not cached, since it would evict thousands of others. */
 const TEXT_MAX = 64 * 1024;
 
 export class LabelCache {
-  /** In the order of their coming, so the first is the oldest. */
+  /** In insertion order, oldest first. */
   readonly #sets = new Map<string, ParsedLabels>();
   readonly #charsMax: number;
   #chars = 0;
@@ -32,17 +29,17 @@ export class LabelCache {
 
   /** Throws BadRequest when the text is no label set. */
   get(text: string): ParsedLabels {
-    const known = this.#sets.get(text);
-    if (known !== undefined) return known;
+    const cached = this.#sets.get(text);
+    if (cached !== undefined) return cached;
     const labels = internLabels(parseLabels(text));
     const canonical = printLabels(labels);
-    // Most clients send it as we print it: then one text serves as both.
+    // Most clients send the canonical form, so the key's string is shared.
     const set = { labels, text: canonical === text ? text : canonical };
-    if (text.length <= TEXT_MAX) this.#keep(text, set);
+    if (text.length <= TEXT_MAX) this.#insert(text, set);
     return set;
   }
 
-  #keep(text: string, set: ParsedLabels): void {
+  #insert(text: string, set: ParsedLabels): void {
     this.#sets.set(text, set);
     this.#chars += text.length;
     for (const oldest of this.#sets.keys()) {

@@ -5,7 +5,7 @@ const TOKEN = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]*/;
 const PARAMETER =
   /^\s*;\s*[!#$%&'*+\-.^_`|~0-9A-Za-z]+=(?:[!#$%&'*+\-.^_`|~0-9A-Za-z]+|"(?:[^"\\]|\\.)*")/;
 
-/** `application/json` of `application/json; charset=utf-8`. Throws BadRequest in Go's words. */
+/** Returns the media type without parameters. Throws BadRequest with Go's error texts. */
 export function parseMediaType(header: string): string {
   const [before = ""] = header.split(";", 1);
   const type = before.trim().toLowerCase();
@@ -14,7 +14,7 @@ export function parseMediaType(header: string): string {
   for (let match = PARAMETER.exec(rest); match !== null; match = PARAMETER.exec(rest)) {
     rest = rest.slice(match[0].length);
   }
-  // A lone semicolon at the end is let pass.
+  // A trailing semicolon is allowed.
   if (!/^\s*;?\s*$/.test(rest)) throw new BadRequest("mime: invalid media parameter");
   return type;
 }

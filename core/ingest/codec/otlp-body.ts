@@ -1,4 +1,4 @@
-/** From the body of a push over OTLP/HTTP to streams. */
+/** Decompresses an OTLP/HTTP body and picks its decoder. */
 import type { Steps } from "../../lib/concurrency/steps.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Codecs } from "../../ports/codecs.ts";
@@ -7,19 +7,22 @@ import { otlpJsonSteps } from "./otlp-json.ts";
 import { otlpProtoSteps } from "./otlp-proto.ts";
 import type { OtlpStreams } from "./otlp-streams.ts";
 
-/** Decompresses the body, and gives the steps that read it. Both throw BadRequest on what is no such push, LimitExceeded (413) on what is larger than `sizeMax` bytes. */
+/**
+ * Returns the steps that decode the body. Throws BadRequest for invalid input, and LimitExceeded
+ * (413) above `sizeMax` bytes.
+ */
 export async function openOtlpBody(
   body: PushBody,
-  into: OtlpStreams,
+  builder: OtlpStreams,
   codecs: Codecs,
   sizeMax: number,
 ): Promise<OpenBody<void>> {
-  const decode = decoderOf(body.contentType);
-  const bytes = await unpack(body, codecs, sizeMax);
-  return { size: bytes.length, steps: decode(bytes, into) };
+  const decode = selectDecoder(body.contentType);
+  const bytes = await decompress(body, codecs, sizeMax);
+  return { size: bytes.length, steps: decode(bytes, builder) };
 }
 
-function decoderOf(contentType: string): (bytes: Uint8Array, into: OtlpStreams) => Steps {
+function selectDecoder(contentType: string): (bytes: Uint8Array, builder: OtlpStreams) => Steps {
   const [type = ""] = contentType.split(";", 1);
   switch (type.trim().toLowerCase()) {
     case "application/x-protobuf":
@@ -31,7 +34,7 @@ function decoderOf(contentType: string): (bytes: Uint8Array, into: OtlpStreams) 
   }
 }
 
-async function unpack(body: PushBody, codecs: Codecs, sizeMax: number): Promise<Uint8Array> {
+async function decompress(body: PushBody, codecs: Codecs, sizeMax: number): Promise<Uint8Array> {
   const { bytes, contentEncoding } = body;
   switch (contentEncoding) {
     case "":

@@ -1,10 +1,10 @@
-/** The members of OpenTelemetry's JSON of logs, in each form that proto3 lets them have. `what` is for the error. */
+/** Reads OTLP JSON fields in every form that proto3 allows. `what` names the field in errors. */
 
 import { fromBase64 } from "../../lib/bytes/text.ts";
 import type { Steps } from "../../lib/concurrency/steps.ts";
-import type { JsonScanner } from "./json-scan.ts";
+import type { JsonScanner } from "./json-scanner.ts";
 import type { Lanes } from "./otlp-record.ts";
-import { setTime } from "./set-time.ts";
+import { setTime } from "./timestamp-column.ts";
 
 /** Scratch. */
 const TIME = new Uint32Array(2);
@@ -23,7 +23,7 @@ export class JsonMembers {
   *headThenList({ head, readHead, noHead, list, item }: HeadThenList): Steps {
     const json = this.#json;
     let hasHead = false;
-    const waiting: number[] = [];
+    const deferredOffsets: number[] = [];
     for (const key of this.keys(`what has a ${head}`)) {
       if (key === head) {
         hasHead = true;
@@ -31,13 +31,13 @@ export class JsonMembers {
       } else if (key !== list) json.skip();
       else if (hasHead) yield* this.longList(list, item);
       else {
-        waiting.push(json.at);
-        json.pass();
+        deferredOffsets.push(json.at);
+        json.skipRaw();
       }
     }
     if (!hasHead) noHead();
     const end = json.at;
-    for (const at of waiting) {
+    for (const at of deferredOffsets) {
       json.at = at;
       yield* this.longList(list, item);
     }
@@ -55,7 +55,7 @@ export class JsonMembers {
     }
   }
 
-  /** A list of which each item is a step, or several. */
+  /** Reads a list, yielding after each item. */
   *longList(what: string, item: () => Steps | undefined): Steps {
     const json = this.#json;
     if (json.null()) return;
@@ -72,7 +72,7 @@ export class JsonMembers {
     return name.includes("_") ? camelCase(name) : name;
   }
 
-  /** Goes over the members of an object; those that `read` does not know are skipped. `null` stands for none. */
+  /** Visits an object's members, skipping null ones and those for which `read` returns false. */
   object(what: string, read: (key: string) => boolean): void {
     const json = this.#json;
     if (json.null()) return;
@@ -98,28 +98,28 @@ export class JsonMembers {
   id(what: string): string {
     const id = this.text(what).toLowerCase();
     if (!/^[0-9a-f]*$/.test(id) || id.length % 2 !== 0)
-      throw this.#notThis(`${what} in hexadecimal`);
+      throw this.#invalid(`${what} in hexadecimal`);
     return /^0*$/.test(id) ? "" : id;
   }
 
   bytes(): Uint8Array {
     const text = this.text("bytes in base64").replaceAll("-", "+").replaceAll("_", "/");
     const bytes = fromBase64(text);
-    if (bytes === undefined) throw this.#notThis("bytes in base64");
+    if (bytes === undefined) throw this.#invalid("bytes in base64");
     return bytes;
   }
 
   /** Nanoseconds as a text or as a number. */
   time(): Lanes {
     const text = this.#json.scalar("nanoseconds");
-    if (!/^\d{1,20}$/.test(text)) throw this.#notThis("decimal nanoseconds");
+    if (!/^\d{1,20}$/.test(text)) throw this.#invalid("decimal nanoseconds");
     setTime(TIME, 0, Number(text.slice(0, -9)), Number(text.slice(-9)));
     return [TIME[0]!, TIME[1]!];
   }
 
   integer(): bigint {
     const text = this.#json.scalar("a whole number");
-    if (!/^-?\d{1,20}$/.test(text)) throw this.#notThis("a whole number");
+    if (!/^-?\d{1,20}$/.test(text)) throw this.#invalid("a whole number");
     return BigInt.asIntN(64, BigInt(text));
   }
 
@@ -128,7 +128,7 @@ export class JsonMembers {
     const special = SPECIAL.get(text);
     if (special !== undefined) return special;
     const value = Number(text);
-    if (text === "" || Number.isNaN(value)) throw this.#notThis(what);
+    if (text === "" || Number.isNaN(value)) throw this.#invalid(what);
     return value;
   }
 
@@ -137,16 +137,16 @@ export class JsonMembers {
     const text = this.#json.scalar("a severity's number");
     const named = SEVERITY.exec(text);
     if (named === null && !(/^\d{1,10}$/.test(text) && Number(text) <= INT32_MAX))
-      throw this.#notThis("a severity's number");
+      throw this.#invalid("a severity's number");
     if (named === null) return Number(text);
     if (named[1] === "UNSPECIFIED") return 0;
     return 4 * SEVERITIES.indexOf(named[1]!) + Number(named[2] || 1);
   }
 
-  /** For a value that was read and is not what it must be. */
-  #notThis(wanted: string): Error {
+  /** Creates the error for the value just read. */
+  #invalid(expected: string): Error {
     this.#json.at = this.#json.start;
-    return this.#json.unexpected(wanted);
+    return this.#json.unexpected(expected);
   }
 }
 

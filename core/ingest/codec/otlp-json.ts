@@ -3,31 +3,34 @@
  * .proto file, 64-bit numbers as texts or numbers, enums as numbers or names; but ids are hexadecimal.
  */
 import type { Steps } from "../../lib/concurrency/steps.ts";
-import { JsonScanner } from "./json-scan.ts";
+import { JsonScanner } from "./json-scanner.ts";
 import { JsonMembers } from "./otlp-json-members.ts";
-import { type OtlpRecord, plainRecord } from "./otlp-record.ts";
+import { createEmptyRecord, type OtlpRecord } from "./otlp-record.ts";
 import type { OtlpStreams } from "./otlp-streams.ts";
 import { OTLP_DEPTH_MAX, type OtlpMap, type OtlpValue } from "./otlp-value.ts";
 
 const BRACE = 0x7b;
 
-/** Throws BadRequest that says at which byte what was wanted. The body is changed; lines are copied out of it. */
-export function otlpJsonSteps(body: Uint8Array, into: OtlpStreams): Steps {
-  return new Reader(body, into).requests();
+/**
+ * Throws BadRequest with the byte offset and the expected token. The body is modified; lines are
+ * copied out of it.
+ */
+export function otlpJsonSteps(body: Uint8Array, builder: OtlpStreams): Steps {
+  return new Reader(body, builder).requests();
 }
 
 class Reader {
   readonly #json: JsonScanner;
   readonly #members: JsonMembers;
-  readonly #into: OtlpStreams;
+  readonly #builder: OtlpStreams;
 
-  constructor(body: Uint8Array, into: OtlpStreams) {
+  constructor(body: Uint8Array, builder: OtlpStreams) {
     this.#json = new JsonScanner(body);
     this.#members = new JsonMembers(this.#json);
-    this.#into = into;
+    this.#builder = builder;
   }
 
-  /** One request, or several after one another. Other text at the end is let pass, as Loki does. */
+  /** Reads one or more concatenated requests. Like Loki, it ignores other trailing text. */
   *requests(): Steps {
     do {
       for (const key of this.#members.keys("a request")) {
@@ -41,7 +44,7 @@ class Reader {
     return this.#members.headThenList({
       head: "resource",
       readHead: () => this.#resource(),
-      noHead: () => this.#into.resource(new Map(), 0),
+      noHead: () => this.#builder.resource(new Map(), 0),
       list: "scopeLogs",
       item: () => this.#scopeLogs(),
     });
@@ -52,7 +55,7 @@ class Reader {
     return this.#members.headThenList({
       head: "scope",
       readHead: () => this.#scope(),
-      noHead: () => this.#into.scope(none),
+      noHead: () => this.#builder.scope(none),
       list: "logRecords",
       item: () => this.#record(),
     });
@@ -67,7 +70,7 @@ class Reader {
       else return false;
       return true;
     });
-    this.#into.resource(attributes, dropped);
+    this.#builder.resource(attributes, dropped);
   }
 
   #scope(): void {
@@ -81,11 +84,11 @@ class Reader {
       else return false;
       return true;
     });
-    this.#into.scope({ ...found, attributes });
+    this.#builder.scope({ ...found, attributes });
   }
 
   #record(): undefined {
-    const found = plainRecord();
+    const found = createEmptyRecord();
     this.#members.object("a log record", (key) => {
       switch (key) {
         case "timeUnixNano":
@@ -125,10 +128,10 @@ class Reader {
           return false;
       }
     });
-    this.#into.record(found);
+    this.#builder.record(found);
   }
 
-  /** `{"stringValue":"…"}` stays where it is; other bodies are values. */
+  /** Returns a string body as a byte range, and any other body as a decoded value. */
   #body(): OtlpRecord["body"] {
     const json = this.#json;
     let body: OtlpRecord["body"] = null;
@@ -138,7 +141,7 @@ class Reader {
         body = { bytes: json.bytes, start: json.start, end: json.end };
         return true;
       }
-      const value = this.#valueOf(key, 0);
+      const value = this.#readAnyValue(key, 0);
       if (value !== undefined) body = value;
       return value !== undefined;
     });
@@ -148,7 +151,7 @@ class Reader {
   #attributes(depth: number): OtlpMap {
     const attributes = new Map<string, OtlpValue>();
     this.#members.list("attributes", () => {
-      this.#into.values.add();
+      this.#builder.values.add();
       let name = "";
       let value: OtlpValue = null;
       this.#members.object("an attribute", (key) => {
@@ -168,15 +171,15 @@ class Reader {
     }
     let value: OtlpValue = null;
     this.#members.object("a value", (key) => {
-      const found = this.#valueOf(key, depth);
+      const found = this.#readAnyValue(key, depth);
       if (found !== undefined) value = found;
       return found !== undefined;
     });
     return value;
   }
 
-  /** The value that a member of `AnyValue` has; undefined, and nothing is read, when it is no member of it. */
-  #valueOf(key: string, depth: number): OtlpValue | undefined {
+  /** Reads a member of `AnyValue`. Returns undefined, without reading, for any other key. */
+  #readAnyValue(key: string, depth: number): OtlpValue | undefined {
     switch (key) {
       case "stringValue":
         return this.#members.text("a text");
@@ -192,7 +195,7 @@ class Reader {
         const items: OtlpValue[] = [];
         this.#values("an array", () =>
           this.#members.list("the values", () => {
-            this.#into.values.add();
+            this.#builder.values.add();
             items.push(this.#value(depth + 1));
           }),
         );

@@ -1,4 +1,4 @@
-/** The fields of OpenTelemetry's protobuf of logs: their numbers, and how a cursor reads them or goes past them. */
+/** The field tags of OTLP logs in protobuf, and a reader for their values. */
 
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { WIRE } from "../../lib/bytes/proto.ts";
@@ -46,7 +46,7 @@ export const FIELD = {
 
 type Spans = [start: number, end: number][];
 
-/** `end` is always where the message ends that the cursor is in. All throw Corrupt. */
+/** `end` is always the end of the enclosing message. Invalid input throws Corrupt. */
 export class ProtoFields {
   readonly cursor: ByteCursor;
   readonly #body: Uint8Array;
@@ -57,7 +57,7 @@ export class ProtoFields {
     this.#body = body;
   }
 
-  /** Calls `read` at each field, which goes past it. */
+  /** Calls `read` for each field. It must consume the value. */
   fields(end: number, read: (tag: number, end: number) => void): void {
     const cursor = this.cursor;
     while (cursor.at < end) {
@@ -79,7 +79,7 @@ export class ProtoFields {
     }
   }
 
-  /** Where the fields of two kinds are; goes to the end. */
+  /** Scans to `end` and returns the byte ranges of the fields with each of two tags. */
   split(end: number, items: "scopes" | "records", ...tags: [number, number]): [Spans, Spans] {
     const spans: [Spans, Spans] = [[], []];
     this.fields(end, (tag) => {
@@ -124,7 +124,7 @@ export class ProtoFields {
   }
 
   lanes(end: number): Lanes {
-    this.#want(8, end);
+    this.#require(8, end);
     return [this.cursor.u32le(), this.cursor.u32le()];
   }
 
@@ -132,7 +132,7 @@ export class ProtoFields {
     return new Float64Array(Uint32Array.from(this.lanes(end)).buffer)[0]!;
   }
 
-  #want(size: number, end: number): void {
+  #require(size: number, end: number): void {
     if (this.cursor.at + size > end) throw new Corrupt("unexpected EOF");
   }
 
@@ -162,7 +162,7 @@ export class ProtoFields {
     }
   }
 
-  /** Groups are older than messages; nobody sends them, and every reader goes past them. */
+  /** Groups are deprecated, but decoders must still skip them. */
   #skipGroup(end: number): void {
     for (let depth = 1; depth > 0; ) {
       const wire = this.cursor.uvarint() & 7;

@@ -7,7 +7,7 @@ import type { ByteCursor } from "../../lib/bytes/cursor.ts";
 import type { Steps } from "../../lib/concurrency/steps.ts";
 import { BadRequest, Corrupt } from "../../model/errors.ts";
 import { FIELD, ProtoFields } from "./otlp-proto-fields.ts";
-import { type OtlpRecord, plainRecord } from "./otlp-record.ts";
+import { createEmptyRecord, type OtlpRecord } from "./otlp-record.ts";
 import type { OtlpScope, OtlpStreams } from "./otlp-streams.ts";
 import { OTLP_DEPTH_MAX, type OtlpMap, type OtlpValue } from "./otlp-value.ts";
 
@@ -25,13 +25,13 @@ class Reader {
   readonly #body: Uint8Array;
   readonly #proto: ProtoFields;
   readonly #cursor: ByteCursor;
-  readonly #into: OtlpStreams;
+  readonly #builder: OtlpStreams;
 
   constructor(body: Uint8Array, into: OtlpStreams) {
     this.#body = body;
     this.#proto = new ProtoFields(body);
     this.#cursor = this.#proto.cursor;
-    this.#into = into;
+    this.#builder = into;
   }
 
   *request(): Steps {
@@ -44,7 +44,7 @@ class Reader {
     }
   }
 
-  /** The resource goes before its records, wherever it stands. */
+  /** Reads the resource before its records, whatever the field order. */
   *#resourceLogs(end: number): Steps {
     const [resource, scopes] = this.#proto.split(end, "scopes", FIELD.resource, FIELD.scopeLogs);
     const attributes = new Map<string, OtlpValue>();
@@ -54,7 +54,7 @@ class Reader {
       else if (tag === FIELD.resourceDropped) dropped = this.#cursor.uvarint();
       else this.#proto.skip(tag, stop);
     });
-    this.#into.resource(attributes, dropped);
+    this.#builder.resource(attributes, dropped);
     for (const [start, stop] of scopes) {
       this.#cursor.at = start;
       yield* this.#scopeLogs(stop);
@@ -74,7 +74,7 @@ class Reader {
       else if (tag === FIELD.scopeDropped) found.dropped = this.#cursor.uvarint();
       else this.#proto.skip(tag, stop);
     });
-    this.#into.scope({ ...found, attributes } satisfies OtlpScope);
+    this.#builder.scope({ ...found, attributes } satisfies OtlpScope);
     for (const [start, stop] of records) {
       this.#cursor.at = start;
       this.#record(stop);
@@ -85,7 +85,7 @@ class Reader {
 
   #record(end: number): void {
     const cursor = this.#cursor;
-    const found = plainRecord();
+    const found = createEmptyRecord();
     const attributes = new Map<string, OtlpValue>();
     found.attributes = attributes;
     this.#proto.fields(end, (tag, stop) => {
@@ -127,10 +127,10 @@ class Reader {
           this.#proto.skip(tag, stop);
       }
     });
-    this.#into.record(found);
+    this.#builder.record(found);
   }
 
-  /** A body that is a text stays where it is. */
+  /** Returns a string body as a byte range, without decoding it. */
   #line(end: number): OtlpRecord["body"] {
     const start = this.#cursor.at;
     if (start < end && this.#body[start] === FIELD.text) {
@@ -147,7 +147,7 @@ class Reader {
   }
 
   #keyValue(end: number, into: Map<string, OtlpValue>, depth: number): void {
-    this.#into.values.add();
+    this.#builder.values.add();
     let key = "";
     let value: OtlpValue = null;
     this.#proto.fields(end, (tag, stop) => {
@@ -197,7 +197,7 @@ class Reader {
     const items: OtlpValue[] = [];
     this.#proto.fields(end, (tag, stop) => {
       if (tag === FIELD.item) {
-        this.#into.values.add();
+        this.#builder.values.add();
         items.push(this.#value(this.#proto.span(stop), depth));
       } else this.#proto.skip(tag, stop);
     });

@@ -1,4 +1,4 @@
-/** A record of OpenTelemetry's logs as both of its readers give it, and which of its parts become metadata. */
+/** The OTLP log record that both decoders produce, and its mapping to metadata. */
 import { toHex } from "../../lib/bytes/text.ts";
 import type { OtlpMap, OtlpValue } from "./otlp-value.ts";
 
@@ -10,7 +10,7 @@ export interface OtlpRecord {
   readonly observed: Lanes;
   readonly severityNumber: number;
   readonly severityText: string;
-  /** A text as bytes of the body, another value as what it is. */
+  /** A byte range for a string body, otherwise the decoded value. */
   readonly body: { readonly bytes: Uint8Array; start: number; end: number } | OtlpValue;
   readonly attributes: OtlpMap;
   readonly dropped: number;
@@ -24,8 +24,7 @@ export interface OtlpRecord {
 const NO_TIME: Lanes = [0, 0];
 const NO_ATTRIBUTES: OtlpMap = new Map();
 
-/** A record that says nothing, for a reader to fill. */
-export function plainRecord() {
+export function createEmptyRecord() {
   return {
     time: NO_TIME,
     observed: NO_TIME,
@@ -41,10 +40,10 @@ export function plainRecord() {
   };
 }
 
-/** The parts of a record that are no attributes. */
+/** Adds the record's non-attribute fields as metadata. */
 export function addFields(record: OtlpRecord, into: Map<string, string>): void {
   const { time, observed, severityNumber, severityText, dropped, flags } = record;
-  // Without a time of its own a record has the one at which it was observed.
+  // Without a timestamp, the observed time becomes the entry's time instead.
   if (isSet(time) && isSet(observed)) {
     into.set("observed_timestamp", String((BigInt(observed[1]) << 32n) | BigInt(observed[0])));
   }

@@ -14,7 +14,7 @@ export interface OtlpRules {
 }
 
 /** The rules of a tenant, made once for each configuration. */
-export function otlpRulesOf(config: OtlpConfig): OtlpRules {
+export function compileOtlpRules(config: OtlpConfig): OtlpRules {
   let rules = RULES.get(config);
   if (rules === undefined) {
     rules = {
@@ -28,13 +28,12 @@ export function otlpRulesOf(config: OtlpConfig): OtlpRules {
   return rules;
 }
 
-/** Limits are objects that stay until they are reloaded. */
+/** A configuration object keeps its identity until limits are reloaded. */
 const RULES = new WeakMap<OtlpConfig, OtlpRules>();
 
 export class AttributeRules {
   readonly #rules: readonly Rule[];
-  /** What was decided of names that came. */
-  readonly #known = new Map<string, OtlpAction>();
+  readonly #cache = new Map<string, OtlpAction>();
 
   constructor(rules: readonly OtlpRule[]) {
     this.#rules = rules.map(({ action, attributes, regex }) => ({
@@ -44,14 +43,15 @@ export class AttributeRules {
     }));
   }
 
-  /** What the first rule says that fits an attribute, by its name or its pattern. */
-  of(name: string): OtlpAction {
+  /** Returns the action of the first rule that matches by name or regex. */
+  actionFor(name: string): OtlpAction {
     if (this.#rules.length === 0) return "structured_metadata";
-    const known = this.#known.get(name);
-    if (known !== undefined) return known;
+    const cached = this.#cache.get(name);
+    if (cached !== undefined) return cached;
     const rule = this.#rules.find(({ names, regex }) => names.has(name) || regex?.test(name));
     const action = rule?.action ?? "structured_metadata";
-    if (this.#known.size < KNOWN_MAX && name.length <= NAME_MAX) this.#known.set(name, action);
+    if (this.#cache.size < CACHED_NAMES_MAX && name.length <= NAME_MAX)
+      this.#cache.set(name, action);
     return action;
   }
 }
@@ -62,6 +62,6 @@ interface Rule {
   readonly regex: Regex | undefined;
 }
 
-/** Names that are remembered, and characters of one. */
-const KNOWN_MAX = 4096;
+/** Limits on the number and length of cached names. */
+const CACHED_NAMES_MAX = 4096;
 const NAME_MAX = 256;

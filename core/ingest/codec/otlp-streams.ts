@@ -1,7 +1,7 @@
 /**
- * Builds streams of what an OTLP body has: resource, scope, record, in this order. Attributes go where
- * the tenant's rules send them; lines are copied into one text. Of a name that stands in
- * several places queries of Loki find the scope's value, else the resource's, else the record's: so here.
+ * Builds streams from OTLP resources, scopes and records, given in that order. The tenant's rules
+ * route the attributes, and lines are copied into one buffer. As in Loki's query results, a
+ * duplicate name takes the scope's value, else the resource's, else the record's.
  */
 
 import { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -26,7 +26,7 @@ export interface OtlpStream {
   readonly labels: Labels;
   readonly labelText: string;
   readonly rows: Block;
-  /** Whether the resource says what its service is, wherever the rules send that. */
+  /** Whether the resource has `service.name`, wherever the rules route it. */
   readonly isNamed: boolean;
 }
 
@@ -40,7 +40,7 @@ export interface OtlpScope {
 /** Records, resources and scopes that one push may have: small bodies can hold very many empty ones. */
 export const RECORDS_MAX = 500_000;
 export const HEADS_MAX = 500_000;
-/** Characters of names that attributes in attributes get: each has those of all around it. */
+/** The limit on the total length of flattened names, each of which repeats its parents' names. */
 const NESTED_NAMES_MAX = 1 << 26;
 /** Characters of JSON made of arrays and maps. */
 const PRINTED_MAX = 1 << 25;
@@ -48,7 +48,7 @@ const ROWS_FIRST = 16;
 
 type Pair = readonly [name: string, value: string];
 
-interface Building {
+interface PendingStream {
   readonly labels: Labels;
   readonly labelText: string;
   readonly isNamed: boolean;
@@ -61,22 +61,22 @@ export class OtlpStreams {
   readonly #push = new PushMetadata();
   #printed = 0;
   readonly #rules: OtlpRules;
-  /** What a record has that tells no time. */
+  /** The timestamp for records that have none. */
   readonly #now: Lanes;
   readonly #text = new ByteWriter(1 << 14);
-  readonly #streams = new Map<string, Building>();
+  readonly #streams = new Map<string, PendingStream>();
   #resourceLabels: Pair[] = [];
-  /** By names as they are stored, since thousands of names may come to the same. */
+  /** Keyed by normalized name, since thousands of names may normalize to one. */
   #resourceMetadata: ReadonlyMap<string, string> = new Map();
   #scopeMetadata: ReadonlyMap<string, string> = new Map();
-  /** Both together, once a record has come. */
+  /** Resource and scope metadata, merged at the first record. */
   #sharedMetadata: ReadonlyMap<string, string> | undefined;
   #isNamed = false;
-  /** The streams of this resource by the labels that their records bring, "" for none. */
-  #byOwnLabels = new Map<string, Building>();
-  /** Of the record at hand. */
+  /** This resource's streams, keyed by record-level labels ("" for none). */
+  #byRecordLabels = new Map<string, PendingStream>();
+  /** The current record's metadata. */
   readonly #metadata = new Map<string, string>();
-  readonly #ownLabels = new Map<string, string>();
+  readonly #recordLabels = new Map<string, string>();
   #records = 0;
   #heads = 0;
   #nestedNames = 0;
@@ -93,7 +93,7 @@ export class OtlpStreams {
     const labels = new Map<string, string>();
     const metadata = new Map(countPair("resource_dropped_attributes_count", dropped));
     this.#resourceMetadata = metadata;
-    this.#byOwnLabels = new Map();
+    this.#byRecordLabels = new Map();
     this.#scopeMetadata = new Map();
     this.#addAttributes(attributes, resource, { labels, metadata });
     this.#resourceLabels = [...labels];
@@ -114,7 +114,7 @@ export class OtlpStreams {
 
   record(record: OtlpRecord): void {
     if (this.#records++ === RECORDS_MAX) throw tooMany("records", RECORDS_MAX);
-    const labels = this.#ownLabels;
+    const labels = this.#recordLabels;
     const metadata = this.#metadata;
     labels.clear();
     metadata.clear();
@@ -170,13 +170,13 @@ export class OtlpStreams {
   ): void {
     this.values.release();
     for (const [name, value] of attributes) {
-      const action = rules.of(name);
+      const action = rules.actionFor(name);
       if (action === "drop") continue;
       this.#flatten(name, value, action === "index_label" ? labels : metadata);
     }
   }
 
-  /** An empty value is none: another place may have one under the same name. */
+  /** Skips empty values, so that they do not hide the same name at another level. */
   #flatten(name: string, value: OtlpValue, into: Map<string, string>): void {
     flattenOtlp(name, value, (key, inner) => {
       const text = this.#print(inner);
@@ -202,13 +202,13 @@ export class OtlpStreams {
     } else this.#text.text(this.#print(body));
   }
 
-  #stream(own: ReadonlyMap<string, string>): Building {
+  #stream(own: ReadonlyMap<string, string>): PendingStream {
     if (own.size > 0) checkLabelSize(own);
     const key = own.size === 0 ? "" : JSON.stringify([...own]);
-    const known = this.#byOwnLabels.get(key);
-    if (known !== undefined) return known;
+    const cached = this.#byRecordLabels.get(key);
+    if (cached !== undefined) return cached;
     const pairs = new Map([...this.#resourceLabels, ...own]);
-    // A stream needs a label, and Loki 3 has this one for whoever gives none.
+    // A stream needs a label, and this is Loki 3's fallback.
     if (pairs.size === 0) {
       pairs.set(SERVICE_NAME, this.#resourceMetadata.get(SERVICE_NAME) ?? UNKNOWN_SERVICE);
     }
@@ -216,9 +216,9 @@ export class OtlpStreams {
     const labels = createLabels(pairs);
     const labelText = printLabels(labels);
     const isNamed = this.#isNamed;
-    // Whether a service name is looked for belongs to what a stream is.
-    const place = `${isNamed} ${labelText}`;
-    let stream = this.#streams.get(place);
+    // Streams that differ in service name discovery are kept separate.
+    const streamKey = `${isNamed} ${labelText}`;
+    let stream = this.#streams.get(streamKey);
     if (stream === undefined) {
       if (this.#streams.size === STREAMS_MAX) throw tooMany("streams", STREAMS_MAX);
       this.#labelCount.add(labelText);
@@ -228,9 +228,9 @@ export class OtlpStreams {
         isNamed,
         rows: new RowsBuilder(ROWS_FIRST, this.#push),
       };
-      this.#streams.set(place, stream);
+      this.#streams.set(streamKey, stream);
     }
-    this.#byOwnLabels.set(key, stream);
+    this.#byRecordLabels.set(key, stream);
     return stream;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Values of OpenTelemetry's attributes and bodies (`AnyValue`), and their texts: what is no text is written
- * as JSON, the way Go's encoding/json writes it.
+ * OTLP `AnyValue` and its formatting. Non-string values are written as Go's encoding/json writes
+ * them.
  */
 
 import { compareText, toBase64 } from "../../lib/bytes/text.ts";
@@ -19,7 +19,7 @@ export type OtlpValue =
   | readonly OtlpValue[]
   | OtlpMap;
 
-/** A list of keys and values. Of a key that comes twice the later value counts. */
+/** If a key is repeated, the last value wins. */
 export type OtlpMap = ReadonlyMap<string, OtlpValue>;
 
 /** How deep values may hold others. */
@@ -27,7 +27,7 @@ export const OTLP_DEPTH_MAX = 64;
 
 /** Attributes and items that one push may have. */
 const VALUES_MAX = 1 << 22;
-/** Those of one record, resource or scope, which are in memory together. */
+/** The same limit for one record, resource or scope, whose values are in memory together. */
 const HELD_VALUES_MAX = 1 << 18;
 /** Characters of one array or map. Its JSON may be six times as long. */
 const STRUCTURED_TEXT_MAX = 1 << 22;
@@ -49,7 +49,7 @@ export class ValueCount {
   }
 }
 
-/** What a value is as the text of a line, or of an attribute. */
+/** Formats a value as a log line or attribute text. */
 export function printOtlpValue(value: OtlpValue): string {
   if (value === null) return "";
   if (typeof value === "string") return value;
@@ -70,7 +70,7 @@ function textLength(value: OtlpValue): number {
   return length;
 }
 
-/** Calls `use` for each attribute; one that is a map gives one for each of its own: `a.b` of `{a: {b: …}}` as `a_b`. */
+/** Calls `use` for each leaf of nested maps: `{a: {b: …}}` becomes `a_b`. */
 export function flattenOtlp(
   name: string,
   value: OtlpValue,

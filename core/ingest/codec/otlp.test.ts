@@ -1,8 +1,8 @@
-/** OpenTelemetry's logs from bytes to streams: the wire format by hand, and Loki's mapping. */
+/** Tests OTLP decoding and Loki's mapping to streams with hand-built messages. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { givenRows } from "../../../fixtures/push/rows.ts";
+import { toRowTuples } from "../../../fixtures/push/rows.ts";
 import { ProtoWriter } from "../../lib/bytes/proto.ts";
 import { fromHex, utf8 } from "../../lib/bytes/text.ts";
 import { runStepsSync, type Steps } from "../../lib/concurrency/steps.ts";
@@ -11,25 +11,29 @@ import { BadRequest } from "../../model/errors.ts";
 import type { OtlpConfig } from "../../model/limits.ts";
 import { otlpJsonSteps } from "./otlp-json.ts";
 import { otlpProtoSteps } from "./otlp-proto.ts";
-import { otlpRulesOf } from "./otlp-rules.ts";
+import { compileOtlpRules } from "./otlp-rules.ts";
 import { OtlpStreams, RECORDS_MAX } from "./otlp-streams.ts";
 
 const NOW = 1_700_000_000_000_000_000n;
 const TIME = 1_763_880_372_123_456_789n;
 
 type Decode = (body: Uint8Array, into: OtlpStreams) => Steps;
-type Given = readonly [labels: string, ...rows: ReturnType<typeof givenRows>];
+type DecodedStream = readonly [labels: string, ...rows: ReturnType<typeof toRowTuples>];
 
-function decoded(decode: Decode, body: Uint8Array, config: OtlpConfig = DEFAULT_LIMITS.otlp) {
-  const into = new OtlpStreams(otlpRulesOf(config), NOW);
+function decodeStreams(decode: Decode, body: Uint8Array, config: OtlpConfig = DEFAULT_LIMITS.otlp) {
+  const into = new OtlpStreams(compileOtlpRules(config), NOW);
   runStepsSync(decode(body, into));
-  return into.take().map((stream): Given => [stream.labelText, ...givenRows(stream)]);
+  return into.take().map((stream): DecodedStream => [stream.labelText, ...toRowTuples(stream)]);
 }
 
 const json = (value: unknown, config?: OtlpConfig) =>
-  decoded(otlpJsonSteps, utf8(typeof value === "string" ? value : JSON.stringify(value)), config);
+  decodeStreams(
+    otlpJsonSteps,
+    utf8(typeof value === "string" ? value : JSON.stringify(value)),
+    config,
+  );
 const proto = (message: ProtoWriter, config?: OtlpConfig) =>
-  decoded(otlpProtoSteps, message.take(), config);
+  decodeStreams(otlpProtoSteps, message.take(), config);
 
 // The messages, by their field numbers.
 const text = (value: string) => new ProtoWriter().string(1, value);
@@ -49,7 +53,7 @@ function fixed64(into: ProtoWriter, field: number, value: bigint): ProtoWriter {
   return into.double(field, new Float64Array(BigUint64Array.of(value).buffer)[0]!);
 }
 
-test("every field of a record in protobuf has its place", () => {
+test("every field of a protobuf record is mapped", () => {
   const record = fixed64(new ProtoWriter(), 1, TIME)
     .uint(2, 9)
     .string(3, "Information")
@@ -102,7 +106,7 @@ test("flags are four bytes, ids of zeros are none, fields of other versions are 
   ]);
 });
 
-test("a resource and a scope count wherever they stand in their message", () => {
+test("a resource and a scope apply regardless of field order", () => {
   const record = fixed64(new ProtoWriter(), 1, TIME).message(5, text("x"));
   const scope = new ProtoWriter().message(2, record).message(1, new ProtoWriter().string(1, "lib"));
   const service = resource(keyValue("service.name", text("late")));
@@ -169,7 +173,7 @@ test("JSON has the same fields in camelCase or as the .proto has them, numbers a
 
 const record = (more: object) => {
   const rows = json({ resourceLogs: [{ scopeLogs: [{ logRecords: [more] }] }] });
-  return rows[0]![1] as ReturnType<typeof givenRows>[number];
+  return rows[0]![1] as ReturnType<typeof toRowTuples>[number];
 };
 
 test("the time is the record's, else when it was observed, else now", () => {
@@ -180,7 +184,7 @@ test("the time is the record's, else when it was observed, else now", () => {
   assert.equal(record({ timeUnixNano: "18446744073709551615" })[0], 2n ** 63n - 1n);
 });
 
-test("a body that is no text is its text in JSON", () => {
+test("a non-string body is formatted as JSON", () => {
   const line = (body: object) => record({ body })[1];
   assert.equal(line({ intValue: "-7" }), "-7");
   assert.equal(line({ boolValue: false }), "false");
@@ -201,7 +205,7 @@ test("a body that is no text is its text in JSON", () => {
   );
 });
 
-test("attributes that are maps become one for each of their own, names become names of labels", () => {
+test("map attributes are flattened and names are normalized", () => {
   const map = {
     values: [
       { key: "in.ner", value: { kvlistValue: { values: [{ key: "z", value: { intValue: 1 } }] } } },
@@ -218,7 +222,7 @@ test("attributes that are maps become one for each of their own, names become na
   assert.deepEqual(metadata, { out_in_ner_z: "1", key_1st: "a", list: '["a"]', t_g: "b" });
 });
 
-test("rules of a tenant say what is a label, what is metadata and what is dropped", () => {
+test("tenant rules make an attribute a label or metadata, or drop it", () => {
   const attributes = ["service.name", "host.name", "k8s.pod.uid", "team", "secret"].map((key) => {
     return { key, value: { stringValue: `${key}!` } };
   });
@@ -286,34 +290,35 @@ test("resources with equal labels are one stream", () => {
   ]);
 });
 
-test("null, an empty body and an empty request are no streams", () => {
+test("null, an empty body and an empty request produce no streams", () => {
   assert.deepEqual(json("{}"), []);
   assert.deepEqual(json('{"resourceLogs":null}'), []);
   assert.deepEqual(json('{"resourceLogs":[{"scopeLogs":null,"resource":null}]}'), []);
-  assert.deepEqual(decoded(otlpProtoSteps, new Uint8Array(0)), []);
+  assert.deepEqual(decodeStreams(otlpProtoSteps, new Uint8Array(0)), []);
 });
 
-test("JSON that is wrong is refused with the byte where it is", () => {
-  const f = (body: string, want: RegExp) =>
+test("invalid JSON is rejected with what was expected", () => {
+  const assertRejects = (body: string, want: RegExp) =>
     assert.throws(() => json(body), { name: "BadRequest", message: want }, body);
-  const of = (rest: string) => `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{${rest}}]}]}]}`;
-  f("", /expected \{ of a request, the body ends there/);
-  f("[]", /expected \{ of a request/);
-  f('{"resourceLogs":{}}', /expected \[ of resourceLogs/);
-  f('{"resourceLogs":[{"scopeLogs":[', /the body ends there/);
-  f(of('"timeUnixNano":"12x"'), /expected decimal nanoseconds, found "12x/);
-  f(of('"timeUnixNano":-5'), /expected decimal nanoseconds/);
-  f(of('"timeUnixNano":1e18'), /expected decimal nanoseconds/);
-  f(of('"severityNumber":"LOUD"'), /expected a severity's number/);
-  f(of('"traceId":"xyz"'), /expected a trace id in hexadecimal/);
-  f(of('"body":"text"'), /expected \{ of a body/);
-  f(of('"body":{"bytesValue":"!"}'), /expected bytes in base64/);
-  f(of('"attributes":[{"key":5}]'), /expected a string for a key/);
+  const withRecord = (rest: string) =>
+    `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{${rest}}]}]}]}`;
+  assertRejects("", /expected \{ of a request, the body ends there/);
+  assertRejects("[]", /expected \{ of a request/);
+  assertRejects('{"resourceLogs":{}}', /expected \[ of resourceLogs/);
+  assertRejects('{"resourceLogs":[{"scopeLogs":[', /the body ends there/);
+  assertRejects(withRecord('"timeUnixNano":"12x"'), /expected decimal nanoseconds, found "12x/);
+  assertRejects(withRecord('"timeUnixNano":-5'), /expected decimal nanoseconds/);
+  assertRejects(withRecord('"timeUnixNano":1e18'), /expected decimal nanoseconds/);
+  assertRejects(withRecord('"severityNumber":"LOUD"'), /expected a severity's number/);
+  assertRejects(withRecord('"traceId":"xyz"'), /expected a trace id in hexadecimal/);
+  assertRejects(withRecord('"body":"text"'), /expected \{ of a body/);
+  assertRejects(withRecord('"body":{"bytesValue":"!"}'), /expected bytes in base64/);
+  assertRejects(withRecord('"attributes":[{"key":5}]'), /expected a string for a key/);
   const deep = `${'{"arrayValue":{"values":['.repeat(80)}{}${"]}}".repeat(80)}`;
-  f(of(`"body":${deep}`), /nested at most 64 deep/);
+  assertRejects(withRecord(`"body":${deep}`), /nested at most 64 deep/);
 });
 
-test("protobuf that is wrong is BadRequest, cut or changed at any byte", () => {
+test("truncated or corrupted protobuf throws only BadRequest", () => {
   const record = fixed64(new ProtoWriter(), 1, TIME).message(5, text("x"));
   record.message(
     6,
@@ -326,16 +331,16 @@ test("protobuf that is wrong is BadRequest, cut or changed at any byte", () => {
     changed[bit >> 3]! ^= 1 << (bit & 7);
     tries.push(changed);
   }
-  let refused = 0;
+  let rejected = 0;
   for (const body of tries) {
     try {
-      decoded(otlpProtoSteps, body);
+      decodeStreams(otlpProtoSteps, body);
     } catch (error) {
       assert.ok(error instanceof BadRequest, String(error));
-      refused++;
+      rejected++;
     }
   }
-  assert.ok(refused > bytes.length, `${refused} of ${tries.length}`);
+  assert.ok(rejected > bytes.length, `${rejected} of ${tries.length}`);
   let deep = text("x");
   for (let depth = 0; depth < 80; depth++) {
     deep = new ProtoWriter().message(5, new ProtoWriter().message(1, deep));
@@ -346,11 +351,11 @@ test("protobuf that is wrong is BadRequest, cut or changed at any byte", () => {
   assert.throws(() => proto(nested), /nested deeper than 64/);
 });
 
-test("a body of very many empty records ends with the limit's name", () => {
+test("too many empty records are rejected, naming the limit", () => {
   const records = new Uint8Array(2 * (RECORDS_MAX + 1));
   for (let at = 0; at < records.length; at += 2) records[at] = 0x12;
   const body = request(new ProtoWriter().bytes(2, records)).take();
-  assert.throws(() => decoded(otlpProtoSteps, body), {
+  assert.throws(() => decodeStreams(otlpProtoSteps, body), {
     name: "LimitExceeded",
     status: 413,
     message: `push has more than ${RECORDS_MAX} records, send it in parts`,

@@ -1,4 +1,4 @@
-/** Pairs of metadata while a push is read: the indexes of name and value among its symbols, in a column that grows. */
+/** A growable column of metadata pairs, each stored as the symbol indexes of its name and value. */
 import { growArray } from "../../lib/bytes/copy.ts";
 
 const NONE = new Uint32Array(0);
@@ -6,11 +6,11 @@ const PAIRS_FIRST = 8;
 
 export class PairList {
   #numbers: Uint32Array;
-  /** Pairs so far. Whoever lowers it forgets the last ones. */
+  /** The number of pairs. Lowering it truncates the list. */
   count = 0;
 
-  constructor(room = 0) {
-    this.#numbers = room === 0 ? NONE : new Uint32Array(2 * room);
+  constructor(capacity = 0) {
+    this.#numbers = capacity === 0 ? NONE : new Uint32Array(2 * capacity);
   }
 
   add(name: number, value: number): void {
@@ -21,7 +21,7 @@ export class PairList {
     this.#numbers[at + 1] = value;
   }
 
-  /** Those from the pair `first` on, as a view. */
+  /** Returns a view of the pairs from `first` on. */
   from(first: number): Uint32Array {
     return this.#numbers.subarray(2 * first, 2 * this.count);
   }

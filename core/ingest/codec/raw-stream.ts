@@ -1,15 +1,15 @@
-/** Streams as a push body has them, before their labels are read. */
+/** Decoded streams whose labels are not yet parsed, and their size limits. */
 import type { Block } from "../../model/block.ts";
 import { STREAMS_MAX, tooMany } from "./rows-builder.ts";
 
 export interface RawStream {
   /** Text of the labels as it came, `{app="x"}`. */
   readonly labelText: string;
-  /** In the order they came. `text` is the body. */
+  /** Rows in arrival order. Their `text` is the request body. */
   readonly rows: Block;
 }
 
-/** Characters of labels in one push: a body of them alone would be a hundred times larger once it is read. */
+/** The limit on label characters in a push. Parsed labels take about a hundred times their size. */
 const LABEL_CHARS_MAX = 1 << 24;
 const STREAM_LABEL_CHARS_MAX = 1 << 21;
 

@@ -1,6 +1,6 @@
 /**
- * Columns that a decoder fills row by row. All streams of a push share them: each takes its part as
- * views, so a push of a thousand streams makes no thousand buffers.
+ * Columns that a decoder fills row by row. All streams of a push get views of the same buffers,
+ * which avoids allocations per stream.
  */
 import { growArray } from "../../lib/bytes/copy.ts";
 import { utf8Size } from "../../lib/bytes/text.ts";
@@ -8,17 +8,20 @@ import { metadataName } from "../../lib/labels/metadata-name.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { LimitExceeded } from "../../model/errors.ts";
 import { PairList } from "./pair-list.ts";
-import { setLanes, setTime } from "./set-time.ts";
+import { setLanes, setTime } from "./timestamp-column.ts";
 
-const ROWS_FIRST = 256;
+const INITIAL_ROWS = 256;
 
-/** Lines of one push, and pairs of metadata of all its lines: a body of empty ones is small and would become large. */
+/**
+ * Limits on the lines and metadata pairs of a push. Empty ones are tiny on the wire but not in
+ * memory.
+ */
 const ROWS_MAX = 1 << 22;
 const PAIRS_MAX = 1 << 22;
 /** Distinct metadata names and values, counted for each stream. */
 const SYMBOLS_MAX = 1 << 20;
 const NAME_CHARS_MAX = 1 << 18;
-/** Streams of one push, those without lines too: two bytes make one. */
+/** The limit on streams in a push, including empty ones, which take only two bytes. */
 export const STREAMS_MAX = 100_000;
 
 const CACHED_NAMES_MAX = 10_000;
@@ -29,10 +32,10 @@ export class PushMetadata {
   symbols = 0;
   readonly #names = new Map<string, string>();
 
-  /** Names are written as labels are, as Loki 3 does: no query could name them otherwise. */
+  /** Normalizes a name to a valid label name, as Loki 3 does, so that queries can refer to it. */
   name(text: string): string {
-    const known = this.#names.get(text);
-    if (known !== undefined) return known;
+    const cached = this.#names.get(text);
+    if (cached !== undefined) return cached;
     if (text.length > NAME_CHARS_MAX)
       throw tooMany("characters in one metadata name", NAME_CHARS_MAX);
     if (this.#names.size === CACHED_NAMES_MAX) this.#names.clear();
@@ -52,12 +55,12 @@ export class RowsBuilder {
   #streamRow = 0;
 
   // Metadata is rare, so its columns are made for those streams only that have some.
-  /** Of the stream that is being filled: whoever takes its rows goes through all its symbols. */
+  /** Symbols are per stream, because consumers iterate over all of a stream's symbols. */
   #symbols: string[] = [];
   #symbolSizes: number[] = [];
   readonly #symbolIndexes = new Map<string, number>();
   readonly #pairs = new PairList();
-  /** By row of the stream, how many of its pairs are before that row's; up to the last row that has any. */
+  /** The index of each row's first pair within the stream, up to the last row with metadata. */
   readonly #firsts: number[] = [];
   #streamPair = 0;
   /** What `sharedPairs` was given last, and its indexes. */
@@ -65,7 +68,7 @@ export class RowsBuilder {
   #sharedSymbols: number[] = [];
   readonly #push: PushMetadata;
 
-  constructor(rows = ROWS_FIRST, push = new PushMetadata()) {
+  constructor(rows = INITIAL_ROWS, push = new PushMetadata()) {
     this.#push = push;
     this.#times = new BigInt64Array(rows);
     this.#lanes = new Uint32Array(this.#times.buffer);
@@ -84,26 +87,30 @@ export class RowsBuilder {
     setTime(this.#lanes, row, seconds, nanos);
   }
 
-  /** Adds a row by the lanes of its unsigned nanoseconds; past the end of 63 bits it is their end. */
+  /** Adds a row from the 32-bit halves of its unsigned nanoseconds, clamped to 63 bits. */
   addLanes(low: number, high: number, start: number, end: number): void {
     const row = this.#next(start, end);
     const over = high > 0x7fffffff;
     setLanes(this.#lanes, row, over ? 0xffffffff : low, over ? 0x7fffffff : high);
   }
 
-  /** Gives metadata to the row that `add` will make next. To queries an empty value is none, so none is kept. */
+  /**
+   * Adds metadata to the next row. Empty values are dropped, since queries treat them as absent.
+   */
   pair(name: string, value: string): void {
     if (value === "") return;
     this.symbolPair(this.nameSymbol(name), this.symbol(value));
   }
 
-  /** The same with the results of `nameSymbol` and `symbol`, which are valid until the stream ends. */
+  /**
+   * Like `pair`, with results of `nameSymbol` and `symbol`, which are valid until the stream ends.
+   */
   symbolPair(name: number, value: number): void {
     this.#beginPairs(1);
     this.#pairs.add(name, value);
   }
 
-  /** The same for pairs that many rows in a row have, in a map that stays as it is. */
+  /** Adds pairs that many consecutive rows share. The map must not change. */
   sharedPairs(shared: ReadonlyMap<string, string>): void {
     if (shared !== this.#shared) {
       this.#shared = shared;
@@ -123,7 +130,7 @@ export class RowsBuilder {
     const metadata = this.#takeMetadata(first, last);
     this.#streamRow = last;
     this.#streamPair = this.#pairs.count;
-    this.#forgetSymbols();
+    this.#resetSymbols();
     const rows = last - first;
     const times = this.#times.subarray(first, last);
     const starts = this.#starts.subarray(first, last);
@@ -136,7 +143,7 @@ export class RowsBuilder {
   drop(): void {
     this.#rows = this.#streamRow;
     this.#pairs.count = this.#streamPair;
-    this.#forgetSymbols();
+    this.#resetSymbols();
   }
 
   #beginPairs(count: number): void {
@@ -146,7 +153,7 @@ export class RowsBuilder {
       this.#firsts.push(this.#pairs.count - this.#streamPair);
   }
 
-  #forgetSymbols(): void {
+  #resetSymbols(): void {
     if (this.#firsts.length === 0) return;
     this.#firsts.length = 0;
     this.#shared = undefined;
@@ -183,8 +190,8 @@ export class RowsBuilder {
   }
 
   symbol(text: string): number {
-    const known = this.#symbolIndexes.get(text);
-    if (known !== undefined) return known;
+    const cached = this.#symbolIndexes.get(text);
+    if (cached !== undefined) return cached;
     if (this.#push.symbols++ === SYMBOLS_MAX)
       throw tooMany("distinct metadata names and values", SYMBOLS_MAX);
     this.#symbolIndexes.set(text, this.#symbols.length);
@@ -204,7 +211,7 @@ export class RowsBuilder {
   }
 }
 
-/** For what a push may have so many of. */
+/** Creates the 413 error for a per-push limit. */
 export function tooMany(what: string, max: number): LimitExceeded {
   return new LimitExceeded(
     `${what} of a push`,

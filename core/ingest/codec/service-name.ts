@@ -1,11 +1,14 @@
-/** Loki 3's `service_name`: streams without one get it from the first label that is likely to say so. */
+/**
+ * Loki 3's `service_name` discovery: a stream without that label gets it from the first configured
+ * label that it has.
+ */
 import { createLabels, labelValue, printLabels } from "../../lib/labels/labels.ts";
 import type { ParsedLabels } from "./label-cache.ts";
 
 export const SERVICE_NAME = "service_name";
 export const UNKNOWN_SERVICE = "unknown_service";
 
-/** The labels of streams that Loki makes of others: their numbers belong to a service already. */
+/** Labels of the streams that Loki derives from others, which already belong to a service. */
 const DERIVED = ["__aggregated_metric__", "__pattern__"];
 
 /** The set itself when it has a service name, or when `names` is empty: then nothing is discovered. */

@@ -1,6 +1,6 @@
 /**
- * Bodies that are small on the wire and would be large, deep or slow once they are read: each is refused with the
- * bound that it passes, before it is held.
+ * Tests bodies that are small on the wire but large, deep or slow to decode. Each must be rejected,
+ * naming the limit, before memory is allocated.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,7 +11,6 @@ import { snappyEncodeBlock } from "../../lib/compress/snappy.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { openBody } from "../codec/body.ts";
 import {
-  around,
   attribute,
   DECODERS,
   type Kind,
@@ -19,11 +18,18 @@ import {
   nested,
   otlpRecord,
   records,
-  times,
+  repeatBytes,
+  surround,
 } from "./testing/bodies.ts";
 
-function refused(name: string, kind: Kind, make: () => Uint8Array, status: number, text: RegExp) {
-  test(`${kind}: ${name} is ${status}`, () => {
+function testRejects(
+  name: string,
+  kind: Kind,
+  make: () => Uint8Array,
+  status: number,
+  text: RegExp,
+) {
+  test(`${kind}: ${name} is rejected with ${status}`, () => {
     assert.throws(
       () => DECODERS[kind](make()),
       (error) => {
@@ -40,21 +46,21 @@ function refused(name: string, kind: Kind, make: () => Uint8Array, status: numbe
 const TOO_MANY = (max: number, what: string) =>
   new RegExp(`^push has more than ${max} ${what}, send it in parts$`);
 
-refused(
+testRejects(
   "a stream of two bytes, many times",
   "proto",
-  () => times(100_001, Uint8Array.of(0x0a, 0)),
+  () => repeatBytes(100_001, Uint8Array.of(0x0a, 0)),
   413,
   TOO_MANY(100_000, "streams"),
 );
-refused(
+testRejects(
   "a stream of nothing, many times",
   "json",
-  () => around('{"streams":[', times(100_001, "{},"), "{}]}"),
+  () => surround('{"streams":[', repeatBytes(100_001, "{},"), "{}]}"),
   413,
   TOO_MANY(100_000, "streams"),
 );
-refused(
+testRejects(
   "labels without end",
   "json",
   () => {
@@ -64,82 +70,82 @@ refused(
   413,
   TOO_MANY(262_144, "members of a label"),
 );
-refused(
+testRejects(
   "labels without end",
   "proto",
-  () => message(1, message(1, around('{a="', times(1 << 24, "x"), '"}'))),
+  () => message(1, message(1, surround('{a="', repeatBytes(1 << 24, "x"), '"}'))),
   413,
   TOO_MANY(1 << 24, "characters of labels"),
 );
-refused(
+testRejects(
   "lines of two bytes, many times",
   "proto",
-  () => message(1, times((1 << 22) + 1, Uint8Array.of(0x12, 0))),
+  () => message(1, repeatBytes((1 << 22) + 1, Uint8Array.of(0x12, 0))),
   413,
   TOO_MANY(1 << 22, "lines"),
 );
-refused(
+testRejects(
   "a resource of nothing, many times",
   "otlp proto",
-  () => times(500_001, Uint8Array.of(0x0a, 0)),
+  () => repeatBytes(500_001, Uint8Array.of(0x0a, 0)),
   413,
   TOO_MANY(500_000, "resources and scopes"),
 );
-refused(
+testRejects(
   "a resource of nothing, many times",
   "otlp json",
-  () => around('{"resourceLogs":[', times(500_001, "{},"), "{}]}"),
+  () => surround('{"resourceLogs":[', repeatBytes(500_001, "{},"), "{}]}"),
   413,
   TOO_MANY(500_000, "resources and scopes"),
 );
-refused(
+testRejects(
   "a record of nothing, many times",
   "otlp proto",
-  () => nested([1, 2], times(500_001, Uint8Array.of(0x12, 0))),
+  () => nested([1, 2], repeatBytes(500_001, Uint8Array.of(0x12, 0))),
   413,
   TOO_MANY(500_000, "records"),
 );
-refused(
+testRejects(
   "attributes of nothing, many times",
   "otlp proto",
-  () => times(17, otlpRecord(times(1 << 18, Uint8Array.of(0x32, 0)))),
+  () => repeatBytes(17, otlpRecord(repeatBytes(1 << 18, Uint8Array.of(0x32, 0)))),
   413,
   TOO_MANY(1 << 22, "attributes and values"),
 );
-refused(
+testRejects(
   "an array of nothing, many times",
   "otlp json",
   () =>
-    around(
+    surround(
       '{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"arrayValue":{"values":[',
-      times((1 << 18) + 1, "{},"),
+      repeatBytes((1 << 18) + 1, "{},"),
       "{}]}}}]}]}]}",
     ),
   413,
   TOO_MANY(1 << 18, "attributes and values in one record"),
 );
-refused(
+testRejects(
   "too many records, before the damage behind them is read",
   "otlp proto",
-  () => nested([1, 2], around("", times(500_001, Uint8Array.of(0x12, 0)), "\0")),
+  () => nested([1, 2], surround("", repeatBytes(500_001, Uint8Array.of(0x12, 0)), "\0")),
   413,
   TOO_MANY(500_000, "records"),
 );
-refused(
+testRejects(
   "an array that grows when escaped",
   "otlp proto",
   () => otlpRecord(nested([5, 5, 1, 1], new Uint8Array((1 << 22) + 1))),
   413,
   TOO_MANY(1 << 22, "characters in one array or map"),
 );
-refused(
+testRejects(
   "a huge label",
   "json",
   () => utf8(`{"streams":[{"stream":{"a":"${"x".repeat(1 << 21)}"}}]}`),
   413,
   TOO_MANY(1 << 21, "characters of labels in one stream"),
 );
-refused(
+testRejects(
   "a huge attribute name",
   "otlp proto",
   () => otlpRecord(attribute("a.".repeat(1 << 18), message(1, utf8("v")))),
@@ -147,9 +153,9 @@ refused(
   TOO_MANY(1 << 18, "characters in one metadata name"),
 );
 
-// A name of a hundred kilobytes would stand before each of a thousand names.
+// The 100 kB name would prefix each of a thousand nested names.
 const LONG = "n".repeat(100_000);
-refused(
+testRejects(
   "a long name around many short ones",
   "otlp json",
   () => {
@@ -164,7 +170,7 @@ refused(
   413,
   TOO_MANY(1 << 26, "characters of names of nested attributes"),
 );
-refused(
+testRejects(
   "a long name around many short ones",
   "otlp proto",
   () => {
@@ -184,40 +190,40 @@ refused(
   TOO_MANY(1 << 26, "characters of names of nested attributes"),
 );
 
-refused(
+testRejects(
   "arrays in arrays",
   "json",
-  () => around('{"x":', times(100_000, "["), ""),
+  () => surround('{"x":', repeatBytes(100_000, "["), ""),
   400,
   /nested deeper than 100$/,
 );
-refused(
+testRejects(
   "objects in objects",
   "json",
-  () => around('{"x":', times(100_000, '{"x":'), ""),
+  () => surround('{"x":', repeatBytes(100_000, '{"x":'), ""),
   400,
   /nested deeper than 100$/,
 );
-refused(
+testRejects(
   "arrays in arrays",
   "otlp json",
-  () => around('{"x":', times(100_000, "["), ""),
+  () => surround('{"x":', repeatBytes(100_000, "["), ""),
   400,
   /nested deeper than 100$/,
 );
-refused(
+testRejects(
   "values in values",
   "otlp json",
   () =>
-    around(
+    surround(
       records("").slice(0, -7),
-      times(100_000, '{"body":{"arrayValue":{"values":['.slice(8)),
+      repeatBytes(100_000, '{"body":{"arrayValue":{"values":['.slice(8)),
       "",
     ),
   400,
   /^push body is not as wanted/,
 );
-refused(
+testRejects(
   "values in values that end",
   "otlp json",
   () => {
@@ -227,7 +233,7 @@ refused(
   400,
   /a value nested at most 64 deep/,
 );
-refused(
+testRejects(
   "values in values",
   "otlp proto",
   () => {
@@ -239,38 +245,38 @@ refused(
   400,
   /nested deeper than 64$/,
 );
-refused(
+testRejects(
   "groups in groups",
   "proto",
-  () => times(1_000_000, Uint8Array.of(0x7b)),
+  () => repeatBytes(1_000_000, Uint8Array.of(0x7b)),
   400,
   /^unexpected EOF$/,
 );
-refused(
+testRejects(
   "groups in groups",
   "otlp proto",
-  () => times(1_000_000, Uint8Array.of(0x7b)),
+  () => repeatBytes(1_000_000, Uint8Array.of(0x7b)),
   400,
   /^proto: /,
 );
-refused(
+testRejects(
   "the end of a group that did not begin",
   "proto",
   () => Uint8Array.of(0x7c),
   400,
   /^proto: wiretype end group for non-group$/,
 );
-refused(
+testRejects(
   "a varint of eleven bytes",
   "proto",
-  () => Uint8Array.of(...times(10, Uint8Array.of(0xff)), 1),
+  () => Uint8Array.of(...repeatBytes(10, Uint8Array.of(0xff)), 1),
   400,
   /^proto: integer overflow$/,
 );
-refused("field number 0", "proto", () => Uint8Array.of(2, 0), 400, /^proto: illegal tag 0/);
+testRejects("field number 0", "proto", () => Uint8Array.of(2, 0), 400, /^proto: illegal tag 0/);
 const nanos = (count: number) =>
   message(1, message(2, message(1, new ProtoWriter().uint(2, count).take())));
-refused(
+testRejects(
   "a second of a second",
   "proto",
   () => nanos(1e9),
@@ -278,15 +284,15 @@ refused(
   /^timestamp: nanos are 1000000000, not in range \[0, 1e9\)$/,
 );
 
-test("a snappy size that lies is told before anything of that size is held", async () => {
+test("a false snappy size is rejected before that size is allocated", async () => {
   const sized = (...size: number[]) => Uint8Array.of(...size, 0, 0x61);
-  const given = async (bytes: Uint8Array, status: number, text: RegExp) => {
-    const held: number[] = [];
+  const assertRejects = async (bytes: Uint8Array, status: number, text: RegExp) => {
+    const reserved: number[] = [];
     const body = {
       bytes,
       contentType: "application/x-protobuf",
       contentEncoding: "",
-      hold: (size: number) => void held.push(size),
+      hold: (size: number) => void reserved.push(size),
     };
     await assert.rejects(openBody(body, portableCodecs, 1000), (error) => {
       assert.ok(error instanceof BadRequest, String(error));
@@ -294,37 +300,37 @@ test("a snappy size that lies is told before anything of that size is held", asy
       return true;
     });
     assert.ok(
-      held.every((size) => size <= 1000),
-      String(held),
+      reserved.every((size) => size <= 1000),
+      String(reserved),
     );
   };
   const CORRUPT = /^snappy: corrupt input$/;
-  await given(
+  await assertRejects(
     sized(0xff, 0xff, 0xff, 0xff, 0x0f),
     400,
     /^received message larger than max \(4294967295 vs 2147483647\)$/,
   );
-  await given(sized(0xff, 0xff, 0xff, 0xff, 0x07), 400, CORRUPT);
-  await given(
+  await assertRejects(sized(0xff, 0xff, 0xff, 0xff, 0x07), 400, CORRUPT);
+  await assertRejects(
     sized(0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01),
     400,
     /^(snappy: corrupt input|received message larger)/,
   );
-  await given(
+  await assertRejects(
     sized(0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x01),
     400,
     CORRUPT,
   );
-  await given(sized(2), 400, CORRUPT);
-  await given(sized(0), 400, CORRUPT);
-  await given(
+  await assertRejects(sized(2), 400, CORRUPT);
+  await assertRejects(sized(0), 400, CORRUPT);
+  await assertRejects(
     snappyEncodeBlock(new Uint8Array(1001)),
     413,
     /^request body too large: 1001 bytes decompressed, limit 1000 \(distributor\.max_decompressed_size\)$/,
   );
 });
 
-test("a resource whose thousands of names are one costs its records one", () => {
+test("thousands of resource attributes that normalize to one name add one pair per record", () => {
   const names = Array.from(
     { length: 1 << 12 },
     (_, index) =>

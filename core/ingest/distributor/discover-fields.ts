@@ -1,6 +1,6 @@
 /**
- * Loki 3's generic fields: structured metadata that a tenant wants of its lines, each under one name, whatever the
- * names are that applications write it by. It comes from labels, from metadata, or from the line itself.
+ * Loki 3's generic field discovery: looks for a field under several names in the labels, the
+ * metadata or the line, and stores it as metadata under one name.
  */
 
 import {
@@ -16,36 +16,39 @@ import { labelValue } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { DiscoveredField } from "../../model/limits.ts";
-import { addMetadata, type Own } from "./added-metadata.ts";
+import { addMetadata, type MetadataLookup } from "./add-metadata.ts";
 
-/** The rows with the fields that were found. What a client gave under such a name stays. */
+/**
+ * Adds the discovered fields to the rows. Metadata that the client sent under the same name is
+ * kept.
+ */
 export function withFields(
   block: Block,
   labels: Labels,
-  wanted: readonly DiscoveredField[],
+  fields: readonly DiscoveredField[],
 ): Steps<Block> {
-  const ofStream = wanted.map(({ names }) =>
+  const fromLabels = fields.map(({ names }) =>
     firstNonEmpty(names, (name) => labelValue(labels, name)),
   );
-  return addMetadata(block, (row, own) => {
-    const missing = wanted.flatMap((field, index) =>
-      own(field.name) === undefined ? [{ ...field, found: ofStream[index] }] : [],
+  return addMetadata(block, (row, lookup) => {
+    const missing = fields.flatMap((field, index) =>
+      lookup(field.name) === undefined ? [{ ...field, found: fromLabels[index] }] : [],
     );
     let read: ((name: string) => string) | undefined;
     return missing.flatMap(({ name, names, found }) => {
       const value =
         found ??
-        firstNonEmpty(names, given(own)) ??
-        firstNonEmpty(names, (read ??= readerOf(block, row)));
+        firstNonEmpty(names, orEmpty(lookup)) ??
+        firstNonEmpty(names, (read ??= createFieldReader(block, row)));
       return value === undefined ? [] : [[name, value] as const];
     });
   });
 }
 
-const given = (own: Own) => (name: string) => own(name) ?? "";
+const orEmpty = (lookup: MetadataLookup) => (name: string) => lookup(name) ?? "";
 
 /** Looks fields of one line up by their names. */
-function readerOf(block: Block, row: number): (name: string) => string {
+function createFieldReader(block: Block, row: number): (name: string) => string {
   const line = decodeLinePrefix(block, row);
   if (!isJson(line)) {
     const pairs = [...scanLogfmtPairs(line)];

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { givenRows, pushStream } from "../../../fixtures/push/rows.ts";
+import { pushStream, toRowTuples } from "../../../fixtures/push/rows.ts";
 import { runStepsSync } from "../../lib/concurrency/steps.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { Random } from "../../sim/random.ts";
@@ -13,55 +13,55 @@ const FIELDS = ["level", "LEVEL", "severity", "lvl"];
 const NAMES = { logLevelFields: FIELDS, logLevelFromJsonMaxDepth: 2 };
 
 test("withServiceName() takes the first label of the list that is there", () => {
-  const given = (labels: Record<string, string>, want: string | undefined) => {
+  const check = (labels: Record<string, string>, want: string | undefined) => {
     const set = { labels: createLabels(labels), text: printLabels(createLabels(labels)) };
     const found = withServiceName(set, ["app", "container"]);
     assert.equal(Object.fromEntries(found.labels)["service_name"], want);
     assert.equal(found.text, printLabels(found.labels));
   };
-  given({ container: "c", app: "a" }, "a");
-  given({ container: "c" }, "c");
-  given({ pod: "p" }, "unknown_service");
-  given({ app: "a", service_name: "own" }, "own");
-  given({}, undefined);
+  check({ container: "c", app: "a" }, "a");
+  check({ container: "c" }, "c");
+  check({ pod: "p" }, "unknown_service");
+  check({ app: "a", service_name: "own" }, "own");
+  check({}, undefined);
 });
 
 test("detectLevel() looks into fields first, then for words", () => {
-  const given = (line: string, want: string) => assert.equal(detectLevel(line, NAMES), want, line);
-  given('{"level":"WARNING","msg":"error"}', "warn");
-  given('{"a":{"severity":"fatal"}}', "fatal");
-  given('{"level":3,"msg":"an error"}', "error");
-  given("{not json error}", "error");
-  given('ts=1 lvl=dbg msg="an error"', "debug");
-  given('msg="x level=info" level="err"', "error");
-  given("level=unheard-of but fatal", "fatal");
-  given("[ERROR] down", "error");
-  given("terror and errors", "unknown");
-  given("a warning: info", "warn");
-  given("", "unknown");
-  given("x".repeat(100_000), "unknown");
+  const check = (line: string, want: string) => assert.equal(detectLevel(line, NAMES), want, line);
+  check('{"level":"WARNING","msg":"error"}', "warn");
+  check('{"a":{"severity":"fatal"}}', "fatal");
+  check('{"level":3,"msg":"an error"}', "error");
+  check("{not json error}", "error");
+  check('ts=1 lvl=dbg msg="an error"', "debug");
+  check('msg="x level=info" level="err"', "error");
+  check("level=unheard-of but fatal", "fatal");
+  check("[ERROR] down", "error");
+  check("terror and errors", "unknown");
+  check("a warning: info", "warn");
+  check("", "unknown");
+  check("x".repeat(100_000), "unknown");
 });
 
 test("withLevels() prefers metadata of the name, then labels, then metadata, then the line", () => {
-  const given = (
+  const check = (
     labels: Record<string, string>,
     metadata: Record<string, string>,
     want: object,
   ) => {
     const stream = pushStream(labels, [[1n, "error", metadata]]);
     const rows = runStepsSync(withLevels(stream.rows, stream.labels, NAMES));
-    assert.deepEqual(givenRows({ ...stream, rows }), [[1n, "error", want]]);
+    assert.deepEqual(toRowTuples({ ...stream, rows }), [[1n, "error", want]]);
   };
-  given({ a: "b" }, {}, { detected_level: "error" });
-  given({ a: "b" }, { k: "v" }, { k: "v", detected_level: "error" });
-  given({ level: "Warning" }, { lvl: "dbg" }, { lvl: "dbg", detected_level: "warn" });
-  given({ a: "b" }, { lvl: "dbg" }, { lvl: "dbg", detected_level: "debug" });
-  given({ level: "info" }, { detected_level: "ERR" }, { detected_level: "error" });
-  given({ level: "Notice" }, {}, { detected_level: "Notice" });
+  check({ a: "b" }, {}, { detected_level: "error" });
+  check({ a: "b" }, { k: "v" }, { k: "v", detected_level: "error" });
+  check({ level: "Warning" }, { lvl: "dbg" }, { lvl: "dbg", detected_level: "warn" });
+  check({ a: "b" }, { lvl: "dbg" }, { lvl: "dbg", detected_level: "debug" });
+  check({ level: "info" }, { detected_level: "ERR" }, { detected_level: "error" });
+  check({ level: "Notice" }, {}, { detected_level: "Notice" });
 });
 
-test("detectLevel() says the same whether it parses a line or sees no need to", () => {
-  // With a name that is not plain every line is parsed.
+test("detectLevel() returns the same level with and without its fast path", () => {
+  // A field name with special characters disables the fast path.
   const parsing = { ...NAMES, logLevelFields: [...NAMES.logLevelFields, "no such/name"] };
   const random = new Random(1);
   const keys = ["level", "LEVEL", "lvl", "severity", "sublevel", "msg", "l\\u0065vel"];

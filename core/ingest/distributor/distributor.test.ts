@@ -15,17 +15,16 @@ import { Distributor } from "./distributor.ts";
 
 const LINE_SIZE = 100_000;
 
-/** `push` sends streams of one line each, all of one letter; `given` has the first stream of each push as the pusher got it. */
-function distributing({
-  returnsRows = false,
-  answered = Promise.resolve(),
-  clock = new SimClock(),
-}) {
-  const given: PushStream[] = [];
+/**
+ * `push` sends one-line streams of a repeated letter. `letters` returns what each forwarded push
+ * holds now.
+ */
+function setup({ returnsRows = false, answered = Promise.resolve(), clock = new SimClock() }) {
+  const forwarded: PushStream[] = [];
   const pusher = {
     ...(returnsRows && { returnsRows }),
     push: (_: unknown, streams: readonly PushStream[]) => {
-      given.push(streams[0]!);
+      forwarded.push(streams[0]!);
       return answered;
     },
   };
@@ -49,23 +48,25 @@ function distributing({
     return distributor.push(SINGLE_TENANT, { bytes, ...types });
   };
   const letters = () =>
-    given.map(({ rows: { text, starts } }) => fromUtf8(text, starts[0]!, starts[0]! + 1)).join("");
+    forwarded
+      .map(({ rows: { text, starts } }) => fromUtf8(text, starts[0]!, starts[0]! + 1))
+      .join("");
   return { push, letters, distributor };
 }
 
-test("the memory of a push is the next one's once it is answered, if nobody looks at its rows any more", async () => {
+test("a push's buffer is reused after the response only if the pusher has released the rows", async () => {
   const lettersAfter = async (returnsRows: boolean) => {
-    const { push, letters } = distributing({ returnsRows });
+    const { push, letters } = setup({ returnsRows });
     await push("a");
     await push("b");
     return letters();
   };
   assert.notEqual(await lettersAfter(true), "ab");
-  // Replicas may still be on their way.
+  // Replica writes may still be in flight.
   assert.equal(await lettersAfter(false), "ab");
 });
 
-test("a body of JSON is released once it is answered, if nobody looks at its rows any more", {
+test("a JSON body is freed after the response only if the pusher has released the rows", {
   skip: !("transfer" in ArrayBuffer.prototype),
 }, async () => {
   const leftAfter = async (returnsRows: boolean) => {
@@ -73,21 +74,21 @@ test("a body of JSON is released once it is answered, if nobody looks at its row
     const values = [[`${clock.now()}`, "a".repeat(LINE_SIZE)]];
     const bytes = utf8(JSON.stringify({ streams: [{ stream: { pod: "a" }, values }] }));
     const body = { bytes, contentType: "application/json", contentEncoding: "" };
-    await distributing({ returnsRows, clock }).distributor.push(SINGLE_TENANT, body);
+    await setup({ returnsRows, clock }).distributor.push(SINGLE_TENANT, body);
     return bytes.length;
   };
   assert.equal(await leftAfter(true), 0);
   assert.ok((await leftAfter(false)) > LINE_SIZE);
 });
 
-test("large pushes are handed on as they came, none waits for another's answer, and small ones pass", async () => {
-  // Every step of work takes longer than a stretch.
+test("large pushes are forwarded in order without awaiting responses, and small ones overtake them", async () => {
+  // Every step exceeds the time slice.
   const clock = new SlowClock(5);
-  const { promise: answered, resolve: answer } = Promise.withResolvers<void>();
-  const { push, letters } = distributing({ clock, answered });
+  const { promise: answered, resolve: respond } = Promise.withResolvers<void>();
+  const { push, letters } = setup({ clock, answered });
   const all = [push("a", { streams: 20 }), push("b"), push("c", { size: 10 })];
   await clock.advance(1);
   assert.equal(letters(), "cab");
-  answer();
+  respond();
   await Promise.all(all);
 });

@@ -1,6 +1,6 @@
 /**
- * Takes a push apart, refuses what must be refused, and hands the rest on: the way
- * from the body to the ingester.
+ * The push path: decodes, validates, rate-limits and shards a push, then forwards it to the
+ * ingesters.
  */
 
 import { returnBuffer } from "../../lib/bytes/buffer-pool.ts";
@@ -20,17 +20,17 @@ import type { StreamRateLookup } from "../../ports/stream-rates.ts";
 import { openBody, type PushBody } from "../codec/body.ts";
 import { LabelCache } from "../codec/label-cache.ts";
 import { openOtlpBody } from "../codec/otlp-body.ts";
-import { otlpRulesOf } from "../codec/otlp-rules.ts";
+import { compileOtlpRules } from "../codec/otlp-rules.ts";
 import { OtlpStreams } from "../codec/otlp-streams.ts";
 import type { RawStream } from "../codec/raw-stream.ts";
-import { discovered, named } from "./discover.ts";
-import { joined, NOTHING, nothing, refusalOf } from "./pusher-answer.ts";
+import { addDiscoveredMetadata, toPushStream } from "./discover.ts";
+import { asRejection, EMPTY_RESULT, mergeRejection, noRejection } from "./push-result.ts";
 import { RateLimiter } from "./rate-limit.ts";
-import { countReceived, weigh } from "./received.ts";
-import { ingestionBlocked } from "./refusals.ts";
+import { countLinesAndBytes, countReceived } from "./received-metrics.ts";
+import { ingestionBlocked } from "./rejections.ts";
 import { StreamSharder } from "./shard-streams.ts";
-import { divideByTime } from "./time-shards.ts";
-import { type Validated, validate } from "./validate.ts";
+import { shardByTime } from "./time-shards.ts";
+import { type ValidationResult, validate } from "./validate.ts";
 
 export interface DistributorOptions {
   readonly pusher: Pusher;
@@ -39,17 +39,17 @@ export interface DistributorOptions {
   readonly codecs: Codecs;
   readonly meter: Meter;
   readonly journal: Journal;
-  /** Bytes of a push after decompression. */
+  /** The maximum size of a push after decompression. */
   readonly bodyBytesMax: number;
   /** How many distributors share a tenant's rate; one unless a ring says so. */
   readonly distributors?: () => number;
-  /** How fast streams come; without it none is divided by that. */
+  /** Without it, streams are not sharded by rate. */
   readonly streamRates?: StreamRateLookup;
   /** `ingester.max_chunk_age`; Loki's default when left out. */
   readonly chunkAgeMaxMs?: number;
 }
 
-/** What OpenTelemetry's protocol calls so: some records were refused, the others are stored. */
+/** OTLP's partial success: some records were rejected and the rest stored. */
 export interface PartialSuccess {
   readonly rejectedRecords: number;
   readonly message: string;
@@ -62,14 +62,17 @@ const CHUNK_AGE_MS = 2 * 3_600_000;
 export class Distributor {
   readonly #options: DistributorOptions;
   readonly #labels = new LabelCache();
-  /** Large pushes give turns to others, but not to each other: the lines of one that is overtaken have to be sorted in. */
-  readonly #large = new Semaphore(1);
-  readonly #rates: RateLimiter;
+  /**
+   * Large pushes are decoded one at a time, because reordering them would force the ingester to
+   * sort lines.
+   */
+  readonly #largePushLock = new Semaphore(1);
+  readonly #rateLimiter: RateLimiter;
   readonly #sharder: StreamSharder | undefined;
 
   constructor(options: DistributorOptions) {
     this.#options = options;
-    this.#rates = new RateLimiter(options.clock, options.distributors);
+    this.#rateLimiter = new RateLimiter(options.clock, options.distributors);
     const { streamRates, meter, journal } = options;
     if (streamRates !== undefined) {
       const rateOf = streamRates.rateOf.bind(streamRates);
@@ -78,103 +81,115 @@ export class Distributor {
   }
 
   /**
-   * Stores what the body has. Throws BadRequest or LimitExceeded for what was refused; when only
-   * entries were, the others are stored all the same.
+   * Stores a push, or throws BadRequest or LimitExceeded. If only some entries are rejected, the
+   * rest are still stored.
    */
   async push(tenant: Tenant, body: PushBody): Promise<void> {
-    const { codecs, bodyBytesMax, limits: limitsOf, pusher } = this.#options;
-    const limits = limitsOf.of(tenant);
+    const { codecs, bodyBytesMax, limits: tenantLimits, pusher } = this.#options;
+    const limits = tenantLimits.of(tenant);
     const streams: PushStream[] = [];
-    const { refused } = await this.#store(tenant, body, limits, async () => {
+    const { rejection } = await this.#store(tenant, body, limits, async () => {
       const { size, steps } = await openBody(body, codecs, bodyBytesMax);
       return { size, steps: this.#read(steps, limits, streams) };
     });
     const text = streams.at(-1)?.rows.text;
-    // Under load there would be as much of it as of all that is held.
+    // Left to the garbage collector, these buffers would double memory use under load.
     if (pusher.returnsRows && text !== undefined) returnBuffer(text);
-    if (refused !== undefined) throw refused;
+    if (rejection !== undefined) throw rejection;
   }
 
   /**
-   * As `push`, of a body in OpenTelemetry's form. That some records were refused is no error there but an answer:
-   * senders take an error for the loss of all.
+   * Like `push`, for OTLP. A partial rejection is returned rather than thrown, since clients take
+   * an error as the loss of all records.
    */
   async pushOtlp(tenant: Tenant, body: PushBody): Promise<PartialSuccess | undefined> {
-    const { codecs, bodyBytesMax, limits: limitsOf, clock } = this.#options;
-    const limits = limitsOf.of(tenant);
-    const into = new OtlpStreams(otlpRulesOf(limits.otlp), clock.now());
-    const { lines, refused, refusedLines } = await this.#store(tenant, body, limits, async () => {
-      const { size, steps } = await openOtlpBody(body, into, codecs, bodyBytesMax);
-      return { size, steps: this.#readOtlp(steps, into, limits) };
-    });
-    if (refused === undefined) return undefined;
-    if (lines === 0 || refused.status !== 400) throw refused;
-    return { rejectedRecords: refusedLines, message: refused.message };
+    const { codecs, bodyBytesMax, limits: tenantLimits, clock } = this.#options;
+    const limits = tenantLimits.of(tenant);
+    const builder = new OtlpStreams(compileOtlpRules(limits.otlp), clock.now());
+    const { lines, rejection, rejectedLines } = await this.#store(
+      tenant,
+      body,
+      limits,
+      async () => {
+        const { size, steps } = await openOtlpBody(body, builder, codecs, bodyBytesMax);
+        return { size, steps: this.#readOtlp(steps, builder, limits) };
+      },
+    );
+    if (rejection === undefined) return undefined;
+    if (lines === 0 || rejection.status !== 400) throw rejection;
+    return { rejectedRecords: rejectedLines, message: rejection.message };
   }
 
   /** Not a closure: each generator function has its own prototype, which would deoptimize callers. */
   *#read(steps: Steps<RawStream[]>, limits: Limits, streams: PushStream[]): Steps<PushStream[]> {
     for (const { labelText, rows } of yield* steps) {
-      streams.push(named(this.#labels.get(labelText), rows, limits));
+      streams.push(toPushStream(this.#labels.get(labelText), rows, limits));
       yield;
     }
     return streams;
   }
 
-  *#readOtlp(steps: Steps, into: OtlpStreams, limits: Limits): Steps<PushStream[]> {
+  *#readOtlp(steps: Steps, builder: OtlpStreams, limits: Limits): Steps<PushStream[]> {
     yield* steps;
-    return into.take().map(({ labels, labelText, rows, isNamed }) => {
+    return builder.take().map(({ labels, labelText, rows, isNamed }) => {
       return isNamed
         ? { labels, labelText, rows }
-        : named({ labels, text: labelText }, rows, limits);
+        : toPushStream({ labels, text: labelText }, rows, limits);
     });
   }
 
-  /** Stores what may be; gives what was refused of it. */
+  /** Stores the valid entries and reports the rejected ones. */
   async #store(
     tenant: Tenant,
     body: PushBody,
     limits: Limits,
     decompress: () => Promise<{ size: number; steps: Steps<PushStream[]> }>,
-  ): Promise<Validated> {
+  ): Promise<ValidationResult> {
     const { clock } = this.#options;
     const pacer = new Pacer(clock, undefined, "ingest");
     // A large body queues while compressed, so it keeps its position and holds less memory.
     const opened = body.bytes.length < LARGE_BYTES ? await decompress() : undefined;
-    const handOver = async () => {
+    const forward = async () => {
       if (opened === undefined) await pacer.yield();
       const { steps } = opened ?? (await decompress());
-      return await runStepsPaced(this.#handOver(tenant, steps, limits), pacer);
+      return await runStepsPaced(this.#forward(tenant, steps, limits), pacer);
     };
     const isLarge = opened === undefined || opened.size >= LARGE_BYTES;
-    const { validated, answer } = await (isLarge ? this.#large.run(handOver) : handOver());
-    if (validated === NOTHING) return NOTHING;
-    const refused = await answer;
-    if (refused !== undefined) return joined(refused, validated);
+    const { validated, answer } = await (isLarge ? this.#largePushLock.run(forward) : forward());
+    if (validated === EMPTY_RESULT) return EMPTY_RESULT;
+    const rejection = await answer;
+    if (rejection !== undefined) return mergeRejection(rejection, validated);
     if (limits.simulatedPushLatencyMs > 0) await clock.sleep(limits.simulatedPushLatencyMs);
     return validated;
   }
 
-  /** Ends when the pusher has the streams; the answer is what it will refuse of them. */
-  *#handOver(
+  /**
+   * Ends once the streams are handed to the pusher. `answer` resolves to the pusher's rejection, if
+   * any.
+   */
+  *#forward(
     tenant: Tenant,
     reading: Steps<PushStream[]>,
     limits: Limits,
-  ): Steps<{ validated: Validated; answer?: Promise<BadRequest | undefined> }> {
+  ): Steps<{ validated: ValidationResult; answer?: Promise<BadRequest | undefined> }> {
     const { clock, meter, pusher } = this.#options;
     const streams = yield* reading;
     countReceived(meter, tenant, streams, limits);
-    if (this.#isBlocked(tenant, streams, limits)) return { validated: NOTHING };
+    if (this.#isBlocked(tenant, streams, limits)) return { validated: EMPTY_RESULT };
     const validated = yield* validate(streams, { tenant, limits, now: clock.now(), meter });
     if (validated.streams.length === 0) return { validated };
-    this.#takeRate(tenant, limits, validated);
-    const stored = this.#divided(tenant, yield* discovered(validated.streams, limits), limits);
+    this.#applyRateLimit(tenant, limits, validated);
+    const stored = this.#shard(
+      tenant,
+      yield* addDiscoveredMetadata(validated.streams, limits),
+      limits,
+    );
     yield;
-    return { validated, answer: pusher.push(tenant, stored).then(nothing, refusalOf) };
+    return { validated, answer: pusher.push(tenant, stored).then(noRejection, asRejection) };
   }
 
-  /** By their time first, then by how fast they come. */
-  #divided(tenant: Tenant, streams: readonly PushStream[], limits: Limits): readonly PushStream[] {
+  /** Shards streams by time, then by rate. */
+  #shard(tenant: Tenant, streams: readonly PushStream[], limits: Limits): readonly PushStream[] {
     const { shardStreams } = limits;
     const { clock, chunkAgeMaxMs = CHUNK_AGE_MS } = this.#options;
     const { timeShardsAfterMs } = shardStreams;
@@ -182,31 +197,34 @@ export class Distributor {
       timeShardsAfterMs === undefined || chunkAgeMaxMs <= 0
         ? streams
         : streams.flatMap((stream) =>
-            divideByTime(stream, {
+            shardByTime(stream, {
               recentMs: clock.nowMs() - timeShardsAfterMs,
               lengthMs: chunkAgeMaxMs / 2,
             }),
           );
     if (this.#sharder === undefined || !shardStreams.enabled) return timed;
-    return this.#sharder.divide(tenant, timed, shardStreams);
+    return this.#sharder.shard(tenant, timed, shardStreams);
   }
 
-  /** Throws what operators said to answer. With a status of 200 agents are told that all went well. */
+  /**
+   * Throws the configured status while ingestion is blocked. With status 200 the push is dropped
+   * but acknowledged.
+   */
   #isBlocked(tenant: Tenant, streams: readonly PushStream[], limits: Limits): boolean {
     const { blockIngestionUntilMs: untilMs, blockIngestionStatusCode: status } = limits;
     const { clock, meter } = this.#options;
     if (untilMs <= clock.nowMs()) return false;
     const { reason, text } = ingestionBlocked(tenant, untilMs, status);
-    const [lines, bytes] = weigh(streams);
+    const [lines, bytes] = countLinesAndBytes(streams);
     meter.count("loki_discarded_samples_total", lines, { reason, tenant });
     meter.count("loki_discarded_bytes_total", bytes, { reason, tenant });
     if (status === 200) return true;
     throw new LimitExceeded("block_ingestion_until", text, { status });
   }
 
-  #takeRate(tenant: Tenant, limits: Limits, push: Validated): void {
+  #applyRateLimit(tenant: Tenant, limits: Limits, push: ValidationResult): void {
     try {
-      this.#rates.take(tenant, limits, push);
+      this.#rateLimiter.take(tenant, limits, push);
     } catch (error) {
       if (error instanceof LimitExceeded) {
         const labels = { reason: "rate_limited", tenant };

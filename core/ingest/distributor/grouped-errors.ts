@@ -1,24 +1,24 @@
-/** Many refusals of one push as one text: equal ones are counted. */
+/** Combines the errors of a push into one message, counting identical ones. */
 
-/** Different texts that an answer has room for. */
+/** The maximum number of distinct messages in a response. */
 const TEXTS_MAX = 100;
-/** Characters of one of them: it may quote a stream of a hundred thousand labels. */
+/** The maximum length of one message, which may quote a stream with very many labels. */
 const TEXT_MAX = 16_384;
 
 export class GroupedErrors {
-  /** In the order of their first coming. */
+  /** In order of first occurrence. */
   readonly #counts = new Map<string, number>();
   #count = 0;
 
-  add(refusal: string, count = 1): void {
-    const text = refusal.length > TEXT_MAX ? `${refusal.slice(0, TEXT_MAX)}…` : refusal;
+  add(message: string, count = 1): void {
+    const text = message.length > TEXT_MAX ? `${message.slice(0, TEXT_MAX)}…` : message;
     this.#count += count;
-    const known = this.#counts.get(text);
-    if (known !== undefined) this.#counts.set(text, known + count);
+    const previous = this.#counts.get(text);
+    if (previous !== undefined) this.#counts.set(text, previous + count);
     else if (this.#counts.size < TEXTS_MAX) this.#counts.set(text, count);
   }
 
-  /** Undefined when nothing was refused. */
+  /** Returns undefined if there are no errors. */
   print(): string | undefined {
     const [first] = this.#counts.keys();
     if (this.#count <= 1) return first;

@@ -1,4 +1,3 @@
-/** Lines of a push in the histogram's buckets, as if each had been observed alone. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PushStream } from "../../model/push.ts";
@@ -7,7 +6,7 @@ import { observeLineSizes } from "./line-sizes.ts";
 
 const BOUNDS = [1, 8, 64, 512, 4096, 32768, 262144, 2097152, Number.POSITIVE_INFINITY];
 
-test("observeLineSizes() puts each size where its bound says, and keeps the sum", () => {
+test("observeLineSizes() puts each size in the right bucket and preserves the sum", () => {
   const sizes = [
     0, 1, 2, 8, 9, 64, 65, 512, 513, 4096, 4097, 32768, 32769, 262144, 262145, 2097152, 3e6,
   ];
@@ -26,11 +25,11 @@ test("observeLineSizes() puts each size where its bound says, and keeps the sum"
     },
     streams,
   );
-  const wanted = BOUNDS.map((bound, index) => {
+  const expected = BOUNDS.map((bound, index) => {
     const below = BOUNDS[index - 1] ?? -1;
     return sizes.filter((size) => size <= bound && size > below).length;
   });
-  assert.deepEqual(counts, wanted);
+  assert.deepEqual(counts, expected);
   assert.equal(
     sum,
     sizes.reduce((total, size) => total + size, 0),

@@ -1,14 +1,13 @@
 /**
- * Policies: groups of a tenant's streams, for which Loki 3 may block pushes and enforce labels apart from the rest.
- * A stream is in the group of the highest priority that it matches; of equal ones the first by name.
+ * Loki 3's stream policies, which block pushes or enforce labels for a group of streams. A stream
+ * gets the matching policy with the highest priority; ties go to the first by name.
  */
 import { compareText } from "../../lib/bytes/text.ts";
 import { type CompiledMatcher, compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Limits, StreamPolicies, StreamPolicy } from "../../model/limits.ts";
 
-/** Under this name stands what is for no policy in particular. */
-const EVERY = "*";
+const WILDCARD_POLICY = "*";
 
 export class Policies {
   readonly #policies: StreamPolicies;
@@ -18,11 +17,11 @@ export class Policies {
   constructor({ policies, enforcedLabels }: Limits) {
     this.#policies = policies;
     this.#enforced = enforcedLabels;
-    this.#groups = groupsOf(policies.mapping);
+    this.#groups = compileGroups(policies.mapping);
   }
 
   /** The policy of a stream; "" when it is in none. */
-  of(labels: Labels): string {
+  match(labels: Labels): string {
     return this.#groups.find(({ matchers }) => matchesAll(matchers, labels))?.name ?? "";
   }
 
@@ -31,12 +30,14 @@ export class Policies {
     const { enforcedLabels } = this.#policies;
     if (enforcedLabels.size === 0) return this.#enforced;
     const own = policy === "" ? [] : (enforcedLabels.get(policy) ?? []);
-    return [...new Set([...this.#enforced, ...(enforcedLabels.get(EVERY) ?? []), ...own])];
+    return [
+      ...new Set([...this.#enforced, ...(enforcedLabels.get(WILDCARD_POLICY) ?? []), ...own]),
+    ];
   }
 
-  /** Until when streams of this policy are refused, Unix milliseconds; 0 is never. */
+  /** Returns when the policy's block ends, in Unix milliseconds, or 0 if it has none. */
   blockedUntilMs(policy: string): number {
-    return this.#policies.blockedUntilMs.get(policy === "" ? EVERY : policy) ?? 0;
+    return this.#policies.blockedUntilMs.get(policy === "" ? WILDCARD_POLICY : policy) ?? 0;
   }
 }
 
@@ -45,10 +46,10 @@ interface Group {
   readonly matchers: readonly CompiledMatcher[];
 }
 
-/** Limits stay the same objects until they are read again, and so do their compiled matchers. */
+/** Caches compiled matchers until the limits are reloaded. */
 const COMPILED = new WeakMap<readonly StreamPolicy[], readonly Group[]>();
 
-function groupsOf(mapping: readonly StreamPolicy[]): readonly Group[] {
+function compileGroups(mapping: readonly StreamPolicy[]): readonly Group[] {
   let groups = COMPILED.get(mapping);
   if (groups === undefined) {
     groups = mapping

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RECORDED, recordedCalls } from "../../../fixtures/grpc/calls.ts";
-import { givenRows, pushStream } from "../../../fixtures/push/rows.ts";
+import { pushStream, toRowTuples } from "../../../fixtures/push/rows.ts";
 import { PUSHER } from "../../cluster/rpc/methods.ts";
 import { toHex } from "../../lib/bytes/text.ts";
 import { BadRequest } from "../../model/errors.ts";
@@ -15,7 +15,7 @@ import { encodePush } from "../codec/encode-proto.ts";
 import { LabelCache } from "../codec/label-cache.ts";
 import { remotePusher } from "./push-client.ts";
 
-test("recorded pushes are written again as they were", () => {
+test("recorded pushes re-encode to identical bytes", () => {
   const labels = new LabelCache();
   let count = 0;
   for (const version of RECORDED) {
@@ -41,23 +41,23 @@ test("times before 1970 and far from it are written exactly", () => {
     times.map((_, at) => [BigInt(at), `${at}`]),
   );
   stream.rows.times.set(times);
-  const [again] = decodeProto(encodePush([stream]));
-  assert.deepEqual([...again!.rows.times], times);
+  const [decoded] = decodeProto(encodePush([stream]));
+  assert.deepEqual([...decoded!.rows.times], times);
 });
 
-test("remotePusher() brings lines over, and back how many were refused", async () => {
+test("remotePusher() delivers lines and reports how many were rejected", async () => {
   const net = new SimRpc({ clock: new SimClock() });
   const stream = pushStream({ a: "b" }, [
     [5n, "one", { k: "v" }],
     [6n, ""],
   ]);
   const text = "user 'fake', total ignored: 2 out of 7 for stream: {a=\"b\"}";
-  let came: unknown;
+  let received: unknown;
   net.listen(
     "ingester",
     servePusher({
       push: async (tenant, streams) => {
-        came = [tenant, streams.map((each) => [each.labelText, givenRows(each)])];
+        received = [tenant, streams.map((each) => [each.labelText, toRowTuples(each)])];
         throw new BadRequest(text, { status: 429 });
       },
     }),
@@ -68,5 +68,5 @@ test("remotePusher() brings lines over, and back how many were refused", async (
     status: 429,
     entries: 2,
   });
-  assert.deepEqual(came, ["fake", [['{a="b"}', givenRows(stream)]]]);
+  assert.deepEqual(received, ["fake", [['{a="b"}', toRowTuples(stream)]]]);
 });

@@ -1,6 +1,6 @@
-/** An ingester elsewhere as a Pusher: streams are written once, however many replicas get them. */
+/** A Pusher for a remote ingester. Replicas that get the same streams share one encoded message. */
 
-import { asTenant } from "../../cluster/rpc/caller.ts";
+import { asTenant } from "../../cluster/rpc/call-metadata.ts";
 import { PUSHER } from "../../cluster/rpc/methods.ts";
 import { fromRpcFailure } from "../../cluster/rpc/status.ts";
 import { BadRequest } from "../../model/errors.ts";
@@ -9,7 +9,7 @@ import type { Pusher } from "../../ports/pusher.ts";
 import type { RpcPeer } from "../../ports/rpc.ts";
 import { encodePush } from "../codec/encode-proto.ts";
 
-/** The message is written before the first wait: the rows may go away then. */
+/** The message is encoded before the first await, after which the rows may be released. */
 export function remotePusher(peer: RpcPeer, timeoutMs: number): Pusher {
   return {
     push: async (tenant, streams) => {
@@ -17,13 +17,13 @@ export function remotePusher(peer: RpcPeer, timeoutMs: number): Pusher {
       try {
         await peer.unary(PUSHER.push.path, request, asTenant(tenant, { timeoutMs }));
       } catch (error) {
-        throw counted(fromRpcFailure(error));
+        throw withEntryCount(fromRpcFailure(error));
       }
     },
   };
 }
 
-/** Messages of pushes under way, by the list that a distributor gives to several replicas. */
+/** Encoded requests, keyed by the stream list that replicas share. */
 const REQUESTS = new WeakMap<readonly PushStream[], Uint8Array>();
 
 function pushRequest(streams: readonly PushStream[]): Uint8Array {
@@ -32,8 +32,8 @@ function pushRequest(streams: readonly PushStream[]): Uint8Array {
   return request;
 }
 
-/** A refusal says in its text how many entries it is about; the others are stored. */
-function counted(error: unknown): unknown {
+/** Reads the number of rejected entries from the error text. The other entries were stored. */
+function withEntryCount(error: unknown): unknown {
   if (!(error instanceof BadRequest)) return error;
   const totals = [...error.message.matchAll(/total ignored: (\d+) out of \d+/g)];
   if (totals.length === 0) return error;

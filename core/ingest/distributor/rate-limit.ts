@@ -1,11 +1,11 @@
-/** How many bytes a second a tenant may push: one bucket a tenant, asked once a push. */
+/** The ingestion rate limit: one token bucket per tenant, charged once per push. */
 import { TokenBucket } from "../../lib/concurrency/token-bucket.ts";
 import { LimitExceeded } from "../../model/errors.ts";
 import type { Limits } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 
-/** Tenants that have a bucket. A forgotten one starts again with a full bucket. */
+/** An evicted tenant starts again with a full bucket. */
 const BUCKETS_MAX = 50_000;
 
 export class RateLimiter {
@@ -19,15 +19,15 @@ export class RateLimiter {
     this.#distributors = distributors;
   }
 
-  /** Throws LimitExceeded (429) when the push is more than the tenant may bring now. */
+  /** Throws LimitExceeded (429) if the push exceeds the tenant's available tokens. */
   take(tenant: Tenant, limits: Limits, push: { lines: number; bytes: number }): void {
     const rate = this.#rate(limits);
-    const taken = this.#bucket(tenant, limits).take(
+    const isAllowed = this.#bucket(tenant, limits).take(
       push.bytes,
       { rate, burst: limits.ingestionBurstBytes },
       this.#clock.ticksMs(),
     );
-    if (taken) return;
+    if (isAllowed) return;
     throw new LimitExceeded(
       "ingestion_rate_mb",
       `Ingestion rate limit exceeded for user ${tenant} (limit: ${Math.trunc(rate)} bytes/sec) while ` +
@@ -43,8 +43,8 @@ export class RateLimiter {
   }
 
   #bucket(tenant: Tenant, limits: Limits): TokenBucket {
-    const known = this.#buckets.get(tenant);
-    if (known !== undefined) return known;
+    const existing = this.#buckets.get(tenant);
+    if (existing !== undefined) return existing;
     const bucket = new TokenBucket(limits.ingestionBurstBytes, this.#clock.ticksMs());
     this.#buckets.set(tenant, bucket);
     if (this.#buckets.size > BUCKETS_MAX) {

@@ -1,6 +1,5 @@
 /**
- * What a distributor knows of the rates of streams: it asks the ingesters again and again, and of what they say
- * keeps an average in which the newest counts 0.4.
+ * Polls the ingesters for stream rates and keeps an exponentially weighted moving average of each.
  */
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -19,7 +18,7 @@ const BYTES_MIN = 1;
 
 const UNKNOWN: TotalStreamRate = { bytesPerSecond: 0, pushesPerSecond: 0 };
 
-export interface RateStoreParts {
+export interface RateStoreDeps {
   readonly sources: () => readonly StreamRateSource[];
   readonly clock: Clock;
   readonly meter: Meter;
@@ -29,20 +28,20 @@ export interface RateStoreParts {
 }
 
 export class RateStore implements StreamRateLookup {
-  readonly #parts: RateStoreParts;
+  readonly #deps: RateStoreDeps;
   #averages = new Map<string, TotalStreamRate>();
 
-  constructor(parts: RateStoreParts) {
-    this.#parts = parts;
+  constructor(deps: RateStoreDeps) {
+    this.#deps = deps;
   }
 
   rateOf(tenant: Tenant, stream: bigint): TotalStreamRate {
-    return this.#averages.get(keyOf(tenant, stream)) ?? UNKNOWN;
+    return this.#averages.get(streamKey(tenant, stream)) ?? UNKNOWN;
   }
 
-  /** Asks until the signal is aborted. */
+  /** Polls until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, intervalMs } = this.#parts;
+    const { clock, intervalMs } = this.#deps;
     for (;;) {
       await clock.sleep(intervalMs, signal);
       if (signal.aborted) return;
@@ -50,11 +49,11 @@ export class RateStore implements StreamRateLookup {
     }
   }
 
-  /** Asks once. An ingester that does not answer counts as one that has nothing new. */
+  /** Polls once. A failing ingester counts as having no traffic. */
   async refresh(): Promise<void> {
-    const { sources, clock, meter, journal } = this.#parts;
+    const { sources, clock, meter, journal } = this.#deps;
     const started = clock.ticksMs();
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       sources().map((source) =>
         source.streamRates().catch((error: unknown) => {
           meter.count("loki_rate_store_refresh_failures_total", 1, { source: "ingester" });
@@ -63,7 +62,7 @@ export class RateStore implements StreamRateLookup {
         }),
       ),
     );
-    this.#average(sumByStream(answers.flat()));
+    this.#average(sumByStream(responses.flat()));
     const tookMs = clock.ticksMs() - started;
     meter.observe("loki_rate_store_refresh_duration_seconds", tookMs / 1000);
   }
@@ -71,10 +70,10 @@ export class RateStore implements StreamRateLookup {
   #average(newest: ReadonlyMap<string, Sum>): void {
     const averages = new Map<string, TotalStreamRate>();
     for (const [key, before] of this.#averages) {
-      const average = averaged(before, newest.get(key) ?? UNKNOWN);
+      const average = updateAverage(before, newest.get(key) ?? UNKNOWN);
       if (average.bytesPerSecond >= BYTES_MIN) averages.set(key, average);
     }
-    const { meter } = this.#parts;
+    const { meter } = this.#deps;
     const expired = this.#averages.size - averages.size;
     if (expired > 0) meter.count("loki_rate_store_expired_streams_total", expired);
     let fastest = 0;
@@ -98,11 +97,11 @@ interface Sum extends TotalStreamRate {
   readonly shards: number;
 }
 
-/** The same stream may come from several ingesters: the shards lie on all of them. */
+/** Sums over ingesters, since the shards of a stream are spread across them. */
 function sumByStream(rates: readonly StreamRate[]): Map<string, Sum> {
   const sums = new Map<string, Sum>();
   for (const { tenant, stream, shards, bytesPerSecond, pushesPerSecond } of rates) {
-    const key = keyOf(tenant, stream);
+    const key = streamKey(tenant, stream);
     const before = sums.get(key);
     sums.set(key, {
       shards: shards + (before?.shards ?? 0),
@@ -113,7 +112,7 @@ function sumByStream(rates: readonly StreamRate[]): Map<string, Sum> {
   return sums;
 }
 
-function averaged(before: TotalStreamRate, newest: TotalStreamRate): TotalStreamRate {
+function updateAverage(before: TotalStreamRate, newest: TotalStreamRate): TotalStreamRate {
   const mix = (a: number, b: number) => a + NEWEST_WEIGHT * (b - a);
   return {
     bytesPerSecond: mix(before.bytesPerSecond, newest.bytesPerSecond),
@@ -121,6 +120,6 @@ function averaged(before: TotalStreamRate, newest: TotalStreamRate): TotalStream
   };
 }
 
-function keyOf(tenant: Tenant, stream: bigint): string {
+function streamKey(tenant: Tenant, stream: bigint): string {
   return `${stream} ${tenant}`;
 }

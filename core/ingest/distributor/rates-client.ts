@@ -1,4 +1,4 @@
-/** The stream rates of an ingester elsewhere. */
+/** Fetches the stream rates of a remote ingester. */
 
 import { callUnary } from "../../cluster/rpc/call.ts";
 import { STREAM_DATA } from "../../cluster/rpc/methods.ts";
@@ -10,11 +10,11 @@ export function remoteRates(peer: RpcPeer, timeoutMs: number): StreamRateSource 
   return {
     streamRates: async () => {
       const { streamRates } = await callUnary(peer, STREAM_DATA.rates, {}, { timeoutMs });
-      return streamRates.flatMap((told): StreamRate[] => {
-        const tenant = storedTenant(told.tenant);
-        // Each is a shard; whoever adds them up counts them.
-        const rate = { bytesPerSecond: told.rate, pushesPerSecond: told.pushes, shards: 1 };
-        return tenant === undefined ? [] : [{ tenant, stream: told.streamHashNoShard, ...rate }];
+      return streamRates.flatMap((message): StreamRate[] => {
+        const tenant = storedTenant(message.tenant);
+        // Each message describes one shard; the rate store sums them.
+        const rate = { bytesPerSecond: message.rate, pushesPerSecond: message.pushes, shards: 1 };
+        return tenant === undefined ? [] : [{ tenant, stream: message.streamHashNoShard, ...rate }];
       });
     },
   };

@@ -1,4 +1,4 @@
-/** Replicas of a push: who gets which streams, when it is answered, and with what. */
+/** Tests the replication, quorum and retries of pushes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pushStream } from "../../../fixtures/push/rows.ts";
@@ -13,16 +13,16 @@ import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { RingPusher } from "./ring-pusher.ts";
 
-type Answer = (streams: readonly PushStream[], attempt: number) => Promise<void>;
+type Behaviour = (streams: readonly PushStream[], attempt: number) => Promise<void>;
 
 const STREAMS = Array.from({ length: 20 }, (_, at) => pushStream({ n: `${at}` }, [[1n, "x"]]));
 
-async function given(answers: Readonly<Record<string, Answer>>) {
+async function startPush(behaviours: Readonly<Record<string, Behaviour>>) {
   const clock = new SimClock();
   const store = new MemoryRingStore();
   const random = new Random(1);
   const heartbeatSeconds = Math.floor(clock.nowMs() / 1000);
-  const instances = Object.keys(answers).map((id): [string, RingInstance] => [
+  const instances = Object.keys(behaviours).map((id): [string, RingInstance] => [
     id,
     {
       id,
@@ -46,7 +46,7 @@ async function given(answers: Readonly<Record<string, Answer>>) {
     pusherAt: ({ id }) => ({
       push: async (_, streams) => {
         attempts.set(id, (attempts.get(id) ?? 0) + 1);
-        await answers[id]!(streams, attempts.get(id)!);
+        await behaviours[id]!(streams, attempts.get(id)!);
         got.set(id, [...(got.get(id) ?? []), ...streams]);
       },
     }),
@@ -60,17 +60,23 @@ async function given(answers: Readonly<Record<string, Answer>>) {
   return { clock, got, push, pusher, attempts, outcome: () => outcome };
 }
 
-const takes: Answer = async () => {};
-const hangs: Answer = () => new Promise(() => {});
-const refuses: Answer = async () => {
+const accepts: Behaviour = async () => {};
+const hangs: Behaviour = () => new Promise(() => {});
+const rejects: Behaviour = async () => {
   throw new BadRequest("too old", { status: 400, entries: 3 });
 };
-const isGone: Answer = async () => {
+const isDown: Behaviour = async () => {
   throw new Unavailable("connection refused");
 };
 
 test("each stream goes to three ingesters", async () => {
-  const { got, outcome } = await given({ a: takes, b: takes, c: takes, d: takes, e: takes });
+  const { got, outcome } = await startPush({
+    a: accepts,
+    b: accepts,
+    c: accepts,
+    d: accepts,
+    e: accepts,
+  });
   assert.equal(outcome(), "stored");
   const counts = new Map<string, number>();
   for (const streams of got.values())
@@ -80,38 +86,38 @@ test("each stream goes to three ingesters", async () => {
   assert.equal(got.size, 5);
 });
 
-test("two of three are enough, whatever the third does", async () => {
-  for (const third of [hangs, refuses, isGone])
-    assert.equal((await given({ a: takes, b: third, c: takes })).outcome(), "stored");
+test("a push succeeds when two of three replicas accept it", async () => {
+  for (const third of [hangs, rejects, isDown])
+    assert.equal((await startPush({ a: accepts, b: third, c: accepts })).outcome(), "stored");
 });
 
-test("a refusal of two is the answer; one of them does not matter", async () => {
-  const { outcome } = await given({ a: refuses, b: takes, c: refuses });
+test("a push fails when two of three replicas reject it", async () => {
+  const { outcome } = await startPush({ a: rejects, b: accepts, c: rejects });
   assert.equal(outcome(), "BadRequest 400 too old");
 });
 
-test("who cannot be reached is tried again for as long as a push may take", async () => {
-  const isBack: Answer = async (_, attempt) => {
+test("an unreachable ingester is retried until the timeout", async () => {
+  const recovers: Behaviour = async (_, attempt) => {
     if (attempt < 4) throw new Unavailable("connection refused");
   };
-  const { clock, outcome, got } = await given({ a: takes, b: isGone, c: isBack });
+  const { clock, outcome, got } = await startPush({ a: accepts, b: isDown, c: recovers });
   assert.equal(outcome(), undefined);
   await clock.advance(1000);
   assert.equal(outcome(), "stored");
   assert.deepEqual([got.get("c")!.length, got.has("b")], [STREAMS.length, false]);
-  const gone = await given({ a: takes, b: isGone, c: isGone });
+  const gone = await startPush({ a: accepts, b: isDown, c: isDown });
   await gone.clock.advance(5000);
   assert.equal(gone.outcome(), "Unavailable  connection refused");
 });
 
-test("an ingester that hangs is not sent more than may wait, and gets lines again when it is back", async () => {
-  let goOn = () => {};
-  const back = new Promise<void>((resolve) => (goOn = resolve));
-  const { pusher, attempts, clock } = await given({ a: takes, b: takes, c: () => back });
+test("a hung ingester is skipped once its backlog is full, until it recovers", async () => {
+  let resume = () => {};
+  const back = new Promise<void>((resolve) => (resume = resolve));
+  const { pusher, attempts, clock } = await startPush({ a: accepts, b: accepts, c: () => back });
   const large = [pushStream({ n: "large" }, [[1n, "x".repeat(1 << 20)]])];
   for (let count = 0; count < 100; count++) await pusher.push(SINGLE_TENANT, large);
   assert.deepEqual([attempts.get("a"), attempts.get("c")], [101, 17]);
-  goOn();
+  resume();
   await clock.advance(0);
   await pusher.push(SINGLE_TENANT, large);
   assert.equal(attempts.get("c"), 18);

@@ -1,5 +1,6 @@
 /**
- * Hands each stream to the ingesters that the ring names for it, and answers as soon as a quorum of each stream's has it. The others go on by themselves; an ingester that comes back meanwhile still gets its lines.
+ * Replicates each stream to its ingesters in the ring, and resolves once every stream has a quorum.
+ * The remaining writes and their retries continue in the background.
  */
 
 import { streamToken } from "../../cluster/ring/stream-token.ts";
@@ -12,11 +13,11 @@ import type { Meter } from "../../ports/meter.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { Ring, RingInstance } from "../../ports/ring.ts";
 
-export interface RingPusherParts {
+export interface RingPusherDeps {
   readonly ring: Ring;
   /**
-   * The way to an ingester. What it still needs of the rows when it has begun to wait it has copied: a push is answered
-   * before its last replica.
+   * Returns the client for an ingester. It must copy the rows it needs before its first await,
+   * since a push is acknowledged before its last replica.
    */
   readonly pusherAt: (instance: RingInstance) => Pusher;
   readonly clock: Clock;
@@ -25,66 +26,66 @@ export interface RingPusherParts {
   readonly retryMs: number;
 }
 
-/** Before the second try, and twice as long before each further one. */
-const PAUSE_MS = 100;
-/** Lines of answered pushes that may wait for one ingester. One that is further behind is left out: they would fill the memory. */
-const BEHIND_BYTES_MAX = 16 << 20;
+/** The first retry delay, which doubles with each attempt. */
+const BACKOFF_MS = 100;
+/** An ingester with a larger backlog is skipped, to bound memory. */
+const BACKLOG_BYTES_MAX = 16 << 20;
 
 export class RingPusher implements Pusher {
-  readonly #parts: RingPusherParts;
-  /** By instance: bytes of answered pushes that are still on their way to it. */
-  readonly #behind = new Map<string, number>();
+  readonly #deps: RingPusherDeps;
+  /** For each instance, the bytes of completed pushes that are still in flight to it. */
+  readonly #backlog = new Map<string, number>();
 
-  constructor(parts: RingPusherParts) {
-    this.#parts = parts;
+  constructor(deps: RingPusherDeps) {
+    this.#deps = deps;
   }
 
   async push(tenant: Tenant, streams: readonly PushStream[]): Promise<void> {
-    const replicas = this.#replicasOf(tenant, streams);
+    const replicas = this.#groupByReplica(tenant, streams);
     const outcome = new PushOutcome(streams.length);
-    const underWay = new Map<Replica, Promise<unknown>>();
+    const inFlight = new Map<Replica, Promise<unknown>>();
     for (const replica of replicas.values()) {
-      const { instance, streams: own, votes } = replica;
+      const { instance, streams: assigned, votes } = replica;
       const sent = this.#pushTo(
         instance,
         tenant,
-        own.length === streams.length ? streams : own,
+        assigned.length === streams.length ? streams : assigned,
       ).then(
         () => {
-          underWay.delete(replica);
+          inFlight.delete(replica);
           for (const vote of votes) outcome.stored(vote);
         },
         (error) => {
-          underWay.delete(replica);
+          inFlight.delete(replica);
           for (const vote of votes) outcome.failed(vote, error);
         },
       );
-      underWay.set(replica, sent);
+      inFlight.set(replica, sent);
     }
     try {
       await outcome.decided;
     } finally {
-      for (const [replica, sent] of underWay) void this.#countBehind(replica, sent);
+      for (const [replica, sent] of inFlight) void this.#trackBacklog(replica, sent);
     }
   }
 
-  async #countBehind(
+  async #trackBacklog(
     { instance: { id }, streams }: Replica,
     sent: Promise<unknown>,
   ): Promise<void> {
     const bytes = streams.reduce((sum, { rows }) => sum + lineBytes(rows), 0);
-    this.#behind.set(id, (this.#behind.get(id) ?? 0) + bytes);
+    this.#backlog.set(id, (this.#backlog.get(id) ?? 0) + bytes);
     await sent;
-    const left = (this.#behind.get(id) ?? 0) - bytes;
-    if (left > 0) this.#behind.set(id, left);
-    else this.#behind.delete(id);
+    const left = (this.#backlog.get(id) ?? 0) - bytes;
+    if (left > 0) this.#backlog.set(id, left);
+    else this.#backlog.delete(id);
   }
 
-  #replicasOf(tenant: Tenant, streams: readonly PushStream[]): ReadonlyMap<string, Replica> {
+  #groupByReplica(tenant: Tenant, streams: readonly PushStream[]): ReadonlyMap<string, Replica> {
     const replicas = new Map<string, Replica>();
     for (const stream of streams) {
       const token = streamToken(tenant, stream.labelText);
-      const { instances, errorsMax } = this.#parts.ring.replicas(token, "write");
+      const { instances, errorsMax } = this.#deps.ring.replicas(token, "write");
       const vote: Vote = { missing: instances.length - errorsMax, errorsLeft: errorsMax };
       for (const instance of instances) {
         let replica = replicas.get(instance.id);
@@ -98,30 +99,29 @@ export class RingPusher implements Pusher {
   }
 
   /**
-   * An ingester that restarts is back within the time that a push may take. It drops entries that it has, so trying again
-   * stores nothing twice.
+   * Retries cover an ingester's restart. They are safe because ingesters drop duplicate entries.
    */
   async #pushTo(
     instance: RingInstance,
     tenant: Tenant,
     streams: readonly PushStream[],
   ): Promise<void> {
-    const { pusherAt, clock, meter, retryMs } = this.#parts;
+    const { pusherAt, clock, meter, retryMs } = this.#deps;
     const labels = { ingester: instance.address };
-    if ((this.#behind.get(instance.id) ?? 0) > BEHIND_BYTES_MAX) {
+    if ((this.#backlog.get(instance.id) ?? 0) > BACKLOG_BYTES_MAX) {
       meter.count("loki_distributor_ingester_append_failures_total", 1, labels);
       throw new Unavailable(`ingester ${instance.address} is too far behind`);
     }
     const endMs = clock.ticksMs() + retryMs;
-    for (let pauseMs = PAUSE_MS; ; pauseMs *= 2) {
+    for (let backoffMs = BACKOFF_MS; ; backoffMs *= 2) {
       meter.count("loki_distributor_ingester_appends_total", 1, labels);
       try {
         await pusherAt(instance).push(tenant, streams);
         return;
       } catch (error) {
         meter.count("loki_distributor_ingester_append_failures_total", 1, labels);
-        if (!(error instanceof Unavailable) || clock.ticksMs() + pauseMs >= endMs) throw error;
-        await clock.sleep(pauseMs);
+        if (!(error instanceof Unavailable) || clock.ticksMs() + backoffMs >= endMs) throw error;
+        await clock.sleep(backoffMs);
       }
     }
   }
@@ -133,21 +133,21 @@ interface Replica {
   readonly votes: Vote[];
 }
 
-/** What a stream still needs to be stored, and how many of its ingesters may still fail. */
+/** The acknowledgements that a stream still needs, and the failures that it can still tolerate. */
 interface Vote {
   missing: number;
   errorsLeft: number;
 }
 
 /**
- * Comes to an end when each stream has its quorum or cannot have it any more. What cannot be stored ends it at once,
- * since the whole push comes again; of what is refused all streams are to be told.
+ * Settles when every stream has reached or lost its quorum. A server error settles it at once,
+ * since the client retries the whole push. Rejections are collected from all streams.
  */
 class PushOutcome {
   readonly decided: Promise<void>;
   #resolve = () => {};
   #reject: (error: unknown) => void = () => {};
-  readonly #refusals: BadRequest[] = [];
+  readonly #rejections: BadRequest[] = [];
   #open: number;
 
   constructor(streams: number) {
@@ -168,22 +168,22 @@ class PushOutcome {
       this.#reject(error);
       return;
     }
-    // One call has many streams, and one refusal for all of them.
-    if (!this.#refusals.some(({ message }) => message === error.message))
-      this.#refusals.push(error);
+    // All streams of one call share its rejection.
+    if (!this.#rejections.some(({ message }) => message === error.message))
+      this.#rejections.push(error);
     this.#close();
   }
 
   #close(): void {
     if (--this.#open > 0) return;
-    const [first, ...more] = this.#refusals;
+    const [first, ...more] = this.#rejections;
     if (first === undefined) this.#resolve();
-    else this.#reject(more.length === 0 ? first : joined(this.#refusals));
+    else this.#reject(more.length === 0 ? first : mergeRejections(this.#rejections));
   }
 }
 
-function joined(refusals: readonly BadRequest[]): BadRequest {
-  const entries = refusals.reduce((sum, { entries = 0 }) => sum + entries, 0);
-  const text = refusals.map(({ message }) => message).join("\n");
-  return new BadRequest(text, { status: refusals[0]!.status, entries });
+function mergeRejections(rejections: readonly BadRequest[]): BadRequest {
+  const entries = rejections.reduce((sum, { entries = 0 }) => sum + entries, 0);
+  const text = rejections.map(({ message }) => message).join("\n");
+  return new BadRequest(text, { status: rejections[0]!.status, entries });
 }

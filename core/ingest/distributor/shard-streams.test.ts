@@ -1,8 +1,8 @@
-/** Streams that come too fast become several: how many, in which order, by which rates. */
+/** Tests rate-based stream sharding and the rate store. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TEST_CODECS } from "../../../fixtures/http/fakes.ts";
-import { givenRows, pushStream } from "../../../fixtures/push/rows.ts";
+import { pushStream, toRowTuples } from "../../../fixtures/push/rows.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
@@ -22,7 +22,7 @@ const TENANT = checkTenant("t");
 const APP = fingerprint(createLabels({ app: "x" }));
 const KB = 1024;
 
-/** What the meter was told, by metric. */
+/** Records metric values by name. */
 function recorder(): { meter: Meter; values: Map<string, number> } {
   const values = new Map<string, number>();
   const add = (name: string, value: number) => values.set(name, (values.get(name) ?? 0) + value);
@@ -30,7 +30,7 @@ function recorder(): { meter: Meter; values: Map<string, number> } {
   return { meter: { count: add, gauge: set, observe: () => {} }, values };
 }
 
-test("shards are the rate and what the push adds, over the rate that one may have", () => {
+test("shardsFor() divides the expected rate by the desired rate", () => {
   const shards = (push: number, bytesPerSecond: number, pushesPerSecond: number) =>
     shardsFor(push, { bytesPerSecond, pushesPerSecond }, 100);
   assert.equal(shards(1_000_000, 0, 0), 1, "a first push is never divided");
@@ -45,7 +45,7 @@ test("shards are the rate and what the push adds, over the rate that one may hav
   assert.equal(shardsFor(1, { bytesPerSecond: 1e12, pushesPerSecond: 1 }, 1), 1024);
 });
 
-test("rows are dealt in turn; the next push goes on with the next shard, one that comes again does not", () => {
+test("rows are sharded round-robin across pushes, and a retry gets the same shards", () => {
   const { meter, values } = recorder();
   const rateOf = () => ({ bytesPerSecond: 250, pushesPerSecond: 0 });
   const sharder = new StreamSharder({ rateOf, meter, journal: NOOP_LOGGER });
@@ -53,11 +53,11 @@ test("rows are dealt in turn; the next push goes on with the next shard, one tha
   let time = 0n;
   const divide = (...lines: string[]) => {
     time++;
-    return again(...lines);
+    return resend(...lines);
   };
-  const again = (...lines: string[]) =>
+  const resend = (...lines: string[]) =>
     sharder
-      .divide(
+      .shard(
         TENANT,
         [
           pushStream(
@@ -67,7 +67,7 @@ test("rows are dealt in turn; the next push goes on with the next shard, one tha
         ],
         settings,
       )
-      .map((stream) => [stream.labelText, ...givenRows(stream).map(([, line]) => line)]);
+      .map((stream) => [stream.labelText, ...toRowTuples(stream).map(([, line]) => line)]);
   const shard = (number: number) => `{__stream_shard__="${number}", app="x"}`;
   assert.deepEqual(divide("a", "b", "c", "d", "e"), [
     [shard(0), "a", "d"],
@@ -79,7 +79,7 @@ test("rows are dealt in turn; the next push goes on with the next shard, one tha
     [shard(1), "b"],
     [shard(2), "c"],
   ]);
-  assert.deepEqual(again("b", "c"), [
+  assert.deepEqual(resend("b", "c"), [
     [shard(1), "b"],
     [shard(2), "c"],
   ]);
@@ -87,11 +87,11 @@ test("rows are dealt in turn; the next push goes on with the next shard, one tha
   assert.equal(values.get("loki_stream_sharding_count"), 5);
 });
 
-test("averages count the newest 0.4; who stops is forgotten", async () => {
+test("the rate store weights the newest sample 0.4 and expires idle streams", async () => {
   const { meter, values } = recorder();
-  const told: StreamRate[][] = [];
+  const samples: StreamRate[][] = [];
   const store = new RateStore({
-    sources: () => [{ streamRates: async () => told.shift() ?? [] }],
+    sources: () => [{ streamRates: async () => samples.shift() ?? [] }],
     clock: new SimClock(),
     meter,
     journal: NOOP_LOGGER,
@@ -104,7 +104,7 @@ test("averages count the newest 0.4; who stops is forgotten", async () => {
     await store.refresh();
     return store.rateOf(TENANT, APP).bytesPerSecond;
   };
-  told.push(rate(1000), rate(2000), [], rate(400, 4));
+  samples.push(rate(1000), rate(2000), [], rate(400, 4));
   assert.equal(await average(), 1000);
   assert.equal(await average(), 1400);
   assert.equal(await average(), 840);
@@ -119,7 +119,7 @@ test("averages count the newest 0.4; who stops is forgotten", async () => {
   assert.equal(values.get("loki_rate_store_streams"), 0);
 });
 
-test("an ingester that does not answer leaves the others' rates", async () => {
+test("a failing ingester does not affect the rates from the others", async () => {
   const { meter, values } = recorder();
   const one = [{ tenant: TENANT, stream: APP, shards: 1, bytesPerSecond: 7, pushesPerSecond: 1 }];
   const store = new RateStore({
@@ -138,17 +138,17 @@ test("an ingester that does not answer leaves the others' rates", async () => {
   assert.equal(values.get("loki_rate_store_refresh_failures_total"), 1);
 });
 
-interface Served {
+interface Harness {
   readonly clock: SimClock;
   readonly ingester: Ingester;
   push(lines: readonly string[], labels?: Record<string, string>): Promise<void>;
   streams(): Record<string, number>;
 }
 
-/** A distributor, the ingester behind it, and the book of rates between them. */
-function serve(own: Partial<Limits>): Served {
+/** Wires a distributor, an ingester and a rate store. */
+function setup(overrides: Partial<Limits>): Harness {
   const clock = new SimClock();
-  const limits = { of: (): Limits => ({ ...DEFAULT_LIMITS, ...own }) };
+  const limits = { of: (): Limits => ({ ...DEFAULT_LIMITS, ...overrides }) };
   const common = { limits, clock, codecs: TEST_CODECS, journal: NOOP_LOGGER, meter: NOOP_METER };
   const ingester = new Ingester({
     settings: DEFAULT_INGESTER,
@@ -199,8 +199,8 @@ const lines = (count: number, size = KB) =>
   Array.from({ length: count }, (_, index) => String(index).padEnd(size, "x"));
 const SHARDED = { shardStreams: { enabled: true, loggingEnabled: false, desiredRate: 10 * KB } };
 
-test("a stream that grows fast is divided from its second second on, its shards counting as one", async () => {
-  const { push, streams, clock } = serve(SHARDED);
+test("a fast stream is sharded after its first second, and its shards share one rate", async () => {
+  const { push, streams, clock } = setup(SHARDED);
   await push(lines(30));
   assert.deepEqual(streams(), { '{app="x"}': 30 });
   await clock.advance(1000);
@@ -215,29 +215,29 @@ test("a stream that grows fast is divided from its second second on, its shards 
   await clock.advance(1000);
   await push(lines(30));
   assert.deepEqual(streams(), { '{app="x"}': 30, ...six(10) });
-  // After a while without a line it is one again.
+  // After an idle period the stream is no longer sharded.
   await clock.advance(60_000);
   await push(lines(1));
   assert.deepEqual(streams(), { '{app="x"}': 31, ...six(10) });
 });
 
-test("slow streams, and tenants without the setting, are never divided", async () => {
-  for (const own of [SHARDED, {}]) {
-    const { push, streams, clock } = serve(own);
+test("slow streams, and tenants without the setting, are never sharded", async () => {
+  for (const overrides of [SHARDED, {}]) {
+    const { push, streams, clock } = setup(overrides);
     for (let second = 0; second < 5; second++) {
-      await push(lines(own === SHARDED ? 4 : 30));
+      await push(lines(overrides === SHARDED ? 4 : 30));
       await clock.advance(1000);
     }
     assert.deepEqual(Object.keys(streams()), ['{app="x"}']);
   }
 });
 
-test("with streams divided, a push over the rate of a stream is taken whole or not at all", async () => {
+test("with sharding on, the stream rate limit accepts or rejects a push as a whole", async () => {
   const limit = { perStreamRateLimit: 1, perStreamRateLimitBurst: 3 * KB };
-  const apart = serve(limit);
-  await assert.rejects(apart.push(lines(5)), /total ignored: 2 out of 5 for stream/);
-  assert.deepEqual(apart.streams(), { '{app="x"}': 3 });
-  const whole = serve({ ...limit, ...SHARDED });
+  const unsharded = setup(limit);
+  await assert.rejects(unsharded.push(lines(5)), /total ignored: 2 out of 5 for stream/);
+  assert.deepEqual(unsharded.streams(), { '{app="x"}': 3 });
+  const whole = setup({ ...limit, ...SHARDED });
   await assert.rejects(
     whole.push(lines(5)),
     /for stream '\{app="x"\}' totaling 5KB, consider[\s\S]*total ignored: 5 out of 5 for stream: \{app="x"\}/,

@@ -1,6 +1,6 @@
 /**
- * Divides streams that come faster than a rate into several, told apart by the label `__stream_shard__`; it is a
- * label like any other.
+ * Splits streams that exceed a rate into shards, distinguished by the ordinary label
+ * `__stream_shard__`.
  */
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
@@ -15,39 +15,38 @@ import {
   type StreamRateLookup,
   type TotalStreamRate,
 } from "../../ports/stream-rates.ts";
-import { selectRows } from "./stream-rows.ts";
+import { selectRows } from "./validate-entries.ts";
 
 /** Streams whose last push is remembered. A forgotten one begins with shard 0 again. */
 const STREAMS_MAX = 100_000;
-/** Shards of one stream, however fast it comes. */
 const SHARDS_MAX = 1024;
 
-export interface StreamSharderParts {
+export interface StreamSharderDeps {
   readonly rateOf: StreamRateLookup["rateOf"];
   readonly meter: Meter;
   readonly journal: Journal;
 }
 
 export class StreamSharder {
-  readonly #parts: StreamSharderParts;
+  readonly #deps: StreamSharderDeps;
   /** The last push of each stream, and the shard that the next one begins with. */
-  readonly #dealt = new Map<string, Dealt>();
+  readonly #assignments = new Map<string, Assignment>();
 
-  constructor(parts: StreamSharderParts) {
-    this.#parts = parts;
+  constructor(deps: StreamSharderDeps) {
+    this.#deps = deps;
   }
 
-  /** The streams of a push, those that come too fast divided. */
-  divide(
+  /** Returns the streams, with the fast ones replaced by their shards. */
+  shard(
     tenant: Tenant,
     streams: readonly PushStream[],
     settings: ShardStreams,
   ): readonly PushStream[] {
-    return streams.flatMap((stream) => this.#divideOne(tenant, stream, settings));
+    return streams.flatMap((stream) => this.#shardStream(tenant, stream, settings));
   }
 
-  #divideOne(tenant: Tenant, stream: PushStream, settings: ShardStreams): readonly PushStream[] {
-    const { rateOf, meter, journal } = this.#parts;
+  #shardStream(tenant: Tenant, stream: PushStream, settings: ShardStreams): readonly PushStream[] {
+    const { rateOf, meter, journal } = this.#deps;
     const rate = rateOf(tenant, fingerprint(stream.labels));
     const shards = shardsFor(lineBytes(stream.rows), rate, settings.desiredRate);
     if (shards <= 1) return [stream];
@@ -56,50 +55,54 @@ export class StreamSharder {
       const { labelText } = stream;
       journal.log("info", "stream divided", { org_id: tenant, stream: labelText, shards });
     }
-    return this.#deal(tenant, stream, shards);
+    return this.#assignRows(tenant, stream, shards);
   }
 
   /**
-   * Row by row in turn, over as many shards as there are rows for. A push that comes again, since nobody knew whether it was
-   * stored, is dealt as before: in other shards its lines would be there twice.
+   * Assigns rows round-robin. A retried push gets its previous assignment, since other shards would
+   * store its lines twice.
    */
-  #deal(tenant: Tenant, stream: PushStream, wanted: number): PushStream[] {
+  #assignRows(tenant: Tenant, stream: PushStream, wanted: number): PushStream[] {
     const { labels, labelText, rows } = stream;
     const key = `${tenant} ${labelText}`;
     const push = `${rows.times[0]} ${rows.rows} ${lineBytes(rows)}`;
-    const before = this.#dealt.get(key);
-    const isAgain = before?.push === push;
-    const shards = isAgain ? before.shards : wanted;
-    const first = (isAgain ? before.first : (before?.next ?? 0)) % shards;
+    const before = this.#assignments.get(key);
+    const isRetry = before?.push === push;
+    const shards = isRetry ? before.shards : wanted;
+    const first = (isRetry ? before.first : (before?.next ?? 0)) % shards;
     const count = Math.min(shards, rows.rows);
     this.#remember(key, { push, shards, first, next: (first + count) % shards });
     return Array.from({ length: count }, (_, index) => {
-      const own: number[] = [];
-      for (let row = index; row < rows.rows; row += count) own.push(row);
+      const shardRows: number[] = [];
+      for (let row = index; row < rows.rows; row += count) shardRows.push(row);
       const shard = String((first + index) % shards);
-      const divided = createLabels([...labels, [STREAM_SHARD, shard]]);
-      return { labels: divided, labelText: printLabels(divided), rows: selectRows(rows, own) };
+      const shardLabels = createLabels([...labels, [STREAM_SHARD, shard]]);
+      return {
+        labels: shardLabels,
+        labelText: printLabels(shardLabels),
+        rows: selectRows(rows, shardRows),
+      };
     });
   }
 
-  #remember(key: string, dealt: Dealt): void {
-    this.#dealt.delete(key);
-    this.#dealt.set(key, dealt);
-    if (this.#dealt.size <= STREAMS_MAX) return;
-    const [oldest] = this.#dealt.keys();
-    this.#dealt.delete(oldest!);
+  #remember(key: string, assignment: Assignment): void {
+    this.#assignments.delete(key);
+    this.#assignments.set(key, assignment);
+    if (this.#assignments.size <= STREAMS_MAX) return;
+    const [oldest] = this.#assignments.keys();
+    this.#assignments.delete(oldest!);
   }
 }
 
-interface Dealt {
-  /** Its first time, rows and bytes: two pushes of one stream differ in these. */
+interface Assignment {
+  /** Identifies a push by its first timestamp, row count and size. */
   readonly push: string;
   readonly shards: number;
   readonly first: number;
   readonly next: number;
 }
 
-/** Of a stream that nobody knows a rate of there is one: a first push is never divided. */
+/** A stream without a known rate gets one shard, so a first push is never split. */
 export function shardsFor(pushBytes: number, rate: TotalStreamRate, desiredRate: number): number {
   if (desiredRate <= 0) return 1;
   const expected = rate.bytesPerSecond + pushBytes * Math.min(rate.pushesPerSecond, 1);

@@ -1,8 +1,6 @@
-/** What a push may hold: each refusal in Loki's words, and that the rest goes on. */
-
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { givenRows, pushStream } from "../../../fixtures/push/rows.ts";
+import { pushStream, toRowTuples } from "../../../fixtures/push/rows.ts";
 import { runStepsSync } from "../../lib/concurrency/steps.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Limits } from "../../model/limits.ts";
@@ -21,21 +19,21 @@ function run(streams: PushStream[], limits: Partial<Limits> = {}, meter: Meter =
   return runStepsSync(validate(streams, { tenant: "t" as Tenant, limits: all, now: NOW, meter }));
 }
 
-test("validate() refuses in Loki's words and lets the rest go on", () => {
-  const given = (
+test("validate() rejects with Loki's error texts and keeps the valid entries", () => {
+  const check = (
     limits: Partial<Limits>,
     streams: PushStream[],
     text: string | undefined,
     lines: string[],
   ) => {
-    const { streams: taken, refused } = run(streams, limits);
-    assert.equal(refused?.message, text);
+    const { streams: accepted, rejection } = run(streams, limits);
+    assert.equal(rejection?.message, text);
     assert.deepEqual(
-      taken.flatMap((stream) => givenRows(stream).map(([, line]) => line)),
+      accepted.flatMap((stream) => toRowTuples(stream).map(([, line]) => line)),
       lines,
     );
   };
-  const one = (labels: Record<string, string>, ...lines: string[]) =>
+  const streamWith = (labels: Record<string, string>, ...lines: string[]) =>
     pushStream(
       labels,
       lines.map((line) => [NOW, line]),
@@ -46,31 +44,31 @@ test("validate() refuses in Loki's words and lets the rest go on", () => {
       [time, line],
     ]);
 
-  given({}, [one({ app: "x" }, "a", "b")], undefined, ["a", "b"]);
-  given({}, [one({ app: "x" })], undefined, []);
-  given({}, [], undefined, []);
-  given({}, [one({}, "a")], "error at least one label pair is required per stream", []);
-  given(
+  check({}, [streamWith({ app: "x" }, "a", "b")], undefined, ["a", "b"]);
+  check({}, [streamWith({ app: "x" })], undefined, []);
+  check({}, [], undefined, []);
+  check({}, [streamWith({}, "a")], "error at least one label pair is required per stream", []);
+  check(
     { maxLabelNamesPerSeries: 1 },
-    [one({ a: "1", b: "2" }, "x"), one({ c: "3" }, "y")],
+    [streamWith({ a: "1", b: "2" }, "x"), streamWith({ c: "3" }, "y")],
     `entry for stream '{a="1", b="2"}' has 2 label names; limit 1`,
     ["y"],
   );
-  given({ maxLabelNamesPerSeries: 0 }, [one({ a: "1", b: "2" }, "x")], undefined, ["x"]);
-  given(
+  check({ maxLabelNamesPerSeries: 0 }, [streamWith({ a: "1", b: "2" }, "x")], undefined, ["x"]);
+  check(
     { maxLabelNameLength: 3 },
-    [one({ abcd: "1" }, "x")],
+    [streamWith({ abcd: "1" }, "x")],
     `stream '{abcd="1"}' has label name too long: 'abcd'`,
     [],
   );
-  given(
+  check(
     { maxLabelValueLength: 3 },
-    [one({ a: "éé" }, "x")],
+    [streamWith({ a: "éé" }, "x")],
     `stream '{a="éé"}' has label value too long: 'éé'`,
     [],
   );
-  given({ maxLabelValueLength: 4 }, [one({ a: "éé" }, "x")], undefined, ["x"]);
-  given(
+  check({ maxLabelValueLength: 4 }, [streamWith({ a: "éé" }, "x")], undefined, ["x"]);
+  check(
     {},
     [
       pushStream(
@@ -84,28 +82,28 @@ test("validate() refuses in Loki's words and lets the rest go on", () => {
     `stream '{a="1", a="2"}' has duplicate label name: 'a'`,
     [],
   );
-  given(
+  check(
     {},
     [at(NOW - 8n * DAY, "old")],
     `entry for stream '{app="x"}' has timestamp too old: 2023-10-20T03:00:00Z, oldest acceptable timestamp is: 2023-10-21T03:00:00Z; see reject_old_samples and reject_old_samples_max_age in limits_config`,
     ["good"],
   );
-  given({}, [at(NOW - 7n * DAY, "edge")], undefined, ["good", "edge"]);
-  given({ rejectOldSamples: false }, [at(-5n, "old")], undefined, ["good", "old"]);
-  given(
+  check({}, [at(NOW - 7n * DAY, "edge")], undefined, ["good", "edge"]);
+  check({ rejectOldSamples: false }, [at(-5n, "old")], undefined, ["good", "old"]);
+  check(
     {},
     [at(NOW + HOUR, "new")],
     `entry for stream '{app="x"}' has timestamp too new: 2023-10-28T04:00:00Z`,
     ["good"],
   );
-  given({}, [at(NOW + HOUR / 6n, "edge")], undefined, ["good", "edge"]);
-  given(
+  check({}, [at(NOW + HOUR / 6n, "edge")], undefined, ["good", "edge"]);
+  check(
     { maxLineSize: 4 },
-    [one({ app: "x" }, "four", "fives", "é..")],
+    [streamWith({ app: "x" }, "four", "fives", "é..")],
     `Max entry size '4' bytes exceeded for stream '{app="x"}' while adding an entry with length '5' bytes`,
     ["four", "é.."],
   );
-  given(
+  check(
     {},
     [
       pushStream({ app: "x" }, [
@@ -128,22 +126,22 @@ test("validate() counts equal texts and names each different one", () => {
   const text = (size: number) =>
     `Max entry size '4' bytes exceeded for stream '{app="x"}' while adding an entry with length '${size}' bytes`;
   assert.equal(
-    run([stream], { maxLineSize: 4 }).refused?.message,
+    run([stream], { maxLineSize: 4 }).rejection?.message,
     `2 errors like: ${text(5)}; 1 errors like: ${text(6)}`,
   );
 });
 
-test("validate() bounds the text of many refusals", () => {
+test("validate() bounds the message for many rejections", () => {
   const rows = Array.from({ length: 5000 }, (_, row): [bigint, string] => [
     NOW,
     "x".repeat(5 + row),
   ]);
-  const message = run([pushStream({ app: "x" }, rows)], { maxLineSize: 4 }).refused!.message;
+  const message = run([pushStream({ app: "x" }, rows)], { maxLineSize: 4 }).rejection!.message;
   assert.match(message, /; 4900 other errors$/);
   assert.ok(message.length < 20_000);
 });
 
-test("structured metadata goes on where it is allowed, within its limits", () => {
+test("structured metadata is accepted if allowed and within its limits", () => {
   const allowed = { allowStructuredMetadata: true };
   const stream = () =>
     pushStream({ app: "x" }, [
@@ -151,26 +149,26 @@ test("structured metadata goes on where it is allowed, within its limits", () =>
       [NOW, "b"],
       [NOW, "c", { k: "é" }],
     ]);
-  assert.deepEqual(givenRows(run([stream()], allowed).streams[0]!), [
+  assert.deepEqual(toRowTuples(run([stream()], allowed).streams[0]!), [
     [NOW, "a", { k: "v", l: "w" }],
     [NOW, "b"],
     [NOW, "c", { k: "é" }],
   ]);
   assert.equal(run([stream()], allowed).bytes, 3 + 4 + 3);
   const few = run([stream()], { ...allowed, maxStructuredMetadataEntriesCount: 1 });
-  assert.match(few.refused!.message, /has too many structured metadata labels: '2', limit: '1'/);
-  assert.deepEqual(givenRows(few.streams[0]!), [
+  assert.match(few.rejection!.message, /has too many structured metadata labels: '2', limit: '1'/);
+  assert.deepEqual(toRowTuples(few.streams[0]!), [
     [NOW, "b"],
     [NOW, "c", { k: "é" }],
   ]);
   const small = run([stream()], { ...allowed, maxStructuredMetadataSize: 3 });
   assert.match(
-    small.refused!.message,
+    small.rejection!.message,
     /has structured metadata too large: '4' bytes, limit: '3' bytes/,
   );
 });
 
-test("long lines are cut where the limits say so", () => {
+test("max_line_size_truncate truncates long lines", () => {
   const cut = { maxLineSize: 6, maxLineSizeTruncate: true };
   const stream = () =>
     pushStream({ app: "x" }, [
@@ -178,14 +176,14 @@ test("long lines are cut where the limits say so", () => {
       [NOW, "123456"],
     ]);
   const lines = (limits: Partial<Limits>) =>
-    givenRows(run([stream()], limits).streams[0]!).map(([, line]) => line);
+    toRowTuples(run([stream()], limits).streams[0]!).map(([, line]) => line);
   assert.deepEqual(lines(cut), ["123456", "123456"]);
   assert.deepEqual(lines({ ...cut, maxLineSizeTruncateIdentifier: "..." }), ["123...", "123456"]);
 });
 
-test("entries of one time are spread where the limits say so", () => {
+test("increment_duplicate_timestamp separates entries with equal timestamps", () => {
   const spread = (rows: [bigint, string][]) =>
-    givenRows(
+    toRowTuples(
       run([pushStream({ app: "x" }, rows)], { incrementDuplicateTimestamp: true }).streams[0]!,
     ).map(([time, line]) => [Number(time - NOW), line]);
   assert.deepEqual(
@@ -220,7 +218,7 @@ test("entries of one time are spread where the limits say so", () => {
   );
 });
 
-test("validate() tells the meter what it threw away", () => {
+test("validate() counts discarded lines and bytes", () => {
   const counted: unknown[] = [];
   const meter: Meter = {
     ...NOOP_METER,

@@ -1,6 +1,6 @@
 /**
- * Holds a push against the limits of its tenant. What is refused does not stop the rest: the answer
- * has what goes on and, for after it is stored, the error that tells of what did not.
+ * Validates a push against its tenant's limits. The result has the valid entries, and an error for
+ * the rest.
  */
 
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
@@ -15,25 +15,30 @@ import type { Meter } from "../../ports/meter.ts";
 import { metadataBytes } from "../../storage/chunk/metadata-bytes.ts";
 import { GroupedErrors } from "./grouped-errors.ts";
 import { Policies } from "./policies.ts";
-import type { Reason, Refusal } from "./refusals.ts";
-import { refuseLabels } from "./stream-labels.ts";
-import { RowRules, selectRows, spreadTimes, truncateLines } from "./stream-rows.ts";
+import type { Reason, Rejection } from "./rejections.ts";
+import {
+  EntryValidator,
+  incrementDuplicateTimestamps,
+  selectRows,
+  truncateLines,
+} from "./validate-entries.ts";
+import { validateLabels } from "./validate-labels.ts";
 
-export interface Validated {
+export interface ValidationResult {
   readonly streams: readonly PushStream[];
-  /** Lines in `streams` and what they weigh against the ingestion rate. */
+  /** The lines in `streams`, and the bytes that count against the rate limit. */
   readonly lines: number;
   readonly bytes: number;
-  /** What to answer once `streams` are stored. */
-  readonly refused: BadRequest | undefined;
-  /** Lines that `refused` tells of. */
-  readonly refusedLines: number;
+  /** The error to return once `streams` are stored. */
+  readonly rejection: BadRequest | undefined;
+  /** The number of lines that the error covers. */
+  readonly rejectedLines: number;
 }
 
 export function* validate(
   pushed: readonly PushStream[],
   context: { tenant: Tenant; limits: Limits; now: bigint; meter: Meter },
-): Steps<Validated> {
+): Steps<ValidationResult> {
   const validation = new Validation(context);
   const streams: PushStream[] = [];
   for (const stream of pushed) {
@@ -50,57 +55,58 @@ export function* validate(
     bytes += rateBytes(rows);
     yield;
   }
-  const { refusedLines } = validation;
-  return { streams, lines, bytes, refused: validation.refused(), refusedLines };
+  const { rejectedLines } = validation;
+  return { streams, lines, bytes, rejection: validation.rejection(), rejectedLines };
 }
 
 class Validation {
-  refusedLines = 0;
+  rejectedLines = 0;
   readonly #errors = new GroupedErrors();
-  /** Statuses that refusals want. */
+  /** The HTTP statuses of the rejections. */
   readonly #statuses = new Set<number>();
   readonly #tenant: Tenant;
   readonly #policies: Policies;
   readonly #nowMs: number;
-  readonly #rules: RowRules;
+  readonly #entryValidator: EntryValidator;
   readonly #discarded = new Map<Reason, { lines: number; bytes: number }>();
   #truncated = { lines: 0, bytes: 0 };
 
   constructor({ tenant, limits, now }: { tenant: Tenant; limits: Limits; now: bigint }) {
     this.#tenant = tenant;
-    this.#rules = new RowRules(limits, now);
+    this.#entryValidator = new EntryValidator(limits, now);
     this.#policies = new Policies(limits);
     this.#nowMs = nsToMs(now);
   }
 
-  /** The rows that go on; undefined when none does. */
+  /** Returns the valid rows, or undefined if there are none. */
   rows({ labels, labelText, rows: block }: PushStream): Block | undefined {
-    const { limits } = this.#rules;
+    const { limits } = this.#entryValidator;
     if (limits.maxLineSizeTruncate && limits.maxLineSize > 0) this.#truncate(block, limits);
-    const refusal = refuseLabels(labels, labelText, {
+    const rejection = validateLabels(labels, labelText, {
       limits,
       tenant: this.#tenant,
       policies: this.#policies,
       nowMs: this.#nowMs,
     });
-    if (refusal !== undefined) {
-      this.#discard(refusal, block.rows, lineBytes(block));
+    if (rejection !== undefined) {
+      this.#discard(rejection, block.rows, lineBytes(block));
       return undefined;
     }
-    const kept = this.#keep(labelText, block);
-    if (kept !== undefined && limits.incrementDuplicateTimestamp) spreadTimes(kept);
+    const kept = this.#filterEntries(labelText, block);
+    if (kept !== undefined && limits.incrementDuplicateTimestamp)
+      incrementDuplicateTimestamps(kept);
     return kept;
   }
 
-  /** What to answer of all that was refused. */
-  refused(): BadRequest | undefined {
+  /** Combines all rejections into one error. */
+  rejection(): BadRequest | undefined {
     const text = this.#errors.print();
     if (text === undefined) return undefined;
     const [status] = this.#statuses;
     return new BadRequest(text, this.#statuses.size === 1 ? { status: status! } : {});
   }
 
-  /** Says to the meter what was thrown away and what was cut. */
+  /** Records the metrics of discarded and truncated lines. */
   report(tenant: Tenant, meter: Meter): void {
     for (const [reason, { lines, bytes }] of this.#discarded) {
       meter.count("loki_discarded_samples_total", lines, { reason, tenant });
@@ -113,26 +119,26 @@ class Validation {
     meter.count("loki_mutated_bytes_total", this.#truncated.bytes, labels);
   }
 
-  #keep(labelText: string, block: Block): Block | undefined {
+  #filterEntries(labelText: string, block: Block): Block | undefined {
     const lanes = toLanes(block.times);
     let kept: number[] | undefined;
     for (let row = 0; row < block.rows; row++) {
-      const refusal = this.#rules.refuse(labelText, block, lanes, row);
-      if (refusal === undefined) {
+      const rejection = this.#entryValidator.validate(labelText, block, lanes, row);
+      if (rejection === undefined) {
         kept?.push(row);
         continue;
       }
       kept ??= Array.from({ length: row }, (_, index) => index);
-      this.#discard(refusal, 1, block.ends[row]! - block.starts[row]!);
+      this.#discard(rejection, 1, block.ends[row]! - block.starts[row]!);
     }
     if (kept === undefined) return block;
     return kept.length === 0 ? undefined : selectRows(block, kept);
   }
 
-  #discard({ reason, text, status = 400 }: Refusal, lines: number, bytes: number): void {
+  #discard({ reason, text, status = 400 }: Rejection, lines: number, bytes: number): void {
     if (status !== 200) {
       this.#errors.add(text);
-      this.refusedLines += lines;
+      this.rejectedLines += lines;
       this.#statuses.add(status);
     }
     const sum = this.#discarded.get(reason) ?? { lines: 0, bytes: 0 };
@@ -146,7 +152,7 @@ class Validation {
   }
 }
 
-/** Lines and, where tenants may have it at all, their metadata. */
+/** Returns the bytes of lines plus metadata. */
 function rateBytes(block: Block): number {
   let bytes = lineBytes(block);
   const { metadata } = block;

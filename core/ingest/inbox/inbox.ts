@@ -1,6 +1,6 @@
 /**
- * Takes pushes where no process stays to hold them: each is an object of the bucket when it is answered, and becomes
- * part of a chunk later (store-pushes.ts).
+ * Accepts pushes without a long-running ingester. Each push is written to the bucket before it is
+ * acknowledged, and store-pushes.ts turns it into chunks later.
  */
 
 import { grouped } from "../../lib/text/grouped.ts";
@@ -15,7 +15,7 @@ import type { FlushBarrier } from "../../storage/compactor/delete-run.ts";
 import { stampedKey, stampOf } from "../../storage/compactor/places.ts";
 import { encodePushObject, PUSHES } from "./push-object.ts";
 
-export interface InboxParts {
+export interface InboxDeps {
   readonly objects: ObjectStore;
   readonly clock: Clock;
   readonly random: Random;
@@ -23,14 +23,14 @@ export interface InboxParts {
 
 export class Inbox implements Pusher {
   readonly returnsRows = true;
-  readonly #parts: InboxParts;
+  readonly #deps: InboxDeps;
 
-  constructor(parts: InboxParts) {
-    this.#parts = parts;
+  constructor(deps: InboxDeps) {
+    this.#deps = deps;
   }
 
   async push(tenant: Tenant, streams: readonly PushStream[]): Promise<void> {
-    const { objects, clock, random } = this.#parts;
+    const { objects, clock, random } = this.#deps;
     const key = stampedKey(`${PUSHES}${tenant}/`, clock.nowMs(), random);
     await objects.put(key, encodePushObject(streams));
   }
@@ -40,10 +40,12 @@ export class Inbox implements Pusher {
 export function inboxBarrier(objects: ObjectStore, journal: Journal): FlushBarrier {
   return async (requests) => {
     const ready: DeleteRequest[] = [];
-    for (const [tenant, own] of grouped(requests, (request) => request.tenant)) {
+    for (const [tenant, tenantRequests] of grouped(requests, (request) => request.tenant)) {
       const oldest = await oldestPush(objects, `${PUSHES}${tenant}/`);
-      const stored = own.filter(({ createdMs }) => oldest === undefined || createdMs < oldest.atMs);
-      if (stored.length < own.length)
+      const stored = tenantRequests.filter(
+        ({ createdMs }) => oldest === undefined || createdMs < oldest.atMs,
+      );
+      if (stored.length < tenantRequests.length)
         journal.log("warn", "delete requests wait for an earlier push", { key: oldest?.key });
       ready.push(...stored);
     }

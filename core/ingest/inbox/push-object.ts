@@ -20,15 +20,15 @@ export const PUSHES = "lokits/pushes/";
 /** `LKP1` */
 const MAGIC = 0x4c4b5031;
 const HEAD_SIZE = 8;
-/** More than a push may have. */
-const UNPACKED_MAX = 256 << 20;
+/** Larger than any valid push. */
+const DECOMPRESSED_BYTES_MAX = 256 << 20;
 
 export function encodePushObject(streams: readonly PushStream[]): Uint8Array<ArrayBuffer> {
-  const packed = snappyEncodeBlock(encodePush(streams));
-  const out = new ByteWriter(HEAD_SIZE + packed.length);
+  const compressed = snappyEncodeBlock(encodePush(streams));
+  const out = new ByteWriter(HEAD_SIZE + compressed.length);
   out.u32(MAGIC);
-  out.u32(crc32c(packed));
-  out.raw(packed);
+  out.u32(crc32c(compressed));
+  out.raw(compressed);
   return out.take();
 }
 
@@ -38,16 +38,18 @@ export function decodePushObject(bytes: Uint8Array): PushStream[] {
   if (bytes.length < HEAD_SIZE || view.getUint32(0) !== MAGIC) {
     throw new Corrupt("it does not begin as a push that waits");
   }
-  const packed = bytes.subarray(HEAD_SIZE);
-  if (view.getUint32(4) !== crc32c(packed))
+  const compressed = bytes.subarray(HEAD_SIZE);
+  if (view.getUint32(4) !== crc32c(compressed))
     throw new Corrupt("its checksum is that of other bytes");
-  return decodeProto(snappyDecodeBlock(packed, UNPACKED_MAX)).map(({ labelText, rows }) => {
-    return { labels: parseLabels(labelText), labelText, rows };
-  });
+  return decodeProto(snappyDecodeBlock(compressed, DECOMPRESSED_BYTES_MAX)).map(
+    ({ labelText, rows }) => {
+      return { labels: parseLabels(labelText), labelText, rows };
+    },
+  );
 }
 
-/** Whose push an object is; undefined for a key that is none of ours. */
-export function tenantOfPush(key: string): Tenant | undefined {
+/** Returns undefined if the key is not that of a push object. */
+export function parsePushTenant(key: string): Tenant | undefined {
   const [name, stamp, ...more] = key.slice(PUSHES.length).split("/");
   return name === undefined || stamp === undefined || more.length > 0
     ? undefined

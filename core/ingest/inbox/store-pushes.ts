@@ -1,6 +1,7 @@
 /**
- * Makes chunks of the pushes that wait in a bucket, oldest first, in portions that fit into little memory. An object goes
- * when an index names its lines; after a crash before that it is stored once more, and queries show its lines once.
+ * Turns the bucket's pending pushes into chunks, oldest first, in small batches. A push is deleted
+ * once its lines are indexed. After an earlier crash it is stored again, and queries deduplicate
+ * it.
  */
 
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
@@ -17,7 +18,7 @@ import type { ChunkSink } from "../../storage/store/sink.ts";
 import { Flusher } from "../ingester/flush.ts";
 import { Ingester } from "../ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../ingester/settings.ts";
-import { decodePushObject, encodePushObject, PUSHES, tenantOfPush } from "./push-object.ts";
+import { decodePushObject, encodePushObject, PUSHES, parsePushTenant } from "./push-object.ts";
 
 export interface StorePushesOptions {
   readonly objects: ObjectStore;
@@ -28,7 +29,7 @@ export interface StorePushesOptions {
   readonly clock: Clock;
   readonly journal: Journal;
   readonly meter: Meter;
-  /** No further portion is begun after so many pushes, or bytes of them: the rest waits for the next run. */
+  /** No new batch starts after this many pushes or bytes. The rest wait for the next run. */
   readonly budget?: {
     readonly pushes: number;
     readonly bytes: number;
@@ -40,16 +41,19 @@ export interface StorePushesOptions {
 export interface StoredPushes {
   readonly pushes: number;
   readonly lines: number;
-  /** Left where they are, since they cannot be read. */
+  /** Unreadable pushes, which stay in the bucket. */
   readonly damaged: number;
 }
 
-/** Bytes of objects of a portion: lines take several times as much. */
-const PORTION_BYTES = 2 << 20;
-/** Each costs two requests, of which a platform allows a run only so many: a portion that is cut off would never end. */
-const PORTION_PUSHES = 400;
+/** Compressed bytes per batch. The decoded lines take several times as much. */
+const BATCH_BYTES = 2 << 20;
+/**
+ * Each push costs two requests, and platforms limit the requests of a run. A batch over that limit
+ * would never finish.
+ */
+const BATCH_PUSHES = 400;
 
-/** Pushes were held against the tenant's limits when they came. */
+/** Tenant limits were already checked when the pushes arrived. */
 const NO_LIMITS = {
   ...DEFAULT_LIMITS,
   maxStreamsPerUser: 0,
@@ -61,49 +65,49 @@ const LIMITS: LimitsProvider = { of: () => NO_LIMITS };
 export async function storePushes(options: StorePushesOptions): Promise<StoredPushes> {
   const { objects, budget = { pushes: Infinity, bytes: Infinity, streams: Infinity } } = options;
   const sum = { pushes: 0, lines: 0, damaged: 0 };
-  let portion: string[] = [];
+  let batch: string[] = [];
   let bytes = 0;
   let storedBytes = 0;
   let streamsLeft = budget.streams;
   const store = async () => {
-    const stored = await storePortion(portion, streamsLeft, options);
+    const stored = await storeBatch(batch, streamsLeft, options);
     streamsLeft -= stored.streams;
     for (const name of Object.keys(sum) as (keyof StoredPushes)[]) sum[name] += stored[name];
     if (stored.pushes > 0) storedBytes += bytes;
-    [portion, bytes] = [[], 0];
+    [batch, bytes] = [[], 0];
   };
   for await (const { key, size } of objects.list(PUSHES)) {
     if (sum.pushes >= budget.pushes || storedBytes >= budget.bytes || streamsLeft <= 0) break;
-    if (tenantOfPush(key) === undefined) continue;
-    portion.push(key);
+    if (parsePushTenant(key) === undefined) continue;
+    batch.push(key);
     bytes += size;
-    if (bytes >= PORTION_BYTES || portion.length >= PORTION_PUSHES) await store();
+    if (bytes >= BATCH_BYTES || batch.length >= BATCH_PUSHES) await store();
   }
-  if (portion.length > 0) await store();
+  if (batch.length > 0) await store();
   return sum;
 }
 
-async function storePortion(
+async function storeBatch(
   keys: readonly string[],
   streamsMax: number,
   options: StorePushesOptions,
 ): Promise<StoredPushes & { readonly streams: number }> {
-  const { objects, sink, journal, encoding, ...parts } = options;
-  // Pushes may wait in another order than that of their lines: none is too old.
+  const { objects, sink, journal, encoding, ...deps } = options;
+  // Pushes may be listed out of timestamp order, so no line may count as too old.
   const maxChunkAgeMs = Number.MAX_SAFE_INTEGER;
   const settings = { ...DEFAULT_INGESTER, chunkEncoding: encoding, maxChunkAgeMs };
-  const ingester = new Ingester({ ...parts, settings, journal, limits: LIMITS });
-  const taken: string[] = [];
+  const ingester = new Ingester({ ...deps, settings, journal, limits: LIMITS });
+  const ingestedKeys: string[] = [];
   let lines = 0;
   let damaged = 0;
   const seen = new Set<string>();
   let remainder: { key: string; streams: PushStream[] } | undefined;
   for (const key of keys) {
     const bytes = await objects.get(key);
-    // Another took it up meanwhile.
+    // Another run has stored it meanwhile.
     if (bytes === undefined) continue;
     try {
-      const tenant = tenantOfPush(key)!;
+      const tenant = parsePushTenant(key)!;
       const streams: PushStream[] = [];
       const deferred: PushStream[] = [];
       for (const stream of decodePushObject(bytes)) {
@@ -117,7 +121,7 @@ async function storePortion(
         remainder = { key, streams: deferred };
         break;
       }
-      taken.push(key);
+      ingestedKeys.push(key);
     } catch (error) {
       if (!(error instanceof Corrupt || error instanceof BadRequest)) throw error;
       damaged++;
@@ -128,8 +132,8 @@ async function storePortion(
     }
   }
   await new Flusher(ingester, sink).sweep({ force: true });
-  for (const key of taken) await objects.delete(key);
+  for (const key of ingestedKeys) await objects.delete(key);
   // One push may have more streams than any run can store. It keeps its key, so delete requests still wait for it.
   if (remainder) await objects.put(remainder.key, encodePushObject(remainder.streams));
-  return { pushes: taken.length, lines, damaged, streams: seen.size };
+  return { pushes: ingestedKeys.length, lines, damaged, streams: seen.size };
 }

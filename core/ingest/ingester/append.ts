@@ -15,14 +15,14 @@ import {
   sameTimeAndLine,
   type TimedLines,
 } from "../../storage/chunk/entry-equality.ts";
-import type { ChunkMaker } from "./chunk-maker.ts";
+import type { ChunkFactory } from "./chunk-factory.ts";
 import {
   OUT_OF_ORDER,
-  type RefusalReason,
-  type RefusedEntry,
+  type RejectedEntry,
+  type RejectionReason,
   streamRateExceeded,
   tooFarBehind,
-} from "./refusals.ts";
+} from "./rejections.ts";
 import type { IngesterSettings } from "./settings.ts";
 import type { MemChunk, Stream } from "./stream.ts";
 
@@ -33,31 +33,31 @@ export interface AppendContext {
   readonly acceptsLate: boolean;
   /** `unordered_writes: false`: no entry may be older than the newest. */
   readonly ordered: boolean;
-  /** Bytes a second and at once; undefined means no limit. */
+  /** Bytes per second and burst bytes; undefined means no limit. */
   readonly rate: { readonly rate: number; readonly burst: number } | undefined;
-  /** Where streams are divided the rate was asked for all rows of a push at once: all or none. */
-  readonly ofPush: RateOfPush | undefined;
-  readonly refusalsListed: number;
-  readonly newChunk: ChunkMaker;
+  /** With stream sharding, the rate limit is decided once for the whole push. */
+  readonly pushRate: PushRateDecision | undefined;
+  readonly listedErrorsMax: number;
+  readonly newChunk: ChunkFactory;
 }
 
-export interface RateOfPush {
-  /** Why no row is taken, if so. */
-  readonly refused: string | undefined;
+export interface PushRateDecision {
+  /** The error text, if the push is over the limit. */
+  readonly rejected: string | undefined;
 }
 
-export interface Appended {
-  /** Rows that were taken, in order; undefined when all were. */
+export interface AppendResult {
+  /** The accepted rows in order; undefined if all were accepted. */
   readonly rows: Uint32Array | undefined;
   readonly count: number;
-  /** Repeats of what the chunk or stream had. */
+  /** Rows that the chunk or stream already had. */
   readonly duplicates: number;
-  readonly refused: number;
-  /** What was refused, by reason. */
-  readonly discarded: ReadonlyMap<RefusalReason, Discarded>;
-  readonly listed: readonly RefusedEntry[];
-  readonly lastRefusal: RefusedEntry | undefined;
-  /** Packed bytes of chunks that are full since. */
+  readonly rejected: number;
+  /** Rejected lines and bytes by reason. */
+  readonly discarded: ReadonlyMap<RejectionReason, Discarded>;
+  readonly listed: readonly RejectedEntry[];
+  readonly lastRejection: RejectedEntry | undefined;
+  /** Compressed bytes of the chunks that this append filled. */
   readonly filled: number;
 }
 
@@ -70,54 +70,55 @@ export function lateWindow({ maxChunkAgeMs }: IngesterSettings): bigint {
   return (BigInt(maxChunkAgeMs) * NS_PER_MS) / 2n;
 }
 
-export function appendRows(stream: Stream, rows: Block, context: AppendContext): Appended {
-  /** Undefined while nothing is left out, which is mostly so to the end. */
-  let taken: Uint32Array | undefined;
+export function appendRows(stream: Stream, rows: Block, context: AppendContext): AppendResult {
+  /** Allocated only once a row is skipped, which is rare. */
+  let accepted: Uint32Array | undefined;
   let count = 0;
   let duplicates = 0;
-  let refused = 0;
+  let rejected = 0;
   let filled = 0;
-  let discarded: Map<RefusalReason, Discarded> | undefined;
-  const listed: RefusedEntry[] = [];
-  let lastRefusal: RefusedEntry | undefined;
-  const refuse = (row: number, reason: RefusalReason, text: string) => {
-    const refusal = { time: rows.times[row]!, reason, text };
+  let discarded: Map<RejectionReason, Discarded> | undefined;
+  const listed: RejectedEntry[] = [];
+  let lastRejection: RejectedEntry | undefined;
+  const reject = (row: number, reason: RejectionReason, text: string) => {
+    const rejection = { time: rows.times[row]!, reason, text };
     discarded ??= new Map();
     const before = discarded.get(reason) ?? { lines: 0, bytes: 0 };
     const bytes = before.bytes + rows.ends[row]! - rows.starts[row]!;
     discarded.set(reason, { lines: before.lines + 1, bytes });
-    refused++;
-    if (listed.length < context.refusalsListed) listed.push(refusal);
-    lastRefusal = refusal;
+    rejected++;
+    if (listed.length < context.listedErrorsMax) listed.push(rejection);
+    lastRejection = rejection;
   };
 
   const { times, starts, ends } = rows;
-  // Times are compared by halves: a BigInt a row would cost more than taking the row.
+  // Timestamps are compared as 32-bit halves, since a BigInt per row would cost more than the
+  // append.
   const lanes = toLanes(times);
   const lines = { lanes, text: rows.text, starts, ends };
-  let [highestHigh, highestLow] = halvesOf(stream.highestTime ?? 0n);
-  const { window, ofPush } = context;
+  let [highestHigh, highestLow] = splitHalves(stream.highestTime ?? 0n);
+  const { window, pushRate } = context;
   let hasHighest = stream.highestTime !== undefined;
-  /** The row that was taken last; before the first, the stream remembers its own. */
+  /** The last accepted row. While it is -1, the stream's last entry is used. */
   let last = -1;
   let current = ifOpen(stream.chunks.findLast(({ lateDay }) => lateDay === undefined));
   for (let row = 0; row < rows.rows; row++) {
     const low = lanes[2 * row]!;
     const high = lanes[2 * row + 1]! | 0;
-    if (last < 0 ? stream.repeatsLast(rows, row) : repeatsRow(rows, lines, last, row)) {
+    if (last < 0 ? stream.duplicatesLast(rows, row) : isDuplicateRow(rows, lines, last, row)) {
       duplicates++;
       continue;
     }
-    if (ofPush !== undefined) {
-      if (ofPush.refused !== undefined) {
-        refuse(row, "per_stream_rate_limit", ofPush.refused);
+    if (pushRate !== undefined) {
+      if (pushRate.rejected !== undefined) {
+        reject(row, "per_stream_rate_limit", pushRate.rejected);
         continue;
       }
     } else if (context.rate !== undefined) {
       const size = ends[row]! - starts[row]!;
       if (!takeRate(stream, size, context)) {
         const text = streamRateExceeded(context.rate.rate, stream.labelText, size);
-        refuse(row, "per_stream_rate_limit", text);
+        reject(row, "per_stream_rate_limit", text);
         continue;
       }
     }
@@ -128,20 +129,21 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
     if (!isNewest) {
       const oldest = joinHalves(highestHigh, highestLow) - (context.ordered ? 0n : window);
       if (times[row]! < oldest) {
-        if (context.ordered) refuse(row, "out_of_order", OUT_OF_ORDER);
+        if (context.ordered) reject(row, "out_of_order", OUT_OF_ORDER);
         else if (context.acceptsLate) lateDay = Math.floor(nsToMs(times[row]!) / DAY_MS);
-        else refuse(row, "too_far_behind", tooFarBehind(times[row]!, oldest));
+        else reject(row, "too_far_behind", tooFarBehind(times[row]!, oldest));
         if (lateDay === undefined) continue;
       }
     }
     let chunk = lateDay === undefined ? current : ifOpen(stream.lateChunks?.get(lateDay));
-    const isLeap = isNewest && high - highestHigh > LEAP_HIGH && isTooLong(chunk, times[row]!);
-    if (chunk === undefined || isLeap || !chunk.builder.hasSpaceFor(rows, row)) {
+    const isTimeJump =
+      isNewest && high - highestHigh > TIME_JUMP_HIGH && isTooLong(chunk, times[row]!);
+    if (chunk === undefined || isTimeJump || !chunk.builder.hasSpaceFor(rows, row)) {
       if (chunk !== undefined) {
         chunk.closed = true;
         filled += chunk.builder.compressedSize;
       }
-      chunk = addChunk(stream, times[row]!, context, isLeap ? undefined : chunk);
+      chunk = addChunk(stream, times[row]!, context, isTimeJump ? undefined : chunk);
       if (lateDay === undefined) current = chunk;
       else {
         chunk.lateDay = lateDay;
@@ -150,8 +152,8 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
     }
     if (chunk.builder.append(rows, row) === "duplicate") duplicates++;
     chunk.lastUpdatedMs = context.nowMs;
-    if (row > count) taken ??= rowsBelow(count, rows.rows);
-    if (taken !== undefined) taken[count] = row;
+    if (row > count) accepted ??= identityIndexes(count, rows.rows);
+    if (accepted !== undefined) accepted[count] = row;
     count++;
     last = row;
     if (isNewest) {
@@ -162,30 +164,36 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
   }
 
   if (count > 0) {
-    stream.held = undefined;
+    stream.summary = undefined;
     stream.entryCount += count;
     stream.keepLast(rows, last);
     const isHighest = lanes[2 * last] === highestLow && (lanes[2 * last + 1]! | 0) === highestHigh;
-    // Mostly one value is enough for both.
+    // Usually both fields can share one BigInt.
     stream.highestTime = isHighest ? stream.lastTime : joinHalves(highestHigh, highestLow);
   }
   return {
-    rows: count === rows.rows ? undefined : (taken ?? rowsBelow(count, count)).subarray(0, count),
+    rows:
+      count === rows.rows
+        ? undefined
+        : (accepted ?? identityIndexes(count, count)).subarray(0, count),
     count,
     duplicates,
-    refused,
+    rejected,
     discarded: discarded ?? NOTHING_DISCARDED,
     listed,
-    lastRefusal,
+    lastRejection,
     filled,
   };
 }
 
-/** Ten minutes in the higher half of nanoseconds: after a shorter step nobody asks how long a chunk is. */
-const LEAP_HIGH = 140;
 /**
- * A chunk is named in the index of every day that it touches. One line of a clock that was not set yet,
- * with the next one in the same chunk, would be in twenty thousand of them.
+ * Ten minutes, in the high half of a timestamp. A smaller jump skips the check of the chunk's time
+ * span.
+ */
+const TIME_JUMP_HIGH = 140;
+/**
+ * A chunk is indexed in every day that it spans. One line from an unset clock would otherwise put
+ * it into twenty thousand tables.
  */
 const CHUNK_NS_MAX = 7n * 86_400n * 1_000_000_000n;
 
@@ -194,16 +202,16 @@ function isTooLong(chunk: MemChunk | undefined, time: bigint): boolean {
   return time - chunk.builder.bounds().minTime > CHUNK_NS_MAX;
 }
 
-const NOTHING_DISCARDED: ReadonlyMap<RefusalReason, Discarded> = new Map();
+const NOTHING_DISCARDED: ReadonlyMap<RejectionReason, Discarded> = new Map();
 
-/** The first rows, in a list with room for `size`. */
-function rowsBelow(count: number, size: number): Uint32Array {
+/** Returns the indexes 0 to `count` - 1 in an array of length `size`. */
+function identityIndexes(count: number, size: number): Uint32Array {
   const rows = new Uint32Array(size);
   for (let row = 0; row < count; row++) rows[row] = row;
   return rows;
 }
 
-function halvesOf(time: bigint): [high: number, low: number] {
+function splitHalves(time: bigint): [high: number, low: number] {
   return [Number(BigInt.asIntN(32, time >> 32n)), Number(BigInt.asUintN(32, time))];
 }
 
@@ -211,7 +219,12 @@ function joinHalves(high: number, low: number): bigint {
   return (BigInt(high) << 32n) | BigInt(low);
 }
 
-export function repeatsRow(rows: Block, lines: TimedLines, before: number, row: number): boolean {
+export function isDuplicateRow(
+  rows: Block,
+  lines: TimedLines,
+  before: number,
+  row: number,
+): boolean {
   // Fast path: most rows are a nanosecond apart at least.
   if (lines.lanes[2 * row] !== lines.lanes[2 * before]) return false;
   if (!sameTimeAndLine(lines, before, row)) return false;
@@ -223,11 +236,15 @@ export function repeatsRow(rows: Block, lines: TimedLines, before: number, row: 
 
 type RateContext = Pick<AppendContext, "rate" | "nowMs">;
 
-/** Asks for the rate of all rows that a push has for the stream. */
-export function takeWholePush(stream: Stream, rows: Block, context: RateContext): RateOfPush {
+/** Applies the stream's rate limit to all rows of a push at once. */
+export function rateLimitWholePush(
+  stream: Stream,
+  rows: Block,
+  context: RateContext,
+): PushRateDecision {
   const size = lineBytes(rows);
-  if (context.rate === undefined || takeRate(stream, size, context)) return { refused: undefined };
-  return { refused: streamRateExceeded(context.rate.rate, stream.labelText, size) };
+  if (context.rate === undefined || takeRate(stream, size, context)) return { rejected: undefined };
+  return { rejected: streamRateExceeded(context.rate.rate, stream.labelText, size) };
 }
 
 function takeRate(stream: Stream, size: number, { rate, nowMs }: RateContext): boolean {

@@ -1,7 +1,6 @@
 /**
- * Bounds what a replay has to read: everything that is in memory and not surely in the store goes into
- * a checkpoint, and the segments before it are removed. A crash in between leaves both, which a replay
- * tells apart by the streams' counters.
+ * Bounds the WAL replay: writes all unindexed chunks to a checkpoint, then removes the older
+ * segments. A crash in between leaves both, and replay deduplicates by the streams' counters.
  */
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { msToNs } from "../../model/time.ts";
@@ -13,7 +12,10 @@ import type { Ingester } from "./ingester.ts";
 import type { Instance } from "./instance.ts";
 import type { Stream } from "./stream.ts";
 
-/** Every push that is in a segment up to the one that is finished here was put into memory before it was logged. */
+/**
+ * Pushes enter memory before the WAL, so memory covers every segment up to the one that is closed
+ * here.
+ */
 export async function checkpoint(
   ingester: Ingester,
   wal: WalWriter,
@@ -22,15 +24,20 @@ export async function checkpoint(
 ): Promise<void> {
   const through = await wal.roll();
   if (through < 0) return;
-  await writeCheckpoint(disk, through, seriesOf(ingester), signal === undefined ? {} : { signal });
+  await writeCheckpoint(
+    disk,
+    through,
+    iterateSeries(ingester),
+    signal === undefined ? {} : { signal },
+  );
   await wal.truncate(through);
 }
 
-async function* seriesOf(ingester: Ingester): AsyncGenerator<CheckpointSeries> {
-  const pacer = new Pacer(ingester.parts.clock, undefined, "ingest");
+async function* iterateSeries(ingester: Ingester): AsyncGenerator<CheckpointSeries> {
+  const pacer = new Pacer(ingester.deps.clock, undefined, "ingest");
   for (const instance of ingester.instances()) {
     for (const stream of instance.streams()) {
-      // Waits only where compression runs beside us; what comes meanwhile is in the record too.
+      // Waits for background compression. Entries that arrive meanwhile are included in the record.
       for (const { builder } of stream.chunks) await builder.settle();
       yield seriesRecord(instance, stream);
       await pacer.step();

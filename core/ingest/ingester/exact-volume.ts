@@ -1,7 +1,7 @@
 /**
- * What streams weigh in memory to the byte, as ingesters tell each other's askers. IngesterSource rounds as the store's
- * index will, so that nothing changes for users when a chunk moves; Loki's queriers expect the bytes themselves.
- * With `all` what the store's index has counts too, as long as it is in memory.
+ * Computes the in-memory volume of streams in exact bytes, as Loki's queriers expect.
+ * IngesterSource instead rounds like the index, so that results do not change at a flush. With
+ * `all`, indexed chunks that are still in memory count too.
  */
 import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Select, StreamVolume } from "../../ports/log-source.ts";
@@ -21,7 +21,7 @@ export function exactVolume(
     let entries = 0;
     let bytes = 0;
     for (const { builder, indexed } of stream.chunks) {
-      // The store counts what its index has.
+      // The store counts indexed chunks.
       if ((indexed && !all) || builder.rows === 0) continue;
       const { minTime, maxTime } = builder.bounds();
       if (maxTime < from || minTime >= through) continue;

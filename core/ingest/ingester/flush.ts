@@ -1,36 +1,41 @@
 /**
- * Puts chunks into the store and lets go of them when their index is there too. One pass is `sweep`; a
- * full shutdown is a sweep that takes everything.
+ * Flushes chunks to the store and releases them once they are indexed. One pass is a `sweep`.
  *
- * A sweep over very many streams goes in portions, each with an upload of the index after it: memory comes
- * down on the way, and no index file takes long to make. A chunk stays in memory until an index file in the
- * store names it, and in the WAL until the checkpoint after the sweep: a crash before that brings stored
- * chunks back, and queries show their lines once.
+ * A large sweep runs in batches, each followed by an index upload, which frees memory early and
+ * keeps index files quick to build. A chunk stays in memory until an uploaded index file lists it,
+ * and in the WAL until the next checkpoint. An earlier crash replays flushed chunks, and queries
+ * deduplicate their lines.
  */
 
 import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
-import { type DueStream, dueStreams, flushReason, largestChunk, portionsOf } from "./due.ts";
+import {
+  type DueStream,
+  findStreamsToFlush,
+  flushReason,
+  largestChunk,
+  splitFlushBatches,
+} from "./flush-policy.ts";
 import type { Ingester } from "./ingester.ts";
-import { gaugeFlushQueue, meterFlushed } from "./meters.ts";
-import { type ChunkOfStream, putChunk } from "./put-chunk.ts";
-import { RetainedChunks } from "./retained.ts";
+import { gaugeFlushQueue, recordFlushMetrics } from "./metrics.ts";
+import { putChunk, type StreamChunk } from "./put-chunk.ts";
+import { RetainedChunks } from "./retained-chunks.ts";
 
-/** Packed bytes of the chunks that are being stored at once: each is there twice meanwhile. */
+/** The limit on compressed bytes being flushed at once. Each such chunk is in memory twice. */
 const FLUSHING_BYTES = 8 << 20;
-const TURN_BYTES = 256 << 10;
+const YIELD_BYTES = 256 << 10;
 
 export interface FlushOptions {
-  /** Takes everything, whether it is due or not. */
+  /** Flushes every chunk, due or not. */
   readonly force?: boolean;
-  /** Streams stay, also without a chunk. */
+  /** Keeps streams that have no chunk left. */
   readonly keepStreams?: boolean;
-  /** When aborted no further stream is begun, which is no failure. */
+  /** After an abort no further stream is started. This is not a failure. */
   readonly signal?: AbortSignal;
 }
 
-/** In streams. */
+/** Both numbers count streams. */
 export interface FlushProgress {
   readonly stored: number;
   readonly due: number;
@@ -39,30 +44,30 @@ export interface FlushProgress {
 export class Flusher {
   readonly #ingester: Ingester;
   readonly #sink: ChunkSink;
-  readonly #indexed: () => Promise<void>;
-  /** Stored, and not yet named by an index file. */
-  #unindexed: ChunkOfStream[] = [];
+  readonly #onIndexed: () => Promise<void>;
+  /** Chunks that are stored but not yet indexed. */
+  #unindexed: StreamChunk[] = [];
   #unindexedBytes = 0;
   readonly #retained: RetainedChunks;
   #indexedAtMs: number;
   #sweeping: Promise<unknown> = Promise.resolve();
   #progress = { stored: 0, due: 0 };
-  /** A flush by hand that waits for its turn. */
+  /** The queued manual flush, if any. */
   #flush: Promise<void> | undefined;
 
   /**
-   * `indexed` is called when a sweep has brought the index up to date and let go of what it names: by
-   * hand or on its rhythm. Uploads that come sooner, since much is stored, do not call it.
+   * `indexed` is called after a forced or periodic index upload and the release of its chunks.
+   * Uploads triggered by size do not call it.
    */
   constructor(ingester: Ingester, sink: ChunkSink, indexed: () => Promise<void> = async () => {}) {
     this.#ingester = ingester;
     this.#sink = sink;
-    this.#indexed = indexed;
+    this.#onIndexed = indexed;
     this.#retained = new RetainedChunks(ingester);
-    this.#indexedAtMs = ingester.parts.clock.nowMs();
+    this.#indexedAtMs = ingester.deps.clock.nowMs();
   }
 
-  /** How far the sweep is that runs, or ran last. */
+  /** The progress of the current or last sweep. */
   get progress(): FlushProgress {
     return this.#progress;
   }
@@ -77,7 +82,7 @@ export class Flusher {
     return sweep;
   }
 
-  /** Stores all that is in memory when its turn comes; whoever asks before that shares it. */
+  /** Queues a flush of everything. Calls made before it starts share it. */
   flush(): Promise<void> {
     this.#flush ??= this.#sweeping.then(() => {
       this.#flush = undefined;
@@ -86,7 +91,7 @@ export class Flusher {
     return this.#flush;
   }
 
-  /** Uploads the index of what is stored, whether it is due or not; says whether there was any. */
+  /** Uploads the index of the flushed chunks now. Returns whether there were any. */
   uploadIndex(): Promise<boolean> {
     const upload = this.#sweeping.then(() => this.#uploadIndex());
     this.#sweeping = upload.catch(() => {});
@@ -94,46 +99,46 @@ export class Flusher {
   }
 
   async #sweep({ force = false, keepStreams = false, signal }: FlushOptions): Promise<void> {
-    const { clock, journal, settings } = this.#ingester.parts;
+    const { clock, journal, settings } = this.#ingester.deps;
     const { flushPortion: size, indexUploadBytes: bytes } = settings;
     const pacer = new Pacer(clock, undefined, "ingest");
-    this.#ingester.sweeping();
+    this.#ingester.onSweepStart();
     const empty = keepStreams ? () => {} : (stream: DueStream) => this.#remove(stream);
-    const due = await dueStreams(this.#ingester, { force, pacer, empty });
+    const due = await findStreamsToFlush(this.#ingester, { force, pacer, empty });
     this.#progress = { stored: 0, due: due.length };
     const failures: unknown[] = [];
     let uploaded = false;
     const upload = async () => {
-      const some = await this.#uploadIndex().catch((error) => void failures.push(error));
-      uploaded ||= some === true;
+      const didUpload = await this.#uploadIndex().catch((error) => void failures.push(error));
+      uploaded ||= didUpload === true;
       await this.#retained.release({ pacer, empty });
     };
-    for (const portion of portionsOf(due, { size, bytes })) {
+    for (const batch of splitFlushBatches(due, { size, bytes })) {
       if (signal?.aborted) break;
-      failures.push(...(await this.#flushAll(portion, { force, signal, pacer })));
+      failures.push(...(await this.#flushAll(batch, { force, signal, pacer })));
       if (this.#indexIsLarge()) await upload();
     }
     const onTime = force || this.#indexIsOld();
     if (onTime) await upload();
     else await this.#retained.release({ pacer, empty });
-    if (onTime && uploaded) await this.#indexed();
+    if (onTime && uploaded) await this.#onIndexed();
     if (failures.length === 0) return;
     const [first] = failures;
     journal.log("error", "failed to flush", { err: String(first), failures: failures.length });
     if (force) throw first;
   }
 
-  /** Stores the due chunks of some streams, several streams at once; gives what failed. */
+  /** Flushes streams concurrently and returns the errors. */
   async #flushAll(
     streams: readonly DueStream[],
     { force, signal, pacer }: { force: boolean; signal: AbortSignal | undefined; pacer: Pacer },
   ): Promise<unknown[]> {
-    const { settings, meter } = this.#ingester.parts;
+    const { settings, meter } = this.#ingester.deps;
     const failures: unknown[] = [];
-    const flush = async (each: DueStream) => {
-      // Several begin at once, and a full chunk takes some milliseconds to wrap.
-      if (largestChunk(each) >= TURN_BYTES) await pacer.yield();
-      await this.#flushStream(each, force).catch((error) => failures.push(error));
+    const flush = async (candidate: DueStream) => {
+      // Several flushes start at once, and encoding a full chunk takes milliseconds.
+      if (largestChunk(candidate) >= YIELD_BYTES) await pacer.yield();
+      await this.#flushStream(candidate, force).catch((error) => failures.push(error));
       this.#progress.stored++;
       gaugeFlushQueue(meter, this.#progress.due - this.#progress.stored);
       await pacer.step();
@@ -145,9 +150,9 @@ export class Flusher {
 
   async #flushStream({ instance, stream }: DueStream, force: boolean): Promise<void> {
     const { tenant } = instance;
-    const { journal, meter, clock } = this.#ingester.parts;
+    const { journal, meter, clock } = this.#ingester.deps;
     const chunks = stream.chunks
-      .map((chunk) => ({ chunk, reason: flushReason(this.#ingester.parts, chunk, force) }))
+      .map((chunk) => ({ chunk, reason: flushReason(this.#ingester.deps, chunk, force) }))
       .filter(({ reason }) => reason !== undefined);
     journal.log("info", "flushing stream", {
       user: tenant,
@@ -158,7 +163,7 @@ export class Flusher {
       labels: stream.labelText,
     });
     for (const { chunk, reason } of chunks) {
-      // From here on new entries open a new chunk, also when the store refuses this one.
+      // New entries go to a new chunk from now on, even if this upload fails.
       chunk.closed = true;
       const { ref, bytes, encodeMs } = await putChunk(
         { instance, stream, chunk },
@@ -167,26 +172,26 @@ export class Flusher {
       );
       chunk.storedAs = ref;
       chunk.flushedMs = clock.nowMs();
-      stream.held = undefined;
+      stream.summary = undefined;
       this.#unindexed.push({ instance, stream, chunk });
       this.#unindexedBytes += bytes;
       const { builder, flushedMs: nowMs } = chunk;
-      meterFlushed(meter, { tenant, reason: reason!, builder, bytes, encodeMs, nowMs });
+      recordFlushMetrics(meter, { tenant, reason: reason!, builder, bytes, encodeMs, nowMs });
     }
   }
 
   /**
-   * At multiples of the period, so that replicas upload at the same time what they have in common: as long as an index
-   * names lines that another member has in memory, sizes count them twice.
+   * Uploads are aligned to multiples of the period, so that replicas upload together. Statistics
+   * count lines twice while one replica has indexed them and another has not.
    */
   #indexIsOld(): boolean {
-    const { settings, clock } = this.#ingester.parts;
-    const periodOf = (ms: number) => Math.floor(ms / settings.indexUploadPeriodMs);
-    return periodOf(clock.nowMs()) > periodOf(this.#indexedAtMs);
+    const { settings, clock } = this.#ingester.deps;
+    const periodIndex = (ms: number) => Math.floor(ms / settings.indexUploadPeriodMs);
+    return periodIndex(clock.nowMs()) > periodIndex(this.#indexedAtMs);
   }
 
   #indexIsLarge(): boolean {
-    const { indexUploadBytes, flushPortion } = this.#ingester.parts.settings;
+    const { indexUploadBytes, flushPortion } = this.#ingester.deps.settings;
     return this.#unindexedBytes >= indexUploadBytes || this.#unindexed.length >= flushPortion;
   }
 
@@ -194,8 +199,8 @@ export class Flusher {
   async #uploadIndex(): Promise<boolean> {
     if (this.#unindexed.length === 0) return false;
     await this.#sink.uploadIndex();
-    const indexedMs = this.#ingester.parts.clock.nowMs();
-    // No flush runs beside the upload, so what is waiting now is what was waiting then.
+    const indexedMs = this.#ingester.deps.clock.nowMs();
+    // No flush runs during the upload, so the list has not changed.
     for (const stored of this.#unindexed) {
       stored.chunk.indexed = true;
       this.#retained.add(stored, indexedMs);
@@ -207,7 +212,7 @@ export class Flusher {
   }
 
   #remove({ instance, stream }: DueStream): void {
-    const { meter } = this.#ingester.parts;
+    const { meter } = this.#ingester.deps;
     instance.remove(stream);
     meter.count("loki_ingester_streams_removed_total", 1, { tenant: instance.tenant });
   }

@@ -1,11 +1,10 @@
 /**
- * Takes pushes into memory and the WAL, and holds their lines until they are stored. A push is put into memory, then
- * into the WAL, and then answered. What is in memory is found by queries at once and leaves for the store chunk by
- * chunk.
+ * Holds pushed lines until they are flushed. A push is appended to memory, where queries see it at
+ * once, then written to the WAL, then acknowledged.
  *
- * After a crash: what was answered is in the WAL, since the WAL only lets go of a segment when a
- * checkpoint holds what of it is still in memory, and a chunk only leaves memory when its object and
- * the index file that names it are in the store.
+ * Acknowledged lines survive a crash: a WAL segment is removed only when a checkpoint has its lines
+ * that are still in memory, and a chunk leaves memory only when it and its index file are in the
+ * store.
  */
 
 import { Pacer } from "../../lib/concurrency/pacer.ts";
@@ -20,19 +19,19 @@ import type { Journal } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { WalWriter } from "../../storage/wal/writer.ts";
-import { type ChunkMaker, chunkMakerOf } from "./chunk-maker.ts";
-import { FullChunks } from "./full-chunks.ts";
+import { type ChunkFactory, createChunkFactory } from "./chunk-factory.ts";
+import { EarlyFlushTrigger } from "./early-flush.ts";
 import { Instance } from "./instance.ts";
-import { type ObserveRows, observeAll } from "./observe.ts";
-import { portionsOf } from "./portions.ts";
+import { type AppendedBatch, PushAppender } from "./push-appender.ts";
+import { splitPush } from "./push-batches.ts";
 import { PushLog } from "./push-log.ts";
+import { type ObserveRows, observeAll } from "./row-observer.ts";
 import type { IngesterSettings } from "./settings.ts";
-import type { Sharing } from "./stream-limit.ts";
+import type { RingSize } from "./stream-limit.ts";
 import { StreamRates } from "./stream-rates.ts";
 import { Tailers } from "./tailers.ts";
-import { type TakenPortion, TakenPush } from "./taken-push.ts";
 
-export interface IngesterParts {
+export interface IngesterDeps {
   readonly settings: IngesterSettings;
   readonly schema: Schema;
   readonly limits: LimitsProvider;
@@ -41,46 +40,46 @@ export interface IngesterParts {
   readonly journal: Journal;
   readonly meter: Meter;
   readonly observe?: ObserveRows | undefined;
-  /** How many share the streams of a tenant; without it this ingester is alone. */
-  readonly ring?: () => Sharing;
+  /** Used to divide the global stream limit. Absent for a standalone ingester. */
+  readonly ring?: () => RingSize;
 }
 
 export class Ingester implements Pusher {
   readonly returnsRows = true;
-  readonly parts: IngesterParts;
+  readonly deps: IngesterDeps;
   readonly tailers = new Tailers();
-  /** Of tenants whose streams are divided. */
+  /** Rates are tracked only for tenants with stream sharding. */
   readonly rates: StreamRates;
-  readonly chunkMaker: ChunkMaker;
+  readonly chunkFactory: ChunkFactory;
   readonly #instances = new Map<Tenant, Instance>();
   readonly #log = new PushLog();
   #wal: WalWriter | undefined;
-  /** Why pushes are refused; undefined while they are taken. */
-  #refusing: string | undefined;
-  /** Since the last sweep. */
-  readonly #full: FullChunks;
-  #store: (() => void) | undefined;
+  /** Undefined while pushes are accepted. */
+  #rejectReason: string | undefined;
+  /** Tracks the chunks filled since the last sweep. */
+  readonly #earlyFlush: EarlyFlushTrigger;
+  #startFlush: (() => void) | undefined;
 
-  constructor(parts: IngesterParts) {
-    this.parts = parts;
-    this.#full = new FullChunks(parts.settings.fullChunksBytes, parts.clock);
-    this.chunkMaker = chunkMakerOf(parts);
-    this.rates = new StreamRates(parts.clock);
+  constructor(deps: IngesterDeps) {
+    this.deps = deps;
+    this.#earlyFlush = new EarlyFlushTrigger(deps.settings.fullChunksBytes, deps.clock);
+    this.chunkFactory = createChunkFactory(deps);
+    this.rates = new StreamRates(deps.clock);
   }
 
-  /** From now on pushes are written ahead. Before, while a WAL is replayed, they are not. */
+  /** Starts writing pushes to the WAL. Call it after the replay. */
   useWal(wal: WalWriter): void {
     this.#wal = wal;
   }
 
-  /** `store` is called when full chunks take much memory, and may leave there what it has no room for. */
-  whenFull(store: () => void): void {
-    this.#store = store;
+  /** Registers the callback for an early flush of full chunks. It need not flush them all. */
+  whenFull(startFlush: () => void): void {
+    this.#startFlush = startFlush;
   }
 
-  /** Says that all chunks which are full now are on their way to the store. */
-  sweeping(): void {
-    this.#full.clear();
+  /** Signals that a sweep of all full chunks has started. */
+  onSweepStart(): void {
+    this.#earlyFlush.clear();
   }
 
   instances(): Iterable<Instance> {
@@ -97,71 +96,74 @@ export class Ingester implements Pusher {
     return instance;
   }
 
-  /** Refuses pushes from now on: before the WAL is open, and first of all when shutting down. */
-  refuse(reason: string): void {
-    this.#refusing = reason;
+  /** Rejects pushes from now on: before the WAL is open, and as the first step of shutdown. */
+  rejectPushes(reason: string): void {
+    this.#rejectReason = reason;
   }
 
-  accept(): void {
-    this.#refusing = undefined;
+  acceptPushes(): void {
+    this.#rejectReason = undefined;
   }
 
   async push(tenant: Tenant, streams: readonly PushStream[]): Promise<void> {
-    if (this.#refusing !== undefined) throw new Unavailable(this.#refusing);
-    // What is refused anyway would gather in memory: agents send it again and again.
+    if (this.#rejectReason !== undefined) throw new Unavailable(this.#rejectReason);
+    // Fails before appending, or the agents' retries would accumulate in memory.
     if (this.#wal?.failing) await this.#wal.tryAgain();
-    const { observe, clock } = this.parts;
-    const push = new TakenPush(this, this.instance(tenant), { isLogged: this.#wal !== undefined });
-    const taken: TakenPortion[] = [];
+    const { observe, clock } = this.deps;
+    const appender = new PushAppender(this, this.instance(tenant), {
+      isLogged: this.#wal !== undefined,
+    });
+    const batches: AppendedBatch[] = [];
     const writes: Promise<void>[] = [];
     let failure: { error: unknown } | undefined;
-    for (const pieces of portionsOf(streams)) {
-      if (taken.length > 0) {
+    for (const slices of splitPush(streams)) {
+      if (batches.length > 0) {
         await new Pacer(clock, undefined, "ingest").yield();
-        // A flush at the end has seen all that is in memory.
-        if (this.#refusing !== undefined) failure ??= { error: new Unavailable(this.#refusing) };
+        // Nothing may be appended once the shutdown flush has started.
+        if (this.#rejectReason !== undefined)
+          failure ??= { error: new Unavailable(this.#rejectReason) };
         if (failure !== undefined) break;
       }
-      const portion = push.take(pieces);
-      taken.push(portion);
-      // The next portion does not wait for it: they share syncs.
-      writes.push(this.#logged(tenant, portion).catch((error) => void (failure ??= { error })));
+      const batch = appender.appendBatch(slices);
+      batches.push(batch);
+      // Batches do not wait for each other, so that they share fsyncs.
+      writes.push(this.#commitBatch(tenant, batch).catch((error) => void (failure ??= { error })));
     }
     await Promise.all(writes);
     if (failure !== undefined) throw failure.error;
     if (observe !== undefined)
-      for (const portion of taken) await observeAll(observe, { tenant, ...portion }, clock);
-    const refusal = push.refusal();
-    if (refusal !== undefined) throw refusal;
+      for (const batch of batches) await observeAll(observe, { tenant, ...batch }, clock);
+    const rejection = appender.rejection();
+    if (rejection !== undefined) throw rejection;
   }
 
   /**
-   * Says whether the log may go, since the store's index names every line in memory. If so the streams that
-   * stay are introduced to the log anew.
+   * Returns whether the WAL can be discarded because every line in memory is indexed. If so, the
+   * remaining streams are marked to write their series records again.
    */
-  forgetLogged(): boolean {
+  prepareWalReset(): boolean {
     const streams = [...this.#instances.values()].flatMap((instance) => [...instance.streams()]);
     const isStored = streams.every(({ chunks }) =>
       chunks.every(({ indexed, builder }) => indexed || builder.rows === 0),
     );
-    if (isStored) for (const stream of streams) stream.unintroduced = true;
+    if (isStored) for (const stream of streams) stream.needsSeriesRecord = true;
     return isStored;
   }
 
-  /** The WAL has the portion in its order before this returns, and on disk when it resolves. */
-  async #logged(tenant: Tenant, portion: TakenPortion): Promise<void> {
-    const { introduced, logged, groups, filled } = portion;
-    this.#full.add(filled);
-    if (this.#full.areDue()) {
-      this.#full.clear();
-      this.#store?.();
+  /** The batch takes its position in the WAL synchronously, and is on disk when this resolves. */
+  async #commitBatch(tenant: Tenant, batch: AppendedBatch): Promise<void> {
+    const { newSeries, logged, groups, filled } = batch;
+    this.#earlyFlush.add(filled);
+    if (this.#earlyFlush.shouldFlush()) {
+      this.#earlyFlush.clear();
+      this.#startFlush?.();
     }
-    await this.#log.write(this.#wal, tenant, portion);
-    for (const stream of introduced) stream.unintroduced = false;
+    await this.#log.write(this.#wal, tenant, batch);
+    for (const stream of newSeries) stream.needsSeriesRecord = false;
     for (const [at, { counter, rows, selection }] of groups.entries()) {
       const stream = logged[at]!;
-      if (stream.unlogged === counter) stream.unlogged = undefined;
-      // Only now: what a tail shows is there after a crash.
+      if (stream.unloggedCounter === counter) stream.unloggedCounter = undefined;
+      // Tails get lines only after the write, so that what they show survives a crash.
       this.tailers.offer(tenant, stream, rows, selection);
     }
   }

@@ -1,4 +1,4 @@
-/** What one tenant has in memory: its streams by label text, the index over them, and who follows them. */
+/** One tenant's in-memory streams and their label index. */
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { internLabels } from "../../lib/labels/intern.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
@@ -7,7 +7,7 @@ import type { Tenant } from "../../model/tenant.ts";
 import { LabelIndex } from "./label-index.ts";
 import { Stream } from "./stream.ts";
 
-/** Fingerprints up to this are kept for streams whose own fingerprint was taken. */
+/** Fingerprints up to this value are reserved for resolving collisions. */
 const MAPPED_MAX = 1n << 20n;
 
 export class Instance {
@@ -15,7 +15,7 @@ export class Instance {
   readonly index = new LabelIndex<Stream>();
   readonly #byText = new Map<string, Stream>();
   readonly #byFingerprint = new Map<bigint, Stream>();
-  /** Fingerprints given to streams that lost a collision; kept for as long as we run. */
+  /** Replacement fingerprints of colliding streams, kept for the life of the process. */
   readonly #mapped = new Map<string, bigint>();
   /**
    * Where the entry counter of a new stream starts: past that of every stream that was here before.
@@ -54,11 +54,11 @@ export class Instance {
     return stream;
   }
 
-  /** The stream of a WAL: under the reference it had there, so that the WAL's later records still find it. */
+  /** Restores a stream under its WAL reference, so that later records find it. */
   restore(labels: Labels, ref: bigint): Stream {
     const labelText = printLabels(labels);
-    const known = this.#byText.get(labelText);
-    if (known !== undefined) return known;
+    const existing = this.#byText.get(labelText);
+    if (existing !== undefined) return existing;
     if (this.#byFingerprint.has(ref)) return this.create(labels, labelText);
     if (ref <= MAPPED_MAX) this.#mapped.set(labelText, ref);
     const stream = new Stream({ labels: internLabels(labels), labelText, fingerprint: ref });
@@ -73,7 +73,7 @@ export class Instance {
     this.index.delete(stream);
   }
 
-  /** Says that a counter has been used, by a stream that is gone or in a WAL that was replayed. */
+  /** Records a counter that a removed or replayed stream has used. */
   raiseCounter(counter: number): void {
     this.#counterFloor = Math.max(this.#counterFloor, counter);
   }
@@ -87,11 +87,11 @@ export class Instance {
   #freeFingerprint(labels: Labels, labelText: string): bigint {
     const mapped = this.#mapped.get(labelText);
     if (mapped !== undefined) return mapped;
-    const own = fingerprint(labels);
-    if (own > MAPPED_MAX && !this.#byFingerprint.has(own)) return own;
-    const taken = new Set(this.#mapped.values());
+    const hash = fingerprint(labels);
+    if (hash > MAPPED_MAX && !this.#byFingerprint.has(hash)) return hash;
+    const used = new Set(this.#mapped.values());
     let next = 1n;
-    while (taken.has(next)) next++;
+    while (used.has(next)) next++;
     this.#mapped.set(labelText, next);
     return next;
   }

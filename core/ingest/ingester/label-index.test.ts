@@ -1,4 +1,3 @@
-/** The index over streams in memory gives what testing every stream would. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -20,31 +19,31 @@ function keys(items: Iterable<{ readonly labels: Labels }>): string[] {
   return Array.from(items, ({ labels }) => labelsKey(labels)).sort();
 }
 
-test("select() gives what passes all matchers, also after streams have gone", () => {
+test("select() matches a linear scan, also after deletions", () => {
   fc.assert(
     fc.property(
       fc.array(SET, { maxLength: 60 }),
       fc.array(MATCHER, { maxLength: 4 }),
       fc.nat(10),
-      (sets, matchers, gone) => {
+      (sets, matchers, deleteCount) => {
         const index = new LabelIndex<{ labels: Labels }>();
         const items = sets.map((set) => ({ labels: createLabels(set) }));
         for (const item of items) {
           index.add(item);
-          // Asked for while streams come: what is remembered must not be what was.
-          index.inOrder("x");
+          // Fills the cache between inserts, to test its invalidation.
+          index.sortedPostings("x");
         }
-        for (const item of items.slice(0, gone)) index.delete(item);
-        const left = items.slice(gone);
+        for (const item of items.slice(0, deleteCount)) index.delete(item);
+        const left = items.slice(deleteCount);
         const compiled = matchers.map(compileMatcher);
-        const wanted = left.filter(({ labels }) => matchesAll(compiled, labels));
-        assert.deepEqual(keys(index.select(matchers)), keys(wanted));
+        const expected = left.filter(({ labels }) => matchesAll(compiled, labels));
+        assert.deepEqual(keys(index.select(matchers)), keys(expected));
         for (const name of ["x", "w"]) {
-          const having = [...index.having(name)].flatMap(([, own]) => [...own]);
+          const having = [...index.postings(name)].flatMap(([, own]) => [...own]);
           const all = left.filter(({ labels }) => labels.some(([own]) => own === name));
           assert.deepEqual(keys(having), keys(all));
-          const ordered = index.inOrder(name).map(([value, own]) => [value, keys(own)]);
-          const byValue = [...index.having(name)].map(([value, own]) => [value, keys(own)]);
+          const ordered = index.sortedPostings(name).map(([value, own]) => [value, keys(own)]);
+          const byValue = [...index.postings(name)].map(([value, own]) => [value, keys(own)]);
           assert.deepEqual(
             ordered,
             byValue.sort(([a], [b]) => (a! < b! ? -1 : 1)),

@@ -1,4 +1,4 @@
-/** Which streams have which label: the index over what is in memory. */
+/** An inverted index from labels to in-memory streams. */
 import { compareText } from "../../lib/bytes/text.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import { type CompiledMatcher, compileMatcher } from "../../lib/labels/matcher.ts";
@@ -6,14 +6,16 @@ import type { Labels } from "../../model/labels.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import { sortByBytes } from "../../storage/tsdb/strings.ts";
 
-/** Those that have a value, in the order in which they came: of one alone a set would be most of what it costs. */
-type Items<T> = readonly [T] | Set<T>;
+/**
+ * Postings in insertion order. A single item uses an array, since a Set would dominate its memory.
+ */
+type Postings<T> = readonly [T] | Set<T>;
 
 export class LabelIndex<T extends { readonly labels: Labels }> {
   readonly #all = new Set<T>();
-  /** Name, then value, to those that have them. */
-  readonly #byName = new Map<string, Map<string, Items<T>>>();
-  /** The values of names that were asked for, in order; forgotten when the name gains or loses one. */
+  /** Postings by label name, then value. */
+  readonly #byName = new Map<string, Map<string, Postings<T>>>();
+  /** Caches each name's sorted values until it gains or loses one. */
   readonly #sorted = new Map<string, readonly (readonly [string, Iterable<T>])[]>();
 
   get size(): number {
@@ -37,7 +39,7 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
         items.add(item);
       } else {
         values.set(value, new Set([items[0], item]));
-        // What was put in order names the value's items as they were.
+        // The sorted cache still points to the replaced array.
         this.#sorted.delete(name);
       }
     }
@@ -58,22 +60,22 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
   }
 
   /**
-   * What passes all matchers, in the order in which it came: others are far apart in memory. The rarest
-   * equality is looked up, the rest is tested unless everybody passes.
+   * Returns the matching items in insertion order, for memory locality. It looks up the most
+   * selective equality and tests the other matchers, unless all items satisfy them.
    */
   select(matchers: readonly Matcher[]): Iterable<T> {
     const { items, rest } = this.#candidates(matchers.map(compileMatcher));
-    const tested = rest.filter((matcher) => !this.#isMet(matcher, countOf(items)));
-    return tested.length === 0 ? items : this.#passing(items, tested);
+    const tested = rest.filter((matcher) => !this.#matchesAll(matcher, countPostings(items)));
+    return tested.length === 0 ? items : this.#filter(items, tested);
   }
 
-  /** Values of a name with all that have them. */
-  having(name: string): Iterable<[value: string, items: Iterable<T>]> {
+  /** Returns the values of a label with their postings. */
+  postings(name: string): Iterable<[value: string, items: Iterable<T>]> {
     return this.#byName.get(name) ?? [];
   }
 
-  /** The same in the byte order of the values. */
-  inOrder(name: string): readonly (readonly [value: string, items: Iterable<T>])[] {
+  /** Like `postings`, in byte order of the values. */
+  sortedPostings(name: string): readonly (readonly [value: string, items: Iterable<T>])[] {
     const values = this.#byName.get(name);
     if (values === undefined) return [];
     let sorted = this.#sorted.get(name);
@@ -88,45 +90,50 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
     return [...this.#byName.keys()].sort(compareText);
   }
 
-  *#passing(items: Items<T>, rest: readonly CompiledMatcher[]): Generator<T> {
-    const tests = rest.map((matcher) => this.#cheap(matcher, countOf(items)));
+  *#filter(items: Postings<T>, rest: readonly CompiledMatcher[]): Generator<T> {
+    const tests = rest.map((matcher) => this.#precompute(matcher, countPostings(items)));
     for (const item of items) {
       if (tests.every(({ name, test }) => test(labelValue(item.labels, name)))) yield item;
     }
   }
 
-  /** Whether every stream passes, where that is quickly seen: `.+` on a label that all have. */
-  #isMet({ name, matchesEmpty, test }: CompiledMatcher, candidates: number): boolean {
+  /**
+   * Cheaply detects a matcher that every stream satisfies, such as `.+` on a label that all have.
+   */
+  #matchesAll({ name, matchesEmpty, test }: CompiledMatcher, candidates: number): boolean {
     const values = this.#byName.get(name);
     if (values === undefined) return matchesEmpty;
     if (values.size > candidates / 4) return false;
     let owners = 0;
     for (const [value, items] of values) {
       if (!test(value)) return false;
-      owners += countOf(items);
+      owners += countPostings(items);
     }
     return matchesEmpty || owners === this.#all.size;
   }
 
-  /** The smallest set that holds all that pass, and the matchers that it does not answer by itself. */
+  /** Returns the smallest superset of the result, and the matchers still to test. */
   #candidates(matchers: readonly CompiledMatcher[]): {
-    items: Items<T>;
+    items: Postings<T>;
     rest: readonly CompiledMatcher[];
   } {
-    let items: Items<T> = this.#all;
-    let answered: CompiledMatcher | undefined;
+    let items: Postings<T> = this.#all;
+    let best: CompiledMatcher | undefined;
     for (const matcher of matchers) {
       if (matcher.op !== "=" || matcher.value === "") continue;
-      const own = this.#byName.get(matcher.name)?.get(matcher.value);
-      if (own === undefined) return { items: new Set(), rest: [] };
-      if (answered === undefined || countOf(own) < countOf(items))
-        [items, answered] = [own, matcher];
+      const postings = this.#byName.get(matcher.name)?.get(matcher.value);
+      if (postings === undefined) return { items: new Set(), rest: [] };
+      if (best === undefined || countPostings(postings) < countPostings(items))
+        [items, best] = [postings, matcher];
     }
-    return { items, rest: matchers.filter((matcher) => matcher !== answered) };
+    return { items, rest: matchers.filter((matcher) => matcher !== best) };
   }
 
   /** Where there are fewer values than candidates, each value is tested once. */
-  #cheap(matcher: CompiledMatcher, candidates: number): Pick<CompiledMatcher, "name" | "test"> {
+  #precompute(
+    matcher: CompiledMatcher,
+    candidates: number,
+  ): Pick<CompiledMatcher, "name" | "test"> {
     const values = this.#byName.get(matcher.name);
     if (values === undefined || values.size > candidates / 4) return matcher;
     const passing = new Set([...values.keys()].filter(matcher.test));
@@ -135,6 +142,6 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
   }
 }
 
-function countOf(items: Items<unknown>): number {
+function countPostings(items: Postings<unknown>): number {
   return items instanceof Set ? items.size : 1;
 }

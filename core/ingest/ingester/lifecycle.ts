@@ -1,6 +1,6 @@
 /**
- * An ingester's life: replay, then flush and checkpoint on their rhythms until it is told to stop. At
- * the end the WAL has everything that the store has not.
+ * The ingester's lifecycle: WAL replay, periodic flushes and checkpoints, then shutdown. After
+ * shutdown the WAL has every line that the store lacks.
  */
 import { Unavailable } from "../../model/errors.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
@@ -10,56 +10,56 @@ import { WalWriter } from "../../storage/wal/writer.ts";
 import { checkpoint } from "./checkpoints.ts";
 import { Flusher, type FlushProgress } from "./flush.ts";
 import type { Ingester } from "./ingester.ts";
-import { meterReplay } from "./meters.ts";
-import { Recovery } from "./recover.ts";
+import { recordReplayMetrics } from "./metrics.ts";
 import { type UnindexedChunk, unindexedChunks } from "./unindexed-chunks.ts";
-import { LOOK_MS, WalRoom } from "./wal-room.ts";
+import { DISK_CHECK_MS, WalDiskMonitor } from "./wal-disk-monitor.ts";
+import { Recovery } from "./wal-replay.ts";
 
 export type IngesterPhase =
   | { readonly name: "new" | "running" | "stopping" | "stopped" }
   | { readonly name: "replaying"; readonly done: number; readonly total: number };
 
-export class IngesterLife {
+export class IngesterLifecycle {
   readonly flusher: Flusher;
-  /** Resolves when memory has all that an earlier process left in the log. */
+  /** Resolves when the WAL replay is complete. */
   readonly replayed: Promise<void>;
   #setReplayed!: () => void;
   readonly #ingester: Ingester;
   readonly #disk: WalDisk | undefined;
   readonly #stop = new AbortController();
   #wal: WalWriter | undefined;
-  #room: WalRoom | undefined;
+  #diskMonitor: WalDiskMonitor | undefined;
   #loops: Promise<unknown> = Promise.resolve();
   #phase: IngesterPhase = { name: "new" };
   #stopped: Promise<void> | undefined;
   /** One checkpoint at a time. */
   #checkpointing: Promise<void> = Promise.resolve();
 
-  /** Without a disk there is no WAL: what is in memory goes with the process unless it is flushed. */
+  /** Without a disk there is no WAL, and unflushed lines are lost with the process. */
   constructor(ingester: Ingester, sink: ChunkSink, disk: WalDisk | undefined) {
     this.#ingester = ingester;
     this.#disk = disk;
     this.replayed = new Promise((resolve) => {
       this.#setReplayed = resolve;
     });
-    this.flusher = new Flusher(ingester, sink, () => this.#forgetIndexed());
-    ingester.refuse("Ingester is starting: the WAL is being replayed");
+    this.flusher = new Flusher(ingester, sink, () => this.#checkpointAfterIndex());
+    ingester.rejectPushes("Ingester is starting: the WAL is being replayed");
   }
 
   get phase(): IngesterPhase {
     return this.#phase;
   }
 
-  /** Replays what an earlier process left. When it resolves, pushes may come. */
+  /** Replays the WAL, then starts accepting pushes. */
   async start(): Promise<void> {
     if (this.#disk !== undefined) {
       await this.#replay(this.#disk);
-      const { clock, journal, meter, settings } = this.#ingester.parts;
+      const { clock, journal, meter, settings } = this.#ingester.deps;
       const { sync } = settings.wal;
-      const full = () => void this.#room?.make();
+      const full = () => void this.#diskMonitor?.freeSpace();
       this.#wal = await WalWriter.open(this.#disk, { sync, clock, journal, meter, full });
       this.#ingester.useWal(this.#wal);
-      this.#room = new WalRoom({
+      this.#diskMonitor = new WalDiskMonitor({
         ingester: this.#ingester,
         flusher: this.flusher,
         disk: this.#disk,
@@ -68,26 +68,26 @@ export class IngesterLife {
       });
     }
     const { signal } = this.#stop;
-    // What fails is told to the journal, and stays for the next sweep.
+    // The sweep logs its failures, and the next one retries.
     this.#ingester.whenFull(() => void this.flusher.sweep({ signal }).catch(() => {}));
-    this.#ingester.accept();
+    this.#ingester.acceptPushes();
     this.#setReplayed();
     this.#phase = { name: "running" };
-    const { flushCheckPeriodMs, wal } = this.#ingester.parts.settings;
+    const { flushCheckPeriodMs, wal } = this.#ingester.deps.settings;
     this.#loops = Promise.all([
       this.#every(flushCheckPeriodMs, () => this.flusher.sweep({ signal: this.#stop.signal })),
       this.#every(wal.checkpointDurationMs, () => this.#checkpoint()),
-      this.#every(LOOK_MS, async () => this.#room?.look()),
+      this.#every(DISK_CHECK_MS, async () => this.#diskMonitor?.check()),
     ]);
   }
 
-  /** Stores all that is in memory. Of what takes longer than `waitMs` it says how far it is, and goes on. */
+  /** Flushes everything. After `waitMs` it returns the progress and continues in the background. */
   async flush(waitMs: number): Promise<FlushProgress | "done"> {
     const done = new AbortController();
     const flushed = this.flusher.flush().finally(() => done.abort());
-    // Who has his answer by then hears of a failure from the journal.
+    // A failure after the caller has returned is only logged.
     flushed.catch(() => {});
-    await this.#ingester.parts.clock.sleep(waitMs, done.signal);
+    await this.#ingester.deps.clock.sleep(waitMs, done.signal);
     if (!done.signal.aborted) return this.flusher.progress;
     await flushed;
     return "done";
@@ -125,7 +125,7 @@ export class IngesterLife {
 
   async #shutDown({ flush }: { flush: boolean }): Promise<void> {
     this.#phase = { name: "stopping" };
-    this.#ingester.refuse("Ingester is shutting down");
+    this.#ingester.rejectPushes("Ingester is shutting down");
     this.#stop.abort();
     await this.#loops;
     try {
@@ -133,10 +133,10 @@ export class IngesterLife {
         await this.flusher.sweep({ force: true });
         await this.#checkpoint();
       } else if (await this.flusher.uploadIndex()) {
-        await this.#forgetIndexed();
+        await this.#checkpointAfterIndex();
       }
     } finally {
-      await this.#room?.idle;
+      await this.#diskMonitor?.idle;
       await this.#checkpointing;
       await this.#wal?.close();
       this.#phase = { name: "stopped" };
@@ -144,7 +144,7 @@ export class IngesterLife {
   }
 
   async #replay(disk: WalDisk): Promise<void> {
-    const { journal, meter, clock } = this.#ingester.parts;
+    const { journal, meter, clock } = this.#ingester.deps;
     const startMs = clock.ticksMs();
     meter.gauge("loki_ingester_wal_replay_active", 1);
     this.#phase = { name: "replaying", done: 0, total: 0 };
@@ -158,7 +158,7 @@ export class IngesterLife {
     });
     const { corrupt, torn, holes, segments, records, bytes } = report;
     const tookMs = clock.ticksMs() - startMs;
-    meterReplay(meter, this.#ingester, { ...recovery.done(), bytes, corrupt, tookMs });
+    recordReplayMetrics(meter, this.#ingester, { ...recovery.done(), bytes, corrupt, tookMs });
     if (report.records === 0 && report.damage.length === 0) return;
     journal.log("info", "WAL replayed", {
       segments,
@@ -170,12 +170,9 @@ export class IngesterLife {
     });
   }
 
-  /**
-   * Takes what the store's index has by now out of the WAL: a replay would bring it back into memory,
-   * where it counts a second time and is stored a second time.
-   */
-  async #forgetIndexed(): Promise<void> {
-    const { journal } = this.#ingester.parts;
+  /** Removes indexed chunks from the WAL, since a replay would count and store them twice. */
+  async #checkpointAfterIndex(): Promise<void> {
+    const { journal } = this.#ingester.deps;
     await this.#checkpoint().catch((error) =>
       journal.log("warn", "checkpoint failed, the next one makes up for it", { err: error }),
     );
@@ -189,7 +186,7 @@ export class IngesterLife {
 
   async #writeCheckpoint(): Promise<void> {
     if (this.#wal === undefined || this.#disk === undefined) return;
-    const { meter, clock } = this.#ingester.parts;
+    const { meter, clock } = this.#ingester.deps;
     const startMs = clock.ticksMs();
     meter.count("loki_ingester_checkpoint_creations_total", 1);
     try {
@@ -203,12 +200,12 @@ export class IngesterLife {
   }
 
   async #every(ms: number, work: () => Promise<void>): Promise<void> {
-    const { clock, journal } = this.#ingester.parts;
+    const { clock, journal } = this.#ingester.deps;
     const { signal } = this.#stop;
     while (!signal.aborted) {
       await clock.sleep(ms, signal);
       if (signal.aborted) return;
-      // A disk or store that fails now may be back at the next turn; nothing is let go of until then.
+      // The next run retries. Nothing is released until then.
       await work().catch((error) =>
         journal.log("error", "ingester task failed", { err: String(error) }),
       );

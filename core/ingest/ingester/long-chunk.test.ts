@@ -4,39 +4,39 @@ import { test } from "node:test";
 import { Served, START } from "../../../fixtures/http/served.ts";
 import { nsToMs } from "../../model/time.ts";
 
-test("a clock that is set late costs a few index tables, and no line", async () => {
-  const served = await new Served({
+test("lines years apart stay queryable and create few index tables", async () => {
+  const server = await new Served({
     limits: { rejectOldSamples: false, maxQueryLengthMs: 0 },
   }).start();
   const startS = nsToMs(START) / 1000;
   const year = 365 * 86_400;
-  // At once, and one by one; a day before 1970 too.
+  // Pushed together and one by one, including a day before 1970.
   const far = [-startS - 86_400, -startS + 5, -20 * year, -3 * year, 0];
   const lines = far.map((second): [number, string] => [second, `at ${second}`]);
-  await served.push({ app: "a" }, lines);
-  for (const line of lines) await served.push({ app: "b" }, [line]);
-  await served.push({ app: "c" }, [
+  await server.push({ app: "a" }, lines);
+  for (const line of lines) await server.push({ app: "b" }, [line]);
+  await server.push({ app: "c" }, [
     [-86_400, "yesterday"],
     [0, "today"],
   ]);
-  const ask = async () => {
+  const queryLines = async () => {
     const range = { start: String(-2n * 86_400_000_000_000n), limit: "100" };
-    const answer = await served.get("query_range", { query: '{app=~".+"}', ...range });
-    const { data } = (await answer.json()) as { data: { result: { values: string[][] }[] } };
+    const response = await server.get("query_range", { query: '{app=~".+"}', ...range });
+    const { data } = (await response.json()) as { data: { result: { values: string[][] }[] } };
     return data.result.flatMap(({ values }) => values.map(([, line]) => line!)).sort();
   };
-  const wanted = [...lines, ...lines]
+  const expected = [...lines, ...lines]
     .map(([, line]) => line)
     .concat("yesterday", "today")
     .sort();
-  assert.deepEqual(await ask(), wanted);
-  await served.restart();
-  assert.deepEqual(await ask(), wanted);
-  await served.flush();
-  assert.deepEqual(await ask(), wanted);
+  assert.deepEqual(await queryLines(), expected);
+  await server.restart();
+  assert.deepEqual(await queryLines(), expected);
+  await server.flush();
+  assert.deepEqual(await queryLines(), expected);
   const tables = new Set<string>();
   let chunks = 0;
-  for await (const { key } of served.objects.list("")) {
+  for await (const { key } of server.objects.list("")) {
     if (key.startsWith("index/")) tables.add(key.split("/")[1]!);
     else chunks++;
   }
@@ -45,7 +45,7 @@ test("a clock that is set late costs a few index tables, and no line", async () 
 });
 
 test("late lines fill chunks of their day, and a repeated push doubles none", async () => {
-  const served = await new Served({
+  const server = await new Served({
     limits: { rejectOldSamples: false, maxQueryLengthMs: 0 },
     ingester: { acceptLateLines: true },
   }).start();
@@ -56,7 +56,7 @@ test("late lines fill chunks of their day, and a repeated push doubles none", as
   const expected = lines.toSorted(([a], [b]) => b - a).map(([, line]) => line);
   const assertFound = async () => {
     for (const limit of [250, 1000]) {
-      const response = await served.get("query_range", {
+      const response = await server.get("query_range", {
         query: '{app="a"}',
         start: "1",
         limit: String(limit),
@@ -68,15 +68,15 @@ test("late lines fill chunks of their day, and a repeated push doubles none", as
       );
     }
   };
-  await served.push({ app: "a" }, lines.slice(0, 400));
-  await served.restart();
-  await served.push({ app: "a" }, lines.slice(300));
+  await server.push({ app: "a" }, lines.slice(0, 400));
+  await server.restart();
+  await server.push({ app: "a" }, lines.slice(300));
   await assertFound();
-  await served.flush();
+  await server.flush();
   await assertFound();
   const tables = new Set<string>();
   let chunks = 0;
-  for await (const { key } of served.objects.list("")) {
+  for await (const { key } of server.objects.list("")) {
     if (key.startsWith("index/")) tables.add(key.split("/")[1]!);
     else chunks++;
   }

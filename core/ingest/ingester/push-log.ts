@@ -1,13 +1,13 @@
-/** Writes a portion of a push ahead: a record of the streams that the WAL does not know yet, and one of all entries. */
+/** Writes a batch to the WAL: a series record for new streams, then an entries record. */
 
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { encodeEntries, encodeSeries } from "../../storage/wal/record.ts";
 import type { WalWriter } from "../../storage/wal/writer.ts";
-import type { TakenPortion } from "./taken-push.ts";
+import type { AppendedBatch } from "./push-appender.ts";
 
-/** Buffers for records that are kept between pushes. */
-const WRITERS_KEPT = 8;
+/** The number of record buffers pooled between pushes. */
+const POOLED_WRITERS_MAX = 8;
 
 export class PushLog {
   readonly #writers: ByteWriter[] = [];
@@ -16,25 +16,25 @@ export class PushLog {
   async write(
     wal: WalWriter | undefined,
     tenant: Tenant,
-    { introduced, groups }: TakenPortion,
+    { newSeries, groups }: AppendedBatch,
   ): Promise<void> {
-    if (wal === undefined || (introduced.size === 0 && groups.length === 0)) return;
-    const series = Array.from(introduced, ({ fingerprint, labels }) => ({
+    if (wal === undefined || (newSeries.size === 0 && groups.length === 0)) return;
+    const series = Array.from(newSeries, ({ fingerprint, labels }) => ({
       ref: fingerprint,
       labels,
     }));
     const out = this.#writers.pop() ?? new ByteWriter(1 << 16);
     const records: Uint8Array[] = [];
     if (series.length > 0) encodeSeries(out, { tenant, series });
-    const cut = out.size;
+    const seriesEnd = out.size;
     if (groups.length > 0) encodeEntries(out, tenant, groups);
-    if (cut > 0) records.push(out.view().subarray(0, cut));
-    if (out.size > cut) records.push(out.view(cut));
+    if (seriesEnd > 0) records.push(out.view().subarray(0, seriesEnd));
+    if (out.size > seriesEnd) records.push(out.view(seriesEnd));
     try {
       await wal.log(records);
     } finally {
       out.reset();
-      if (this.#writers.length < WRITERS_KEPT) this.#writers.push(out);
+      if (this.#writers.length < POOLED_WRITERS_MAX) this.#writers.push(out);
     }
   }
 }

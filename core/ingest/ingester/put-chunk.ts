@@ -1,4 +1,4 @@
-/** A chunk of memory becomes an object in the store, with turns for others on the way. */
+/** Encodes an in-memory chunk and uploads it, yielding between steps. */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { release } from "../../lib/bytes/release.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
@@ -8,24 +8,24 @@ import type { Clock } from "../../ports/clock.ts";
 import { encodeObject } from "../../storage/chunk/object.ts";
 import { kbOf } from "../../storage/store/index/weigh.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
-import type { DueStream } from "./due.ts";
+import type { DueStream } from "./flush-policy.ts";
 import type { MemChunk } from "./stream.ts";
 
-export interface ChunkOfStream extends DueStream {
+export interface StreamChunk extends DueStream {
   readonly chunk: MemChunk;
 }
 
-export interface PutChunk {
+export interface PutChunkResult {
   readonly ref: ChunkRef;
   readonly bytes: number;
   readonly encodeMs: number;
 }
 
 export async function putChunk(
-  { instance, stream, chunk }: ChunkOfStream,
+  { instance, stream, chunk }: StreamChunk,
   sink: ChunkSink,
   clock: Clock,
-): Promise<PutChunk> {
+): Promise<PutChunkResult> {
   const { tenant } = instance;
   const { fingerprint, labels } = stream;
   const { builder } = chunk;

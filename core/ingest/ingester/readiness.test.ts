@@ -1,29 +1,36 @@
-/** What `/ready` says of an ingester in each phase of its life. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimClock } from "../../sim/clock.ts";
 import type { IngesterPhase } from "./lifecycle.ts";
-import { reasonAgainst } from "./readiness.ts";
+import { createReadinessCheck } from "./readiness.ts";
 
-function given(waitMs: number, first: IngesterPhase = { name: "running" }) {
+function setup(waitMs: number, first: IngesterPhase = { name: "running" }) {
   const clock = new SimClock();
-  const life = { phase: first };
-  return { clock, life, reason: reasonAgainst({ phase: () => life.phase, clock, waitMs }) };
+  const lifecycle = { phase: first };
+  return {
+    clock,
+    life: lifecycle,
+    reason: createReadinessCheck({ phase: () => lifecycle.phase, clock, waitMs }),
+  };
 }
 
 const WAIT = "Ingester not ready: waiting for 15s after being ready";
 
-test("ready at once where no wait is wanted, until it stops", () => {
-  const { life, reason } = given(0);
+test("without a minimum wait, an ingester is ready until it stops", () => {
+  const { life: lifecycle, reason } = setup(0);
   assert.equal(reason(), undefined);
-  life.phase = { name: "stopping" };
+  lifecycle.phase = { name: "stopping" };
   assert.equal(reason(), "Ingester not ready: stopping");
 });
 
-test("the wait begins with the first question that finds everything good", async () => {
-  const { clock, life, reason } = given(15_000, { name: "replaying", done: 1, total: 3 });
+test("the minimum wait starts at the first successful check", async () => {
+  const {
+    clock,
+    life: lifecycle,
+    reason,
+  } = setup(15_000, { name: "replaying", done: 1, total: 3 });
   assert.equal(reason(), "Ingester not ready: replaying the WAL, 33% of 3 bytes");
-  life.phase = { name: "running" };
+  lifecycle.phase = { name: "running" };
   await clock.advance(60_000);
   assert.equal(reason(), WAIT);
   await clock.advance(14_999);

@@ -1,26 +1,26 @@
-/** Why nobody can count on an ingester yet, in the words of Loki's `/ready`. */
+/** The ingester's readiness check, with the messages of Loki's `/ready`. */
 import { printGoDuration } from "../../lib/go/duration.ts";
 import { NS_PER_MS } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { IngesterPhase } from "./lifecycle.ts";
 
-export interface ReadinessParts {
+export interface ReadinessDeps {
   phase(): IngesterPhase;
   readonly clock: Clock;
-  /** How long after the first question that finds everything good the answer is still no. */
+  /** How long the ingester stays unready after the first successful check. */
   readonly waitMs: number;
-  /** Why others cannot find it yet; undefined when they can. */
+  /** Returns the ring problem that prevents readiness, if any. */
   readonly inRing?: () => string | undefined;
 }
 
-/** Undefined when it is ready. */
-export function reasonAgainst(parts: ReadinessParts): () => string | undefined {
-  const { phase, clock, waitMs, inRing } = parts;
+/** The check returns why the ingester is not ready, or undefined. */
+export function createReadinessCheck(deps: ReadinessDeps): () => string | undefined {
+  const { phase, clock, waitMs, inRing } = deps;
   let goodSinceMs: number | undefined;
   return () => {
-    // Once it is ready, what happens to the others does not change that.
+    // Once ready, the ingester ignores the health of the ring.
     const isReady = goodSinceMs !== undefined && clock.ticksMs() - goodSinceMs >= waitMs;
-    const reason = ofPhase(phase()) ?? (isReady ? undefined : inRing?.());
+    const reason = describePhase(phase()) ?? (isReady ? undefined : inRing?.());
     if (reason !== undefined) return `Ingester not ready: ${reason}`;
     goodSinceMs ??= clock.ticksMs();
     if (clock.ticksMs() - goodSinceMs >= waitMs) return undefined;
@@ -29,7 +29,7 @@ export function reasonAgainst(parts: ReadinessParts): () => string | undefined {
   };
 }
 
-function ofPhase(phase: IngesterPhase): string | undefined {
+function describePhase(phase: IngesterPhase): string | undefined {
   if (phase.name === "running") return undefined;
   if (phase.name !== "replaying") return phase.name;
   const percent = phase.total === 0 ? 0 : Math.floor((100 * phase.done) / phase.total);

@@ -7,27 +7,27 @@ import { ReplayedSource } from "./replayed-source.ts";
 
 const SELECT = { tenant: SINGLE_TENANT, matchers: [], from: 0n, through: 1n };
 
-test("a query waits for the replay, and no longer than whoever asks", async () => {
+test("a query waits for the replay unless it is cancelled", async () => {
   let resolve!: () => void;
   const replayed = new Promise<void>((done) => (resolve = done));
   const inner = { labelNames: async () => ["app"] } as Partial<LogSource> as LogSource;
   const source = new ReplayedSource(inner, replayed);
   const patient = new AbortController();
   const impatient = new AbortController();
-  const answers: string[] = [];
-  const ask = (name: string, signal: AbortSignal) =>
+  const results: string[] = [];
+  const query = (name: string, signal: AbortSignal) =>
     source.labelNames({ ...SELECT, signal }).then(
-      (names) => answers.push(`${name}: ${names}`),
-      (error) => answers.push(`${name}: ${error.message}`),
+      (names) => results.push(`${name}: ${names}`),
+      (error) => results.push(`${name}: ${error.message}`),
     );
-  void ask("patient", patient.signal);
-  void ask("impatient", impatient.signal);
+  void query("patient", patient.signal);
+  void query("impatient", impatient.signal);
   await settle();
-  assert.deepEqual(answers, []);
+  assert.deepEqual(results, []);
   impatient.abort(new Error("enough"));
   await settle();
-  assert.deepEqual(answers, ["impatient: enough"]);
+  assert.deepEqual(results, ["impatient: enough"]);
   resolve();
   await settle();
-  assert.deepEqual(answers, ["impatient: enough", "patient: app"]);
+  assert.deepEqual(results, ["impatient: enough", "patient: app"]);
 });

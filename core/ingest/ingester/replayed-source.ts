@@ -1,4 +1,4 @@
-/** What is in memory, once the log of an earlier process has been replayed: before, answers would lack lines without a word. */
+/** Delays queries until the WAL is replayed, since earlier results would silently lack lines. */
 import type { StreamId } from "../../model/block.ts";
 import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
 
@@ -36,7 +36,7 @@ export class ReplayedSource implements LogSource {
     return await this.#source.volume(select);
   }
 
-  /** Whoever asks waits, and no longer than they want to. */
+  /** Waits for the replay or the query's cancellation. */
   async #ready({ signal }: Select): Promise<void> {
     if (signal === undefined) return await this.#replayed;
     signal.throwIfAborted();

@@ -12,18 +12,23 @@ export interface IngesterSettings {
   readonly chunkEncoding: EncodingName;
   readonly flushCheckPeriodMs: number;
   readonly concurrentFlushes: number;
-  /** Ours: streams after which the index of what is stored is uploaded, and memory lets go of them. */
+  /**
+   * lokits only: the streams per flush batch, after which the index is uploaded and memory freed.
+   */
   readonly flushPortion: number;
-  /** Entries that the answer to a refused stream lists by themselves. */
+  /** The number of rejected entries that a stream's error lists. */
   readonly maxReturnedStreamErrors: number;
   readonly maxDroppedStreams: number;
   readonly wal: WalSettings;
-  /** Ours: how long flushed chunks may wait for their index file to be uploaded, and how many bytes of them. */
+  /** lokits only: the time and the flushed bytes after which the index is uploaded. */
   readonly indexUploadPeriodMs: number;
   readonly indexUploadBytes: number;
-  /** Ours: how long other processes may take to see an index file; until then memory keeps what it names. */
+  /**
+   * lokits only: how long other processes may take to see an index file. Its chunks stay in memory
+   * until then.
+   */
   readonly indexSeenMs: number;
-  /** Ours: packed bytes of full chunks after which they are stored, be it before the next check (full-chunks.ts). */
+  /** lokits only: the compressed bytes of full chunks that trigger an early flush. */
   readonly fullChunksBytes: number;
 }
 
@@ -32,9 +37,9 @@ export interface WalSettings {
   readonly checkpointDurationMs: number;
   readonly flushOnShutdown: boolean;
   readonly replayMemoryCeiling: number;
-  /** Share of the disk in use at which the log is emptied by storing what is in memory; 0 for never. */
+  /** The disk usage ratio at which everything is flushed to empty the WAL; 0 disables this. */
   readonly diskFullThreshold: number;
-  /** Ours: when a push is answered — after its own fsync, or with one in a while, or without. */
+  /** lokits only: whether to fsync before each acknowledgement, periodically, or never. */
   readonly sync: "commit" | "interval" | "never";
 }
 
@@ -45,11 +50,11 @@ export const DEFAULT_INGESTER: IngesterSettings = {
   chunkTargetSize: 1_572_864,
   chunkBlockSize: 262_144,
   chunkRetainPeriodMs: 0,
-  // What every runtime writes; the configuration says zstd.
+  // Every runtime can write gzip. The server's configuration defaults to zstd.
   chunkEncoding: "gzip",
   flushCheckPeriodMs: 30_000,
   concurrentFlushes: 32,
-  // Making the index of so many takes some hundredths of a second.
+  // Indexing this many streams takes tens of milliseconds.
   flushPortion: 2000,
   maxReturnedStreamErrors: 10,
   maxDroppedStreams: 10,

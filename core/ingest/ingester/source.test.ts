@@ -1,4 +1,4 @@
-/** What is in memory, asked for by time, against the lines that were pushed. */
+/** Compares metadata queries over memory with the pushed lines. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -31,7 +31,7 @@ const line = fc.record<Line>({
 });
 const window = fc.record({ from: fc.nat(5), size: fc.integer({ min: 1, max: 6 }) });
 
-async function given(lines: readonly Line[]): Promise<IngesterSource> {
+async function createSource(lines: readonly Line[]): Promise<IngesterSource> {
   const ingester = new Ingester({
     clock: new SimClock(START),
     codecs: portableCodecs,
@@ -41,10 +41,10 @@ async function given(lines: readonly Line[]): Promise<IngesterSource> {
     limits: { of: () => DEFAULT_LIMITS },
     settings: DEFAULT_INGESTER,
   });
-  for (const each of lines.toSorted((a, b) => a.second - b.second)) {
-    const labels = createLabels({ app: each.app, pod: each.pod });
+  for (const entry of lines.toSorted((a, b) => a.second - b.second)) {
+    const labels = createLabels({ app: entry.app, pod: entry.pod });
     const text = utf8("line");
-    const times = BigInt64Array.of(START + BigInt(each.second) * 1_000_000_000n);
+    const times = BigInt64Array.of(START + BigInt(entry.second) * 1_000_000_000n);
     const bounds = { starts: Uint32Array.of(0), ends: Uint32Array.of(text.length) };
     const rows = { rows: 1, times, text, ...bounds };
     await ingester.push(SINGLE_TENANT, [{ labels, labelText: printLabels(labels), rows }]);
@@ -52,12 +52,12 @@ async function given(lines: readonly Line[]): Promise<IngesterSource> {
   return new IngesterSource(ingester);
 }
 
-test("streams with a line on either side of the time, or in it, are those whose values and labels are given", async () => {
+test("series, labels and volumes cover exactly the streams that overlap the range", async () => {
   const property = fc.asyncProperty(
     fc.array(line, { maxLength: 12 }),
     window,
     async (lines, at) => {
-      const source = await given(lines);
+      const source = await createSource(lines);
       const through = at.from + at.size;
       const select = {
         tenant: SINGLE_TENANT,
@@ -66,22 +66,25 @@ test("streams with a line on either side of the time, or in it, are those whose 
         through: START + BigInt(through) * 1_000_000_000n,
       };
       const names = [...new Set(lines.map(({ app, pod }) => `${app} ${pod}`))];
-      // A chunk counts with its first and last line, whether or not one between them is in the time.
-      const alive = names.filter((name) => {
+      // A chunk matches by its bounds, even if no line lies in the range.
+      const overlapping = names.filter((name) => {
         const own = lines.filter(({ app, pod }) => `${app} ${pod}` === name);
         const seconds = own.map(({ second }) => second);
         return Math.max(...seconds) >= at.from && Math.min(...seconds) < through;
       });
       const part = (index: number) =>
-        [...new Set(alive.map((name) => name.split(" ")[index]!))].sort(byBytes);
+        [...new Set(overlapping.map((name) => name.split(" ")[index]!))].sort(byBytes);
       const series = (await source.series(select)).map(
         ({ labels }) => `${labelValue(labels, "app")} ${labelValue(labels, "pod")}`,
       );
-      assert.deepEqual(series.sort(), alive.sort());
+      assert.deepEqual(series.sort(), overlapping.sort());
       assert.deepEqual(await source.labelValues(select, "app"), part(0));
       assert.deepEqual(await source.labelValues(select, "pod"), part(1));
-      assert.deepEqual(await source.labelNames(select), alive.length > 0 ? ["app", "pod"] : []);
-      assert.equal((await source.volume(select)).length, alive.length);
+      assert.deepEqual(
+        await source.labelNames(select),
+        overlapping.length > 0 ? ["app", "pod"] : [],
+      );
+      assert.equal((await source.volume(select)).length, overlapping.length);
     },
   );
   await fc.assert(property, { seed: 20231206, numRuns: 200 });

@@ -1,4 +1,4 @@
-/** What is in memory, as a LogSource: every chunk has its spans, whether it is open, full or already stored. */
+/** Exposes the ingester's open, full and retained chunks as a LogSource. */
 
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
@@ -16,11 +16,13 @@ import type {
 import { weigh } from "../../storage/store/index/weigh.ts";
 import { heldBlock } from "../../storage/store/open-span.ts";
 import { sortByBytes } from "../../storage/tsdb/strings.ts";
-import { heldInside, type Inner, indexedSize, innerOf } from "./held.ts";
 import type { Ingester } from "./ingester.ts";
 import type { MemChunk, Stream } from "./stream.ts";
+import { type InnerRange, indexedSize, summaryIfWithin, toInnerRange } from "./stream-summary.ts";
 
-/** With so many streams for each value, few of them have to be looked at to see which values are used. */
+/**
+ * Above this many streams per label value, probing each value is cheaper than scanning all streams.
+ */
 const STREAMS_PER_VALUE = 4;
 
 export class IngesterSource implements LogSource {
@@ -32,15 +34,15 @@ export class IngesterSource implements LogSource {
 
   async streams(select: Select): Promise<StreamSpans[]> {
     const found: StreamSpans[] = [];
-    const { clock } = this.#ingester.parts;
+    const { clock } = this.#ingester.deps;
     const pacer = new Pacer(clock, select.signal);
-    // What leaves memory during a turn is in the store, which is asked afterwards.
+    // A chunk released during a yield is in the store, which is queried afterwards.
     for (const stream of [...this.#matching(select)]) {
-      const turn = pacer.step();
-      if (turn !== undefined) await turn;
+      const pause = pacer.step();
+      if (pause !== undefined) await pause;
       if (select.wants?.(stream) === false) continue;
       const spans = stream.chunks.flatMap((chunk) =>
-        isIn(chunk, select) ? memorySpan(chunk, select) : [],
+        chunkOverlaps(chunk, select) ? memorySpan(chunk, select) : [],
       );
       if (spans.length > 0) found.push({ stream, spans });
     }
@@ -48,16 +50,16 @@ export class IngesterSource implements LogSource {
   }
 
   async labelNames(select: Select): Promise<string[]> {
-    const inner = innerOf(select);
+    const inner = toInnerRange(select);
     const index = this.#ingester.find(select.tenant)?.index;
     if (index !== undefined && select.matchers.length === 0) {
-      return index.names().filter((name) => areSomeUsed(index.having(name), select, inner));
+      return index.names().filter((name) => areSomeUsed(index.postings(name), select, inner));
     }
     const names = new Set<string>();
     let last: Labels = [];
     for (const stream of this.#matching(select)) {
-      // Mostly the stream before had the same names, and then neither time nor set has to be looked at.
-      if (haveSameNames(last, stream.labels) || !isAlive(stream, select, inner)) continue;
+      // Consecutive streams usually have the same names, which makes further checks unnecessary.
+      if (haveSameNames(last, stream.labels) || !streamOverlaps(stream, select, inner)) continue;
       last = stream.labels;
       for (const [name] of last) names.add(name);
     }
@@ -65,32 +67,33 @@ export class IngesterSource implements LogSource {
   }
 
   async labelValues(select: Select, name: string): Promise<string[]> {
-    const inner = innerOf(select);
+    const inner = toInnerRange(select);
     const index = this.#ingester.find(select.tenant)?.index;
     if (index !== undefined && select.matchers.length === 0) {
-      const groups = index.inOrder(name);
+      const groups = index.sortedPostings(name);
       if (groups.length * STREAMS_PER_VALUE < index.size) {
-        return namesOf(groups.filter((group) => isUsed(group, select, inner)));
+        return listValues(groups.filter((group) => isUsed(group, select, inner)));
       }
-      // Streams lie in memory as they came: by value, each would be far from the one before.
+      // Scans in insertion order for memory locality.
       const unused = new Set<Stream>();
-      for (const stream of index.values()) if (!isAlive(stream, select, inner)) unused.add(stream);
-      if (unused.size === 0) return namesOf(groups);
-      return namesOf(groups.filter(([, streams]) => !isWithin(streams, unused)));
+      for (const stream of index.values())
+        if (!streamOverlaps(stream, select, inner)) unused.add(stream);
+      if (unused.size === 0) return listValues(groups);
+      return listValues(groups.filter(([, streams]) => !isSubset(streams, unused)));
     }
     const values = new Set<string>();
     for (const stream of this.#matching(select)) {
-      if (isAlive(stream, select, inner)) values.add(labelValue(stream.labels, name));
+      if (streamOverlaps(stream, select, inner)) values.add(labelValue(stream.labels, name));
     }
     values.delete("");
     return sortByBytes([...values]);
   }
 
   async series(select: Select): Promise<StreamId[]> {
-    const inner = innerOf(select);
+    const inner = toInnerRange(select);
     const found: StreamId[] = [];
     for (const stream of this.#matching(select)) {
-      if (isAlive(stream, select, inner)) found.push(stream);
+      if (streamOverlaps(stream, select, inner)) found.push(stream);
     }
     return found;
   }
@@ -100,11 +103,11 @@ export class IngesterSource implements LogSource {
     const volumes: StreamVolume[] = [];
     const { from, through, wholeKb = false } = select;
     const bounds = { fromMs: nsToMs(from), throughMs: nsToMs(through) + 1, wholeKb };
-    const inner = innerOf(select);
+    const inner = toInnerRange(select);
     for (const stream of this.#matching(select)) {
-      const held = heldInside(stream, inner);
-      if (held !== undefined) {
-        if (held.chunks > 0) volumes.push(held);
+      const summary = summaryIfWithin(stream, inner);
+      if (summary !== undefined) {
+        if (summary.chunks > 0) volumes.push(summary);
         continue;
       }
       let chunks = 0;
@@ -118,12 +121,12 @@ export class IngesterSource implements LogSource {
         const isWhole = minTime >= from && maxTime < through;
         const size = builder.uncompressedSize;
         // Fast path: what lies wholly inside counts as it is.
-        const own = isWhole
+        const share = isWhole
           ? { entries: builder.rows, bytes: indexedSize(size) }
-          : weigh([refOf(chunk)], bounds);
+          : weigh([toIndexEntry(chunk)], bounds);
         chunks++;
-        entries += own.entries;
-        bytes += own.bytes;
+        entries += share.entries;
+        bytes += share.bytes;
       }
       if (chunks > 0) volumes.push({ stream, chunks, entries, bytes });
     }
@@ -166,11 +169,11 @@ function haveSameNames(a: Labels, b: Labels): boolean {
   return true;
 }
 
-function namesOf(groups: readonly (readonly [string, unknown])[]): string[] {
+function listValues(groups: readonly (readonly [string, unknown])[]): string[] {
   return groups.map(([value]) => value);
 }
 
-function isWithin(streams: Iterable<Stream>, others: ReadonlySet<Stream>): boolean {
+function isSubset(streams: Iterable<Stream>, others: ReadonlySet<Stream>): boolean {
   for (const stream of streams) if (!others.has(stream)) return false;
   return true;
 }
@@ -178,25 +181,25 @@ function isWithin(streams: Iterable<Stream>, others: ReadonlySet<Stream>): boole
 function areSomeUsed(
   values: Iterable<readonly [string, Iterable<Stream>]>,
   select: Select,
-  inner: Inner,
+  inner: InnerRange,
 ): boolean {
   for (const value of values) if (isUsed(value, select, inner)) return true;
   return false;
 }
 
-/** Whether one of the streams with a value has a chunk in the time asked for: most often the first has. */
+/** Whether any stream with this value overlaps the range. Usually the first does. */
 function isUsed(
   [, streams]: readonly [string, Iterable<Stream>],
   select: Select,
-  inner: Inner,
+  inner: InnerRange,
 ): boolean {
-  for (const stream of streams) if (isAlive(stream, select, inner)) return true;
+  for (const stream of streams) if (streamOverlaps(stream, select, inner)) return true;
   return false;
 }
 
-function isAlive(stream: Stream, select: Select, inner: Inner): boolean {
-  // Fast path: most often all that is in memory is in the time asked for.
-  if (heldInside(stream, inner) !== undefined) return true;
+function streamOverlaps(stream: Stream, select: Select, inner: InnerRange): boolean {
+  // Fast path: the whole stream usually lies within the range.
+  if (summaryIfWithin(stream, inner) !== undefined) return true;
   for (const chunk of stream.chunks) if (isListed(chunk, select)) return true;
   return false;
 }
@@ -211,14 +214,14 @@ function isListed({ builder }: MemChunk, { from, through }: Select): boolean {
   return nsToMsCeil(maxTime) >= nsToMs(from) && nsToMs(minTime) < nsToMsCeil(through);
 }
 
-function isIn({ builder }: MemChunk, { from, through }: Select): boolean {
+function chunkOverlaps({ builder }: MemChunk, { from, through }: Select): boolean {
   if (builder.rows === 0) return false;
   const { minTime, maxTime } = builder.bounds();
   return maxTime >= from && minTime < through;
 }
 
-/** The chunk as an index would list it, but for small ones. */
-function refOf({ builder }: MemChunk) {
+/** Returns the chunk's index entry, without rounding the size of a small chunk. */
+function toIndexEntry({ builder }: MemChunk) {
   const { minTime, maxTime } = builder.bounds();
   const kb = indexedSize(builder.uncompressedSize) / 1024;
   return { fromMs: nsToMs(minTime), throughMs: nsToMsCeil(maxTime), kb, entries: builder.rows };

@@ -1,4 +1,4 @@
-/** What is in the store's index is in memory no more, also after a restart: statistics count it once. */
+/** Tests that a restart does not replay indexed chunks, so statistics count them once. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -15,33 +15,33 @@ import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../../storage/store/bucket.ts";
 import { Ingester } from "./ingester.ts";
-import { IngesterLife } from "./lifecycle.ts";
+import { IngesterLifecycle } from "./lifecycle.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
 import { IngesterSource } from "./source.ts";
 
 const START = 1_700_000_000_000_000_000n;
 
-interface World {
+interface Deps {
   readonly disk: SimDisk;
   readonly objects: MemoryObjectStore;
   readonly clock: SimClock;
 }
 
-async function boot({ disk, objects, clock }: World) {
+async function boot({ disk, objects, clock }: Deps) {
   const schema = SIM_SCHEMA;
   const limits = { of: () => DEFAULT_LIMITS };
-  const parts = { schema, limits, codecs: portableCodecs, clock, journal: NOOP_LOGGER };
+  const common = { schema, limits, codecs: portableCodecs, clock, journal: NOOP_LOGGER };
   const bucket = new Bucket({
-    ...parts,
+    ...common,
     objects,
     form: "plain",
     indexPrefix: "index/",
     uploader: `u-${clock.now()}`,
   });
-  const ingester = new Ingester({ ...parts, settings: DEFAULT_INGESTER, meter: NOOP_METER });
-  const life = new IngesterLife(ingester, bucket, disk);
-  await life.start();
-  return { ingester, life, sources: [new IngesterSource(ingester), bucket.source] };
+  const ingester = new Ingester({ ...common, settings: DEFAULT_INGESTER, meter: NOOP_METER });
+  const lifecycle = new IngesterLifecycle(ingester, bucket, disk);
+  await lifecycle.start();
+  return { ingester, life: lifecycle, sources: [new IngesterSource(ingester), bucket.source] };
 }
 
 type Booted = Awaited<ReturnType<typeof boot>>;
@@ -59,8 +59,9 @@ async function push({ ingester }: Booted, second: number): Promise<void> {
   await ingester.push(SINGLE_TENANT, [{ labels, labelText: printLabels(labels), rows }]);
 }
 
-/** Entries that statistics count, and chunks. */
-async function counted({ sources }: Booted): Promise<readonly [entries: number, chunks: number]> {
+async function countVolume({
+  sources,
+}: Booted): Promise<readonly [entries: number, chunks: number]> {
   let entries = 0;
   let chunks = 0;
   const select = { tenant: SINGLE_TENANT, matchers: [], from: START, through: START + 10n ** 13n };
@@ -73,68 +74,68 @@ async function counted({ sources }: Booted): Promise<readonly [entries: number, 
   return [entries, chunks];
 }
 
-async function given(run: (world: World) => Promise<Booted>): Promise<void> {
-  const world = {
+async function assertStableAcrossCrash(run: (deps: Deps) => Promise<Booted>): Promise<void> {
+  const deps = {
     disk: new SimDisk({ seed: 1 }),
     objects: new MemoryObjectStore(),
     clock: new SimClock(START),
   };
-  const before = await run(world);
-  const had = await counted(before);
-  world.disk.crash("process");
-  await world.clock.advance(1);
-  const after = await boot(world);
-  assert.deepEqual(await counted(after), had);
+  const before = await run(deps);
+  const expected = await countVolume(before);
+  deps.disk.crash("process");
+  await deps.clock.advance(1);
+  const after = await boot(deps);
+  assert.deepEqual(await countVolume(after), expected);
   // Nor is it stored a second time.
   await after.life.flusher.sweep({ force: true });
-  assert.deepEqual(await counted(after), had);
+  assert.deepEqual(await countVolume(after), expected);
 }
 
-test("after a flush by hand and a crash", async () => {
-  await given(async (world) => {
-    const server = await boot(world);
+test("entries count once after a manual flush and a crash", async () => {
+  await assertStableAcrossCrash(async (deps) => {
+    const server = await boot(deps);
     await push(server, 1);
     await server.life.flusher.sweep({ force: true });
-    assert.deepEqual(await counted(server), [1, 1]);
+    assert.deepEqual(await countVolume(server), [1, 1]);
     return server;
   });
 });
 
-test("after a flush by hand, more pushes and a crash", async () => {
-  await given(async (world) => {
-    const server = await boot(world);
+test("entries count once after a manual flush, more pushes and a crash", async () => {
+  await assertStableAcrossCrash(async (deps) => {
+    const server = await boot(deps);
     await push(server, 1);
     await server.life.flusher.sweep({ force: true });
     await push(server, 2);
     await push(server, 3);
-    assert.deepEqual(await counted(server), [3, 2]);
+    assert.deepEqual(await countVolume(server), [3, 2]);
     return server;
   });
 });
 
-test("after an idle stream was flushed on its own and its index uploaded", async () => {
-  await given(async (world) => {
-    const server = await boot(world);
+test("entries count once after an idle flush, an index upload and a crash", async () => {
+  await assertStableAcrossCrash(async (deps) => {
+    const server = await boot(deps);
     await push(server, 1);
-    await world.clock.advance(DEFAULT_INGESTER.chunkIdlePeriodMs + 60_000);
-    // One sweep at a time: the one under way has ended when this one has.
+    await deps.clock.advance(DEFAULT_INGESTER.chunkIdlePeriodMs + 60_000);
+    // Sweeps are serialized, so this waits for the running one.
     await server.life.flusher.sweep();
-    const index = await Array.fromAsync(world.objects.list("index/"));
+    const index = await Array.fromAsync(deps.objects.list("index/"));
     assert.equal(index.length, 1);
-    assert.deepEqual(await counted(server), [1, 1]);
+    assert.deepEqual(await countVolume(server), [1, 1]);
     return server;
   });
 });
 
-test("after a stop that uploaded the index of what was flushed", async () => {
-  await given(async (world) => {
-    const server = await boot(world);
+test("entries count once after a shutdown that uploaded the index", async () => {
+  await assertStableAcrossCrash(async (deps) => {
+    const server = await boot(deps);
     await push(server, 1);
-    await world.clock.advance(DEFAULT_INGESTER.chunkIdlePeriodMs + 60_000);
+    await deps.clock.advance(DEFAULT_INGESTER.chunkIdlePeriodMs + 60_000);
     await server.life.flusher.sweep();
     await push(server, 2_000);
     await server.life.stop({ flush: false });
-    assert.deepEqual(await counted(server), [2, 2]);
+    assert.deepEqual(await countVolume(server), [2, 2]);
     return server;
   });
 });

@@ -1,17 +1,17 @@
 /** How many streams a tenant may have in one ingester. */
 import type { Limits } from "../../model/limits.ts";
 
-export interface Sharing {
+export interface RingSize {
   readonly ingesters: number;
   readonly replicationFactor: number;
 }
 
-const ALONE: Sharing = { ingesters: 1, replicationFactor: 1 };
+const STANDALONE: RingSize = { ingesters: 1, replicationFactor: 1 };
 
 /** The smaller of this ingester's own limit and its share of the cluster's; 0 is no limit. */
-export function streamLimitOf(
+export function computeStreamLimit(
   { maxStreamsPerUser, maxGlobalStreamsPerUser }: Limits,
-  { ingesters, replicationFactor } = ALONE,
+  { ingesters, replicationFactor } = STANDALONE,
 ) {
   const local = maxStreamsPerUser || Infinity;
   const share = Math.floor((maxGlobalStreamsPerUser / ingesters) * replicationFactor) || Infinity;

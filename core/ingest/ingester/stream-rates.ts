@@ -1,11 +1,11 @@
-/** Counts what each stream brings, its shards together, between one question for the rates and the next. */
+/** Measures each stream's rate, summed over its shards, between two polls. */
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { STREAM_SHARD, type StreamRate, type StreamRateSource } from "../../ports/stream-rates.ts";
 import type { Stream } from "./stream.ts";
 
-interface Counted {
+interface RateCounter {
   readonly tenant: Tenant;
   readonly stream: bigint;
   readonly shards: Set<Stream>;
@@ -13,15 +13,15 @@ interface Counted {
   pushes: number;
 }
 
-/** Streams that are counted between two questions. Nobody asks where no distributor divides streams. */
+/** Bounds the tracked streams, since no distributor may ever poll. */
 const STREAMS_MAX = 100_000;
 
 export class StreamRates implements StreamRateSource {
   readonly #clock: Clock;
-  #counted = new Map<string, Counted>();
+  #counters = new Map<string, RateCounter>();
   #sinceMs: number;
-  /** By stream: whose fingerprint is another without the label of the shard. */
-  readonly #whole = new WeakMap<Stream, bigint>();
+  /** Caches each stream's fingerprint without the shard label. */
+  readonly #unsharded = new WeakMap<Stream, bigint>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -29,13 +29,13 @@ export class StreamRates implements StreamRateSource {
   }
 
   add(tenant: Tenant, stream: Stream, bytes: number): void {
-    const whole = this.#wholeOf(stream);
-    const key = `${whole} ${tenant}`;
-    let counted = this.#counted.get(key);
+    const unsharded = this.#unshardedFingerprint(stream);
+    const key = `${unsharded} ${tenant}`;
+    let counted = this.#counters.get(key);
     if (counted === undefined) {
-      if (this.#counted.size >= STREAMS_MAX) return;
-      counted = { tenant, stream: whole, shards: new Set(), bytes: 0, pushes: 0 };
-      this.#counted.set(key, counted);
+      if (this.#counters.size >= STREAMS_MAX) return;
+      counted = { tenant, stream: unsharded, shards: new Set(), bytes: 0, pushes: 0 };
+      this.#counters.set(key, counted);
     }
     counted.shards.add(stream);
     counted.bytes += bytes;
@@ -45,8 +45,8 @@ export class StreamRates implements StreamRateSource {
   async streamRates(): Promise<readonly StreamRate[]> {
     const now = this.#clock.ticksMs();
     const seconds = Math.max(0.001, (now - this.#sinceMs) / 1000);
-    const counted = this.#counted;
-    this.#counted = new Map();
+    const counted = this.#counters;
+    this.#counters = new Map();
     this.#sinceMs = now;
     return Array.from(counted.values(), ({ tenant, stream, shards, bytes, pushes }) => ({
       tenant,
@@ -58,12 +58,12 @@ export class StreamRates implements StreamRateSource {
     }));
   }
 
-  #wholeOf(stream: Stream): bigint {
-    let whole = this.#whole.get(stream);
-    if (whole === undefined) {
+  #unshardedFingerprint(stream: Stream): bigint {
+    let unsharded = this.#unsharded.get(stream);
+    if (unsharded === undefined) {
       const labels = stream.labels.filter(([name]) => name !== STREAM_SHARD);
-      this.#whole.set(stream, (whole = fingerprint(labels)));
+      this.#unsharded.set(stream, (unsharded = fingerprint(labels)));
     }
-    return whole;
+    return unsharded;
   }
 }

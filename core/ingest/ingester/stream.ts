@@ -1,4 +1,6 @@
-/** One stream in memory: its chunks, oldest first, and what decides about the next entry. */
+/**
+ * An in-memory stream: its chunks, oldest first, and the state needed to validate the next entry.
+ */
 
 import type { TokenBucket } from "../../lib/concurrency/token-bucket.ts";
 import type { Block, StreamId } from "../../model/block.ts";
@@ -14,9 +16,12 @@ import {
   samePairs,
 } from "../../storage/chunk/entry-equality.ts";
 
-/** What a stream has in memory. The volume is of the chunks that the store does not have: others are counted there. */
-export interface Held extends StreamVolume {
-  /** Of all chunks, rounded outward. Without rows nothing is inside of any window. */
+/** The volume covers only unflushed chunks; the store counts the others. */
+export interface StreamSummary extends StreamVolume {
+  /**
+   * The bounds of all chunks, rounded outward. They are infinite without rows, so no range contains
+   * them.
+   */
   readonly fromMs: number;
   readonly throughMs: number;
 }
@@ -31,25 +36,28 @@ export class Stream implements StreamId {
   readonly chunks: MemChunk[] = [];
   /** The latest chunk for late lines of each day. These are also in `chunks`. */
   lateChunks: Map<number, MemChunk> | undefined;
-  /** See held.ts. */
-  held: Held | undefined;
-  /** Entries taken since the stream came into memory; the WAL's counter. */
+  /** A cache that must be cleared whenever the chunks change. */
+  summary: StreamSummary | undefined;
+  /** The count of accepted entries, used as the WAL's counter. */
   entryCount = 0;
   /** Highest time of any entry, Unix nanoseconds; undefined before the first. */
   highestTime: bigint | undefined;
-  /** The entry taken last, as the WAL's checkpoints have it. */
+  /** The last accepted entry, which checkpoints record. */
   lastTime: bigint | undefined;
   lastLine = NO_LINE;
-  /** Its metadata, names and values in turn; undefined after a restart, since checkpoints do not have it. */
-  #lastPairs: readonly string[] | undefined;
-  /** Nobody has seen the WAL take this stream's labels: every push writes them until somebody has. */
-  unintroduced = false;
   /**
-   * The counter of the last entry while nobody has seen the WAL take it. A repeat of such an entry is an
-   * entry of its own: who sends it may be told that it lasts, and the first one may never have.
+   * The last entry's metadata as alternating names and values. Undefined after a restart, since
+   * checkpoints omit it.
    */
-  unlogged: number | undefined;
-  /** Made at the first push that has a limit. */
+  #lastPairs: readonly string[] | undefined;
+  /** Every push writes the stream's series record until one such write is confirmed. */
+  needsSeriesRecord = false;
+  /**
+   * The last entry's counter while its WAL write is unconfirmed. A duplicate of that entry must be
+   * logged too, since it may be acknowledged while the first write fails.
+   */
+  unloggedCounter: number | undefined;
+  /** Created by the first rate-limited push. */
   bucket: TokenBucket | undefined;
 
   constructor(id: { labels: Labels; labelText: string; fingerprint: bigint }) {
@@ -58,7 +66,7 @@ export class Stream implements StreamId {
     this.fingerprint = id.fingerprint;
   }
 
-  /** Remembers a row as the entry taken last. The push's bytes go away with its answer. */
+  /** Copies a row as the last entry, since the push's buffer is released after the response. */
   keepLast({ times, text, starts, ends, metadata }: Block, row: number): void {
     this.lastTime = times[row]!;
     this.lastLine = text.slice(starts[row]!, ends[row]!);
@@ -79,12 +87,12 @@ export class Stream implements StreamId {
     this.#lastPairs = undefined;
   }
 
-  /** Whether a row repeats the entry that was taken last, in an earlier push that lasts. */
-  repeatsLast(rows: Block, row: number): boolean {
+  /** Whether a row duplicates the last entry of an earlier, durable push. */
+  duplicatesLast(rows: Block, row: number): boolean {
     const pairs = this.#lastPairs;
     const lastLine = this.lastLine;
-    // What chunks hold is found there as well: not to know costs no line.
-    if (this.unlogged !== undefined || pairs === undefined) return false;
+    // Returning false is safe, since the chunk also detects duplicates.
+    if (this.unloggedCounter !== undefined || pairs === undefined) return false;
     if (rows.times[row] !== this.lastTime) return false;
     const last = { text: lastLine, starts: START, ends: Uint32Array.of(lastLine.length) };
     if (!sameLine(last, 0, rows, row)) return false;
@@ -96,7 +104,7 @@ const START = Uint32Array.of(0);
 
 const NONE: readonly string[] = [];
 
-/** A chunk in memory and where it is on its way to the store. */
+/** An in-memory chunk and its flush state. */
 export interface MemChunk {
   readonly builder: ChunkBuilder;
   /** Set if the chunk takes only late lines of this day, counted from the Unix epoch. */
@@ -108,6 +116,6 @@ export interface MemChunk {
   /** The object is in the store; its index entry may not be yet. */
   flushedMs: number | undefined;
   storedAs?: ChunkRef;
-  /** The index file that names the chunk is in the store: now, and not before, memory and WAL may let go. */
+  /** Whether an uploaded index file lists the chunk. Only then may it leave memory and the WAL. */
   indexed: boolean;
 }

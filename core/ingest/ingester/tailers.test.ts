@@ -7,7 +7,7 @@ import type { Block } from "../../model/block.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { Tailers } from "./tailers.ts";
 
-test("every line is handed out, named as dropped, or counted", () => {
+test("a tailer delivers every line, lists it as dropped, or counts it", () => {
   const tailers = new Tailers();
   const tailer = tailers.follow(SINGLE_TENANT, []);
   const labels = createLabels({ app: "a" });
@@ -24,7 +24,7 @@ test("every line is handed out, named as dropped, or counted", () => {
   assert.deepEqual(tailer.take(), { rows: [], dropped: [], droppedMore: 0 });
 });
 
-test("what waits for a slow follower is bounded also where lines are empty", () => {
+test("a slow tailer's buffer is bounded even if lines are empty", () => {
   const labels = createLabels({ app: "a" });
   const stream = { labels, fingerprint: fingerprint(labels) };
   const waiting = (rows: Block, pushes: number) => {

@@ -1,6 +1,5 @@
 /**
- * Those who follow streams as lines come in. A follower that is slow loses lines and is told which:
- * nothing here waits for it.
+ * Live tail subscribers. Pushes never wait: a slow subscriber loses lines and gets a list of them.
  */
 
 import type { CompiledMatcher } from "../../lib/labels/matcher.ts";
@@ -29,54 +28,54 @@ export class Tailers {
     return tailer;
   }
 
-  /** Hands rows to all who follow their stream. The rows' bytes are copied when somebody does. */
-  offer(tenant: Tenant, stream: StreamId, rows: Block, taken: Uint32Array | undefined): void {
+  /** Delivers rows to the matching subscribers, copying them only if there is one. */
+  offer(tenant: Tenant, stream: StreamId, rows: Block, accepted: Uint32Array | undefined): void {
     const tailers = this.#byTenant.get(tenant);
     if (tailers === undefined) return;
     let copy: Block | undefined;
     for (const tailer of tailers) {
       if (!tailer.wants(stream)) continue;
       // Rows keep the order they came in, which tail shows.
-      copy ??= copyRows(rows, taken);
-      tailer.add({ stream, block: copy }, memoryOf(copy));
+      copy ??= copyRows(rows, accepted);
+      tailer.add({ stream, block: copy }, estimateMemory(copy));
     }
   }
 }
 
 class Tailer extends SubscriberQueue {
   readonly #matchers: readonly CompiledMatcher[];
-  readonly #leave: () => void;
-  /** Whether a stream passes the matchers, decided once a stream. */
-  readonly #wanted = new WeakMap<StreamId, boolean>();
+  readonly #unsubscribe: () => void;
+  /** Caches whether each stream matches. */
+  readonly #matchCache = new WeakMap<StreamId, boolean>();
 
-  constructor(matchers: readonly CompiledMatcher[], leave: () => void) {
+  constructor(matchers: readonly CompiledMatcher[], unsubscribe: () => void) {
     super();
     this.#matchers = matchers;
-    this.#leave = leave;
+    this.#unsubscribe = unsubscribe;
   }
 
   wants(stream: StreamId): boolean {
-    let wanted = this.#wanted.get(stream);
+    let wanted = this.#matchCache.get(stream);
     if (wanted === undefined) {
       wanted = matchesAll(this.#matchers, stream.labels);
-      this.#wanted.set(stream, wanted);
+      this.#matchCache.set(stream, wanted);
     }
     return wanted;
   }
 
   close(): void {
-    this.#leave();
+    this.#unsubscribe();
   }
 }
 
-/** What a block, a row and a symbol take of memory beside their texts, about. */
+/** The approximate memory overhead of a block, a row and a symbol. */
 const BLOCK_BYTES = 512;
 const ROW_BYTES = 16;
 const SYMBOL_BYTES = 32;
 
-/** Lines may be empty, and their metadata large. */
-function memoryOf({ rows, text, metadata }: Block): number {
+/** Counts more than the text, since lines may be empty and their metadata large. */
+function estimateMemory({ rows, text, metadata }: Block): number {
   const symbols = metadata?.symbols.reduce((sum, { length }) => sum + SYMBOL_BYTES + length, 0);
-  const ofMetadata = (symbols ?? 0) + (metadata?.pairs.byteLength ?? 0);
-  return BLOCK_BYTES + ROW_BYTES * rows + text.length + ofMetadata;
+  const metadataBytes = (symbols ?? 0) + (metadata?.pairs.byteLength ?? 0);
+  return BLOCK_BYTES + ROW_BYTES * rows + text.length + metadataBytes;
 }

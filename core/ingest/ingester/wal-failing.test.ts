@@ -1,4 +1,4 @@
-/** What becomes of lines while the log cannot be written, as on a full disk, and once it can be again. */
+/** Tests durability while WAL writes fail and after they recover. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -15,14 +15,14 @@ import { SimDisk } from "../../sim/disk.ts";
 import { Faults } from "../../sim/faults.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { Ingester } from "./ingester.ts";
-import { IngesterLife } from "./lifecycle.ts";
+import { IngesterLifecycle } from "./lifecycle.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
 
 const FULL = { op: "write", error: "ENOSPC", part: 0.5 } as const;
-/** Room is made on a full disk (see wal-room.test.ts), and a broken one stays as it is. */
+/** Unlike a full disk, an I/O error does not trigger a flush to free space. */
 const BROKEN = { ...FULL, error: "EIO" } as const;
 
-async function started(disk: SimDisk) {
+async function startIngester(disk: SimDisk) {
   const ingester = new Ingester({
     settings: { ...DEFAULT_INGESTER, chunkEncoding: "none" },
     schema: SIM_SCHEMA,
@@ -32,7 +32,7 @@ async function started(disk: SimDisk) {
     journal: NOOP_LOGGER,
     meter: NOOP_METER,
   });
-  await new IngesterLife(
+  await new IngesterLifecycle(
     ingester,
     { put: async () => {}, uploadIndex: async () => {} },
     disk,
@@ -52,7 +52,7 @@ async function started(disk: SimDisk) {
   return { ingester, push };
 }
 
-async function linesOf(ingester: Ingester): Promise<string[]> {
+async function readLines(ingester: Ingester): Promise<string[]> {
   const lines: string[] = [];
   for (const instance of ingester.instances()) {
     for (const { labelText, chunks } of instance.streams()) {
@@ -68,19 +68,19 @@ async function linesOf(ingester: Ingester): Promise<string[]> {
   return lines.sort();
 }
 
-async function given() {
+async function setup() {
   const faults = new Faults();
   const disk = new SimDisk({ seed: 1, faults });
   const afterCrash = async () => {
     disk.crash("process");
     faults.clear();
-    return await linesOf((await started(disk)).ingester);
+    return await readLines((await startIngester(disk)).ingester);
   };
-  return { disk, faults, afterCrash, ...(await started(disk)) };
+  return { disk, faults, afterCrash, ...(await startIngester(disk)) };
 }
 
-test("a line that was refused and sent again lasts, its stream new", async () => {
-  const { push, faults, afterCrash } = await given();
+test("a retried line of a new stream survives a crash", async () => {
+  const { push, faults, afterCrash } = await setup();
   faults.add(FULL);
   await assert.rejects(push("x", 1, "one"), Unavailable);
   faults.clear();
@@ -88,8 +88,8 @@ test("a line that was refused and sent again lasts, its stream new", async () =>
   assert.deepEqual(await afterCrash(), ['{app="x"} one']);
 });
 
-test("a line that was refused and sent again lasts, its stream known", async () => {
-  const { push, faults, afterCrash } = await given();
+test("a retried line of an existing stream survives a crash", async () => {
+  const { push, faults, afterCrash } = await setup();
   await push("x", 1, "one");
   faults.add(FULL);
   await assert.rejects(push("x", 2, "two"), Unavailable);
@@ -98,8 +98,8 @@ test("a line that was refused and sent again lasts, its stream known", async () 
   assert.deepEqual(await afterCrash(), ['{app="x"} one', '{app="x"} two']);
 });
 
-test("another line of a stream that came with a refused push lasts", async () => {
-  const { push, faults, afterCrash } = await given();
+test("a later line of a stream created by a failed push survives a crash", async () => {
+  const { push, faults, afterCrash } = await setup();
   faults.add(FULL);
   await assert.rejects(push("x", 1, "one"), Unavailable);
   faults.clear();
@@ -109,7 +109,7 @@ test("another line of a stream that came with a refused push lasts", async () =>
 
 for (let ticks = 0; ticks < 12; ticks++) {
   test(`a line is not acknowledged on behalf of a push that fails, ${ticks} ticks after it`, async () => {
-    const { push, faults, afterCrash } = await given();
+    const { push, faults, afterCrash } = await setup();
     faults.add({ ...FULL, nth: 1 });
     const first = push("x", 1, "one");
     for (let tick = 0; tick < ticks; tick++) await Promise.resolve();
@@ -121,8 +121,8 @@ for (let ticks = 0; ticks < 12; ticks++) {
   });
 }
 
-test("a tail gets a line once the log has it, and once only", async () => {
-  const { ingester, push, faults } = await given();
+test("a tail gets a line exactly once, after the WAL write", async () => {
+  const { ingester, push, faults } = await setup();
   const tailer = ingester.tailers.follow(SINGLE_TENANT, []);
   const seen = () => tailer.take().rows.map(({ block }) => fromUtf8(block.text));
   faults.add(FULL);
@@ -135,18 +135,18 @@ test("a tail gets a line once the log has it, and once only", async () => {
   assert.deepEqual(seen(), ["one"]);
 });
 
-test("while the log cannot be written, what is refused takes no memory", async () => {
-  const { ingester, push, faults } = await given();
+test("rejected pushes use no memory while the WAL is failing", async () => {
+  const { ingester, push, faults } = await setup();
   await push("x", 1, "one");
   faults.add(BROKEN);
   for (let time = 2; time < 20; time++)
     await assert.rejects(push(`x${time % 3}`, time, `line ${time}`), { message: /EIO/ });
-  // The first that failed was in memory before anybody knew.
-  assert.deepEqual(await linesOf(ingester), ['{app="x"} one', '{app="x2"} line 2']);
+  // The first failed push was appended before the failure was known.
+  assert.deepEqual(await readLines(ingester), ['{app="x"} one', '{app="x2"} line 2']);
 });
 
-test("trying whether the log can be written again leaves nothing behind", async () => {
-  const { disk, push, faults, afterCrash } = await given();
+test("probing a failing WAL leaves no files behind", async () => {
+  const { disk, push, faults, afterCrash } = await setup();
   await push("x", 1, "one");
   faults.add(BROKEN);
   for (let time = 2; time < 20; time++) await assert.rejects(push("x", time, "no"), Unavailable);

@@ -1,4 +1,7 @@
-/** The lines of a WAL record by record, each once: what a person wants to see of it. Memory holds a counter a stream. */
+/**
+ * Extracts the log lines of WAL records, each once, keeping only the labels and a counter per
+ * stream.
+ */
 
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
@@ -19,31 +22,31 @@ export interface WalLine {
   readonly line: string;
 }
 
-interface Known {
+interface StreamState {
   readonly labels: Labels;
   counter: number;
-  /** Whether a series record named it; a checkpoint may have known it before. */
-  readonly introduced: boolean;
+  /** False if only a checkpoint has named the stream. */
+  readonly hasSeriesRecord: boolean;
 }
 
 export class WalLines {
   readonly #codecs: Codecs;
-  readonly #streams = new Map<string, Known>();
+  readonly #streams = new Map<string, StreamState>();
 
   constructor(codecs: Codecs) {
     this.#codecs = codecs;
   }
 
-  async *of(record: WalRecord): AsyncGenerator<WalLine> {
+  async *read(record: WalRecord): AsyncGenerator<WalLine> {
     const { tenant } = record;
     if (record.kind === "series") {
-      for (const { ref, labels } of record.series) this.#introduce(`${tenant} ${ref}`, labels);
+      for (const { ref, labels } of record.series) this.#addSeries(`${tenant} ${ref}`, labels);
     } else if (record.kind === "checkpoint") {
       const counter = Number(record.entryCt);
       this.#streams.set(`${tenant} ${record.fingerprint}`, {
         labels: record.labels,
         counter,
-        introduced: false,
+        hasSeriesRecord: false,
       });
       for (const chunk of record.chunks) yield* this.#chunkLines(tenant, record.labels, chunk);
     } else {
@@ -51,16 +54,16 @@ export class WalLines {
         const stream = this.#streams.get(`${tenant} ${ref}`);
         if (stream !== undefined && counter > 0 && counter <= stream.counter) continue;
         if (stream !== undefined) stream.counter = counter;
-        yield* linesOf(tenant, stream?.labels ?? [], rows);
+        yield* blockLines(tenant, stream?.labels ?? [], rows);
       }
     }
   }
 
-  /** A stream that is introduced a second time had left memory: what follows is new, whatever its counter. */
-  #introduce(key: string, labels: Labels): void {
-    const known = this.#streams.get(key);
-    const counter = known === undefined || known.introduced ? 0 : known.counter;
-    this.#streams.set(key, { labels, counter, introduced: true });
+  /** A second series record means that the stream was recreated, so its counter starts again. */
+  #addSeries(key: string, labels: Labels): void {
+    const previous = this.#streams.get(key);
+    const counter = previous === undefined || previous.hasSeriesRecord ? 0 : previous.counter;
+    this.#streams.set(key, { labels, counter, hasSeriesRecord: true });
   }
 
   async *#chunkLines(
@@ -76,11 +79,11 @@ export class WalLines {
       codecs: this.#codecs,
     };
     const builder = ChunkBuilder.fromCheckpoint({ data, head }, options);
-    for (const handle of builder.handles()) yield* linesOf(tenant, labels, await handle.read());
+    for (const handle of builder.handles()) yield* blockLines(tenant, labels, await handle.read());
   }
 }
 
-function* linesOf(tenant: string, labels: Labels, rows: Block): Generator<WalLine> {
+function* blockLines(tenant: string, labels: Labels, rows: Block): Generator<WalLine> {
   for (let row = 0; row < rows.rows; row++) {
     yield {
       tenant,
@@ -95,9 +98,9 @@ function* linesOf(tenant: string, labels: Labels, rows: Block): Generator<WalLin
 function withMetadata(labels: Labels, { metadata }: Block, row: number): Labels {
   if (metadata === undefined || metadata.firsts[row] === metadata.firsts[row + 1]) return labels;
   const { symbols, firsts, pairs } = metadata;
-  const own: Label[] = [];
+  const metadataLabels: Label[] = [];
   for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
-    own.push([symbols[pairs[2 * pair]!] ?? "", symbols[pairs[2 * pair + 1]!] ?? ""]);
+    metadataLabels.push([symbols[pairs[2 * pair]!] ?? "", symbols[pairs[2 * pair + 1]!] ?? ""]);
   }
-  return createLabels([...labels, ...own]);
+  return createLabels([...labels, ...metadataLabels]);
 }

@@ -1,6 +1,6 @@
 /**
- * Reads the label set of a stream, `{app="x", env="prod"}`, and refuses others in the words and with
- * the positions of Prometheus' parser, which is what Loki answers.
+ * Parses a label set such as `{app="x", env="prod"}`. Error texts and positions match Prometheus'
+ * parser, which Loki uses.
  */
 
 import { BadRequest } from "../../model/errors.ts";
@@ -10,13 +10,13 @@ import { quote } from "../go/quote.ts";
 import { ESCAPES } from "../go/unquote.ts";
 import { createLabels } from "./labels.ts";
 
-/** Names may come twice here: validation refuses that, naming the stream. */
+/** Duplicate names are allowed here. Validation rejects them and names the stream. */
 export function parseLabels(text: string): Labels {
   const simple = parseSimple(text);
   return simple ?? createLabels(new LabelParser(text).labels());
 }
 
-/** What clients send: no escapes, no surprises. Undefined when the text needs the whole parser. */
+/** The fast path for labels without escapes. Returns undefined if the full parser is needed. */
 function parseSimple(text: string): Labels | undefined {
   if (!SIMPLE.test(text)) return undefined;
   const pairs: Label[] = [];
@@ -167,7 +167,7 @@ class LabelParser {
     );
   }
 
-  /** What stands where a label set begins or after it has ended. */
+  /** Creates the error for text before or after the braces. */
   #unexpectedStart(): BadRequest {
     const rest = this.#text.slice(this.#at);
     const name = /^[a-zA-Z_:][a-zA-Z0-9_:]*/.exec(rest)?.[0];

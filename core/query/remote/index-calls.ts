@@ -1,7 +1,7 @@
 /** Both sides of the index calls that ingesters and index gateways have in common. */
 
 import { callUnary } from "../../cluster/rpc/call.ts";
-import { tenantOfCall } from "../../cluster/rpc/caller.ts";
+import { getCallTenant } from "../../cluster/rpc/call-metadata.ts";
 import type { VOLUME_REQUEST } from "../../cluster/rpc/logproto.ts";
 import type { MessageOf } from "../../cluster/rpc/message.ts";
 import type { QUERIER } from "../../cluster/rpc/methods.ts";
@@ -16,7 +16,7 @@ import type { IndexStats } from "../../ports/query-service.ts";
 import type { ServerCallContext } from "../../ports/rpc.ts";
 import { volumeAnswer } from "../engine/metadata/volume.ts";
 import { namedVolumes } from "../frontend/loki-responses.ts";
-import type { KnownStreams } from "./known-streams.ts";
+import type { StreamCache } from "./stream-cache.ts";
 
 type SizeMethods = Pick<typeof QUERIER, "volume" | "stats">;
 
@@ -39,7 +39,7 @@ export type IndexRequest = ReturnType<typeof indexRequest>;
 export function parseIndexRequest(request: IndexRequest, call: ServerCallContext): Select {
   const matchers = request.matchers === "" ? [] : parseSelector(request.matchers);
   const range = { from: msToNs(request.from), through: msToNs(request.through) };
-  return { tenant: tenantOfCall(call), matchers, ...range, signal: call.signal };
+  return { tenant: getCallTenant(call), matchers, ...range, signal: call.signal };
 }
 
 /**
@@ -50,7 +50,7 @@ export function volumesCall(
   methods: SizeMethods,
   select: Select,
   names: readonly string[],
-  known: KnownStreams,
+  streamCache: StreamCache,
 ): PeerCall<StreamVolume[]> {
   const request = indexRequest(select);
   const any = names.map((name) => ({ name, op: "=~", value: ".*" }) as const);
@@ -63,7 +63,7 @@ export function volumesCall(
     ]);
     return volumes.map(({ name, volume: bytes }) => {
       const share = total.bytes > 0 ? bytes / total.bytes : 0;
-      const stream = known.named(name);
+      const stream = streamCache.fromText(name);
       return { stream, chunks: total.chunks * share, entries: total.entries * share, bytes };
     });
   };

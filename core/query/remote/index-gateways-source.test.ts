@@ -1,4 +1,6 @@
-/** A querier that asks index gateways finds what it would find in the index itself, also when gateways hang or are gone. */
+/**
+ * Compares reading through index gateways with reading the index directly, also when gateways fail.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { recordedCorpus } from "../../../fixtures/grpc/calls.ts";
@@ -22,55 +24,55 @@ import { Bucket } from "../../storage/store/bucket.ts";
 import { UploadedChunks } from "../../storage/store/index/uploaded-chunks.ts";
 import { Buckets } from "../../storage/store/objects/buckets.ts";
 import { IndexGatewaysSource } from "./index-gateways-source.ts";
-import { KnownStreams } from "./known-streams.ts";
+import { StreamCache } from "./stream-cache.ts";
 
 const START = 1_698_807_600_000_000_000n;
 const END = 1_698_809_420_000_000_000n;
 
-async function given({ asLoki = false } = {}) {
+async function setup({ asLoki = false } = {}) {
   const objects = new MemoryObjectStore();
   const limits = { of: () => DEFAULT_LIMITS };
-  const bucketsOf = (uploader: string, clock: TestIngesters["clock"]) => {
-    const place = { objects, form: "plain", indexPrefix: "index/", uploader } as const;
-    const parts = {
+  const openBuckets = (uploader: string, clock: TestIngesters["clock"]) => {
+    const location = { objects, form: "plain", indexPrefix: "index/", uploader } as const;
+    const deps = {
       schema: SCHEMA_V13,
       limits,
       codecs: portableCodecs,
       clock,
       journal: NOOP_LOGGER,
     };
-    return new Buckets([new Bucket({ ...place, ...parts })]);
+    return new Buckets([new Bucket({ ...location, ...deps })]);
   };
   const cluster = new TestIngesters(1, {
     now: END,
     stored: (clock) =>
-      new UploadedChunks(bucketsOf("ingester", clock), { clock, schema: SCHEMA_V13 }),
+      new UploadedChunks(openBuckets("ingester", clock), { clock, schema: SCHEMA_V13 }),
   });
   const { clock, net, links } = cluster;
   const [{ ingester, stored }] = cluster.members as [(typeof cluster.members)[0]];
-  const known = new KnownStreams();
+  const streamCache = new StreamCache();
   for (const { labels, time: timestamp, line } of recordedCorpus()) {
     const stream = { labels: printLabels(labels), entries: [{ timestamp, line }] };
     const [raw] = decodeProto(PUSHER.push.request.encode({ streams: [stream] }));
-    const set = known.named(raw!.labelText);
+    const set = streamCache.fromText(raw!.labelText);
     const streams = [{ labels: set.labels, labelText: raw!.labelText, rows: raw!.rows }];
     await ingester.push(SINGLE_TENANT, streams);
   }
   await new Flusher(ingester, stored!).sweep({ force: true });
   const names = ["gateway-0", "gateway-1"];
   for (const name of names) {
-    const handlers = serveIndex(bucketsOf(name, clock).source);
+    const handlers = serveIndex(openBuckets(name, clock).source);
     net.listen(name, asLoki ? withoutExtension(handlers) : handlers);
   }
-  const buckets = bucketsOf("querier", clock);
+  const buckets = openBuckets("querier", clock);
   const peers = new PeerPool({
     dialer: net.dialer("querier"),
     clock,
     checkMs: 0,
     checkTimeoutMs: 0,
   });
-  const parts = { gateways: () => names, peers, buckets, clock, journal: NOOP_LOGGER };
-  return { net, names, clock, links, own: buckets.source, asked: new IndexGatewaysSource(parts) };
+  const deps = { gateways: () => names, peers, buckets, clock, journal: NOOP_LOGGER };
+  return { net, names, clock, links, local: buckets.source, remote: new IndexGatewaysSource(deps) };
 }
 
 function withoutExtension(handlers: RpcHandlers): RpcHandlers {
@@ -82,8 +84,8 @@ function withoutExtension(handlers: RpcHandlers): RpcHandlers {
   return { ...handlers, [path]: { unary: (bytes, call) => handler.unary(strip(bytes), call) } };
 }
 
-/** All that a source says of some streams, in an order of its own. */
-async function saidBy(source: LogSource, matchers: readonly Matcher[]) {
+/** Returns a source's results for all index methods, sorted. */
+async function queryAll(source: LogSource, matchers: readonly Matcher[]) {
   const select = { tenant: SINGLE_TENANT, matchers, from: START, through: END };
   const streams = await source.streams(select);
   const volumes = await source.volume(select);
@@ -106,59 +108,59 @@ async function saidBy(source: LogSource, matchers: readonly Matcher[]) {
 const ALL: readonly Matcher[] = [];
 const SOME: readonly Matcher[] = [{ name: "app", op: "=~", value: "auth|gateway" }];
 
-test("index gateways say what the index says", async () => {
-  const { own, asked } = await given();
+test("index gateways return the same results as the local index", async () => {
+  const { local, remote } = await setup();
   for (const matchers of [ALL, SOME]) {
-    const said = await saidBy(asked, matchers);
-    assert.ok(said.chunks.length > 1 && said.pods.length > 0);
-    assert.deepEqual(said, await saidBy(own, matchers));
+    const results = await queryAll(remote, matchers);
+    assert.ok(results.chunks.length > 1 && results.pods.length > 0);
+    assert.deepEqual(results, await queryAll(local, matchers));
   }
 });
 
-test("our gateways also tell chunk sizes, and otherwise agree with those that do not", async () => {
-  const { own, asked } = await given();
-  const { asked: plain } = await given({ asLoki: true });
-  assert.deepEqual(await saidBy(plain, SOME), await saidBy(asked, SOME));
+test("the GetChunkRef extension adds chunk sizes without changing results", async () => {
+  const { local, remote } = await setup();
+  const { remote: plain } = await setup({ asLoki: true });
+  assert.deepEqual(await queryAll(plain, SOME), await queryAll(remote, SOME));
   const select = { tenant: SINGLE_TENANT, matchers: SOME, from: (START + END) / 2n, through: END };
   const refs = async (source: LogSource) =>
     (await source.streams(select)).map(({ spans }) => spans.map(({ stored }) => stored!.ref));
-  assert.deepEqual(await refs(asked), await refs(own));
+  assert.deepEqual(await refs(remote), await refs(local));
   const bytes = async (source: LogSource) =>
     (await source.volume(select))
       .map(({ stream, bytes }) => `${stream.fingerprint} ${bytes}`)
       .sort();
-  assert.deepEqual(await bytes(asked), await bytes(plain));
+  assert.deepEqual(await bytes(remote), await bytes(plain));
 });
 
-test("a gateway that hangs costs two seconds, and without any the index is read here", async () => {
-  const { clock, links, own, asked } = await given();
-  const wanted = await saidBy(own, SOME);
+test("a hung gateway is hedged after two seconds, and the local index is the last resort", async () => {
+  const { clock, links, local, remote } = await setup();
+  const expected = await queryAll(local, SOME);
   const select = { tenant: SINGLE_TENANT, matchers: SOME, from: START, through: END };
   links.set("gateway-0", "silent");
-  const names = asked.labelValues(select, "pod");
+  const names = remote.labelValues(select, "pod");
   await clock.advance(2100);
-  assert.deepEqual(await names, wanted.pods);
+  assert.deepEqual(await names, expected.pods);
   links.set("gateway-0", "refused");
-  assert.deepEqual(await saidBy(asked, SOME), wanted);
+  assert.deepEqual(await queryAll(remote, SOME), expected);
   links.set("gateway-1", "refused");
-  assert.deepEqual(await saidBy(asked, SOME), wanted);
+  assert.deepEqual(await queryAll(remote, SOME), expected);
 });
 
-test("label names are asked for with {}, since Loki 3 cannot parse an empty selector", async () => {
-  const { net, names, asked } = await given();
+test("label names are requested with {}, since Loki 3 cannot parse an empty selector", async () => {
+  const { net, names, remote } = await setup();
   net.listen(
     "echo",
     handleUnary(INDEX_GATEWAY.labelNames, async ({ matchers }) => ({ values: [matchers] })),
   );
   names.unshift("echo");
   assert.deepEqual(
-    await asked.labelNames({ tenant: SINGLE_TENANT, matchers: ALL, from: START, through: END }),
+    await remote.labelNames({ tenant: SINGLE_TENANT, matchers: ALL, from: START, through: END }),
     ["{}"],
   );
 });
 
 test("after an undecodable response the next gateway is called, and then the index is read here", async () => {
-  const { net, names, own, asked } = await given();
+  const { net, names, local, remote } = await setup();
   const truncated = { unary: async () => Uint8Array.of(0x0a, 0x7f) };
   const paths = Object.values(INDEX_GATEWAY).map(({ path }) => path);
   net.listen("broken", Object.fromEntries(paths.map((path) => [path, truncated])));
@@ -168,7 +170,7 @@ test("after an undecodable response the next gateway is called, and then the ind
   );
   names.splice(0, 2, "broken", "next");
   const select = { tenant: SINGLE_TENANT, matchers: ALL, from: START, through: END };
-  assert.deepEqual(await asked.labelNames(select), ["from_next"]);
+  assert.deepEqual(await remote.labelNames(select), ["from_next"]);
   names.pop();
-  assert.deepEqual(await saidBy(asked, SOME), await saidBy(own, SOME));
+  assert.deepEqual(await queryAll(remote, SOME), await queryAll(local, SOME));
 });

@@ -1,6 +1,6 @@
 /** The store through index gateways, ours or Loki's: they list the chunks, which are read here. */
 
-import { asTenant } from "../../cluster/rpc/caller.ts";
+import { asTenant } from "../../cluster/rpc/call-metadata.ts";
 import { INDEX_GATEWAY } from "../../cluster/rpc/methods.ts";
 import type { Network, PeerCall } from "../../cluster/rpc/quorum.ts";
 import { Quorum, unaryCall } from "../../cluster/rpc/quorum.ts";
@@ -16,7 +16,7 @@ import type { Buckets } from "../../storage/store/objects/buckets.ts";
 import type { IndexedSeries } from "../../storage/tsdb/series-cache.ts";
 import { sortByBytes } from "../../storage/tsdb/strings.ts";
 import { indexRequest, indexSelector, volumesCall } from "./index-calls.ts";
-import { KnownStreams } from "./known-streams.ts";
+import { StreamCache } from "./stream-cache.ts";
 import { decodeStreamChunks } from "./stream-chunks.ts";
 
 export interface IndexGatewaysOptions extends Network {
@@ -33,7 +33,7 @@ const metricName = "logs";
 
 export class IndexGatewaysSource implements LogSource {
   readonly #options: IndexGatewaysOptions;
-  readonly #known = new KnownStreams();
+  readonly #streamCache = new StreamCache();
   /** Set during an outage, which is logged once. */
   #retryAtMs: number | undefined;
   /** Whether the last gateway understood our extension of GetChunkRef. */
@@ -51,7 +51,7 @@ export class IndexGatewaysSource implements LogSource {
       stream,
       spans: buckets.spans(select, stream, chunks),
     });
-    if (found.streams) return decodeStreamChunks(found.streams, this.#known).map(withSpans);
+    if (found.streams) return decodeStreamChunks(found.streams, this.#streamCache).map(withSpans);
     const streams = new Map((await this.series(select)).map((it) => [it.fingerprint, it]));
     const groups = groupBy(found.refs, ({ fingerprint }) => fingerprint);
     const all = Array.from(groups, async ([fingerprint, sent]) => {
@@ -68,7 +68,9 @@ export class IndexGatewaysSource implements LogSource {
     const found = await this.#call(select, unaryCall(INDEX_GATEWAY.series, request));
     if (found === undefined) return await this.#options.buckets.source.series(select);
     return found.series.map(({ labels }) =>
-      this.#known.of(createLabels(labels.map(({ name, value }) => [name, value] as const))),
+      this.#streamCache.fromLabels(
+        createLabels(labels.map(({ name, value }) => [name, value] as const)),
+      ),
     );
   }
 
@@ -94,10 +96,11 @@ export class IndexGatewaysSource implements LogSource {
   async volume(select: Select): Promise<StreamVolume[]> {
     const sized = this.#hasExtension ? await this.#chunkRefs(select, { totals: true }) : undefined;
     const totals = sized?.volumes?.streams;
-    if (totals) return totals.map((it) => ({ ...it, stream: this.#known.named(it.labels) }));
+    if (totals)
+      return totals.map((it) => ({ ...it, stream: this.#streamCache.fromText(it.labels) }));
     const names = await this.labelNames(select);
     if (names.length === 0) return [];
-    const call = volumesCall(INDEX_GATEWAY, select, names, this.#known);
+    const call = volumesCall(INDEX_GATEWAY, select, names, this.#streamCache);
     const found = await this.#call(select, call);
     return found ?? this.#options.buckets.source.volume(select);
   }

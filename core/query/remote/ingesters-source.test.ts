@@ -1,4 +1,6 @@
-/** Ingesters asked over the network answer as one that has all lines in this process. */
+/**
+ * Compares queries over remote ingesters with queries over one local ingester that has all lines.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -17,14 +19,14 @@ import type { QueryRequest } from "../../ports/query-service.ts";
 import { TestIngesters } from "../../server/grpc/testing/ingesters.ts";
 import { elsewhere } from "../../server/routes/testing/kept-lines.ts";
 import { Querier } from "../engine/service.ts";
-import { KnownStreams } from "./known-streams.ts";
+import { StreamCache } from "./stream-cache.ts";
 
 const START = 1_698_807_600_000_000_000n;
 const END = 1_698_809_420_000_000_000n;
 const TENANTS = [SINGLE_TENANT];
 const signal = new AbortController().signal;
 
-interface Given {
+interface SetupOptions {
   readonly sliceBytes?: number;
   readonly withinMs?: number;
   readonly asLoki?: boolean;
@@ -34,8 +36,8 @@ interface Given {
   readonly taskBytes?: number;
 }
 
-/** None, one pair, or also one that is called like a label. */
-function metadataOf({ length }: string) {
+/** Returns no pair, one pair, or also a pair whose name collides with a label. */
+function createMetadata({ length }: string) {
   const pairs = [
     { name: "trace", value: `t${length % 7}` },
     { name: "app", value: "other" },
@@ -43,18 +45,18 @@ function metadataOf({ length }: string) {
   return pairs.slice(0, length % 3);
 }
 
-/** Each line on as many of the members as are named, one after the other. */
-async function given(copies: readonly (readonly number[])[], more: Given = {}) {
+/** Pushes the corpus, cycling through the replica sets in `copies`. */
+async function setup(copies: readonly (readonly number[])[], options: SetupOptions = {}) {
   const lines = recordedCorpus().map((own, at) => (at % 29 === 5 ? { ...own, line: "" } : own));
-  const ingesters = new TestIngesters(3, { now: END, ...more });
-  const known = new KnownStreams();
+  const ingesters = new TestIngesters(3, { now: END, ...options });
+  const streamCache = new StreamCache();
   const alone = new TestIngesters(1, { now: END });
   const push = async (to: TestIngesters, member: number, { labels, time, line }: Line) => {
-    const structuredMetadata = more.hasMetadata ? metadataOf(line) : [];
+    const structuredMetadata = options.hasMetadata ? createMetadata(line) : [];
     const entries = [{ timestamp: time, line, structuredMetadata }];
     const stream = { labels: printLabels(labels), entries };
     const [raw] = decodeProto(PUSHER.push.request.encode({ streams: [stream] }));
-    const set = known.named(raw!.labelText);
+    const set = streamCache.fromText(raw!.labelText);
     await to.members[member]!.ingester.push(SINGLE_TENANT, [
       { labels: set.labels, labelText: raw!.labelText, rows: raw!.rows },
     ]);
@@ -64,7 +66,7 @@ async function given(copies: readonly (readonly number[])[], more: Given = {}) {
     await push(alone, 0, line);
   }
   const { limits, clock } = ingesters;
-  const inParts = more.taskBytes && { taskBytes: more.taskBytes, workers: elsewhere(clock) };
+  const inParts = options.taskBytes && { taskBytes: options.taskBytes, workers: elsewhere(clock) };
   const querier = (source: LogSource) =>
     new Querier({
       sources: [source],
@@ -90,24 +92,24 @@ const QUORUMS = [
   [0, 2],
 ] as const;
 
-function asked(query: string, more: Partial<QueryRequest> = {}): QueryRequest {
+function createRequest(query: string, options: Partial<QueryRequest> = {}): QueryRequest {
   const range = { kind: "range", start: START, end: END, stepMs: 60_000, interval: 0n } as const;
-  return { ...range, query, limit: 100, direction: "backward", ...more } as QueryRequest;
+  return { ...range, query, limit: 100, direction: "backward", ...options } as QueryRequest;
 }
 
 const QUERIES = [
-  asked('{cluster="myeks"}'),
-  asked('{cluster="myeks"}', { direction: "forward", limit: 30 }),
-  asked('{app="gateway"} |= "GET" != "cart"'),
-  asked('{app=~"auth|checkout"} |~ "token|order" | logfmt'),
-  asked('sum by (app) (count_over_time({cluster="myeks"}[5m]))'),
-  asked('sum by (level) (rate({app="auth"} | logfmt [10m]))'),
-  asked('sum(count_over_time({cluster="myeks"} |= "e" [5m]))', { shards: ["1_of_2"] }),
-  asked('sum(count_over_time({cluster="myeks"}[24h]))'),
-  asked('topk(2, sum by (app) (bytes_over_time({cluster="myeks"}[5m])))'),
+  createRequest('{cluster="myeks"}'),
+  createRequest('{cluster="myeks"}', { direction: "forward", limit: 30 }),
+  createRequest('{app="gateway"} |= "GET" != "cart"'),
+  createRequest('{app=~"auth|checkout"} |~ "token|order" | logfmt'),
+  createRequest('sum by (app) (count_over_time({cluster="myeks"}[5m]))'),
+  createRequest('sum by (level) (rate({app="auth"} | logfmt [10m]))'),
+  createRequest('sum(count_over_time({cluster="myeks"} |= "e" [5m]))', { shards: ["1_of_2"] }),
+  createRequest('sum(count_over_time({cluster="myeks"}[24h]))'),
+  createRequest('topk(2, sum by (app) (bytes_over_time({cluster="myeks"}[5m])))'),
 ];
 
-const WAYS: readonly Given[] = [
+const VARIANTS: readonly SetupOptions[] = [
   ...[{}, { sliceBytes: 40_000 }, { sliceBytes: 40_000, hasMetadata: true }],
   ...[{}, { sliceBytes: 40_000 }].map((way) => ({ ...way, hasMetadata: true, asLoki: true })),
   ...[false, true].map((asLoki) => ({
@@ -118,9 +120,9 @@ const WAYS: readonly Given[] = [
   })),
 ];
 
-for (const way of WAYS) {
-  test(`a cluster answers queries as one process does: ${JSON.stringify(way)}`, async () => {
-    const { cluster, process } = await given(QUORUMS, way);
+for (const way of VARIANTS) {
+  test(`a cluster returns the same results as one process: ${JSON.stringify(way)}`, async () => {
+    const { cluster, process } = await setup(QUORUMS, way);
     for (const request of QUERIES) {
       const [ours, theirs] = [cluster, process].map((querier) =>
         querier.prepare(TENANTS, request).run(signal),
@@ -137,8 +139,8 @@ const ALL = {
   through: END,
 };
 
-test("who reads stream by stream gets each in one slice, and as often as it is opened", async () => {
-  const { ingesters } = await given(QUORUMS, { sliceBytes: 75_000 });
+test("byStream puts each stream into one slice, which can be opened repeatedly", async () => {
+  const { ingesters } = await setup(QUORUMS, { sliceBytes: 75_000 });
   const found = await ingesters.source.streams({ ...ALL, byStream: true });
   const spans = found.flatMap((stream) => stream.spans);
   assert.equal(spans.length, found.length);
@@ -148,8 +150,8 @@ test("who reads stream by stream gets each in one slice, and as often as it is o
   assert.equal(again!.rows, first!.rows);
 });
 
-test("a slice that is fetched when memory may have let go of it comes with a warning", async () => {
-  const { ingesters } = await given(QUORUMS, { sliceBytes: 10_000 });
+test("a slice fetched after ingesters may have released it adds a warning", async () => {
+  const { ingesters } = await setup(QUORUMS, { sliceBytes: 10_000 });
   const stats = newScanStats();
   const [{ spans } = assert.fail()] = await ingesters.source.streams({ ...ALL, stats });
   await spans[0]!.open();
@@ -159,21 +161,21 @@ test("a slice that is fetched when memory may have let go of it comes with a war
   assert.match(stats.warnings.join(), /may be missing/);
 });
 
-test("a cluster knows the labels, series and sizes that one process knows", async () => {
-  const { cluster, process } = await given([[0, 1, 2]]);
+test("a cluster returns the same labels, series and sizes as one process", async () => {
+  const { cluster, process } = await setup([[0, 1, 2]]);
   const request = {
     matchers: [{ name: "namespace", op: "=", value: "shop" }],
     start: START,
     end: END,
   } as const;
   const seriesRequest = { groups: [request.matchers], start: START, end: END };
-  const knows = async (querier: Querier) => ({
+  const readMetadata = async (querier: Querier) => ({
     names: await querier.labelNames(TENANTS, request, signal),
     values: await querier.labelValues(TENANTS, "pod", request, signal),
     series: (await querier.series(TENANTS, seriesRequest, signal)).map(printLabels).sort(),
   });
-  assert.deepEqual(await knows(cluster), await knows(process));
-  // One process tells whole KiB, as the index will.
+  assert.deepEqual(await readMetadata(cluster), await readMetadata(process));
+  // A single process rounds to KiB like the index.
   const sizes = async (querier: Querier) => {
     const { bytes, ...found } = await querier.indexStats(TENANTS, request, signal);
     return { ...found, kib: Math.floor(bytes / 1024) };
@@ -181,24 +183,24 @@ test("a cluster knows the labels, series and sizes that one process knows", asyn
   assert.deepEqual(await sizes(cluster), await sizes(process));
 });
 
-test("one member that hangs or is gone holds up no query; two are too many", async () => {
-  const { cluster, process, ingesters } = await given(QUORUMS);
-  const ask = async (querier: Querier) =>
-    (await querier.prepare(TENANTS, asked('{cluster="myeks"}')).run(signal)).result;
-  const whole = await ask(process);
+test("a query tolerates one hung or dead ingester, but not two", async () => {
+  const { cluster, process, ingesters } = await setup(QUORUMS);
+  const runQuery = async (querier: Querier) =>
+    (await querier.prepare(TENANTS, createRequest('{cluster="myeks"}')).run(signal)).result;
+  const whole = await runQuery(process);
   for (const state of ["silent", "refused"] as const) {
     for (const { name } of ingesters.members) {
       ingesters.links.clear();
       ingesters.links.set(name, state);
-      assert.deepEqual(await ask(cluster), whole, `${name} ${state}`);
+      assert.deepEqual(await runQuery(cluster), whole, `${name} ${state}`);
     }
   }
   for (const { name } of ingesters.members.slice(1)) ingesters.links.set(name, "refused");
-  await assert.rejects(ask(cluster), /^Unavailable: rpc error: code = Unavailable/);
+  await assert.rejects(runQuery(cluster), /^Unavailable: rpc error: code = Unavailable/);
 });
 
-test("a member that failed is asked again while another hangs", async () => {
-  const { cluster, ingesters } = await given(QUORUMS);
+test("a failed ingester is retried while another hangs", async () => {
+  const { cluster, ingesters } = await setup(QUORUMS);
   ingesters.links.set("ingester-0", "silent").set("ingester-1", "refused");
   const names = cluster.labelNames(TENANTS, { matchers: [], start: START, end: END }, signal);
   await ingesters.clock.advance(100);
@@ -207,8 +209,8 @@ test("a member that failed is asked again while another hangs", async () => {
   assert.ok((await names).includes("app"));
 });
 
-test("ingesters are spared what ended long ago, unless they have lines of that time", async () => {
-  const { ingesters } = await given([[0, 1, 2]], { withinMs: 3_600_000 });
+test("old ranges skip the ingesters unless they still hold old lines", async () => {
+  const { ingesters } = await setup([[0, 1, 2]], { withinMs: 3_600_000 });
   const { clock, source } = ingesters;
   const isFound = async () => (await source.series(ALL)).length > 0;
   assert.ok(await isFound());
@@ -230,22 +232,22 @@ test("ingesters are spared what ended long ago, unless they have lines of that t
 
 test("lines that Loki's ingesters have flushed to boltdb-shipper are fetched, whole or in slices", async () => {
   for (const sliceBytes of [8 << 20, 50_000]) {
-    const { cluster, process } = await given(QUORUMS, {
+    const { cluster, process } = await setup(QUORUMS, {
       asLoki: true,
       flushedToBolt: true,
       sliceBytes,
     });
     for (const query of ['{app="auth"}', 'sum(count_over_time({app=~".+"}[5m]))']) {
-      const answer = async (querier: Querier) =>
-        (await querier.prepare(TENANTS, asked(query)).run(signal)).result;
-      assert.deepEqual(await answer(cluster), await answer(process));
+      const runQuery = async (querier: Querier) =>
+        (await querier.prepare(TENANTS, createRequest(query)).run(signal)).result;
+      assert.deepEqual(await runQuery(cluster), await runQuery(process));
     }
   }
 });
 
 test("a volume over several days counts each line once", async () => {
-  const { source } = (await given([[0, 1, 2]])).ingesters;
+  const { source } = (await setup([[0, 1, 2]])).ingesters;
   const bytes = async (from: bigint) =>
-    (await source.volume({ ...ALL, from })).map((it) => it.bytes);
+    (await source.volume({ ...ALL, from })).map((item) => item.bytes);
   assert.deepEqual(await bytes(START - msToNs(2 * DAY_MS)), await bytes(START - msToNs(60_000)));
 });

@@ -1,6 +1,6 @@
 /** The ingesters of a ring, ours or Loki's, as one source. Every call needs a quorum. */
 
-import { asTenant, MERGING, OUR_QUERIER } from "../../cluster/rpc/caller.ts";
+import { asTenant, MERGING, OUR_QUERIER } from "../../cluster/rpc/call-metadata.ts";
 import { QUERIER } from "../../cluster/rpc/methods.ts";
 import type { Network } from "../../cluster/rpc/quorum.ts";
 import { Quorum } from "../../cluster/rpc/quorum.ts";
@@ -16,8 +16,8 @@ import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/l
 import type { Ring } from "../../ports/ring.ts";
 import { mergeSortedStrings } from "../../storage/tsdb/strings.ts";
 import { indexSelector, volumesCall } from "./index-calls.ts";
-import { KnownStreams } from "./known-streams.ts";
 import { listSeries, readStreams } from "./read-streams.ts";
+import { StreamCache } from "./stream-cache.ts";
 
 export interface IngestersOptions extends Network {
   readonly ring: Ring;
@@ -39,7 +39,7 @@ const PROBES_MAX = 1000;
 
 export class IngestersSource implements LogSource {
   readonly #options: IngestersOptions;
-  readonly #known = new KnownStreams();
+  readonly #streamCache = new StreamCache();
   readonly #permits = new Semaphore(CONCURRENT_SLICES);
   readonly #probes = new Memo<Promise<boolean>>(PROBES_MAX);
 
@@ -50,7 +50,7 @@ export class IngestersSource implements LogSource {
   async streams(select: Select): Promise<StreamSpans[]> {
     if (await this.#isFlushed(select)) return [];
     const { clock, release, schema = [], sliceBytes = SLICE_BYTES } = this.#options;
-    const shared = { clock, release, schema, known: this.#known, permits: this.#permits };
+    const shared = { clock, release, schema, known: this.#streamCache, permits: this.#permits };
     return await readStreams({ ...shared, sliceBytes, select, quorum: this.#quorum(select) });
   }
 
@@ -70,7 +70,7 @@ export class IngestersSource implements LogSource {
 
   async series(select: Select): Promise<StreamId[]> {
     if (await this.#isFlushed(select)) return [];
-    return distinctStreams(await listSeries(this.#quorum(select), select, this.#known));
+    return distinctStreams(await listSeries(this.#quorum(select), select, this.#streamCache));
   }
 
   /** Keys of stored chunks that may not be in a visible index yet. */
@@ -85,7 +85,7 @@ export class IngestersSource implements LogSource {
   async volume(select: Select): Promise<StreamVolume[]> {
     const names = await this.labelNames(select);
     if (names.length === 0) return [];
-    const call = volumesCall(QUERIER, select, names, this.#known);
+    const call = volumesCall(QUERIER, select, names, this.#streamCache);
     const volumes = (await this.#quorum(select).call(call)).flat();
     const largest: StreamVolume[] = [];
     numbersByLabels([volumes.map(({ stream }) => stream)])[0]!.forEach((number, index) => {

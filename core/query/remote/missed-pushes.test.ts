@@ -1,4 +1,4 @@
-/** A replica has missed pushes: lines of one moment keep the order that the others have, whoever answers first. */
+/** Tests that lines with equal timestamps keep their order when a replica has missed pushes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createLabels } from "../../lib/labels/labels.ts";
@@ -25,29 +25,29 @@ const ALL: TestEntry[] = Array.from({ length: 150 }, (_, index) => ({
   metadata: [],
 }));
 
-const WAYS = {
+const VARIANTS = {
   "read by the ingesters": [{}, []],
   "sent by the ingesters": [{ asLoki: true }, []],
   "in small blocks": [{ settings: { chunkBlockSize: 500 } }, []],
   stored: [{}, [ALL.length]],
 } as const;
 
-for (const [way, [options, flushes]] of Object.entries(WAYS))
-  test(`lines of one moment keep their order, ${way}`, async () => {
-    const whole = await querierOf(ALL, MEMORY);
+for (const [way, [options, flushes]] of Object.entries(VARIANTS))
+  test(`lines with equal timestamps keep their order, ${way}`, async () => {
+    const reference = await querierOf(ALL, MEMORY);
     for (const missed of [0, 1, 2]) {
       const replicas = [0, 1, 2].map((replica) => ({
         entries: ALL.filter((_, index) => replica !== missed || index % 4 !== missed),
         flushes,
       }));
       const { querier, ingesters } = await clusterOf(replicas, options);
-      for (const away of [0, 1, 2]) {
+      for (const down of [0, 1, 2]) {
         ingesters.links.clear();
-        ingesters.links.set(`ingester-${away}`, "refused");
+        ingesters.links.set(`ingester-${down}`, "refused");
         for (const query of QUERIES) {
           const ours = await ask(querier, query);
-          const wanted = await ask(whole, query);
-          assert.ok(isSameMatrix(ours, wanted), `${missed} missed, ${away} away: ${query}`);
+          const expected = await ask(reference, query);
+          assert.ok(isSameMatrix(ours, expected), `${missed} missed, ${down} away: ${query}`);
         }
         await ingesters.clock.advance(600);
       }

@@ -27,11 +27,11 @@ import { sortedByTime } from "../../storage/chunk/sort.ts";
 import { LISTING_MS } from "../../storage/store/index/listings.ts";
 import { handleOf } from "../../storage/store/open-span.ts";
 import { escapeRegex } from "../engine/plan/stream-matchers.ts";
-import { cutSlices, type Slice, type SliceBounds } from "./cut-slices.ts";
-import type { KnownStreams } from "./known-streams.ts";
-import { sentStreams } from "./sent-streams.ts";
+import { decodeResponseStreams } from "./response-streams.ts";
+import { planSlices, type Slice, type SliceBounds } from "./slice-planner.ts";
 import type { SnapshotRequest } from "./snapshot.ts";
 import { openSnapshots } from "./snapshot.ts";
+import type { StreamCache } from "./stream-cache.ts";
 
 /** A fetch below this share of a slice bypasses the semaphore. */
 const SMALL_SHARE = 1 / 8;
@@ -88,12 +88,12 @@ function fetchedSpans({ stream, block }: StreamBlock): StreamSpans {
 
 /** Ingesters send all streams of a slice together, so it is fetched when the first is opened. */
 async function slicedSpans(read: Read, bytes: number, deadlineMs: number): Promise<StreamSpans[]> {
-  const { select, quorum, known, permits, clock } = read;
+  const { select, quorum, known: streamCache, permits, clock } = read;
   const { matchers, from, through, wants = () => true, byStream = false, stats } = select;
-  const streams = distinctStreams(await listSeries(quorum, select, known)).filter(wants);
+  const streams = distinctStreams(await listSeries(quorum, select, streamCache)).filter(wants);
   if (streams.length === 0) return [];
   const whole = { matchers, from, through, bytes, streams };
-  const slices = await cutSlices(whole, {
+  const slices = await planSlices(whole, {
     bytesMax: read.sliceBytes,
     byStream,
     fits: (bounds) => utf8Size(logQuery(bounds, select)) < QUERY_BYTES_END,
@@ -126,15 +126,20 @@ async function slicedSpans(read: Read, bytes: number, deadlineMs: number): Promi
 }
 
 /** One list per ingester. */
-export async function listSeries(quorum: Quorum, bounds: SliceBounds, known: KnownStreams) {
+export async function listSeries(quorum: Quorum, bounds: SliceBounds, streamCache: StreamCache) {
   const { matchers, from: start, through: end } = bounds;
   const groups = matchers.length === 0 ? [] : [printMatchers(matchers)];
   const responses = await quorum.unary(QUERIER.series, { groups, start, end });
-  return responses.map(({ series }) => series.map(({ labels }) => known.of(createLabels(labels))));
+  return responses.map(({ series }) =>
+    series.map(({ labels }) => streamCache.fromLabels(createLabels(labels))),
+  );
 }
 
 /** Undefined where there are no lines. */
-async function estimateBytes({ quorum, schema, select, known }: Read, bounds: SliceBounds) {
+async function estimateBytes(
+  { quorum, schema, select, known: streamCache }: Read,
+  bounds: SliceBounds,
+) {
   // Sizes are estimates, which must not miss a line on the very edge.
   const from = nsToMs(bounds.from) - 1;
   const through = nsToMsCeil(bounds.through) + 1;
@@ -145,7 +150,7 @@ async function estimateBytes({ quorum, schema, select, known }: Read, bounds: Sl
   // some minutes they can be found nowhere else. They still list the streams.
   if (!touchesBolt(schema, from, through)) return undefined;
   const wider = { ...bounds, from: msToNs(from), through: msToNs(through) };
-  const streams = (await listSeries(quorum, wider, known)).flat().length;
+  const streams = (await listSeries(quorum, wider, streamCache)).flat().length;
   // The guess must shrink with the slice, or halving it by time would not end.
   const share = Math.min(1, (through - from) / Math.max(1, nsToMs(select.through - select.from)));
   return streams === 0 ? undefined : Math.ceil(streams * GUESSED_STREAM_BYTES * share);
@@ -153,7 +158,7 @@ async function estimateBytes({ quorum, schema, select, known }: Read, bounds: Sl
 
 /** Throws TOO_MANY_LINES when an ingester sends more than `bytesMax`. */
 async function fetchLines(read: Read, bounds: SliceBounds, bytesMax = Infinity): Promise<Fetched> {
-  const { select, release, quorum, known } = read;
+  const { select, release, quorum, known: streamCache } = read;
   const log = release === undefined ? undefined : select.encodedPipeline?.();
   const request = QUERIER.query.request.encode({
     selector: logQuery(bounds, select),
@@ -174,7 +179,7 @@ async function fetchLines(read: Read, bounds: SliceBounds, bytesMax = Infinity):
       )) {
         bytes += message.length;
         if (bytes > bytesMax) throw TOO_MANY_LINES;
-        for (const { stream, block } of sentStreams(message, known)) {
+        for (const { stream, block } of decodeResponseStreams(message, streamCache)) {
           if (block.rows === 0 || select.wants?.(stream) === false) continue;
           getOrInsert(blocks, stream, () => []).push(trimBlockText(block));
         }

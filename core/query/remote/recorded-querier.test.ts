@@ -1,6 +1,6 @@
 /**
- * A querier of ours in the place of a recorded one: what a frontend asked it for, over the scheduler or by itself, gets answers of the
- * same meaning.
+ * Replays the requests that Loki's frontends sent to queriers, with and without a scheduler, and
+ * compares the responses.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -35,7 +35,7 @@ import {
 } from "../frontend/http-messages.ts";
 import { forFrontends } from "../frontend/loki-responses.ts";
 import { toHttpRequest, toTypedResponse } from "../frontend/protobuf.ts";
-import { KnownStreams } from "./known-streams.ts";
+import { StreamCache } from "./stream-cache.ts";
 
 const NOW = 1_698_809_420_000_000_000n;
 const TENANTS = [SINGLE_TENANT, checkTenant("team-a")];
@@ -46,8 +46,8 @@ interface Exchange {
   readonly response: HttpResponseMessage;
 }
 
-/** Of lines that other steps had pushed or were deleting. */
-const ELSEWHERE = /late|live|gone|cron|bytes_over_time|token/;
+/** Matches queries for lines that other recording steps pushed or deleted. */
+const OUTSIDE_CORPUS = /late|live|gone|cron|bytes_over_time|token/;
 
 function exchanges(version: (typeof RECORDED)[number]): Exchange[] {
   const calls = recordedCalls(version);
@@ -65,30 +65,32 @@ function exchanges(version: (typeof RECORDED)[number]): Exchange[] {
       const { queryID, httpRequest: request } = SCHEDULER.querierLoop.answer.decode(bytes);
       const response = results.get(queryID);
       if (request === undefined || response === undefined) return [];
-      return ELSEWHERE.test(request.url) || response.code >= 500 ? [] : [{ request, response }];
+      return OUTSIDE_CORPUS.test(request.url) || response.code >= 500
+        ? []
+        : [{ request, response }];
     });
   });
 }
 
-/** Request and answer take turns, after the question for the querier's name. */
+/** Requests and responses alternate after the exchange of the querier's ID. */
 function withoutScheduler(messages: readonly RecordedMessage[]): Exchange[] {
   return messages.flatMap(({ by, bytes }, at) => {
     if (by !== "client" || at < 2) return [];
     const request = FRONTEND.process.answer.decode(messages[at - 1]!.bytes).httpRequest!;
     const response = FRONTEND.process.request.decode(bytes).httpResponse!;
-    return ELSEWHERE.test(request.url) || response.code >= 499 ? [] : [{ request, response }];
+    return OUTSIDE_CORPUS.test(request.url) || response.code >= 499 ? [] : [{ request, response }];
   });
 }
 
-async function given(isDeleted = (_app: string, _line: string) => false) {
+async function startQuerier(isDeleted = (_app: string, _line: string) => false) {
   const { members, clock } = new TestIngesters(1, { now: NOW });
   const [{ ingester }] = members as [(typeof members)[number]];
-  const known = new KnownStreams();
+  const knownLabels = new StreamCache();
   for (const { labels, time, line } of recordedCorpus()) {
     if (isDeleted(Object.fromEntries(labels)["app"]!, line)) continue;
     const stream = { labels: printLabels(labels), entries: [{ timestamp: time, line }] };
     const [raw] = decodeProto(PUSHER.push.request.encode({ streams: [stream] }));
-    const set = known.named(raw!.labelText);
+    const set = knownLabels.fromText(raw!.labelText);
     const rows = { labels: set.labels, labelText: raw!.labelText, rows: raw!.rows };
     for (const tenant of TENANTS) await ingester.push(tenant, [rows]);
   }
@@ -112,8 +114,8 @@ interface Json {
   readonly shards?: readonly unknown[];
 }
 
-/** Without what differs from run to run, and where there is no order in one. */
-function meaningOf({ code, body }: HttpResponseMessage): unknown {
+/** Removes what varies between runs and sorts unordered lists. */
+function normalize({ code, body }: HttpResponseMessage): unknown {
   const text = fromUtf8(body);
   if (code !== 200) return [code, text.trim()];
   const { data, volumes, detectedLabels, shards, ...json } = JSON.parse(text) as Json;
@@ -126,34 +128,35 @@ function meaningOf({ code, body }: HttpResponseMessage): unknown {
 }
 
 function inOrder(list: readonly unknown[]): string[] {
-  return list.map((each) => JSON.stringify(sorted(each))).sort();
+  return list.map((each) => JSON.stringify(sortKeys(each))).sort();
 }
 
-/** Objects by the names of their members. */
-function sorted(value: unknown): unknown {
+/** Sorts object keys recursively. */
+function sortKeys(value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
-  if (Array.isArray(value)) return value.map(sorted);
+  if (Array.isArray(value)) return value.map(sortKeys);
   return Object.entries(value)
-    .map(([name, own]) => [name, sorted(own)])
+    .map(([name, own]) => [name, sortKeys(own)])
     .sort();
 }
 
-/** Names and values of labels that other steps had pushed are there too. */
+/** Recorded label responses also include labels from other steps. */
 const LABELS = /^\/loki\/api\/v1\/label/;
 
 for (const version of RECORDED) {
-  test(`a querier answers what a frontend of ${version} asks`, async () => {
-    const ask = await given();
+  test(`a querier matches the recorded responses to a Loki ${version} frontend`, async () => {
+    const send = await startQuerier();
     const all = exchanges(version);
     assert.ok(all.length > 40, `${all.length}`);
     for (const { request, response } of all) {
       const url = decodeURIComponent(request.url);
-      const ours = meaningOf(await ask(request));
-      const theirs = meaningOf(response);
+      const ours = normalize(await send(request));
+      const theirs = normalize(response);
       if (LABELS.test(url)) {
-        const known = theirs as string[];
+        const knownLabels = theirs as string[];
         assert.ok((ours as string[]).length > 0, url);
-        for (const text of ours as string[]) assert.ok(known.includes(text), `${url}: ${text}`);
+        for (const text of ours as string[])
+          assert.ok(knownLabels.includes(text), `${url}: ${text}`);
       } else assert.deepEqual(ours, theirs, url);
     }
   });
@@ -161,8 +164,8 @@ for (const version of RECORDED) {
 
 type Typed = MessageOf<typeof TYPED_RESPONSE>;
 
-function typedMeaningOf({ status, prom, streams, series, labels, stats, volume }: Typed): unknown {
-  // Of series with a pipeline error any may be met first.
+function normalizeTyped({ status, prom, streams, series, labels, stats, volume }: Typed): unknown {
+  // Any series with a pipeline error may be reported first.
   if (status?.code !== 0) return [status?.code, status?.message.split("{")[0]];
   const lines = streams?.data?.result.map(({ hash: _, ...stream }) => stream);
   return {
@@ -175,8 +178,8 @@ function typedMeaningOf({ status, prom, streams, series, labels, stats, volume }
   };
 }
 
-test("a querier answers what a frontend of 376 asks in protobuf", async () => {
-  const ask = await given((app, line) => app === "cron" && line.includes("CMD"));
+test("a querier matches the recorded protobuf responses to a Loki 3.7.6 frontend", async () => {
+  const send = await startQuerier((app, line) => app === "cron" && line.includes("CMD"));
   const calls = recordedCalls("376");
   const sent = (path: string, side: string) =>
     calls
@@ -191,7 +194,7 @@ test("a querier answers what a frontend of 376 asks in protobuf", async () => {
     if (queryRequest === undefined) continue;
     const request = toHttpRequest(queryRequest)!;
     const ours = TYPED_RESPONSE.decode(
-      TYPED_RESPONSE.encode(toTypedResponse(queryRequest, await ask(request))),
+      TYPED_RESPONSE.encode(toTypedResponse(queryRequest, await send(request))),
     );
     const theirs = results.find((result) => result.queryID === queryID)?.queryResponse;
     paths.add(request.url.split("?")[0]!);
@@ -201,7 +204,7 @@ test("a querier answers what a frontend of 376 asks in protobuf", async () => {
       /live/.test(request.url)
     )
       assert.equal(ours.status?.code, 0, request.url);
-    else assert.deepEqual(typedMeaningOf(ours), typedMeaningOf(theirs), request.url);
+    else assert.deepEqual(normalizeTyped(ours), normalizeTyped(theirs), request.url);
   }
   assert.equal(paths.size, 7);
 });

@@ -1,4 +1,7 @@
-/** An ingester that does not do its part of a metric query changes nothing in the answer, nor in the error. */
+/**
+ * Tests that an ingester failing during pushdown changes neither the result nor the error of a
+ * metric query.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
@@ -16,14 +19,17 @@ import type { TaskWorkers } from "../engine/exchange/tasks.ts";
 const QUERY = 'sum by (level) (count_over_time({app="x"} | logfmt | n > 7 [5s]))';
 const entries = replicaEntries(new Random(1), 2000);
 const replicas = [{ entries }, { entries }, { entries }];
-const wanted = await ask(await querierOf(entries, MEMORY), QUERY);
-/** No more than this comes where the lines stay. */
+const expected = await ask(await querierOf(entries, MEMORY), QUERY);
+/** The traffic limit for a query that transfers no lines. */
 const FEW_BYTES = 20_000;
 
 type Fault = (name: string, ingesters: TestIngesters) => unknown;
 
-/** Asks, and has something happen to the ingester that has begun to read. Gives how long the answer took, and its traffic. */
-async function askedThrough(fault: Fault, options: ReplicaOptions = {}) {
+/**
+ * Runs the query and injects a fault into the first ingester that starts a task. Returns the
+ * duration and the traffic.
+ */
+async function queryWithFault(fault: Fault, options: ReplicaOptions = {}) {
   let struck = false;
   const workersOf = (name: string, own: TaskWorkers): TaskWorkers => ({
     width: own.width,
@@ -37,41 +43,41 @@ async function askedThrough(fault: Fault, options: ReplicaOptions = {}) {
   const { querier, ingesters } = await clusterOf(replicas, { workersOf, ...options });
   const { clock, traffic } = ingesters;
   let tookMs: number | undefined;
-  const answer = ask(querier, QUERY).finally(() => (tookMs = clock.ticksMs()));
+  const result = ask(querier, QUERY).finally(() => (tookMs = clock.ticksMs()));
   while (tookMs === undefined) {
     // Work takes no time on this clock.
     await settle(20_000);
     await clock.advance(100);
   }
-  assert.ok(isSameMatrix(await answer, wanted));
+  assert.ok(isSameMatrix(await result, expected));
   await settle();
   assert.equal(traffic.open, 0);
   return { tookMs, struck, bytes: traffic.bytes };
 }
 
-test("one that is killed, or fails, is replaced at once", async () => {
+test("an ingester that crashes or fails is replaced at once", async () => {
   const faults: Fault[] = [
     (name, { net }) => net.crash(name),
     () => assert.fail("its thread has ended"),
   ];
   for (const fault of faults) {
-    const { tookMs, struck } = await askedThrough(fault);
+    const { tookMs, struck } = await queryWithFault(fault);
     assert.ok(struck && tookMs < 500, `${tookMs} ms`);
   }
 });
 
-test("one that hangs is waited for two seconds", async () => {
-  const { tookMs } = await askedThrough((name, { links }) => links.set(name, "silent"));
+test("a hung ingester is replaced after two seconds", async () => {
+  const { tookMs } = await queryWithFault((name, { links }) => links.set(name, "silent"));
   assert.ok(tookMs >= 1500 && tookMs <= 2500, `${tookMs} ms`);
 });
 
-test("one that is slow is waited for", async () => {
-  const { tookMs, bytes } = await askedThrough((_, { clock }) => clock.sleep(9000));
+test("a query waits for a slow ingester that sends keepalives", async () => {
+  const { tookMs, bytes } = await queryWithFault((_, { clock }) => clock.sleep(9000));
   assert.ok(tookMs >= 9000 && bytes < FEW_BYTES, `${tookMs} ms, ${bytes} bytes`);
 });
 
 test("lines that leave memory during the query are counted", async () => {
-  const { bytes } = await askedThrough((_, { members }) => {
+  const { bytes } = await queryWithFault((_, { members }) => {
     for (const { ingester } of members) {
       const instance = ingester.find(SINGLE_TENANT)!;
       for (const stream of [...instance.index.values()]) instance.remove(stream);
@@ -80,23 +86,23 @@ test("lines that leave memory during the query are counted", async () => {
   assert.ok(bytes < FEW_BYTES, `${bytes} bytes`);
 });
 
-test("ingesters of Loki, or of another release, are asked for their lines", async () => {
+test("lines are fetched from ingesters of Loki or of another release", async () => {
   const others: ReplicaOptions[] = [
     { asLoki: true },
     { releaseOf: () => "9.0.0" },
     { releaseOf: (name) => (name === "ingester-0" ? "9.0.0" : RELEASE) },
   ];
   for (const options of others) {
-    const { struck, bytes, tookMs } = await askedThrough(() => {}, options);
+    const { struck, bytes, tookMs } = await queryWithFault(() => {}, options);
     assert.ok(!struck && bytes > FEW_BYTES && tookMs < 500, `${bytes} bytes, ${tookMs} ms`);
   }
 });
 
-test("a line that fails in a stage, and a series too many, have the words of one process", async () => {
+test("pipeline and series limit errors are the same with and without pushdown", async () => {
   const limits = { maxQuerySeries: 20 };
   const ours = await clusterOf(replicas, { limits });
   const lokis = await clusterOf(replicas, { limits, asLoki: true });
-  for (const [query, words] of [
+  for (const [query, message] of [
     [
       'sum by (n) (count_over_time({app="x", pod="p1"} | json [5s]))',
       /pipeline error: 'JSONParserErr'/,
@@ -105,9 +111,9 @@ test("a line that fails in a stage, and a series too many, have the words of one
   ] as const) {
     const error = await ask(lokis.querier, query).then(
       () => assert.fail(query),
-      (it) => it as Error,
+      (cause) => cause as Error,
     );
-    assert.match(error.message, words);
+    assert.match(error.message, message);
     await assert.rejects(ask(ours.querier, query), error);
   }
 });

@@ -1,4 +1,7 @@
-/** Ingesters read their lines for a metric query themselves: answers are those of one copy of all, and few lines travel. */
+/**
+ * Tests metric query pushdown: results equal those over one complete copy, and few lines are
+ * transferred.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
@@ -30,7 +33,11 @@ const QUERIES = [
   'sum(absent_over_time({app="x", pod="slow"}[1s]))',
 ];
 
-async function valuesOf(querier: Querier, more = {}, tenants: readonly Tenant[] = [SINGLE_TENANT]) {
+async function queryValues(
+  querier: Querier,
+  more = {},
+  tenants: readonly Tenant[] = [SINGLE_TENANT],
+) {
   const time = EPOCH + 60n * SECOND;
   const request = { kind: "instant", query: COUNT, time, limit: 1, direction: "forward" } as const;
   const run = querier.prepare(tenants, { ...request, ...more });
@@ -38,33 +45,33 @@ async function valuesOf(querier: Querier, more = {}, tenants: readonly Tenant[] 
   return result.kind === "vector" ? result.samples.map(({ value }) => value) : [];
 }
 
-function bytesOf(entries: readonly TestEntry[]): number {
+function sumLineBytes(entries: readonly TestEntry[]): number {
   return entries.reduce((sum, { line }) => sum + line.length, 0);
 }
 
-test("lines that replicas have alike stay where they are, also beside chunks that were cut elsewhere", async () => {
+test("identical replicas transfer few lines, even with different flush boundaries", async () => {
   const entries = replicaEntries(new Random(1), 12_000);
-  const whole = await querierOf(entries, MEMORY);
+  const reference = await querierOf(entries, MEMORY);
   const replicas = [[2000], [3000, 4000], [6000]].map((flushes) => ({ entries, flushes }));
   const { querier, ingesters } = await clusterOf(replicas);
   for (const query of QUERIES.slice(0, 5)) {
     ingesters.traffic.bytes = 0;
-    assert.ok(isSameMatrix(await ask(querier, query), await ask(whole, query)), query);
-    // Both replicas would send more than half of all.
+    assert.ok(isSameMatrix(await ask(querier, query), await ask(reference, query)), query);
+    // Without pushdown, two replicas would send more than half of the bytes.
     const { bytes } = ingesters.traffic;
-    assert.ok(bytes < bytesOf(entries) / 4, `${query}: ${bytes} bytes`);
+    assert.ok(bytes < sumLineBytes(entries) / 4, `${query}: ${bytes} bytes`);
   }
   await settle();
   assert.equal(ingesters.traffic.open, 0);
 });
 
-/** Each entry reaches two at least. */
-function replicasOf(all: readonly TestEntry[], random: Random): Replica[] {
+/** Each entry reaches at least two replicas. */
+function randomReplicas(all: readonly TestEntry[], random: Random): Replica[] {
   const rarity = random.pick([4, 300, 5000, 1e6]);
   const lacking = all.map(() => random.int(0, rarity));
-  const away = random.int(0, all.length);
-  const back = random.int(0, 400);
-  if (random.chance(0.3)) lacking.fill(random.int(0, 3), away, away + back);
+  const outageStart = random.int(0, all.length);
+  const outageLength = random.int(0, 400);
+  if (random.chance(0.3)) lacking.fill(random.int(0, 3), outageStart, outageStart + outageLength);
   return [0, 1, 2].map((replica) => {
     const entries = all.filter((_, index) => lacking[index] !== replica);
     const late = entries.splice(random.int(0, entries.length), random.pick([0, 0, 40]));
@@ -75,7 +82,7 @@ function replicasOf(all: readonly TestEntry[], random: Random): Replica[] {
   });
 }
 
-function deleteOf(all: readonly TestEntry[], random: Random) {
+function randomDelete(all: readonly TestEntry[], random: Random) {
   const [startMs, endMs] = [0, 1].map(() => nsToMs(random.pick(all).time)).sort((a, b) => a - b);
   const text = random.pick(["", "warn"]);
   const request: DeleteRequest = {
@@ -88,33 +95,33 @@ function deleteOf(all: readonly TestEntry[], random: Random) {
     startMs: startMs!,
     endMs: endMs!,
   };
-  const takes = ({ labels, time, line }: TestEntry) =>
+  const isDeleted = ({ labels, time, line }: TestEntry) =>
     labels[1]![1] === "p1" &&
     line.includes(text) &&
     nsToMs(time) >= startMs! &&
     nsToMs(time) <= endMs!;
-  return { deletes: [request], left: all.filter((entry) => !takes(entry)) };
+  return { deletes: [request], left: all.filter((entry) => !isDeleted(entry)) };
 }
 
-test("whatever replicas lack, repeat, have stored or are to delete, answers are those of one copy of all", async () => {
+test("results are exact with missing, duplicate, flushed and deleted lines in replicas", async () => {
   for (let seed = 1; seed <= rounds(24); seed++) {
     const random = new Random(seed);
     const all = replicaEntries(random, 1500);
-    const { deletes = [], left = all } = seed % 3 === 0 ? deleteOf(all, random) : {};
-    const { querier, ingesters } = await clusterOf(replicasOf(all, random), {
+    const { deletes = [], left = all } = seed % 3 === 0 ? randomDelete(all, random) : {};
+    const { querier, ingesters } = await clusterOf(randomReplicas(all, random), {
       deletes,
       hasSegments: seed % 4 !== 0,
       settings: { chunkBlockSize: random.pick([2000, 12_000]), indexSeenMs: random.pick([0, 1e5]) },
     });
-    const whole = await querierOf(left, MEMORY);
+    const reference = await querierOf(left, MEMORY);
     for (const query of QUERIES) {
       ingesters.links.clear();
       ingesters.links.set(`ingester-${random.int(0, 4)}`, "refused");
       const start = EPOCH + BigInt(random.pick([0, 9e9, random.int(0, 2e9)]));
       const times = { start, end: start + BigInt(random.int(5, 61)) * SECOND };
       const ours = await ask(querier, query, times);
-      const wanted = await ask(whole, query, times);
-      assert.ok(isSameMatrix(ours, wanted), `${seed}: ${query}`);
+      const expected = await ask(reference, query, times);
+      assert.ok(isSameMatrix(ours, expected), `${seed}: ${query}`);
       await ingesters.clock.advance(600);
     }
   }
@@ -123,23 +130,26 @@ test("whatever replicas lack, repeat, have stored or are to delete, answers are 
 test("each shard of a query has its own streams, and an ingester describes no others", async () => {
   const entries = replicaEntries(new Random(2), 3000);
   const { querier, ingesters } = await clusterOf([{ entries }, { entries }, { entries }]);
-  await valuesOf(querier);
-  const ofAll = ingesters.traffic.bytes;
+  await queryValues(querier);
+  const unshardedBytes = ingesters.traffic.bytes;
   const counts: number[] = [];
   for (let shard = 0; shard < 8; shard++)
-    counts.push(...(await valuesOf(querier, { shards: [`${shard}_of_8`] })));
+    counts.push(...(await queryValues(querier, { shards: [`${shard}_of_8`] })));
   assert.ok(counts.length > 1);
   assert.equal(
     counts.reduce((sum, count) => sum + count),
     3000,
   );
-  assert.ok(ingesters.traffic.bytes < 5 * ofAll, `${ingesters.traffic.bytes} after ${ofAll}`);
+  assert.ok(
+    ingesters.traffic.bytes < 5 * unshardedBytes,
+    `${ingesters.traffic.bytes} after ${unshardedBytes}`,
+  );
 });
 
-test("series of several tenants have the label of theirs", async () => {
+test("series of a multi-tenant query carry their tenant label", async () => {
   const entries = replicaEntries(new Random(3), 600);
   const tenants = ["a", "b"].map(literalTenant);
   const { querier } = await clusterOf([{ entries }, { entries }, { entries }], { tenants });
   const query = 'sum by (__tenant_id__) (count_over_time({app="x"}[1m]))';
-  assert.deepEqual(await valuesOf(querier, { query }, tenants), [600, 600]);
+  assert.deepEqual(await queryValues(querier, { query }, tenants), [600, 600]);
 });

@@ -35,7 +35,7 @@ import { decodeDigests } from "../../storage/segment/digests.ts";
 import { refOf } from "../../storage/store/chunks/named-chunks.ts";
 import { handleOf } from "../../storage/store/open-span.ts";
 import { RESULT_BYTES_MAX } from "../engine/plan/message.ts";
-import type { KnownStreams } from "./known-streams.ts";
+import type { StreamCache } from "./stream-cache.ts";
 
 type Request = MessageInit<typeof SNAPSHOT_REQUEST>;
 type Response = MessageOf<typeof SNAPSHOT_RESPONSE>;
@@ -44,7 +44,7 @@ type SpanMessage = MessageOf<typeof SNAPSHOT_SPAN>;
 export interface SnapshotRequest {
   readonly select: Select;
   readonly quorum: Quorum;
-  readonly known: KnownStreams;
+  readonly known: StreamCache;
   readonly clock: Clock;
   /** The plan version. */
   readonly release: string | undefined;
@@ -56,7 +56,7 @@ const WINDOWS_PER_MESSAGE = 8000;
 
 /** Undefined if a needed ingester is Loki's, has another plan version, or fails. */
 export async function openSnapshots(request: SnapshotRequest): Promise<StreamSpans[] | undefined> {
-  const { select, quorum, known, clock, release } = request;
+  const { select, quorum, known: streamCache, clock, release } = request;
   const { allowsPushdown, signal, from, through, shards = [] } = select;
   if (release === undefined || !allowsPushdown || signal === undefined) return undefined;
   const opening = { release, selector: printMatchers(select.matchers), from, through, shards };
@@ -73,7 +73,7 @@ export async function openSnapshots(request: SnapshotRequest): Promise<StreamSpa
       if (first === undefined) seen.set(labels, messages);
       const isCopy =
         first?.length === spans.length && first.every((it, i) => same(it, messages[i]!));
-      return isCopy ? [] : [{ stream: known.named(labels), spans }];
+      return isCopy ? [] : [{ stream: streamCache.fromText(labels), spans }];
     });
   } catch (error) {
     failed.abort(error);

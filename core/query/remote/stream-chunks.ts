@@ -10,7 +10,7 @@ import { printLabels } from "../../lib/labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { IndexedSeries } from "../../storage/tsdb/series-cache.ts";
-import type { KnownStreams } from "./known-streams.ts";
+import type { StreamCache } from "./stream-cache.ts";
 
 type StreamChunks = MessageOf<typeof STREAM_CHUNKS>;
 
@@ -47,7 +47,7 @@ export function encodeStreamChunks(series: readonly IndexedSeries[]): StreamChun
 
 export function decodeStreamChunks(
   { labels, table }: StreamChunks,
-  known: KnownStreams,
+  streamCache: StreamCache,
 ): IndexedSeries[] {
   const view = toDataView(table);
   let end = 0;
@@ -69,7 +69,7 @@ export function decodeStreamChunks(
         entries: view.getUint32(at + 24),
       });
     }
-    const stream = known.named(text);
+    const stream = streamCache.fromText(text);
     // After a hash collision Loki stores a stream under another fingerprint than that of its labels.
     return {
       stream: stream.fingerprint === fingerprint ? stream : { ...stream, fingerprint },

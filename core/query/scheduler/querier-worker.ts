@@ -1,7 +1,7 @@
 /** Takes requests from schedulers, or from frontends without one, and answers them with the HTTP API. */
 
 import { callBidiStream, callUnary } from "../../cluster/rpc/call.ts";
-import { asTenant } from "../../cluster/rpc/caller.ts";
+import { asTenant } from "../../cluster/rpc/call-metadata.ts";
 import type { MessageInit } from "../../cluster/rpc/message.ts";
 import { FRONTEND, SCHEDULER } from "../../cluster/rpc/methods.ts";
 import type { PeerPool } from "../../cluster/rpc/peer-pool.ts";

@@ -1,4 +1,4 @@
-/** Queries on their way from a frontend to a querier and back, through a scheduler and without one. */
+/** Tests the query queue between frontend and querier, with and without a scheduler. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
@@ -19,7 +19,7 @@ import { SchedulerClient } from "./scheduler-client.ts";
 
 const signal = new AbortController().signal;
 
-function given(
+function setup(
   kind: "scheduler" | "frontend",
   { waitingMax = 100, concurrency = 2, queriersMax = 0 } = {},
 ) {
@@ -30,7 +30,7 @@ function given(
   const common = { clock, random: new Random(1), journal: NOOP_LOGGER, lookupMs: 3000 };
   const limits = { waitingMax, queriersOf: () => queriersMax };
   const scheduler = new Scheduler({ ...common, limits, frontends: pool("scheduler") });
-  const ending = new AbortController();
+  const shutdown = new AbortController();
   let queriers: Queriers;
   if (kind === "frontend") {
     const queued = new LocalQueue(limits);
@@ -46,10 +46,10 @@ function given(
       schedulers: pool("frontend"),
     });
     net.listen("frontend", scheduled.handlers());
-    void scheduled.run(ending.signal);
+    void scheduled.run(shutdown.signal);
     queriers = scheduled;
   }
-  /** A querier at work; gives what stops it. */
+  /** Starts a querier and returns functions that stop or kill it. */
   const work = (id: string, fetch: Fetch) => {
     const leaving = new AbortController();
     const dying = new AbortController();
@@ -71,16 +71,16 @@ function given(
     );
     return { stop: () => leaving.abort(), die: () => dying.abort(), done };
   };
-  const ask = (url: string, tenant = "fake", when = signal) =>
+  const ask = (url: string, tenant = "fake", querySignal = signal) =>
     queriers.ask(
       tenant,
       { method: "GET", url, headers: [{ key: "X-Scope-Orgid", values: [tenant] }] },
-      when,
+      querySignal,
     );
   return { clock, net, scheduler, queriers, work, ask };
 }
 
-const textOf = ({ code, body }: HttpResponseMessage) => `${code} ${fromUtf8(body)}`;
+const formatResponse = ({ code, body }: HttpResponseMessage) => `${code} ${fromUtf8(body)}`;
 
 const echo: Fetch = (request) => {
   const { pathname, search } = new URL(request.url);
@@ -88,21 +88,21 @@ const echo: Fetch = (request) => {
 };
 
 for (const kind of ["scheduler", "frontend"] as const) {
-  test(`${kind}: queries reach a querier with their headers, and answers come back`, async () => {
-    const { clock, work, ask } = given(kind);
+  test(`${kind}: queries reach a querier with their headers, and responses return`, async () => {
+    const { clock, work, ask } = setup(kind);
     work("querier", echo);
     await clock.advance(1000);
-    const answers = ["/a?b=1", "/b", "/c"].map((url) => ask(url, "team"));
+    const responses = ["/a?b=1", "/b", "/c"].map((url) => ask(url, "team"));
     await clock.advance(1000);
-    assert.deepEqual((await Promise.all(answers)).map(textOf), [
+    assert.deepEqual((await Promise.all(responses)).map(formatResponse), [
       "200 team /a?b=1",
       "200 team /b",
       "200 team /c",
     ]);
   });
 
-  test(`${kind}: who gives up stops the querier, and it goes on with others`, async () => {
-    const { clock, work, ask } = given(kind, { concurrency: 1 });
+  test(`${kind}: cancelling a query stops it on the querier, which then serves the next`, async () => {
+    const { clock, work, ask } = setup(kind, { concurrency: 1 });
     let stopped = 0;
     work("querier", (request) => {
       if (!request.url.endsWith("/slow")) return echo(request);
@@ -123,33 +123,33 @@ for (const kind of ["scheduler", "frontend"] as const) {
     assert.equal(stopped, 1);
     const next = ask("/next");
     await clock.advance(6000);
-    assert.equal(textOf(await next), "200 fake /next");
+    assert.equal(formatResponse(await next), "200 fake /next");
   });
 
-  test(`${kind}: a tenant that has too many waiting is told so, others are not`, async () => {
-    const { clock, ask, work } = given(kind, { waitingMax: 2 });
+  test(`${kind}: a tenant with a full queue gets 429 without affecting others`, async () => {
+    const { clock, ask, work } = setup(kind, { waitingMax: 2 });
     await clock.advance(1000);
     const waiting = [ask("/1", "a"), ask("/2", "a")];
     await clock.advance(10);
-    const refused = assert.rejects(ask("/3", "a"), {
+    const rejected = assert.rejects(ask("/3", "a"), {
       status: 429,
       retryAfter: 1,
       message: "too many outstanding requests",
     });
     await clock.advance(10);
-    await refused;
+    await rejected;
     const other = ask("/4", "b");
     work("querier", echo);
     await clock.advance(6000);
-    const answers = await Promise.all([...waiting, other]);
-    assert.deepEqual(answers.map(textOf), ["200 a /1", "200 a /2", "200 b /4"]);
+    const responses = await Promise.all([...waiting, other]);
+    assert.deepEqual(responses.map(formatResponse), ["200 a /1", "200 a /2", "200 b /4"]);
   });
 
   test(`${kind}: the query of a querier that dies goes to another`, async () => {
-    const { clock, queriers, work } = given(kind);
+    const { clock, queriers, work } = setup(kind);
     const { die, stop } = work("first", () => new Promise(() => {}));
     await clock.advance(1000);
-    const answer = new QuerierApi({ queriers, triesMax: 2 }).get(
+    const response = new QuerierApi({ queriers, triesMax: 2 }).get(
       "/a",
       {},
       { tenants: [SINGLE_TENANT], signal },
@@ -159,11 +159,11 @@ for (const kind of ["scheduler", "frontend"] as const) {
     die();
     work("second", () => new Response("2"));
     await clock.advance(6000);
-    assert.equal(await answer, 2);
+    assert.equal(await response, 2);
   });
 
   test(`${kind}: a tenant stays on its querier, and moves to an idle one when that leaves`, async () => {
-    const { clock, ask, work } = given(kind, { concurrency: 1, queriersMax: 1 });
+    const { clock, ask, work } = setup(kind, { concurrency: 1, queriersMax: 1 });
     const used: number[] = [];
     const workers = [0, 1].map((index) =>
       work(`querier-${index}`, (request) => {
@@ -172,17 +172,20 @@ for (const kind of ["scheduler", "frontend"] as const) {
       }),
     );
     await clock.advance(1000);
-    const answers = [ask("/1"), ask("/2")];
+    const responses = [ask("/1"), ask("/2")];
     await clock.advance(1000);
     assert.equal(used.length, 1);
     workers[used[0]!]!.stop();
     for (let round = 0; round < 10; round++) await clock.advance(1000).then(() => setImmediate());
     assert.deepEqual(used.sort(), [0, 1]);
-    assert.deepEqual((await Promise.all(answers)).map(textOf), ["200 fake /1", "200 fake /2"]);
+    assert.deepEqual((await Promise.all(responses)).map(formatResponse), [
+      "200 fake /1",
+      "200 fake /2",
+    ]);
   });
 
-  test(`${kind}: users of one tenant take turns`, async () => {
-    const { clock, queriers, work } = given(kind, { concurrency: 1 });
+  test(`${kind}: the actors of one tenant are served round-robin`, async () => {
+    const { clock, queriers, work } = setup(kind, { concurrency: 1 });
     const api = new QuerierApi({ queriers, triesMax: 1 });
     const order: string[] = [];
     for (const actor of ["a", "a", "a", "b"]) {
@@ -196,17 +199,17 @@ for (const kind of ["scheduler", "frontend"] as const) {
     assert.deepEqual(order, ["a", "b", "a", "a"]);
   });
 
-  test(`${kind}: an answer that is too large for a message is said to be`, async () => {
-    const { clock, ask, work } = given(kind);
+  test(`${kind}: a response over the message size limit becomes 413`, async () => {
+    const { clock, ask, work } = setup(kind);
     work("querier", () => new Response("x".repeat(1001)));
     await clock.advance(1000);
-    const answer = ask("/large");
+    const response = ask("/large");
     await clock.advance(1000);
-    assert.equal((await answer).code, 413);
+    assert.equal((await response).code, 413);
   });
 
-  test(`${kind}: a querier that leaves finishes what it has and takes nothing more`, async () => {
-    const { clock, ask, work } = given(kind, { concurrency: 1 });
+  test(`${kind}: a stopping querier finishes its query and accepts no more`, async () => {
+    const { clock, ask, work } = setup(kind, { concurrency: 1 });
     const { stop, done } = work("first", async (request) => {
       await clock.sleep(3000);
       return echo(request);
@@ -218,35 +221,38 @@ for (const kind of ["scheduler", "frontend"] as const) {
     stop();
     await clock.advance(5000);
     await done;
-    assert.equal(textOf(await running), "200 fake /running");
+    assert.equal(formatResponse(await running), "200 fake /running");
     work("second", echo);
     await clock.advance(6000);
-    assert.equal(textOf(await waiting), "200 fake /waiting");
+    assert.equal(formatResponse(await waiting), "200 fake /waiting");
   });
 }
 
-test("a scheduler tells the frontend of a querier that died with its query", async () => {
-  const { clock, ask, work } = given("scheduler");
+test("a scheduler notifies the frontend when a querier dies during a query", async () => {
+  const { clock, ask, work } = setup("scheduler");
   const { die } = work("querier", () => new Promise(() => {}));
   await clock.advance(1000);
-  const answer = ask("/lost");
+  const response = ask("/lost");
   await clock.advance(100);
   die();
   await clock.advance(100);
-  assert.equal(textOf(await answer), "500 rpc error: code = Canceled desc = context canceled");
+  assert.equal(
+    formatResponse(await response),
+    "500 rpc error: code = Canceled desc = context canceled",
+  );
 });
 
-test("a scheduler that leaves says so to whoever asks next", async () => {
-  const { clock, ask, scheduler } = given("scheduler");
+test("a stopping scheduler rejects new queries", async () => {
+  const { clock, ask, scheduler } = setup("scheduler");
   await clock.advance(1000);
   scheduler.stop();
-  const refused = assert.rejects(ask("/late"), /the scheduler is shutting down/);
+  const rejected = assert.rejects(ask("/late"), /the scheduler is shutting down/);
   await clock.advance(30_000);
-  await refused;
+  await rejected;
 });
 
-test("nobody waits for a scheduler that died, nor for the queries that it had", async () => {
-  const { clock, ask, net } = given("scheduler");
+test("queued and new queries fail when the scheduler crashes", async () => {
+  const { clock, ask, net } = setup("scheduler");
   await clock.advance(1000);
   const lost = assert.rejects(
     ask("/queued"),
@@ -255,7 +261,7 @@ test("nobody waits for a scheduler that died, nor for the queries that it had", 
   await clock.advance(100);
   net.crash("scheduler");
   await lost;
-  const refused = assert.rejects(ask("/later"), /^Unavailable: no query scheduler can be reached/);
+  const rejected = assert.rejects(ask("/later"), /^Unavailable: no query scheduler can be reached/);
   await clock.advance(6000);
-  await refused;
+  await rejected;
 });

@@ -1,4 +1,4 @@
-/** A scheduler of ours between recorded frontends and queriers: what it is told and what it passes on are as they were. */
+/** Replays recorded frontend messages and compares what the scheduler sends to queriers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RECORDED, recordedCalls } from "../../../fixtures/grpc/calls.ts";
@@ -13,10 +13,10 @@ import { SimRpc } from "../../sim/rpc.ts";
 import { Scheduler } from "./scheduler.ts";
 
 const { frontendLoop, querierLoop } = SCHEDULER;
-type Passed = ReturnType<typeof querierLoop.answer.decode>;
+type Dispatched = ReturnType<typeof querierLoop.answer.decode>;
 
-/** But for the time in the queue. */
-function withoutTime({ httpRequest, queryRequest, ...rest }: Passed): unknown {
+/** Removes the queue time, which varies. */
+function withoutTime({ httpRequest, queryRequest, ...rest }: Dispatched): unknown {
   const isTime = (name: string) => name === "X-Query-Queue-Time";
   return {
     ...rest,
@@ -34,7 +34,7 @@ function withoutTime({ httpRequest, queryRequest, ...rest }: Passed): unknown {
 }
 
 for (const version of RECORDED) {
-  test(`a scheduler of ours passes on what one of ${version} did`, async () => {
+  test(`the scheduler forwards the same messages as Loki ${version}`, async () => {
     const clock = new SimClock();
     const net = new SimRpc({ clock });
     const dialer = net.dialer("test");
@@ -48,28 +48,28 @@ for (const version of RECORDED) {
 
     const ready = new AsyncQueue<{ querierID?: string }>();
     ready.put({ querierID: "querier" });
-    const questions = callBidiStream(peer, querierLoop, ready);
+    const requests = callBidiStream(peer, querierLoop, ready);
     const calls = recordedCalls(version);
     const theirs = new Map<bigint, unknown>();
     for (const { path, messages } of calls) {
       if (path !== querierLoop.path) continue;
       for (const { bytes } of messages.filter(({ by }) => by === "server")) {
-        const passed = querierLoop.answer.decode(bytes);
-        theirs.set(passed.queryID, withoutTime(passed));
+        const dispatched = querierLoop.answer.decode(bytes);
+        theirs.set(dispatched.queryID, withoutTime(dispatched));
       }
     }
     let compared = 0;
     for (const { path, messages } of calls) {
       if (path !== frontendLoop.path) continue;
-      const said = new AsyncQueue<ReturnType<typeof frontendLoop.request.decode>>();
-      const answers = callBidiStream(peer, frontendLoop, said);
+      const outgoing = new AsyncQueue<ReturnType<typeof frontendLoop.request.decode>>();
+      const responses = callBidiStream(peer, frontendLoop, outgoing);
       for (const { by, bytes } of messages) {
         if (by === "server") continue;
         const message = frontendLoop.request.decode(bytes);
-        said.put(message);
-        assert.equal((await answers.next()).value?.status, 0);
+        outgoing.put(message);
+        assert.equal((await responses.next()).value?.status, 0);
         if (message.type !== FRONTEND_TO_SCHEDULER_TYPE.enqueue) continue;
-        const { value } = await questions.next();
+        const { value } = await requests.next();
         const recorded = theirs.get(message.queryID);
         if (recorded !== undefined) {
           assert.deepEqual(withoutTime(value!), recorded);
@@ -77,7 +77,7 @@ for (const version of RECORDED) {
         }
         ready.put({});
       }
-      said.end();
+      outgoing.end();
     }
     assert.ok(compared > 100, `${compared} queries compared`);
   });

@@ -1,7 +1,7 @@
 /** The query scheduler: frontends enqueue requests, and queriers respond directly to the frontend. */
 
 import { callUnary, handleBidiStream } from "../../cluster/rpc/call.ts";
-import { asTenant } from "../../cluster/rpc/caller.ts";
+import { asTenant } from "../../cluster/rpc/call-metadata.ts";
 import type { MessageInit, MessageOf } from "../../cluster/rpc/message.ts";
 import { FRONTEND, SCHEDULER } from "../../cluster/rpc/methods.ts";
 import type { PeerPool } from "../../cluster/rpc/peer-pool.ts";

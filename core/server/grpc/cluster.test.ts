@@ -1,7 +1,7 @@
 /**
- * Five ingesters, two distributors and two queriers live through faults: what was acknowledged is found, once, and the ring
- * is whole again by itself. More seeds, and all mistakes that
- * these runs find: scripts/stress/cluster-seeds.ts.
+ * Injects faults into five ingesters, two distributors and two queriers. Acknowledged lines must
+ * appear exactly once, and the ring must recover by itself. scripts/cluster-seeds.ts runs more
+ * seeds and all injected bugs.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -22,7 +22,7 @@ test("the same seed gives the same run", async () => {
   assert.deepEqual(one, other);
 });
 
-test("runs find the mistakes that clusters can have", async () => {
+test("the simulation detects injected bugs", async () => {
   const found = [
     ["one answer is enough", 1, /lines missing/],
     ["each replica has times of its own", 1, /lines twice/],

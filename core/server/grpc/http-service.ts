@@ -1,4 +1,4 @@
-/** `httpgrpc.HTTP/Handle`: a request of HTTP that comes as a call, as rulers ask frontends. */
+/** `httpgrpc.HTTP/Handle`: HTTP over gRPC, which rulers use to query frontends. */
 
 import { handleUnary } from "../../cluster/rpc/call.ts";
 import { HTTP } from "../../cluster/rpc/methods.ts";
@@ -7,13 +7,13 @@ import { fromUtf8 } from "../../lib/bytes/text.ts";
 import type { RpcHandlers, ServerCallContext } from "../../ports/rpc.ts";
 import { messageOfResponse, requestOf } from "../../query/frontend/http-messages.ts";
 
-/** An answer of 5xx is a failed call, as with Loki's servers. */
-export function httpCalls(
+/** As in Loki, a 5xx response fails the call. */
+export function serveHttpOverGrpc(
   fetch: (request: Request, call: ServerCallContext) => Response | Promise<Response>,
 ): RpcHandlers {
   return handleUnary(HTTP.handle, async (request, call) => {
-    const answer = await messageOfResponse(await fetch(requestOf(request, call.signal), call));
-    if (answer.code >= 500) throw httpFailure(answer.code, fromUtf8(answer.body));
-    return answer;
+    const response = await messageOfResponse(await fetch(requestOf(request, call.signal), call));
+    if (response.code >= 500) throw httpFailure(response.code, fromUtf8(response.body));
+    return response;
   });
 }

@@ -1,6 +1,6 @@
 /**
- * One door for a cluster: which role answers a path. The routes are those of the chart's nginx, and those of
- * newer charts for what an older one leaves unanswered; fixtures/gateway/nginx.conf has the same for nginx.
+ * The gateway's routing of paths to roles. It follows the nginx routes of Loki's Helm charts, old
+ * and new; fixtures/gateway/nginx.conf is the nginx equivalent.
  */
 export type Upstream = "distributor" | "querier" | "query-frontend" | "ruler" | "compactor";
 
@@ -11,7 +11,7 @@ interface GatewayRoute {
 
 const TAIL = /^\/(api\/prom|loki\/api\/v1)\/tail$/;
 
-/** The first that fits counts. */
+/** The first match wins. */
 const ROUTES: readonly GatewayRoute[] = [
   { path: /^\/(api\/prom|loki\/api\/v1)\/push$/, to: "distributor" },
   { path: /^\/otlp\/v1\/logs$/, to: "distributor" },
@@ -22,43 +22,42 @@ const ROUTES: readonly GatewayRoute[] = [
   { path: /^\/(api\/prom|loki\/api)\//, to: "query-frontend" },
 ];
 
-/** Passes a request on to the same path of a server, and gives its answer back. */
-export type Pass = (base: string, request: Request, env: unknown) => Promise<Response>;
+/** Forwards a request to the same path under `base`. */
+export type ProxyHandler = (base: string, request: Request, env: unknown) => Promise<Response>;
 
-export interface GatewayParts {
-  /** `http://distributor:3100`; "" for a role that is not there. */
+export interface GatewayDeps {
+  /** Returns a URL such as `http://distributor:3100`, or "" if none is configured. */
   readonly urlOf: (role: Upstream) => string;
-  readonly pass: Pass;
-  /** The same for a WebSocket. */
-  readonly passSocket: Pass;
-  /** Told of a role that cannot be reached. */
+  readonly pass: ProxyHandler;
+  readonly passSocket: ProxyHandler;
+  /** Called when an upstream is unreachable. */
   readonly failed: (role: Upstream, error: unknown) => void;
 }
 
-/** Undefined for paths that the gateway does not pass on. */
-export function upstreamOf(path: string): Upstream | undefined {
+export function findUpstream(path: string): Upstream | undefined {
   return ROUTES.find((route) => route.path.test(path))?.to;
 }
 
-export function makeGateway(parts: GatewayParts) {
+export function createGateway(deps: GatewayDeps) {
   return async (request: Request, env: unknown): Promise<Response> => {
     const path = new URL(request.url).pathname;
-    if (path === "/") return said(200, "OK");
-    const role = upstreamOf(path);
-    if (role === undefined) return said(404, `the gateway has no route for ${path}\n`);
-    const base = parts.urlOf(role);
-    if (base === "") return said(404, `the gateway knows no ${role}: set ${URL_KEYS[role]}\n`);
-    const pass = TAIL.test(path) && request.headers.has("upgrade") ? parts.passSocket : parts.pass;
+    if (path === "/") return textResponse(200, "OK");
+    const role = findUpstream(path);
+    if (role === undefined) return textResponse(404, `the gateway has no route for ${path}\n`);
+    const base = deps.urlOf(role);
+    if (base === "")
+      return textResponse(404, `the gateway knows no ${role}: set ${URL_KEYS[role]}\n`);
+    const proxy = TAIL.test(path) && request.headers.has("upgrade") ? deps.passSocket : deps.pass;
     try {
-      return await pass(base, request, env);
+      return await proxy(base, request, env);
     } catch (error) {
-      if (!request.signal.aborted) parts.failed(role, error);
-      return said(502, `the ${role} does not answer\n`);
+      if (!request.signal.aborted) deps.failed(role, error);
+      return textResponse(502, `the ${role} does not answer\n`);
     }
   };
 }
 
-/** Where the configuration says the URL of each role. */
+/** The configuration key of each upstream's URL. */
 export const URL_KEYS: Readonly<Record<Upstream, string>> = {
   distributor: "gateway.distributor_url",
   "query-frontend": "gateway.query_frontend_url",
@@ -67,6 +66,6 @@ export const URL_KEYS: Readonly<Record<Upstream, string>> = {
   compactor: "gateway.compactor_url",
 };
 
-function said(status: number, text: string): Response {
+function textResponse(status: number, text: string): Response {
   return new Response(text, { status, headers: { "Content-Type": "text/plain" } });
 }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { testServices } from "../../../fixtures/http/fakes.ts";
-import { givenRows } from "../../../fixtures/push/rows.ts";
+import { toRowTuples } from "../../../fixtures/push/rows.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Limits } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
@@ -18,7 +18,7 @@ const SECOND = 1_700_000_000_000_000_000n;
 const POD =
   '{app="shop", component="api", container="api", filename="/var/log/pods/prod_shop-7d9_1f/api/0.log", instance="shop", job="prod/shop", namespace="prod", node_name="n1", pod="shop-7d9", stream="stderr"}';
 
-type Stored = readonly [labels: string, ...rows: ReturnType<typeof givenRows>];
+type Stored = readonly [labels: string, ...rows: ReturnType<typeof toRowTuples>];
 
 /** By file: what a push brings, in the order it came. */
 const WANTED: Readonly<Record<string, readonly Stored[]>> = {
@@ -103,7 +103,7 @@ for (const name of readdirSync(FOLDER).filter((file) => file.endsWith(".http")))
     const pusher = {
       push: async (tenant: Tenant, streams: readonly PushStream[]) => {
         for (const stream of streams)
-          stored.push([tenant, [stream.labelText, ...givenRows(stream)]]);
+          stored.push([tenant, [stream.labelText, ...toRowTuples(stream)]]);
       },
     };
     const limits = { of: () => LIMITS };

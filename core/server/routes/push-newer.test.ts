@@ -6,10 +6,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SECOND, START, serve, stream } from "../../../fixtures/http/pushed.ts";
-import { givenRows, pushStream } from "../../../fixtures/push/rows.ts";
+import { pushStream, toRowTuples } from "../../../fixtures/push/rows.ts";
 import { withLevels } from "../../ingest/distributor/detect-level.ts";
 import { withFields } from "../../ingest/distributor/discover-fields.ts";
-import { divideByTime } from "../../ingest/distributor/time-shards.ts";
+import { shardByTime } from "../../ingest/distributor/time-shards.ts";
 import { runStepsSync } from "../../lib/concurrency/steps.ts";
 import type { Limits, StreamPolicies, StreamPolicy } from "../../model/limits.ts";
 import type { Matcher } from "../../model/matcher.ts";
@@ -135,9 +135,9 @@ test("divideByTime() keeps every line once, and a stream that has nothing old as
     times.map((time, row) => [time, `l${row}`]),
   );
   const bounds = { recentMs: 9_000_000, lengthMs: 3_600_000 };
-  const divided = divideByTime(given, bounds);
+  const divided = shardByTime(given, bounds);
   assert.deepEqual(
-    divided.map((each) => [each.labelText, givenRows(each).map(([, line]) => line)]),
+    divided.map((each) => [each.labelText, toRowTuples(each).map(([, line]) => line)]),
     [
       ['{__time_shard__="0_3600", app="x"}', ["l0", "l1"]],
       ['{__time_shard__="3600_7200", app="x"}', ["l2"]],
@@ -145,12 +145,12 @@ test("divideByTime() keeps every line once, and a stream that has nothing old as
       ['{app="x"}', ["l4"]],
     ],
   );
-  assert.deepEqual(divideByTime(given, { ...bounds, recentMs: 0 }), [given]);
+  assert.deepEqual(shardByTime(given, { ...bounds, recentMs: 0 }), [given]);
   const centuries = pushStream(
     { app: "x" },
     Array.from({ length: 3000 }, (_, row) => [BigInt(row) * 3_600_000_000_000n, "l"]),
   );
-  const many = divideByTime(centuries, { recentMs: Infinity, lengthMs: 3_600_000 });
+  const many = shardByTime(centuries, { recentMs: Infinity, lengthMs: 3_600_000 });
   assert.equal(many.length, 1025);
   assert.equal(
     many.reduce((sum, { rows }) => sum + rows.rows, 0),
@@ -171,7 +171,7 @@ test("discover_generic_fields: from labels, metadata, JSON or logfmt, under one 
   ) => {
     const pushed = pushStream(labels, [[1n, line, metadata]]);
     const rows = runStepsSync(withFields(pushed.rows, pushed.labels, wanted));
-    const [[, , found] = []] = givenRows({ ...pushed, rows });
+    const [[, , found] = []] = toRowTuples({ ...pushed, rows });
     assert.deepEqual(found, want, line);
   };
   given({ a: "b" }, "nothing here", {}, undefined);
@@ -197,7 +197,7 @@ test("a level is known from OpenTelemetry's number, before the line is looked in
   const given = (number: string, want: string) => {
     const pushed = pushStream({ a: "b" }, [[1n, "info", { severity_number: number }]]);
     const rows = runStepsSync(withLevels(pushed.rows, pushed.labels, names));
-    const [[, , found] = []] = givenRows({ ...pushed, rows });
+    const [[, , found] = []] = toRowTuples({ ...pushed, rows });
     assert.equal(found?.["detected_level"], want, number);
   };
   for (const [number, want] of [

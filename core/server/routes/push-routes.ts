@@ -1,6 +1,6 @@
 /** `POST /loki/api/v1/push`, its old name, and the same over OTLP. */
 import { Distributor } from "../../ingest/distributor/distributor.ts";
-import { BATCH_HEADER, KnownBatches } from "../../ingest/distributor/known-batches.ts";
+import { BATCH_HEADER, IdempotencyCache } from "../../ingest/distributor/idempotency.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import { PushGate } from "../http/push-gate.ts";
 import { type PushDoor, withPush } from "../http/read-push.ts";
@@ -46,7 +46,7 @@ export function pushRoutes(pusher: Pusher, services: Services, settings: HttpSet
     meter: metrics,
   });
   const door: PushDoor = { gate, clock, settings };
-  const known = new KnownBatches(metrics);
+  const known = new IdempotencyCache(metrics);
 
   async function push({ request }: Call): Promise<Response> {
     const tenant = tenantOf(request.headers.get(TENANT_HEADER), settings);

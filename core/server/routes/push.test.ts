@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { testQuery, testServices } from "../../../fixtures/http/fakes.ts";
 import { PUSH_LIMITS, pushCases } from "../../../fixtures/push/cases.ts";
-import { givenRows } from "../../../fixtures/push/rows.ts";
+import { toRowTuples } from "../../../fixtures/push/rows.ts";
 import { LimitExceeded, Unavailable } from "../../model/errors.ts";
 import type { PushStream } from "../../model/push.ts";
 import { SimClock } from "../../sim/clock.ts";
@@ -78,7 +78,7 @@ test("pushes are answered as Loki 2.9.1 answers them", async () => {
     else assert.match(text, ours, given.name);
     assert.equal(response.headers.get("content-type"), want.type, given.name);
   }
-  const lines = stored.flatMap(givenRows).map(([, line]) => line);
+  const lines = stored.flatMap(toRowTuples).map(([, line]) => line);
   assert.equal(lines.filter((line) => line === "good").length, 2);
   assert.equal(lines.filter((line) => line === "hello").length, 5);
 });

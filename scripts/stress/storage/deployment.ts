@@ -1,16 +1,16 @@
 /** The servers and commands of a simulation, put together from production parts as cmd/server does it. */
-import { sitesOf } from "../../../cmd/server/compactor/compactor.ts";
+import { listIndexLocations } from "../../../cmd/server/compactor/compactor.ts";
 import {
+  findRequestsMatchingWal,
   flushDelayMs,
   localFlush,
-  selectingWal,
 } from "../../../cmd/server/compactor/flush-barrier.ts";
 import { startAndRepeatDeletes } from "../../../cmd/server/compactor/missed-deletes.ts";
 import { MemoryRingStore } from "../../../core/cluster/ring/memory-store.ts";
 import { DEFAULT_RING, StoredRing } from "../../../core/cluster/ring/ring.ts";
 import { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
 import { Ingester } from "../../../core/ingest/ingester/ingester.ts";
-import { IngesterLife } from "../../../core/ingest/ingester/lifecycle.ts";
+import { IngesterLifecycle } from "../../../core/ingest/ingester/lifecycle.ts";
 import { ReplayedSource } from "../../../core/ingest/ingester/replayed-source.ts";
 import { DEFAULT_INGESTER, type IngesterSettings } from "../../../core/ingest/ingester/settings.ts";
 import { IngesterSource } from "../../../core/ingest/ingester/source.ts";
@@ -96,7 +96,7 @@ interface Running {
   readonly process: SimProcess;
   readonly requests: BucketDeleteRequests;
   readonly ingester: Ingester | undefined;
-  readonly life: IngesterLife | undefined;
+  readonly life: IngesterLifecycle | undefined;
   readonly querier: Querier;
 }
 
@@ -192,7 +192,7 @@ export class Deployment {
     const process = new SimProcess(this.#world, "compact");
     const context = openContext(process, this.#setup);
     const byWal: FlushBarrier = async (requests) => {
-      const waiting = await selectingWal(requests, this.servers[0]!.disk, CODECS);
+      const waiting = await findRequestsMatchingWal(requests, this.servers[0]!.disk, CODECS);
       return requests.filter((request) => !waiting.has(request));
     };
     const barrier = this.#isClustered ? this.#barrier(context, []) : byWal;
@@ -265,7 +265,7 @@ export class Deployment {
     });
     const ingester = new Ingester({ ...context, settings: this.#settings });
     const uploaded = new UploadedChunks(buckets, context);
-    const life = new IngesterLife(ingester, uploaded, disk);
+    const life = new IngesterLifecycle(ingester, uploaded, disk);
     const source = new ReplayedSource(new IngesterSource(ingester), life.replayed);
     const flush = localFlush({ life, journal, patterns: undefined });
     await recallCopies(server.indexCopies, uploaded, CODECS);
@@ -318,7 +318,7 @@ export class Deployment {
       search,
       holder: context.id,
       random: this.#world.random,
-      sites: sitesOf(context.buckets),
+      sites: listIndexLocations(context.buckets),
       tenantLimits: context.limits,
       choice: { skipLatestTables: 0, tablesMax: 0, parallelism: 1 },
       retention: { enabled: true, sizeBytes: 0, confirmed: false, tableTimeoutMs: 0 },

@@ -1,4 +1,4 @@
-/** Bodies of pushes made by hand, valid or not, and what reads each kind. */
+/** Test helpers that build valid and invalid push bodies and decode each format. */
 
 import { ProtoWriter } from "../../../lib/bytes/proto.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
@@ -8,12 +8,12 @@ import { jsonSteps } from "../../codec/decode-json.ts";
 import { decodeProto } from "../../codec/decode-proto.ts";
 import { otlpJsonSteps } from "../../codec/otlp-json.ts";
 import { otlpProtoSteps } from "../../codec/otlp-proto.ts";
-import { otlpRulesOf } from "../../codec/otlp-rules.ts";
+import { compileOtlpRules } from "../../codec/otlp-rules.ts";
 import { OtlpStreams } from "../../codec/otlp-streams.ts";
 
 export const decodeJson = (body: Uint8Array) => runStepsSync(jsonSteps(body));
 const otlp = (decode: (bytes: Uint8Array, into: OtlpStreams) => Steps) => (bytes: Uint8Array) => {
-  const into = new OtlpStreams(otlpRulesOf(DEFAULT_LIMITS.otlp), 7n);
+  const into = new OtlpStreams(compileOtlpRules(DEFAULT_LIMITS.otlp), 7n);
   runStepsSync(decode(bytes, into));
   return into.take();
 };
@@ -25,15 +25,14 @@ export const DECODERS = {
 };
 export type Kind = keyof typeof DECODERS;
 
-/** Bytes again and again. */
-export function times(count: number, bytes: Uint8Array | string): Uint8Array {
+export function repeatBytes(count: number, bytes: Uint8Array | string): Uint8Array {
   const one = typeof bytes === "string" ? utf8(bytes) : bytes;
   const all = new Uint8Array(one.length * count);
   for (let index = 0; index < count; index++) all.set(one, index * one.length);
   return all;
 }
 
-export function around(before: string, middle: Uint8Array | string, after: string): Uint8Array {
+export function surround(before: string, middle: Uint8Array | string, after: string): Uint8Array {
   const parts = [utf8(before), typeof middle === "string" ? utf8(middle) : middle, utf8(after)];
   const all = new Uint8Array(parts.reduce((size, { length }) => size + length, 0));
   let at = 0;
@@ -46,7 +45,7 @@ export function around(before: string, middle: Uint8Array | string, after: strin
 
 export const message = (field: number, bytes: Uint8Array) =>
   new ProtoWriter().bytes(field, bytes).take();
-/** A message in a message in a message … */
+/** Wraps `inner` in one message per field number, outermost first. */
 export function nested(fields: readonly number[], inner: Uint8Array): Uint8Array {
   return fields.reduceRight((bytes, field) => message(field, bytes), inner);
 }

@@ -1,7 +1,7 @@
 /** Fetches pending deletes from a compactor, ours or Loki's, over gRPC or HTTP, and caches them briefly. */
 
 import { callUnary } from "../../../cluster/rpc/call.ts";
-import { asTenant } from "../../../cluster/rpc/caller.ts";
+import { asTenant } from "../../../cluster/rpc/call-metadata.ts";
 import { COMPACTOR } from "../../../cluster/rpc/methods.ts";
 import { Memo } from "../../../lib/cache/cache.ts";
 import type { DeleteRequest } from "../../../model/delete-request.ts";

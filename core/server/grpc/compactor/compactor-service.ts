@@ -1,25 +1,27 @@
-/** What queriers and frontends ask of the compactor: pending deletes, and whether answers from before are void. */
+/** The compactor's gRPC service: pending delete requests and the cache generation. */
 
 import { handleUnary } from "../../../cluster/rpc/call.ts";
-import { tenantOfCall } from "../../../cluster/rpc/caller.ts";
+import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
 import { COMPACTOR } from "../../../cluster/rpc/methods.ts";
 import type { DeleteRequest } from "../../../model/delete-request.ts";
 import type { Tenant } from "../../../model/tenant.ts";
 import type { DeleteRequests } from "../../../ports/delete-requests.ts";
 import type { RpcHandlers } from "../../../ports/rpc.ts";
 
-/** Without requests, where retention is off, nothing is pending. `isActive` selects those that queries must apply. */
+/**
+ * `requests` is undefined when retention is off. `isActive` selects those that queries must apply.
+ */
 export function serveCompactor(
   requests: DeleteRequests | undefined,
   isActive = ({ status }: DeleteRequest) => status === "received",
 ): RpcHandlers {
   return {
     ...handleUnary(COMPACTOR.deletes, async (_, call) => {
-      const found = (await requests?.list(tenantOfCall(call))) ?? [];
+      const found = (await requests?.list(getCallTenant(call))) ?? [];
       return { deleteRequests: found.filter(isActive).map(deleteMessage) };
     }),
     ...handleUnary(COMPACTOR.cacheGenerations, async (_, call) => ({
-      resultsCacheGen: (await requests?.generation(tenantOfCall(call))) ?? "",
+      resultsCacheGen: (await requests?.generation(getCallTenant(call))) ?? "",
     })),
   };
 }

@@ -1,4 +1,4 @@
-/** What a compactor of ours says of deletes is what recorded ones said, and queriers of ours hide those lines. */
+/** Tests the compactor's client and service, partly against calls recorded from Loki. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RECORDED, recordedCalls } from "../../../../fixtures/grpc/calls.ts";
@@ -13,12 +13,12 @@ import { SimRpc } from "../../../sim/rpc.ts";
 import { compactorByHttp, compactorByRpc, compactorClient } from "./compactor-client.ts";
 import { serveCompactor } from "./compactor-service.ts";
 
-function given(requests: readonly DeleteRequest[], generation = "") {
+function setup(requests: readonly DeleteRequest[], generation = "") {
   const clock = new SimClock();
   const net = new SimRpc({ clock });
   const list = async (tenant?: Tenant) => requests.filter((request) => request.tenant === tenant);
-  const kept = { list, generation: async () => generation } as unknown as DeleteRequests;
-  const listener = net.listen("compactor", serveCompactor(kept));
+  const store = { list, generation: async () => generation } as unknown as DeleteRequests;
+  const listener = net.listen("compactor", serveCompactor(store));
   const peer = net.dialer("querier").connect("compactor");
   const client = compactorClient({
     transport: compactorByRpc(peer),
@@ -30,7 +30,7 @@ function given(requests: readonly DeleteRequest[], generation = "") {
 }
 
 for (const version of RECORDED) {
-  test(`a compactor of ${version} is understood over HTTP`, async () => {
+  test(`the HTTP client decodes the responses of a Loki ${version} compactor`, async () => {
     const calls = recordedCalls(version);
     const transport = compactorByHttp("compactor:3100", ({ url }) => {
       const call = calls.find(({ path }) => path.startsWith(`GET ${new URL(url).pathname}`));
@@ -47,15 +47,15 @@ for (const version of RECORDED) {
     );
   });
 
-  test(`a compactor of ours answers as one of ${version} did`, async () => {
+  test(`the compactor service matches the recorded responses of Loki ${version}`, async () => {
     let compared = 0;
     for (const { path, messages, metadata } of recordedCalls(version)) {
-      const [question, answer] = messages;
-      if (!path.startsWith("/grpc.Compactor") || answer === undefined) continue;
+      const [sent, response] = messages;
+      if (!path.startsWith("/grpc.Compactor") || response === undefined) continue;
       const tenant = literalTenant(metadata["x-scope-orgid"]!);
       const isDeletes = path === COMPACTOR.deletes.path;
       const recorded = isDeletes
-        ? COMPACTOR.deletes.answer.decode(answer.bytes).deleteRequests
+        ? COMPACTOR.deletes.answer.decode(response.bytes).deleteRequests
         : [];
       const requests = recorded.map((request, part): DeleteRequest => {
         const { requestID: id, query, startTime: startMs, endTime: endMs, createdAt } = request!;
@@ -72,26 +72,26 @@ for (const version of RECORDED) {
       });
       const generation = isDeletes
         ? ""
-        : COMPACTOR.cacheGenerations.answer.decode(answer.bytes).resultsCacheGen;
-      const { peer } = given(requests, generation);
-      const ours = await peer.unary(path, question!.bytes, { metadata });
-      // 2.9.1 does not say whose they are.
-      const meaning = (bytes: Uint8Array) =>
+        : COMPACTOR.cacheGenerations.answer.decode(response.bytes).resultsCacheGen;
+      const { peer } = setup(requests, generation);
+      const ours = await peer.unary(path, sent!.bytes, { metadata });
+      // Loki 2.9.1 omits the tenant.
+      const normalize = (bytes: Uint8Array) =>
         isDeletes
           ? COMPACTOR.deletes.answer
               .decode(bytes)
               .deleteRequests.map((each) => ({ ...each, userID: "" }))
           : Buffer.from(bytes).toString("hex");
-      assert.deepEqual(meaning(ours), meaning(answer.bytes));
+      assert.deepEqual(normalize(ours), normalize(response.bytes));
       compared++;
     }
     assert.ok(compared > 10, `${compared}`);
   });
 }
 
-test("what it said counts while it is away", async () => {
+test("the client keeps its last state while the compactor is down", async () => {
   const tenant = literalTenant("fake");
-  const wish = {
+  const pending = {
     tenant,
     id: "a",
     part: 0,
@@ -100,7 +100,7 @@ test("what it said counts while it is away", async () => {
     endMs: 10,
     createdMs: 1,
   };
-  const { client, clock, listener } = given([{ ...wish, status: "received" }], "7");
+  const { client, clock, listener } = setup([{ ...pending, status: "received" }], "7");
   assert.equal((await client.of(tenant))?.requests.length, 1);
   assert.equal(await client.generation([tenant]), "7");
   await listener.stop(0);
@@ -112,7 +112,7 @@ test("what it said counts while it is away", async () => {
   assert.match((await client.problemsOf(literalTenant("other"))).join(), /does not answer/);
 });
 
-test("a slow compactor is waited for, so that an old generation does not select cached answers", async () => {
+test("the client waits for a slow compactor instead of using a stale generation", async () => {
   const clock = new SimClock();
   let calls = 0;
   const transport = {

@@ -1,7 +1,7 @@
 /** Before the compactor processes delete requests, every ingester flushes the chunks that they select. */
 
 import { callUnary, handleUnary } from "../../../cluster/rpc/call.ts";
-import { asTenant } from "../../../cluster/rpc/caller.ts";
+import { asTenant } from "../../../cluster/rpc/call-metadata.ts";
 import { FLUSH_FOR_DELETES } from "../../../cluster/rpc/methods.ts";
 import type { DeleteRequest } from "../../../model/delete-request.ts";
 import { literalTenant } from "../../../model/tenant.ts";
@@ -11,7 +11,7 @@ import type { RpcHandlers, RpcPeer } from "../../../ports/rpc.ts";
 import type { FlushBarrier } from "../../../storage/compactor/delete-run.ts";
 import { deleteMessage, pendingDelete } from "./compactor-service.ts";
 
-/** False when the ingester could not flush; rejects when it cannot be asked. */
+/** Returns false if the flush failed, and rejects if the ingester cannot be called. */
 export type FlushForDeletes = (
   requests: readonly DeleteRequest[],
   signal?: AbortSignal,
@@ -20,7 +20,7 @@ export type FlushForDeletes = (
 export interface FlushBarrierOptions {
   /** By name; empty where they are not known. */
   readonly ingesters: () => ReadonlyMap<string, FlushForDeletes>;
-  /** The time after which an ingester that cannot be asked has flushed and indexed a line by itself. */
+  /** The time within which an unreachable ingester flushes and indexes a line on its own. */
   readonly flushDelayMs: number;
   readonly clock: Clock;
   readonly journal: Journal;
@@ -75,7 +75,9 @@ export function remoteFlush(peer: RpcPeer): FlushForDeletes {
 
 export function serveFlush(flush: FlushForDeletes): RpcHandlers {
   return handleUnary(FLUSH_FOR_DELETES, async ({ deleteRequests }) => {
-    const requests = deleteRequests.map((it, i) => pendingDelete(it, i, literalTenant(it.userID)));
+    const requests = deleteRequests.map((message, i) =>
+      pendingDelete(message, i, literalTenant(message.userID)),
+    );
     return { flushed: await flush(requests) };
   });
 }

@@ -1,4 +1,4 @@
-/** An index gateway of ours over the index of the recorded clusters gives the answers that Loki's gave. */
+/** Replays the index gateway calls recorded from Loki clusters. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RECORDED, recordedCalls, recordedCorpus } from "../../../../fixtures/grpc/calls.ts";
@@ -19,8 +19,8 @@ import { serveIndex } from "./index-gateway.ts";
 const { chunkRefs, labelNames, series, shards } = INDEX_GATEWAY;
 type Calls = ReturnType<typeof recordedCalls>;
 
-/** One chunk a stream, as the clusters had them; checksums are those that the recording names. */
-function indexOf(calls: Calls): LogSource {
+/** Rebuilds the recorded index: one chunk per stream, with the recorded checksums. */
+function buildIndex(calls: Calls): LogSource {
   const checksums = new Map<bigint, number>();
   for (const { path, messages } of calls) {
     if (path !== chunkRefs.path || messages[1] === undefined) continue;
@@ -35,7 +35,7 @@ function indexOf(calls: Calls): LogSource {
     stream.times.push(time);
     stream.bytes += utf8Size(line);
   }
-  const known = [...streams.values()].map(({ labels, times, bytes }) => {
+  const indexed = [...streams.values()].map(({ labels, times, bytes }) => {
     const stream = { labels, fingerprint: fingerprint(labels) };
     const fromMs = nsToMs(times[0]!);
     const throughMs = nsToMsCeil(times.at(-1)!);
@@ -57,7 +57,7 @@ function indexOf(calls: Calls): LogSource {
     return { stream, spans: [span] };
   });
   const matching = ({ matchers, from, through }: Select) =>
-    known.filter(({ stream, spans: [span] }) => {
+    indexed.filter(({ stream, spans: [span] }) => {
       if (span!.maxTime < from || span!.minTime >= through) return false;
       return matchesAll(matchers.map(compileMatcher), stream.labels);
     });
@@ -72,8 +72,8 @@ function indexOf(calls: Calls): LogSource {
   };
 }
 
-/** What an answer says, whatever the order of its parts and the time that it took. */
-function meaningOf(path: string, bytes: Uint8Array): unknown {
+/** Decodes a response, ignoring order and timings. */
+function normalize(path: string, bytes: Uint8Array): unknown {
   if (path === chunkRefs.path) {
     return chunkRefs.answer
       .decode(bytes)
@@ -88,7 +88,7 @@ function meaningOf(path: string, bytes: Uint8Array): unknown {
   }
   if (path === shards.path) return shards.answer.decode(bytes).shards;
   const kind = Object.values(INDEX_GATEWAY).find((method) => method.path === path)!;
-  // Of a stream that is not among the lines.
+  // This label belongs to a stream outside the corpus.
   if (path === labelNames.path) {
     return labelNames.answer.decode(bytes).values.filter((name) => name !== "__stream_shard__");
   }
@@ -96,17 +96,17 @@ function meaningOf(path: string, bytes: Uint8Array): unknown {
 }
 
 for (const version of RECORDED) {
-  test(`an index gateway of ours answers as one of ${version} did`, async () => {
+  test(`the index gateway matches the recorded responses of Loki ${version}`, async () => {
     const calls = recordedCalls(version);
     const net = new SimRpc({ clock: new SimClock() });
-    net.listen("gateway", serveIndex(indexOf(calls)));
+    net.listen("gateway", serveIndex(buildIndex(calls)));
     const peer = net.dialer("querier").connect("gateway");
-    const asked = new Map<string, number>();
+    const callCounts = new Map<string, number>();
     for (const { path, step, messages, metadata, status, n } of calls) {
-      // Before, the store was empty; what concerns other lines than those of the corpus is left out.
+      // Other steps had an empty store or lines outside the corpus.
       if (!/^(stored|frontend v1|protobuf)/.test(step) || status !== 0) continue;
       if (!path.startsWith("/indexgateway") || messages.length < 2) continue;
-      const [{ bytes: request }, { bytes: answer }] = messages as [
+      const [{ bytes: request }, { bytes: response }] = messages as [
         Calls[0]["messages"][0],
         Calls[0]["messages"][0],
       ];
@@ -118,9 +118,9 @@ for (const version of RECORDED) {
         path === shards.path
           ? (await Array.fromAsync(peer.stream(path, once, options)))[0]!
           : await peer.unary(path, request, options);
-      assert.deepEqual(meaningOf(path, ours), meaningOf(path, answer), `${n} ${path} ${step}`);
-      asked.set(path, (asked.get(path) ?? 0) + 1);
+      assert.deepEqual(normalize(path, ours), normalize(path, response), `${n} ${path} ${step}`);
+      callCounts.set(path, (callCounts.get(path) ?? 0) + 1);
     }
-    assert.ok(asked.size >= 6, [...asked].join());
+    assert.ok(callCounts.size >= 6, [...callCounts].join());
   });
 }

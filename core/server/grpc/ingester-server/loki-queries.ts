@@ -1,6 +1,6 @@
 /** `Query`, `QuerySample` and `Tail` in the form that Loki's queriers expect of an ingester. */
 
-import { isOurQuerier, tenantOfCall } from "../../../cluster/rpc/caller.ts";
+import { getCallTenant, isOurQuerier } from "../../../cluster/rpc/call-metadata.ts";
 import {
   DIRECTIONS,
   type QUERY_REQUEST,
@@ -26,7 +26,7 @@ import { SourceScanner } from "../../../query/engine/scan/scanner.ts";
 import type { Follow } from "../../../query/engine/tail.ts";
 import { entryMessage } from "../../../query/frontend/protobuf.ts";
 import type { ScopedRequest } from "./scope.ts";
-import { type MemoryParts, requestScope } from "./scope.ts";
+import { type IngesterQueryDeps, requestScope } from "./scope.ts";
 
 /** The batch sizes of Loki's ingesters. */
 const BATCH_ENTRIES = 128;
@@ -35,15 +35,15 @@ const BATCH_SAMPLES = 512;
 export async function* serveLines(
   request: MessageOf<typeof QUERY_REQUEST>,
   call: ServerCallContext,
-  parts: MemoryParts,
+  deps: IngesterQueryDeps,
 ) {
   const expr = parseLogQuery(request.selector);
   const { start = 0n, end = 0n } = request;
   const limit = request.limit || Infinity;
   const direction: Direction = request.direction === DIRECTIONS.forward ? "forward" : "backward";
-  const limits = parts.limits.of(tenantOfCall(call));
+  const limits = deps.limits.of(getCallTenant(call));
   const params = { start, end, step: 1n, interval: 0n, limit, direction, instant: false, limits };
-  const { context, batchStats } = startQuery(request, call, parts);
+  const { context, batchStats } = startQuery(request, call, deps);
   const batch: OrderedLine[] = [];
   const flush = () => ({ stats: batchStats(batch.length), streams: toStreams(batch.splice(0)) });
   const query = new LogQuery(logPlan(expr, params), limits, context, { ignoresRest: true });
@@ -60,14 +60,14 @@ export async function* serveLines(
 export async function* serveSamples(
   request: MessageOf<typeof SAMPLE_QUERY_REQUEST>,
   call: ServerCallContext,
-  parts: MemoryParts,
+  deps: IngesterQueryDeps,
 ) {
   const aggregation = rangeAggregation(parseQuery(request.selector));
   const { start: from = 0n, end: through = 0n } = request;
-  const { context, batchStats } = startQuery(request, call, parts);
+  const { context, batchStats } = startQuery(request, call, deps);
   // All ingesters of a cluster must hash alike, or queriers count each line twice.
   const hasPlan = request.plan.length > 0;
-  const hashesLabels = parts.hashesLabels?.(hasPlan) ?? hasPlan;
+  const hashesLabels = deps.hashesLabels?.(hasPlan) ?? hasPlan;
   const batch: (Labelled & { timestamp: bigint; value: number; hash: bigint })[] = [];
   const flush = () => ({
     stats: batchStats(0),
@@ -90,13 +90,13 @@ export async function* serveSamples(
 export async function* serveTail(
   query: string,
   call: ServerCallContext,
-  parts: MemoryParts,
+  deps: IngesterQueryDeps,
   follow: Follow,
 ) {
   const { signal } = call;
   const expr = parseLogQuery(query);
-  const pipeline = new LinePipeline(expr, { ...parts, signal });
-  const follower = follow(tenantOfCall(call), expr.matchers);
+  const pipeline = new LinePipeline(expr, { ...deps, signal });
+  const follower = follow(getCallTenant(call), expr.matchers);
   try {
     while (!signal.aborted) {
       await follower.wait(signal);
@@ -118,12 +118,12 @@ export async function* serveTail(
   }
 }
 
-function startQuery(request: ScopedRequest, call: ServerCallContext, parts: MemoryParts) {
-  const { source, store } = parts;
+function startQuery(request: ScopedRequest, call: ServerCallContext, deps: IngesterQueryDeps) {
+  const { source, store } = deps;
   const sources = store && !isOurQuerier(call) ? [source, store] : [source];
   const scanner = new SourceScanner(
-    tenantOfCall(call),
-    sources.map(requestScope(request, call, parts)),
+    getCallTenant(call),
+    sources.map(requestScope(request, call, deps)),
   );
   const stats = newScanStats();
   let reported = newScanStats();
@@ -142,7 +142,7 @@ function startQuery(request: ScopedRequest, call: ServerCallContext, parts: Memo
     reported = { ...stats };
     return { totalChunksMatched, totalBatches: 1, totalLinesSent, store: { chunk } };
   };
-  return { context: { ...parts, scanner, stats, signal: call.signal }, batchStats };
+  return { context: { ...deps, scanner, stats, signal: call.signal }, batchStats };
 }
 
 type Labelled = Pick<OrderedLine, "stream" | "labels">;

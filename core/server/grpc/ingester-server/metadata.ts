@@ -1,7 +1,7 @@
-/** What an ingester's memory has, without its lines: label names and values, series, how much there is. */
+/** The ingester's gRPC handlers for labels, series, statistics, volumes and chunk IDs. */
 
 import { handleUnary } from "../../../cluster/rpc/call.ts";
-import { isOurQuerier } from "../../../cluster/rpc/caller.ts";
+import { isOurQuerier } from "../../../cluster/rpc/call-metadata.ts";
 import { QUERIER } from "../../../cluster/rpc/methods.ts";
 import { exactVolume } from "../../../ingest/ingester/exact-volume.ts";
 import type { Ingester } from "../../../ingest/ingester/ingester.ts";
@@ -18,11 +18,11 @@ import {
 import { inShards, resolveShards } from "../../../storage/store/index/shard.ts";
 import { sumVolumes } from "../../../storage/store/joined-source.ts";
 import { sortByBytes } from "../../../storage/tsdb/strings.ts";
-import type { MemoryParts } from "./scope.ts";
+import type { IngesterQueryDeps } from "./scope.ts";
 
-export function ingesterIndex(
+export function serveIngesterMetadata(
   ingester: Ingester,
-  { source, store, schema, uploaded }: MemoryParts,
+  { source, store, schema, uploaded }: IngesterQueryDeps,
 ): RpcHandlers {
   // Loki's queriers see a new index file minutes later, and expect its content from the ingester until then.
   const withUploaded = (select: Select) =>
@@ -31,10 +31,10 @@ export function ingesterIndex(
     ...handleUnary(QUERIER.label, async ({ name, values, query, ...bounds }, call) => {
       const list = (from: LogSource, select: Select) =>
         values ? from.labelValues(select, name) : from.labelNames(select);
-      const select = selectOf(query, bounds, call);
+      const select = toSelect(query, bounds, call);
       if (isOurQuerier(call)) return { values: await list(source, select) };
-      // Loki's queriers are used to the labels of all that is in memory.
-      const found = new Set(await list(source, selectOf(query, ANY_TIME, call)));
+      // Loki's queriers expect the labels of all in-memory streams, regardless of time.
+      const found = new Set(await list(source, toSelect(query, ANY_TIME, call)));
       for (const text of store ? await list(store, select) : []) found.add(text);
       for (const { stream } of uploaded?.volumes(select) ?? []) {
         for (const [label, value] of stream.labels) {
@@ -45,15 +45,15 @@ export function ingesterIndex(
       return { values: sortByBytes([...found]) };
     }),
     ...handleUnary(QUERIER.series, async ({ groups, shards, ...bounds }, call) => {
-      const part = inShards(source, resolveShards(shards, schema, bounds.start ?? 0n));
-      const asked = groups.length === 0 ? [""] : groups;
-      const found = asked.map((group) => part.series(selectOf(group, bounds, call)));
+      const sharded = inShards(source, resolveShards(shards, schema, bounds.start ?? 0n));
+      const selectors = groups.length === 0 ? [""] : groups;
+      const found = selectors.map((group) => sharded.series(toSelect(group, bounds, call)));
       const streams = distinctStreams(await Promise.all(found));
       return { series: streams.map(({ labels }) => ({ labels: toObject(labels) })) };
     }),
     ...handleUnary(QUERIER.detectedLabels, async ({ query, ...bounds }, call) => {
       const values = new Map<string, Set<string>>();
-      for (const { labels } of await source.series(selectOf(query, bounds, call))) {
+      for (const { labels } of await source.series(toSelect(query, bounds, call))) {
         for (const [name, value] of labels) getOrInsert(values, name, () => new Set()).add(value);
       }
       const labels = [...values].map(([name, all]) => [name, { values: [...all] }] as const);
@@ -70,7 +70,7 @@ export function ingesterIndex(
       return volumeResponse(request, select, volumes);
     }),
     ...handleUnary(QUERIER.chunkIds, async ({ matchers, start, end }, call) => ({
-      chunkIDs: uploaded?.names(selectOf(matchers, { start, end }, call)) ?? [],
+      chunkIDs: uploaded?.names(toSelect(matchers, { start, end }, call)) ?? [],
     })),
   };
 }
@@ -82,7 +82,7 @@ interface Bounds {
 
 const ANY_TIME: Bounds = { start: -(2n ** 63n), end: 2n ** 63n - 1n };
 
-function selectOf(
+function toSelect(
   matchers: string,
   { start = 0n, end = 0n }: Bounds,
   call: ServerCallContext,

@@ -1,6 +1,6 @@
-/** `Pusher/Push` on an ingester: streams of a distributor into whatever takes them. */
+/** The gRPC handler for `Pusher/Push`. */
 
-import { tenantOfCall } from "../../../cluster/rpc/caller.ts";
+import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
 import { PUSHER } from "../../../cluster/rpc/methods.ts";
 import { toRpcFailure } from "../../../cluster/rpc/status.ts";
 import { decodeProto } from "../../../ingest/codec/decode-proto.ts";
@@ -8,9 +8,9 @@ import { LabelCache } from "../../../ingest/codec/label-cache.ts";
 import type { Pusher } from "../../../ports/pusher.ts";
 import type { RpcHandlers } from "../../../ports/rpc.ts";
 
-const NOTHING = new Uint8Array(0);
+const EMPTY_RESPONSE = new Uint8Array(0);
 
-/** Rows are views of the message: they go into memory without a copy between. */
+/** Rows are views of the message, which avoids an intermediate copy. */
 export function servePusher(pusher: Pusher, path = PUSHER.push.path): RpcHandlers {
   const labels = new LabelCache();
   return {
@@ -21,8 +21,8 @@ export function servePusher(pusher: Pusher, path = PUSHER.push.path): RpcHandler
             const set = labels.get(labelText);
             return { labels: set.labels, labelText: set.text, rows };
           });
-          await pusher.push(tenantOfCall(call), streams);
-          return NOTHING;
+          await pusher.push(getCallTenant(call), streams);
+          return EMPTY_RESPONSE;
         } catch (error) {
           throw toRpcFailure(error);
         }

@@ -1,7 +1,4 @@
-/**
- * An ingester of ours in the place of a recorded one: it gets the same pushes in the same order and must give answers of
- * the same meaning to every question that was put to Loki's.
- */
+/** Replays the pushes and queries recorded from a Loki ingester and compares the responses. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -28,17 +25,17 @@ import { serveIngester } from "./service.ts";
 
 const NOW = 1_698_809_420_000_000_000n;
 
-/** What the runtime file of the recorded cluster said while a step was done. */
+/** The runtime overrides in force during each recorded step. */
 const LIMITS_OF_STEP: Readonly<Record<string, Partial<Limits>>> = {
   "push, stream over its rate limit": { perStreamRateLimit: 1000, perStreamRateLimitBurst: 2000 },
   "push, too many streams": { maxGlobalStreamsPerUser: 1 },
 };
 
-/** Loki's ingesters tell of the last stream of a push alone: a line refused in an earlier one is lost without a word. */
+/** Loki reports errors only for the last stream of a push, so it silently drops this line. */
 const LOST_UNDER_204 = "push, too old in one stream, another stream good";
 
-/** Limits that hold all the time go in as `of`. */
-function given(of: Partial<Limits> = {}) {
+/** `baseLimits` apply to every step. */
+function setup(baseLimits: Partial<Limits> = {}) {
   const clock = new SimClock(NOW);
   let current: Limits = DEFAULT_LIMITS;
   const limits = { of: () => current };
@@ -62,16 +59,16 @@ function given(of: Partial<Limits> = {}) {
   });
   const net = new SimRpc({ clock });
   const source = new IngesterSource(ingester);
-  const memory = { source, limits, search: portableSearch, clock };
-  net.listen("ingester-0", serveIngester(ingester, memory));
+  const deps = { source, limits, search: portableSearch, clock };
+  net.listen("ingester-0", serveIngester(ingester, deps));
   const peer = net.dialer("test").connect("ingester-0");
   const limit = (more: Partial<Limits> = {}) => {
-    current = { ...DEFAULT_LIMITS, ...of, ...more };
+    current = { ...DEFAULT_LIMITS, ...baseLimits, ...more };
   };
   return { peer, limit };
 }
 
-type Peer = ReturnType<typeof given>["peer"];
+type Peer = ReturnType<typeof setup>["peer"];
 
 /** The corpus was pushed in three requests, of which two are in the recording. */
 async function pushCorpus(peer: Peer, tenant: string): Promise<void> {
@@ -84,7 +81,7 @@ async function pushCorpus(peer: Peer, tenant: string): Promise<void> {
 
 const STREAMED: ReadonlySet<string> = new Set([QUERIER.query.path, QUERIER.samples.path]);
 
-async function answersOf(peer: Peer, call: RecordedCall): Promise<Uint8Array[]> {
+async function replayCall(peer: Peer, call: RecordedCall): Promise<Uint8Array[]> {
   const [{ bytes }] = call.messages as [RecordedCall["messages"][0]];
   const metadata = { "x-scope-orgid": call.metadata["x-scope-orgid"]! };
   if (!STREAMED.has(call.path)) return [await peer.unary(call.path, bytes, { metadata })];
@@ -94,10 +91,10 @@ async function answersOf(peer: Peer, call: RecordedCall): Promise<Uint8Array[]> 
   return await Array.fromAsync(peer.stream(call.path, request, { metadata }));
 }
 
-/** What answers say, whatever the order in which maps were walked through. */
-function meaningOf(path: string, answers: readonly Uint8Array[]): unknown {
+/** Decodes responses, ignoring map iteration order. */
+function normalize(path: string, responses: readonly Uint8Array[]): unknown {
   const read = <T>({ answer }: { answer: { decode(bytes: Uint8Array): T } }) =>
-    answers.map((bytes) => answer.decode(bytes));
+    responses.map((bytes) => answer.decode(bytes));
   switch (path) {
     case QUERIER.query.path:
       return read(QUERIER.query).map(({ streams }) =>
@@ -131,7 +128,7 @@ function meaningOf(path: string, answers: readonly Uint8Array[]): unknown {
           .sort(),
       );
     default:
-      return answers.map((bytes) => Buffer.from(bytes).toString("hex"));
+      return responses.map((bytes) => Buffer.from(bytes).toString("hex"));
   }
 }
 
@@ -139,15 +136,15 @@ const { shardStreams } = DEFAULT_LIMITS;
 
 for (const [version, tenant, limits] of [
   ["291", "fake", {}],
-  // Its default, and with it a push over the rate is refused whole.
+  // Loki 3 shards streams by default, so a push over the rate is rejected as a whole.
   ["376", "team-a", { shardStreams: { ...shardStreams, enabled: true } }],
 ] as const) {
-  test(`an ingester of ours answers as one of ${version} did`, async () => {
-    const { peer, limit } = given(limits);
+  test(`the ingester matches the recorded responses of Loki ${version}`, async () => {
+    const { peer, limit } = setup(limits);
     limit();
     await pushCorpus(peer, tenant);
-    const wrong: string[] = [];
-    const asked = new Map<string, number>();
+    const mismatches: string[] = [];
+    const callCounts = new Map<string, number>();
     for (const call of recordedCalls(version)) {
       // From here on pushes are missing in the recording, and chunks were flushed.
       if (call.step === "tail") break;
@@ -155,33 +152,33 @@ for (const [version, tenant, limits] of [
       const { path, step, n, status } = call;
       if (path === PUSHER.push.path) {
         limit(LIMITS_OF_STEP[step]);
-        const failed = await answersOf(peer, call).then(
+        const failed = await replayCall(peer, call).then(
           () => undefined,
           (error: RpcFailure) => error,
         );
         const expected = step === LOST_UNDER_204 ? 400 : (status ?? 0);
-        if ((failed?.code ?? 0) !== expected) wrong.push(`${n} ${step}: ${failed?.code}`);
+        if ((failed?.code ?? 0) !== expected) mismatches.push(`${n} ${step}: ${failed?.code}`);
         limit();
         continue;
       }
       if (status !== 0 || path === STREAM_DATA.rates.path || path.startsWith("/grpc.")) continue;
       const recorded = call.messages.filter(({ by }) => by === "server").map(({ bytes }) => bytes);
-      const ours = meaningOf(path, await answersOf(peer, call));
-      const theirs = meaningOf(path, recorded);
-      asked.set(path, (asked.get(path) ?? 0) + 1);
+      const ours = normalize(path, await replayCall(peer, call));
+      const theirs = normalize(path, recorded);
+      callCounts.set(path, (callCounts.get(path) ?? 0) + 1);
       try {
         assert.deepEqual(ours, theirs);
       } catch (error) {
-        wrong.push(`${n} ${path} ${step}: ${(error as Error).message}`);
+        mismatches.push(`${n} ${path} ${step}: ${(error as Error).message}`);
       }
     }
-    assert.deepEqual(wrong, []);
-    assert.ok(asked.size >= 7, [...asked].join());
+    assert.deepEqual(mismatches, []);
+    assert.ok(callCounts.size >= 7, [...callCounts].join());
   });
 }
 
-test("who tails gets each push of a stream as a message, as from a recorded ingester", async () => {
-  const { peer, limit } = given();
+test("Tail sends one message per pushed stream, as recorded from Loki", async () => {
+  const { peer, limit } = setup();
   limit();
   const calls = recordedCalls("291").filter(
     ({ step, to }) => step === "tail" && to === "ingester-0",
@@ -191,13 +188,13 @@ test("who tails gets each push of a stream as a message, as from a recorded inge
   const requests = (async function* () {
     yield tail.messages[0]!.bytes;
   })();
-  const answers = peer.stream(tail.path, requests, { metadata: { "x-scope-orgid": "fake" } });
-  const iterator = answers[Symbol.asyncIterator]();
+  const responses = peer.stream(tail.path, requests, { metadata: { "x-scope-orgid": "fake" } });
+  const iterator = responses[Symbol.asyncIterator]();
   const first = iterator.next();
   await settle();
-  for (const call of calls) if (call.path === PUSHER.push.path) await answersOf(peer, call);
+  for (const call of calls) if (call.path === PUSHER.push.path) await replayCall(peer, call);
   const count = { path: QUERIER.tailersCount.path, metadata: { "x-scope-orgid": "fake" } };
-  const [tailers] = await answersOf(peer, { ...tail, ...count });
+  const [tailers] = await replayCall(peer, { ...tail, ...count });
   assert.equal(QUERIER.tailersCount.answer.decode(tailers!).count, 1);
   const entries = [(await first).value, (await iterator.next()).value].map((message) => {
     return QUERIER.tail.answer.decode(message!).stream?.entries;
@@ -208,6 +205,6 @@ test("who tails gets each push of a stream as a message, as from a recorded inge
   );
   await iterator.return?.();
   await settle();
-  const [after] = await answersOf(peer, { ...tail, ...count });
+  const [after] = await replayCall(peer, { ...tail, ...count });
   assert.equal(QUERIER.tailersCount.answer.decode(after!).count, 0);
 });

@@ -1,4 +1,4 @@
-/** Ingesters run all stages of a log query, and send only the rows that pass; the querier makes its answer of those. */
+/** Tests log query pushdown: ingesters run the pipeline and send only the matching rows. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { literalTenant } from "../../../model/tenant.ts";
@@ -9,7 +9,7 @@ import { RELEASE } from "../testing/ingesters.ts";
 
 const entries = replicaEntries(new Random(1), 2000);
 const replicas = [{ entries, flushes: [300] }, { entries }, { entries: entries.slice(0, 1500) }];
-/** None of them has a text that all its lines must have. */
+/** None of these queries has a required literal. */
 const SELECTIVE = [
   '{app="x"} | logfmt | n > 1995',
   '{app="x"} != "level"',
@@ -18,7 +18,7 @@ const SELECTIVE = [
   '{app="x"} | pattern "n=<n> <_>" | n < 30 and side != "" | drop zone',
 ];
 
-test("rows that stages drop stay where they are", async () => {
+test("rows that the pipeline drops are not transferred", async () => {
   const { querier, ingesters } = await clusterOf(replicas, { sliceBytes: 80_000 });
   for (const query of SELECTIVE) {
     ingesters.traffic.bytes = 0;
@@ -27,9 +27,9 @@ test("rows that stages drop stay where they are", async () => {
   }
 });
 
-test("answers are those of one process, also with ingesters that do not know the stages", async () => {
-  const whole = await querierOf(entries, MEMORY);
-  const ways: ReplicaOptions[] = [
+test("results match one process, also with ingesters that cannot run the pipeline", async () => {
+  const reference = await querierOf(entries, MEMORY);
+  const variants: ReplicaOptions[] = [
     {},
     { asLoki: true },
     { releaseOf: (name) => (name === "ingester-1" ? "9.0.0" : RELEASE) },
@@ -39,12 +39,16 @@ test("answers are those of one process, also with ingesters that do not know the
     '{app="x"} | json | __error__ != ""',
     '{app="x"} | logfmt | n > 50 | distinct level',
   ];
-  for (const way of ways) {
-    const { querier, ingesters } = await clusterOf(replicas, { sliceBytes: 80_000, ...way });
+  for (const variant of variants) {
+    const { querier, ingesters } = await clusterOf(replicas, { sliceBytes: 80_000, ...variant });
     for (const query of [...SELECTIVE, ...others])
       for (const direction of ["forward", "backward"] as const) {
-        const asked = { direction, limit: 200 };
-        assert.deepEqual(await ask(querier, query, asked), await ask(whole, query, asked), query);
+        const options = { direction, limit: 200 };
+        assert.deepEqual(
+          await ask(querier, query, options),
+          await ask(reference, query, options),
+          query,
+        );
         await ingesters.clock.advance(600);
       }
   }

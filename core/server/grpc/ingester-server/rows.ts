@@ -3,7 +3,7 @@
  * but block by block and without creating strings.
  */
 
-import { tenantOfCall } from "../../../cluster/rpc/caller.ts";
+import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
 import type { QUERY_REQUEST } from "../../../cluster/rpc/logproto.ts";
 import type { MessageOf } from "../../../cluster/rpc/message.ts";
 import { MESSAGE_BYTES } from "../../../cluster/rpc/snapshot.ts";
@@ -18,10 +18,10 @@ import type { BlockHandle, Select, Span } from "../../../ports/log-source.ts";
 import type { ServerCallContext } from "../../../ports/rpc.ts";
 import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
 import { decodeMessage } from "../../../query/engine/plan/message.ts";
-import { AS_PUSHED } from "../../../query/remote/sent-streams.ts";
+import { AS_PUSHED } from "../../../query/remote/response-streams.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { pickRows } from "../../../storage/chunk/sort.ts";
-import { type MemoryParts, requestScope } from "./scope.ts";
+import { type IngesterQueryDeps, requestScope } from "./scope.ts";
 
 /** The encoding overhead of an entry, and of a metadata name or value. */
 const ENTRY_BYTES = 20;
@@ -30,17 +30,17 @@ const SYMBOL_BYTES = 3;
 export async function* serveRows(
   request: MessageOf<typeof QUERY_REQUEST>,
   call: ServerCallContext,
-  parts: MemoryParts & { readonly release: string | undefined },
+  deps: IngesterQueryDeps & { readonly release: string | undefined },
 ): AsyncGenerator<Uint8Array> {
   const { selector, reader, start: from = 0n, end: through = 0n } = request;
   const { signal } = call;
   const parsed = parseLogQuery(selector);
-  const hasPlan = reader !== undefined && reader.release === parts.release;
+  const hasPlan = reader !== undefined && reader.release === deps.release;
   const expr = hasPlan ? decodeMessage<LogExpr>(reader.log) : parsed;
-  const pipeline = new LinePipeline(expr, { ...parts, signal });
-  const pacer = new Pacer(parts.clock, signal);
-  const source = requestScope(request, call, parts)(parts.source);
-  const select = { tenant: tenantOfCall(call), matchers: parsed.matchers, from, through, signal };
+  const pipeline = new LinePipeline(expr, { ...deps, signal });
+  const pacer = new Pacer(deps.clock, signal);
+  const source = requestScope(request, call, deps)(deps.source);
+  const select = { tenant: getCallTenant(call), matchers: parsed.matchers, from, through, signal };
   const batch: PushStream[] = [];
   let batchBytes = 0;
   for (const { stream, spans } of await source.streams(select)) {

@@ -1,6 +1,9 @@
-/** What a query of another role may look at in this ingester's memory. */
+/**
+ * The dependencies of the ingester's query handlers, and the scoping of a request by shards and
+ * deletes.
+ */
 
-import { tenantOfCall } from "../../../cluster/rpc/caller.ts";
+import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
 import type { QUERY_REQUEST } from "../../../cluster/rpc/logproto.ts";
 import type { MessageOf } from "../../../cluster/rpc/message.ts";
 import type { LimitsProvider } from "../../../model/limits.ts";
@@ -15,13 +18,13 @@ import { FilteredSource } from "../../../storage/deletes/filtered-source.ts";
 import { inShards, resolveShards } from "../../../storage/store/index/shard.ts";
 import type { UploadedChunks } from "../../../storage/store/index/uploaded-chunks.ts";
 
-export interface MemoryParts {
-  /** What is in memory, each line once. */
+export interface IngesterQueryDeps {
+  /** The deduplicated in-memory lines. */
   readonly source: LogSource;
   readonly limits: LimitsProvider;
   readonly search: ByteSearch;
   readonly clock: Clock;
-  /** Chunks that are in the store, where others may not see them yet. */
+  /** Flushed chunks that other processes may not see in the index yet. */
   readonly uploaded?: Pick<UploadedChunks, "names" | "volumes">;
   /** Decides what a shard means; tsdb is assumed without it. */
   readonly schema?: Schema;
@@ -34,15 +37,19 @@ export interface MemoryParts {
 export type ScopedRequest = Pick<MessageOf<typeof QUERY_REQUEST>, "start" | "shards" | "deletes">;
 
 /** Restricts a source to the shards of a request, and hides the lines of its pending deletes. */
-export function requestScope(request: ScopedRequest, call: ServerCallContext, parts: MemoryParts) {
-  const tenant = tenantOfCall(call);
-  const shards = resolveShards(request.shards, parts.schema, request.start ?? 0n);
+export function requestScope(
+  request: ScopedRequest,
+  call: ServerCallContext,
+  deps: IngesterQueryDeps,
+) {
+  const tenant = getCallTenant(call);
+  const shards = resolveShards(request.shards, deps.schema, request.start ?? 0n);
   if (request.deletes.length === 0) return (source: LogSource) => inShards(source, shards);
   const deletes = request.deletes.map(({ selector: query, start, end }) => {
     const range = { startMs: nsToMs(start), endMs: nsToMs(end), createdMs: 0 };
     return { ...range, tenant, query, id: query, part: 0, status: "received" } as const;
   });
-  const filter = new DeleteFilter(deletes, { search: parts.search });
+  const filter = new DeleteFilter(deletes, { search: deps.search });
   const filters = { of: async () => filter, problemsOf: async () => [] };
   return (source: LogSource) => new FilteredSource(inShards(source, shards), filters);
 }

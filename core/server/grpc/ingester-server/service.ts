@@ -1,22 +1,22 @@
-/** An ingester as Loki's distributors and queriers call it. */
+/** Assembles the ingester's Loki-compatible gRPC services. */
 
 import { handleBidiStream, handleServerStream, handleUnary } from "../../../cluster/rpc/call.ts";
-import { MERGING, OUR_QUERIER, tenantOfCall } from "../../../cluster/rpc/caller.ts";
+import { getCallTenant, MERGING, OUR_QUERIER } from "../../../cluster/rpc/call-metadata.ts";
 import { QUERIER, SNAPSHOT, STREAM_DATA } from "../../../cluster/rpc/methods.ts";
 import type { Ingester } from "../../../ingest/ingester/ingester.ts";
 import type { RpcHandlers } from "../../../ports/rpc.ts";
 import type { StreamRateSource } from "../../../ports/stream-rates.ts";
 import { serveLines, serveSamples, serveTail } from "./loki-queries.ts";
-import { ingesterIndex } from "./metadata.ts";
+import { serveIngesterMetadata } from "./metadata.ts";
 import { servePusher } from "./pusher.ts";
 import { serveRows } from "./rows.ts";
-import type { MemoryParts } from "./scope.ts";
+import type { IngesterQueryDeps } from "./scope.ts";
 import { type SnapshotOptions, serveSnapshot } from "./snapshot.ts";
 
-/** Without `snapshots` it reads no lines for queriers, as Loki's do not. */
+/** Without `snapshots` there is no pushdown, as in Loki. */
 export function serveIngester(
   ingester: Ingester,
-  parts: MemoryParts,
+  deps: IngesterQueryDeps,
   snapshots?: SnapshotOptions,
 ): RpcHandlers {
   const { tailers } = ingester;
@@ -25,25 +25,27 @@ export function serveIngester(
     ...servePusher(ingester),
     ...handleServerStream(QUERIER.query, (request, call) =>
       call.metadata[OUR_QUERIER] === MERGING
-        ? serveRows(request, call, { ...parts, release: snapshots?.release })
-        : serveLines(request, call, parts),
+        ? serveRows(request, call, { ...deps, release: snapshots?.release })
+        : serveLines(request, call, deps),
     ),
-    ...handleServerStream(QUERIER.samples, (request, call) => serveSamples(request, call, parts)),
+    ...handleServerStream(QUERIER.samples, (request, call) => serveSamples(request, call, deps)),
     ...(snapshots &&
       handleBidiStream(SNAPSHOT, (requests, call) =>
-        serveSnapshot(requests, call, { ...parts, ...snapshots }),
+        serveSnapshot(requests, call, { ...deps, ...snapshots }),
       )),
-    ...handleServerStream(QUERIER.tail, ({ query }, call) => serveTail(query, call, parts, follow)),
+    ...handleServerStream(QUERIER.tail, ({ query }, call) => serveTail(query, call, deps, follow)),
     ...handleUnary(QUERIER.tailersCount, async (_, call) => ({
-      count: tailers.count(tenantOfCall(call)),
+      count: tailers.count(getCallTenant(call)),
     })),
-    ...ingesterIndex(ingester, parts),
-    ...handleUnary(STREAM_DATA.rates, async () => ({ streamRates: await ratesOf(ingester.rates) })),
+    ...serveIngesterMetadata(ingester, deps),
+    ...handleUnary(STREAM_DATA.rates, async () => ({
+      streamRates: await listShardRates(ingester.rates),
+    })),
   };
 }
 
-/** One for each shard of a stream: whoever asks counts them by their hashes. */
-async function ratesOf(source: StreamRateSource) {
+/** Returns one rate per shard, since distributors count shards by their hashes. */
+async function listShardRates(source: StreamRateSource) {
   const rates = await source.streamRates();
   return rates.flatMap(({ tenant, stream, shards, bytesPerSecond, pushesPerSecond }) =>
     Array.from({ length: shards }, (_, shard) => ({

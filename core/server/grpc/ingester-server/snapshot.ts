@@ -3,7 +3,7 @@
  * described by digests, from which the querier sees what replicas and stored chunks have too.
  */
 
-import { tenantOfCall } from "../../../cluster/rpc/caller.ts";
+import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
 import { withinKeepalive } from "../../../cluster/rpc/keepalive.ts";
 import type { MessageInit, MessageOf } from "../../../cluster/rpc/message.ts";
 import {
@@ -36,7 +36,7 @@ import { computeDigests, encodeDigests } from "../../../storage/segment/digests.
 import { inShards } from "../../../storage/store/index/shard.ts";
 import { openSpan } from "../../../storage/store/open-span.ts";
 import { cutRows, readBlocks } from "./rows.ts";
-import type { MemoryParts } from "./scope.ts";
+import type { IngesterQueryDeps } from "./scope.ts";
 
 type Request = MessageOf<typeof SNAPSHOT_REQUEST>;
 type Response = MessageInit<typeof SNAPSHOT_RESPONSE>;
@@ -80,30 +80,30 @@ const sealedDigests = new WeakMap<Uint8Array, Digests>();
 export async function* serveSnapshot(
   requests: AsyncGenerator<Request>,
   call: ServerCallContext,
-  parts: MemoryParts & SnapshotOptions,
+  deps: IngesterQueryDeps & SnapshotOptions,
 ): AsyncGenerator<Response> {
   const opening: Request["opening"] = (await requests.next()).value?.opening;
-  if (opening?.release !== parts.release)
-    throw new BadRequest(`this ingester is of release ${parts.release}, not ${opening?.release}`);
+  if (opening?.release !== deps.release)
+    throw new BadRequest(`this ingester is of release ${deps.release}, not ${opening?.release}`);
   const { signal } = call;
-  const tenant = tenantOfCall(call);
+  const tenant = getCallTenant(call);
   const { matchers } = parseLogQuery(opening.selector);
   const bounds = inWholeMs({ low: opening.from, high: opening.through - 1n });
-  const memoryBytesMax = parts.limits.of(tenant).maxQueryMemoryBytes;
-  const pacer = new Pacer(parts.clock, signal);
-  const decoder = new BlockDecoder(parts, []);
+  const memoryBytesMax = deps.limits.of(tenant).maxQueryMemoryBytes;
+  const pacer = new Pacer(deps.clock, signal);
+  const decoder = new BlockDecoder(deps, []);
   const loan = new BufferLease();
   try {
     const select = { tenant, matchers, from: bounds.low, through: bounds.high + 1n, signal, loan };
-    const streams = await inShards(parts.source, opening.shards).streams(select);
-    const snapshot = { ...parts, streams, signal, memoryBytesMax, bounds, pacer, decoder };
+    const streams = await inShards(deps.source, opening.shards).streams(select);
+    const snapshot = { ...deps, streams, signal, memoryBytesMax, bounds, pacer, decoder };
     yield* describeStreams(snapshot);
     const windows: StreamWindow[] = [];
     for await (const request of requests) {
       checkWindows(request.windows, windows.length, streams.length);
       for (const window of request.windows) windows.push(window);
       if (!request.isLast) continue;
-      yield* withKeepalives(respond(request.work, windows.splice(0), snapshot), parts.clock);
+      yield* withKeepalives(respond(request.work, windows.splice(0), snapshot), deps.clock);
       yield { isLast: true };
     }
   } finally {

@@ -6,7 +6,7 @@
 import { BUCKET_MS } from "../../../analysis/patterns/bucket-counts.ts";
 import { mergePatterns, type PatternSum } from "../../../analysis/patterns/merge.ts";
 import { callServerStream } from "../../../cluster/rpc/call.ts";
-import { asTenant } from "../../../cluster/rpc/caller.ts";
+import { asTenant } from "../../../cluster/rpc/call-metadata.ts";
 import type { MessageOf } from "../../../cluster/rpc/message.ts";
 import { INGESTER_PATTERNS, PATTERN_INGESTER } from "../../../cluster/rpc/methods.ts";
 import type { PATTERNS } from "../../../cluster/rpc/query-range.ts";
@@ -55,11 +55,11 @@ export function clusterPatterns(cluster: ClusterPatternsOptions): PatternSource 
 }
 
 /** A replica that restarted or missed pushes has counted fewer lines. */
-function fullestReplicas(answers: readonly SumsByStream[]): PatternSum[] {
+function fullestReplicas(responses: readonly SumsByStream[]): PatternSum[] {
   const lines = (sums: readonly PatternSum[] = []) =>
     sums.reduce((all, { total }) => all + total, 0);
   const fullest: SumsByStream = new Map();
-  for (const [labels, sums] of answers.flatMap((answer) => [...answer])) {
+  for (const [labels, sums] of responses.flatMap((response) => [...response])) {
     if (lines(sums) > lines(fullest.get(labels))) fullest.set(labels, sums);
   }
   // Merging depends on the order, which must not depend on who answered first.

@@ -1,12 +1,12 @@
-/** The patterns of this process, as distributors and queriers call for them. */
+/** The gRPC pattern services of ingesters and pattern ingesters. */
 
 import type { PatternStore } from "../../../analysis/patterns/pattern-store.ts";
 import { handleServerStream } from "../../../cluster/rpc/call.ts";
-import { tenantOfCall } from "../../../cluster/rpc/caller.ts";
+import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
 import type { MessageOf } from "../../../cluster/rpc/message.ts";
 import { INGESTER_PATTERNS, PATTERN_INGESTER } from "../../../cluster/rpc/methods.ts";
 import type { PATTERNS_REQUEST } from "../../../cluster/rpc/query-range.ts";
-import { observeAll } from "../../../ingest/ingester/observe.ts";
+import { observeAll } from "../../../ingest/ingester/row-observer.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { parseSelector } from "../../../logql/syntax/parse.ts";
@@ -15,7 +15,7 @@ import type { Clock } from "../../../ports/clock.ts";
 import type { PatternRequest } from "../../../ports/patterns.ts";
 import type { Pusher } from "../../../ports/pusher.ts";
 import type { RpcHandlers } from "../../../ports/rpc.ts";
-import { KnownStreams } from "../../../query/remote/known-streams.ts";
+import { StreamCache } from "../../../query/remote/stream-cache.ts";
 import { servePusher } from "../ingester-server/pusher.ts";
 
 /** Keeps a message below the default gRPC limit of 4 MB. */
@@ -24,7 +24,7 @@ const PATTERNS_PER_MESSAGE = 64;
 export function serveIngesterPatterns(store: PatternStore, clock: Clock): RpcHandlers {
   return handleServerStream(INGESTER_PATTERNS, async function* (message, call) {
     const pacer = new Pacer(clock, call.signal);
-    const streams = await store.byStream(tenantOfCall(call), parseRequest(message));
+    const streams = await store.byStream(getCallTenant(call), parseRequest(message));
     for (const { stream, sums } of streams) {
       const labels = printLabels(stream.labels);
       const series = Array.from(sums, ({ pattern, level, steps }) => ({
@@ -39,10 +39,10 @@ export function serveIngesterPatterns(store: PatternStore, clock: Clock): RpcHan
 }
 
 export function servePatternIngester(store: PatternStore, clock: Clock): RpcHandlers {
-  const known = new KnownStreams();
+  const streamCache = new StreamCache();
   const observer: Pusher = {
     push: (tenant, streams) => {
-      const logged = streams.map(({ labelText }) => known.named(labelText));
+      const logged = streams.map(({ labelText }) => streamCache.fromText(labelText));
       const groups = streams.map(({ rows }) => ({ rows }));
       return observeAll(store.observe.bind(store), { tenant, logged, groups }, clock);
     },
@@ -50,7 +50,7 @@ export function servePatternIngester(store: PatternStore, clock: Clock): RpcHand
   return {
     ...servePusher(observer, PATTERN_INGESTER.push.path),
     ...handleServerStream(PATTERN_INGESTER.query, async function* (message, call) {
-      const found = await store.patterns(tenantOfCall(call), parseRequest(message));
+      const found = await store.patterns(getCallTenant(call), parseRequest(message));
       const series = found.map(({ pattern, level, times, counts }) => ({
         pattern,
         level,

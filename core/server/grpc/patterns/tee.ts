@@ -1,7 +1,7 @@
 /** Copies accepted pushes to the pattern ingesters. A push never waits for them or fails because of them. */
 
 import { streamToken } from "../../../cluster/ring/stream-token.ts";
-import { asTenant } from "../../../cluster/rpc/caller.ts";
+import { asTenant } from "../../../cluster/rpc/call-metadata.ts";
 import { PATTERN_INGESTER } from "../../../cluster/rpc/methods.ts";
 import type { PeerPool } from "../../../cluster/rpc/peer-pool.ts";
 import { encodePush } from "../../../ingest/codec/encode-proto.ts";

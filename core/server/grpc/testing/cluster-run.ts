@@ -1,6 +1,6 @@
 /**
- * Minutes in the life of a simulated cluster: pushes with a ledger, queries, and faults by chance. At the end all is healed,
- * and the cluster has to be whole again by itself.
+ * Runs a simulated cluster with tracked pushes, queries and random faults. At the end all faults
+ * are healed, and the cluster must recover by itself.
  */
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { createLabels, printLabels } from "../../../lib/labels/labels.ts";
@@ -9,7 +9,7 @@ import type { PushStream } from "../../../model/push.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import type { QueryRequest } from "../../../ports/query-service.ts";
 import { HEARTBEAT_TIMEOUT_MS, SimCluster, type SimMember } from "./cluster.ts";
-import { later, type Mistake } from "./mistakes.ts";
+import { type InjectedBug, shiftTimestamps } from "./injected-bugs.ts";
 
 const FAULTS = ["killed", "disk lost", "paused", "cut off", "slow", "wrong clock"] as const;
 export type ClusterFault = (typeof FAULTS)[number];
@@ -28,18 +28,18 @@ const STEP_MS = 1000;
 const STREAMS = 12;
 const TRIES = 8;
 /** Some runs end with faults that last until members have forgotten each other. */
-const LASTING_CHANCE = 0.02;
-const LASTING_MS = 600_000;
+const LONG_PARTITION_CHANCE = 0.02;
+const LONG_PARTITION_MS = 600_000;
 
 export interface RunOptions {
   readonly seconds?: number;
-  /** Those that may happen; all when left out. */
+  /** The faults to choose from; all by default. */
   readonly faults?: readonly ClusterFault[];
-  /** One that the run is to find. */
-  readonly mistake?: Mistake | undefined;
+  /** An injected bug that the run must detect. */
+  readonly mistake?: InjectedBug | undefined;
 }
 
-/** Throws what is wrong, with the seed in it. */
+/** Throws an error with the seed if an invariant is violated. */
 export async function runCluster(seed: number, options: RunOptions = {}): Promise<ClusterReport> {
   const run = new ClusterRun(seed, options);
   try {
@@ -55,7 +55,7 @@ class ClusterRun {
   readonly #seed: number;
   readonly #seconds: number;
   readonly #kinds: readonly ClusterFault[];
-  readonly #mistake: Mistake | undefined;
+  readonly #mistake: InjectedBug | undefined;
   readonly #cluster: SimCluster;
   readonly #acknowledged = new Set<string>();
   readonly #pushed = new Set<string>();
@@ -77,16 +77,16 @@ class ClusterRun {
     await clock.advance(3000);
     for (let step = 0; step < (this.#seconds * 1000) / STEP_MS; step++) {
       void this.#push(this.#cluster.of("distributor")[step % COUNTS.distributor]!);
-      if (random.chance(0.22)) this.#breakOne();
+      if (random.chance(0.22)) this.#injectFault();
       if (random.chance(0.2)) void this.#query(random.pick(this.#cluster.of("querier")));
       await clock.advance(STEP_MS);
       assert(this.#problems.length === 0, this.#problems.join("; "));
     }
-    if (random.chance(LASTING_CHANCE)) await this.#cutForLong(random.pick(members));
-    for (const member of this.#broken) this.#mend(member);
-    const mendedSeconds = Math.floor(clock.nowMs() / 1000);
-    for (let ms = 0; this.#ringProblem(mendedSeconds) !== undefined; ms += STEP_MS) {
-      assert(ms < 2 * HEARTBEAT_TIMEOUT_MS, this.#ringProblem(mendedSeconds)!);
+    if (random.chance(LONG_PARTITION_CHANCE)) await this.#longPartition(random.pick(members));
+    for (const member of this.#broken) this.#heal(member);
+    const healedSeconds = Math.floor(clock.nowMs() / 1000);
+    for (let ms = 0; this.#ringProblem(healedSeconds) !== undefined; ms += STEP_MS) {
+      assert(ms < 2 * HEARTBEAT_TIMEOUT_MS, this.#ringProblem(healedSeconds)!);
       await clock.advance(STEP_MS);
     }
     this.#isHealed = true;
@@ -114,7 +114,10 @@ class ClusterRun {
       const pusher = member.running?.pusher;
       const isNew = this.#mistake === "a second try has new times";
       try {
-        await pusher?.push(SINGLE_TENANT, isNew ? later(streams, BigInt(tries)) : streams);
+        await pusher?.push(
+          SINGLE_TENANT,
+          isNew ? shiftTimestamps(streams, BigInt(tries)) : streams,
+        );
         if (pusher !== undefined && !member.running?.clock.isPaused) {
           for (const line of lines) this.#acknowledged.add(line);
           return;
@@ -133,15 +136,17 @@ class ClusterRun {
       const line = `line ${this.#pushed.size}`;
       this.#pushed.add(line);
       const labels = { app: "sim", stream: `${random.int(0, STREAMS / 3) * 3 + at}` };
-      return { line, stream: streamOf(labels, clock.now(), line) };
+      return { line, stream: createStream(labels, clock.now(), line) };
     });
   }
 
-  /** What was acknowledged before the question is in the answer, and nothing twice; or there is none. */
+  /**
+   * A query may fail, but a result must have all previously acknowledged lines and no duplicates.
+   */
   async #query(member: SimMember): Promise<void> {
     const { running } = member;
     if (running === undefined || running.clock.isPaused) return;
-    const wanted = [...this.#acknowledged];
+    const expected = [...this.#acknowledged];
     const now = this.#cluster.clock.now();
     const range = { start: now - 3_600_000_000_000n, end: now + 3_600_000_000_000n };
     const request: QueryRequest = {
@@ -152,29 +157,31 @@ class ClusterRun {
     };
     this.#counts.queries++;
     const signal = new AbortController().signal;
-    // Where a disk was lost a quorum may be without a line that one ingester still has: at the end all are asked.
-    const asksAll = this.#wasDiskLost && this.#isHealed;
-    const answer = await (asksAll ? running.auditor : running.querier)
+    // After a disk loss a quorum may lack a line that one ingester has, so the final query reads
+    // all ingesters.
+    const readsAll = this.#wasDiskLost && this.#isHealed;
+    const response = await (readsAll ? running.auditor : running.querier)
       .prepare([SINGLE_TENANT], request)
       .run(signal)
       .catch(() => undefined);
-    if (answer?.result.kind !== "streams") {
+    if (response?.result.kind !== "streams") {
       this.#counts.queriesFailed++;
       return;
     }
-    const found = answer.result.streams.flatMap(({ entries }) => entries.map(({ line }) => line));
-    const once = new Set(found);
-    if (once.size !== found.length) this.#problems.push(`${found.length - once.size} lines twice`);
-    const missing = wanted.filter((line) => !once.has(line));
-    if (missing.length > 0 && (asksAll || !this.#wasDiskLost))
+    const found = response.result.streams.flatMap(({ entries }) => entries.map(({ line }) => line));
+    const distinct = new Set(found);
+    if (distinct.size !== found.length)
+      this.#problems.push(`${found.length - distinct.size} lines twice`);
+    const missing = expected.filter((line) => !distinct.has(line));
+    if (missing.length > 0 && (readsAll || !this.#wasDiskLost))
       this.#problems.push(`${missing.length} lines missing, the first is ${missing[0]}`);
   }
 
-  #breakOne(): void {
+  #injectFault(): void {
     const { clock, random, members } = this.#cluster;
     const member = random.pick(members);
     const kind = random.pick(this.#kinds);
-    // One lost disk is what three replicas are for; a second may have the last copy.
+    // Three replicas tolerate one lost disk; a second might hold the last copy.
     if (this.#broken.has(member) || (kind === "disk lost" && this.#wasDiskLost)) return;
     const ms = random.int(1000, 15_000);
     this.faults.push(`${Math.round(clock.ticksMs() / 100) / 10} s ${member.name} ${kind} ${ms} ms`);
@@ -187,16 +194,16 @@ class ClusterRun {
     else if (kind === "cut off") member.isCut = true;
     else if (kind === "slow") member.delayMs = random.int(200, 4000);
     else this.#setClock(member, random.int(-600_000, 600_000));
-    void clock.sleep(ms).then(() => this.#mend(member));
+    void clock.sleep(ms).then(() => this.#heal(member));
   }
 
-  async #cutForLong(member: SimMember): Promise<void> {
+  async #longPartition(member: SimMember): Promise<void> {
     const { clock } = this.#cluster;
     while (this.#broken.size > 0) await clock.advance(STEP_MS);
-    this.faults.push(`${member.name} cut off ${LASTING_MS} ms`);
+    this.faults.push(`${member.name} cut off ${LONG_PARTITION_MS} ms`);
     this.#broken.add(member);
     member.isCut = true;
-    await clock.advance(LASTING_MS);
+    await clock.advance(LONG_PARTITION_MS);
   }
 
   #setClock(member: SimMember, skewMs: number): void {
@@ -204,7 +211,7 @@ class ClusterRun {
     if (member.running !== undefined) member.running.clock.skewMs = skewMs;
   }
 
-  #mend(member: SimMember): void {
+  #heal(member: SimMember): void {
     if (!this.#broken.delete(member)) return;
     member.isCut = false;
     member.delayMs = 0;
@@ -213,21 +220,24 @@ class ClusterRun {
     else if (member.running.clock.isPaused) member.running.clock.pause(false);
   }
 
-  /** Undefined when everybody sees all ingesters well, by heartbeats that are later than a moment. */
+  /**
+   * Returns undefined once every member sees all ingesters healthy, with heartbeats after
+   * `sinceSeconds`.
+   */
   #ringProblem(sinceSeconds: number): string | undefined {
     for (const { name, running } of this.#cluster.members) {
-      const well = running!.ring
+      const healthy = running!.ring
         .healthy("write")
         .filter(({ heartbeatSeconds }) => heartbeatSeconds > sinceSeconds);
-      if (well.length !== COUNTS.ingester)
-        return `${name} sees the ring as ${well.map(({ id }) => id).join() || "empty"}`;
+      if (healthy.length !== COUNTS.ingester)
+        return `${name} sees the ring as ${healthy.map(({ id }) => id).join() || "empty"}`;
     }
     return undefined;
   }
 }
 
 /** A stream of one line. */
-function streamOf(
+function createStream(
   labels: Readonly<Record<string, string>>,
   time: bigint,
   line: string,

@@ -1,6 +1,6 @@
 /**
- * A cluster in one process: ingesters, distributors and queriers that gossip, call each other and keep logs of writes, on
- * a network, disks and clocks that a test can break. The same seed gives the same run.
+ * A deterministic in-process cluster of ingesters, distributors and queriers with gossip, RPC and
+ * WALs. Tests can inject network, disk and clock faults.
  */
 
 import { Envelope } from "../../../cluster/memberlist/envelope.ts";
@@ -17,7 +17,7 @@ import { PeerPool, POOL_CHECKS } from "../../../cluster/rpc/peer-pool.ts";
 import { remotePusher } from "../../../ingest/distributor/push-client.ts";
 import { RingPusher } from "../../../ingest/distributor/ring-pusher.ts";
 import { Ingester } from "../../../ingest/ingester/ingester.ts";
-import { IngesterLife } from "../../../ingest/ingester/lifecycle.ts";
+import { IngesterLifecycle } from "../../../ingest/ingester/lifecycle.ts";
 import { DEFAULT_INGESTER } from "../../../ingest/ingester/settings.ts";
 import { IngesterSource } from "../../../ingest/ingester/source.ts";
 import { portableSearch } from "../../../lib/bytes/search.ts";
@@ -40,18 +40,18 @@ import { type LinkState, SimRpc } from "../../../sim/rpc.ts";
 import { SIM_SCHEMA } from "../../../sim/schema.ts";
 import { serveIngester } from "../ingester-server/service.ts";
 import {
-  type Mistake,
-  mistakenCodec,
-  mistakenPusher,
-  mistakenRing,
-  wholeRing,
-} from "./mistakes.ts";
+  type InjectedBug,
+  requireAllMembers,
+  withCodecBug,
+  withPusherBug,
+  withRingBug,
+} from "./injected-bugs.ts";
 
 export type SimRole = "ingester" | "distributor" | "querier";
 
 const SEEDS = ["10.0.0.1:7946", "10.0.0.6:7946"];
 const KEY = "collectors/ring";
-/** What a message sets off ends within so many turns; longer work goes on with the next message. */
+/** The ticks allowed for handling a message. Longer work continues with the next message. */
 const TURNS = 12;
 const PUSH_TIMEOUT_MS = 5000;
 export const HEARTBEAT_TIMEOUT_MS = 20_000;
@@ -62,13 +62,13 @@ const SIM_LIMITS: Limits = {
   perStreamRateLimit: 0,
 };
 
-/** One process at a time on a machine that outlives it. */
+/** A simulated machine, whose disk survives restarts of its process. */
 export class SimMember {
   readonly name: string;
   readonly role: SimRole;
   readonly host: string;
   disk: SimDisk;
-  /** Nothing passes between it and the others. */
+  /** Whether the member is partitioned from all others. */
   isCut = false;
   delayMs = 0;
   skewMs = 0;
@@ -94,12 +94,12 @@ export class SimCluster {
   readonly clock = new SimClock(undefined, TURNS);
   readonly random: Random;
   readonly members: readonly SimMember[];
-  readonly #mistake: Mistake | undefined;
+  readonly #mistake: InjectedBug | undefined;
   readonly #byAddress = new Map<string, SimMember>();
   readonly #rpc: SimRpc;
   readonly #gossip: SimGossip;
 
-  constructor(seed: number, counts: Readonly<Record<SimRole, number>>, mistake?: Mistake) {
+  constructor(seed: number, counts: Readonly<Record<SimRole, number>>, mistake?: InjectedBug) {
     this.#mistake = mistake;
     this.random = new Random(seed);
     const roles = Object.entries(counts) as [SimRole, number][];
@@ -113,14 +113,14 @@ export class SimCluster {
       });
     for (const member of this.members)
       for (const port of [7946, 9095]) this.#byAddress.set(`${member.host}:${port}`, member);
-    const ways = {
+    const network = {
       clock: this.clock,
       link: (from: string, to: string) => this.#link(from, to),
       delayMs: (from: string, to: string) =>
         1 + Math.max(this.#at(from).delayMs, this.#at(to).delayMs),
     };
-    this.#rpc = new SimRpc(ways);
-    this.#gossip = new SimGossip(ways);
+    this.#rpc = new SimRpc(network);
+    this.#gossip = new SimGossip(network);
   }
 
   of(role: SimRole): readonly SimMember[] {
@@ -142,12 +142,12 @@ export class SimCluster {
     const clock = new MemberClock(this.clock);
     clock.skewMs = member.skewMs;
     const ending = new AbortController();
-    const calls = `${host}:9095`;
+    const rpcAddress = `${host}:9095`;
     const address = `${host}:7946`;
     const mistake = this.#mistake;
-    const codec = mistakenCodec(ringCodec(clock, 300_000), mistake);
+    const codec = withCodecBug(ringCodec(clock, 300_000), mistake);
     const store = new KeyValueStore([codec], NOOP_LOGGER);
-    const told = { clock, random: this.random, journal: NOOP_LOGGER, meter: NOOP_METER };
+    const deps = { clock, random: this.random, journal: NOOP_LOGGER, meter: NOOP_METER };
     const gossip = new GossipMember({
       self: {
         name: `${name}-${member.boots}`,
@@ -161,7 +161,7 @@ export class SimCluster {
       streamTimeoutMs: 10_000,
       transport: this.#gossip.transport(address),
       application: store,
-      ...told,
+      ...deps,
     });
     store.setBroadcaster((broadcast) => gossip.broadcast(broadcast));
     const joining = {
@@ -182,21 +182,21 @@ export class SimCluster {
     const rings = new GossipRingStore(store, codec, clock);
     const settings = { ...DEFAULT_RING, heartbeatTimeoutMs: HEARTBEAT_TIMEOUT_MS };
     const ring = new StoredRing({ store: rings, key: KEY, clock, settings });
-    const asked = mistakenRing(ring, mistake);
-    const peers = new PeerPool({ dialer: this.#rpc.dialer(calls), clock, ...POOL_CHECKS });
+    const lookupRing = withRingBug(ring, mistake);
+    const peers = new PeerPool({ dialer: this.#rpc.dialer(rpcAddress), clock, ...POOL_CHECKS });
     void peers.run(ending.signal);
     const limits = { of: () => SIM_LIMITS };
     const pusher = new RingPusher({
-      ring: asked,
+      ring: lookupRing,
       clock,
       meter: NOOP_METER,
       retryMs: PUSH_TIMEOUT_MS,
       pusherAt: (instance) => {
-        const way = remotePusher(peers.at(instance.address), PUSH_TIMEOUT_MS);
-        return mistakenPusher(way, mistake, this.members.indexOf(this.#at(instance.address)));
+        const client = remotePusher(peers.at(instance.address), PUSH_TIMEOUT_MS);
+        return withPusherBug(client, mistake, this.members.indexOf(this.#at(instance.address)));
       },
     });
-    const querierOf = (over: Ring) => {
+    const createQuerier = (over: Ring) => {
       const sources = [new IngestersSource({ ring: over, peers, clock })];
       return new Querier({ sources, limits, clock, search: portableSearch });
     };
@@ -205,8 +205,8 @@ export class SimCluster {
       ending,
       ring,
       pusher,
-      querier: querierOf(asked),
-      auditor: querierOf(wholeRing(ring)),
+      querier: createQuerier(lookupRing),
+      auditor: createQuerier(requireAllMembers(ring)),
     };
     if (role !== "ingester") return;
 
@@ -219,30 +219,30 @@ export class SimCluster {
       journal: NOOP_LOGGER,
       meter: NOOP_METER,
     });
-    const life = new IngesterLife(
+    const lifecycle = new IngesterLifecycle(
       ...([ingester, NO_STORE] as const),
       mistake === "nothing is logged" ? undefined : member.disk,
     );
     const source = new IngesterSource(ingester);
-    this.#rpc.listen(calls, {
+    this.#rpc.listen(rpcAddress, {
       ...handleUnary(HEALTH.check, async () => ({ status: 1 })),
       ...serveIngester(ingester, { source, limits, search: portableSearch, clock }),
     });
-    await life.start();
-    const place = new Lifecycler({
+    await lifecycle.start();
+    const lifecycler = new Lifecycler({
       store: rings,
       key: KEY,
       clock,
       random: this.random,
       journal: NOOP_LOGGER,
-      self: { id: name, address: calls, zone: "" },
+      self: { id: name, address: rpcAddress, zone: "" },
       settings: {
         ...DEFAULT_LIFECYCLER,
         tokenCount: 16,
         heartbeatPeriodMs: mistake === "there are no heartbeats" ? 0 : 5000,
       },
     });
-    await place.join();
+    await lifecycler.join();
   }
 
   /** Ends the process at once. Its disk stays as the crash leaves it, unless it is lost too. */
@@ -258,7 +258,7 @@ export class SimCluster {
   }
 }
 
-/** What is found is in the ingesters: nothing leaves them. */
+/** Flushes always fail, so all lines stay in the ingesters. */
 const NO_STORE = {
   put: async () => {
     throw new Unavailable("there is no store");

@@ -1,4 +1,4 @@
-/** Ingesters on a simulated network, with a ring that names them, for tests of whoever asks them. */
+/** Ingesters with a ring on a simulated network, for testing their clients. */
 
 import { MemoryRingStore } from "../../../cluster/ring/memory-store.ts";
 import { DEFAULT_RING, StoredRing } from "../../../cluster/ring/ring.ts";
@@ -44,15 +44,15 @@ export interface TestOptions {
   readonly now?: bigint;
   readonly sliceBytes?: number;
   readonly withinMs?: number;
-  /** They send lines one by one, as Loki's do. */
+  /** Makes the ingesters respond like Loki's, without pushdown. */
   readonly asLoki?: boolean;
   /** The querier has a boltdb-shipper schema, and their statistics are zero, as Loki's after a flush. */
   readonly flushedToBolt?: boolean;
   readonly settings?: Partial<IngesterSettings>;
-  /** Of a member, by its name; the querier's is RELEASE. */
+  /** Returns a member's release. The querier's is RELEASE. */
   readonly releaseOf?: (name: string) => string;
-  /** Changes how a member does parts of metric queries. */
-  readonly workersOf?: (name: string, own: TaskWorkers) => TaskWorkers;
+  /** Wraps the workers that run a member's pushed-down tasks. */
+  readonly workersOf?: (name: string, defaultWorkers: TaskWorkers) => TaskWorkers;
   /** Where each member stores chunks. */
   readonly stored?: (clock: SimClock) => UploadedChunks;
 }
@@ -67,9 +67,9 @@ export class TestIngesters {
   readonly clock: SimClock;
   readonly net: SimRpc;
   readonly members: readonly Member[];
-  /** By member, what its link does. */
+  /** The link state by member name. */
   readonly links = new Map<string, LinkState>();
-  /** Of the querier's calls that are answered with streams: what has come, and how many are under way. */
+  /** The bytes received and the calls open, for the querier's streaming calls. */
   readonly traffic = { bytes: 0, open: 0 };
   readonly ring: StoredRing;
   readonly source: IngestersSource;
@@ -111,7 +111,7 @@ export class TestIngesters {
     const settings = { ...DEFAULT_RING, heartbeatTimeoutMs: 0 };
     this.ring = new StoredRing({ store, key: "ring", clock, settings });
     const dialer = {
-      connect: (to: string) => this.#watched(this.net.dialer("querier").connect(to)),
+      connect: (to: string) => this.#withTrafficCount(this.net.dialer("querier").connect(to)),
     };
     const peers = new PeerPool({ dialer, clock, checkMs: 0, checkTimeoutMs: 0 });
     this.source = new IngestersSource({
@@ -125,7 +125,7 @@ export class TestIngesters {
     });
   }
 
-  #watched(peer: RpcPeer): RpcPeer {
+  #withTrafficCount(peer: RpcPeer): RpcPeer {
     const { traffic } = this;
     return {
       unary: (...call) => peer.unary(...call),
@@ -160,17 +160,20 @@ export class TestIngesters {
     const source = new IngesterSource(ingester);
     const stored = store?.(clock);
     const uploaded = stored === undefined ? {} : { uploaded: stored };
-    const parts = { source, limits, search: portableSearch, clock, ...uploaded };
+    const deps = { source, limits, search: portableSearch, clock, ...uploaded };
     const tools = { codecs: portableCodecs, search: portableSearch, clock };
-    const own: TaskWorkers = inlineWorkers((task, signal) => runTask(task, tools, signal), 2);
-    const workers = workersOf?.(name, own) ?? own;
+    const defaultWorkers: TaskWorkers = inlineWorkers(
+      (task, signal) => runTask(task, tools, signal),
+      2,
+    );
+    const workers = workersOf?.(name, defaultWorkers) ?? defaultWorkers;
     const snapshots = { release: releaseOf?.(name) ?? RELEASE, codecs: portableCodecs, workers };
     this.net.listen(name, {
       ...handleUnary(HEALTH.check, async () => ({ status: 1 })),
-      ...serveIngester(ingester, parts, asLoki ? undefined : snapshots),
+      ...serveIngester(ingester, deps, asLoki ? undefined : snapshots),
       ...(options.flushedToBolt && handleUnary(QUERIER.stats, async () => ({}))),
       ...(asLoki &&
-        handleServerStream(QUERIER.query, (request, call) => serveLines(request, call, parts))),
+        handleServerStream(QUERIER.query, (request, call) => serveLines(request, call, deps))),
     });
     return { name, ingester, stored };
   }

@@ -1,0 +1,18 @@
+/** DNS discovery of other processes. */
+import { systemResolver } from "../../adapters/cluster/dns/resolver.ts";
+import { memberLookup } from "../../core/lib/net/members.ts";
+import type { Journal } from "../../core/ports/logger.ts";
+
+const GRPC_PORT = 9095;
+
+/**
+ * Returns a function that resolves names such as `dns:///frontend:9095` or
+ * `dnssrv+_grpc._tcp.frontend` to `host:port`.
+ */
+export function addressLookup(
+  names: string,
+  journal: Journal,
+  port = GRPC_PORT,
+): () => Promise<readonly string[]> {
+  return memberLookup(names, { resolver: systemResolver, port, journal });
+}

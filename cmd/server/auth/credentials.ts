@@ -1,0 +1,170 @@
+/** Reads the credentials of the `auth` block: users, tokens, certificates and their files. */
+
+import type { KeySource } from "../../../adapters/jwt/verify.ts";
+import type { Config } from "../../../core/config/config.ts";
+import {
+  isPasswordHash,
+  takesAnyCertificate,
+  takesJwt,
+} from "../../../core/config/validate-auth.ts";
+import type { Item } from "../../../core/config/value.ts";
+import { sha256 } from "../../../core/lib/bytes/digest.ts";
+import { fromHex } from "../../../core/lib/bytes/text.ts";
+import type { Fetch } from "../../../core/lib/net/transport.ts";
+import type { TokenVerifier } from "../../../core/ports/authentication.ts";
+import { CERTIFICATE_FIELDS } from "../../../core/ports/authentication.ts";
+import type { Clock } from "../../../core/ports/clock.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
+import type { AuthenticatorSettings } from "../../../core/server/auth/authenticate.ts";
+import type { StoredToken } from "../../../core/server/auth/bearer-tokens.ts";
+import type { KnownCertificate } from "../../../core/server/auth/certificates.ts";
+import { createGrants, type Grants } from "../../../core/server/auth/grants.ts";
+import type { User } from "../../../core/server/auth/passwords.ts";
+import type { ReadText } from "../../../core/server/auth/reload.ts";
+
+export interface CredentialLoaderDeps {
+  readonly clock: Clock;
+  /** Used to call the identity provider. Defaults to the runtime's fetch. */
+  readonly fetch?: Fetch;
+  readonly journal: Journal;
+}
+
+/** Builds the authentication settings from the current contents of the files. */
+export class CredentialLoader {
+  readonly #config: Config;
+  readonly #deps: CredentialLoaderDeps;
+  /** A verifier that fetches keys by URL survives reloads, because it caches them. */
+  #remote: TokenVerifier | undefined;
+
+  constructor(config: Config, deps: CredentialLoaderDeps) {
+    this.#config = config;
+    this.#deps = deps;
+  }
+
+  async settings(read: ReadText): Promise<AuthenticatorSettings> {
+    const config = this.#config;
+    const users = config.items("auth.users");
+    const tokens = config.items("auth.tokens");
+    return {
+      realm: config.text("auth.realm"),
+      users: await Promise.all(users.map((item, index) => readUser(item, index, read))),
+      tokens: await Promise.all(tokens.map((item, index) => readToken(item, index, read))),
+      ...(takesJwt(config) ? { jwt: await this.#jwt(read) } : {}),
+      certificates: config.items("auth.certificates").map(readCertificate),
+      ...(takesAnyCertificate(config)
+        ? { certificate: createGrants(readGrantLists(config, "auth.client_certificate")) }
+        : {}),
+      throttle: {
+        failuresMax: config.number("auth.failures_max"),
+        windowMs: config.ms("auth.failures_window"),
+      },
+    };
+  }
+
+  async #jwt(read: ReadText): Promise<NonNullable<AuthenticatorSettings["jwt"]>> {
+    const config = this.#config;
+    const claim = (name: string) => config.text(`auth.jwt.${name}_claim`);
+    return {
+      names: {
+        name: claim("name"),
+        tenants: claim("tenants"),
+        read: claim("read"),
+        write: claim("write"),
+        admin: claim("admin"),
+      },
+      base: readGrantLists(config, "auth.jwt"),
+      verifier: await this.#verifier(read),
+    };
+  }
+
+  async #verifier(read: ReadText): Promise<TokenVerifier> {
+    if (this.#remote !== undefined) return this.#remote;
+    const keys = await keySource(this.#config, read);
+    const verifier = await openVerifier(this.#config, { keys, ...this.#deps });
+    if (keys.kind === "url" || keys.kind === "discovery") this.#remote = verifier;
+    return verifier;
+  }
+}
+
+async function readUser(item: Item, index: number, read: ReadText): Promise<User> {
+  const file = String(item["password_hash_file"]);
+  const hash = file === "" ? String(item["password_hash"]) : (await read(file)).trim();
+  if (!isPasswordHash(hash)) {
+    throw new Error(`auth.users[${index}].password_hash_file ${file} has no bcrypt or argon2 hash`);
+  }
+  return { name: String(item["name"]), passwordHash: hash, grants: itemGrants(item) };
+}
+
+/** Tokens are stored as a fast digest, which is safe only if they are too long to guess. */
+const TOKEN_LENGTH_MIN = 20;
+
+async function readToken(item: Item, index: number, read: ReadText): Promise<StoredToken> {
+  const hex = String(item["sha256"]);
+  const file = String(item["token_file"]);
+  const grants = itemGrants(item);
+  const name = String(item["name"]) || `tokens[${index}]`;
+  if (hex !== "") return { name, digest: fromHex(hex), grants };
+  const token = (await read(file)).trim();
+  if (token.length < TOKEN_LENGTH_MIN) {
+    throw new Error(
+      `auth.tokens[${index}].token_file ${file} has ${token.length} characters, want ${TOKEN_LENGTH_MIN}`,
+    );
+  }
+  return { name, digest: await sha256(token), grants };
+}
+
+function readCertificate(item: Item, index: number): KnownCertificate {
+  const by = CERTIFICATE_FIELDS.find((mark) => item[mark] !== "")!;
+  const name = String(item["name"]) || `certificates[${index}]`;
+  return { name, by, value: String(item[by]), grants: itemGrants(item) };
+}
+
+function itemGrants(item: Item): Grants {
+  const list = (key: string) => item[key] as readonly string[];
+  return createGrants({
+    read: list("read"),
+    write: list("write"),
+    admin: list("admin"),
+    defaultTenant: String(item["default_tenant"]) || undefined,
+  });
+}
+
+function readGrantLists(config: Config, path: string) {
+  const list = (key: string) => config.list(`${path}.${key}`);
+  return {
+    read: list("read"),
+    write: list("write"),
+    admin: list("admin"),
+    defaultTenant: config.text(`${path}.default_tenant`) || undefined,
+  };
+}
+
+async function openVerifier(
+  config: Config,
+  { keys, clock, journal, fetch }: CredentialLoaderDeps & { readonly keys: KeySource },
+): Promise<TokenVerifier> {
+  const { joseVerifier } = await import("../../../adapters/jwt/verify.ts");
+  return joseVerifier({
+    ...(fetch && { fetch }),
+    keys,
+    issuer: config.text("auth.jwt.issuer"),
+    audience: config.list("auth.jwt.audience"),
+    algorithms: config.list("auth.jwt.algorithms"),
+    clockSkewMs: config.ms("auth.jwt.clock_skew"),
+    nowMs: () => clock.nowMs(),
+    stale: (error) =>
+      journal.log("warn", "keys that sign tokens not renewed, those from before count", {
+        err: error,
+      }),
+  });
+}
+
+async function keySource(config: Config, read: ReadText): Promise<KeySource> {
+  const text = (key: string) => config.text(`auth.jwt.${key}`);
+  if (text("jwks_url") !== "") return { kind: "url", url: text("jwks_url") };
+  if (text("jwks_file") !== "") return { kind: "jwks", text: await read(text("jwks_file")) };
+  if (text("public_key_file") !== "") {
+    return { kind: "pem", text: await read(text("public_key_file")) };
+  }
+  return { kind: "discovery" };
+}

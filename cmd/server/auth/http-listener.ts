@@ -1,0 +1,238 @@
+/**
+ * Sets up authentication and TLS for the HTTP listener, and reloads their files when they change.
+ */
+
+import { readFile } from "node:fs/promises";
+import { hostname } from "node:os";
+import {
+  certificateOf,
+  type ListeningTls,
+  listenTls,
+  peerOf,
+} from "../../../adapters/runtime/bun/serve-tls.ts";
+import { assertTls, type Refused } from "../../../adapters/runtime/bun/tls-front.ts";
+import { MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
+import type { Config } from "../../../core/config/config.ts";
+import type { ListenerBlock } from "../../../core/config/tls.ts";
+import { signsIn } from "../../../core/config/validate-auth.ts";
+import { toHex } from "../../../core/lib/bytes/text.ts";
+import { isLoopback, parseNetwork } from "../../../core/lib/net/addresses.ts";
+import type { HttpListener, ListenOptions } from "../../../core/ports/http-server.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
+import { Authenticator } from "../../../core/server/auth/authenticate.ts";
+import { FileReloader, type ReloadDeps, reloadEvery } from "../../../core/server/auth/reload.ts";
+import { Throttle } from "../../../core/server/auth/throttle.ts";
+import { type AdminRoutes, type Gate, makeGate } from "../../../core/server/http/gate.ts";
+import type { TenantSettings } from "../../../core/server/http/tenant.ts";
+import { withKeysInError } from "../../platform/error-keys.ts";
+import { listen } from "../../platform/listen.ts";
+import { systemFetch } from "../../platform/network.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { clusterAuth } from "./cluster-auth.ts";
+import { CredentialLoader } from "./credentials.ts";
+import { describeTlsSettings, isTlsEnabled, readTls } from "./listener-tls.ts";
+import { passwords } from "./passwords.ts";
+import { RpcCaller } from "./rpc-caller.ts";
+
+export interface HttpListenerDeps {
+  readonly tenants: TenantSettings;
+  /** Whether the server was started without a configuration file. */
+  readonly zeroConfig: boolean;
+  readonly journal: Journal;
+  readonly meter: Meter;
+  /** Stops the reloading of files. */
+  readonly signal: AbortSignal;
+}
+
+export interface Entrance {
+  readonly gate: Gate;
+  /**
+   * Opens the listeners, with TLS where the configuration names a certificate; from then on files are watched.
+   * `pathPrefix` is what `options.fetch` expects before `/ready`.
+   */
+  listen(options: ListenOptions, pathPrefix?: string): Promise<HttpListener>;
+}
+
+export async function createHttpListener(
+  config: Config,
+  deps: HttpListenerDeps,
+): Promise<Entrance> {
+  const { journal, meter, signal } = deps;
+  const { clock } = runtime;
+  const read = (path: string) => readFile(path, "utf8");
+  const reload: ReloadDeps = { clock, journal, meter, read };
+  const groups: FileReloader[] = [];
+  const authenticator = signsIn(config)
+    ? await openAuthenticator(config, reload, groups)
+    : undefined;
+  const members = await clusterAuth(config);
+  const address = config.text("server.http_listen_address");
+  const isPrivate =
+    deps.zeroConfig &&
+    authenticator === undefined &&
+    (address === "localhost" || isLoopback(address));
+  const gate = makeGate({
+    ...(authenticator === undefined ? {} : { signIn: authenticator }),
+    tenants: deps.tenants,
+    openPaths: config.list("auth.open_paths"),
+    adminRoutes: config.text("server.admin_routes") as AdminRoutes,
+    trustedProxies: config.list("server.trusted_proxies").map((text) => parseNetwork(text)!),
+    hostNames: isPrivate ? [hostname().toLowerCase(), ...CONTAINER_HOSTS] : undefined,
+    peerOf: (request, env) => (env instanceof RpcCaller ? env.peer : peerOf(request, env)),
+    certificateOf: (request, env) =>
+      env instanceof RpcCaller ? undefined : certificateOf(request, env),
+    isMember: (request, env) =>
+      env instanceof RpcCaller ? env.isMember : members.verify(request.headers.get(MEMBER_HEADER)),
+    closed: logOncePerPath(journal),
+  });
+  const open = (block: ListenerBlock, options: ListenOptions): Promise<HttpListener> =>
+    isTlsEnabled(config, block)
+      ? openTls(config, block, { options, reload, groups })
+      : withKeysInError(listenerKeys(config, block), () => listen(options));
+  return {
+    gate,
+    listen: async (options, pathPrefix = "") => {
+      const server = await open("server", options);
+      let internal: HttpListener | undefined;
+      try {
+        if (config.bool("internal_server.enable"))
+          internal = await open("internal_server", internalOptions(config, options, pathPrefix));
+      } catch (error) {
+        await server.stop(0);
+        throw error;
+      }
+      const periodMs = config.ms("server.files_reload_period");
+      void reloadEvery(groups, { periodMs, clock, signal });
+      return {
+        url: server.url,
+        connections: () => server.connections(),
+        stop: async (waitMs) => {
+          await Promise.all([server.stop(waitMs), internal?.stop(waitMs)]);
+        },
+      };
+    },
+  };
+}
+
+/** The internal listener usually requires no client certificate, so it serves nothing but the readiness check. */
+function internalOptions(config: Config, main: ListenOptions, pathPrefix: string): ListenOptions {
+  const address = config.text("internal_server.http_listen_address");
+  return {
+    ...main,
+    // Go prefers IPv4 for this name, and probes rely on that.
+    hostname: address === "localhost" ? "127.0.0.1" : address,
+    port: config.number("internal_server.http_listen_port"),
+    fetch: (request, env) => {
+      const url = new URL(request.url, "http://localhost");
+      if (url.pathname !== "/ready")
+        return new Response("internal_server serves only /ready\n", { status: 404 });
+      if (pathPrefix === "") return main.fetch(request, env);
+      url.pathname = `${pathPrefix}/ready`;
+      const { method, headers } = request;
+      return main.fetch(new Request(url.href, { method, headers }), env);
+    },
+  };
+}
+
+/** Names by which containers reach their host's loopback address. Nobody can register them. */
+const CONTAINER_HOSTS = [
+  "host.docker.internal",
+  "host.containers.internal",
+  "host.lima.internal",
+  "host.minikube.internal",
+];
+
+/**
+ * Each rejected path is logged once. The number of paths is bounded because clients choose them.
+ */
+const LOGGED_PATHS_MAX = 100;
+
+function logOncePerPath(journal: Journal): (path: string, peer: string) => void {
+  const logged = new Set<string>();
+  return (path, peer) => {
+    if (logged.has(path) || logged.size >= LOGGED_PATHS_MAX) return;
+    logged.add(path);
+    const why = "server.admin_routes opens it to this machine only";
+    journal.log("warn", "a route for operators was refused to another machine", {
+      path,
+      peer,
+      why,
+    });
+  };
+}
+
+function listenerKeys(config: Config, block: ListenerBlock): string {
+  const address = config.text(`${block}.http_listen_address`);
+  const port = `${block}.http_listen_port ${config.number(`${block}.http_listen_port`)}`;
+  return address === "" ? port : `${port}, ${block}.http_listen_address ${address}`;
+}
+
+async function openAuthenticator(
+  config: Config,
+  reload: ReloadDeps,
+  groups: FileReloader[],
+): Promise<Authenticator> {
+  const { clock, journal, meter } = reload;
+  const source = new CredentialLoader(config, { clock, journal, fetch: systemFetch });
+  let authenticator: Authenticator | undefined;
+  const files = new FileReloader(
+    "sign-in",
+    async (read) => {
+      const settings = await source.settings(read);
+      const salt = toHex(runtime.random.bytes(16));
+      if (authenticator !== undefined) authenticator.replace(settings);
+      else authenticator = new Authenticator(settings, { clock, journal, meter, passwords, salt });
+    },
+    reload,
+  );
+  await withKeysInError("auth", () => files.open());
+  groups.push(files);
+  return authenticator!;
+}
+
+async function openTls(
+  config: Config,
+  block: ListenerBlock,
+  {
+    options,
+    reload,
+    groups,
+  }: { options: ListenOptions; reload: ReloadDeps; groups: FileReloader[] },
+): Promise<ListeningTls> {
+  let server: ListeningTls | undefined;
+  const refused = reportHandshakeFailures(reload);
+  const files = new FileReloader(
+    block === "server" ? "tls" : "internal-tls",
+    async (read) => {
+      const tls = await withKeysInError(describeTlsSettings(config, block), async () => {
+        const found = await readTls(config, read, block);
+        assertTls(found);
+        return found;
+      });
+      if (server !== undefined) server.renew(tls);
+      else {
+        const open = () => listenTls({ ...options, tls, refused }, listen);
+        server = await withKeysInError(listenerKeys(config, block), open);
+      }
+    },
+    reload,
+  );
+  await files.open();
+  groups.push(files);
+  return server!;
+}
+
+/** The minimum interval between logged handshake failures of one peer. */
+const HANDSHAKE_LOG_INTERVAL_MS = 60_000;
+
+/** Ignores connection resets, which TCP health checks cause. */
+function reportHandshakeFailures({ clock, journal, meter }: ReloadDeps): Refused {
+  const peers = new Throttle({ failuresMax: 1, windowMs: HANDSHAKE_LOG_INTERVAL_MS }, clock);
+  return ({ code, why }, peer) => {
+    if (code === "ECONNRESET") return;
+    meter.count("lokits_tls_handshake_failures_total", 1, { code });
+    if (peers.recordFailure(peer) === 1)
+      journal.log("warn", "TLS handshake refused", { peer, why });
+  };
+}

@@ -1,0 +1,124 @@
+/**
+ * Wires the local ingester's gRPC handlers, and the sources through which a querier reads
+ * ingesters.
+ */
+
+import { hashesSampleLabels } from "../../../core/config/compatibility.ts";
+import type { Config } from "../../../core/config/config.ts";
+import type { Schema } from "../../../core/model/schema.ts";
+import type { LogSource } from "../../../core/ports/log-source.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
+import type { RpcHandlers } from "../../../core/ports/rpc.ts";
+import { PLAN_VERSION } from "../../../core/query/engine/plan/message.ts";
+import type { QueryMemory } from "../../../core/query/engine/runtime/query-memory.ts";
+import type { Follow } from "../../../core/query/engine/tail.ts";
+import { IngestersSource } from "../../../core/query/remote/ingesters-source.ts";
+import { tailIngesters } from "../../../core/query/remote/tail-ingesters.ts";
+import { serveIngester } from "../../../core/server/grpc/ingester-server/service.ts";
+import type { ReadFrom } from "../../../core/server/settings/querier-sources.ts";
+import { withNamedChunks } from "../../../core/storage/store/chunks/named-chunks.ts";
+import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
+import { runtime } from "../../platform/runtime.ts";
+import type { AppSettings } from "../config.ts";
+import type { LocalIngester } from "../ingest/ingester.ts";
+import type { Cluster } from "./cluster.ts";
+
+export function createIngesterHandlers(
+  { ingester, source, uploaded, buckets, journal }: LocalIngester,
+  { limits, schema, target, loaded: { config } }: AppSettings,
+  memory: QueryMemory,
+): RpcHandlers {
+  const { search, clock, codecs, workers } = runtime;
+  const snapshots = { release: PLAN_VERSION, codecs, workers, memory };
+  const readsStore =
+    target.includes("all") || config.ms("ingester.query_store_max_look_back_period") !== 0;
+  const store = readsStore ? buckets.source : undefined;
+  const hashesLabels = sampleHashChoice(config, journal);
+  return serveIngester(
+    ingester,
+    { source, store, schema, limits, search, clock, uploaded, hashesLabels },
+    snapshots,
+  );
+}
+
+/** A plan shows that the caller is Loki 3, but not which release. */
+function sampleHashChoice(config: Config, journal: Journal): (hasPlan: boolean) => boolean {
+  const configured = hashesSampleLabels(config);
+  if (configured !== undefined) return () => configured;
+  let hasWarned = false;
+  return (hasPlan) => {
+    if (hasPlan && !hasWarned) {
+      hasWarned = true;
+      journal.log(
+        "warn",
+        "a Loki 3 querier is assumed to be 3.6 or later; 3.0 to 3.5 would count lines twice",
+        {
+          hint: "name the release, for example -compatibility=3.5",
+        },
+      );
+    }
+    return hasPlan;
+  };
+}
+
+interface StoreDeps {
+  readonly buckets: Buckets;
+  readonly index: LogSource;
+  readonly schema: Schema;
+  /** `querier.query_ingesters_within`. */
+  readonly withinMs: number;
+}
+
+/**
+ * A standalone process reads its ingester directly. `index` is the store's index, local or behind
+ * index gateways.
+ */
+export function createQuerySources(
+  local: LocalIngester | undefined,
+  { rings, peers }: Cluster,
+  { buckets, index, withinMs, schema }: StoreDeps,
+): ReadFrom {
+  const store = index;
+  const ring = rings.ring("ingester");
+  const all = new IngestersSource({
+    ring,
+    peers,
+    schema,
+    clock: runtime.clock,
+    release: PLAN_VERSION,
+    withinMs,
+  });
+  const named = withNamedChunks({ buckets, index, names: (select) => all.chunkNames(select) });
+  if (local === undefined) return { ingester: all, store, named };
+  const localSource = local.source;
+  if (!rings.isShared) return { ingester: localSource, store, named: store };
+  const isAlone = () => rings.history?.isStandalone;
+  return {
+    ingester: dynamicSource(() => (isAlone() ? localSource : all)),
+    store,
+    named: dynamicSource(() => (isAlone() ? store : named)),
+  };
+}
+
+/** Chooses the source anew for each request. */
+function dynamicSource(choose: () => LogSource): LogSource {
+  return {
+    streams: (select) => choose().streams(select),
+    labelNames: (select) => choose().labelNames(select),
+    labelValues: (select, name) => choose().labelValues(select, name),
+    series: (select) => choose().series(select),
+    volume: (select) => choose().volume(select),
+  };
+}
+
+/** Tails the local ingester, or every ingester of a shared ring. */
+export function createTailSource(
+  local: LocalIngester | undefined,
+  { rings, peers }: Cluster,
+): Follow {
+  if (local !== undefined && !rings.isShared) {
+    const { tailers } = local.ingester;
+    return (tenant, matchers) => tailers.follow(tenant, matchers);
+  }
+  return tailIngesters({ ring: rings.ring("ingester"), peers, clock: runtime.clock });
+}

@@ -1,0 +1,216 @@
+/**
+ * Tests the responses that Loki members get in a mixed cluster. Expected shards and hashes were
+ * recorded from Loki.
+ */
+import assert from "node:assert/strict";
+import { readdir, readFile, rm } from "node:fs/promises";
+import { test } from "node:test";
+import { gunzipSync } from "node:zlib";
+import { callServerStream, callUnary } from "../../../core/cluster/rpc/call.ts";
+import { asTenant, MERGING, OUR_QUERIER } from "../../../core/cluster/rpc/call-metadata.ts";
+import { INDEX_GATEWAY, QUERIER } from "../../../core/cluster/rpc/methods.ts";
+import { msToNs } from "../../../core/model/time.ts";
+import type { RpcPeer } from "../../../core/ports/rpc.ts";
+import { inProcessCluster } from "../../testing/in-process-cluster.ts";
+import { pushLines } from "../../testing/process.ts";
+
+const AS_LOKI = asTenant("fake");
+const AS_LOKITS = asTenant("fake", { metadata: { [OUR_QUERIER]: MERGING } });
+const LOGGED_MS = Date.now() - 120_000;
+const MS = { from: LOGGED_MS - 1000, through: LOGGED_MS + 1000 };
+const NS = { start: msToNs(MS.from), end: msToNs(MS.through) };
+const ALL = '{app=~".+"}';
+const SINGLE = { common: { replication_factor: 1 }, compactor: { retention_enabled: false } };
+const BOLT = {
+  ...SINGLE,
+  schema_config: {
+    configs: [
+      {
+        from: "2020-01-01",
+        store: "boltdb-shipper",
+        object_store: "filesystem",
+        schema: "v11",
+        index: { prefix: "index_", period: "24h" },
+      },
+    ],
+  },
+};
+
+function pushTen(url: string, app: string, width = 0): Promise<void> {
+  return pushLines(
+    url,
+    { app },
+    Array.from({ length: 10 }, (_, at) => [
+      msToNs(LOGGED_MS) + BigInt(at),
+      `line ${at} plain`.padEnd(width, "."),
+    ]),
+  );
+}
+
+async function samples(peer: RpcPeer, overrides: object = {}) {
+  const request = { selector: `sum(count_over_time(${ALL}[1h]))`, ...NS, ...overrides };
+  const responses = await Array.fromAsync(
+    callServerStream(peer, QUERIER.samples, request, AS_LOKI),
+  );
+  return responses.flatMap(({ series }) => series.flatMap((one) => one.samples));
+}
+
+async function lineCount(peer: RpcPeer, caller = AS_LOKI, overrides: object = {}): Promise<number> {
+  const responses = await Array.fromAsync(
+    callServerStream(peer, QUERIER.query, { selector: ALL, ...NS, ...overrides }, caller),
+  );
+  return responses.flatMap(({ streams }) => streams.flatMap(({ entries }) => entries)).length;
+}
+
+const flush = (url: string) => fetch(`${url}/flush`, { method: "POST" });
+
+async function findFiles(folder: string, pattern: RegExp): Promise<string[]> {
+  return (await readdir(folder, { recursive: true }))
+    .filter((name) => pattern.test(name))
+    .map((name) => `${folder}/${name}`);
+}
+
+test("with boltdb-shipper, querier, ingester and index gateway shard as Loki does", async () => {
+  const shardByApp = { a: 2, b: 3, c: 2, d: 5, e: 11, f: 3, g: 8, h: 1 };
+  await using cluster = await inProcessCluster(["all"], BOLT);
+  const url = await cluster.start("all", { target: "all,index-gateway" });
+  const peer = cluster.dial("all");
+  for (const app of Object.keys(shardByApp)) await pushTen(url, app);
+  await flush(url);
+  for (let index = 0; index < 16; index++) {
+    const shard = `${index}_of_16`;
+    const expected = Object.entries(shardByApp)
+      .filter(([, own]) => own === index)
+      .map(([app]) => app);
+    const get = async (path: string, params: Record<string, string>) =>
+      (
+        await fetch(
+          `${url}/loki/api/v1/${path}?${new URLSearchParams({ ...params, shards: shard })}`,
+        )
+      ).text();
+    const apps = (json: string) =>
+      Array.from(json.matchAll(/"(?:app|value)":"(\w)"/g), ([, app]) => app).sort();
+    const responses = [
+      await get("query", { query: `count_over_time(${ALL}[30m])` }),
+      await get("series", { "match[]": ALL }),
+      JSON.stringify(await callUnary(peer, QUERIER.series, { ...NS, shards: [shard] }, AS_LOKI)),
+      JSON.stringify(
+        await callUnary(
+          peer,
+          INDEX_GATEWAY.series,
+          { ...MS, matchers: `{app=~".+", __cortex_shard__="${shard}"}` },
+          AS_LOKI,
+        ),
+      ),
+    ];
+    for (const response of responses) assert.deepEqual(apps(response), expected, response);
+    assert.equal((await samples(peer, { shards: [shard] })).length, 10 * expected.length);
+  }
+});
+
+test("samples are hashed as by the release that compatibility names", async () => {
+  const lineOnly = 8664174787276302308n;
+  const withLabels = 15556455501041674668n;
+  for (const [compatibility, hash] of [
+    ["3.5.8", lineOnly],
+    ["3.6", withLabels],
+    ["3", withLabels],
+  ] as const) {
+    await using cluster = await inProcessCluster(["write"], { ...SINGLE, compatibility });
+    await pushTen(await cluster.start("write"), "a");
+    const [first] = await samples(cluster.dial("write"), { plan: Uint8Array.of(1) });
+    assert.equal(first?.hash, hash, compatibility);
+  }
+});
+
+for (const [index, settings, copy] of [
+  ["tsdb", SINGLE, /^index\/multitenant\/index_\d+\/.+\.tsdb$/],
+  ["boltdb-shipper", BOLT, /^[\w-]+\/index_\d+\/\d+$/],
+] as const) {
+  test(`an uploaded ${index} file stays on disk for Loki, and is not uploaded again`, async () => {
+    await using cluster = await inProcessCluster(["write"], settings);
+    const url = await cluster.start("write");
+    await pushTen(url, "a");
+    await flush(url);
+    await cluster.stop("write");
+    const inBucket = () => findFiles(`${cluster.folder}/store/index`, /\.gz$/);
+    const [stored] = await inBucket();
+    const content = gunzipSync(await readFile(stored!));
+    await rm(stored!);
+    await cluster.start("write");
+    const [kept] = await findFiles(`${cluster.folder}/write`, copy);
+    assert.deepEqual(await readFile(kept!), content);
+    assert.deepEqual(await inBucket(), []);
+  });
+}
+
+test("Loki's queriers get labels and sizes of chunks just stored, and from target=all their lines", async () => {
+  await using cluster = await inProcessCluster(["write"], SINGLE);
+  const assertIndexed = async () => {
+    const peer = cluster.dial("write");
+    const request = { matchers: ALL, ...MS, limit: 10 };
+    assert.deepEqual(await callUnary(peer, QUERIER.stats, request, AS_LOKI), {
+      streams: 1,
+      chunks: 1,
+      bytes: 10240,
+      entries: 10,
+    });
+    assert.deepEqual((await callUnary(peer, QUERIER.volume, request, AS_LOKI)).volumes, [
+      { name: '{app="a"}', volume: 10240 },
+    ]);
+    assert.deepEqual((await callUnary(peer, QUERIER.volume, request, AS_LOKITS)).volumes, []);
+    assert.deepEqual((await callUnary(peer, QUERIER.label, NS, AS_LOKI)).values, ["app"]);
+    assert.deepEqual(
+      (await callUnary(peer, QUERIER.label, { ...NS, name: "app", values: true }, AS_LOKI)).values,
+      ["a"],
+    );
+  };
+  const restart = async (target: string) => {
+    await cluster.stop("write");
+    await rm(`${cluster.folder}/write/wal`, { recursive: true });
+    return await cluster.start("write", { target });
+  };
+  const first = await cluster.start("write");
+  await pushTen(first, "a", 1000);
+  await flush(first);
+  await assertIndexed();
+  await restart("write");
+  assert.equal(await lineCount(cluster.dial("write")), 0);
+  await assertIndexed();
+
+  const url = await restart("all");
+  const peer = cluster.dial("write");
+  assert.equal(await lineCount(peer), 10);
+  assert.equal((await samples(peer)).length, 10);
+  assert.equal(await lineCount(peer, AS_LOKITS), 0);
+  assert.equal(
+    await lineCount(peer, AS_LOKI, { deletes: [{ selector: '{app="a"} |= "line 3"', ...NS }] }),
+    9,
+  );
+
+  await assert.rejects(lineCount(peer, AS_LOKI, { selector: "{" }));
+  const metrics = await (await fetch(`${url}/metrics`)).text();
+  const query = 'loki_request_duration_seconds_count{method="gRPC",route="/logproto.Querier/Query"';
+  assert.ok(metrics.includes(`${query},status_code="success",ws="false"} 3\n`));
+  assert.ok(metrics.includes(`${query},status_code="400",ws="false"} 1\n`));
+  assert.match(metrics, /^loki_objstore_bucket_operations_total\{operation="get"\} [1-9]/m);
+  assert.match(metrics, /^loki_objstore_bucket_operation_failures_total\{operation="get"\} 0$/m);
+});
+
+test("a frontend shards tsdb periods only, since it cannot choose the count for boltdb-shipper", async () => {
+  for (const [settings, isSharded] of [
+    [SINGLE, true],
+    [BOLT, false],
+  ] as const) {
+    await using cluster = await inProcessCluster(["all", "query-frontend"], settings);
+    const querier = await cluster.start("all", { frontend_worker: { frontend_address: "" } });
+    await pushTen(querier, "a", 1000);
+    const url = await cluster.start("query-frontend", {
+      frontend: { downstream_url: querier },
+      limits_config: { tsdb_max_bytes_per_shard: "4KB" },
+    });
+    const query = new URLSearchParams({ query: `sum(count_over_time(${ALL}[5m]))` });
+    const { data } = JSON.parse(await (await fetch(`${url}/loki/api/v1/query?${query}`)).text());
+    assert.deepEqual([data.result[0].value[1], data.stats.summary.shards > 0], ["10", isSharded]);
+  }
+});

@@ -1,0 +1,67 @@
+/**
+ * Offloads block compression to other threads, which saves the push thread about a third of its
+ * work.
+ */
+
+import { compressBeside, compressBlock } from "../../../adapters/runtime/bun/codecs.ts";
+import { takeSharedCopy } from "../../../core/lib/bytes/buffer-pool.ts";
+import { release } from "../../../core/lib/bytes/release.ts";
+import { type Codecs, ENCODINGS, type Encoding } from "../../../core/ports/codecs.ts";
+import { compressInBackground } from "../../platform/background.ts";
+
+/** A smaller block is faster to compress than to send to a thread. */
+const OFFLOAD_BYTES_MIN = 64 << 10;
+/** The limit on offloaded blocks in flight. Beyond it, the caller compresses inline. */
+const PENDING_MAX = 32;
+
+/** Other encodings are too fast to gain from offloading. */
+const SLOW_ENCODINGS: ReadonlySet<Encoding> = new Set([
+  ENCODINGS.gzip,
+  ENCODINGS.flate,
+  ENCODINGS.zstd,
+]);
+
+export function createCompactorCodecs(codecs: Codecs): Codecs {
+  return withOffload(codecs, (encoding, bytes, hard) =>
+    SLOW_ENCODINGS.has(encoding) ? compressInBackground(encoding, bytes, hard) : undefined,
+  );
+}
+
+/**
+ * The runtime's thread pool also writes the WAL, so slow (`hard`) compression is not sent to it.
+ */
+export function createIngesterCodecs(codecs: Codecs): Codecs {
+  const compress: Codecs["compress"] = (encoding, bytes, options) =>
+    (options?.hard ? undefined : compressBlock(encoding, bytes)) ??
+    codecs.compress(encoding, bytes, options);
+  return withOffload({ ...codecs, compress }, (encoding, bytes, hard) =>
+    hard ? undefined : compressBeside(encoding, bytes)?.then(moveToShared),
+  );
+}
+
+/** Returns undefined if the block must be compressed inline. */
+type Offload = (
+  encoding: Encoding,
+  bytes: Uint8Array,
+  hard: boolean,
+) => Promise<Uint8Array> | undefined;
+
+function withOffload(codecs: Codecs, offload: Offload): Codecs {
+  let pending = 0;
+  return {
+    ...codecs,
+    compress: (encoding, bytes, { hard = false } = {}) => {
+      const shouldOffload = bytes.length >= OFFLOAD_BYTES_MIN && pending < PENDING_MAX;
+      const compressed = shouldOffload ? offload(encoding, bytes, hard) : undefined;
+      if (compressed === undefined) return codecs.compress(encoding, bytes, { hard });
+      pending++;
+      return compressed.finally(() => pending--);
+    },
+  };
+}
+
+function moveToShared(bytes: Uint8Array): Uint8Array {
+  const copy = takeSharedCopy(bytes);
+  if (copy !== bytes) release(bytes);
+  return copy;
+}

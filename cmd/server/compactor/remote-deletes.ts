@@ -1,0 +1,98 @@
+/**
+ * Gets delete requests when the compactor is another process: from the compactor, or else from the
+ * bucket.
+ */
+
+import type { Config } from "../../../core/config/config.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
+import type { GenerationOf } from "../../../core/query/frontend/generation.ts";
+import {
+  compactorByHttp,
+  compactorByRpc,
+  compactorClient,
+} from "../../../core/server/grpc/compactor/compactor-client.ts";
+import type { Metrics } from "../../../core/server/telemetry/metrics.ts";
+import { FilteredSource } from "../../../core/storage/deletes/filtered-source.ts";
+import { systemFetch } from "../../platform/network.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { clusterAuth } from "../auth/cluster-auth.ts";
+import { grpcDialer } from "../cluster/grpc.ts";
+import type { AppSettings } from "../config.ts";
+import { activeDeletes, type Deletes, openBucketRequests } from "./deletes.ts";
+
+/** Returns undefined if no compactor address is configured. */
+async function openCompactorClient(
+  config: Config,
+  { journal, signal }: { readonly journal: Journal; readonly signal: AbortSignal },
+) {
+  const transport = await openCompactorTransport(config, signal);
+  return (
+    transport &&
+    compactorClient({ transport, clock: runtime.clock, search: runtime.search, journal })
+  );
+}
+
+async function openCompactorTransport(config: Config, signal: AbortSignal) {
+  const address = config.text("common.compactor_grpc_address");
+  const url = config.text("common.compactor_address");
+  const { headers } = await clusterAuth(config);
+  const fetchAsMember = (request: Request) => {
+    for (const [name, value] of Object.entries(headers())) request.headers.set(name, value);
+    return systemFetch(request.url, { headers: request.headers, signal: request.signal });
+  };
+  if (address === "") return url === "" ? undefined : compactorByHttp(url, fetchAsMember);
+  const peer = (await grpcDialer(config, "compactor_grpc_client")).connect(address);
+  signal.addEventListener("abort", () => peer.close(), { once: true });
+  return compactorByRpc(peer);
+}
+
+export async function openRemoteDeletes(
+  settings: AppSettings,
+  deps: { readonly journal: Journal; readonly metrics: Metrics; readonly signal: AbortSignal },
+): Promise<Deletes> {
+  const { config } = settings.loaded;
+  const none = { requests: undefined, routes: [], close: async () => {} };
+  if (!config.bool("compactor.retention_enabled")) return { ...none, through: (source) => source };
+  const { journal, metrics: meter } = deps;
+  const filters =
+    (await openCompactorClient(config, deps)) ??
+    activeDeletes(settings, await openBucketRequests(settings, journal), { journal, meter });
+  return {
+    ...none,
+    filters,
+    through: (source) => new FilteredSource(source, filters),
+    generation: (tenants) => filters.generation(tenants),
+  };
+}
+
+/** The part of a frontend's cache keys that changes with delete requests; undefined when retention is off. */
+export async function cacheGeneration(
+  settings: AppSettings,
+  deps: { readonly journal: Journal; readonly meter: Meter; readonly signal: AbortSignal },
+): Promise<GenerationOf | undefined> {
+  const { config } = settings.loaded;
+  const { journal } = deps;
+  if (!config.bool("compactor.retention_enabled")) return undefined;
+  const compactor = await openCompactorClient(config, deps);
+  if (compactor !== undefined) return (tenants) => compactor.generation(tenants);
+  if (!config.bool("query_range.cache_results")) {
+    const caches = ["label", "series", "index_stats", "volume"];
+    if (caches.every((name) => config.isDefaultBelow(`query_range.${name}_results_cache.cache`)))
+      return undefined;
+  }
+  journal.log(
+    "warn",
+    "the frontend needs the object store to keep deleted lines out of its caches",
+    {
+      hint: "set common.compactor_grpc_address to ask the compactor instead",
+    },
+  );
+  const active = activeDeletes(settings, await openBucketRequests(settings, journal), deps);
+  return (tenants) =>
+    active.generation(tenants).catch((err) => {
+      journal.log("warn", "delete requests not read, the results cache is bypassed", { err });
+      // No querier agrees with this generation, so nothing is ever cached under it.
+      return "unknown";
+    });
+}

@@ -1,0 +1,30 @@
+/** Locks the WAL directory for this process. */
+import { mkdir } from "node:fs/promises";
+import { lockFolder } from "../../../adapters/sqlite/folder-lock.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
+import { withKeysInError } from "../../platform/error-keys.ts";
+
+/**
+ * Returns the unlock function. Throws, naming the setting, if the directory cannot be created or is
+ * in use.
+ */
+export async function lockWalFolder(folder: string, journal: Journal): Promise<() => void> {
+  const key = `ingester.wal.dir ${folder}`;
+  await withKeysInError(key, () => mkdir(folder, { recursive: true }));
+  const lock = lockFolder(folder);
+  if (lock === "taken") {
+    throw new Error(
+      `${key} is in use by another lokits: two would take each other's log away; give this one a folder of its own (ingester.wal.dir, or common.path_prefix)`,
+    );
+  }
+  if (lock === "none") {
+    journal.log(
+      "warn",
+      "the folder of the WAL cannot be locked: see to it that no other process uses it",
+      {
+        folder,
+      },
+    );
+  }
+  return lock === "none" ? () => {} : lock.release;
+}

@@ -1,0 +1,87 @@
+/** Proxies a frontend's tail requests to the querier at `frontend.tail_proxy_url`. */
+
+import { AsyncQueue } from "../../../core/lib/concurrency/async-queue.ts";
+import { Unavailable } from "../../../core/model/errors.ts";
+import { ABNORMAL_CLOSURE } from "../../../core/ports/http-server.ts";
+import type { QueryService } from "../../../core/ports/query-service.ts";
+import type { TailBatch, TailEntry } from "../../../core/ports/tail.ts";
+import { readLabels } from "../../../core/query/frontend/read-answer.ts";
+import { TailInterrupted } from "../../../core/server/http/tail-session.ts";
+import { openWebSocket } from "../../platform/network.ts";
+
+type LabelObject = Readonly<Record<string, string>>;
+
+interface Frame {
+  readonly streams?: readonly {
+    readonly stream: LabelObject;
+    readonly values: readonly (readonly [ns: string, line: string, own?: Categories])[];
+  }[];
+  readonly dropped_entries?: readonly {
+    readonly labels: LabelObject;
+    readonly timestamp: string;
+  }[];
+}
+
+interface Categories {
+  readonly structuredMetadata?: LabelObject;
+  readonly parsed?: LabelObject;
+}
+
+export function createTailProxy(
+  base: string,
+  credentials: () => Record<string, string>,
+): QueryService["tail"] {
+  return async function* (tenant, { query, start, limit, delayMs }, signal) {
+    const params = new URLSearchParams({ query, start: `${start}`, limit: `${limit}` });
+    if (delayMs > 0) params.set("delay_for", `${Math.round(delayMs / 1000)}`);
+    const url = `${base.replace(/^http/, "ws").replace(/\/$/, "")}/loki/api/v1/tail?${params}`;
+    const headers = {
+      ...credentials(),
+      "X-Scope-OrgID": tenant,
+      "X-Loki-Response-Encoding-Flags": "categorize-labels",
+    };
+    const socket = await openWebSocket(url, { headers });
+    const frames = new AsyncQueue<TailBatch>();
+    let failure: Error | undefined;
+    let wasOpen = false;
+    socket.onopen = () => {
+      wasOpen = true;
+    };
+    socket.onmessage = ({ data }) => frames.put(decodeFrame(JSON.parse(String(data)) as Frame));
+    socket.onclose = ({ code, reason }) => {
+      const why = reason === "" ? `the querier has closed it with ${code}` : reason;
+      const Failure = wasOpen && code === ABNORMAL_CLOSURE ? TailInterrupted : Unavailable;
+      if (!signal.aborted) failure = new Failure(`tail: ${why}`);
+      frames.end();
+    };
+    const stop = () => socket.close();
+    signal.addEventListener("abort", stop, { once: true });
+    if (signal.aborted) stop();
+    try {
+      yield* frames;
+      if (failure !== undefined) throw failure;
+    } finally {
+      signal.removeEventListener("abort", stop);
+      socket.close();
+    }
+  };
+}
+
+function decodeFrame({ streams = [], dropped_entries: dropped = [] }: Frame): TailBatch {
+  const entries = streams.flatMap(({ stream, values }) =>
+    values.map(([ns, line, categories = {}]): TailEntry => {
+      const { structuredMetadata = {}, parsed = {} } = categories;
+      const labels = readLabels({ ...stream, ...structuredMetadata, ...parsed });
+      const metadata = readLabels(structuredMetadata);
+      const found = readLabels(parsed);
+      return { time: BigInt(ns), line, labels, metadata, parsed: found };
+    }),
+  );
+  if (dropped.length === 0) return { entries };
+  return {
+    entries,
+    dropped: dropped.map(({ labels, timestamp }) => {
+      return { labels: readLabels(labels), time: BigInt(Date.parse(timestamp)) * 1_000_000n };
+    }),
+  };
+}

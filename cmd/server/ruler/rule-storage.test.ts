@@ -1,0 +1,47 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Config } from "../../../core/config/config.ts";
+import type { Value } from "../../../core/config/value.ts";
+import { TEST_KEYS } from "../../../scripts/integration/s3-service.ts";
+import { startS3rver } from "../../../scripts/integration/s3rver.ts";
+import { hasRules, ruleStorageOpener } from "./rule-storage.ts";
+import { dropRulerWithoutStorage } from "./ruler.ts";
+
+function createConfig(keys: Record<string, Value>): Config {
+  return new Config([new Map(Object.entries(keys))]);
+}
+
+test("without rule storage other roles start without the ruler, and the ruler alone fails", () => {
+  const config = createConfig({ "ruler.storage.type": "local" });
+  assert.deepEqual(dropRulerWithoutStorage(["querier", "ruler"], config), ["querier"]);
+  assert.throws(() => dropRulerWithoutStorage(["ruler"], config), /needs a place for rules/);
+});
+
+test("Loki 3's ruler_storage names a bucket and a prefix", async () => {
+  const service = await startS3rver();
+  try {
+    await service.makeBucket("newer");
+    const keys = {
+      access_key_id: TEST_KEYS.accessKeyId,
+      secret_access_key: TEST_KEYS.secretAccessKey,
+    };
+    const s3 = {
+      ...keys,
+      endpoint: new URL(service.endpoint).host,
+      insecure: true,
+      region: "us-east-1",
+      bucket_name: "newer",
+    };
+    const ruler_storage = { backend: "s3", storage_prefix: "loki", s3 };
+    const storage = await ruleStorageOpener(
+      createConfig({ "storage_config.use_thanos_objstore": true, ruler_storage }),
+    )!({});
+    const { signal } = new AbortController();
+    assert.ok("objects" in storage && !(await hasRules(storage, signal)));
+    await storage.objects.put("rules/t/YQ==/YQ==", Uint8Array.of(1));
+    assert.ok(await hasRules(storage, signal));
+    assert.match(await (await fetch(`${service.endpoint}/newer`)).text(), /<Key>loki\/rules\/t\//);
+  } finally {
+    await service.close();
+  }
+});

@@ -1,0 +1,96 @@
+/** Opens the configured rule storage: a folder or a bucket. */
+import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
+import { diskRuleFiles } from "../../../adapters/disk/rule-files.ts";
+import type { Config } from "../../../core/config/config.ts";
+import { KEYS } from "../../../core/config/keys.ts";
+import { olderBlock } from "../../../core/config/object-store.ts";
+import type { Item, Value } from "../../../core/config/value.ts";
+import { parseGoDuration } from "../../../core/lib/go/duration.ts";
+import type { ObjectStore } from "../../../core/ports/object-store.ts";
+import type { RuleFiles } from "../../../core/ports/rules.ts";
+import { prefixedStore } from "../../../core/storage/store/objects/prefixed.ts";
+import type { Told } from "../../stores/remote-opener.ts";
+import { REMOTE_TYPES } from "../../stores/remote-types.ts";
+
+export type RuleStorage =
+  | { readonly files: RuleFiles; readonly isWritable: boolean }
+  | { readonly objects: ObjectStore };
+
+type Opener = (telemetry: Told) => Promise<RuleStorage>;
+
+const BUCKETS = ["s3", "gcs", "azure"];
+
+/** Returns undefined if no supported storage is configured. */
+export function ruleStorageOpener(config: Config): Opener | undefined {
+  const newer = config.bool("storage_config.use_thanos_objstore")
+    ? thanosOpener(config)
+    : undefined;
+  const type = config.text("ruler.storage.type");
+  return (
+    newer ??
+    (type === "local"
+      ? folderOpener(config, config.text("ruler.storage.local.directory"))
+      : bucketOpener(config, type))
+  );
+}
+
+/** Only lists the storage; it reads no rule. */
+export async function hasRules(storage: RuleStorage, signal: AbortSignal): Promise<boolean> {
+  if ("files" in storage) return (await storage.files.tenants()).length > 0;
+  // Lists objects rather than prefixes: some S3-compatible stores omit a prefix that has only
+  // prefixes below it.
+  for await (const _ of storage.objects.list("rules/", { signal })) return true;
+  return false;
+}
+
+/** Loki 3.x's block, whose keys are those of `storage_config.object_store`. */
+function thanosOpener(config: Config): Opener | undefined {
+  const read = (path: string) => {
+    const configured = path
+      .split(".")
+      .reduce<Value | undefined>(
+        (block, key) => (block as Item | undefined)?.[key],
+        config.value("ruler_storage"),
+      );
+    const key = KEYS.get(`storage_config.object_store.${path}`);
+    return configured && key?.type === "duration"
+      ? parseGoDuration(String(configured))
+      : (configured ?? key?.initial);
+  };
+  const text = (path: string) => String(read(path) ?? "");
+  const backend = text("backend") || "filesystem";
+  const prefix = text("storage_prefix");
+  if (backend === "local") return folderOpener(config, text("local.directory"));
+  if (backend === "filesystem" && text("filesystem.dir") !== "") {
+    return async () => ({ objects: new DiskObjectStore(`${text("filesystem.dir")}/${prefix}`) });
+  }
+  return bucketOpener(config, backend, {
+    prefix,
+    keys: olderBlock(backend, (name) => read(`${backend}.${name}`)),
+  });
+}
+
+function folderOpener(config: Config, directory: string): Opener | undefined {
+  if (directory === "") return undefined;
+  return async () => ({
+    files: diskRuleFiles(directory),
+    isWritable: config.bool("ruler.storage.local.writable"),
+  });
+}
+
+function bucketOpener(
+  config: Config,
+  type: string,
+  { prefix = "", keys = {} as Item } = {},
+): Opener | undefined {
+  if (!BUCKETS.includes(type)) return undefined;
+  return async (telemetry) => {
+    const opener = await REMOTE_TYPES.find(({ names }) => names.includes(type))!.load();
+    const read = (key: string) => {
+      const own = `ruler.storage.${type}.${key}`;
+      return keys[key] ?? (KEYS.has(own) ? config.value(own) : undefined);
+    };
+    const { objects } = await opener.bySettings(read, telemetry);
+    return { objects: prefix === "" ? objects : prefixedStore(objects, `${prefix}/`) };
+  };
+}

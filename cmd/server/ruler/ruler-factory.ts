@@ -1,0 +1,162 @@
+/** Builds the ruler with its stores, senders and query runner. This file is loaded lazily. */
+import { join } from "node:path";
+import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
+import { PeerPool, POOL_CHECKS } from "../../../core/cluster/rpc/peer-pool.ts";
+import { releaseOf } from "../../../core/config/compatibility.ts";
+import type { Config } from "../../../core/config/config.ts";
+import type { Tenant } from "../../../core/model/tenant.ts";
+import type { Journal } from "../../../core/ports/logger.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
+import type { QueryService } from "../../../core/ports/query-service.ts";
+import type { RuleApi } from "../../../core/ports/rules.ts";
+import { createRuleApi } from "../../../core/ruler/api.ts";
+import type { RunQuery } from "../../../core/ruler/evaluation/queries.ts";
+import { buildRulesResponse, collectStatus } from "../../../core/ruler/peer-status.ts";
+import { createRemoteQuerier } from "../../../core/ruler/remote-queries.ts";
+import { Ruler, type RulerDeps } from "../../../core/ruler/ruler.ts";
+import {
+  createTenantSettingsLookup,
+  rulerSettings,
+  type TenantRulerSettings,
+} from "../../../core/ruler/settings.ts";
+import { BucketRuleStore } from "../../../core/ruler/store/bucket.ts";
+import { FolderRuleStore } from "../../../core/ruler/store/folder.ts";
+import { addressLookup } from "../../platform/address-lookup.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { grpcDialer } from "../cluster/grpc.ts";
+import type { Rings } from "../cluster/rings.ts";
+import type { AppSettings } from "../config.ts";
+import type { RuleStorage } from "./rule-storage.ts";
+import { rulerNetwork } from "./ruler-network.ts";
+
+export interface RulerWiringDeps {
+  /** Undefined if a frontend evaluates the queries. */
+  readonly querier: QueryService | undefined;
+  readonly deletes?: RulerDeps["deletes"];
+  readonly rings: Rings;
+  readonly journal: Journal;
+  readonly meter: Meter;
+  /** Ends queries and connections. */
+  readonly signal: AbortSignal;
+}
+
+export interface RunningRuler {
+  readonly ruler: Ruler;
+  readonly api: RuleApi;
+  listRules(
+    tenant: Tenant,
+    request: Parameters<typeof buildRulesResponse>[2],
+  ): ReturnType<typeof buildRulesResponse>;
+}
+
+export async function makeRuler(
+  { loaded, limits, storage }: AppSettings,
+  ruleStorage: RuleStorage,
+  deps: RulerWiringDeps,
+): Promise<RunningRuler> {
+  const { config } = loaded;
+  const { journal, rings } = deps;
+  const store =
+    "files" in ruleStorage
+      ? new FolderRuleStore(ruleStorage.files, ruleStorage)
+      : new BucketRuleStore(ruleStorage.objects);
+  const getTenantSettings = createTenantSettingsLookup(loaded, {
+    overridesOf: (tenant) => limits.overrides.limits.get(tenant),
+    journal,
+  });
+  const member = rings.lifecyclers().get("ruler");
+  const sharding = member && {
+    ring: rings.ring("ruler"),
+    self: member.id,
+    isByRule: config.text("ruler.sharding_algo") === "by-rule",
+    sizeOf: (tenant: Tenant) => getTenantSettings(tenant).shardSize,
+    peers: await openPeerPool(config, "ruler.ruler_client", deps),
+  };
+  const prefix = loaded.isSet("ruler.wal.dir") ? "" : config.text("common.path_prefix");
+  const ruler = new Ruler({
+    ...rulerNetwork(),
+    store,
+    getTenantSettings,
+    sharding,
+    journal,
+    deletes: deps.deletes,
+    settings: rulerSettings(config),
+    meter: releaseOf(config) === "3" ? deps.meter : withCortexPrefix(deps.meter),
+    runQuery: await createQueryRunner(config, getTenantSettings, deps),
+    objects: storage.stores.at(-1)!.objects,
+    disk: new DiskObjectStore(join(prefix, config.text("ruler.wal.dir"), "lokits")),
+  });
+  const status = async (tenant: Tenant, signal: AbortSignal) => {
+    const groups = ruler.status(tenant);
+    return sharding === undefined
+      ? { groups, warnings: [] }
+      : await collectStatus(tenant, groups, { ...sharding, signal });
+  };
+  return {
+    ruler,
+    api: createRuleApi({
+      store,
+      getTenantSettings,
+      status,
+      changed: () => ruler.changed(),
+    }),
+    listRules: (tenant, request) => buildRulesResponse(tenant, ruler.status(tenant), request),
+  };
+}
+
+async function createQueryRunner(
+  config: Config,
+  getTenantSettings: (tenant: Tenant) => TenantRulerSettings,
+  deps: RulerWiringDeps,
+): Promise<RunQuery> {
+  const { querier, journal, signal } = deps;
+  const execute: ReturnType<typeof createRemoteQuerier> =
+    querier !== undefined
+      ? // A signal of its own makes each evaluation a separate job for the scheduler.
+        (tenant, request) => querier.prepare([tenant], request).run(AbortSignal.any([signal]))
+      : createRemoteQuerier({
+          getTenantSettings,
+          signal,
+          peers: await openPeerPool(config, "ruler.evaluation.query_frontend", deps),
+          frontends: addressLookup(config.text("ruler.evaluation.query_frontend.address"), journal),
+        });
+  const logsStats = config.bool("ruler.query_stats_enabled");
+  return async (user, request) => {
+    const { query } = request;
+    const { result, warnings, stats } = await execute(user, request);
+    if (warnings.length > 0)
+      journal.log("warn", "a rule's answer is not whole", { user, query, warning: warnings[0] });
+    if (logsStats)
+      journal.log("info", "query stats", {
+        component: "ruler",
+        user,
+        query,
+        seconds: stats.execMs / 1000,
+      });
+    return result;
+  };
+}
+
+async function openPeerPool(
+  config: Config,
+  client: string,
+  { signal }: RulerWiringDeps,
+): Promise<PeerPool> {
+  const peers = new PeerPool({
+    dialer: await grpcDialer(config, client),
+    clock: runtime.clock,
+    ...POOL_CHECKS,
+  });
+  void peers.run(signal);
+  return peers;
+}
+
+/** Loki 2.9 dashboards expect the `cortex_` prefix on all metrics except those of remote write. */
+function withCortexPrefix(meter: Meter): Meter {
+  const older = (name: string) => name.replace(/^loki_(?!ruler_wal)/, "cortex_");
+  return {
+    count: (name, ...rest) => meter.count(older(name), ...rest),
+    gauge: (name, ...rest) => meter.gauge(older(name), ...rest),
+    observe: (name, ...rest) => meter.observe(older(name), ...rest),
+  };
+}

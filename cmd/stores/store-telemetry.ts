@@ -1,0 +1,26 @@
+/** Connects an object store client to the request metrics and the logger. */
+import type { ObserveRequest, Operation } from "../../core/storage/objstore/caller.ts";
+import type { RemoteWorld } from "../../core/storage/objstore/open.ts";
+import type { Told } from "./remote-opener.ts";
+
+/** The operation names in Loki's metrics. */
+const OPERATIONS: Readonly<Record<Operation, string>> = {
+  get: "GetObject",
+  put: "PutObject",
+  delete: "DeleteObject",
+  list: "List",
+};
+
+/** `kind` is in the name of the metric: `loki_s3_request_duration_seconds`. */
+export function createStoreTelemetry(
+  kind: "s3" | "gcs" | "azure_blob",
+  { meter, journal }: Told,
+): Pick<RemoteWorld, "observe" | "journal"> {
+  const prefix = kind === "s3" ? "S3." : "";
+  const observe: ObserveRequest = (operation, status, ms) =>
+    meter?.observe(`loki_${kind}_request_duration_seconds`, ms / 1000, {
+      operation: prefix + OPERATIONS[operation],
+      status_code: String(status),
+    });
+  return { observe, ...(journal && { journal }) };
+}

@@ -1,0 +1,26 @@
+/** The gRPC metadata that identifies a call's tenant and the kind of querier. */
+import { BadRequest } from "../../model/errors.ts";
+import { literalTenant, type Tenant } from "../../model/tenant.ts";
+import type { CallOptions, ServerCallContext } from "../../ports/rpc.ts";
+
+const TENANT = "x-scope-orgid";
+
+/** Throws BadRequest (401) if the call has no tenant. */
+export function getCallTenant({ metadata }: ServerCallContext): Tenant {
+  const id = metadata[TENANT];
+  if (id === undefined) throw new BadRequest("no org id", { status: 401 });
+  return literalTenant(id);
+}
+
+export function asTenant(tenant: string, options: CallOptions = {}): CallOptions {
+  return { ...options, metadata: { ...options.metadata, [TENANT]: tenant } };
+}
+
+/** The metadata key that marks a lokits querier. Loki's ingesters ignore it. */
+export const OUR_QUERIER = "x-lokits-querier";
+/** The key's value for a querier that sorts and deduplicates lines itself. */
+export const MERGING = "merging";
+
+export function isOurQuerier({ metadata }: ServerCallContext): boolean {
+  return OUR_QUERIER in metadata;
+}

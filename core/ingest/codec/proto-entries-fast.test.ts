@@ -1,0 +1,69 @@
+/** Compares the fast path for entries with the general decoder. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ProtoWriter } from "../../lib/bytes/proto.ts";
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import type { Block } from "../../model/block.ts";
+import { Random } from "../../sim/random.ts";
+import { message } from "../distributor/testing/bodies.ts";
+import { decodeProto } from "./decode-proto.ts";
+import { readEntriesFast } from "./proto-entries-fast.ts";
+import { RowsBuilder } from "./rows-builder.ts";
+
+function encodeEntry(seconds: number, nanos: number, lineSize: number): Uint8Array {
+  const time = new ProtoWriter().int64(1, BigInt(seconds));
+  if (nanos > 0) time.int64(2, BigInt(nanos));
+  return new ProtoWriter().message(1, time).string(2, "x".repeat(lineSize)).take();
+}
+
+const firstRow = ({ rows, times, text, starts, ends }: Block) =>
+  rows === 0 ? undefined : [times[0], fromUtf8(text, starts[0], ends[0])];
+
+function decodeFast(entry: Uint8Array) {
+  const body = message(2, entry);
+  const rows = new RowsBuilder(1);
+  const at = readEntriesFast(body, 0, body.length, rows);
+  assert.equal(at, rows.rows === 0 ? 0 : body.length);
+  return firstRow(rows.take(body));
+}
+
+/** A leading unknown field disables the fast path. */
+function decodeGeneral(entry: Uint8Array) {
+  const body = message(1, message(2, Uint8Array.of(0x78, 0, ...entry)));
+  return firstRow(decodeProto(body)[0]!.rows);
+}
+
+test("the fast path handles only current timestamps and lines up to 16 kB", () => {
+  for (const nanos of [0, 1, 128, 999_999_999])
+    for (const size of [1, 110, 127, 128, 16_000]) {
+      const want = [1_800_000_000n * 1_000_000_000n + BigInt(nanos), "x".repeat(size)];
+      assert.deepEqual(decodeFast(encodeEntry(1_800_000_000, nanos, size)), want);
+    }
+  const others = [
+    [5, 0, 9],
+    [2 ** 31, 0, 9],
+    [-1, 0, 9],
+    [1.8e9, 1e9, 9],
+    [1.8e9, 1, 17_000],
+  ] as const;
+  for (const [seconds, nanos, size] of others)
+    assert.equal(decodeFast(encodeEntry(seconds, nanos, size)), undefined);
+});
+
+test("the fast path skips a mutated entry or agrees with the general decoder", () => {
+  const random = new Random(9);
+  let handled = 0;
+  for (let round = 0; round < 5000; round++) {
+    const whole = encodeEntry(
+      random.int(1e9, 2e9),
+      random.int(0, 2 ** random.int(0, 30)),
+      random.int(1, 200),
+    );
+    const entry = whole.with(random.int(0, Math.min(18, whole.length)), random.int(0, 256));
+    const read = decodeFast(entry);
+    if (read === undefined) continue;
+    handled++;
+    assert.deepEqual(read, decodeGeneral(entry), `round ${round}`);
+  }
+  assert.ok(handled > 500, `${handled} were usual`);
+});

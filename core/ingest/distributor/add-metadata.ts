@@ -1,0 +1,128 @@
+/** Merges discovered structured metadata with the metadata that the client sent. */
+import { endsStep, type Steps } from "../../lib/concurrency/steps.ts";
+import type { Block, MetadataColumn } from "../../model/block.ts";
+import { PairList } from "../codec/pair-list.ts";
+
+type Pair = readonly [name: string, value: string];
+
+/** Returns the value that the client sent under a name for the current row. */
+export type MetadataLookup = (name: string) => string | undefined;
+
+/** Adds the pairs from `find` to each row, replacing the client's pairs of the same name. */
+export function* addMetadata(
+  block: Block,
+  find: (row: number, lookup: MetadataLookup) => readonly Pair[],
+): Steps<Block> {
+  const clientPairs = new ClientPairs(block.metadata);
+  const symbols = [...(block.metadata?.symbols ?? [])];
+  const indexes = new Map<string, number>();
+  const symbol = (text: string) => {
+    let index = indexes.get(text);
+    if (index === undefined) indexes.set(text, (index = symbols.push(text) - 1));
+    return index;
+  };
+  const pairs = new PairList(clientPairs.count + block.rows);
+  const firsts = new Uint32Array(block.rows + 1);
+  const lookup: MetadataLookup = (name) => clientPairs.get(name);
+  for (let row = 0; row < block.rows; row++) {
+    clientPairs.seekRow(row);
+    const found = find(row, lookup);
+    for (let at = 0; at < found.length; at++) clientPairs.omit(found[at]![0]);
+    clientPairs.copyTo(pairs);
+    for (let at = 0; at < found.length; at++)
+      pairs.add(symbol(found[at]![0]), symbol(found[at]![1]));
+    firsts[row + 1] = pairs.count;
+    if (endsStep(row)) yield;
+  }
+  if (pairs.count === 0) return block;
+  return { ...block, metadata: { symbols, firsts, pairs: pairs.from(0) } };
+}
+
+const NO_METADATA: MetadataColumn = {
+  symbols: [],
+  firsts: new Uint32Array(0),
+  pairs: new Uint32Array(0),
+};
+
+/**
+ * Looks up the client's pairs by name, one row at a time. Rows must be visited in ascending order.
+ */
+class ClientPairs {
+  readonly #column: MetadataColumn;
+  /**
+   * Name IDs start at 1. They differ from symbols because several symbols may have the same text.
+   */
+  readonly #byName = new Map<string, number>();
+  readonly #bySymbol: Uint32Array;
+  /** For each name ID, its first pair in the last row that had it, or -1 if omitted. */
+  readonly #pairByName = [-1];
+  #first = 0;
+  #end = 0;
+
+  constructor(column = NO_METADATA) {
+    this.#column = column;
+    this.#bySymbol = new Uint32Array(column.symbols.length);
+  }
+
+  /** The number of pairs in all rows. */
+  get count(): number {
+    return this.#column.pairs.length / 2;
+  }
+
+  seekRow(row: number): void {
+    const { firsts, pairs } = this.#column;
+    if (row >= firsts.length) return;
+    this.#first = firsts[row]!;
+    this.#end = firsts[row + 1]!;
+    for (let pair = this.#end - 1; pair >= this.#first; pair--)
+      this.#pairByName[this.#nameId(pairs[2 * pair]!)] = pair;
+  }
+
+  get(name: string): string | undefined {
+    const { symbols, pairs } = this.#column;
+    const pair = this.#pairByName[this.#byName.get(name) ?? 0]!;
+    return pair < this.#first ? undefined : symbols[pairs[2 * pair + 1]!];
+  }
+
+  omit(name: string): void {
+    this.#pairByName[this.#byName.get(name) ?? 0] = -1;
+  }
+
+  copyTo(list: PairList): void {
+    const { pairs } = this.#column;
+    for (let pair = this.#first; pair < this.#end; pair++) {
+      const name = pairs[2 * pair]!;
+      if (this.#pairByName[this.#nameId(name)]! >= 0) list.add(name, pairs[2 * pair + 1]!);
+    }
+  }
+
+  #nameId(symbol: number): number {
+    const known = this.#bySymbol[symbol] ?? 0;
+    if (known > 0) return known;
+    const name = this.#column.symbols[symbol] ?? "";
+    const number = this.#byName.get(name) ?? this.#pairByName.push(-1) - 1;
+    this.#byName.set(name, number);
+    this.#bySymbol[symbol] = number;
+    return number;
+  }
+}
+
+/** Adds one pair to each row of a block without metadata. It assumes few distinct values. */
+export function* withOnePair(
+  block: Block,
+  name: string,
+  find: (row: number) => string,
+): Steps<Block> {
+  if (block.rows === 0) return block;
+  const symbols = [name];
+  const firsts = new Uint32Array(block.rows + 1);
+  const pairs = new Uint32Array(2 * block.rows);
+  for (let row = 0; row < block.rows; row++) {
+    const value = find(row);
+    const known = symbols.indexOf(value);
+    pairs[2 * row + 1] = known >= 0 ? known : symbols.push(value) - 1;
+    firsts[row + 1] = row + 1;
+    if (endsStep(row)) yield;
+  }
+  return { ...block, metadata: { symbols, firsts, pairs } };
+}

@@ -1,0 +1,55 @@
+/**
+ * Consumers iterate over all symbols of a stream. With one table for the whole push, 5,000 streams
+ * of 20 lines with trace IDs would take gigabytes.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { utf8 } from "../../lib/bytes/text.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
+import type { Block } from "../../model/block.ts";
+import { getRowPairs, pairsToStrings } from "../../storage/chunk/entry-equality.ts";
+import { decodeProto } from "../codec/decode-proto.ts";
+import { encodePush } from "../codec/encode-proto.ts";
+import { decodeJson } from "./testing/bodies.ts";
+import { shardByTime } from "./time-shards.ts";
+
+const HOUR_MS = 3_600_000;
+
+/** Lines are an hour apart, and each line's trace ID equals its text. */
+function createStreams(streams: number, lines: number) {
+  const jsonStream = (stream: number) => ({
+    stream: { app: `${stream}` },
+    values: Array.from({ length: lines }, (_, line) => [
+      `${(line + 1) * HOUR_MS}000000`,
+      `${stream}-${line}`,
+      { "trace.id": `${stream}-${line}`, zone: "a" },
+    ]),
+  });
+  const body = { streams: Array.from({ length: streams }, (_, stream) => jsonStream(stream)) };
+  return decodeJson(utf8(JSON.stringify(body))).map((raw) => ({
+    ...raw,
+    labels: createLabels({}),
+  }));
+}
+
+function assertOwnSymbols({ rows, text, starts, ends, metadata }: Block): void {
+  assert.equal(metadata!.symbols.length, 3 + rows);
+  for (let row = 0; row < rows; row++) {
+    const line = new TextDecoder().decode(text.subarray(starts[row], ends[row]));
+    assert.deepEqual(pairsToStrings(getRowPairs(metadata, row)), ["trace_id", line, "zone", "a"]);
+  }
+}
+
+test("a stream of a push has its own symbols and no others, from JSON and from protobuf", () => {
+  const streams = createStreams(30, 4);
+  for (const { rows } of [...streams, ...decodeProto(encodePush(streams))]) assertOwnSymbols(rows);
+});
+
+test("each time shard of a stream has only its own symbols", () => {
+  const shards = shardByTime(createStreams(1, 30)[0]!, {
+    recentMs: 99 * HOUR_MS,
+    lengthMs: 2 * HOUR_MS,
+  });
+  assert.equal(shards.length, 16);
+  for (const { rows } of shards) assertOwnSymbols(rows);
+});

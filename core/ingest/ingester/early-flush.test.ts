@@ -1,0 +1,70 @@
+/** Full chunks do not wait for the next check when they take much memory. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { portableCodecs } from "../../lib/compress/codecs.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { SIM_SCHEMA } from "../../sim/schema.ts";
+import { Ingester } from "./ingester.ts";
+import { IngesterLifecycle } from "./lifecycle.ts";
+import { DEFAULT_INGESTER } from "./settings.ts";
+
+const LINE = 1000;
+
+test("full chunks are flushed early at the memory threshold, or at a lower one after a delay", async () => {
+  const clock = new SimClock();
+  let stored = 0;
+  let uploads = 0;
+  const sink = {
+    put: async () => void stored++,
+    uploadIndex: async () => void uploads++,
+  };
+  const ingester = new Ingester({
+    settings: {
+      ...DEFAULT_INGESTER,
+      chunkEncoding: "none",
+      chunkBlockSize: 4 * LINE,
+      chunkTargetSize: 20 * LINE,
+      fullChunksBytes: 100 * LINE,
+      indexUploadBytes: 50 * LINE,
+    },
+    schema: SIM_SCHEMA,
+    limits: { of: () => DEFAULT_LIMITS },
+    codecs: portableCodecs,
+    clock,
+    journal: NOOP_LOGGER,
+    meter: NOOP_METER,
+  });
+  const lifecycle = new IngesterLifecycle(ingester, sink, undefined);
+  await lifecycle.start();
+  const labels = createLabels({ app: "x" });
+  const chunks = () => [...ingester.instance(SINGLE_TENANT).streams()][0]!.chunks.length;
+  const push = async (from: number) => {
+    const text = new Uint8Array(LINE).fill(65);
+    const times = BigInt64Array.of(clock.now() + BigInt(from));
+    const rows = { rows: 1, times, text, starts: Uint32Array.of(0), ends: Uint32Array.of(LINE) };
+    await ingester.push(SINGLE_TENANT, [{ labels, labelText: printLabels(labels), rows }]);
+  };
+
+  for (let row = 0; row < 90; row++) await push(row);
+  await clock.advance(1);
+  assert.deepEqual([stored, uploads], [0, 0]);
+  for (let row = 90; row < 130; row++) await push(row);
+  // Advances only enough for the sweep's yields.
+  await clock.advance(1);
+  assert.ok(stored >= 5, `${stored} chunks are stored`);
+  assert.ok(uploads > 0);
+  assert.ok(chunks() <= 3, `${chunks()} chunks are in memory`);
+  const before = stored;
+  for (let row = 130; row < 170; row++) await push(row);
+  await clock.advance(2000);
+  assert.equal(stored, before);
+  await push(170);
+  await clock.advance(1);
+  assert.ok(stored > before);
+  await lifecycle.stop({ flush: true });
+});

@@ -1,0 +1,82 @@
+/** The flush policy: selects full, idle and old chunks, least recently updated first. */
+import type { Pacer } from "../../lib/concurrency/pacer.ts";
+import { NS_PER_MS } from "../../model/time.ts";
+import type { Ingester } from "./ingester.ts";
+import type { Instance } from "./instance.ts";
+import type { MemChunk, Stream } from "./stream.ts";
+
+export type FlushReason = "full" | "idle" | "max_age" | "forced";
+
+export interface DueStream {
+  readonly instance: Instance;
+  readonly stream: Stream;
+}
+
+/** Returns why a chunk should be flushed now, or undefined. */
+export function flushReason(
+  { settings, clock }: Ingester["deps"],
+  chunk: MemChunk,
+  force: boolean,
+): FlushReason | undefined {
+  if (chunk.flushedMs !== undefined || chunk.builder.rows === 0) return undefined;
+  if (force) return "forced";
+  if (chunk.closed) return "full";
+  if (clock.nowMs() - chunk.lastUpdatedMs > settings.chunkIdlePeriodMs) return "idle";
+  const { minTime, maxTime } = chunk.builder.bounds();
+  if (maxTime - minTime > BigInt(settings.maxChunkAgeMs) * NS_PER_MS) return "max_age";
+  return undefined;
+}
+
+/** Returns the streams with chunks to flush, and calls `empty` for those without chunks. */
+export async function findStreamsToFlush(
+  ingester: Ingester,
+  { force, pacer, empty }: { force: boolean; pacer: Pacer; empty: (stream: DueStream) => void },
+): Promise<DueStream[]> {
+  const due: (DueStream & { sinceMs: number })[] = [];
+  for (const instance of ingester.instances()) {
+    for (const stream of instance.streams()) {
+      if (stream.chunks.length === 0) empty({ instance, stream });
+      const chunk = stream.chunks.find((one) => flushReason(ingester.deps, one, force));
+      if (chunk !== undefined) due.push({ instance, stream, sinceMs: chunk.lastUpdatedMs });
+      await pacer.step();
+    }
+  }
+  return due.sort((a, b) => a.sinceMs - b.sinceMs);
+}
+
+/**
+ * Splits streams into batches of about the given limits. After each, the index can be uploaded and
+ * memory freed.
+ */
+export function* splitFlushBatches(
+  due: readonly DueStream[],
+  { size, bytes }: { size: number; bytes: number },
+): Generator<readonly DueStream[]> {
+  let first = 0;
+  let batchBytes = 0;
+  for (const [index, stream] of due.entries()) {
+    batchBytes += unflushedBytes(stream);
+    if (index + 1 - first < size && batchBytes < bytes) continue;
+    yield due.slice(first, index + 1);
+    [first, batchBytes] = [index + 1, 0];
+  }
+  if (first < due.length) yield due.slice(first);
+}
+
+/** Returns the compressed bytes of the unflushed chunks. */
+function unflushedBytes({ stream }: DueStream): number {
+  let size = 0;
+  for (const chunk of stream.chunks) size += unstoredSize(chunk);
+  return size;
+}
+
+/** A stream's chunks are flushed one at a time, so the largest determines the memory needed. */
+export function largestChunk({ stream }: DueStream): number {
+  let size = 0;
+  for (const chunk of stream.chunks) size = Math.max(size, unstoredSize(chunk));
+  return size;
+}
+
+function unstoredSize({ builder, flushedMs }: MemChunk): number {
+  return flushedMs === undefined ? builder.compressedSize : 0;
+}

@@ -1,0 +1,164 @@
+/** Tests flush order, batching and yielding with very many streams. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { utf8 } from "../../lib/bytes/text.ts";
+import { portableCodecs } from "../../lib/compress/codecs.ts";
+import { createLabels, labelValue, printLabels } from "../../lib/labels/labels.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { SimDisk } from "../../sim/disk.ts";
+import { SIM_SCHEMA } from "../../sim/schema.ts";
+import type { ChunkSink } from "../../storage/store/sink.ts";
+import { Ingester } from "./ingester.ts";
+import { IngesterLifecycle } from "./lifecycle.ts";
+import { DEFAULT_INGESTER } from "./settings.ts";
+
+const STREAMS = 5000;
+
+const READS_PER_MS = 50;
+
+/** Each clock read advances time, and yields are counted. */
+class BusyClock extends SimClock {
+  yields = 0;
+  /** The longest time without a yield. */
+  longestMs = 0;
+  #reads = 0;
+  #readsAtYield = 0;
+
+  override ticksMs(): number {
+    this.#reads++;
+    this.longestMs = Math.max(this.longestMs, (this.#reads - this.#readsAtYield) / READS_PER_MS);
+    return this.#reads / READS_PER_MS;
+  }
+
+  /** Counts from now on. */
+  begin(): void {
+    this.yields = 0;
+    this.longestMs = 0;
+    this.#readsAtYield = this.#reads;
+  }
+
+  override sleep(ms: number, signal?: AbortSignal): Promise<void> {
+    if (ms > 0) return super.sleep(ms, signal);
+    this.yields++;
+    this.#readsAtYield = this.#reads;
+    return Promise.resolve();
+  }
+}
+
+async function setup(clock: SimClock, sink: ChunkSink, disk?: SimDisk) {
+  const ingester = new Ingester({
+    settings: { ...DEFAULT_INGESTER, chunkEncoding: "none" },
+    schema: SIM_SCHEMA,
+    limits: { of: () => DEFAULT_LIMITS },
+    codecs: portableCodecs,
+    clock,
+    journal: NOOP_LOGGER,
+    meter: NOOP_METER,
+  });
+  const lifecycle = new IngesterLifecycle(ingester, sink, disk);
+  await lifecycle.start();
+  const push = async (streams: readonly number[]) => {
+    const text = utf8("a line");
+    await ingester.push(
+      SINGLE_TENANT,
+      streams.map((number) => {
+        const labels = createLabels({ number: String(number) });
+        const rows = {
+          rows: 1,
+          times: BigInt64Array.of(clock.now()),
+          text,
+          starts: Uint32Array.of(0),
+          ends: Uint32Array.of(text.length),
+        };
+        return { labels, labelText: printLabels(labels), rows };
+      }),
+    );
+  };
+  const count = () => ingester.find(SINGLE_TENANT)?.streamCount ?? 0;
+  return { life: lifecycle, push, count };
+}
+
+const numbers = (from: number, end: number) =>
+  Array.from({ length: end - from }, (_, index) => from + index);
+
+test("a flush runs in batches, uploading the index and freeing memory after each", async () => {
+  const clock = new SimClock();
+  const events: string[] = [];
+  let stored = 0;
+  const sink = {
+    put: async () => void stored++,
+    uploadIndex: async () => void events.push(`${stored} stored, ${count()} in memory`),
+  };
+  const { life: lifecycle, push, count } = await setup(clock, sink);
+  await push(numbers(0, STREAMS));
+  assert.equal(await lifecycle.flush(1), "done");
+  assert.deepEqual(events, [
+    "2000 stored, 5000 in memory",
+    "4000 stored, 3000 in memory",
+    "5000 stored, 1000 in memory",
+  ]);
+  assert.equal(count(), 0);
+});
+
+test("the least recently updated stream is flushed first", async () => {
+  const clock = new SimClock();
+  const stored: string[] = [];
+  const sink: ChunkSink = {
+    put: async ({ labels }) => void stored.push(labelValue(labels, "number")),
+    uploadIndex: async () => {},
+  };
+  const { life: lifecycle, push } = await setup(clock, sink);
+  await push([1, 2, 3]);
+  await clock.advance(1000);
+  await push([1]);
+  await clock.advance(1000);
+  await push([2, 4]);
+  await lifecycle.flush(1);
+  assert.deepEqual(stored, ["3", "1", "2", "4"]);
+});
+
+test("a slow flush reports its progress and continues", async () => {
+  const clock = new SimClock();
+  let open = () => {};
+  const blocked = new Promise<void>((resolve) => {
+    open = resolve;
+  });
+  let puts = 0;
+  const sink = {
+    put: async () => (++puts > 60 ? await blocked : undefined),
+    uploadIndex: async () => {},
+  };
+  const { life: lifecycle, push, count } = await setup(clock, sink);
+  await push(numbers(0, 100));
+  const progress = lifecycle.flush(10_000);
+  await clock.advance(10_000);
+  assert.deepEqual(await progress, { stored: 60, due: 100 });
+  open();
+  const rest = lifecycle.flush(10_000);
+  await clock.advance(1);
+  assert.equal(await rest, "done");
+  assert.equal(count(), 0);
+});
+
+test("checkpoints and flushes yield every few milliseconds", async () => {
+  for (const work of ["checkpoint", "flush"]) {
+    const clock = new BusyClock();
+    const disk = new SimDisk({ seed: 1 });
+    const { life: lifecycle, push } = await setup(
+      clock,
+      { put: async () => {}, uploadIndex: async () => {} },
+      disk,
+    );
+    await push(numbers(0, STREAMS));
+    clock.begin();
+    if (work === "flush") await lifecycle.flush(1);
+    else await clock.advance(DEFAULT_INGESTER.wal.checkpointDurationMs);
+    assert.ok(clock.yields >= 10, `${work}: ${clock.yields} turns`);
+    assert.ok(clock.longestMs < 10, `${work}: ${clock.longestMs} ms without a turn`);
+  }
+});

@@ -1,0 +1,190 @@
+/**
+ * Tests that a push split into batches yields, but is stored and acknowledged like a single batch.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { portableCodecs } from "../../lib/compress/codecs.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import { Unavailable } from "../../model/errors.ts";
+import type { Limits } from "../../model/limits.ts";
+import type { PushStream } from "../../model/push.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
+import { blockOf } from "../../query/engine/scan/memory-scanner.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { SimDisk } from "../../sim/disk.ts";
+import { SIM_SCHEMA } from "../../sim/schema.ts";
+import { getRowPairs, pairsToStrings } from "../../storage/chunk/entry-equality.ts";
+import { Ingester } from "./ingester.ts";
+import { IngesterLifecycle } from "./lifecycle.ts";
+import { splitPush } from "./push-batches.ts";
+import { DEFAULT_INGESTER } from "./settings.ts";
+
+const ROWS = 40_000;
+const START = new SimClock().now();
+const HOUR = 3_600_000_000_000n;
+
+/** Runs a callback at the push's first yield. */
+class YieldHookClock extends SimClock {
+  onYield: (() => unknown) | undefined;
+
+  override async sleep(ms: number, signal?: AbortSignal): Promise<void> {
+    if (ms > 0) return await super.sleep(ms, signal);
+    const work = this.onYield;
+    this.onYield = undefined;
+    await work?.();
+  }
+}
+
+async function startIngester(disk: SimDisk, limits: Partial<Limits> = {}) {
+  const clock = new YieldHookClock();
+  const ingester = new Ingester({
+    settings: { ...DEFAULT_INGESTER, chunkEncoding: "none", maxReturnedStreamErrors: 3 },
+    schema: SIM_SCHEMA,
+    limits: { of: () => ({ ...DEFAULT_LIMITS, ...limits }) },
+    codecs: portableCodecs,
+    clock,
+    journal: NOOP_LOGGER,
+    meter: NOOP_METER,
+  });
+  const lifecycle = new IngesterLifecycle(
+    ingester,
+    { put: async () => {}, uploadIndex: async () => {} },
+    disk,
+  );
+  await lifecycle.start();
+  return {
+    clock,
+    ingester,
+    life: lifecycle,
+    push: (one: PushStream) => ingester.push(SINGLE_TENANT, [one]),
+  };
+}
+
+/** Each row has a trace id of its own, unless `numberOf` says that it repeats another. */
+function createStream(
+  timeOf = (row: number) => START + BigInt(row),
+  numberOf = (row: number) => row,
+) {
+  const labels = createLabels({ app: "a" });
+  const rows = blockOf(
+    Array.from({ length: ROWS }, (_, row) => ({
+      time: timeOf(row),
+      line: `line ${numberOf(row)}`,
+      metadata: [["trace", `t${numberOf(row)}`] as const],
+    })),
+  );
+  return { labels, labelText: printLabels(labels), rows };
+}
+
+function formatEntries(rows: PushStream["rows"]): string[] {
+  return Array.from({ length: rows.rows }, (_, row) => {
+    const line = fromUtf8(rows.text, rows.starts[row]!, rows.ends[row]!);
+    return `${rows.times[row]} ${line} ${pairsToStrings(getRowPairs(rows.metadata, row))}`;
+  });
+}
+
+async function readEntries(ingester: Ingester): Promise<string[]> {
+  const held: string[][] = [];
+  for (const { chunks } of ingester.find(SINGLE_TENANT)?.streams() ?? [])
+    for (const { builder } of chunks)
+      for (const handle of builder.handles()) held.push(formatEntries(await handle.read()));
+  return held.flat();
+}
+
+test("batches contain every row once, in order, without excess symbols", () => {
+  const pushed = createStream();
+  const slices = [...splitPush([pushed])].flat();
+  assert.equal(slices.length, 3);
+  assert.deepEqual(
+    slices.flatMap(({ rows }) => formatEntries(rows)),
+    formatEntries(pushed.rows),
+  );
+  for (const { rows } of slices) assert.ok(rows.metadata!.symbols.length <= 2 * rows.rows);
+  assert.deepEqual([...splitPush([])], [[]]);
+});
+
+test("a replay has every line once after a checkpoint between batches", async () => {
+  const disk = new SimDisk({ seed: 1 });
+  const { clock, ingester, push } = await startIngester(disk);
+  const pushed = createStream();
+  let countAtYield = 0;
+  clock.onYield = async () => {
+    countAtYield = (await readEntries(ingester)).length;
+    await clock.advance(DEFAULT_INGESTER.wal.checkpointDurationMs);
+  };
+  await push(pushed);
+  assert.ok(countAtYield > 0 && countAtYield < ROWS, `${countAtYield} lines at the first turn`);
+  assert.ok((await disk.list("")).some((name) => name.startsWith("checkpoint.")));
+  assert.deepEqual(
+    await readEntries((await startIngester(disk)).ingester),
+    formatEntries(pushed.rows),
+  );
+});
+
+test("a stream removed by a flush between batches is recreated for the remaining rows", async () => {
+  const disk = new SimDisk({ seed: 1 });
+  const { clock, ingester, life: lifecycle, push } = await startIngester(disk);
+  const pushed = createStream();
+  let stored = 0;
+  clock.onYield = async () => {
+    stored = (await readEntries(ingester)).length;
+    await lifecycle.flush(1);
+  };
+  await push(pushed);
+  const replayed = await readEntries((await startIngester(disk)).ingester);
+  assert.ok(stored > 0 && stored < ROWS);
+  assert.deepEqual(replayed, formatEntries(pushed.rows).slice(stored));
+});
+
+test("a shutdown between batches fails the push with a retryable error", async () => {
+  const { clock, ingester, push } = await startIngester(new SimDisk({ seed: 1 }));
+  clock.onYield = () => ingester.rejectPushes("Ingester is shutting down");
+  await assert.rejects(push(createStream()), Unavailable);
+  assert.ok((await readEntries(ingester)).length < ROWS);
+});
+
+test("the rejections of all batches form one error", async () => {
+  const { push } = await startIngester(new SimDisk({ seed: 1 }));
+  const pushed = createStream(
+    (row) => START + BigInt(row) - (row % 10_000 === 9999 ? 2n * HOUR : 0n),
+  );
+  await assert.rejects(push(pushed), ({ message }: Error) => {
+    assert.equal(message.match(/entry too far behind/g)?.length, 3);
+    assert.deepEqual(message.match(/total ignored: \d+ out of \d+/g), [
+      `total ignored: 4 out of ${ROWS}`,
+    ]);
+    return true;
+  });
+});
+
+test("with sharding on, the rate limit accepts all batches or none", async () => {
+  const shardStreams = { ...DEFAULT_LIMITS.shardStreams, enabled: true };
+  // The lines have 389 kB.
+  for (const [burst, lines] of [
+    [300_000, 0],
+    [400_000, ROWS],
+  ] as const) {
+    const limits = { shardStreams, perStreamRateLimit: 1, perStreamRateLimitBurst: burst };
+    const { ingester, push } = await startIngester(new SimDisk({ seed: 1 }), limits);
+    const status = await push(createStream()).then(
+      () => 204,
+      ({ status }) => status,
+    );
+    assert.deepEqual(
+      [status, (await readEntries(ingester)).length],
+      [lines > 0 ? 204 : 429, lines],
+    );
+  }
+});
+
+test("a duplicate at a batch boundary is dropped", async () => {
+  const { ingester, push } = await startIngester(new SimDisk({ seed: 1 }));
+  const threefold = (row: number) => Math.floor(row / 3);
+  await push(createStream((row) => START + BigInt(threefold(row)), threefold));
+  const [stream] = ingester.find(SINGLE_TENANT)!.streams();
+  assert.equal(stream!.entryCount, Math.ceil(ROWS / 3));
+});

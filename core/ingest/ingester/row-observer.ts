@@ -1,0 +1,53 @@
+/**
+ * Passes pushed rows to the pattern detector. It yields regularly, since detection takes longer
+ * than the rest of a push.
+ */
+
+import { Pacer } from "../../lib/concurrency/pacer.ts";
+import type { Block, StreamId } from "../../model/block.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { sliceRows } from "../../storage/chunk/replicas.ts";
+import type { EntriesToLog } from "../../storage/wal/record.ts";
+
+/**
+ * `accepted` is undefined if all rows were accepted. The bytes are valid only until the push ends.
+ */
+export type ObserveRows = (
+  tenant: Tenant,
+  stream: StreamId,
+  rows: Block,
+  accepted: Uint32Array | undefined,
+) => void;
+
+interface ObservedBatch {
+  readonly tenant: Tenant;
+  /** The stream of each group. */
+  readonly logged: readonly StreamId[];
+  readonly groups: readonly Pick<EntriesToLog, "rows" | "selection">[];
+}
+
+/** Rows between two checks of the time slice. */
+const ROWS_PER_SLICE = 4096;
+
+export async function observeAll(
+  observe: ObserveRows,
+  { tenant, logged, groups }: ObservedBatch,
+  clock: Clock,
+): Promise<void> {
+  const pacer = new Pacer(clock, undefined, "ingest");
+  for (const [at, { rows, selection }] of groups.entries()) {
+    const count = selection?.length ?? rows.rows;
+    for (let first = 0; first < count; first += ROWS_PER_SLICE) {
+      const end = Math.min(count, first + ROWS_PER_SLICE);
+      const isAll = selection !== undefined || count <= ROWS_PER_SLICE;
+      observe(
+        tenant,
+        logged[at]!,
+        isAll ? rows : sliceRows(rows, first, end),
+        selection?.subarray(first, end),
+      );
+      await pacer.step();
+    }
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * Frees space on the WAL's disk. When the disk is nearly full or a write finds it full, everything
+ * is flushed so that the WAL can be emptied.
+ *
+ * A full disk may have no space for a checkpoint. Segments are then removed without one, but only
+ * while every line in memory is indexed. A crash midway replays some stored lines, which queries
+ * deduplicate.
+ */
+import type { WalDisk } from "../../ports/wal-disk.ts";
+import { measureWalSize } from "../../storage/wal/disk-usage.ts";
+import type { WalWriter } from "../../storage/wal/writer.ts";
+import type { Flusher } from "./flush.ts";
+import type { Ingester } from "./ingester.ts";
+
+export const DISK_CHECK_MS = 5000;
+/** The delay after a failed attempt, for example when the store shares the disk. */
+const RETRY_DELAY_MS = 10_000;
+
+export interface WalDiskMonitorDeps {
+  readonly ingester: Ingester;
+  readonly flusher: Flusher;
+  readonly disk: WalDisk;
+  readonly wal: WalWriter;
+  readonly checkpoint: () => Promise<void>;
+}
+
+export class WalDiskMonitor {
+  readonly #deps: WalDiskMonitorDeps;
+  #attempt: Promise<void> | undefined;
+  #pausedUntilMs = 0;
+
+  constructor(deps: WalDiskMonitorDeps) {
+    this.#deps = deps;
+  }
+
+  /** Frees space if usage exceeds the threshold and the WAL is larger than the free space. */
+  async check(): Promise<void> {
+    const { ingester, disk } = this.#deps;
+    const { diskFullThreshold: threshold } = ingester.deps.settings.wal;
+    const space = threshold > 0 ? await disk.space() : undefined;
+    if (space === undefined || space.free > (1 - threshold) * space.total) return;
+    // Emptying a small WAL does not help when other files fill the disk.
+    if ((await measureWalSize(disk)) > space.free) await this.freeSpace();
+  }
+
+  /** Resolves when the running attempt, if any, has stopped writing to the disk. */
+  get idle(): Promise<void> {
+    return this.#attempt ?? Promise.resolve();
+  }
+
+  /** Resolves when the attempt is over; never rejects. */
+  freeSpace(): Promise<void> {
+    const { clock, journal } = this.#deps.ingester.deps;
+    if (this.#attempt === undefined && clock.ticksMs() >= this.#pausedUntilMs) {
+      journal.log(
+        "warn",
+        "the disk of the WAL is nearly full: what is in memory goes to the store",
+      );
+      this.#attempt = this.#flushAndTruncate()
+        .catch((error) => {
+          this.#pausedUntilMs = clock.ticksMs() + RETRY_DELAY_MS;
+          journal.log("error", "no room could be made for the WAL", { err: error });
+        })
+        .finally(() => {
+          this.#attempt = undefined;
+        });
+    }
+    return this.idle;
+  }
+
+  async #flushAndTruncate(): Promise<void> {
+    const { ingester, flusher, wal, checkpoint } = this.#deps;
+    await flusher.sweep({ force: true });
+    const isCleared = wal.failing && (await wal.clear(() => ingester.prepareWalReset()));
+    if (!isCleared) await checkpoint();
+    ingester.deps.journal.log("info", "the WAL has room again");
+  }
+}

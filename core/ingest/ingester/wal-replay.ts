@@ -1,0 +1,183 @@
+/**
+ * Replays the WAL into memory: the checkpoint, then later pushes, skipping entries whose counter
+ * the stream has seen. A chunk marked as flushed is restored too, since its index may be lost and
+ * storing it again is harmless.
+ */
+
+import { Corrupt } from "../../model/errors.ts";
+import { storedTenant, type Tenant } from "../../model/tenant.ts";
+import { nsToMs } from "../../model/time.ts";
+import { ENCODINGS } from "../../ports/codecs.ts";
+import { ChunkBuilder } from "../../storage/chunk/builder.ts";
+import type { CheckpointChunk, CheckpointSeries } from "../../storage/wal/checkpoint-record.ts";
+import type { EntriesRecord, SeriesRecord, WalRecord } from "../../storage/wal/record.ts";
+import { appendRows, lateWindow } from "./append.ts";
+import type { Flusher } from "./flush.ts";
+import type { Ingester } from "./ingester.ts";
+import type { MemChunk, Stream } from "./stream.ts";
+
+/** The replayed bytes between memory checks. */
+const MEMORY_CHECK_BYTES = 8 << 20;
+
+export interface Recovered {
+  readonly entries: number;
+  /** Groups that the checkpoint had already. */
+  readonly known: number;
+  /** Groups of streams that had left memory, and so were in the store, when the checkpoint was made. */
+  readonly unknown: number;
+}
+
+export class Recovery {
+  readonly #ingester: Ingester;
+  readonly #flusher: Flusher | undefined;
+  readonly #refs = new Map<Tenant, Map<bigint, Stream>>();
+  readonly #seenSeries = new Set<Stream>();
+  #entries = 0;
+  #known = 0;
+  #unknown = 0;
+  #bytesSinceCheck = 0;
+
+  /** With a flusher, memory is held below the setting's ceiling by storing what has been replayed. */
+  constructor(ingester: Ingester, flusher: Flusher | undefined) {
+    this.#ingester = ingester;
+    this.#flusher = flusher;
+  }
+
+  /** Applies one WAL record. Throws Corrupt if it is invalid. */
+  visit(record: WalRecord): void | Promise<void> {
+    switch (record.kind) {
+      case "checkpoint":
+        this.#checkpoint(record);
+        break;
+      case "series":
+        this.#series(record);
+        break;
+      case "entries":
+        this.#append(record);
+        break;
+    }
+    if (this.#bytesSinceCheck > MEMORY_CHECK_BYTES) return this.#flushIfNearCeiling();
+  }
+
+  done(): Recovered {
+    return { entries: this.#entries, known: this.#known, unknown: this.#unknown };
+  }
+
+  #checkpoint(record: CheckpointSeries): void {
+    const stream = this.#restore(record.tenant, record.labels, record.fingerprint);
+    for (const chunk of record.chunks) {
+      const restored = this.#chunk(chunk);
+      stream.chunks.push(restored);
+      this.#entries += restored.builder.rows;
+      this.#bytesSinceCheck += chunk.data.length + chunk.head.length;
+    }
+    stream.summary = undefined;
+    stream.entryCount = Number(record.entryCt);
+    stream.highestTime = record.highestTs;
+    stream.lastTime = record.to;
+    stream.lastLine = record.lastLine.slice();
+    this.#ingester.instance(requireTenant(record.tenant)).raiseCounter(stream.entryCount);
+  }
+
+  #chunk({ data, head, lastUpdated, closed }: CheckpointChunk): MemChunk {
+    const { settings, codecs } = this.#ingester.deps;
+    const builder = ChunkBuilder.fromCheckpoint(
+      { data, head },
+      {
+        encoding: ENCODINGS[settings.chunkEncoding],
+        blockSize: settings.chunkBlockSize,
+        targetSize: settings.chunkTargetSize,
+        codecs,
+      },
+    );
+    return {
+      builder,
+      lastUpdatedMs: nsToMs(lastUpdated),
+      closed,
+      flushedMs: undefined,
+      indexed: false,
+    };
+  }
+
+  #series({ tenant, series }: SeriesRecord): void {
+    for (const { ref, labels } of series) {
+      const stream = this.#restore(tenant, labels, ref);
+      // A second series record means that the stream was removed and recreated. Loki then restarts
+      // its counter, so the following entries are new. (lokits keeps counting; see Instance.)
+      if (this.#seenSeries.has(stream)) stream.entryCount = 0;
+      else this.#seenSeries.add(stream);
+    }
+  }
+
+  #append({ tenant, groups }: EntriesRecord): void {
+    const instance = this.#ingester.instance(requireTenant(tenant));
+    const refs = this.#refs.get(instance.tenant);
+    for (const { ref, counter, rows } of groups) {
+      const stream = refs?.get(ref);
+      if (stream === undefined) {
+        this.#unknown++;
+      } else if (counter > 0 && counter <= stream.entryCount) {
+        this.#known++;
+      } else {
+        const appended = appendRows(stream, rows, {
+          ordered: false,
+          pushRate: undefined,
+          nowMs: this.#ingester.deps.clock.nowMs(),
+          window: lateWindow(this.#ingester.deps.settings),
+          acceptsLate: true,
+          rate: undefined,
+          listedErrorsMax: 0,
+          newChunk: this.#ingester.chunkFactory,
+        });
+        this.#entries += appended.count;
+        this.#bytesSinceCheck += rows.text.length;
+        stream.entryCount = Math.max(stream.entryCount, counter);
+        instance.raiseCounter(stream.entryCount);
+      }
+    }
+  }
+
+  #restore(tenantId: string, labels: Stream["labels"], ref: bigint): Stream {
+    if (labels.length === 0) throw new Corrupt(`stream ${ref} of tenant ${tenantId} has no labels`);
+    const instance = this.#ingester.instance(requireTenant(tenantId));
+    const stream = instance.restore(labels, ref);
+    let refs = this.#refs.get(instance.tenant);
+    if (refs === undefined) this.#refs.set(instance.tenant, (refs = new Map()));
+    refs.set(ref, stream);
+    return stream;
+  }
+
+  /** Stores what is in memory when it nears the ceiling. */
+  async #flushIfNearCeiling(): Promise<void> {
+    this.#bytesSinceCheck = 0;
+    const { replayMemoryCeiling: ceiling } = this.#ingester.deps.settings.wal;
+    if (this.#flusher === undefined || ceiling <= 0) return;
+    let bytes = 0;
+    for (const instance of this.#ingester.instances()) {
+      for (const stream of instance.streams()) {
+        for (const { builder } of stream.chunks) bytes += builder.memoryBytes;
+      }
+    }
+    this.#ingester.deps.meter.gauge("loki_ingester_wal_bytes_in_use", bytes);
+    if (bytes < ceiling * 0.9) return;
+    this.#ingester.deps.journal.log("info", "replay reached its memory ceiling, flushing", {
+      bytes,
+      ceiling,
+    });
+    const { meter } = this.#ingester.deps;
+    meter.gauge("loki_ingester_wal_replay_flushing", 1);
+    try {
+      // Later records still refer to the streams, so only chunks are released.
+      await this.#flusher.sweep({ force: true, keepStreams: true });
+    } finally {
+      meter.gauge("loki_ingester_wal_replay_flushing", 0);
+    }
+  }
+}
+
+/** A log that Loki left may have a tenant that no folder can be named after: its records are skipped. */
+function requireTenant(id: string): Tenant {
+  const tenant = storedTenant(id);
+  if (tenant === undefined) throw new Corrupt(`tenant ID ${JSON.stringify(id)} cannot be stored`);
+  return tenant;
+}

@@ -1,0 +1,136 @@
+/** Tests that a querier sees each line exactly once at every stage of a flush. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { PUSHER } from "../../cluster/rpc/methods.ts";
+import { decodeProto } from "../../ingest/codec/decode-proto.ts";
+import { Flusher } from "../../ingest/ingester/flush.ts";
+import { portableSearch } from "../../lib/bytes/search.ts";
+import { portableCodecs } from "../../lib/compress/codecs.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Select } from "../../ports/log-source.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { SCHEMA_V13, TestIngesters } from "../../server/grpc/testing/ingesters.ts";
+import { MemoryObjectStore } from "../../sim/store.ts";
+import { Bucket } from "../../storage/store/bucket.ts";
+import { withNamedChunks } from "../../storage/store/chunks/named-chunks.ts";
+import { UploadedChunks } from "../../storage/store/index/uploaded-chunks.ts";
+import { Buckets } from "../../storage/store/objects/buckets.ts";
+import { Querier } from "../engine/service.ts";
+import { StreamCache } from "./stream-cache.ts";
+
+const START = 1_700_000_000_000_000_000n;
+const SECOND = 1_000_000_000n;
+const LINES = 40;
+
+/**
+ * Creates ingesters and a querier over one store. Ingesters release indexed lines after
+ * `indexSeenMs`. `within` puts the querier in the first ingester's process.
+ */
+async function setup(indexSeenMs: number, { within = false } = {}) {
+  const objects = new MemoryObjectStore();
+  const all: Buckets[] = [];
+  const cluster = new TestIngesters(3, {
+    now: START + 60n * SECOND,
+    settings: { indexSeenMs, indexUploadPeriodMs: 1e9 },
+    stored: (clock) => {
+      all.push(openBuckets(`ingester-${all.length}`, clock));
+      return new UploadedChunks(all.at(-1)!, { clock, schema: SCHEMA_V13 });
+    },
+  });
+  const { clock, source, limits } = cluster;
+  function openBuckets(uploader: string, clock: Clock): Buckets {
+    const location = { objects, form: "plain", indexPrefix: "index/", uploader } as const;
+    const deps = { schema: SCHEMA_V13, limits: { of: () => DEFAULT_LIMITS } };
+    return new Buckets([
+      new Bucket({ ...deps, ...location, codecs: portableCodecs, clock, journal: NOOP_LOGGER }),
+    ]);
+  }
+  const streamCache = new StreamCache();
+  const push = async (number: number) => {
+    const entries = [{ timestamp: START + BigInt(number) * SECOND, line: `line ${number}` }];
+    const stream = { labels: `{app="x", pod="${number % 3}"}`, entries };
+    const [raw] = decodeProto(PUSHER.push.request.encode({ streams: [stream] }));
+    const { labels } = streamCache.fromText(raw!.labelText);
+    const streams = [{ labels, labelText: raw!.labelText, rows: raw!.rows }];
+    for (const { ingester } of cluster.members) await ingester.push(SINGLE_TENANT, streams);
+  };
+  const buckets = within ? all[0]! : openBuckets("querier", clock);
+  const names = (select: Select) => source.chunkNames(select);
+  const store = withNamedChunks({ buckets, index: buckets.source, names });
+  const querier = new Querier({
+    sources: [source, store],
+    limits: { of: () => limits },
+    clock,
+    search: portableSearch,
+  });
+  const found = async () => {
+    const range = { kind: "range", start: START, end: START + 3600n * SECOND } as const;
+    const request = { ...range, stepMs: 60_000, interval: 0n, query: '{app="x"}', limit: 1000 };
+    const prepared = querier.prepare([SINGLE_TENANT], { ...request, direction: "forward" });
+    const { result, warnings } = await prepared.run(new AbortController().signal);
+    assert.deepEqual(warnings, []);
+    assert.equal(result.kind, "streams");
+    return result.streams.reduce((sum, { entries }) => sum + entries.length, 0);
+  };
+  const counted = async () => {
+    const matchers = [{ name: "app", op: "=", value: "x" } as const];
+    const request = { matchers, start: START, end: START + 3600n * SECOND };
+    return await querier.indexStats([SINGLE_TENANT], request, new AbortController().signal);
+  };
+  const flushers = cluster.members.map(({ ingester, stored }) => new Flusher(ingester, stored!));
+  const forEachFlusher = async (step: (flusher: Flusher) => Promise<unknown>) => {
+    for (const flusher of flushers) await step(flusher);
+  };
+  // Creates the index folder first, so that the querier can cache its listing.
+  await push(0);
+  await clock.advance(31 * 60_000);
+  await forEachFlusher((flusher) => flusher.sweep({ force: true }));
+  await clock.advance(31 * 60_000);
+  for (let number = 1; number < LINES; number++) await push(number);
+  return { clock, found, counted, all: forEachFlusher, members: cluster.members };
+}
+
+for (const [what, indexSeenMs] of [
+  ["ours, which keep lines until others see the index", 130_000],
+  ["Loki's, which do not", 0],
+] as const) {
+  test(`no line is missing during a flush: ${what}`, async () => {
+    const { clock, found, all, members } = await setup(indexSeenMs);
+    assert.equal(await found(), LINES, "in memory");
+    await clock.advance(31 * 60_000);
+    await all((flusher) => flusher.sweep());
+    assert.equal(await found(), LINES, "stored, no index yet");
+    await all((flusher) => flusher.uploadIndex());
+    assert.equal(await found(), LINES, "the index is there, the querier's listing is old");
+    await all((flusher) => flusher.sweep());
+    assert.equal(await found(), LINES, "memory has let go of them, or not");
+    for (let seconds = 20; seconds < 1500; seconds += 20) {
+      await clock.advance(20_000);
+      await all((flusher) => flusher.sweep());
+      assert.equal(await found(), LINES, `${seconds} s later`);
+    }
+    for (const { ingester } of members) {
+      assert.equal(ingester.find(SINGLE_TENANT)?.index.size, 0, "memory is empty in the end");
+    }
+  });
+}
+
+for (const within of [false, true]) {
+  test(`sizes count a line once on its way to the store${within ? ", also in one process" : ""}`, async () => {
+    const { clock, counted, all } = await setup(130_000, { within });
+    const assertCount = async (when: string) =>
+      assert.equal((await counted()).entries, LINES, when);
+    await assertCount("in memory");
+    await clock.advance(31 * 60_000);
+    await all((flusher) => flusher.sweep());
+    await assertCount("stored, no index yet");
+    await all((flusher) => flusher.uploadIndex());
+    for (let seconds = 0; seconds < 200; seconds += 20) {
+      await clock.advance(20_000);
+      await assertCount(`${seconds} s after the upload`);
+      await all((flusher) => flusher.sweep());
+    }
+  });
+}

@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { createLabels } from "../../lib/labels/labels.ts";
+import { compileMatcher, matchesAll, printMatchers } from "../../lib/labels/matcher.ts";
+import { planSlices, type SliceBounds } from "./slice-planner.ts";
+
+const SECOND = 1_000_000_000n;
+const streams = ["a.b", "a|b", '"', "\\", "(", "axb", "a", undefined].map((pod, index) => ({
+  labels: createLabels({ app: "x", ...(pod && { pod }) }),
+  fingerprint: BigInt(index),
+}));
+
+const selected = ({ matchers }: SliceBounds) =>
+  streams.filter(({ labels }) => matchesAll(matchers.map(compileMatcher), labels));
+
+/** A byte for each stream and second. */
+const weigh = async (bounds: SliceBounds) =>
+  selected(bounds).length * Number((bounds.through - bounds.from) / SECOND);
+
+for (const charsMax of [1000, 40, 0]) {
+  test(`slices cover each stream's range once, with selectors of at most ${charsMax} characters`, async () => {
+    const fits = ({ matchers }: SliceBounds) => printMatchers(matchers).length - 2 <= charsMax;
+    const whole = { matchers: [], from: 0n, through: 64n * SECOND, streams, bytes: 8 * 64 };
+    const slices = await planSlices(whole, { bytesMax: 64, byStream: true, fits, weigh });
+    assert.deepEqual(
+      slices.map(({ bytes }) => bytes),
+      Array(8).fill(64),
+    );
+    assert.ok(slices.every(fits));
+    for (const slice of slices) assert.deepEqual(slice.streams, selected(slice));
+    assert.equal(
+      slices.every((slice) => slice.streams.length === 1),
+      charsMax === 1000,
+    );
+  });
+}

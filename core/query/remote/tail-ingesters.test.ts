@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { PUSHER } from "../../cluster/rpc/methods.ts";
+import { PeerPool } from "../../cluster/rpc/peer-pool.ts";
+import { decodeProto } from "../../ingest/codec/decode-proto.ts";
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import { TestIngesters } from "../../server/grpc/testing/ingesters.ts";
+import { StreamCache } from "./stream-cache.ts";
+import { tailIngesters } from "./tail-ingesters.ts";
+
+test("a tail deduplicates replicas and connects to an ingester that recovers", async () => {
+  const { members, ring, net, clock, links } = new TestIngesters(3);
+  const dialer = net.dialer("querier");
+  const peers = new PeerPool({ dialer, clock, checkMs: 0, checkTimeoutMs: 0 });
+  const streamCache = new StreamCache();
+  let second = 0;
+  const push = async (line: string, to: readonly number[]) => {
+    const timestamp = clock.now() + BigInt(second++);
+    const streams = [{ labels: '{app="a"}', entries: [{ timestamp, line }] }];
+    const [{ labelText, rows }] = decodeProto(PUSHER.push.request.encode({ streams })) as [
+      ReturnType<typeof decodeProto>[0],
+    ];
+    const { labels } = streamCache.fromText(labelText);
+    for (const member of to) {
+      await members[member]!.ingester.push(SINGLE_TENANT, [{ labels, labelText, rows }]);
+    }
+  };
+  links.set("ingester-2", "refused");
+  const matchers = [{ name: "app", op: "=", value: "a" }] as const;
+  const follower = tailIngesters({ ring, peers, clock })(SINGLE_TENANT, matchers);
+  await clock.advance(10);
+  await push("one", [0, 1, 2]);
+  await push("two", [1, 2]);
+  await clock.advance(10);
+  const lines = () =>
+    follower
+      .take()
+      .rows.flatMap(({ block }) =>
+        Array.from(block.starts, (start, row) => fromUtf8(block.text, start, block.ends[row]!)),
+      )
+      .sort();
+  assert.deepEqual(lines(), ["one", "two"]);
+  links.clear();
+  await clock.advance(5000);
+  await push("three", [2]);
+  await clock.advance(10);
+  assert.deepEqual(lines(), ["three"]);
+  follower.close();
+  await clock.advance(10);
+  assert.equal(members[0]!.ingester.tailers.count(SINGLE_TENANT), 0);
+});

@@ -1,0 +1,80 @@
+/** Tails all ingesters of a ring and removes the replicas' duplicates. */
+
+import { singleMessage } from "../../cluster/rpc/call.ts";
+import { asTenant } from "../../cluster/rpc/call-metadata.ts";
+import { QUERIER } from "../../cluster/rpc/methods.ts";
+import type { Network } from "../../cluster/rpc/quorum.ts";
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { printMatchers } from "../../lib/labels/matcher.ts";
+import type { StreamBlock } from "../../model/block.ts";
+import { SubscriberQueue } from "../../model/subscriber-queue.ts";
+import type { Ring } from "../../ports/ring.ts";
+import { getRowPairs, pairsToStrings } from "../../storage/chunk/entry-equality.ts";
+import { identityOrder, pickRows } from "../../storage/chunk/sort.ts";
+import type { Follow } from "../engine/tail.ts";
+import { decodeResponseStreams } from "./response-streams.ts";
+import { StreamCache } from "./stream-cache.ts";
+
+/** How often new ingesters, and those whose stream has ended, are connected. */
+const RECONNECT_MS = 5000;
+/** How long after one replica another may send the same line. */
+const SEEN_MS = 30_000;
+
+export function tailIngesters({ ring, peers, clock }: Network & { readonly ring: Ring }): Follow {
+  return (tenant, matchers) => {
+    const lines = new SubscriberQueue();
+    const streamCache = new StreamCache();
+    const connected = new Set<string>();
+    const seen = new Map<string, number>();
+    const closing = new AbortController();
+    const { signal } = closing;
+    // Only lines from now on: the past is a separate query.
+    const query = { query: printMatchers(matchers), start: clock.now() };
+
+    async function follow(address: string): Promise<void> {
+      connected.add(address);
+      const request = singleMessage(QUERIER.tail.request.encode(query));
+      const options = asTenant(tenant, { signal });
+      try {
+        for await (const message of peers.at(address).stream(QUERIER.tail.path, request, options)) {
+          for (const sent of decodeResponseStreams(message, streamCache)) {
+            const block = unseenRows(sent, seen, clock.ticksMs());
+            if (block.rows > 0) lines.add({ ...sent, block }, message.length);
+          }
+        }
+      } catch {
+        // The other replicas have its lines.
+      }
+      connected.delete(address);
+    }
+
+    async function maintain(): Promise<void> {
+      while (!signal.aborted) {
+        for (const { address } of ring.healthy("read"))
+          if (!connected.has(address)) void follow(address);
+        await clock.sleep(RECONNECT_MS, signal);
+        const expiredMs = clock.ticksMs() - SEEN_MS;
+        for (const [key, seenMs] of seen) {
+          if (seenMs > expiredMs) break;
+          seen.delete(key);
+        }
+      }
+    }
+
+    void maintain();
+    return Object.assign(lines, { close: () => closing.abort() });
+  };
+}
+
+/** Returns the rows that are not in `seen`, and adds them to it. */
+function unseenRows({ stream, block }: StreamBlock, seen: Map<string, number>, nowMs: number) {
+  const rows = identityOrder(block.rows).filter((row) => {
+    const line = fromUtf8(block.text, block.starts[row]!, block.ends[row]!);
+    const metadata = pairsToStrings(getRowPairs(block.metadata, row)).toSorted();
+    const key = `${block.times[row]} ${stream.fingerprint} ${metadata} ${line}`;
+    if (seen.has(key)) return false;
+    seen.set(key, nowMs);
+    return true;
+  });
+  return rows.length === block.rows ? block : pickRows(block, rows);
+}

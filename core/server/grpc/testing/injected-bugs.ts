@@ -1,0 +1,84 @@
+/** Bugs that can be injected into a simulated cluster to prove that the simulation detects them. */
+import type { GossipCodec } from "../../../cluster/memberlist/key-value-store.ts";
+import type { RingDesc } from "../../../cluster/ring/desc.ts";
+import type { PushStream } from "../../../model/push.ts";
+import type { Pusher } from "../../../ports/pusher.ts";
+import type { ReplicationSet, Ring } from "../../../ports/ring.ts";
+
+export const INJECTED_BUGS = [
+  "one replica is enough",
+  "one answer is enough",
+  "one member is never asked",
+  "a push is answered when it is sent",
+  "nothing is logged",
+  "each replica has times of its own",
+  "a second try has new times",
+  "news of known members is not believed",
+  "there are no heartbeats",
+  "nobody looks for lost members",
+] as const;
+
+export type InjectedBug = (typeof INJECTED_BUGS)[number];
+
+/** Injects the bugs of replica and quorum lookup. */
+export function withRingBug(ring: Ring, bug: InjectedBug | undefined): Ring {
+  const loose = (set: ReplicationSet) => ({ ...set, errorsMax: set.instances.length - 1 });
+  const replicas: Ring["replicas"] = (token, operation) => {
+    const set = ring.replicas(token, operation);
+    return bug === "one replica is enough" ? loose(set) : set;
+  };
+  const everybody: Ring["everybody"] = (operation) => {
+    const set = ring.everybody(operation);
+    if (bug === "one answer is enough") return loose(set);
+    if (bug !== "one member is never asked") return set;
+    return { instances: set.instances.slice(1), errorsMax: set.errorsMax };
+  };
+  return { ...requireAllMembers(ring), replicas, everybody };
+}
+
+/** Wraps a ring so that reads need a response from every member. */
+export function requireAllMembers(ring: Ring): Ring {
+  return {
+    replicas: (token, operation) => ring.replicas(token, operation),
+    everybody: () => ({ instances: ring.instances(), errorsMax: 0 }),
+    healthy: (operation) => ring.healthy(operation),
+    instances: () => ring.instances(),
+    shard: (tenant, size) => ring.shard(tenant, size),
+    watch: (changed) => ring.watch(changed),
+  };
+}
+
+/** Injects the push bugs into the client of the ingester at `index`. */
+export function withPusherBug(pusher: Pusher, bug: InjectedBug | undefined, index: number): Pusher {
+  return {
+    push: async (tenant, streams) => {
+      if (bug === "a push is answered when it is sent") {
+        void pusher.push(tenant, streams).catch(() => {});
+        return;
+      }
+      const isOwn = bug === "each replica has times of its own";
+      await pusher.push(tenant, isOwn ? shiftTimestamps(streams, BigInt(index)) : streams);
+    },
+  };
+}
+
+export function shiftTimestamps(streams: readonly PushStream[], ns: bigint): PushStream[] {
+  return streams.map((stream) => {
+    const times = stream.rows.times.map((time) => time + ns);
+    return { ...stream, rows: { ...stream.rows, times } };
+  });
+}
+
+export function withCodecBug(
+  codec: GossipCodec<RingDesc>,
+  bug: InjectedBug | undefined,
+): GossipCodec<RingDesc> {
+  if (bug !== "news of known members is not believed") return codec;
+  return {
+    ...codec,
+    merge: (current, incoming) => {
+      const fresh = new Map([...incoming].filter(([id]) => !current?.has(id)));
+      return codec.merge(current, fresh);
+    },
+  };
+}
