@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { difference, type Kind } from "../../fixtures/api/compare.ts";
+import { type ComparisonKind, diffRecordings } from "../../fixtures/api/compare.ts";
 import { type CorpusLine, corpus } from "../../fixtures/api/corpus.ts";
-import { whyDifferent } from "../../fixtures/api/differences.ts";
+import { findDifferenceReason } from "../../fixtures/api/differences.ts";
 import { type Recorded, readRecords } from "../../fixtures/api/records.ts";
 import { runCommands } from "../testing/many-commands.ts";
 import { inFolder, lokits, type RunningServer, startServer } from "../testing/process.ts";
@@ -75,7 +75,7 @@ function assertKnownDifferences(
   const different = [...differences].flatMap(([name, text]) =>
     text === undefined ? [] : [{ name, text }],
   );
-  const unknown = different.filter(({ name }) => whyDifferent(file, name) === undefined);
+  const unknown = different.filter(({ name }) => findDifferenceReason(file, name) === undefined);
   assert.deepEqual(
     unknown.map(({ name, text }) => `${name}: ${text}`),
     [],
@@ -102,11 +102,11 @@ test("HTTP methods, paths, parameters, headers and tenants are handled as in Lok
       const { method, path, headers, body } = record;
       const { status, text, headers: got } = await rawRequest(url, record);
       const expected = VERSIONS.flatMap((version) => record[version] ?? []);
-      const kind: Kind = path.includes("/index/volume") ? "volumes" : "exact";
+      const kind: ComparisonKind = path.includes("/index/volume") ? "volumes" : "exact";
       const actual = { status, text, type: got.get("content-type"), location: got.get("location") };
       const more = [auth ? "auth" : "", headers ? JSON.stringify(headers) : "", body ?? ""];
       const name = [method, path, ...more.filter((part) => part !== "")].join(" ");
-      differences.set(name, difference(expected, actual, kind));
+      differences.set(name, diffRecordings(expected, actual, kind));
     }
   }
   await withServer(false, async ({ url }) => {
@@ -171,7 +171,7 @@ test("Logs Drilldown patterns, fields, labels and volumes match Loki's", async (
       const name = `${version} ${method} ${path}?${decodeURIComponent(String(search))}`;
       // The response of either Loki version is acceptable.
       const others = records.filter((other) => isSameRequest(other, record) && other !== record);
-      differences.set(name, difference([record, ...others], actual, chooseComparison(record)));
+      differences.set(name, diffRecordings([record, ...others], actual, chooseComparison(record)));
     }
   });
   assertKnownDifferences("drilldown", differences);
@@ -181,7 +181,7 @@ function isSameRequest(a: DrilldownRecord, b: DrilldownRecord): boolean {
   return a.path === b.path && JSON.stringify(a.params) === JSON.stringify(b.params);
 }
 
-function chooseComparison({ path, params }: DrilldownRecord): Kind {
+function chooseComparison({ path, params }: DrilldownRecord): ComparisonKind {
   if (path.includes("/volume")) return "volumes";
   if (path.includes("patterns")) return "patterns";
   const isLimited = (params["limit"] ?? params["field_limit"]) !== undefined;

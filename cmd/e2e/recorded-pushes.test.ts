@@ -5,9 +5,9 @@ import { loadConfig } from "../../core/config/load.ts";
 import type { Limits } from "../../core/model/limits.ts";
 import { limitsFrom } from "../../core/server/settings/tenant-limits.ts";
 import { PUSH_DIFFERENCES } from "../../fixtures/api/push-differences.ts";
-import { differenceOfPush, type PushRecord } from "../../fixtures/api/pushed.ts";
 import { readRecords } from "../../fixtures/api/records.ts";
-import { Served } from "../../fixtures/http/served.ts";
+import { type PushRecord, replayPush } from "../../fixtures/api/replay-push.ts";
+import { InMemoryServer } from "../../fixtures/http/in-memory-server.ts";
 
 /** The limits of the servers that were recorded. */
 const RECORDED_LIMITS = {
@@ -52,11 +52,11 @@ test("push responses and stored lines match Loki's, except for the listed differ
   const tenants: Record<string, Limits> = {};
   for (const [index, { limits }] of records.entries())
     tenants[`t${index}`] = await loadLimits(limits);
-  const served = await new Served({ tenants, http: { authEnabled: true } }).start();
+  const served = await new InMemoryServer({ tenants, http: { authEnabled: true } }).start();
   const unexpected: string[] = [];
   const differing = new Set<string>();
   for (const [index, record] of records.entries()) {
-    const difference = await differenceOfPush(served, `t${index}`, record);
+    const difference = await replayPush(served, `t${index}`, record);
     if (difference === undefined) continue;
     differing.add(record.name);
     if (!(record.name in PUSH_DIFFERENCES)) unexpected.push(`${record.name}: ${difference}`);

@@ -9,9 +9,9 @@ import fc from "fast-check";
 import { stringify } from "yaml";
 import { until } from "../../adapters/runtime/bun/testing/until.ts";
 import { ConfigError } from "../../core/config/config-error.ts";
-import { KEYS, type Key, keysIn, treeOf } from "../../core/config/keys.ts";
+import type { KeyDefinition } from "../../core/config/key-definition.ts";
+import { buildKeyTree, KEYS, type Key, keysIn } from "../../core/config/keys.ts";
 import { loadConfig } from "../../core/config/load.ts";
-import type { Row } from "../../core/config/row.ts";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 
 const SEED = 20_260_101;
@@ -60,9 +60,9 @@ function buildSecretConfig(next: () => string): { root: Tree; secrets: string[] 
     }
     return undefined;
   };
-  const buildItem = (rows: readonly Row[]): Tree => {
+  const buildItem = (rows: readonly KeyDefinition[]): Tree => {
     const item: Tree = {};
-    for (const key of keysIn(treeOf(rows))) {
+    for (const key of keysIn(buildKeyTree(rows))) {
       const value = secretValue(key);
       if (value !== undefined) setPath(item, key.path, value);
     }

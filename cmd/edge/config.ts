@@ -2,7 +2,7 @@
 import { workerClock as clock } from "../../adapters/runtime/web/clock.ts";
 import { type LoadedConfig, loadConfig } from "../../core/config/load.ts";
 import type { Schema } from "../../core/model/schema.ts";
-import { schemaOf } from "../../core/server/settings/schema-config.ts";
+import { readSchemaConfig } from "../../core/server/settings/schema-config.ts";
 import { type Bindings, readerOf, textOf } from "./bindings.ts";
 
 const NAME = "LOKITS_CONFIG";
@@ -31,5 +31,5 @@ export async function loadEdgeConfig(bindings: Bindings): Promise<EdgeConfig> {
     env: {},
     nowMs: clock.nowMs(),
   });
-  return { loaded, schema: hasSchema ? schemaOf(loaded.config) : undefined };
+  return { loaded, schema: hasSchema ? readSchemaConfig(loaded.config) : undefined };
 }

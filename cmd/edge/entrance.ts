@@ -4,7 +4,7 @@ import { systemRandom } from "../../adapters/runtime/bun/random.ts";
 import { workerClock as clock } from "../../adapters/runtime/web/clock.ts";
 import { webPasswords } from "../../adapters/runtime/web/passwords.ts";
 import type { Config } from "../../core/config/config.ts";
-import { signsIn } from "../../core/config/validate-auth.ts";
+import { hasAuthentication } from "../../core/config/validate-auth.ts";
 import { sha256 } from "../../core/lib/bytes/digest.ts";
 import { toHex } from "../../core/lib/bytes/text.ts";
 import { BadRequest } from "../../core/model/errors.ts";
@@ -13,7 +13,11 @@ import type { Journal } from "../../core/ports/logger.ts";
 import type { Meter } from "../../core/ports/meter.ts";
 import { Authenticator } from "../../core/server/auth/authenticate.ts";
 import { createGrants } from "../../core/server/auth/grants.ts";
-import { type AdminRoutes, type Gate, makeGate } from "../../core/server/http/gate.ts";
+import {
+  type AdminRoutes,
+  type AuthMiddleware,
+  createAuthMiddleware,
+} from "../../core/server/http/auth-middleware.ts";
 import type { TenantSettings } from "../../core/server/http/tenant.ts";
 import { CredentialLoader } from "../server/auth/credentials.ts";
 import { type Bindings, readerOf, textOf } from "./bindings.ts";
@@ -35,10 +39,10 @@ export interface EntranceParts {
 }
 
 /** Throws BadRequest where nobody would be asked who they are and nobody said that this is wanted. */
-export async function openGate(bindings: Bindings, parts: EntranceParts): Promise<Gate> {
+export async function openGate(bindings: Bindings, parts: EntranceParts): Promise<AuthMiddleware> {
   const { config, tenants, journal } = parts;
   const token = textOf(bindings, "LOKITS_TOKEN");
-  const isOpen = token === undefined && !signsIn(config);
+  const isOpen = token === undefined && !hasAuthentication(config);
   if (isOpen && textOf(bindings, "LOKITS_OPEN") !== "true") throw new BadRequest(OPEN);
   if (token !== undefined && token.length < TOKEN_LENGTH_MIN) {
     throw new BadRequest(`LOKITS_TOKEN has ${token.length} characters, want ${TOKEN_LENGTH_MIN}`);
@@ -50,7 +54,7 @@ export async function openGate(bindings: Bindings, parts: EntranceParts): Promis
   const own = token === undefined ? [] : [await everything(token)];
   const salt = toHex(systemRandom.bytes(16));
   const known = { ...settings, tokens: [...settings.tokens, ...own] };
-  return makeGate({
+  return createAuthMiddleware({
     ...(isOpen
       ? {}
       : { signIn: new Authenticator(known, { ...parts, clock, passwords: webPasswords, salt }) }),

@@ -12,10 +12,10 @@ import { inlineExchange } from "../../core/query/engine/exchange/run-task.ts";
 import { shortPages } from "../../core/query/engine/pagination.ts";
 import { Querier } from "../../core/query/engine/service.ts";
 import type { Services } from "../../core/server/http/services.ts";
-import { makeApp } from "../../core/server/routes/app.ts";
+import { createHttpApp } from "../../core/server/routes/app.ts";
 import { deleteRoutes } from "../../core/server/routes/delete-routes.ts";
 import { httpSettings } from "../../core/server/settings/http-settings.ts";
-import { limitsPage } from "../../core/server/settings/limits-page.ts";
+import { createLimitsPage } from "../../core/server/settings/limits-page.ts";
 import { TenantLimits } from "../../core/server/settings/tenant-limits.ts";
 import { createLogger } from "../../core/server/telemetry/logger.ts";
 import { FAMILIES } from "../../core/server/telemetry/metric-families.ts";
@@ -116,7 +116,7 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
       },
       shutdown: async () => false,
     },
-    limitsPage: limitsPage(loaded, tenantLimits),
+    limitsPage: createLimitsPage(loaded, tenantLimits),
     ...(config.bool("page.enabled") && { page: createUiSource(config, journal) }),
     admin: {
       ready: () => ({ ok: true, text: "ready" }),
@@ -138,7 +138,7 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
     services: common,
     settings,
   });
-  const app = makeApp(services, settings, routes);
+  const app = createHttpApp(services, settings, routes);
   return {
     // A platform's own request has headers that cannot be set, as sign-in does with the tenant's.
     fetch: async (request) => await app.fetch(new Request(request)),

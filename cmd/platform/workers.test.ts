@@ -8,12 +8,12 @@ import { inlineExchange } from "../../core/query/engine/exchange/run-task.ts";
 import { sharedTask } from "../../core/query/engine/exchange/shared-task.ts";
 import type { TaskWorkers } from "../../core/query/engine/exchange/tasks.ts";
 import {
-  ask,
+  createLayoutQuerier,
   EPOCH,
   MEMORY,
-  querierOf,
+  runRangeQuery,
   SECOND,
-} from "../../core/server/routes/testing/kept-lines.ts";
+} from "../../core/server/routes/testing/storage-layouts.ts";
 import { Random } from "../../core/sim/random.ts";
 import { program } from "../testing/process.ts";
 import { runtime } from "./runtime.ts";
@@ -60,14 +60,18 @@ test("threads that start in the middle of a query do not change its result", asy
     );
     const flushed = random.int(0, 10);
     const cut = { ...MEMORY, blockSize: 150, targetSize: 400, flushed, twice: random.chance(0.5) };
-    const querier = await querierOf(entries, cut, 300, () => ({
+    const querier = await createLayoutQuerier(entries, cut, 300, () => ({
       width,
       run: (task, signal) => run({ ...task, lineBytes: TASK_BYTES }, signal),
     }));
     const query = QUERIES[seed % QUERIES.length]!;
     const options = { direction: random.pick(["forward", "backward"] as const) };
-    const expected = await ask(await querierOf(entries, MEMORY), query, options);
-    assert.deepEqual(await ask(querier, query, options), expected, `seed ${seed}`);
+    const expected = await runRangeQuery(
+      await createLayoutQuerier(entries, MEMORY),
+      query,
+      options,
+    );
+    assert.deepEqual(await runRangeQuery(querier, query, options), expected, `seed ${seed}`);
     assert.equal(tasks.here, localTasks, `seed ${seed}`);
     assert.ok(tasks.threads > 0, `seed ${seed}`);
   }

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { Config } from "../../core/config/config.ts";
 import { KEYS, type Key, keysBelow } from "../../core/config/keys.ts";
-import { noteWarnings } from "../../core/config/late.ts";
+import { noteWarnings } from "../../core/config/legacy-aliases.ts";
 import { unusedWarnings } from "../../core/config/unused.ts";
 import type { Value } from "../../core/config/value.ts";
 
@@ -101,7 +101,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "cmd/server/query/patterns.ts": {
     pattern_ingester: "enabled max_allowed_line_length max_clusters max_memory retain_for",
   },
-  "core/server/settings/policies.ts": {
+  "core/server/settings/stream-policies.ts": {
     distributor: "default_policy_stream_mappings",
   },
   "cmd/server/cluster/cluster.ts": {
@@ -269,10 +269,10 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "core/config/compatibility.ts": {
     "": "compatibility",
   },
-  "core/config/dynamic.ts": {
+  "core/config/derived-values.ts": {
     storage_config: "index_cache_validity",
   },
-  "core/config/late.ts": {
+  "core/config/legacy-aliases.ts": {
     chunk_store_config: "max_look_back_period",
     "querier.engine": "timeout",
   },
@@ -280,7 +280,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     limits_config: "per_tenant_override_config",
     "": "target",
   },
-  "core/config/object-store.ts": Object.fromEntries([
+  "core/config/thanos-objstore.ts": Object.fromEntries([
     ["storage_config", "use_thanos_objstore"],
     ["storage_config.object_store.named_stores", "s3 filesystem gcs azure"],
     ...["storage_config", "common.storage"].flatMap((block) => [

@@ -12,7 +12,11 @@ import { ENCODINGS, type EncodingName } from "../../core/ports/codecs.ts";
 import type { Level } from "../../core/ports/logger.ts";
 import { httpSettings, type ListenerSettings } from "../../core/server/settings/http-settings.ts";
 import { storeProblem } from "../../core/server/settings/ring-settings.ts";
-import { moveAdvice, schemaOf, unreadOf } from "../../core/server/settings/schema-config.ts";
+import {
+  findUnreadablePeriods,
+  readSchemaConfig,
+  suggestTsdbMigration,
+} from "../../core/server/settings/schema-config.ts";
 import { limitsFrom, TenantLimits } from "../../core/server/settings/tenant-limits.ts";
 import { LISTING_MS } from "../../core/storage/store/index/listings.ts";
 import { describeUnread } from "../../core/storage/store/index/unread-periods.ts";
@@ -131,8 +135,8 @@ export function checkedSettings(loaded: LoadedConfig): CheckedSettings {
   const id = config.text("ingester.lifecycler.id");
   // An unreadable period without an end would be written to, so it is an error rather than a
   // warning.
-  const endedPeriods = unreadOf(config).filter(({ endMs }) => Number.isFinite(endMs));
-  const advice = moveAdvice(config, runtime.clock.nowMs());
+  const endedPeriods = findUnreadablePeriods(config).filter(({ endMs }) => Number.isFinite(endMs));
+  const advice = suggestTsdbMigration(config, runtime.clock.nowMs());
   const isStoreSet = loaded.isSet("ingester.lifecycler.ring.kvstore.store");
   const store = isStoreSet ? storeProblem(config) : undefined;
   const target = loaded.target.split(",").map((name) => name.trim());
@@ -161,7 +165,7 @@ export function checkedSettings(loaded: LoadedConfig): CheckedSettings {
     walDir: config.text("ingester.wal.dir"),
     http: httpSettings(loaded, memoryLimit()),
     ingester: ingesterSettings(loaded),
-    schema: schemaOf(config),
+    schema: readSchemaConfig(config),
     limits: new TenantLimits(loaded, readTextFile),
     limitsReloadMs: config.ms(
       config.text("runtime_config.file") === ""

@@ -7,8 +7,8 @@
 import { readdir, realpath } from "node:fs/promises";
 import { resolve } from "node:path";
 import { undefinedOn } from "../../adapters/disk/files.ts";
+import { DEFAULT_DATA_DIR } from "../../core/config/default-server.ts";
 import type { DataLocation, LoadedConfig } from "../../core/config/load.ts";
-import { DEFAULT_DATA_DIR } from "../../core/config/zero.ts";
 
 export async function locateData(
   dataDir: string,

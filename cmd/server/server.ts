@@ -11,8 +11,8 @@ import type { Tracer } from "../../core/ports/tracer.ts";
 import type { Fetch } from "../../core/query/frontend/http-messages.ts";
 import type { Route } from "../../core/server/http/route.ts";
 import type { Admin, Services } from "../../core/server/http/services.ts";
-import { makeApp } from "../../core/server/routes/app.ts";
-import { limitsPage } from "../../core/server/settings/limits-page.ts";
+import { createHttpApp } from "../../core/server/routes/app.ts";
+import { createLimitsPage } from "../../core/server/settings/limits-page.ts";
 import type { Metrics } from "../../core/server/telemetry/metrics.ts";
 import { runtime } from "../platform/runtime.ts";
 import { createHttpListener } from "./auth/http-listener.ts";
@@ -86,7 +86,7 @@ export async function openServer(
     ...(query && { query }),
     ...(ingester && { ingester: ingesterAdmin(ingester, deps.requestStop) }),
     rings,
-    limitsPage: limitsPage(loaded, limits),
+    limitsPage: createLimitsPage(loaded, limits),
     profiler: bunProfiler(clock),
     commandLine: maskCommandLine(process.argv),
     ...(patterns === undefined ? {} : { patterns }),
@@ -101,12 +101,12 @@ export async function openServer(
     gate: listener.gate,
   };
   const routes = [...(deletes?.routes ?? []), ...deps.retention, ...deps.routes];
-  const web = makeApp(services, settings.http, routes);
+  const web = createHttpApp(services, settings.http, routes);
   const identify = await rpcCallers(config, { isFrontend: deps.frontend !== undefined });
-  const inner = makeApp(services, { ...settings.http, pathPrefix: "" }, routes);
+  const inner = createHttpApp(services, { ...settings.http, pathPrefix: "" }, routes);
   const queued =
     deps.frontend && querier
-      ? makeApp({ ...services, query: querier }, { ...settings.http, pathPrefix: "" })
+      ? createHttpApp({ ...services, query: querier }, { ...settings.http, pathPrefix: "" })
       : inner;
   const listening = await listener.listen(
     {

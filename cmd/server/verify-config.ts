@@ -5,9 +5,9 @@ import { assertTls } from "../../adapters/runtime/bun/tls-front.ts";
 import type { Config } from "../../core/config/config.ts";
 import type { Role } from "../../core/config/targets.ts";
 import { enabledListeners, type ListenerBlock } from "../../core/config/tls.ts";
-import { signsIn } from "../../core/config/validate-auth.ts";
+import { hasAuthentication } from "../../core/config/validate-auth.ts";
 import { NOOP_LOGGER } from "../../core/ports/logger.ts";
-import { ringHome } from "../../core/server/settings/ring-settings.ts";
+import { findRingBackend } from "../../core/server/settings/ring-settings.ts";
 import { withKeysInError } from "../platform/error-keys.ts";
 import { runtime } from "../platform/runtime.ts";
 import { openNamed } from "../stores/named-store.ts";
@@ -66,7 +66,7 @@ async function checkMemberTls(config: Config, roles: readonly Role[]): Promise<v
   if (roles.length === 0 || !sharesRings(config)) return;
   const client = "ingester_client.grpc_client_config";
   await withKeysInError(client, () => clientTls(config, client));
-  if (ringHome(config, "ingester")?.store === "memberlist")
+  if (findRingBackend(config, "ingester")?.store === "memberlist")
     await withKeysInError("memberlist", () => readMemberTls(config));
   if (roles.every((role) => role === "distributor")) return;
   await withKeysInError("server.grpc_tls_config", () => serverTls(config));
@@ -80,7 +80,7 @@ async function checkTls(config: Config, block: ListenerBlock): Promise<void> {
 }
 
 async function checkCredentials(config: Config): Promise<void> {
-  if (!signsIn(config)) return;
+  if (!hasAuthentication(config)) return;
   const files = new CredentialLoader(config, { clock: runtime.clock, journal: NOOP_LOGGER });
   await withKeysInError("auth", () => files.settings(readText));
 }

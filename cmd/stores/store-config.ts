@@ -8,10 +8,10 @@ import { type Journal, NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { type Meter, NOOP_METER } from "../../core/ports/meter.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import {
-  schemaOf,
-  tableNameOf,
-  unreadOf,
-  writtenProblem,
+  findSchemaWriteProblem,
+  findUnreadablePeriods,
+  readSchemaConfig,
+  splitTablePrefix,
 } from "../../core/server/settings/schema-config.ts";
 import type { UnreadPeriod } from "../../core/storage/store/index/unread-periods.ts";
 import type { StoreCalls } from "../../core/storage/store/objects/calls.ts";
@@ -76,9 +76,9 @@ export async function storeOfConfig(
   });
   const usesSegments = config.bool("storage_config.skip_files");
   if (store === undefined) return { ...(await openConfigured(config)), usesSegments };
-  const schema = schemaOf(config);
+  const schema = readSchemaConfig(config);
   const indexPrefix = indexPrefixOf(config, config.items("schema_config.configs").at(-1));
-  const unread = unreadOf(config);
+  const unread = findUnreadablePeriods(config);
   return {
     schema,
     unread,
@@ -90,9 +90,11 @@ export async function storeOfConfig(
 
 /** What of a schema this release has no store for, found without opening one. */
 export function storesProblem(config: Config): string | undefined {
-  const problem = writtenProblem(config, runtime.clock.nowMs());
+  const problem = findSchemaWriteProblem(config, runtime.clock.nowMs());
   if (problem !== undefined) return problem;
-  const names = schemaOf(config).map(({ objectStore }) => namedProblem(config, objectStore));
+  const names = readSchemaConfig(config).map(({ objectStore }) =>
+    namedProblem(config, objectStore),
+  );
   return names.find((problem) => problem !== undefined);
 }
 
@@ -101,7 +103,7 @@ export async function openConfigured(
   config: Config,
   patience: Pick<Told, "triesMax"> = {},
 ): Promise<ConfiguredStore> {
-  const schema = schemaOf(config);
+  const schema = readSchemaConfig(config);
   const problem = storesProblem(config);
   if (problem !== undefined) throw new BadRequest(problem);
   // Stores are open before there is a meter: what nobody counts yet goes nowhere.
@@ -139,7 +141,7 @@ export async function openConfigured(
   const tellTo: ConfiguredStore["tellTo"] = (own) => {
     ({ meter, journal } = own);
   };
-  return { schema, unread: unreadOf(config), stores: [...stores.values()], tellTo };
+  return { schema, unread: findUnreadablePeriods(config), stores: [...stores.values()], tellTo };
 }
 
 /** Loki has two names for Amazon's store. */
@@ -160,5 +162,5 @@ function indexPrefixOf(config: Config, period: Item | undefined): string {
   const own = period?.["index.path_prefix"];
   const isOwn = typeof own === "string" && own !== INDEX_PREFIX && own !== "";
   const place = isOwn ? own : config.text(`${shipperOf(period)}.shared_store_key_prefix`);
-  return place + (period === undefined ? "" : tableNameOf(period).folders);
+  return place + (period === undefined ? "" : splitTablePrefix(period).folders);
 }

@@ -1,23 +1,26 @@
-/** `common.storage`: one place for chunks, index and rules. */
+/** Derives the storage of chunks, index and rules from `common.storage`. */
 import type { Config } from "./config.ts";
 import { KEYS, keysBelow } from "./keys.ts";
 import type { Item, Value } from "./value.ts";
 
 interface Store {
-  /** What `common.storage` calls it, and the ruler. */
+  /** The block's name in `common.storage` and `ruler.storage`. */
   readonly common: string;
-  /** What `storage_config` calls it. */
+  /** The block's name in `storage_config`. */
   readonly storage: string;
-  /** Of these one is set where the store is meant: a printed configuration has the defaults of all stores. */
-  readonly places?: readonly string[];
+  /**
+   * The store counts as configured only if one of these is set, because a printed configuration has
+   * defaults for every store.
+   */
+  readonly identifyingKeys?: readonly string[];
 }
 
 const STORES: readonly Store[] = [
   { common: "s3", storage: "aws" },
-  { common: "gcs", storage: "gcs", places: ["bucket_name"] },
-  { common: "azure", storage: "azure", places: ["account_name", "connection_string"] },
-  { common: "swift", storage: "swift", places: ["container_name", "auth_url"] },
-  { common: "bos", storage: "bos", places: ["bucket_name"] },
+  { common: "gcs", storage: "gcs", identifyingKeys: ["bucket_name"] },
+  { common: "azure", storage: "azure", identifyingKeys: ["account_name", "connection_string"] },
+  { common: "swift", storage: "swift", identifyingKeys: ["container_name", "auth_url"] },
+  { common: "bos", storage: "bos", identifyingKeys: ["bucket_name"] },
 ];
 
 const FILESYSTEM = "common.storage.filesystem";
@@ -28,7 +31,7 @@ export function applyCommonStorage(
   problems: string[],
 ): void {
   const onDisk = !config.isDefaultBelow(FILESYSTEM);
-  const chosen = STORES.filter((store) => isMeant(config, store));
+  const chosen = STORES.filter((store) => isConfigured(config, store));
   if (chosen.length + (onDisk ? 1 : 0) > 1) {
     problems.push(
       "too many storage configs provided in the common config, please only define one storage backend",
@@ -52,13 +55,13 @@ export function applyCommonStorage(
   }
 }
 
-function isMeant(config: Config, { common, places }: Store): boolean {
+function isConfigured(config: Config, { common, identifyingKeys }: Store): boolean {
   const path = `common.storage.${common}`;
-  if (places === undefined) return !config.isDefaultBelow(path);
-  // A store without a client is a block whose keys nobody knows.
+  if (identifyingKeys === undefined) return !config.isDefaultBelow(path);
+  // A store without a client is a free-form block.
   const block = KEYS.has(path) ? ((config.value(path) ?? {}) as Item) : undefined;
-  const textAt = (place: string) => (block ? block[place] : config.value(`${path}.${place}`));
-  return places.some((place) => (textAt(place) ?? "") !== "");
+  const textAt = (key: string) => (block ? block[key] : config.value(`${path}.${key}`));
+  return identifyingKeys.some((key) => (textAt(key) ?? "") !== "");
 }
 
 function copyBelow(

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { drilldownMisses } from "./compatibility.ts";
+import { describeMissingDrilldownFeatures } from "./compatibility.ts";
 import { type LoadedConfig, type LoadOptions, loadConfig } from "./load.ts";
 
 function schema(version: string): string {
@@ -16,7 +16,7 @@ async function load(text: string, version = "v13"): Promise<LoadedConfig> {
   return await loadConfig({ args: ["-config.file=x"], readFile, env: {} });
 }
 
-async function builtIn(isNew: LoadOptions["isNew"]): Promise<LoadedConfig> {
+async function loadDefaultServer(isNew: LoadOptions["isNew"]): Promise<LoadedConfig> {
   return await loadConfig({
     args: [],
     readFile: async () => undefined,
@@ -27,35 +27,38 @@ async function builtIn(isNew: LoadOptions["isNew"]): Promise<LoadedConfig> {
 
 const LABELS = "limits_config.discover_service_name";
 
-function missesOf({ config, isSet }: LoadedConfig): string {
-  return drilldownMisses(config, isSet) ?? "";
+function missingFeatures({ config, isSet }: LoadedConfig): string {
+  return describeMissingDrilldownFeatures(config, isSet) ?? "";
 }
 
-test("a file with an older schema keeps 2.9.1's defaults, and what Drilldown misses is said in a line", async () => {
+test("an older schema keeps 2.9.1's defaults and lists the missing Drilldown features", async () => {
   const loaded = await load("", "v12");
   assert.deepEqual(loaded.config.list(LABELS), []);
   assert.equal(
-    missesOf(loaded),
+    missingFeatures(loaded),
     'Logs Drilldown misses service names (discover_service_name), levels (discover_log_levels), volumes (volume_enabled), structured metadata (allow_structured_metadata), patterns (pattern_ingester.enabled); compatibility: "3" gives all defaults of Loki 3',
   );
-  assert.doesNotMatch(missesOf(await load("limits_config: {volume_enabled: false}")), /volumes/);
+  assert.doesNotMatch(
+    missingFeatures(await load("limits_config: {volume_enabled: false}")),
+    /volumes/,
+  );
 });
 
-for (const given of ["3", '"3"', "3.7", "v3"]) {
-  test(`compatibility: ${given} gives 3.x's defaults below what the file says`, async () => {
-    const loaded = await load(`compatibility: ${given}\nlimits_config: {max_line_size: 1MB}\n`);
+for (const release of ["3", '"3"', "3.7", "v3"]) {
+  test(`compatibility: ${release} applies the defaults of Loki 3, and the file overrides them`, async () => {
+    const loaded = await load(`compatibility: ${release}\nlimits_config: {max_line_size: 1MB}\n`);
     const { config } = loaded;
     assert.equal(config.list(LABELS).length, 13);
     assert.equal(config.number("limits_config.max_label_names_per_series"), 15);
     assert.equal(config.bytes("limits_config.max_line_size"), 2 ** 20);
     assert.equal(config.ms("limits_config.query_timeout"), 60_000);
     assert.ok(config.bool("pattern_ingester.enabled"));
-    assert.equal(missesOf(loaded), "");
+    assert.equal(missingFeatures(loaded), "");
     assert.deepEqual(loaded.warnings, []);
   });
 }
 
-test("a schema without structured metadata goes without it", async () => {
+test("structured metadata stays off with a schema that lacks it", async () => {
   const { config } = await load("compatibility: 3", "v12");
   assert.equal(config.bool("limits_config.allow_structured_metadata"), false);
 });
@@ -66,19 +69,19 @@ test("another release is refused", async () => {
   });
 });
 
-test("without a file a new folder has what Drilldown lives on, and an older one what it had", async () => {
-  const asked: string[] = [];
-  const fresh = await builtIn(async (folder) => {
-    asked.push(folder);
+test("the default server enables Drilldown features only in a new data directory", async () => {
+  const checkedFolders: string[] = [];
+  const fresh = await loadDefaultServer(async (folder) => {
+    checkedFolders.push(folder);
     return true;
   });
-  assert.deepEqual(asked, ["./lokits-data"]);
-  assert.equal(missesOf(fresh), "");
-  // First lines may be long and have many labels.
+  assert.deepEqual(checkedFolders, ["./lokits-data"]);
+  assert.equal(missingFeatures(fresh), "");
+  // The default server does not take Loki 3's stricter limits.
   assert.equal(fresh.config.bytes("limits_config.max_line_size"), 0);
-  const older = await builtIn(async () => false);
+  const older = await loadDefaultServer(async () => false);
   assert.deepEqual(older.config.list(LABELS), []);
-  assert.match(missesOf(older), /service names/);
+  assert.match(missingFeatures(older), /service names/);
 });
 
 /** The features that are on, and whether the release is reported as ambiguous. */

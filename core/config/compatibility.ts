@@ -1,8 +1,8 @@
 /**
- * Which Loki the defaults are of. They are those of 2.9.1, so that no upgrade changes anybody's labels;
- * `compatibility: "3"` gives those of 3.x. What Grafana's Logs Drilldown lives on is on from the first start of a
- * server that was begun without a file: nobody's labels change there. Without `compatibility`, a file's schema and keys
- * decide a few of the defaults.
+ * Selects which Loki release's defaults apply. They are those of 2.9.1, so that an upgrade never
+ * changes labels, unless `compatibility: "3"` is set. A default server with a new data directory
+ * enables the features that Logs Drilldown needs. Without `compatibility`, a few defaults are
+ * inferred from the file's schema and keys.
  */
 import { quote } from "../lib/go/quote.ts";
 import { Config } from "./config.ts";
@@ -15,7 +15,7 @@ const METADATA = "limits_config.allow_structured_metadata";
 const VOLUMES = "limits_config.volume_enabled";
 const DISCOVERY = ["limits_config.discover_service_name", "limits_config.discover_log_levels"];
 
-/** What Drilldown shows by each key. */
+/** The Drilldown feature that each key enables. */
 const DRILLDOWN: Readonly<Record<string, string>> = {
   "limits_config.discover_service_name": "service names",
   "limits_config.discover_log_levels": "levels",
@@ -24,24 +24,25 @@ const DRILLDOWN: Readonly<Record<string, string>> = {
   [PATTERNS]: "patterns",
 };
 
-/** 3.x's values of what Drilldown lives on. Loki's own files for 3.x turn patterns on. */
+/** The Loki 3 values of the keys that Drilldown needs. Loki's sample files also enable patterns. */
 export const DRILLDOWN_LAYER: Layer = new Map(
   Object.keys(DRILLDOWN).map((path) => [path, KEYS.get(path)?.newer ?? true]),
 );
 
-/** The defaults that `compatibility` asks for, where they are others than ours. */
+/** Applies the defaults of Loki 3 if `compatibility` selects them. */
 export function applyCompatibility(
   config: Config,
   set: (path: string, value: Value) => void,
   problems: string[],
 ): void {
-  const given = config.text("compatibility");
-  const release = releaseOf(config);
-  if (release === undefined) problems.push(`compatibility is ${quote(given)}, want "2" or "3"`);
+  const configured = config.text("compatibility");
+  const release = readCompatibilityRelease(config);
+  if (release === undefined)
+    problems.push(`compatibility is ${quote(configured)}, want "2" or "3"`);
   if (release !== "3") return;
   for (const { path, newer } of KEYS.values()) if (newer !== undefined) set(path, newer);
   set(PATTERNS, true);
-  // Older chunks have no place for it, and Loki 3.x does not start then.
+  // Older chunk formats cannot store metadata, and Loki 3 would not start with it.
   const schema = config.items("schema_config.configs").at(-1)?.["schema"];
   if (schema !== "v13") set(METADATA, false);
 }
@@ -112,8 +113,10 @@ function isOnlyInLoki2(path: string): boolean {
   return removed || /^[12]/.test(only);
 }
 
-/** `3` of 3, 3.7 and v3; undefined when it is no release that we know. */
-export function releaseOf(config: Config): string | undefined {
+/**
+ * Returns the major version, such as `3` for 3, 3.7 and v3, or undefined for an unknown release.
+ */
+export function readCompatibilityRelease(config: Config): string | undefined {
   return /^v?([23])(\.[\d.]*)?$/.exec(config.text("compatibility"))?.[1];
 }
 
@@ -123,8 +126,10 @@ export function hashesSampleLabels(config: Config): boolean | undefined {
   return minor === undefined ? undefined : major === "3" && Number(minor) >= 6;
 }
 
-/** What Drilldown misses because of defaults, in a sentence; undefined when it misses nothing that nobody set. */
-export function drilldownMisses(
+/**
+ * Describes the Drilldown features that are off by default. Returns undefined if there are none.
+ */
+export function describeMissingDrilldownFeatures(
   config: Config,
   isSet: (path: string) => boolean,
 ): string | undefined {
@@ -133,6 +138,8 @@ export function drilldownMisses(
     return !isSet(path) && (value === false || (Array.isArray(value) && value.length === 0));
   });
   if (missing.length === 0) return undefined;
-  const parts = missing.map(([path, part]) => `${part} (${path.replace("limits_config.", "")})`);
-  return `Logs Drilldown misses ${parts.join(", ")}; compatibility: "3" gives all defaults of Loki 3`;
+  const features = missing.map(
+    ([path, feature]) => `${feature} (${path.replace("limits_config.", "")})`,
+  );
+  return `Logs Drilldown misses ${features.join(", ")}; compatibility: "3" gives all defaults of Loki 3`;
 }

@@ -1,14 +1,14 @@
-/** What is wrong with a configuration, all of it. */
+/** The error that carries all problems of a configuration. */
 import { BadRequest } from "../model/errors.ts";
 
 export interface ConfigProblem {
-  /** As it is shown, with `line 4: ` in front where there is a line. */
+  /** The displayed message, with a prefix such as `line 4: ` where it applies. */
   readonly text: string;
   readonly line?: number;
   readonly column?: number;
 }
 
-/** Which part is wrong decides how it is reported: a flag gives exit code 2, the rest 1. */
+/** The kind selects the exit code: 2 for a flag, otherwise 1. */
 export type ConfigErrorKind = "flag" | "file" | "values";
 
 export class ConfigError extends BadRequest {

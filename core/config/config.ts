@@ -1,19 +1,21 @@
-/** Values by path, from the first layer that sets them; keys that nobody sets have their defaults. */
+/**
+ * Typed access to settings by path. The first layer that sets a key wins; otherwise its default
+ * applies.
+ */
 import { assert, Bug } from "../model/errors.ts";
 import { KEYS, keysBelow } from "./keys.ts";
 import { type Item, type Layer, sameValue, type Value } from "./value.ts";
 
-const MS_NS = 1e6;
+const NS_PER_MS = 1e6;
 
 export class Config {
   readonly #layers: readonly Layer[];
 
-  /** The first layer wins. */
   constructor(layers: readonly Layer[]) {
     this.#layers = layers;
   }
 
-  /** Undefined for a key that nobody sets and that has no default. */
+  /** Returns undefined for an unset key without a default. */
   value(path: string): Value | undefined {
     const key = KEYS.get(path);
     if (key === undefined) throw new Bug(`the configuration has no key ${path}`);
@@ -24,7 +26,7 @@ export class Config {
     return key.initial;
   }
 
-  /** "" for a text that has no default. */
+  /** Returns "" for an unset key without a default. */
   text(path: string): string {
     const value = this.value(path) ?? "";
     assert(typeof value === "string", `${path} is ${value}, no text`);
@@ -43,7 +45,6 @@ export class Config {
     return value;
   }
 
-  /** A size. */
   bytes(path: string): number {
     return this.number(path);
   }
@@ -52,7 +53,7 @@ export class Config {
   ms(path: string): number {
     const value = this.value(path) ?? 0n;
     assert(typeof value === "bigint", `${path} is ${value}, no duration`);
-    return Number(value) / MS_NS;
+    return Number(value) / NS_PER_MS;
   }
 
   list(path: string): readonly string[] {
@@ -73,7 +74,7 @@ export class Config {
   isDefault(path: string): boolean {
     const value = this.value(path);
     const initial = KEYS.get(path)?.initial;
-    // An empty text is none.
+    // An empty string counts as unset.
     return sameValue(value, initial) || (initial === undefined && value === "");
   }
 

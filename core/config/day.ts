@@ -1,4 +1,4 @@
-/** Days such as 2023-10-31, refused in the words of Go's time package. */
+/** Parses dates such as 2023-10-31, with the error messages of Go's time package. */
 import { GoError } from "../lib/go/go-error.ts";
 import { quote } from "../lib/go/quote.ts";
 
@@ -12,7 +12,7 @@ const PARTS = [
   { pattern: /^\d{2}/, layout: "02" },
 ];
 
-/** The day as it came. Throws GoError: `parsing time "2023-1-1" as "2006-01-02": cannot parse "1-1" as "01"`. */
+/** Validates the date and returns it unchanged. Throws GoError. */
 export function parseDay(text: string): string {
   let rest = text;
   for (const { pattern, layout } of PARTS) {
@@ -27,12 +27,12 @@ export function parseDay(text: string): string {
   if (rest !== "") throw new GoError(`parsing time ${quote(text)}: extra text: ${quote(rest)}`);
   const [, month = 0, day = 0] = text.split("-").map(Number);
   if (month < 1 || month > 12) throw new GoError(`parsing time ${quote(text)}: month out of range`);
-  const back = new Date(dayMs(text)).getUTCDate();
-  if (back !== day) throw new GoError(`parsing time ${quote(text)}: day out of range`);
+  const normalizedDay = new Date(dayMs(text)).getUTCDate();
+  if (normalizedDay !== day) throw new GoError(`parsing time ${quote(text)}: day out of range`);
   return text;
 }
 
-/** Its midnight UTC, Unix milliseconds. */
+/** Returns the day's UTC midnight in Unix milliseconds. */
 export function dayMs(day: string): number {
   const [year = 0, month = 1, date = 1] = day.split("-").map(Number);
   return Date.UTC(year, month - 1, date);

@@ -21,17 +21,20 @@ export interface DefaultStore {
   readonly isCommon: boolean;
 }
 
-/** Undefined for the local disk. Throws ConfigError where only a schema can tell. */
+/**
+ * Returns undefined for the local disk. Throws ConfigError if the choice is ambiguous without a
+ * schema.
+ */
 export function configuredStore(config: Config): DefaultStore | undefined {
-  const isGiven = (path: string) =>
+  const isConfigured = (path: string) =>
     KEYS.has(path) ? !config.isDefault(path) : !config.isDefaultBelow(path);
   const stores = Object.entries(BLOCKS).flatMap(([name, block]) => {
-    const isCommon = isGiven(`common.storage.${name}`);
-    return isCommon || isGiven(`storage_config.${block}`) ? [{ name, isCommon }] : [];
+    const isCommon = isConfigured(`common.storage.${name}`);
+    return isCommon || isConfigured(`storage_config.${block}`) ? [{ name, isCommon }] : [];
   });
   const isAmbiguous =
-    stores.length + Number(isGiven("storage_config.filesystem")) > 1 ||
-    isGiven("storage_config.named_stores") ||
+    stores.length + Number(isConfigured("storage_config.filesystem")) > 1 ||
+    isConfigured("storage_config.named_stores") ||
     config.bool("storage_config.use_thanos_objstore");
   if (!isAmbiguous) return stores[0];
   const text =

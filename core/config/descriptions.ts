@@ -1,6 +1,7 @@
 /**
- * What Loki's settings do in lokits. Settings that only lokits has are described in their rows (`ours`).
- * An entry covers every path that ends with its name, so a block that occurs in many places is described once.
+ * Descriptions of Loki's settings. Settings that only lokits has are described in their key
+ * definitions (`ours`). An entry covers every path that ends with its name, so a block that occurs
+ * in many places is described once.
  */
 
 /** The entry with the longest matching name wins. `[]` and `<name>` in the path are skipped. */

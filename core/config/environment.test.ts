@@ -1,8 +1,8 @@
-/** Variables of the environment: every flag has one of its own, and it stands between the flag and the file. */
+/** Tests the `LOKITS_*` environment variables and their precedence. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ConfigError } from "./config-error.ts";
-import { readEnvironment, variableOf, variableOfKey } from "./environment.ts";
+import { getKeyVariable, readEnvironment, toVariableName } from "./environment.ts";
 import { KEYS } from "./keys.ts";
 import { loadConfig } from "./load.ts";
 
@@ -20,20 +20,20 @@ async function load(env: Record<string, string>, file = "", args: string[] = [])
 const PORT = "server.http_listen_port";
 
 test("every flag has a variable of its own, and so has every key without one", () => {
-  assert.equal(variableOf("server.http-listen-port"), "LOKITS_SERVER_HTTP_LISTEN_PORT");
-  const keys = [...KEYS.values()].filter((key) => variableOfKey(key) !== undefined);
-  const byVariable = new Map(keys.map((key) => [variableOfKey(key), key.path]));
-  const lost = keys.filter((key) => byVariable.get(variableOfKey(key)) !== key.path);
+  assert.equal(toVariableName("server.http-listen-port"), "LOKITS_SERVER_HTTP_LISTEN_PORT");
+  const keys = [...KEYS.values()].filter((key) => getKeyVariable(key) !== undefined);
+  const byVariable = new Map(keys.map((key) => [getKeyVariable(key), key.path]));
+  const shadowed = keys.filter((key) => byVariable.get(getKeyVariable(key)) !== key.path);
   assert.deepEqual(
-    lost.map(({ path }) => path),
+    shadowed.map(({ path }) => path),
     [],
   );
   assert.ok(keys.length > 1000);
 });
 
-test("a flag goes before its variable, the variable before the file, the file before the default", async () => {
-  const port = async (...given: Parameters<typeof load>) =>
-    (await load(...given)).config.number(PORT);
+test("the precedence is flag, variable, file, default", async () => {
+  const port = async (...args: Parameters<typeof load>) =>
+    (await load(...args)).config.number(PORT);
   const variable = { LOKITS_SERVER_HTTP_LISTEN_PORT: "2" };
   assert.equal(await port({}), 3100);
   assert.equal(await port({}, "server: {http_listen_port: 1}"), 1);
@@ -41,24 +41,26 @@ test("a flag goes before its variable, the variable before the file, the file be
   assert.equal(await port(variable, "", ["-server.http-listen-port=3"]), 3);
 });
 
-test("variables take what flags take", () => {
-  const given = (name: string, text: string) => [...readEnvironment({ [name]: text }).layer];
-  assert.deepEqual(given("LOKITS_AUTH_ENABLED", "false"), [["auth_enabled", false]]);
-  assert.deepEqual(given("LOKITS_MEMBERLIST_JOIN", "a,b"), [
+test("variables accept the same values as flags", () => {
+  const readVariable = (name: string, text: string) => [...readEnvironment({ [name]: text }).layer];
+  assert.deepEqual(readVariable("LOKITS_AUTH_ENABLED", "false"), [["auth_enabled", false]]);
+  assert.deepEqual(readVariable("LOKITS_MEMBERLIST_JOIN", "a,b"), [
     ["memberlist.join_members", ["a", "b"]],
   ]);
-  assert.deepEqual(given("LOKITS_SHUTDOWN_DELAY", "3s"), [["shutdown_delay", 3_000_000_000n]]);
-  assert.deepEqual(given("LOKITS_SERVER_HTTP_LISTEN_PORT", ""), []);
-  assert.deepEqual(given("LOKI_SERVER_HTTP_LISTEN_PORT", "1"), []);
+  assert.deepEqual(readVariable("LOKITS_SHUTDOWN_DELAY", "3s"), [
+    ["shutdown_delay", 3_000_000_000n],
+  ]);
+  assert.deepEqual(readVariable("LOKITS_SERVER_HTTP_LISTEN_PORT", ""), []);
+  assert.deepEqual(readVariable("LOKI_SERVER_HTTP_LISTEN_PORT", "1"), []);
 });
 
-test("what common says follows a variable too, and isSet() sees it", async () => {
+test("a variable feeds derived values and counts as set", async () => {
   const loaded = await load({ LOKITS_COMMON_PATH_PREFIX: "/p" });
   assert.equal(loaded.config.text("ingester.wal.dir"), "/p/wal");
   assert.equal(loaded.isSet("common.path_prefix"), true);
 });
 
-test("variables of the process itself: which file, what to do with it", async () => {
+test("process flags can be set by variables", async () => {
   const seen: string[] = [];
   const loaded = await loadConfig({
     args: [],
@@ -72,7 +74,7 @@ test("variables of the process itself: which file, what to do with it", async ()
   assert.match(loaded.warnings[0]!, /"LOKITS_VERSION" sets nothing/);
 });
 
-test("a variable that sets nothing is named with the one that was meant, without its value", async () => {
+test("an unknown variable gets a warning with a suggestion and without its value", async () => {
   const { warnings } = await load({ LOKITS_SERVER_HTTP_LISTEN_PRT: "hunter2" });
   assert.match(
     warnings.join("\n"),
@@ -81,7 +83,7 @@ test("a variable that sets nothing is named with the one that was meant, without
   assert.doesNotMatch(warnings.join(), /hunter2/);
 });
 
-test("what Kubernetes and our own commands put there gives no warning", () => {
+test("variables of Kubernetes and of other lokits commands cause no warning", () => {
   const names = [
     "LOKITS_SERVICE_HOST",
     "LOKITS_SERVICE_PORT",

@@ -1,13 +1,12 @@
-/** What a shell's `#`, `%` and `/` make of a variable's value: less at an end, or something in its place. */
+/** The shell's `#`, `%` and `/` operators, which strip or replace part of a variable's value. */
 
 export interface Edit {
   readonly operator: string;
   readonly argument: string;
-  /** What stands in the place of what is found. */
-  readonly to: string;
+  readonly replacement: string;
 }
 
-export function edited(value: string, { operator, argument, to }: Edit): string {
+export function applyEdit(value: string, { operator, argument, replacement }: Edit): string {
   switch (operator) {
     case "#":
       return value.slice(prefixSize(value, argument, "shortest"));
@@ -18,32 +17,37 @@ export function edited(value: string, { operator, argument, to }: Edit): string 
     case "%%":
       return value.slice(0, suffixStart(value, argument, "longest"));
     case "//":
-      return argument === "" ? value : value.replaceAll(argument, () => to);
+      return argument === "" ? value : value.replaceAll(argument, () => replacement);
     case "/#":
-      return value.startsWith(argument) ? to + value.slice(argument.length) : value;
+      return value.startsWith(argument) ? replacement + value.slice(argument.length) : value;
     case "/%":
-      return value.endsWith(argument) ? value.slice(0, value.length - argument.length) + to : value;
+      return value.endsWith(argument)
+        ? value.slice(0, value.length - argument.length) + replacement
+        : value;
     default:
-      return argument === "" ? value : value.replace(argument, () => to);
+      return argument === "" ? value : value.replace(argument, () => replacement);
   }
 }
 
-type Reach = "shortest" | "longest";
+type MatchMode = "shortest" | "longest";
 
-/** Letters at the front that a shell pattern matches; 0 when it does not. */
-function prefixSize(value: string, pattern: string, reach: Reach): number {
+/** Returns the length of the prefix that the shell pattern matches, or 0. */
+function prefixSize(value: string, pattern: string, mode: MatchMode): number {
   const sizes = Array.from({ length: value.length + 1 }, (_, size) => size);
-  if (reach === "longest") sizes.reverse();
+  if (mode === "longest") sizes.reverse();
   return sizes.find((size) => matchesPattern(value.slice(0, size), pattern)) ?? 0;
 }
 
-function suffixStart(value: string, pattern: string, reach: Reach): number {
+function suffixStart(value: string, pattern: string, mode: MatchMode): number {
   const starts = Array.from({ length: value.length + 1 }, (_, start) => start);
-  if (reach === "shortest") starts.reverse();
+  if (mode === "shortest") starts.reverse();
   return starts.find((start) => matchesPattern(value.slice(start), pattern)) ?? value.length;
 }
 
-/** `*` is any text, `?` any letter. In linear steps: after a failure only the last star is moved. */
+/**
+ * Matches a glob with `*` and `?`. It backtracks only to the last star, which avoids exponential
+ * time.
+ */
 function matchesPattern(text: string, pattern: string): boolean {
   let at = 0;
   let from = 0;

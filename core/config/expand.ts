@@ -1,14 +1,14 @@
 /**
- * `-config.expand-env`: variables in the text of the file, as a shell would put them in.
- * The whole text is expanded before it is read as YAML, comments too; but nothing in a comment is a mistake.
+ * Shell-style variable expansion for `-config.expand-env`. The whole text, including comments, is
+ * expanded before YAML parsing, but invalid syntax in a comment is tolerated.
  *
- * `${VAR:text}` is the form that Loki's documentation taught for a default until 2021: the value, or the text
- * where the variable is not set.
+ * `${VAR:text}` gives `text` if the variable is unset. Loki's documentation taught this form until
+ * 2021.
  */
 
 import { toLower, toUpper } from "../lib/go/letter-case.ts";
 import { BadRequest } from "../model/errors.ts";
-import { edited } from "./expand-edit.ts";
+import { applyEdit } from "./expand-edit.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -16,12 +16,12 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 export function expandEnvironment(
   text: string,
   environment: Environment,
-  tell: (warning: string) => void = () => {},
+  onWarning: (warning: string) => void = () => {},
 ): string {
-  return new Expander(text, environment, tell).all();
+  return new Expander(text, environment, onWarning).all();
 }
 
-/** Operators with a text behind them, the longest first. */
+/** Each operator precedes those that are a prefix of it. */
 const OPERATORS = [
   ":-",
   ":=",
@@ -46,129 +46,133 @@ const OPERATORS = [
   "/",
 ];
 
-/** Of a value that somebody wants the end of. */
-const LETTERS_MAX = 1000;
+/** A number from this size on is read as a default value rather than as a substring offset. */
+const SUBSTRING_OFFSET_MAX = 1000;
 
-/** Thrown for what is no form, and caught where it began. */
-const NO_FORM = Symbol("no form");
+/** Thrown for invalid syntax, and caught where the expansion began. */
+const INVALID_SYNTAX = Symbol("no form");
 
 class Expander {
   readonly #text: string;
   readonly #environment: Environment;
-  readonly #tell: (warning: string) => void;
-  #at = 0;
+  readonly #onWarning: (warning: string) => void;
+  #offset = 0;
 
-  constructor(text: string, environment: Environment, tell: (warning: string) => void) {
-    this.#tell = tell;
+  constructor(text: string, environment: Environment, onWarning: (warning: string) => void) {
+    this.#onWarning = onWarning;
     this.#text = text;
     this.#environment = environment;
   }
 
   all(): string {
     let out = "";
-    while (this.#at < this.#text.length) {
-      const next = this.#text.indexOf("$", this.#at);
+    while (this.#offset < this.#text.length) {
+      const next = this.#text.indexOf("$", this.#offset);
       const stop = next < 0 ? this.#text.length : next;
-      out += this.#text.slice(this.#at, stop);
-      this.#at = stop;
-      out += this.#dollar();
+      out += this.#text.slice(this.#offset, stop);
+      this.#offset = stop;
+      out += this.#expandDollar();
     }
     return out;
   }
 
-  /** `$$`, a form, or a dollar that means nothing. */
-  #dollar(): string {
-    const start = this.#at;
+  /** Expands `$$`, `${…}` or a literal dollar sign. */
+  #expandDollar(): string {
+    const start = this.#offset;
     if (!this.#text.startsWith("${", start)) {
-      this.#at += this.#text.startsWith("$$", start) ? 2 : 1;
+      this.#offset += this.#text.startsWith("$$", start) ? 2 : 1;
       return this.#text.slice(start, start + 1);
     }
-    const value = this.#form();
-    const form = this.#text.slice(start, this.#at);
+    const value = this.#tryExpand();
+    const form = this.#text.slice(start, this.#offset);
     // A line break would end the comment, and the rest of the value would be read.
     if (value !== undefined && !(/[\r\n]/.test(value + form) && this.#isComment(start)))
       return value;
-    if (!this.#isComment(start)) throw unclosed(this.#text, start);
-    this.#at = start + 2;
+    if (!this.#isComment(start)) throw unclosedBraceError(this.#text, start);
+    this.#offset = start + 2;
     return "${";
   }
 
-  /** Undefined when what begins here is none. */
-  #form(): string | undefined {
+  /** Returns undefined for invalid syntax. */
+  #tryExpand(): string | undefined {
     try {
-      return this.#variable();
+      return this.#expandVariable();
     } catch (error) {
-      if (error === NO_FORM) return undefined;
+      if (error === INVALID_SYNTAX) return undefined;
       throw error;
     }
   }
 
-  /** Whether a `#` begins a comment before this place. One in quotes passes for it too, and costs nothing. */
-  #isComment(place: number): boolean {
-    const line = this.#text.lastIndexOf("\n", place - 1) + 1;
-    return /(^|\s)#/.test(this.#text.slice(line, place));
+  /**
+   * Reports whether a comment starts earlier in the line. A quoted `#` also counts, which is
+   * harmless.
+   */
+  #isComment(offset: number): boolean {
+    const line = this.#text.lastIndexOf("\n", offset - 1) + 1;
+    return /(^|\s)#/.test(this.#text.slice(line, offset));
   }
 
-  /** An argument, up to the brace or slash that ends it, which is left. */
-  #upTo(end: "}" | "/"): string {
+  /** Reads an argument up to its closing brace or slash, which is not consumed. */
+  #readUntil(end: "}" | "/"): string {
     let out = "";
-    while (this.#at < this.#text.length) {
-      const rest = this.#text.slice(this.#at, this.#at + 2);
+    while (this.#offset < this.#text.length) {
+      const rest = this.#text.slice(this.#offset, this.#offset + 2);
       if (rest[0] === "}" || rest[0] === end) return out;
-      if (rest === "${") out += this.#variable();
+      if (rest === "${") out += this.#expandVariable();
       else if (rest === "$$" || (rest === "\\/" && end === "/")) {
         out += rest[1];
-        this.#at += 2;
+        this.#offset += 2;
       } else {
         out += rest[0];
-        this.#at++;
+        this.#offset++;
       }
     }
-    throw NO_FORM;
+    throw INVALID_SYNTAX;
   }
 
-  #variable(): string {
-    this.#at += 2;
-    this.#take(/ */y);
-    const length = this.#takes("#");
-    const name = this.#take(/[A-Za-z0-9_]+/y);
-    this.#take(/ *(?=\})/y);
-    if (name === "") throw NO_FORM;
+  #expandVariable(): string {
+    this.#offset += 2;
+    this.#consumePattern(/ */y);
+    const length = this.#consume("#");
+    const name = this.#consumePattern(/[A-Za-z0-9_]+/y);
+    this.#consumePattern(/ *(?=\})/y);
+    if (name === "") throw INVALID_SYNTAX;
     const value = this.#environment[name];
-    const out = length ? String([...(value ?? "")].length) : this.#operation(name, value);
-    if (!this.#takes("}")) throw NO_FORM;
+    const out = length ? String([...(value ?? "")].length) : this.#applyOperator(name, value);
+    if (!this.#consume("}")) throw INVALID_SYNTAX;
     return out;
   }
 
-  #operation(name: string, set: string | undefined): string {
-    const value = set ?? "";
-    if (this.#text[this.#at] === "}") return value;
-    const place = this.#take(/:\d+(:\d+)?(?=\})/y);
-    if (place !== "") return this.#part(name, set, place);
-    const operator = OPERATORS.find((text) => this.#takes(text));
+  #applyOperator(name: string, rawValue: string | undefined): string {
+    const value = rawValue ?? "";
+    if (this.#text[this.#offset] === "}") return value;
+    const range = this.#consumePattern(/:\d+(:\d+)?(?=\})/y);
+    if (range !== "") return this.#substring(name, rawValue, range);
+    const operator = OPERATORS.find((text) => this.#consume(text));
     switch (operator) {
       case ":-":
       case ":=":
       case "=": {
-        const fallback = this.#upTo("}");
+        const fallback = this.#readUntil("}");
         return value === "" ? fallback : value;
       }
-      // What a shell says where there is no value, or takes where there is one: neither is a default.
+      // The argument of `?` is an error message, and that of `+` an alternative. Neither is a
+      // default.
       case ":?":
       case "?": {
-        const complaint = this.#upTo("}");
-        if (value === "") this.#note(`${name} has no value: ${complaint}`);
+        const message = this.#readUntil("}");
+        if (value === "") this.#warn(`${name} has no value: ${message}`);
         return value;
       }
       case ":+":
       case "+":
-        this.#upTo("}");
+        this.#readUntil("}");
         return value;
       case ":":
       case "-": {
-        const fallback = this.#upTo("}");
-        if (/[\r\n]/.test(fallback)) throw NO_FORM;
-        return set ?? fallback;
+        const fallback = this.#readUntil("}");
+        if (/[\r\n]/.test(fallback)) throw INVALID_SYNTAX;
+        return rawValue ?? fallback;
       }
       case "^":
         return toUpper(value.slice(0, 1)) + value.slice(1);
@@ -179,60 +183,60 @@ class Expander {
       case ",,":
         return toLower(value);
       case undefined:
-        throw NO_FORM;
+        throw INVALID_SYNTAX;
       default:
         return this.#edit(operator, value);
     }
   }
 
   /**
-   * `${NAME:1:2}` is a part of the value. `${PORT:3100}` looks like one and is a default: without a value there is no
-   * part of it, and none has thousands of letters.
+   * `${NAME:1:2}` is a substring. `${PORT:3100}` has the same syntax, but is a default if the
+   * variable is unset or the offset is implausibly large.
    */
-  #part(name: string, set: string | undefined, place: string): string {
-    const [, start = 0, size] = place.split(":").map(Number);
-    const letters = [...(set ?? "")];
-    if (size !== undefined) return letters.slice(start, start + size).join("");
-    if (set === undefined || start >= LETTERS_MAX) return set ?? place.slice(1);
-    if (start > 0 && start >= letters.length) {
-      this.#note(
-        `\${${name}${place}} is a part of the value, and empty; a default is \${${name}:-${start}}`,
+  #substring(name: string, rawValue: string | undefined, range: string): string {
+    const [, start = 0, size] = range.split(":").map(Number);
+    const chars = [...(rawValue ?? "")];
+    if (size !== undefined) return chars.slice(start, start + size).join("");
+    if (rawValue === undefined || start >= SUBSTRING_OFFSET_MAX) return rawValue ?? range.slice(1);
+    if (start > 0 && start >= chars.length) {
+      this.#warn(
+        `\${${name}${range}} is a part of the value, and empty; a default is \${${name}:-${start}}`,
       );
     }
-    return letters.slice(start).join("");
+    return chars.slice(start).join("");
   }
 
-  #note(text: string): void {
-    this.#tell(`line ${lineOf(this.#text, this.#at)}: ${text}`);
+  #warn(text: string): void {
+    this.#onWarning(`line ${lineNumberAt(this.#text, this.#offset)}: ${text}`);
   }
 
   /** Stripping and replacing. */
   #edit(operator: string, value: string): string {
-    const argument = this.#upTo(operator.startsWith("/") ? "/" : "}");
-    const to = operator.startsWith("/") && this.#takes("/") ? this.#upTo("}") : "";
-    return edited(value, { operator, argument, to });
+    const argument = this.#readUntil(operator.startsWith("/") ? "/" : "}");
+    const replacement = operator.startsWith("/") && this.#consume("/") ? this.#readUntil("}") : "";
+    return applyEdit(value, { operator, argument, replacement });
   }
 
-  #takes(text: string): boolean {
-    if (!this.#text.startsWith(text, this.#at)) return false;
-    this.#at += text.length;
+  #consume(text: string): boolean {
+    if (!this.#text.startsWith(text, this.#offset)) return false;
+    this.#offset += text.length;
     return true;
   }
 
-  #take(pattern: RegExp): string {
-    pattern.lastIndex = this.#at;
+  #consumePattern(pattern: RegExp): string {
+    pattern.lastIndex = this.#offset;
     const text = pattern.exec(this.#text)?.[0] ?? "";
-    this.#at += text.length;
+    this.#offset += text.length;
     return text;
   }
 }
 
-function lineOf(text: string, place: number): number {
-  return text.slice(0, place).split("\n").length;
+function lineNumberAt(text: string, offset: number): number {
+  return text.slice(0, offset).split("\n").length;
 }
 
-/** No value stands in it: only the name of the variable is shown. */
-function unclosed(text: string, start: number): BadRequest {
+/** The message shows only the variable's name, never a value. */
+function unclosedBraceError(text: string, start: number): BadRequest {
   const [shown] = /\$\{ *#?\w*/.exec(text.slice(start))!;
-  return new BadRequest(`missing closing brace: line ${lineOf(text, start)} has ${shown}`);
+  return new BadRequest(`missing closing brace: line ${lineNumberAt(text, start)} has ${shown}`);
 }

@@ -1,31 +1,31 @@
 /**
- * A file's text as a layer of values. Every key is checked against the tree of known keys, and reading
- * goes on after a mistake: all of them are reported at once, each with its line.
+ * Parses a configuration file into a layer. Every key is checked against the key tree, and all
+ * errors are reported together with their lines.
  */
 import { quote } from "../lib/go/quote.ts";
 import { nearest } from "../lib/text/nearest.ts";
 import type { SourcePosition } from "../model/source-position.ts";
-import { type BlockKeys, isScalar, KEYS, type Key, keysIn, TREE, treeOf } from "./keys.ts";
+import { type BlockKeys, buildKeyTree, isScalar, KEYS, type Key, keysIn, TREE } from "./keys.ts";
 import { freeScalar, mismatch, SCALARS } from "./scalars.ts";
 import type { Item, Layer, Value } from "./value.ts";
 import {
+  findDuplicateKeys,
   ODD_SPACE,
   readYaml,
-  repeated,
   SPECIAL_SPACE,
   type YamlEntry,
   type YamlNode,
 } from "./yaml.ts";
 
 export interface Problem extends SourcePosition {
-  /** Without its line, which `line 4: ` in front of it tells. */
+  /** The message, without a line prefix. */
   readonly text: string;
 }
 
 export interface FileLayer {
   readonly layer: Layer;
   readonly problems: readonly Problem[];
-  /** True when the text is no YAML at all, as against a wrong key or value. */
+  /** True for a YAML syntax error, as opposed to a wrong key or value. */
   readonly broken: boolean;
   /** Lines of the keys that are set. */
   readonly places: ReadonlyMap<string, SourcePosition>;
@@ -33,34 +33,34 @@ export interface FileLayer {
   readonly rest?: SourcePosition | undefined;
 }
 
-/** More than this is another kind of file; and what key was meant takes its time to find. */
+/** More problems suggest the wrong file, and computing suggestions is slow. */
 const PROBLEMS_MAX = 100;
 
 export function readFileLayer(text: string, tree: BlockKeys = TREE): FileLayer {
   const { root, problems, rest } = readYaml(text);
   const broken = problems.length > 0;
-  const walk = new Walk(problems);
-  if (root !== undefined) walk.block(root, tree);
+  const parser = new BlockParser(problems);
+  if (root !== undefined) parser.block(root, tree);
   return {
-    layer: walk.layer,
-    problems: walk.problems,
+    layer: parser.layer,
+    problems: parser.problems,
     broken,
-    places: walk.places,
+    places: parser.places,
     rest,
   };
 }
 
-/** Reads one node as the block of a tree: for files that hold such blocks below names of their own. */
+/** Reads one node as a block, for files that nest such blocks under their own keys. */
 export function readBlock(
   node: YamlNode,
   tree: BlockKeys,
 ): { layer: Layer; problems: readonly Problem[] } {
-  const walk = new Walk([]);
-  walk.block(node, tree);
-  return { layer: walk.layer, problems: walk.problems };
+  const parser = new BlockParser([]);
+  parser.block(node, tree);
+  return { layer: parser.layer, problems: parser.problems };
 }
 
-class Walk {
+class BlockParser {
   readonly layer = new Map<string, Value>();
   readonly places = new Map<string, SourcePosition>();
   readonly problems: Problem[];
@@ -73,101 +73,103 @@ class Walk {
     // `ingester:` with nothing below it sets nothing.
     if (node.kind === "scalar" && node.tag === "null") return;
     if (node.kind !== "map") {
-      this.#refuse(node, wrongKind(node, typeOf(block)));
+      this.#addProblem(node, typeMismatchMessage(node, goTypeName(block)));
       return;
     }
     const seen = new Set<string>();
     for (const { key, place, value } of node.entries) {
       if (this.problems.length > PROBLEMS_MAX) return;
       const child = block.children.get(key);
-      if (child === undefined) this.#refuse(place, unknownField(key, block));
+      if (child === undefined) this.#addProblem(place, unknownField(key, block));
       else if (seen.has(key))
-        this.#refuse(place, `field ${key} already set in type ${typeOf(block)}`);
+        this.#addProblem(place, `field ${key} already set in type ${goTypeName(block)}`);
       else if (child.kind === "block") this.block(value, child);
-      else this.#key(value, child, place);
+      else this.#parseKey(value, child, place);
       seen.add(key);
     }
   }
 
-  #key(node: YamlNode, key: Key, place: SourcePosition): void {
+  #parseKey(node: YamlNode, key: Key, place: SourcePosition): void {
     if (node.kind === "scalar" && node.tag === "null") return;
-    const value = this.#value(node, key);
+    const value = this.#parseValue(node, key);
     if (value === undefined) return;
     this.layer.set(key.path, value);
     this.places.set(key.path, place);
   }
 
-  #value(node: YamlNode, key: Key): Value | undefined {
+  #parseValue(node: YamlNode, key: Key): Value | undefined {
     const { type } = key;
     if (type === "free") {
-      this.#checkRepeated(node);
+      this.#checkDuplicates(node);
       return freeValue(node);
     }
     if (key.note.commas && node.kind === "scalar")
       return node.text.split(/[\s,]+/).filter((item) => item !== "");
-    if (type === "strings") return this.#strings(node);
+    if (type === "strings") return this.#parseStrings(node);
     if (isScalar(type)) {
       const scalar = SCALARS[type];
-      if (node.kind !== "scalar") return this.#refuse(node, wrongKind(node, scalar.go));
+      if (node.kind !== "scalar")
+        return this.#addProblem(node, typeMismatchMessage(node, scalar.go));
       try {
         return scalar.yaml(node);
       } catch (error) {
-        return this.#refuse(node, error instanceof Error ? error.message : String(error));
+        return this.#addProblem(node, error instanceof Error ? error.message : String(error));
       }
     }
     if ("list" in type) {
-      const tree = treeOf(type.list, key.path);
-      if (node.kind !== "list") return this.#refuse(node, wrongKind(node, `[]${typeOf(tree)}`));
-      return node.items.map((item) => this.#item(item, tree));
+      const tree = buildKeyTree(type.list, key.path);
+      if (node.kind !== "list")
+        return this.#addProblem(node, typeMismatchMessage(node, `[]${goTypeName(tree)}`));
+      return node.items.map((item) => this.#parseItem(item, tree));
     }
-    const tree = treeOf(type.map, key.path);
+    const tree = buildKeyTree(type.map, key.path);
     if (node.kind !== "map")
-      return this.#refuse(node, wrongKind(node, `map[string]${typeOf(tree)}`));
-    this.#refuseRepeated(node.entries);
+      return this.#addProblem(node, typeMismatchMessage(node, `map[string]${goTypeName(tree)}`));
+    this.#rejectDuplicates(node.entries);
     return Object.fromEntries(
-      node.entries.map(({ key: name, value }) => [name, this.#item(value, tree)]),
+      node.entries.map(({ key: name, value }) => [name, this.#parseItem(value, tree)]),
     );
   }
 
-  /** At any depth of a block that we do not know. */
-  #checkRepeated(node: YamlNode): void {
-    if (node.kind === "list") for (const item of node.items) this.#checkRepeated(item);
+  /** Checks a free-form block for duplicate keys at any depth. */
+  #checkDuplicates(node: YamlNode): void {
+    if (node.kind === "list") for (const item of node.items) this.#checkDuplicates(item);
     if (node.kind !== "map") return;
-    this.#refuseRepeated(node.entries);
-    for (const { value } of node.entries) this.#checkRepeated(value);
+    this.#rejectDuplicates(node.entries);
+    for (const { value } of node.entries) this.#checkDuplicates(value);
   }
 
-  #refuseRepeated(entries: readonly YamlEntry[]): void {
-    for (const { key, place } of repeated({ entries })) {
-      this.#refuse(place, `key ${quote(key)} already set in map`);
+  #rejectDuplicates(entries: readonly YamlEntry[]): void {
+    for (const { key, place } of findDuplicateKeys({ entries })) {
+      this.#addProblem(place, `key ${quote(key)} already set in map`);
     }
   }
 
-  #strings(node: YamlNode): Value | undefined {
-    // So Loki prints a list that has nothing.
+  #parseStrings(node: YamlNode): Value | undefined {
+    // Loki prints an empty list as an empty string.
     if (node.kind === "scalar" && node.text === "") return [];
-    if (node.kind !== "list") return this.#refuse(node, wrongKind(node, "[]string"));
+    if (node.kind !== "list") return this.#addProblem(node, typeMismatchMessage(node, "[]string"));
     return node.items.flatMap((item) => {
       if (item.kind === "scalar") return [item.text];
-      this.#refuse(item, wrongKind(item, "string"));
+      this.#addProblem(item, typeMismatchMessage(item, "string"));
       return [];
     });
   }
 
   /** A block inside a list: its keys by their path in the block, with the defaults of those not set. */
-  #item(node: YamlNode, tree: BlockKeys): Item {
-    const walk = new Walk(this.problems);
-    walk.block(node, tree);
+  #parseItem(node: YamlNode, tree: BlockKeys): Item {
+    const parser = new BlockParser(this.problems);
+    parser.block(node, tree);
     const prefix = tree.path.length + 1;
     const item: Record<string, Value> = {};
     for (const key of keysIn(tree)) {
-      const value = walk.layer.get(key.path) ?? key.initial;
+      const value = parser.layer.get(key.path) ?? key.initial;
       if (value !== undefined) item[key.path.slice(prefix)] = value;
     }
     return item;
   }
 
-  #refuse({ line, column }: SourcePosition, text: string): undefined {
+  #addProblem({ line, column }: SourcePosition, text: string): undefined {
     const count = this.problems.length;
     if (count > PROBLEMS_MAX) return;
     const last = count === PROBLEMS_MAX;
@@ -181,23 +183,23 @@ class Walk {
 
 function unknownField(name: string, block: BlockKeys): string {
   if (ODD_SPACE.test(name)) return SPECIAL_SPACE;
-  const text = `field ${name} not found in type ${typeOf(block)}`;
-  const near = nearest(name, block.children.keys());
-  if (near !== undefined) return `${text}, did you mean \`${near}\`?`;
+  const text = `field ${name} not found in type ${goTypeName(block)}`;
+  const suggestion = nearest(name, block.children.keys());
+  if (suggestion !== undefined) return `${text}, did you mean \`${suggestion}\`?`;
   const elsewhere = [...KEYS.keys()].filter((path) => path.endsWith(`.${name}`));
-  // A name that stands in many blocks says nothing about the one that was meant.
+  // A name that occurs in many blocks gives no useful suggestion.
   if (elsewhere.length === 0 || elsewhere.length > 3) return text;
   return `${text}, did you mean \`${elsewhere[0]}\`?`;
 }
 
-/** What stands for the name of Go's type in messages. */
-function typeOf({ path }: BlockKeys): string {
+/** Returns a stand-in for the Go type name in messages. */
+function goTypeName({ path }: BlockKeys): string {
   return `${path === "" ? "loki" : path}.Config`;
 }
 
-function wrongKind(node: YamlNode, go: string): string {
-  if (node.kind === "scalar") return mismatch(node, go).message;
-  return `cannot unmarshal ${node.kind === "list" ? "!!seq" : "!!map"} into ${go}`;
+function typeMismatchMessage(node: YamlNode, goType: string): string {
+  if (node.kind === "scalar") return mismatch(node, goType).message;
+  return `cannot unmarshal ${node.kind === "list" ? "!!seq" : "!!map"} into ${goType}`;
 }
 
 export function freeValue(node: YamlNode): Value {

@@ -1,6 +1,6 @@
 /**
- * Flags in Go's way: `-x=v`, `-x v`, `--x=v`, and a boolean by its name alone. Every key with a flag can be
- * set so; a few more say what the process is to do with its configuration.
+ * Parses Go-style flags: `-x=v`, `-x v`, `--x=v` and bare booleans. A flag sets a configuration key
+ * or controls the process itself.
  */
 
 import { nearest } from "../lib/text/nearest.ts";
@@ -41,17 +41,21 @@ export const VALUE_HINTS: Readonly<Record<string, string>> = {
 };
 export const TEXT_FLAGS: ReadonlySet<string> = new Set(Object.keys(VALUE_HINTS));
 
-/** The flags of a program: keys of its configuration, and what else may stand on its line. */
+/** The flags that a program accepts. */
 export interface KnownFlags<Name extends string> {
   readonly keys: ReadonlyMap<string, Key>;
   readonly process: Readonly<Record<Name, string>>;
-  /** Those of the process that are no yes or no. */
+  /** The process flags that take a value. */
   readonly texts: ReadonlySet<string>;
 }
 
-const LOKI: KnownFlags<ProcessFlag> = { keys: FLAGS, process: PROCESS_FLAGS, texts: TEXT_FLAGS };
+const SERVER_FLAGS: KnownFlags<ProcessFlag> = {
+  keys: FLAGS,
+  process: PROCESS_FLAGS,
+  texts: TEXT_FLAGS,
+};
 
-export interface ReadFlags<Name extends string = ProcessFlag> {
+export interface ParsedFlags<Name extends string = ProcessFlag> {
   readonly layer: Layer;
   readonly process: Readonly<Partial<Record<Name, string>>>;
 }
@@ -59,28 +63,28 @@ export interface ReadFlags<Name extends string = ProcessFlag> {
 /** The compactor's flags have an older name each. */
 const OLD_COMPACTOR = /^boltdb\.shipper\.compactor\./;
 
-/** Throws ConfigError of kind "flag", in the words of Go's flag package. */
-export function readFlags(args: readonly string[]): ReadFlags {
-  return readFlagsOf(LOKI, args);
+/** Throws a ConfigError of kind "flag", with the messages of Go's flag package. */
+export function readFlags(args: readonly string[]): ParsedFlags {
+  return readProgramFlags(SERVER_FLAGS, args);
 }
 
-/** The same for another program. */
-export function readFlagsOf<Name extends string>(
+/** Like `readFlags`, for another program's flags. */
+export function readProgramFlags<Name extends string>(
   known: KnownFlags<Name>,
   args: readonly string[],
-): ReadFlags<Name> {
+): ParsedFlags<Name> {
   const { keys } = known;
   const layer = new Map<string, Value>();
   const process: Partial<Record<Name, string>> = {};
   for (let index = 0; index < args.length; index++) {
     const arg = args[index]!;
-    const [, name, given] = /^--?([^-=][^=]*)(?:=([\s\S]*))?$/.exec(arg) ?? [];
+    const [, name, inlineValue] = /^--?([^-=][^=]*)(?:=([\s\S]*))?$/.exec(arg) ?? [];
     if (name === undefined) throw flagProblem(badSyntax(arg));
     const key = keys.get(name) ?? keys.get(name.replace(OLD_COMPACTOR, "compactor."));
     if (key === undefined && !Object.hasOwn(known.process, name))
-      throw flagProblem(unknown(name, known));
+      throw flagProblem(unknownFlagMessage(name, known));
     const boolean = key === undefined ? !known.texts.has(name) : key.type === "bool";
-    const text = given ?? (boolean ? "true" : args[++index]);
+    const text = inlineValue ?? (boolean ? "true" : args[++index]);
     if (text === undefined) throw flagProblem(`flag needs an argument: -${name}`);
     if (key !== undefined) layer.set(key.path, flagValue(key, text, layer.get(key.path)));
     else {
@@ -97,7 +101,7 @@ export function isOn(value: string | undefined): boolean {
 
 /** A list's flag may come several times, and once with commas. Without a value it is empty. */
 function flagValue({ flag, type }: Key, text: string, before: Value | undefined): Value {
-  if (!isScalar(type)) return [...((before ?? []) as readonly string[]), ...namesOf(text)];
+  if (!isScalar(type)) return [...((before ?? []) as readonly string[]), ...splitList(text)];
   try {
     return SCALARS[type].flag(text);
   } catch (error) {
@@ -105,7 +109,7 @@ function flagValue({ flag, type }: Key, text: string, before: Value | undefined)
   }
 }
 
-function namesOf(text: string): readonly string[] {
+function splitList(text: string): readonly string[] {
   return text === "" ? [] : text.split(",");
 }
 
@@ -121,9 +125,9 @@ function badSyntax(arg: string): string {
   return arg.startsWith("-") ? `bad flag syntax: ${arg}` : `unexpected argument: ${arg}`;
 }
 
-function unknown(name: string, { keys, process }: KnownFlags<string>): string {
-  const near = nearest(name, [...keys.keys(), ...Object.keys(process)]);
-  const hint = near === undefined ? "" : `, did you mean -${near}?`;
+function unknownFlagMessage(name: string, { keys, process }: KnownFlags<string>): string {
+  const suggestion = nearest(name, [...keys.keys(), ...Object.keys(process)]);
+  const hint = suggestion === undefined ? "" : `, did you mean -${suggestion}?`;
   return `flag provided but not defined: -${name}${hint}`;
 }
 

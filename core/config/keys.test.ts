@@ -1,16 +1,16 @@
-/** The tables of keys against the list that the specification has. */
+/** Checks the key definitions against the list in fixtures/config/keys.tsv. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { FLAGS, KEYS, keysIn, TREE, treeOf } from "./keys.ts";
+import { buildKeyTree, FLAGS, KEYS, keysIn, TREE } from "./keys.ts";
 
-interface Listed {
+interface ListedKey {
   readonly path: string;
   readonly flag: string;
   readonly initial: string;
 }
 
-const LISTED: readonly Listed[] = readFileSync(
+const LISTED: readonly ListedKey[] = readFileSync(
   new URL("../../fixtures/config/keys.tsv", import.meta.url),
   "utf8",
 )
@@ -24,18 +24,18 @@ const LISTED: readonly Listed[] = readFileSync(
 const PERIODS = "schema_config.configs";
 
 /** Keys of `schema_config.configs` are those of the items of a list. */
-function known(path: string): boolean {
+function isKnown(path: string): boolean {
   if (path.startsWith(`${PERIODS}[].`)) {
     const type = KEYS.get(PERIODS)?.type;
     assert(typeof type === "object" && "list" in type);
-    const names = [...keysIn(treeOf(type.list))].map((key) => key.path);
+    const names = [...keysIn(buildKeyTree(type.list))].map((key) => key.path);
     return names.includes(path.slice(PERIODS.length + 3));
   }
   return KEYS.has(path) || [...KEYS.keys()].some((key) => key.startsWith(`${path}.`));
 }
 
 test("every key of the specification is known", () => {
-  const missing = LISTED.filter(({ path }) => !known(path));
+  const missing = LISTED.filter(({ path }) => !isKnown(path));
   assert.deepEqual(missing, []);
   assert.ok(LISTED.length > 700, `${LISTED.length} keys`);
 });
@@ -45,7 +45,7 @@ test("every flag of the specification sets its key", () => {
   assert.deepEqual(wrong, []);
 });
 
-/** What we say otherwise than the specification, and why. */
+/** Keys whose defaults deliberately differ from the list. */
 const OTHER_DEFAULTS = new Set([
   "ingester.chunk_encoding", // zstd is twice as quick as gzip.
   "distributor.max_decompressed_size", // 5 GB in one request is more memory than most have.
@@ -59,14 +59,16 @@ test("defaults are those of the specification", () => {
     // The table has a dash for blocks and for types with an empty default.
     if (key === undefined || initial === "—" || /^\[|^"<|private/.test(initial)) return [];
     if (OTHER_DEFAULTS.has(path)) return [];
-    const own = plain(key.initial);
+    const actual = formatValue(key.initial);
     const wanted = initial.replace(/^"|"$/g, "");
-    return own === wanted || sameQuantity(wanted, key.initial) ? [] : [{ path, own, wanted }];
+    return actual === wanted || sameQuantity(wanted, key.initial)
+      ? []
+      : [{ path, own: actual, wanted }];
   });
   assert.deepEqual(wrong, []);
 });
 
-function plain(value: unknown): string {
+function formatValue(value: unknown): string {
   return Array.isArray(value) ? `[${value.join(" ")}]` : String(value);
 }
 
@@ -85,7 +87,7 @@ const UNITS: Readonly<Record<string, number>> = {
   KiB: 2 ** 10,
 };
 
-/** Sums numbers with units: an arithmetic of its own, so that it shares no mistake with ours. */
+/** Parses quantities independently of the production parser, so that the two share no bug. */
 function sameQuantity(text: string, value: unknown): boolean {
   const parts = [...text.matchAll(/([\d.]+)([a-zA-Z]+)/g)];
   if (parts.length === 0 || typeof value === "string") return false;

@@ -1,7 +1,7 @@
-/** All keys: by path, by flag, and as the tree that a file is checked against. */
+/** Indexes all keys by path, by flag and as the tree against which files are checked. */
 import { Bug } from "../model/errors.ts";
 import { ROOT } from "./blocks/root.ts";
-import type { KeyType, Note, Row, ScalarType } from "./row.ts";
+import type { KeyDefinition, KeyType, Note, ScalarType } from "./key-definition.ts";
 import { SCALARS } from "./scalars.ts";
 import type { Value } from "./value.ts";
 
@@ -10,7 +10,7 @@ export interface Key {
   readonly path: string;
   readonly type: KeyType;
   readonly initial: Value | undefined;
-  /** The default in Loki 3.7.6, where it is another one. */
+  /** The default in Loki 3.7.6, if it differs. */
   readonly newer: Value | undefined;
   readonly flag: string;
   readonly note: Note;
@@ -22,34 +22,35 @@ export interface BlockKeys {
   readonly children: ReadonlyMap<string, Key | BlockKeys>;
 }
 
-/** Rows as a tree: `wal.dir` is the key `dir` in the block `wal`. */
-export function treeOf(rows: readonly Row[], path = ""): BlockKeys {
+/** Builds a tree from key definitions: `wal.dir` is the key `dir` in the block `wal`. */
+export function buildKeyTree(definitions: readonly KeyDefinition[], path = ""): BlockKeys {
   const root = { kind: "block" as const, path, children: new Map<string, Key | BlockKeys>() };
-  for (const row of rows) {
-    const names = row[0].split(".");
+  for (const definition of definitions) {
+    const names = definition[0].split(".");
     let block: BlockKeys = root;
     for (const name of names.slice(0, -1)) {
       let child = block.children.get(name);
       if (child === undefined) {
-        child = { kind: "block", path: joined(block.path, name), children: new Map() };
+        child = { kind: "block", path: joinPath(block.path, name), children: new Map() };
         (block.children as Map<string, Key | BlockKeys>).set(name, child);
       }
-      if (child.kind === "key") throw new Bug(`${row[0]} stands below the key ${child.path}`);
+      if (child.kind === "key")
+        throw new Bug(`${definition[0]} stands below the key ${child.path}`);
       block = child;
     }
     const name = names.at(-1)!;
-    const key = keyOf(row, joined(block.path, name));
+    const key = createKey(definition, joinPath(block.path, name));
     if (block.children.has(name)) throw new Bug(`${key.path} has two rows`);
     (block.children as Map<string, Key | BlockKeys>).set(name, key);
   }
   return root;
 }
 
-function joined(path: string, name: string): string {
+function joinPath(path: string, name: string): string {
   return path === "" ? name : `${path}.${name}`;
 }
 
-function keyOf([, type, initial, flag, note = {}]: Row, path: string): Key {
+function createKey([, type, initial, flag, note = {}]: KeyDefinition, path: string): Key {
   const newer = type === "strings" ? note.newer?.split(" ") : note.newer;
   return {
     kind: "key",
@@ -57,26 +58,26 @@ function keyOf([, type, initial, flag, note = {}]: Row, path: string): Key {
     type,
     flag,
     note,
-    initial: initialOf(type, initial),
-    newer: initialOf(type, newer),
+    initial: parseDefault(type, initial),
+    newer: parseDefault(type, newer),
   };
 }
 
-function initialOf(type: KeyType, initial: Row[2]): Value | undefined {
+function parseDefault(type: KeyType, initial: KeyDefinition[2]): Value | undefined {
   if (initial === undefined) return undefined;
   if (typeof initial !== "string") return initial;
-  if (isScalar(type)) return scalarOf(type, initial);
+  if (isScalar(type)) return parseScalarDefault(type, initial);
   throw new Bug(`the default ${initial} stands in a key that has no text`);
 }
 
-/** The same defaults stand in hundreds of rows. */
-const READ = new Map<string, Value>();
+/** Hundreds of keys share the same default text. */
+const PARSED_DEFAULTS = new Map<string, Value>();
 
-function scalarOf(type: keyof typeof SCALARS, text: string): Value {
-  const known = READ.get(`${type} ${text}`);
-  if (known !== undefined) return known;
+function parseScalarDefault(type: keyof typeof SCALARS, text: string): Value {
+  const cached = PARSED_DEFAULTS.get(`${type} ${text}`);
+  if (cached !== undefined) return cached;
   const value = SCALARS[type].flag(text);
-  READ.set(`${type} ${text}`, value);
+  PARSED_DEFAULTS.set(`${type} ${text}`, value);
   return value;
 }
 
@@ -91,7 +92,7 @@ export function* keysIn(block: BlockKeys): Generator<Key> {
   }
 }
 
-export const TREE: BlockKeys = treeOf(ROOT);
+export const TREE: BlockKeys = buildKeyTree(ROOT);
 
 /** The key at a path, or all keys below it; none when there is no such path. */
 export function keysBelow(path: string): readonly Key[] {

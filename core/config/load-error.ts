@@ -1,17 +1,17 @@
-/** How a file that is wrong is told of. */
+/** Formats the errors of an invalid configuration file. */
 import { ConfigError, type ConfigProblem } from "./config-error.ts";
 import type { FileLayer } from "./file.ts";
-import { EXPAND_HINT } from "./unexpanded.ts";
+import { EXPAND_HINT } from "./unexpanded-variables.ts";
 
-/** Everything at once, each with its place as compilers print it, for `-verify-config`. */
-export function reportError(
+/** Lists all problems as `file:line:column`, for `-verify-config`. */
+export function createVerifyError(
   name = "built in",
   problems: readonly ConfigProblem[],
   unexpanded: readonly string[],
 ): ConfigError {
   const lines = problems.map(({ line, column, text }) => {
-    const place = line === undefined ? "" : `:${line}:${column}`;
-    return `  ${name}${place}: ${text}`;
+    const position = line === undefined ? "" : `:${line}:${column}`;
+    return `  ${name}${position}: ${text}`;
   });
   const count = problems.length === 1 ? "a problem" : `${problems.length} problems`;
   return new ConfigError(
@@ -21,16 +21,20 @@ export function reportError(
   );
 }
 
-/** In the words of Go's YAML. */
-export function fileError(name: string | undefined, file: FileLayer, expand: boolean): ConfigError {
+/** Formats the problems as Go's YAML library does. */
+export function createParseError(
+  name: string | undefined,
+  file: FileLayer,
+  expand: boolean,
+): ConfigError {
   const problems = file.problems.map(({ line, column, text }) => {
     return { line, column, text: `line ${line}: ${text}` };
   });
   const lines = problems.map((problem) => problem.text);
-  const what = file.broken
+  const details = file.broken
     ? `yaml: ${problems.map(({ text, column }) => `${text} (column ${column})`).join("; ")}`
     : `yaml: unmarshal errors:\n${lines.map((line) => `  ${line}`).join("\n")}`;
   const hint = expand ? "" : EXPAND_HINT;
-  const message = `failed parsing config: ${name ?? "built in"}: ${what}${hint}`;
+  const message = `failed parsing config: ${name ?? "built in"}: ${details}${hint}`;
   return new ConfigError("file", message, problems);
 }

@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: such texts are what is expanded.
-/** Loading as a whole: precedence, what follows from `common`, and the recorded configurations. */
+/** Tests loading end to end: precedence, derived values and the recorded configurations. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -20,14 +20,25 @@ async function load(text: string, ...args: string[]): Promise<LoadedConfig> {
   });
 }
 
-function given(name: string, text: string, path: string, wanted: unknown, ...args: string[]): void {
+function testValue(
+  name: string,
+  text: string,
+  path: string,
+  wanted: unknown,
+  ...args: string[]
+): void {
   test(`${name}: ${path} is ${wanted}`, async () => {
     const { config } = await load(SCHEMA + text, ...args);
     assert.deepEqual(config.value(path), wanted);
   });
 }
 
-function refused(name: string, text: string, wanted: readonly string[], ...args: string[]): void {
+function testRejects(
+  name: string,
+  text: string,
+  wanted: readonly string[],
+  ...args: string[]
+): void {
   test(`${name} is refused`, async () => {
     await assert.rejects(load(text, ...args), (error) => {
       assert.ok(error instanceof ConfigError);
@@ -42,69 +53,69 @@ function refused(name: string, text: string, wanted: readonly string[], ...args:
 
 const IDLE = "ingester.chunk_idle_period";
 const HOUR = 3_600_000_000_000n;
-given("nobody sets it", "", IDLE, HOUR / 2n);
-given("the file sets it", "ingester: {chunk_idle_period: 1h}", IDLE, HOUR);
-given("a flag sets it", "", IDLE, 2n * HOUR, "-ingester.chunks-idle-period=2h");
-given(
+testValue("nobody sets it", "", IDLE, HOUR / 2n);
+testValue("the file sets it", "ingester: {chunk_idle_period: 1h}", IDLE, HOUR);
+testValue("a flag sets it", "", IDLE, 2n * HOUR, "-ingester.chunks-idle-period=2h");
+testValue(
   "a flag goes before the file",
   "ingester: {chunk_idle_period: 1h}",
   IDLE,
   2n * HOUR,
   "-ingester.chunks-idle-period=2h",
 );
-given("the path prefix", "common: {path_prefix: /loki/}", "ingester.wal.dir", "/loki/wal");
-given(
+testValue("the path prefix", "common: {path_prefix: /loki/}", "ingester.wal.dir", "/loki/wal");
+testValue(
   "the file goes before the path prefix",
   "common: {path_prefix: /loki}\ningester: {wal: {dir: /w}}",
   "ingester.wal.dir",
   "/w",
 );
-given(
+testValue(
   "a value that is the default goes before the path prefix",
   "common: {path_prefix: /loki}\ningester: {wal: {dir: wal}}",
   "ingester.wal.dir",
   "wal",
 );
-given(
+testValue(
   "a flag goes before the path prefix",
   "common: {path_prefix: /loki}",
   "ingester.wal.dir",
   "/f",
   "-ingester.wal-dir=/f",
 );
-given("the path prefix", "common: {path_prefix: /loki}", "ruler.rule_path", "/loki/rules-temp");
-given(
+testValue("the path prefix", "common: {path_prefix: /loki}", "ruler.rule_path", "/loki/rules-temp");
+testValue(
   "the path prefix",
   "common: {path_prefix: /loki}",
   "compactor.working_directory",
   "/loki/compactor",
 );
-given(
+testValue(
   "the path prefix",
   "common: {path_prefix: /loki}",
   "storage_config.filesystem.directory",
   "/loki/chunks",
 );
-given(
+testValue(
   "the path prefix with tsdb",
   "common: {path_prefix: /loki}",
   "storage_config.tsdb_shipper.active_index_directory",
   "/loki/tsdb-shipper-active",
 );
-given(
+testValue(
   "the path prefix without boltdb-shipper",
   "common: {path_prefix: /loki}",
   "storage_config.boltdb_shipper.cache_location",
   "",
 );
 
-given(
+testValue(
   "the replication factor",
   "common: {replication_factor: 1}",
   "ingester.lifecycler.ring.replication_factor",
   1,
 );
-given(
+testValue(
   "the replication factor",
   "common: {replication_factor: 1}",
   "index_gateway.ring.replication_factor",
@@ -112,148 +123,148 @@ given(
 );
 
 const KV = "ring: {kvstore: {store: inmemory}}";
-given("common.ring", `common: {${KV}}`, "ingester.lifecycler.ring.kvstore.store", "inmemory");
-given("common.ring", `common: {${KV}}`, "compactor.compactor_ring.kvstore.store", "inmemory");
-given("common.ring", `common: {${KV}}`, "ruler.ring.kvstore.prefix", "rulers/");
-given(
+testValue("common.ring", `common: {${KV}}`, "ingester.lifecycler.ring.kvstore.store", "inmemory");
+testValue("common.ring", `common: {${KV}}`, "compactor.compactor_ring.kvstore.store", "inmemory");
+testValue("common.ring", `common: {${KV}}`, "ruler.ring.kvstore.prefix", "rulers/");
+testValue(
   "common.ring",
   "common: {ring: {heartbeat_timeout: 5m}}",
   "ingester.lifecycler.ring.heartbeat_timeout",
   HOUR / 12n,
 );
-given("common.ring", "common: {ring: {instance_port: 9}}", "ingester.lifecycler.port", 9);
-given(
+testValue("common.ring", "common: {ring: {instance_port: 9}}", "ingester.lifecycler.port", 9);
+testValue(
   "a ring of its own goes before common.ring",
   `common: {${KV}}\ndistributor: {ring: {kvstore: {store: etcd}}}`,
   "distributor.ring.kvstore.store",
   "etcd",
 );
-given(
+testValue(
   "members to join",
   "memberlist: {join_members: [a]}",
   "ruler.ring.kvstore.store",
   "memberlist",
 );
-given(
+testValue(
   "common.ring goes before members to join",
   `common: {${KV}}\nmemberlist: {join_members: [a]}`,
   "ruler.ring.kvstore.store",
   "inmemory",
 );
-given(
+testValue(
   "the ingester's ring",
   `ingester: {lifecycler: {${KV}}}`,
   "query_scheduler.scheduler_ring.kvstore.store",
   "inmemory",
 );
-given(
+testValue(
   "the ingester's ring leaves rings that were touched",
   `ingester: {lifecycler: {${KV}}}\ndistributor: {ring: {heartbeat_period: 1s}}`,
   "distributor.ring.kvstore.store",
   "consul",
 );
-given(
+testValue(
   "the instance's address",
   "common: {instance_addr: 10.0.0.1}",
   "ingester.lifecycler.address",
   "10.0.0.1",
 );
-given(
+testValue(
   "the instance's address",
   "common: {instance_addr: 10.0.0.1}",
   "memberlist.advertise_addr",
   "10.0.0.1",
 );
-given(
+testValue(
   "persisted tokens",
   "common: {path_prefix: /l, persist_tokens: true}",
   "ingester.lifecycler.tokens_file_path",
   "/l/ingester.tokens",
 );
 
-given(
+testValue(
   "common.storage on disk",
   "common: {storage: {filesystem: {chunks_directory: /c}}}",
   "storage_config.filesystem.directory",
   "/c",
 );
-given(
+testValue(
   "common.storage on disk",
   "common: {storage: {filesystem: {rules_directory: /r}}}",
   "ruler.storage.local.directory",
   "/r",
 );
-given(
+testValue(
   "common.storage in S3",
   "common: {storage: {s3: {bucketnames: b}}}",
   "storage_config.aws.bucketnames",
   "b",
 );
-given(
+testValue(
   "common.storage in S3",
   "common: {storage: {s3: {bucketnames: b}}}",
   "ruler.storage.type",
   "s3",
 );
-given(
+testValue(
   "the store goes before common.storage",
   "common: {storage: {s3: {bucketnames: b}}}\nstorage_config: {aws: {bucketnames: own}}",
   "storage_config.aws.bucketnames",
   "own",
 );
-given("the newest period", "", "compactor.delete_request_store", "filesystem");
-given("no address of a queue", "", "query_scheduler.use_scheduler_ring", true);
-given(
+testValue("the newest period", "", "compactor.delete_request_store", "filesystem");
+testValue("no address of a queue", "", "query_scheduler.use_scheduler_ring", true);
+testValue(
   "an address of a queue",
   "frontend_worker: {frontend_address: a:1}",
   "query_scheduler.use_scheduler_ring",
   false,
 );
-given(
+testValue(
   "no cache of chunks",
   "",
   "chunk_store_config.chunk_cache_config.embedded_cache.enabled",
   true,
 );
-given(
+testValue(
   "memcached for chunks",
   "chunk_store_config: {chunk_cache_config: {memcached_client: {host: m}}}",
   "chunk_store_config.chunk_cache_config.embedded_cache.enabled",
   false,
 );
-given(
+testValue(
   "a cache of index queries",
   "storage_config: {index_queries_cache_config: {memcached_client: {host: m}}}",
   "ingester.chunk_retain_period",
   HOUR / 10n,
 );
-given("no time-out", "", "limits_config.query_timeout", HOUR / 12n);
-given(
+testValue("no time-out", "", "limits_config.query_timeout", HOUR / 12n);
+testValue(
   "the engine's time-out",
   "querier: {engine: {timeout: 2h}}",
   "limits_config.query_timeout",
   2n * HOUR,
 );
-given(
+testValue(
   "the limits' time-out",
   "limits_config: {query_timeout: 1h}\nquerier: {engine: {timeout: 2h}}",
   "limits_config.query_timeout",
   HOUR,
 );
-given(
+testValue(
   "the old look-back",
   "chunk_store_config: {max_look_back_period: 48h}\nlimits_config: {max_query_lookback: 1h}",
   "limits_config.max_query_lookback",
   48n * HOUR,
 );
 
-refused("an empty schema", "schema_config: {}", [
+testRejects("an empty schema", "schema_config: {}", [
   "invalid schema config: must specify at least one schema configuration",
 ]);
-refused("tokens without a place", `${SCHEMA}common: {persist_tokens: true}`, [
+testRejects("tokens without a place", `${SCHEMA}common: {persist_tokens: true}`, [
   "if persist_tokens is true, path_prefix MUST be defined",
 ]);
-refused(
+testRejects(
   "two stores in common",
   `${SCHEMA}common: {storage: {s3: {bucketnames: b}, filesystem: {chunks_directory: c}}}`,
   [
@@ -264,7 +275,7 @@ refused(
 const HINT =
   ". Use `-config.expand-env=true` flag if you want to expand environment variables in your config file";
 
-test("a file's mistakes are told in Loki's form", async () => {
+test("parse errors have Loki's format", async () => {
   const message = (hint: string) =>
     `failed parsing config: x.yaml: yaml: unmarshal errors:\n  line 2: field foo not found in type ingester.Config${hint}`;
   const text = "ingester:\n  foo: 1\n";
@@ -272,7 +283,7 @@ test("a file's mistakes are told in Loki's form", async () => {
   await assert.rejects(load(text, "-config.expand-env"), { kind: "file", message: message("") });
 });
 
-test("a variable that is not expanded is one mistake, with its place", async () => {
+test("an unexpanded variable causes a single error with its position", async () => {
   const first = 'yaml: line 1: unexpected "{"; a text that has one needs quotes (column 24)';
   const text = `common: {path_prefix: \${P:-/x}, replication_factor: \${N:-1}}${SCHEMA}`;
   const message = `failed parsing config: x.yaml: ${first}${HINT}`;
@@ -280,21 +291,21 @@ test("a variable that is not expanded is one mistake, with its place", async () 
   await load(text, "-config.expand-env");
 });
 
-test("a variable that nobody expands is told of, in a file that is right and in one that is wrong", async () => {
-  const said = `x.yaml:2: \${HOME} and other variables are taken as they are written${HINT}`;
+test("an unexpanded variable is reported in both valid and invalid files", async () => {
+  const expectedWarning = `x.yaml:2: \${HOME} and other variables are taken as they are written${HINT}`;
   const text = `# \${X}\ncommon: {path_prefix: "\${HOME}"}\n${SCHEMA}`;
   assert.deepEqual(
-    (await load(text)).warnings.filter((each) => each.includes("$")),
-    [said],
+    (await load(text)).warnings.filter((warning) => warning.includes("$")),
+    [expectedWarning],
   );
   const expanded = await load(text, "-config.expand-env");
   assert.deepEqual(
-    expanded.warnings.filter((each) => each.includes("$")),
+    expanded.warnings.filter((warning) => warning.includes("$")),
     [],
   );
   const wrong = `${text}server: {http_listen_port: x}`;
   await assert.rejects(load(wrong, "-verify-config"), (error: Error) =>
-    error.message.endsWith(said),
+    error.message.endsWith(expectedWarning),
   );
 });
 
@@ -307,7 +318,7 @@ test("a file that cannot be read is named", async () => {
   });
 });
 
-test("a file that is nowhere is told in Loki's words", async () => {
+test("a missing file gets Loki's error message", async () => {
   const readFile = async () => undefined;
   await assert.rejects(loadConfig({ args: ["-config.file=a.yaml, b.yaml"], readFile, env: {} }), {
     kind: "file",
@@ -325,7 +336,7 @@ test("the first file that exists is taken", async () => {
   assert.equal(file, "b.yaml");
 });
 
-test("variables are expanded when that is asked for", async () => {
+test("variables are expanded only with -config.expand-env", async () => {
   const text = `${SCHEMA}common: {path_prefix: "\${HOME}"}`;
   assert.equal(
     (await load(text, "-config.expand-env=true")).config.text("ingester.wal.dir"),
@@ -341,10 +352,10 @@ function fixture(name: string): string {
   return readFileSync(new URL(`../../fixtures/config/${name}`, import.meta.url), "utf8");
 }
 
-test("the chart's configuration is valid, with Loki's two warnings and ours of what has no effect", async () => {
+test("the chart's configuration is valid, with two Loki warnings and two no-effect warnings", async () => {
   const { config, verify, warnings } = await load(fixture("seed-rendered.yaml"), "-verify-config");
   assert.ok(verify);
-  // Keys that say it themselves, and a line for each block of a part that lokits does not have.
+  // No-effect warnings come from key notes and from blocks of missing components.
   assert.equal(warnings.filter((text) => / ha(s|ve) no effect: /.test(text)).length, 2);
   assert.equal(warnings.length, 2 + 2);
   assert.match(warnings.join("\n"), /enforce_metric_name has no effect/);
@@ -376,7 +387,7 @@ test("the configuration of the recorded pushes loads", async () => {
   assert.equal(config.text("storage_config.filesystem.directory"), "./data/chunks");
 });
 
-test("a configuration in the shape of Loki 3's charts loads, and what is off is not told", async () => {
+test("a Loki 3 chart configuration loads without warnings about disabled components", async () => {
   const text = fixture("newer-chart.yaml");
   const args = ["-config.file=x", "-target=all"];
   const { config, warnings } = await loadConfig({ args, readFile: async () => text, env: {} });
@@ -391,7 +402,7 @@ test("a configuration in the shape of Loki 3's charts loads, and what is off is 
   for (const warning of warnings) assert.match(warning, / ha(s|ve) no effect: /);
 });
 
-test("without a file the built-in configuration stands", async () => {
+test("the built-in configuration applies without a file", async () => {
   const { config, file, warnings } = await loadConfig({
     args: [],
     readFile: async () => undefined,
@@ -418,14 +429,14 @@ test("blocks without effect give one warning each", async () => {
 });
 
 test("a file that Loki would have found by itself is pointed out", async () => {
-  const found = async (files: Record<string, string>, ...args: string[]) => {
+  const loadWarnings = async (files: Record<string, string>, ...args: string[]) => {
     const readFile = async (path: string) => files[path];
     return (await loadConfig({ args, readFile, env: {} })).warnings;
   };
-  assert.deepEqual(await found({ "config/config.yaml": SCHEMA }), [
+  assert.deepEqual(await loadWarnings({ "config/config.yaml": SCHEMA }), [
     "config/config.yaml is here and not read: it takes -config.file=config/config.yaml",
   ]);
-  assert.deepEqual(await found({ "config.yaml": "name: another program's\n" }), []);
-  const named = await found({ "config.yaml": SCHEMA, x: SCHEMA }, "-config.file=x");
+  assert.deepEqual(await loadWarnings({ "config.yaml": "name: another program's\n" }), []);
+  const named = await loadWarnings({ "config.yaml": SCHEMA, x: SCHEMA }, "-config.file=x");
   assert.ok(named.every((warning) => !warning.includes("config.yaml")));
 });

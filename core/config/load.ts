@@ -1,29 +1,29 @@
 /**
- * Loads a configuration: defaults, then what follows from other values, then the file, then variables of
- * the environment, then the flags, the later over the earlier. Every mistake of a kind is reported, not only the first.
+ * Loads a configuration. In rising precedence, the layers are defaults, derived values, the file,
+ * environment variables and flags. All errors of a kind are reported together.
  */
 
-import { blame } from "./blame.ts";
 import { DRILLDOWN_LAYER, inferDefaults, NOTHING_INFERRED } from "./compatibility.ts";
 import { Config } from "./config.ts";
 import { ConfigError } from "./config-error.ts";
+import { DEFAULT_DATA_DIR, DEFAULT_SERVER_LAYER } from "./default-server.ts";
 import { configuredStore, type DefaultStore } from "./default-store.ts";
-import { dynamicLayer } from "./dynamic.ts";
+import { deriveValues } from "./derived-values.ts";
 import { readEnvironment } from "./environment.ts";
 import { type Environment, expandEnvironment } from "./expand.ts";
 import type { FileLayer } from "./file.ts";
 import { isOn, readFlags } from "./flags.ts";
-import { lateLayer, noteWarnings } from "./late.ts";
-import { fileError, reportError } from "./load-error.ts";
-import { idleObjectStore } from "./object-store.ts";
+import { noteWarnings, resolveLegacyAliases } from "./legacy-aliases.ts";
+import { createParseError, createVerifyError } from "./load-error.ts";
+import { locateProblems } from "./locate-problems.ts";
 import { type PrintMode, printConfig } from "./print.ts";
+import { ineffectiveRetentionWarnings } from "./retention-warnings.ts";
 import { withShortcuts } from "./shortcuts.ts";
-import { silentRetention } from "./silent-retention.ts";
-import { unexpandedWarnings } from "./unexpanded.ts";
+import { unusedObjectStoreWarnings } from "./thanos-objstore.ts";
+import { unexpandedWarnings } from "./unexpanded-variables.ts";
 import { unusedWarnings } from "./unused.ts";
 import { configProblems } from "./validate.ts";
 import type { Layer } from "./value.ts";
-import { DEFAULT_DATA_DIR, ZERO_LAYER } from "./zero.ts";
 
 export interface LoadOptions {
   /** Flags as they came on the command line. */
@@ -31,18 +31,20 @@ export interface LoadOptions {
   /** The text of a file; undefined, or an error whose code is ENOENT, when there is none. */
   readonly readFile: (path: string) => Promise<string | undefined>;
   readonly env: Environment;
-  /** Unix milliseconds. Tells which period of the schema is the active one. */
+  /** The current time in Unix milliseconds, which selects the active schema period. */
   readonly nowMs?: number;
-  /** Where a server keeps chunks that no key places; a command that looks for a bucket has none. */
+  /**
+   * The fallback parent directory for a server's chunks. Commands that only locate a store omit it.
+   */
   readonly folder?: string;
   /**
-   * Whether a server without a file begins in this folder, or began there with the defaults that Logs Drilldown lives
-   * on. A folder that is older keeps the labels it has.
+   * Reports whether the default server's data directory is new, or was created with the Logs
+   * Drilldown defaults. An older directory keeps its labels.
    */
   readonly isNew?: (folder: string) => Promise<boolean>;
   /** Where a server without a file keeps chunks or rules; by default in `<dataDir>/<name>`. */
   readonly locate?: (dataDir: string, name: "chunks" | "rules") => Promise<DataLocation>;
-  /** What parts above this one find wrong with values, such as selectors. */
+  /** Additional validation by higher layers, such as of selectors. */
   readonly check?: (config: Config) => readonly string[];
 }
 
@@ -63,7 +65,7 @@ export interface LoadedConfig {
   readonly print: boolean;
   readonly logReversed: boolean;
   readonly listTargets: boolean;
-  /** `-health`: the address to ask, "" for the server's own; undefined when nobody wants to know. */
+  /** `-health`: the URL to probe, "" for the server's own, or undefined without the flag. */
   readonly health: string | undefined;
   /** Files of per-tenant overrides, the later over the earlier. */
   readonly overrideFiles: readonly string[];
@@ -79,48 +81,52 @@ export interface LoadedConfig {
 export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
   const { process, layer: flags } = readFlags(options.args);
   const environment = readEnvironment(options.env);
-  const asked = { ...environment.process, ...process };
-  const { name, text } = (await readFirst(asked["config.file"], options.readFile)) ?? {};
-  const verify = isOn(asked["verify-config"]);
-  const expand = isOn(asked["config.expand-env"]);
-  const file = text === undefined ? NO_FILE : await readText(text, { expand, env: options.env });
-  const given = [
+  const processFlags = { ...environment.process, ...process };
+  const { name, text } = (await readFirst(processFlags["config.file"], options.readFile)) ?? {};
+  const verify = isOn(processFlags["verify-config"]);
+  const expand = isOn(processFlags["config.expand-env"]);
+  const file =
+    text === undefined ? NO_FILE : await parseFileText(text, { expand, env: options.env });
+  const overrideLayers = [
     withShortcuts(flags, process),
     withShortcuts(environment.layer, environment.process),
   ];
   const isDefaultServer = !file.layer.has(PERIODS) && !/^schema_config\s*:/m.test(text ?? "");
-  if (!isDefaultServer && asked.store !== undefined) {
+  if (!isDefaultServer && processFlags.store !== undefined) {
     const message = `--store cannot be combined with ${name}: its schema_config chooses the store`;
     throw new ConfigError("flag", message, [{ text: message }]);
   }
-  const chosen = [...given, file.layer];
+  const explicitLayers = [...overrideLayers, file.layer];
   // Storage flags alone have never moved the default server, and doing so would hide its data.
   const mayMove =
-    isDefaultServer && file.problems.length === 0 && (text ?? asked.store) !== undefined;
-  const store = mayMove ? configuredStore(new Config(chosen)) : undefined;
-  const defaults = isDefaultServer ? await builtIn(chosen, store, options) : NO_FILE;
+    isDefaultServer && file.problems.length === 0 && (text ?? processFlags.store) !== undefined;
+  const store = mayMove ? configuredStore(new Config(explicitLayers)) : undefined;
+  const defaults = isDefaultServer
+    ? await buildDefaultServerLayer(explicitLayers, store, options)
+    : NO_FILE;
   const inferred = isDefaultServer
     ? NOTHING_INFERRED
-    : inferDefaults(file.layer, given, options.nowMs);
+    : inferDefaults(file.layer, overrideLayers, options.nowMs);
 
   const unexpanded =
     name === undefined || text === undefined || expand ? [] : unexpandedWarnings(name, text);
 
   const check = (layer: Layer) =>
-    settle([...given, layer, defaults.layer], inferred.layer, options);
+    resolveLayers([...overrideLayers, layer, defaults.layer], inferred.layer, options);
   const { config, set, layers, warnings, problems } = check(file.layer);
-  // Follow-ups of keys that were not understood are told only to who wants to see everything.
-  if (file.problems.length > 0 && (!verify || file.broken)) throw fileError(name, file, expand);
+  // Validation problems may be consequences of parse errors, so only -verify-config reports both.
+  if (file.problems.length > 0 && (!verify || file.broken))
+    throw createParseError(name, file, expand);
   if (problems.length > 0 || file.problems.length > 0) {
-    const found = blame(problems, file, (layer) => check(layer).problems);
-    if (verify) throw reportError(name, [...file.problems, ...found], unexpanded);
-    throw new ConfigError("values", problems.join("\n"), found);
+    const located = locateProblems(problems, file, (layer) => check(layer).problems);
+    if (verify) throw createVerifyError(name, [...file.problems, ...located], unexpanded);
+    throw new ConfigError("values", problems.join("\n"), located);
   }
 
   const overrideFiles = [
     config.text("runtime_config.file"),
     config.text("limits_config.per_tenant_override_config"),
-  ].find((names) => names !== "");
+  ].find((list) => list !== "");
   return {
     config,
     file: name,
@@ -130,30 +136,33 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
       ...unexpanded,
       ...file.warnings.map((warning) => `${name}: ${warning}`),
       ...defaults.warnings,
-      ...restWarnings(name, file),
-      ...(name === undefined ? await unreadWarnings(options.readFile) : []),
+      ...secondDocumentWarnings(name, file),
+      ...(name === undefined ? await ignoredFileWarnings(options.readFile) : []),
       ...noteWarnings(set),
       ...unusedWarnings(config, set),
-      ...silentRetention(config),
-      ...idleObjectStore(config),
+      ...ineffectiveRetentionWarnings(config),
+      ...unusedObjectStoreWarnings(config),
       ...warnings,
       ...inferred.warnings,
     ],
     target: config.text("target"),
     verify,
-    print: isOn(asked["print-config-stderr"]),
-    logReversed: isOn(asked["log-config-reverse-order"]),
-    listTargets: isOn(asked["list-targets"]),
-    health: isOn(asked.health) ? (asked["health.url"] ?? "") : undefined,
-    overrideFiles: names(overrideFiles ?? ""),
+    print: isOn(processFlags["print-config-stderr"]),
+    logReversed: isOn(processFlags["log-config-reverse-order"]),
+    listTargets: isOn(processFlags["list-targets"]),
+    health: isOn(processFlags.health) ? (processFlags["health.url"] ?? "") : undefined,
+    overrideFiles: splitFileList(overrideFiles ?? ""),
     isSet: (path) => set.some((layer) => layer.has(path)),
     withOverrides: (overrides) => new Config([overrides, ...layers]),
     text: (mode) => printConfig(config, mode),
   };
 }
 
-/** Loki reads these when no file is named. Without a file we have a configuration built in, and say so. */
-async function unreadWarnings(readFile: LoadOptions["readFile"]): Promise<readonly string[]> {
+/**
+ * Warns about the files that Loki reads by default, since lokits uses its built-in configuration
+ * instead.
+ */
+async function ignoredFileWarnings(readFile: LoadOptions["readFile"]): Promise<readonly string[]> {
   for (const name of ["config.yaml", "config/config.yaml"]) {
     const text = await readFile(name).catch(() => undefined);
     if (text === undefined || !/^schema_config:/m.test(text)) continue;
@@ -162,43 +171,43 @@ async function unreadWarnings(readFile: LoadOptions["readFile"]): Promise<readon
   return [];
 }
 
-function restWarnings(name = "built in", { rest }: FileLayer): readonly string[] {
+function secondDocumentWarnings(name = "built in", { rest }: FileLayer): readonly string[] {
   if (rest === undefined) return [];
   return [`${name} has a second document at line ${rest.line}, which is not read`];
 }
 
-interface Settled {
+interface ResolvedConfig {
   readonly config: Config;
-  /** What is set by somebody, the strongest first. */
+  /** The explicitly set layers, highest precedence first. */
   readonly set: readonly Layer[];
-  /** And what follows from it. */
+  /** All layers, including the derived ones. */
   readonly layers: readonly Layer[];
   readonly warnings: readonly string[];
   readonly problems: readonly string[];
 }
 
-function settle(
+function resolveLayers(
   set: readonly Layer[],
   inferred: Layer,
   { nowMs, folder, check }: LoadOptions,
-): Settled {
-  const dynamic = dynamicLayer(new Config(set), folder);
-  const late = lateLayer(new Config([...set, dynamic.layer]));
-  const layers = [late.layer, ...set, dynamic.layer, inferred];
+): ResolvedConfig {
+  const derived = deriveValues(new Config(set), folder);
+  const aliases = resolveLegacyAliases(new Config([...set, derived.layer]));
+  const layers = [aliases.layer, ...set, derived.layer, inferred];
   const config = new Config(layers);
   const problems =
-    dynamic.problems.length > 0
-      ? dynamic.problems
+    derived.problems.length > 0
+      ? derived.problems
       : [...configProblems(config, nowMs), ...(check?.(config) ?? [])];
-  return { config, set, layers, warnings: late.warnings, problems };
+  return { config, set, layers, warnings: aliases.warnings, problems };
 }
 
-/** A file's values, with what was to say before its text was read. */
-interface ReadFile extends FileLayer {
+/** A parsed file, with the warnings from variable expansion. */
+interface ParsedFile extends FileLayer {
   readonly warnings: readonly string[];
 }
 
-const NO_FILE: ReadFile = {
+const NO_FILE: ParsedFile = {
   layer: new Map(),
   problems: [],
   broken: false,
@@ -207,19 +216,22 @@ const NO_FILE: ReadFile = {
 };
 const PERIODS = "schema_config.configs";
 
-async function builtIn(
+async function buildDefaultServerLayer(
   set: readonly Layer[],
   store: DefaultStore | undefined,
   { isNew, locate }: LoadOptions,
-): Promise<ReadFile> {
-  const folder = new Config([...set, ZERO_LAYER]).text("common.path_prefix");
-  const layer = new Map([...((await isNew?.(folder)) ? DRILLDOWN_LAYER : []), ...ZERO_LAYER]);
+): Promise<ParsedFile> {
+  const folder = new Config([...set, DEFAULT_SERVER_LAYER]).text("common.path_prefix");
+  const layer = new Map([
+    ...((await isNew?.(folder)) ? DRILLDOWN_LAYER : []),
+    ...DEFAULT_SERVER_LAYER,
+  ]);
   const dataDir = (folder || DEFAULT_DATA_DIR).replace(/\/$/, "");
   const warnings: string[] = [];
   for (const name of ["chunks", "rules"] as const) {
     const key = `common.storage.filesystem.${name}_directory`;
     if (store?.isCommon) layer.delete(key);
-    if (store?.isCommon || set.some((given) => given.has(key))) continue;
+    if (store?.isCommon || set.some((explicit) => explicit.has(key))) continue;
     const location = store === undefined ? await locate?.(dataDir, name) : undefined;
     layer.set(key, location?.path ?? `${dataDir}/${name}`);
     if (location?.warning !== undefined) warnings.push(location.warning);
@@ -238,7 +250,7 @@ async function readFirst(
   readFile: LoadOptions["readFile"],
 ): Promise<{ name: string; text: string } | undefined> {
   if (list === undefined) return undefined;
-  for (const name of names(list)) {
+  for (const name of splitFileList(list)) {
     const text = await readFile(name).catch((error) => undefinedWhenAbsent(name, error));
     if (text !== undefined) return { name, text };
   }
@@ -246,7 +258,7 @@ async function readFirst(
   throw new ConfigError("file", message, [{ text: message }]);
 }
 
-function names(list: string): readonly string[] {
+function splitFileList(list: string): readonly string[] {
   return list
     .split(",")
     .map((name) => name.trim())
@@ -256,15 +268,15 @@ function names(list: string): readonly string[] {
 function undefinedWhenAbsent(name: string, error: unknown): undefined {
   if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
   const reason = error instanceof Error ? error.message : String(error);
-  // Of a folder the system says no more than that it is one.
+  // The system's error for a directory does not name the path.
   const text = reason.includes(name) ? reason : `${name}: ${reason}`;
   throw new ConfigError("file", `failed parsing config: ${text}`, [{ text }]);
 }
 
-async function readText(
+async function parseFileText(
   text: string,
   { expand, env }: { expand: boolean; env: Environment },
-): Promise<ReadFile> {
+): Promise<ParsedFile> {
   const warnings: string[] = [];
   let expanded = text;
   try {
@@ -273,7 +285,7 @@ async function readText(
     const reason = error instanceof Error ? error.message : String(error);
     throw new ConfigError("file", `failed parsing config: ${reason}`, [{ text: reason }]);
   }
-  // Loaded only when there is a file: the package that reads YAML takes a tenth of the start.
+  // Imported lazily, because the YAML package takes a tenth of the start-up time.
   const { readFileLayer } = await import("./file.ts");
   return { ...readFileLayer(expanded), warnings };
 }

@@ -1,4 +1,4 @@
-/** A command line that is shown has no secret in it. */
+/** Tests that a displayed command line contains no secrets. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FLAGS } from "./keys.ts";
@@ -6,26 +6,26 @@ import { maskCommandLine } from "./mask-command-line.ts";
 
 const MASK = "********";
 
-function given(args: readonly string[], want: readonly string[]): void {
+function check(args: readonly string[], want: readonly string[]): void {
   assert.deepEqual(maskCommandLine(args), want);
 }
 
 test("values of flags are shown, secrets are not, however they are given", () => {
-  given(["bun", "lokits.ts", "serve"], ["bun", "lokits.ts", "serve"]);
-  given(["-target=all", "-config.expand-env", "x"], ["-target=all", "-config.expand-env", "x"]);
-  given(["-s3.secret-access-key=a=b"], [`-s3.secret-access-key=${MASK}`]);
-  given(["--s3.secret-access-key=a"], [`--s3.secret-access-key=${MASK}`]);
-  given(
+  check(["bun", "lokits.ts", "serve"], ["bun", "lokits.ts", "serve"]);
+  check(["-target=all", "-config.expand-env", "x"], ["-target=all", "-config.expand-env", "x"]);
+  check(["-s3.secret-access-key=a=b"], [`-s3.secret-access-key=${MASK}`]);
+  check(["--s3.secret-access-key=a"], [`--s3.secret-access-key=${MASK}`]);
+  check(
     ["-s3.secret-access-key", "a", "-target", "all"],
     ["-s3.secret-access-key", MASK, "-target", "all"],
   );
-  given(["-s3.secret-access-key", "-a=b"], ["-s3.secret-access-key", MASK]);
-  given(["-s3.secret-access-key="], ["-s3.secret-access-key="]);
+  check(["-s3.secret-access-key", "-a=b"], ["-s3.secret-access-key", MASK]);
+  check(["-s3.secret-access-key="], ["-s3.secret-access-key="]);
 });
 
 test("passwords in URLs are hidden wherever they stand", () => {
-  given(["-s3.url=s3://key:pass@host/b"], [`-s3.url=s3://key:${MASK}@host/b`]);
-  given(["-s3.url", "s3://key:pass@host/b"], ["-s3.url", `s3://key:${MASK}@host/b`]);
+  check(["-s3.url=s3://key:pass@host/b"], [`-s3.url=s3://key:${MASK}@host/b`]);
+  check(["-s3.url", "s3://key:pass@host/b"], ["-s3.url", `s3://key:${MASK}@host/b`]);
 });
 
 test("no secret flag of the schema shows its value", () => {

@@ -3,21 +3,21 @@ import { FLAGS, isScalar } from "./keys.ts";
 import { maskSecret, maskUrls } from "./mask.ts";
 
 export function maskCommandLine(args: readonly string[]): string[] {
-  const shown: string[] = [];
-  /** Whether what stands here is the value of a secret flag before it. */
+  const masked: string[] = [];
+  /** Whether the current argument is the value of a preceding secret flag. */
   let isSecret = false;
   for (const arg of args) {
     const [, dashes, name, value] = /^(--?)([^-=][^=]*)(?:=([\s\S]*))?$/.exec(arg) ?? [];
     if (isSecret || name === undefined) {
-      shown.push(isSecret ? maskSecret(arg) : maskUrls(arg));
+      masked.push(isSecret ? maskSecret(arg) : maskUrls(arg));
       isSecret = false;
       continue;
     }
     const type = FLAGS.get(name)?.type;
-    const hides = type !== undefined && isScalar(type) && type === "secret";
-    isSecret = hides && value === undefined;
-    if (value === undefined) shown.push(arg);
-    else shown.push(`${dashes}${name}=${hides ? maskSecret(value) : maskUrls(value)}`);
+    const isSecretFlag = type !== undefined && isScalar(type) && type === "secret";
+    isSecret = isSecretFlag && value === undefined;
+    if (value === undefined) masked.push(arg);
+    else masked.push(`${dashes}${name}=${isSecretFlag ? maskSecret(value) : maskUrls(value)}`);
   }
-  return shown;
+  return masked;
 }

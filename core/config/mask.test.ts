@@ -1,4 +1,4 @@
-/** What is hidden in blocks whose keys we do not know, and within URLs. */
+/** Tests masking in free-form blocks and URLs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MASK, maskFree, maskUrls } from "./mask.ts";

@@ -1,4 +1,7 @@
-/** What a printed configuration hides: secrets, passwords within URLs, and whatever is named as one in blocks that we do not know. */
+/**
+ * Masks secrets in printed configurations: secret keys, URL credentials, and secret-looking names
+ * in free-form blocks.
+ */
 import type { Value } from "./value.ts";
 
 /** What is printed in place of a secret that is set. */
@@ -9,9 +12,9 @@ export function maskSecret(text: string): string {
 }
 
 /**
- * The password of `scheme://user:password@host`: everything up to the last `@`, since people forget to escape;
- * so a port before a path with an `@` is taken for one, which hides too much rather than too little. A user
- * without one may be a token, and so may a parameter.
+ * Masks credentials in URLs. The password extends to the last `@`, because users forget to escape
+ * it; this can also hide a port before a path with `@`. A user name without a password may be a
+ * token, and so may a parameter.
  */
 export function maskUrls(text: string): string {
   const masked = text
@@ -20,23 +23,23 @@ export function maskUrls(text: string): string {
   return maskParameters(masked);
 }
 
-/** Parameters of a URL that carry what lets somebody in: `access_token`, `X-Amz-Signature`, `sig`. */
-const PARAMETER =
+/** URL parameters that carry credentials, such as `access_token`, `X-Amz-Signature` and `sig`. */
+const SECRET_PARAMETER =
   /([?&](?:[^=&#\s"']*(?:token|secret|passw|signature|credential|(?:api|access|account)[-_]?key|authorization)[^=&#\s"']*|sig|key|auth|code)=)[^&#\s]+/gi;
 
 export function maskParameters(text: string): string {
-  return text.replace(PARAMETER, `$1${MASK}`);
+  return text.replace(SECRET_PARAMETER, `$1${MASK}`);
 }
 
 /** Names of secrets in Loki's and Prometheus' own blocks: `account_key`, `bearer_token`, `sasl_password`… */
-const NAMED =
+const SECRET_NAME =
   /pass(word|wd)|secret|token|credential|connection_string|(account|access|api|private|master)_?key|service_account|bearer|authorization|^key$/i;
-/** Blocks of HTTP headers, any of which may let somebody in. */
+/** Blocks of HTTP headers, any of which may carry credentials. */
 export const HEADERS = /(^|[._])(headers|proxy_connect_header)$/;
-/** A place is no secret. */
-const PLACE = /_(file|path|url|dir)$/i;
+/** The location of a secret is not itself secret. */
+const LOCATION_SUFFIX = /_(file|path|url|dir)$/i;
 
-/** YAML of any shape. */
+/** Masks secrets in free-form YAML. */
 export function maskFree(value: Value, hidden = false): Value {
   if (Array.isArray(value)) return value.map((item) => maskFree(item, hidden));
   if (typeof value === "object") {
@@ -44,7 +47,10 @@ export function maskFree(value: Value, hidden = false): Value {
     return Object.fromEntries(
       entries.map(([name, item]) => [
         name,
-        maskFree(item, hidden || HEADERS.test(name) || (NAMED.test(name) && !PLACE.test(name))),
+        maskFree(
+          item,
+          hidden || HEADERS.test(name) || (SECRET_NAME.test(name) && !LOCATION_SUFFIX.test(name)),
+        ),
       ]),
     );
   }

@@ -1,10 +1,13 @@
-/** What a file of overrides says, apart from how it is read: without a file nothing of the reader is loaded. */
+/**
+ * The types and defaults of tenant overrides. They are separate from the parser, which is loaded
+ * only when there is a file.
+ */
 import type { Layer } from "./value.ts";
 
 export interface Overrides {
-  /** What a tenant has otherwise than `limits_config`: keys by their whole path. */
+  /** Each tenant's overrides of `limits_config`, by full key path. */
   readonly limits: ReadonlyMap<string, Layer>;
-  /** What to log of a tenant's pushes. */
+  /** Each tenant's push logging options. */
   readonly switches: ReadonlyMap<string, PushSwitches>;
   /** The switches of tenants that have none of their own. */
   readonly defaultSwitches: PushSwitches;

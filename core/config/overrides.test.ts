@@ -6,13 +6,13 @@ function read(...texts: string[]) {
   return readOverrides(texts.map((text, index) => ({ name: `${index}.yaml`, text })));
 }
 
-function refused(text: string, message: string): void {
+function testRejects(text: string, message: string): void {
   test(`${JSON.stringify(text)} is refused`, () => {
     assert.throws(() => read(text), { message: `0.yaml: yaml: unmarshal errors:\n  ${message}` });
   });
 }
 
-test("readOverrides() gives each tenant what it has otherwise", () => {
+test("readOverrides() returns each tenant's overridden keys", () => {
   const { limits } = read(
     "overrides:\n  a: {ingestion_rate_mb: 10, retention_period: 240h}\n  b: {}\n",
   );
@@ -31,7 +31,7 @@ test("readOverrides() lets a later file win by tenant", () => {
   assert.equal(limits.get("a")?.get("limits_config.max_query_series"), 2);
 });
 
-test("readOverrides() puts what several files say of a tenant together", () => {
+test("readOverrides() merges a tenant's keys from several files", () => {
   const { limits } = read(
     "overrides: {a: {max_query_series: 1, max_line_size: 3}}",
     "overrides: {a: {max_query_series: 2}}",
@@ -52,7 +52,7 @@ test("readOverrides() warns of what has no effect", () => {
   ]);
 });
 
-test("readOverrides() reads what to log of pushes", () => {
+test("readOverrides() reads the push logging options", () => {
   const { switches, defaultSwitches } = read(
     "configs: {a: {log_push_request: yes}}\ndefault: {log_stream_creation: true}",
   );
@@ -75,22 +75,22 @@ test("readOverrides() takes an empty file, and skips a tenant without overrides 
   );
 });
 
-test("readOverrides() takes the settings of a store that moves", () => {
+test("readOverrides() accepts multi_kv_config", () => {
   assert.equal(read("multi_kv_config: {primary: consul, mirror_enabled: false}").limits.size, 0);
 });
 
-refused(
+testRejects(
   "overrides: {a: {max_query_serie: 1}}",
   "line 1: field max_query_serie not found in type limits_config.Config, did you mean `max_query_series`?",
 );
-refused("override: {}", "line 1: field override not found in type runtime.Config");
-refused(
+testRejects("override: {}", "line 1: field override not found in type runtime.Config");
+testRejects(
   "overrides:\n  a:\n    deletion_mode: x\n",
   "line 3: invalid override for tenant a: unknown deletion mode: must be one of disabled|filter-only|filter-and-delete",
 );
-refused("overrides: [a]", "line 1: want a block of keys");
-refused("overrides:\n  a: {}\n  a: {}\n", 'line 3: key "a" already set in map');
-refused("overrides: {}\noverrides: {}\n", 'line 2: key "overrides" already set in map');
+testRejects("overrides: [a]", "line 1: want a block of keys");
+testRejects("overrides:\n  a: {}\n  a: {}\n", 'line 3: key "a" already set in map');
+testRejects("overrides: {}\noverrides: {}\n", 'line 2: key "overrides" already set in map');
 
 test("keys without effect cause one warning for all tenants that set them", () => {
   const { warnings } = read(

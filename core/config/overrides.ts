@@ -1,6 +1,6 @@
 /**
- * The file of `runtime_config.file`: limits of single tenants, and what to log of their pushes. It is read
- * again while we run, so reading is a function from text to values and nothing is kept here.
+ * Parses `runtime_config.file`: per-tenant limits and push logging options. The file is reloaded at
+ * run time, so the parser keeps no state.
  */
 import { quote } from "../lib/go/quote.ts";
 import { assert } from "../model/errors.ts";
@@ -8,24 +8,24 @@ import type { SourcePosition } from "../model/source-position.ts";
 import { Config } from "./config.ts";
 import { ConfigError } from "./config-error.ts";
 import { freeValue, type Problem, readBlock } from "./file.ts";
-import { KEYS, TREE, treeOf } from "./keys.ts";
-import { noteWarnings } from "./late.ts";
+import { buildKeyTree, KEYS, TREE } from "./keys.ts";
+import { noteWarnings } from "./legacy-aliases.ts";
 import { type Overrides, type PushSwitches, SILENT_PUSHES } from "./override-values.ts";
 import { limitsProblems } from "./validate-limits.ts";
 import type { Item, Layer } from "./value.ts";
-import { readYaml, repeated, type YamlNode } from "./yaml.ts";
+import { findDuplicateKeys, readYaml, type YamlNode } from "./yaml.ts";
 
 const LIMITS_BLOCK = TREE.children.get("limits_config");
 
-const SWITCHES_BLOCK = treeOf([
+const SWITCHES_BLOCK = buildKeyTree([
   ["log_stream_creation", "bool", "false", ""],
   ["log_push_request", "bool", "false", ""],
   ["log_push_request_streams", "bool", "false", ""],
   ["limited_log_push_errors", "bool", "true", ""],
 ]);
 
-/** Keys of `limits_config` that cannot be one tenant's own. */
-const NOT_A_TENANTS: ReadonlyMap<string, string> = new Map([
+/** Keys of `limits_config` that cannot be overridden per tenant. */
+const GLOBAL_ONLY_KEYS: ReadonlyMap<string, string> = new Map([
   ["limits_config.ingestion_rate_strategy", "all tenants share their rates in the same way"],
   ["limits_config.per_tenant_override_config", "the file of overrides names no other one"],
   ["limits_config.per_tenant_override_period", "the file of overrides is read for all tenants"],
@@ -37,7 +37,7 @@ export function readOverrides(files: readonly { name: string; text: string }[]):
   const warnings: string[] = [];
   let defaultSwitches = SILENT_PUSHES;
   for (const { name, text } of files) {
-    const reader = new Reader(merged, warnings);
+    const reader = new OverridesParser(merged, warnings);
     reader.file(text);
     defaultSwitches = reader.defaultSwitches ?? defaultSwitches;
     if (reader.problems.length === 0) continue;
@@ -48,10 +48,11 @@ export function readOverrides(files: readonly { name: string; text: string }[]):
     throw new ConfigError("values", `${name}: yaml: unmarshal errors:\n${list}`, problems);
   }
   warnings.push(...ignoredKeyWarnings(merged.limits));
-  const logging = [...merged.switches].filter(([, item]) => asksForLog(item));
-  if (logging.length > 0 || asksForLog(defaultSwitches)) {
-    const whose = logging.length === 0 ? "default" : namesOf(logging.map(([tenant]) => tenant));
-    warnings.push(`what to log of pushes (${whose}) has no effect: lokits does not log pushes`);
+  const logging = [...merged.switches].filter(([, item]) => enablesLogging(item));
+  if (logging.length > 0 || enablesLogging(defaultSwitches)) {
+    const owners =
+      logging.length === 0 ? "default" : formatTenants(logging.map(([tenant]) => tenant));
+    warnings.push(`what to log of pushes (${owners}) has no effect: lokits does not log pushes`);
   }
   return { ...merged, defaultSwitches, warnings };
 }
@@ -68,22 +69,22 @@ function ignoredKeyWarnings(limits: ReadonlyMap<string, Layer>): string[] {
   }
   return Array.from(
     tenantsByWarning,
-    ([warning, tenants]) => `overrides of ${namesOf(tenants)}: ${warning}`,
+    ([warning, tenants]) => `overrides of ${formatTenants(tenants)}: ${warning}`,
   );
 }
 
 const NAMES_MAX = 5;
 
-function namesOf(tenants: readonly string[]): string {
+function formatTenants(tenants: readonly string[]): string {
   const more = tenants.length - NAMES_MAX;
   return tenants.slice(0, NAMES_MAX).join(", ") + (more > 0 ? ` and ${more} more` : "");
 }
 
-function asksForLog(item: PushSwitches): boolean {
+function enablesLogging(item: PushSwitches): boolean {
   return item.logStreamCreation || item.logPushRequest || item.logPushRequestStreams;
 }
 
-class Reader {
+class OverridesParser {
   readonly problems: Problem[] = [];
   defaultSwitches: PushSwitches | undefined;
   readonly #merged: { limits: Map<string, Layer>; switches: Map<string, PushSwitches> };
@@ -108,11 +109,11 @@ class Reader {
           this.#merged.switches.set(tenant, this.#switches(item));
         }
       } else if (name === "default") this.defaultSwitches = this.#switches(node);
-      // A ring in two stores at once is a matter of rings; here it only has to be readable.
+      // This block migrates a ring between stores. It is accepted and ignored.
       else if (name === "multi_kv_config") {
         freeValue(node);
         this.#warnings.push("multi_kv_config has no effect: this process is in no ring's store");
-      } else this.#refuse(node, `field ${name} not found in type runtime.Config`);
+      } else this.#addProblem(node, `field ${name} not found in type runtime.Config`);
     }
   }
 
@@ -126,7 +127,7 @@ class Reader {
       const { layer, problems } = readBlock(item, LIMITS_BLOCK);
       this.problems.push(...problems);
       for (const problem of limitsProblems(new Config([layer]))) {
-        this.#refuse(item, `invalid override for tenant ${tenant}: ${problem}`);
+        this.#addProblem(item, `invalid override for tenant ${tenant}: ${problem}`);
       }
       const before = this.#merged.limits.get(tenant) ?? [];
       this.#merged.limits.set(tenant, new Map([...before, ...layer]));
@@ -135,7 +136,7 @@ class Reader {
   }
 
   #warn(tenant: string, path: string): void {
-    const why = NOT_A_TENANTS.get(path);
+    const why = GLOBAL_ONLY_KEYS.get(path);
     if (why !== undefined) {
       this.#warnings.push(`${path} of tenant ${tenant} has no effect: ${why}`);
     }
@@ -156,16 +157,17 @@ class Reader {
   /** Names and nodes of a map; a block that is not there has none. */
   #entries(node: YamlNode): [string, YamlNode][] {
     if (node.kind === "map") {
-      for (const { key, place } of repeated(node)) {
-        this.#refuse(place, `key ${quote(key)} already set in map`);
+      for (const { key, place } of findDuplicateKeys(node)) {
+        this.#addProblem(place, `key ${quote(key)} already set in map`);
       }
       return node.entries.map(({ key, value }) => [key, value]);
     }
-    if (node.kind !== "scalar" || node.tag !== "null") this.#refuse(node, "want a block of keys");
+    if (node.kind !== "scalar" || node.tag !== "null")
+      this.#addProblem(node, "want a block of keys");
     return [];
   }
 
-  #refuse({ line, column }: SourcePosition, text: string): void {
+  #addProblem({ line, column }: SourcePosition, text: string): void {
     this.problems.push({ line, column, text });
   }
 }

@@ -1,14 +1,14 @@
-/** A printed configuration is read again to the same values, and shows no secret. */
+/** Tests that a printed configuration parses back to the same values and shows no secret. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { Config } from "./config.ts";
+import { DEFAULT_SERVER_LAYER } from "./default-server.ts";
 import { readFileLayer } from "./file.ts";
+import type { ScalarType } from "./key-definition.ts";
 import { isScalar, KEYS } from "./keys.ts";
 import { configTree, printConfig, type Tree } from "./print.ts";
-import type { ScalarType } from "./row.ts";
 import { sameValue, type Value } from "./value.ts";
-import { ZERO_LAYER } from "./zero.ts";
 
 function reread(config: Config, mode: "all" | "diff"): Config {
   const { layer, problems } = readFileLayer(printConfig(config, mode));
@@ -27,7 +27,7 @@ test("defaults survive printing and reading", () => {
 });
 
 /** The built-in configuration as a user would write it. */
-const ZERO_CONFIG = `auth_enabled: false
+const DEFAULT_SERVER_YAML = `auth_enabled: false
 server:
   http_listen_address: 127.0.0.1
   http_listen_port: 3100
@@ -62,8 +62,8 @@ ruler:
 `;
 
 test("the built-in configuration is what its text says, and survives printing and reading", () => {
-  assert.deepEqual(ZERO_LAYER, readFileLayer(ZERO_CONFIG).layer);
-  const config = new Config([ZERO_LAYER]);
+  assert.deepEqual(DEFAULT_SERVER_LAYER, readFileLayer(DEFAULT_SERVER_YAML).layer);
+  const config = new Config([DEFAULT_SERVER_LAYER]);
   assertSame(config, reread(config, "all"));
   assertSame(config, reread(config, "diff"));
 });
@@ -87,7 +87,7 @@ const TEXT = fc.oneof(
   fc.string({ maxLength: 20 }),
 );
 
-/** Values of each type that its syntax can say; secrets are not among them. */
+/** Generators of the representable values of each type, except secrets. */
 const VALUES: Readonly<Partial<Record<ScalarType, fc.Arbitrary<Value>>>> = {
   string: TEXT,
   bool: fc.boolean(),
@@ -148,7 +148,7 @@ test("diff prints what differs, defaults what is not set", () => {
 });
 
 test("defaults are the same whatever is configured, and whatever was printed before", () => {
-  const config = new Config([ZERO_LAYER]);
+  const config = new Config([DEFAULT_SERVER_LAYER]);
   const defaults = printConfig(new Config([]), "all");
   assert.equal(printConfig(config, "defaults"), defaults);
   const all = printConfig(config, "all");
@@ -161,19 +161,18 @@ test("defaults are the same whatever is configured, and whatever was printed bef
   assert.equal(common["replication_factor"], 3);
 });
 
-test("a printed tree may be changed, defaults and configuration stay", () => {
-  const config = new Config([ZERO_LAYER]);
+test("mutating a printed tree changes neither the defaults nor the configuration", () => {
+  const config = new Config([DEFAULT_SERVER_LAYER]);
   for (const mode of ["defaults", "all"] as const) {
     const before = printConfig(config, mode);
-    emptied(configTree(config, mode));
+    clearRecursively(configTree(config, mode));
     assert.equal(printConfig(config, mode), before, mode);
   }
 });
 
-/** Takes everything out of every block and list. */
-function emptied(tree: object): void {
+function clearRecursively(tree: object): void {
   for (const [name, value] of Object.entries(tree)) {
-    if (typeof value === "object" && value !== null) emptied(value);
+    if (typeof value === "object" && value !== null) clearRecursively(value);
     if (Array.isArray(tree)) tree.length = 0;
     else delete (tree as Record<string, unknown>)[name];
   }

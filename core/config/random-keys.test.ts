@@ -1,11 +1,11 @@
-/** Configurations of random known keys, each with a value of its type: every one is read, and as it was written. */
+/** Property test: random known keys with well-typed values load with those values. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { ConfigError } from "./config-error.ts";
-import { isScalar, KEYS, type Key, keysIn, treeOf } from "./keys.ts";
+import type { KeyType, ScalarType } from "./key-definition.ts";
+import { buildKeyTree, isScalar, KEYS, type Key, keysIn } from "./keys.ts";
 import { loadConfig } from "./load.ts";
-import type { KeyType, ScalarType } from "./row.ts";
 import { SCALARS } from "./scalars.ts";
 import { sameValue, type Value } from "./value.ts";
 import { writeYaml } from "./write-yaml.ts";
@@ -28,34 +28,37 @@ const SCALAR_TEXTS: Readonly<Record<Exclude<ScalarType, "strings" | "free">, fc.
     day: fc.constantFrom("2023-10-31", "2024-02-29"),
   };
 
-function typed(type: KeyType): fc.Arbitrary<Value> {
+function valueArbitrary(type: KeyType): fc.Arbitrary<Value> {
   if (type === "strings") return fc.array(word, { maxLength: 3 });
   if (type === "free") return fc.dictionary(word, word, { maxKeys: 2 });
   if (isScalar(type)) return SCALAR_TEXTS[type];
-  const item = blockOf([...keysIn(treeOf("list" in type ? type.list : type.map))]);
+  const item = blockArbitrary([...keysIn(buildKeyTree("list" in type ? type.list : type.map))]);
   return "list" in type
     ? fc.array(item, { maxLength: 2 })
     : fc.dictionary(word, item, { maxKeys: 2 });
 }
 
 /** Some of these keys, as blocks in blocks. */
-function blockOf(keys: readonly Key[], size = 4): fc.Arbitrary<{ readonly [name: string]: Value }> {
-  const some = fc.subarray([...keys], { minLength: 1, maxLength: Math.min(size, keys.length) });
-  return some.chain((chosen) =>
-    fc.tuple(...chosen.map(({ type }) => typed(type))).map((values) => {
+function blockArbitrary(
+  keys: readonly Key[],
+  size = 4,
+): fc.Arbitrary<{ readonly [name: string]: Value }> {
+  const subset = fc.subarray([...keys], { minLength: 1, maxLength: Math.min(size, keys.length) });
+  return subset.chain((chosen) =>
+    fc.tuple(...chosen.map(({ type }) => valueArbitrary(type))).map((values) => {
       const root = {};
       chosen.forEach(({ path }, index) => {
-        place(root, path.split("."), values[index]!);
+        setPath(root, path.split("."), values[index]!);
       });
       return root;
     }),
   );
 }
 
-function place(block: Record<string, unknown>, names: readonly string[], value: Value): void {
+function setPath(block: Record<string, unknown>, names: readonly string[], value: Value): void {
   const [name, ...rest] = names as [string, ...string[]];
   if (rest.length === 0) block[name] = value;
-  else place((block[name] ??= {}) as Record<string, unknown>, rest, value);
+  else setPath((block[name] ??= {}) as Record<string, unknown>, rest, value);
 }
 
 const SCHEMA = `schema_config:
@@ -69,11 +72,11 @@ test("random known keys are read, and have the values that were written", async 
   let loaded = 0;
   const runs = 300;
   await fc.assert(
-    fc.asyncProperty(blockOf(TOP, 12), async (root) => {
+    fc.asyncProperty(blockArbitrary(TOP, 12), async (root) => {
       const text = writeYaml(root) + SCHEMA;
       const options = { args: ["-config.file=x"], readFile: async () => text, env: {} };
       const found = await loadConfig(options).catch((error: unknown) => {
-        // Some texts have words of their own, and some values do not go together. Nothing is unknown.
+        // Validation may reject a value or a combination, but parsing must succeed.
         assert.ok(error instanceof ConfigError && error.kind === "values", String(error));
       });
       if (found === undefined) return;

@@ -2,12 +2,12 @@
 
 import { groupBy } from "../model/maps.ts";
 import { DESCRIPTIONS, descriptionKey } from "./descriptions.ts";
-import { variableOfKey } from "./environment.ts";
+import { getKeyVariable } from "./environment.ts";
 import { PROCESS_FLAGS } from "./flags.ts";
-import { isScalar, KEYS, type Key, keysIn, treeOf } from "./keys.ts";
-import type { KeyType, ScalarType } from "./row.ts";
+import type { KeyType, ScalarType } from "./key-definition.ts";
+import { buildKeyTree, isScalar, KEYS, type Key, keysIn } from "./keys.ts";
 import { SCALARS } from "./scalars.ts";
-import { unusedWhy } from "./unused.ts";
+import { findUnusedReason } from "./unused.ts";
 import type { Value } from "./value.ts";
 
 const TYPE_NAMES: Readonly<Record<ScalarType, string>> = {
@@ -60,7 +60,7 @@ except for the [three that stop the start](../configuration.md#precedence-and-ch
 
 /** Undefined for a setting that has an effect. */
 export function ignoredReason({ path, note }: Key): string | undefined {
-  return note.ignored ?? unusedWhy(path.replaceAll(".<name>", ""));
+  return note.ignored ?? findUnusedReason(path.replaceAll(".<name>", ""));
 }
 
 /** All settings, including those inside lists and named blocks. */
@@ -69,7 +69,9 @@ export function allSettings(keys: Iterable<Key> = KEYS.values()): Key[] {
     const { path, type } = key;
     if (typeof type === "string" || ignoredReason(key) !== undefined) return [key];
     const block =
-      "list" in type ? treeOf(type.list, `${path}[]`) : treeOf(type.map, `${path}.<name>`);
+      "list" in type
+        ? buildKeyTree(type.list, `${path}[]`)
+        : buildKeyTree(type.map, `${path}.<name>`);
     return [key, ...allSettings([...keysIn(block)].map((item) => ({ ...item, flag: "" })))];
   });
 }
@@ -145,7 +147,7 @@ function wrap(text: string, indent: string): string {
 function details(key: Key): string {
   const { newer, ours, added, removed, only, hidden, deprecated } = key.note;
   const initial = initialText(key);
-  const variable = KEYS.has(key.path) && variableOfKey(key);
+  const variable = KEYS.has(key.path) && getKeyVariable(key);
   return [
     typeName(key.type),
     initial && `default \`${initial}\``,

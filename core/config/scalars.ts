@@ -1,4 +1,4 @@
-/** How the text of each type of key is read and printed. Error words are Go's and Loki's. */
+/** Parses and prints each scalar type. The error messages match Go's and Loki's. */
 import {
   parseGoDuration,
   parsePromDuration,
@@ -9,12 +9,12 @@ import { parseGoFloat } from "../lib/go/float.ts";
 import { GoError } from "../lib/go/go-error.ts";
 import { quote } from "../lib/go/quote.ts";
 import { parseDay } from "./day.ts";
+import type { ScalarType } from "./key-definition.ts";
 import { maskSecret, maskUrls } from "./mask.ts";
-import type { ScalarType } from "./row.ts";
 import { parseSize, parseWindow, printSize, printWindow } from "./sizes.ts";
 import type { Value } from "./value.ts";
 
-/** What a YAML scalar is by YAML 1.1's rules; a flag's text has none of these. */
+/** The type of a scalar by the rules of YAML 1.1. Flag values have no tag. */
 export type Tag = "str" | "int" | "float" | "bool" | "null";
 
 export interface ScalarText {
@@ -27,19 +27,19 @@ export interface Scalar {
   readonly go: string;
   /** Throws GoError. */
   yaml(scalar: ScalarText): Value;
-  /** Of a flag. Throws GoError. */
+  /** Parses a flag's value. Throws GoError. */
   flag(text: string): Value;
-  /** As it stands in a printed configuration. */
+  /** Formats the value for a printed configuration. */
   print(value: Value): Value;
 }
 
-const MS_NS = 1_000_000n;
+const NS_PER_MS = 1_000_000n;
 
-const asIs = (value: Value): Value => value;
+const identity = (value: Value): Value => value;
 const text: Scalar = {
   go: "string",
   yaml: ({ text }) => text,
-  flag: asIs as (text: string) => Value,
+  flag: identity as (text: string) => Value,
   // Any text may be a URL with a password.
   print: (value) => maskUrls(String(value)),
 };
@@ -59,40 +59,42 @@ export const SCALARS: Readonly<Record<Exclude<ScalarType, "strings" | "free">, S
       if (/^(0|f|F|false|FALSE|False)$/.test(text)) return false;
       throw new GoError("parse error");
     },
-    print: asIs,
+    print: identity,
   },
   int: {
     go: "int",
     yaml: (scalar) => {
       const value =
-        scalar.tag === "int" || scalar.tag === "float" ? numberOf(scalar.text) : Number.NaN;
+        scalar.tag === "int" || scalar.tag === "float" ? parseNumber(scalar.text) : Number.NaN;
       if (!Number.isSafeInteger(value)) throw mismatch(scalar, "int");
       return value;
     },
     flag: (text) => {
-      const value = /^[-+]?(\d+|0x[\da-f]+|0o?[0-7]+)$/i.test(text) ? numberOf(text) : Number.NaN;
+      const value = /^[-+]?(\d+|0x[\da-f]+|0o?[0-7]+)$/i.test(text)
+        ? parseNumber(text)
+        : Number.NaN;
       if (!Number.isSafeInteger(value)) throw new GoError("parse error");
       return value;
     },
-    print: asIs,
+    print: identity,
   },
   float: {
     go: "float64",
     yaml: (scalar) => {
       if (scalar.tag !== "int" && scalar.tag !== "float") throw mismatch(scalar, "float64");
-      return numberOf(scalar.text);
+      return parseNumber(scalar.text);
     },
     flag: (text) => {
       const value = parseGoFloat(text);
       if (value === undefined) throw new GoError("parse error");
       return value;
     },
-    print: asIs,
+    print: identity,
   },
   duration: {
     go: "time.Duration",
     yaml: (scalar) => {
-      if (scalar.tag === "int") return BigInt(numberOf(scalar.text));
+      if (scalar.tag === "int") return BigInt(parseNumber(scalar.text));
       try {
         return parseGoDuration(scalar.text);
       } catch {
@@ -114,7 +116,7 @@ export const SCALARS: Readonly<Record<Exclude<ScalarType, "strings" | "free">, S
     flag: parsePromDuration,
     print: (value) => {
       const ns = value as bigint;
-      return ns % MS_NS === 0n ? printPromDuration(ns) : printGoDuration(ns);
+      return ns % NS_PER_MS === 0n ? printPromDuration(ns) : printGoDuration(ns);
     },
   },
   size: {
@@ -133,7 +135,7 @@ export const SCALARS: Readonly<Record<Exclude<ScalarType, "strings" | "free">, S
     go: "string",
     yaml: ({ text }) => parseDay(text),
     flag: parseDay,
-    print: asIs,
+    print: identity,
   },
 };
 
@@ -143,8 +145,8 @@ export function mismatch({ text, tag }: ScalarText, go: string): GoError {
   return new GoError(`cannot unmarshal !!${tag} \`${short}\` into ${go}`);
 }
 
-/** A plain scalar's kind: what stands in quotes is always a string. */
-export function tagOf(text: string): Tag {
+/** Resolves the tag of an unquoted scalar. Quoted scalars are always strings. */
+export function resolveTag(text: string): Tag {
   if (/^(|~|null|Null|NULL)$/.test(text)) return "null";
   if (/^(true|false|yes|no|on|off|True|False|Yes|No|On|Off|TRUE|FALSE|YES|NO|ON|OFF)$/.test(text))
     return "bool";
@@ -153,7 +155,7 @@ export function tagOf(text: string): Tag {
   return /^[-+]?\.(inf|Inf|INF)$|^\.(nan|NaN|NAN)$/.test(text) ? "float" : "str";
 }
 
-function numberOf(text: string): number {
+function parseNumber(text: string): number {
   const sign = text.startsWith("-") ? -1 : 1;
   const digits = text.replace(/^[-+]/, "").replaceAll("_", "").toLowerCase();
   if (digits === ".inf") return sign * Number.POSITIVE_INFINITY;
@@ -163,7 +165,7 @@ function numberOf(text: string): number {
   return sign * Number(digits);
 }
 
-/** A YAML scalar in a place where anything may stand. */
+/** Converts a scalar in a free-form block. */
 export function freeScalar({ text, tag }: ScalarText): Value {
   switch (tag) {
     case "null":
@@ -172,7 +174,7 @@ export function freeScalar({ text, tag }: ScalarText): Value {
       return /^(y|on|t)/i.test(text);
     case "int":
     case "float": {
-      const value = numberOf(text);
+      const value = parseNumber(text);
       return Number.isInteger(value) && !Number.isSafeInteger(value) ? text : value;
     }
     case "str":
@@ -180,10 +182,10 @@ export function freeScalar({ text, tag }: ScalarText): Value {
   }
 }
 
-/** The words for a flag's value that is none: Go's flag package's own. */
+/** Formats an invalid flag value as Go's flag package does. */
 export function flagError(name: string, type: ScalarType, value: string, error: unknown): string {
   const reason = error instanceof Error ? error.message : String(error);
   const what = type === "bool" ? "boolean value" : "value";
-  const place = type === "bool" ? `for -${name}` : `for flag -${name}`;
-  return `invalid ${what} ${quote(value)} ${place}: ${reason}`;
+  const flagText = type === "bool" ? `for -${name}` : `for flag -${name}`;
+  return `invalid ${what} ${quote(value)} ${flagText}: ${reason}`;
 }

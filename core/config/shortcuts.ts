@@ -21,11 +21,11 @@ const SHORTCUTS = {
 /** Adds the keys of the given shortcuts to a layer. Throws ConfigError if the layer gives one of them another value. */
 export function withShortcuts(
   layer: Layer,
-  given: Readonly<Partial<Record<string, string>>>,
+  values: Readonly<Partial<Record<string, string>>>,
 ): Layer {
   const result = new Map<string, Value>(layer);
   for (const [name, expand] of Object.entries(SHORTCUTS)) {
-    const text = given[name];
+    const text = values[name];
     if (text === undefined) continue;
     try {
       if (text === "") throw new Error("it is empty");

@@ -1,4 +1,4 @@
-/** The names of `-target`, and the page of `-list-targets`: each above those that it stands for. */
+/** The names of `-target`, the roles that each starts, and the output of `-list-targets`. */
 
 const TARGETS: Readonly<Record<string, readonly string[]>> = {
   all: [
@@ -24,13 +24,15 @@ const TARGETS: Readonly<Record<string, readonly string[]>> = {
   "cache-generation-loader": [],
 };
 
-/** Targets of Loki 3.x that stand for parts which lokits does not have; `bloom-` and the like begin them. */
-const NEWER = /^(bloom-|ingest-limits|query-engine|dataobj-|ui$|partition-ring$)/;
+/** Matches the Loki 3.x targets of components that lokits does not have. */
+const LOKI_3_TARGETS = /^(bloom-|ingest-limits|query-engine|dataobj-|ui$|partition-ring$)/;
 
-/** Names that no release of Loki has, in its words; undefined when there are none. */
+/** Returns Loki's error for a target that no release has, or undefined. */
 function unknownTarget(targets: readonly string[]): string | undefined {
-  const stranger = targets.find((name) => !Object.hasOwn(TARGETS, name) && !NEWER.test(name));
-  return stranger && `error running loki: unrecognised module name: ${stranger}`;
+  const unrecognized = targets.find(
+    (name) => !Object.hasOwn(TARGETS, name) && !LOKI_3_TARGETS.test(name),
+  );
+  return unrecognized && `error running loki: unrecognised module name: ${unrecognized}`;
 }
 
 /** What a process may do in a cluster. */
@@ -63,14 +65,14 @@ const ROLES: Readonly<Record<string, readonly Role[]>> = {
   ruler: ["ruler"],
   "pattern-ingester": ["pattern-ingester"],
   "overrides-exporter": [],
-  // Passes requests on to the others, and is none of them.
+  // The gateway only proxies requests and has no role.
   gateway: [],
 };
 
 /** The targets that this release starts. */
-export const STARTED: readonly string[] = Object.keys(ROLES);
+export const SUPPORTED_TARGETS: readonly string[] = Object.keys(ROLES);
 
-const IN_ORDER = [...new Set([...ROLES["all"]!, ...BACKEND, "pattern-ingester" as const])];
+const START_ORDER = [...new Set([...ROLES["all"]!, ...BACKEND, "pattern-ingester" as const])];
 
 const NO_BLOOMS = "index segments take the place of bloom filters";
 
@@ -104,13 +106,13 @@ export function rolesOf(targets: readonly string[], { legacy = false } = {}): re
   if (legacy && targets.includes("read")) for (const role of BACKEND) wanted.add(role);
   // An ingester finds the patterns of its own lines.
   if (wanted.has("ingester")) wanted.delete("pattern-ingester");
-  return IN_ORDER.filter((role) => wanted.has(role));
+  return START_ORDER.filter((role) => wanted.has(role));
 }
 
-/** Why this release does not start these; undefined when it does. */
+/** Explains why these targets cannot start, or returns undefined. */
 export function targetProblem(targets: readonly string[]): string | undefined {
-  const stranger = unknownTarget(targets);
-  if (stranger !== undefined) return stranger;
+  const unrecognized = unknownTarget(targets);
+  if (unrecognized !== undefined) return unrecognized;
   const missing = targets.filter(
     (target) => !Object.hasOwn(ROLES, target) && !UNNEEDED.has(target),
   );
@@ -118,13 +120,13 @@ export function targetProblem(targets: readonly string[]): string | undefined {
     if (!targets.includes("gateway") || targets.length === 1) return undefined;
     return "-target=gateway is a process by itself: start the others beside it";
   }
-  return `not implemented yet: -target=${missing.join(",")}, only ${STARTED.join(", ")}`;
+  return `not implemented yet: -target=${missing.join(",")}, only ${SUPPORTED_TARGETS.join(", ")}`;
 }
 
 /** With `legacy` the target `read` stands for all that is not `write`. */
 export function targetsPage({ legacy }: { legacy: boolean }): string {
   const read = legacy ? TARGETS["read"]! : ["querier", "query-frontend"];
   return Object.entries({ ...TARGETS, read })
-    .flatMap(([name, parts]) => [name, ...parts.map((part) => `  ${part}`)])
+    .flatMap(([name, modules]) => [name, ...modules.map((name) => `  ${name}`)])
     .join("\n");
 }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { suiteNames, tlsCiphers, tlsVersionMin } from "./tls.ts";
 
-test("tlsVersionMin() knows what is still safe", () => {
+test("tlsVersionMin() accepts only TLS 1.2 and 1.3", () => {
   assert.equal(tlsVersionMin("VersionTLS12"), "TLSv1.2");
   assert.equal(tlsVersionMin("VersionTLS13"), "TLSv1.3");
   for (const name of ["VersionTLS10", "VersionTLS11", "TLSv1.2", ""])

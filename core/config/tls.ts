@@ -1,4 +1,4 @@
-/** Go's names of TLS versions and cipher suites as OpenSSL's. What is too weak for anybody today has none here. */
+/** Maps Go's names of TLS versions and cipher suites to OpenSSL's. Insecure ones are omitted. */
 
 import type { Config } from "./config.ts";
 
@@ -14,7 +14,7 @@ const VERSIONS: Readonly<Record<string, "TLSv1.2" | "TLSv1.3">> = {
   VersionTLS13: "TLSv1.3",
 };
 
-/** Those of TLS 1.2; those of 1.3 are not for anybody to choose, here as in Go. */
+/** TLS 1.3 suites map to "", because they are not configurable, as in Go. */
 const SUITES: Readonly<Record<string, string>> = {
   TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256: "ECDHE-ECDSA-AES128-GCM-SHA256",
   TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256: "ECDHE-RSA-AES128-GCM-SHA256",
@@ -30,12 +30,14 @@ const SUITES: Readonly<Record<string, string>> = {
 export const TLS_VERSIONS = Object.keys(VERSIONS);
 export const TLS_SUITES = Object.keys(SUITES);
 
-/** Undefined when none, or none that we know, is named. */
+/** Returns undefined for an empty or unknown name. */
 export function tlsVersionMin(name: string): "TLSv1.2" | "TLSv1.3" | undefined {
   return VERSIONS[name];
 }
 
-/** Names with commas between, in their order; undefined when none of TLS 1.2 is named. */
+/**
+ * Converts a comma-separated list, keeping its order. Returns undefined if it has no TLS 1.2 suite.
+ */
 export function tlsCiphers(names: string): readonly string[] | undefined {
   const suites = suiteNames(names).map((name) => SUITES[name] ?? "");
   const chosen = suites.filter((name) => name !== "");

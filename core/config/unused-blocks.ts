@@ -1,6 +1,6 @@
 /**
- * The blocks and keys of parts that lokits does not have, or has in another way. Whoever adds a part takes its
- * keys from this list: a test holds it against the readers of keys, so that none is without an effect in silence.
+ * The blocks and keys that have no effect in lokits. Remove a key when implementing it: a test
+ * compares this list with the keys that are read, so that none is silently ignored.
  */
 
 import { CLIENT_KEYS, MEMCACHED_KEYS, SHIPPERS, type UnusedBlock } from "./unused-entry.ts";

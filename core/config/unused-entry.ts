@@ -1,14 +1,14 @@
 /** An entry of unused-blocks.ts, and the lists of keys that several entries are made of. */
 
 export interface UnusedBlock {
-  /** Of these keys, or of all keys below them; with `*` at the end, of all keys that begin so. */
+  /** Each path covers a key or a whole block. A trailing `*` matches by prefix. */
   readonly paths: readonly string[];
   /** Keys below these do have an effect. */
   readonly except?: readonly string[];
   readonly why: string;
 }
 
-/** What is read of a gRPC client, and of a cache. */
+/** The keys of gRPC clients and caches that do have an effect. */
 export const TLS_KEYS = [
   ...["tls_enabled", "tls_ca_path", "tls_cert_path", "tls_key_path", "tls_server_name"],
   "tls_insecure_skip_verify",

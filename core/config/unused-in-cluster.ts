@@ -15,7 +15,7 @@ const KVSTORE_KEYS = [
   ...["endpoints", "dial_timeout", "username", "password", ...TLS_KEYS].map((key) => `etcd.${key}`),
 ];
 /** What frontends cache beside results. */
-const ANSWERS = ["index_stats", "volume", "series", "label"];
+const METADATA_CACHES = ["index_stats", "volume", "series", "label"];
 
 const RINGS = [
   ...["common.ring", "ingester.lifecycler.ring", "distributor.ring", "compactor.compactor_ring"],
@@ -68,8 +68,10 @@ export const UNUSED_IN_CLUSTER: readonly UnusedBlock[] = [
       ...["split_queries_by_interval", "max_retries", "cache_results"],
       ...["align_queries_with_step", "parallelise_shardable_queries"],
       ...CACHE_KEYS.map((key) => `results_cache.cache.${key}`),
-      ...ANSWERS.map((kind) => `cache_${kind}_results`),
-      ...ANSWERS.flatMap((kind) => CACHE_KEYS.map((key) => `${kind}_results_cache.cache.${key}`)),
+      ...METADATA_CACHES.map((kind) => `cache_${kind}_results`),
+      ...METADATA_CACHES.flatMap((kind) =>
+        CACHE_KEYS.map((key) => `${kind}_results_cache.cache.${key}`),
+      ),
     ].map((name) => `query_range.${name}`),
     why: "a frontend needs no such setting here",
   },

@@ -1,4 +1,4 @@
-/** Keys of parts that lokits does not have are told once a block, when they ask for something. */
+/** Tests that non-default keys of unimplemented features cause one warning per block. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { loadConfig } from "./load.ts";
@@ -9,7 +9,7 @@ schema_config:
     - {from: 2023-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: index_, period: 24h}}
 `;
 
-async function warningsOf(text: string, ...args: string[]): Promise<readonly string[]> {
+async function loadWarnings(text: string, ...args: string[]): Promise<readonly string[]> {
   const readFile = async () => text + SCHEMA;
   const { warnings } = await loadConfig({
     args: ["-config.file=x", "-compatibility=2", ...args],
@@ -19,10 +19,15 @@ async function warningsOf(text: string, ...args: string[]): Promise<readonly str
   return warnings.filter((warning) => !warning.startsWith("global timeout"));
 }
 
-/** The keys are those of a warning each. */
-function given(name: string, text: string, wanted: readonly string[], ...args: string[]): void {
-  test(`${name} ${wanted.length === 0 ? "is not told" : "is told"}`, async () => {
-    const warnings = await warningsOf(text, ...args);
+/** Each expected item lists the keys of one warning. */
+function testWarnings(
+  name: string,
+  text: string,
+  wanted: readonly string[],
+  ...args: string[]
+): void {
+  test(`${name} ${wanted.length === 0 ? "causes no warning" : "causes a warning"}`, async () => {
+    const warnings = await loadWarnings(text, ...args);
     assert.deepEqual(
       warnings.map((warning) => warning.replace(/ (has|have) no effect: .*/, "")),
       wanted,
@@ -30,62 +35,72 @@ function given(name: string, text: string, wanted: readonly string[], ...args: s
   });
 }
 
-given("a cluster", "memberlist: {join_members: [a]}\ncommon: {replication_factor: 3}\n", []);
-given("replication to one", "common: {replication_factor: 1}", []);
-given("a ring in memory", "common: {ring: {kvstore: {store: inmemory}}}", []);
-given("how consul is watched", "common: {ring: {kvstore: {consul: {watch_burst_size: 3}}}}", [
-  "common.ring.kvstore.consul.watch_burst_size",
-]);
-given("the name of a ring's member", "common: {ring: {instance_addr: 10.0.0.1}}", []);
-given("the members by a flag", "", [], "-memberlist.join=a");
-given("a block with several", "memberlist: {rejoin_seed_nodes: [a], notify_interval: 3s}", [
+testWarnings("a cluster", "memberlist: {join_members: [a]}\ncommon: {replication_factor: 3}\n", []);
+testWarnings("replication to one", "common: {replication_factor: 1}", []);
+testWarnings("a ring in memory", "common: {ring: {kvstore: {store: inmemory}}}", []);
+testWarnings(
+  "how consul is watched",
+  "common: {ring: {kvstore: {consul: {watch_burst_size: 3}}}}",
+  ["common.ring.kvstore.consul.watch_burst_size"],
+);
+testWarnings("the name of a ring's member", "common: {ring: {instance_addr: 10.0.0.1}}", []);
+testWarnings("the members by a flag", "", [], "-memberlist.join=a");
+testWarnings("a block with several", "memberlist: {rejoin_seed_nodes: [a], notify_interval: 3s}", [
   "memberlist.notify_interval, memberlist.rejoin_seed_nodes",
 ]);
-given("a default that is written down", "query_range: {cache_results: false, max_retries: 5}", []);
-given(
+testWarnings(
+  "a default that is written down",
+  "query_range: {cache_results: false, max_retries: 5}",
+  [],
+);
+testWarnings(
   "a cache that is somewhere else",
   "chunk_store_config:\n  chunk_cache_config_l2: {memcached_client: {addresses: a}}\n",
   ["chunk_store_config.chunk_cache_config_l2.memcached_client.addresses"],
 );
-given(
+testWarnings(
   "a frontend that is somewhere else",
   "frontend: {tail_proxy_url: http://a, downstream_url: http://b}\nfrontend_worker: {frontend_address: c}\n",
   [],
 );
-given("a setting of the frontend that works", "frontend: {compress_responses: true}", []);
-given("the table manager", "table_manager: {retention_deletes_enabled: true}", [
+testWarnings("a setting of the frontend that works", "frontend: {compress_responses: true}", []);
+testWarnings("the table manager", "table_manager: {retention_deletes_enabled: true}", [
   "table_manager.retention_deletes_enabled",
 ]);
-given("the ruler", "ruler: {alertmanager_url: http://a, flush_period: 5m}", ["ruler.flush_period"]);
-given("a key that has its own warning", "table_manager: {index_tables_provisioning: {a: 1}}", [
-  "table_manager.index_tables_provisioning",
+testWarnings("the ruler", "ruler: {alertmanager_url: http://a, flush_period: 5m}", [
+  "ruler.flush_period",
 ]);
+testWarnings(
+  "a key that has its own warning",
+  "table_manager: {index_tables_provisioning: {a: 1}}",
+  ["table_manager.index_tables_provisioning"],
+);
 
-given("a store of the compactor's own", "compactor: {shared_store: s3}", [
+testWarnings("a store of the compactor's own", "compactor: {shared_store: s3}", [
   "compactor.shared_store",
 ]);
-given("the store of all periods", "compactor: {shared_store: filesystem}", []);
-given(
+testWarnings("the store of all periods", "compactor: {shared_store: filesystem}", []);
+testWarnings(
   "keys of gRPC",
   "server: {grpc_server_max_recv_msg_size: 8938360, grpc_listen_conn_limit: 1}",
   ["server.grpc_listen_conn_limit"],
 );
-given("reports that are not wanted", "analytics: {reporting_enabled: false}", []);
-given("reports that are wanted", "analytics: {reporting_enabled: true}", [
+testWarnings("reports that are not wanted", "analytics: {reporting_enabled: false}", []);
+testWarnings("reports that are wanted", "analytics: {reporting_enabled: true}", [
   "analytics.reporting_enabled",
 ]);
-given("a second listener", "internal_server: {enable: true, log_level: warn}", [
+testWarnings("a second listener", "internal_server: {enable: true, log_level: warn}", [
   "internal_server.log_level",
 ]);
 
-test("a start without a file has nothing to tell", async () => {
+test("the default server starts without warnings", async () => {
   const { warnings } = await loadConfig({ args: [], readFile: async () => undefined, env: {} });
   assert.deepEqual(warnings, []);
 });
 
-test("defaults that are written down ask for nothing, but for reports", async () => {
+test("explicit defaults cause no warning, except for usage reporting", async () => {
   const readFile = async () => SCHEMA;
   const { text } = await loadConfig({ args: ["-config.file=x"], readFile, env: {} });
-  const warnings = (await warningsOf(text("defaults"))).map((warning) => warning.split(": ")[1]);
+  const warnings = (await loadWarnings(text("defaults"))).map((warning) => warning.split(": ")[1]);
   assert.deepEqual(warnings, ["lokits sends no usage reports"]);
 });

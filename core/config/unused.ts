@@ -1,10 +1,10 @@
 /**
- * Blocks of parts that lokits does not have. Their keys are read and checked as Loki's are, so that a
- * configuration works as it is, and whoever sets them is told once a block that nothing comes of it.
+ * Warns, once per block, about settings of features that lokits does not have. The keys are still
+ * parsed and checked, so that Loki's files load unchanged.
  */
 import type { Config } from "./config.ts";
 import { KEYS } from "./keys.ts";
-import { asksForNothing, withoutEffect } from "./late.ts";
+import { formatNoEffectWarning, isDefaultOrDisabled } from "./legacy-aliases.ts";
 import { UNUSED } from "./unused-blocks.ts";
 import type { UnusedBlock } from "./unused-entry.ts";
 import { type Layer, sameValue } from "./value.ts";
@@ -23,13 +23,13 @@ const UNSUPPORTED: Readonly<Record<string, string>> = {
 export function unsupportedProblems(config: Config): readonly string[] {
   return Object.entries(UNSUPPORTED).flatMap(([path, advice]) => {
     const value = config.value(path);
-    if (value === undefined || asksForNothing(KEYS.get(path)!, value)) return [];
+    if (value === undefined || isDefaultOrDisabled(KEYS.get(path)!, value)) return [];
     return [`${path} is not supported and must be removed: ${advice}`];
   });
 }
 
 /** Why a key has no effect here; undefined when it has one. */
-export function unusedWhy(path: string): string | undefined {
+export function findUnusedReason(path: string): string | undefined {
   return UNUSED.find((block) => covers(block, path))?.why;
 }
 
@@ -39,28 +39,33 @@ function covers({ paths, except = [] }: UnusedBlock, path: string): boolean {
   );
 }
 
-/** A warning for each block of which something is set to what is not its default. */
+/** Returns a warning for each unused block that has a non-default value. */
 export function unusedWarnings(config: Config, set: readonly Layer[]): readonly string[] {
-  // A key that says by itself why it has no effect has its warning.
-  const given = [...KEYS.values()].filter(
+  // Keys with an `ignored` note get their own warning.
+  const explicitKeys = [...KEYS.values()].filter(
     ({ path, note }) => note.ignored === undefined && set.some((layer) => layer.has(path)),
   );
   return UNUSED.flatMap((block) => {
-    const asked = given.filter(({ path }) => covers(block, path) && asksForMore(config, path));
-    if (asked.length === 0) return [];
-    const paths = asked.map(({ path }) => path);
-    return [withoutEffect(paths, block.why)];
+    const ineffective = explicitKeys.filter(
+      ({ path }) => covers(block, path) && requestsMissingFeature(config, path),
+    );
+    if (ineffective.length === 0) return [];
+    const paths = ineffective.map(({ path }) => path);
+    return [formatNoEffectWarning(paths, block.why)];
   });
 }
 
-/** `server.grpc_*` has every key that begins so. */
+/** A trailing `*` matches by prefix. */
 function isWithin(path: string, block: string): boolean {
   if (block.endsWith("*")) return path.startsWith(block.slice(0, -1));
   return path === block || path.startsWith(`${block}.`);
 }
 
-/** Some defaults of Loki's ask for what is not here already, and the opposite is what we do. */
-function asksForMore(config: Config, path: string): boolean {
+/**
+ * Reports whether the value requests behaviour that lokits lacks. For some keys even Loki's default
+ * does.
+ */
+function requestsMissingFeature(config: Config, path: string): boolean {
   if (path === "compactor.shared_store") {
     const periods = config.items("schema_config.configs");
     const shared = config.text(path);
@@ -72,7 +77,8 @@ function asksForMore(config: Config, path: string): boolean {
   if (path.endsWith("kvstore.store")) return config.text(path) !== "inmemory";
   const key = KEYS.get(path)!;
   const value = config.value(path);
-  if (value === undefined || asksForNothing(key, value)) return false;
-  // A file that Loki 3.x printed has its defaults. Of a boolean the other value is all that can be asked for.
+  if (value === undefined || isDefaultOrDisabled(key, value)) return false;
+  // A file printed by Loki 3.x has its defaults. For a boolean, that value is the only possible
+  // request.
   return key.type === "bool" || !sameValue(value, key.newer);
 }

@@ -1,4 +1,4 @@
-/** What `auth` refuses: each would open a door or lock everybody out. */
+/** Tests that `auth` settings which would grant too much, or lock everyone out, are rejected. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ConfigError } from "./config-error.ts";
@@ -40,10 +40,11 @@ for (const text of [
   "server: {tls_min_version: VersionTLS13, tls_cipher_suites: 'TLS_AES_128_GCM_SHA256, TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256'}",
   "server: {admin_routes: open, trusted_proxies: [10.0.0.0/8, '::1']}",
 ]) {
-  test(`${text || "nothing"} is taken`, async () => assert.deepEqual(await problems(text), []));
+  test(`${text || "an empty configuration"} is accepted`, async () =>
+    assert.deepEqual(await problems(text), []));
 }
 
-const refused: [string, RegExp][] = [
+const invalidCases: [string, RegExp][] = [
   ["auth: {realm: x}", /accepts no credentials/],
   ["auth: {users: []}", /accepts no credentials/],
   [
@@ -97,7 +98,7 @@ const refused: [string, RegExp][] = [
     /client_ca_file/,
   ],
 ];
-for (const [text, message] of refused) {
+for (const [text, message] of invalidCases) {
   test(`${text} is refused`, async () => {
     const found = await problems(text);
     assert.ok(

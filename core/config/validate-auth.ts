@@ -1,4 +1,7 @@
-/** What must hold in `auth`, and in the keys of `server` that say who comes in. A mistake here must not open a door. */
+/**
+ * Validates `auth` and the access control keys of `server`. A mistake in them must never grant
+ * access.
+ */
 
 import { quote } from "../lib/go/quote.ts";
 import { parseNetwork } from "../lib/net/addresses.ts";
@@ -17,11 +20,17 @@ import type { Item } from "./value.ts";
 
 const HASH = /^(\$2[aby]\$\d\d\$[./A-Za-z0-9]{53}|\$argon2(id|i|d)\$.+)$/;
 const SHA256 = /^[\da-fA-F]{64}$/;
-/** Signatures with a public key: a shared secret would let whoever verifies also sign. */
+/**
+ * Only public key algorithms are allowed, because a shared secret would let any verifier sign
+ * tokens.
+ */
 const ALGORITHM = /^((RS|PS|ES)(256|384|512)|EdDSA|Ed25519)$/;
 const KEY_SOURCES = ["jwks_url", "jwks_file", "public_key_file"] as const;
 const GRANTS = ["read", "write", "admin"] as const;
-/** As certificates are read (adapters/runtime/bun/tls-front.ts): a name that could be taken for two is none. */
+/**
+ * Quotes, commas and spaces are excluded, since they would make a certificate's list of names
+ * ambiguous.
+ */
 const ALT_NAME = /^(DNS|URI|email|IP):[^",\s]+$/;
 const CLIENT_AUTH = "server.http_tls_config.client_auth_type";
 
@@ -44,7 +53,7 @@ export function authProblems(config: Config): string[] {
     problems.push(`no_auth_tenant is ${quote(tenant)}, want one valid tenant ID`);
   }
   const isUsed = !config.isDefaultBelow("auth");
-  if (isUsed && !signsIn(config)) {
+  if (isUsed && !hasAuthentication(config)) {
     problems.push(
       "auth accepts no credentials: it needs users, tokens, jwt with an issuer or a key, certificates or client_certificate",
     );
@@ -52,13 +61,16 @@ export function authProblems(config: Config): string[] {
   return problems;
 }
 
-/** Whether there is any way to sign in; without one everybody is believed, as in Loki. */
-export function signsIn(config: Config): boolean {
+/**
+ * Reports whether any authentication method is configured. Without one, all requests are trusted,
+ * as in Loki.
+ */
+export function hasAuthentication(config: Config): boolean {
   return (
     config.items("auth.users").length > 0 ||
     config.items("auth.tokens").length > 0 ||
-    takesJwt(config) ||
-    takesCertificates(config)
+    acceptsJwt(config) ||
+    acceptsCertificates(config)
   );
 }
 
@@ -84,32 +96,32 @@ function clusterAuthProblems(config: Config): string[] {
     : [];
 }
 
-export function takesJwt(config: Config): boolean {
+export function acceptsJwt(config: Config): boolean {
   return ["issuer", ...KEY_SOURCES].some((key) => config.text(`auth.jwt.${key}`) !== "");
 }
 
-function takesCertificates(config: Config): boolean {
-  return config.items("auth.certificates").length > 0 || takesAnyCertificate(config);
+function acceptsCertificates(config: Config): boolean {
+  return config.items("auth.certificates").length > 0 || acceptsAnyCertificate(config);
 }
 
-/** Whether one of the client authority is enough, whosever it is. */
-export function takesAnyCertificate(config: Config): boolean {
+/** Reports whether any certificate from the client CA is accepted, whatever its subject. */
+export function acceptsAnyCertificate(config: Config): boolean {
   return !config.isDefaultBelow("auth.client_certificate");
 }
 
 function userProblems(users: readonly Item[]): string[] {
   const names = new Set<unknown>();
   return users.flatMap((user, index) => {
-    const at = `users[${index}]`;
-    const problems = itemProblems(user, at, ["password_hash", "password_hash_file"]);
+    const path = `users[${index}]`;
+    const problems = itemProblems(user, path, ["password_hash", "password_hash_file"]);
     const { name, password_hash: hash } = user;
     if (name === "" || String(name).includes(":")) {
-      problems.push(`${at}.name is ${quote(String(name))}, want a text without a colon`);
+      problems.push(`${path}.name is ${quote(String(name))}, want a text without a colon`);
     }
-    if (names.has(name)) problems.push(`${at}.name ${quote(String(name))} is there twice`);
+    if (names.has(name)) problems.push(`${path}.name ${quote(String(name))} is there twice`);
     names.add(name);
     if (hash !== "" && !isPasswordHash(String(hash))) {
-      problems.push(`${at}.password_hash is no bcrypt or argon2 hash; a password is not taken`);
+      problems.push(`${path}.password_hash is no bcrypt or argon2 hash; a password is not taken`);
     }
     return problems;
   });
@@ -121,10 +133,10 @@ export function isPasswordHash(text: string): boolean {
 
 function tokenProblems(tokens: readonly Item[]): string[] {
   return tokens.flatMap((token, index) => {
-    const at = `tokens[${index}]`;
-    const problems = itemProblems(token, at, ["sha256", "token_file"]);
+    const path = `tokens[${index}]`;
+    const problems = itemProblems(token, path, ["sha256", "token_file"]);
     if (token["sha256"] !== "" && !SHA256.test(String(token["sha256"]))) {
-      problems.push(`${at}.sha256 has not 64 hex digits`);
+      problems.push(`${path}.sha256 has not 64 hex digits`);
     }
     return problems;
   });
@@ -132,32 +144,32 @@ function tokenProblems(tokens: readonly Item[]): string[] {
 
 function certificateProblems(certificates: readonly Item[]): string[] {
   return certificates.flatMap((certificate, index) => {
-    const at = `certificates[${index}]`;
-    const problems = itemProblems(certificate, at, CERTIFICATE_FIELDS);
+    const path = `certificates[${index}]`;
+    const problems = itemProblems(certificate, path, CERTIFICATE_FIELDS);
     const altName = String(certificate["alt_name"]);
     const digest = String(certificate["sha256"]);
     if (altName !== "" && !ALT_NAME.test(altName)) {
       problems.push(
-        `${at}.alt_name is ${quote(altName)}, want DNS:…, URI:…, email:… or IP:… without quotes and commas`,
+        `${path}.alt_name is ${quote(altName)}, want DNS:…, URI:…, email:… or IP:… without quotes and commas`,
       );
     }
     if (digest !== "" && !SHA256.test(normalizeDigest(digest))) {
-      problems.push(`${at}.sha256 has not 64 hex digits`);
+      problems.push(`${path}.sha256 has not 64 hex digits`);
     }
     return problems;
   });
 }
 
-/** Of the places for what is presented exactly one, and something that it is good for. */
-function itemProblems(item: Item, at: string, places: readonly string[]): string[] {
+/** A credential needs exactly one of the `sources` keys, and at least one permission. */
+function itemProblems(item: Item, path: string, sources: readonly string[]): string[] {
   const problems: string[] = [];
-  const given = places.filter((place) => item[place] !== "");
-  if (given.length !== 1) {
-    problems.push(`${at} has ${given.length} of ${places.join(" and ")}, want one`);
+  const configured = sources.filter((source) => item[source] !== "");
+  if (configured.length !== 1) {
+    problems.push(`${path} has ${configured.length} of ${sources.join(" and ")}, want one`);
   }
   const lists = GRANTS.map((key) => item[key] as readonly string[]);
   if (lists.every((list) => list.length === 0)) {
-    problems.push(`${at} may do nothing: set read, write or admin`);
+    problems.push(`${path} may do nothing: set read, write or admin`);
   }
   return problems;
 }
@@ -165,12 +177,12 @@ function itemProblems(item: Item, at: string, places: readonly string[]): string
 function jwtProblems(config: Config): string[] {
   const text = (key: string) => config.text(`auth.jwt.${key}`);
   const problems: string[] = [];
-  if (!takesJwt(config)) {
+  if (!acceptsJwt(config)) {
     if (config.isDefaultBelow("auth.jwt")) return [];
     return ["jwt has no keys: set issuer, jwks_url, jwks_file or public_key_file"];
   }
-  const given = KEY_SOURCES.filter((key) => text(key) !== "");
-  if (given.length > 1) problems.push(`jwt has ${given.join(" and ")}, want one of them`);
+  const configured = KEY_SOURCES.filter((key) => text(key) !== "");
+  if (configured.length > 1) problems.push(`jwt has ${configured.join(" and ")}, want one of them`);
   if (text("issuer") === "")
     problems.push("jwt.issuer is empty: tokens of any issuer would be accepted");
   if (config.list("auth.jwt.audience").length === 0) {
@@ -178,9 +190,9 @@ function jwtProblems(config: Config): string[] {
   }
   for (const key of ["issuer", "jwks_url"] as const) {
     const url = text(key);
-    // An issuer that is not asked for its keys may have any name.
-    const isAsked = key === "jwks_url" ? url !== "" : given.length === 0 && url !== "";
-    if (isAsked && !isSafeUrl(url)) {
+    // The issuer must be a URL only if the keys are discovered from it.
+    const isFetched = key === "jwks_url" ? url !== "" : configured.length === 0 && url !== "";
+    if (isFetched && !isSafeUrl(url)) {
       problems.push(`jwt.${key} has to be an https URL; http is taken for this machine only`);
     }
   }
@@ -206,7 +218,7 @@ function listenerProblems(config: Config): string[] {
   if (!MODES.includes(mode)) {
     problems.push(`server.admin_routes is ${quote(mode)}, want ${MODES.join(", ")}`);
   }
-  if (mode === "signed-in" && !signsIn(config)) {
+  if (mode === "signed-in" && !hasAuthentication(config)) {
     problems.push("server.admin_routes is signed-in, but auth defines no credentials");
   }
   for (const text of config.list("server.trusted_proxies")) {
@@ -215,8 +227,8 @@ function listenerProblems(config: Config): string[] {
       `server.trusted_proxies has ${quote(text)}, want an address or a network like 10.0.0.0/8`,
     );
   }
-  if (takesCertificates(config) && !VERIFYING.includes(config.text(CLIENT_AUTH))) {
-    const key = takesAnyCertificate(config) ? "client_certificate" : "certificates";
+  if (acceptsCertificates(config) && !VERIFYING.includes(config.text(CLIENT_AUTH))) {
+    const key = acceptsAnyCertificate(config) ? "client_certificate" : "certificates";
     problems.push(`${key} needs ${CLIENT_AUTH}: ${VERIFYING.join(" or ")}`);
   }
   return [...problems, ...enabledListeners(config).flatMap((block) => tlsProblems(config, block))];
@@ -255,7 +267,10 @@ function tlsProblems(config: Config, block: ListenerBlock): string[] {
   return [...problems, ...strengthProblems(config, block)];
 }
 
-/** What Go would take and is too weak is refused, not raised: whoever asks for it has clients that need it. */
+/**
+ * Weak settings that Go accepts are rejected rather than silently raised, since some client
+ * presumably needs them.
+ */
 function strengthProblems(config: Config, block: ListenerBlock): string[] {
   const problems: string[] = [];
   const version = config.text(`${block}.tls_min_version`);

@@ -1,4 +1,4 @@
-/** What must hold for `limits_config`, of all tenants or of one. */
+/** Validates `limits_config`, globally or for one tenant. */
 
 import { printPromDuration } from "../lib/go/duration.ts";
 import { quote } from "../lib/go/quote.ts";
@@ -42,7 +42,7 @@ export function limitsProblems(config: Config): readonly string[] {
 
 const OTLP_ACTIONS = ["structured_metadata", "drop"];
 
-/** Attributes of scopes are no labels. */
+/** Scope attributes cannot become labels. */
 function otlpProblems(config: Config): readonly string[] {
   const problems: string[] = [];
   for (const [key, actions] of [

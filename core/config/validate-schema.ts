@@ -1,4 +1,4 @@
-/** What must hold for `schema_config`. */
+/** Validates `schema_config`. */
 
 import { quote } from "../lib/go/quote.ts";
 import { DAY_MS } from "../model/schema.ts";
@@ -73,10 +73,10 @@ function tableProblems(
     : ["the table period must be a multiple of 24h (1h for schema v1)"];
 }
 
-/** Longest prefix of tables: with their number it is the name of a folder. */
+/** The prefix and the table number together must fit in a directory name. */
 const PREFIX_MAX = 200;
 
-/** Folders and names of tables that no store keeps as they are: what is flushed would not be found. */
+/** Rejects paths that stores would alter, which would make flushed data unfindable. */
 function nameProblems(period: Item): string[] {
   const path = String(period["index.path_prefix"] ?? "");
   const prefix = String(period["index.prefix"]);

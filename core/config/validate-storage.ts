@@ -1,9 +1,9 @@
-/** What must hold for `storage_config` and the caches. */
+/** Validates `storage_config` and the caches. */
 
 import { OBJECT_STORES, S3_STORAGE_CLASSES } from "../model/object-stores.ts";
 import type { Config } from "./config.ts";
 import { KEYS } from "./keys.ts";
-import { objectStoreProblems } from "./object-store.ts";
+import { objectStoreProblems } from "./thanos-objstore.ts";
 import type { Item } from "./value.ts";
 
 export function storageProblems(config: Config): readonly string[] {

@@ -1,4 +1,4 @@
-/** What must hold between values. Texts are Loki's where it has them. */
+/** Validates values and their combinations, using Loki's messages where they exist. */
 
 import { quote } from "../lib/go/quote.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
@@ -28,7 +28,7 @@ export function configProblems(config: Config, nowMs: number | undefined): reado
     ["", addressProblems(config)],
   ];
   const texts = blocks.flatMap(([prefix, problems]) => problems.map((text) => prefix + text));
-  // What `common` says wrong is wrong in every block that it reaches.
+  // An invalid value in `common` is repeated in every block that derives from it.
   return [...new Set(texts)];
 }
 
@@ -137,7 +137,7 @@ function compactorProblems(config: Config): string[] {
   return problems;
 }
 
-/** What would only be found out by whoever opens them. */
+/** Checks addresses that would otherwise fail only when they are used. */
 function addressProblems(config: Config): string[] {
   const problems: string[] = [];
   const address = config.text("server.http_listen_address");

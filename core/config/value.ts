@@ -1,4 +1,4 @@
-/** What a key is set to, once its text is read. */
+/** The types of parsed configuration values. */
 
 /** Durations are nanoseconds as bigint, sizes are bytes. */
 export type Value =
@@ -9,10 +9,12 @@ export type Value =
   | readonly Value[]
   | { readonly [key: string]: Value };
 
-/** Keys by path, such as `ingester.wal.dir`. One layer has what one source sets. */
+/** The values that one source sets, by path, such as `ingester.wal.dir`. */
 export type Layer = ReadonlyMap<string, Value>;
 
-/** One block of a list, or one by a name of the user's: keys by their path in the block, such as `index.prefix`. */
+/**
+ * A block in a list or under a user-chosen name. Keys are relative paths, such as `index.prefix`.
+ */
 export type Item = { readonly [path: string]: Value };
 
 export function sameValue(left: Value | undefined, right: Value | undefined): boolean {

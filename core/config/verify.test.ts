@@ -1,4 +1,6 @@
-/** `-verify-config` on a file with many mistakes: all of them, each with its place and what was meant. */
+/**
+ * Tests that `-verify-config` reports every problem of a file, with its position and a suggestion.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ConfigError } from "./config-error.ts";
@@ -20,7 +22,7 @@ compactor:
   max_compaction_parallelism: 0
 `;
 
-async function refused(args: readonly string[], text: string): Promise<ConfigError> {
+async function loadExpectingError(args: readonly string[], text: string): Promise<ConfigError> {
   const options = { args: ["-config.file=c.yaml", ...args], readFile: async () => text, env: {} };
   try {
     await loadConfig(options);
@@ -32,7 +34,7 @@ async function refused(args: readonly string[], text: string): Promise<ConfigErr
 }
 
 test("-verify-config names each of seven problems with line, column and the nearest name", async () => {
-  const error = await refused(["-verify-config"], FILE);
+  const error = await loadExpectingError(["-verify-config"], FILE);
   assert.equal(
     error.message,
     `c.yaml has 7 problems:
@@ -47,7 +49,7 @@ test("-verify-config names each of seven problems with line, column and the near
 });
 
 test("a start without -verify-config keeps to Loki's text, which stops after the file", async () => {
-  const error = await refused([], FILE);
+  const error = await loadExpectingError([], FILE);
   assert.match(
     error.message,
     /^failed parsing config: c\.yaml: yaml: unmarshal errors:\n {2}line 1: /,
@@ -55,15 +57,18 @@ test("a start without -verify-config keeps to Loki's text, which stops after the
   assert.doesNotMatch(error.message, /loud|schema version/);
 });
 
-test("a value's problem knows the key that makes it, or that none does", async () => {
-  const { problems } = await refused([], "server:\n  log_format: xml\nschema_config: {}\n");
+test("a validation problem has the position of the key that causes it, if any", async () => {
+  const { problems } = await loadExpectingError(
+    [],
+    "server:\n  log_format: xml\nschema_config: {}\n",
+  );
   assert.deepEqual(problems, [
     { text: "invalid schema config: must specify at least one schema configuration" },
     { text: 'unrecognized log format "xml"', line: 2, column: 3 },
   ]);
 });
 
-test("a text that is no YAML is told as that alone", async () => {
-  const { message } = await refused(["-verify-config"], "server: {a: 1\nb: [");
+test("a YAML syntax error is reported alone", async () => {
+  const { message } = await loadExpectingError(["-verify-config"], "server: {a: 1\nb: [");
   assert.match(message, /^failed parsing config: c\.yaml: yaml: line /);
 });

@@ -1,4 +1,4 @@
-/** What is written is read to the same by the package that reads YAML, in both of its versions. */
+/** Tests that written YAML parses back to the same value in YAML 1.1 and 1.2. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -6,13 +6,13 @@ import { parse } from "yaml";
 import { writeYaml } from "./write-yaml.ts";
 
 test("writeYaml() writes blocks and lists on lines of their own", () => {
-  const given = {
+  const input = {
     a: "x",
     b: { c: [1, "2", true], d: [], e: {} },
     f: [{ g: 1, h: { i: "y: z" } }, [1]],
   };
   assert.equal(
-    writeYaml(given),
+    writeYaml(input),
     `a: x
 b:
   c:
@@ -59,7 +59,7 @@ const TREE = fc.letrec((tie) => ({
   ),
 }));
 
-test("writeYaml() survives reading, whatever the texts", () => {
+test("writeYaml() round-trips arbitrary strings", () => {
   fc.assert(
     fc.property(TREE.block, (tree) => {
       const text = writeYaml(tree as Record<string, unknown>);

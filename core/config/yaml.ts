@@ -1,6 +1,6 @@
 /**
- * YAML as nodes with their place in the file. The package `yaml` is used for its positions: a wrong key
- * is reported with its line. Only this file imports it. We read scalars ourselves, as Go's YAML does.
+ * Parses YAML into nodes with source positions, so that errors can name a line. Only this file
+ * imports the `yaml` package. Scalars are typed by our own code, following Go's YAML library.
  */
 import {
   Composer,
@@ -15,7 +15,7 @@ import {
   Parser,
 } from "yaml";
 import type { SourcePosition } from "../model/source-position.ts";
-import { type ScalarText, tagOf } from "./scalars.ts";
+import { resolveTag, type ScalarText } from "./scalars.ts";
 
 export type YamlNode = SourcePosition &
   (
@@ -48,19 +48,19 @@ const FILE_LIMITS: YamlLimits = { tokensMax: Number.POSITIVE_INFINITY, aliasedTe
 /** No configuration nests deeper. */
 const DEPTH_MAX = 64;
 const TOO_DEEP = `blocks are nested more than ${DEPTH_MAX} deep`;
-/** The name is left out: it may be a password that should stand in quotes. */
+/** The message omits the anchor name, which may be an unquoted password. */
 const UNKNOWN_ANCHOR = "unknown anchor referenced; a text that begins with * needs quotes";
-/** Aliases of aliases grow without end in a few lines. What stands in the text itself is bounded by it. */
+/** Limits the nodes produced by aliases, since nested aliases grow exponentially. */
 const ALIASED_MAX = 200_000;
 const TOO_MANY = "document contains excessive aliasing";
-/** All but tabs and ends of lines. */
+/** Control characters other than tabs and line breaks. */
 const CONTROL = /[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]/;
 
-export interface ReadYaml {
+export interface ParsedYaml {
   /** The first document of the text; undefined when it is empty or broken. */
   readonly root: YamlNode | undefined;
   readonly problems: YamlProblem[];
-  /** Where a second document begins, which nobody reads. */
+  /** The start of a second document, which is ignored. */
   readonly rest: SourcePosition | undefined;
 }
 
@@ -69,9 +69,9 @@ export const ODD_SPACE = /[\u00a0\u2000-\u200b\u202f\u3000\ufeff]/;
 
 export const SPECIAL_SPACE = "a special space, such as a no-break one; type a plain one";
 
-export function readYaml(given: string, limits = FILE_LIMITS): ReadYaml {
-  // A line may end as old Macs wrote it. The parser knows only the two newer ways.
-  const text = given.replace(/\r(?!\n)/g, "\n");
+export function readYaml(source: string, limits = FILE_LIMITS): ParsedYaml {
+  // The parser does not accept a lone CR as a line break.
+  const text = source.replace(/\r(?!\n)/g, "\n");
   const control = text.search(CONTROL);
   if (control >= 0) {
     const before = text.slice(0, control).split("\n");
@@ -83,19 +83,19 @@ export function readYaml(given: string, limits = FILE_LIMITS): ReadYaml {
   const tokens = parseTokens(text, lines, limits);
   if (!Array.isArray(tokens)) return { root: undefined, problems: [tokens], rest: undefined };
   const [document, second] = firstErrorComposer().compose(tokens);
-  // What the parser says after the first mistake follows from that one.
+  // Later parser errors are consequences of the first.
   const problems = (document?.errors ?? []).slice(0, 1).map(({ message, pos }) => {
-    const place = placeAt(lines, pos[0]);
-    const odd = oddSpace(text, place.line);
+    const place = positionAt(lines, pos[0]);
+    const odd = findSpecialSpace(text, place.line);
     if (odd !== undefined) return odd;
-    const said = withoutSource(message.charAt(0).toLowerCase() + message.slice(1));
-    return { ...place, text: inCharacters(said) };
+    const description = stripSourceText(message.charAt(0).toLowerCase() + message.slice(1));
+    return { ...place, text: replaceTokenName(description) };
   });
-  const rest = isEmpty(second?.contents) ? undefined : placeAt(lines, second!.range[0]);
+  const rest = isEmpty(second?.contents) ? undefined : positionAt(lines, second!.range[0]);
   if (document?.contents == null || problems.length > 0) return { root: undefined, problems, rest };
   const reader = new Reader(lines, limits);
   const root = reader.node(document.contents, 0);
-  return { root: reader.endless ? undefined : root, problems: reader.problems, rest };
+  return { root: reader.aborted ? undefined : root, problems: reader.problems, rest };
 }
 
 /** The package builds an Error with a stack for every mistake, a kilobyte for each stray comma, and has no option to stop. */
@@ -118,25 +118,25 @@ function parseTokens(
   { tokensMax }: YamlLimits,
 ): CST.Token[] | YamlProblem {
   const parser = new Parser(lines.addNewLine);
-  const refusal = (why: string): YamlProblem => ({
-    ...placeAt(lines, parser.offset),
-    text: why,
+  const limitProblem = (reason: string): YamlProblem => ({
+    ...positionAt(lines, parser.offset),
+    text: reason,
     isLimit: true,
   });
   const tokens: CST.Token[] = [];
   let count = 0;
   lines.addNewLine(0);
   for (const lexeme of new Lexer().lex(text)) {
-    if (++count > tokensMax) return refusal(`document has more than ${tokensMax} YAML tokens`);
+    if (++count > tokensMax) return limitProblem(`document has more than ${tokensMax} YAML tokens`);
     tokens.push(...parser.next(lexeme));
     // The stack also holds the document and the current scalar.
-    if (parser.stack.length > DEPTH_MAX + 2) return refusal(TOO_DEEP);
+    if (parser.stack.length > DEPTH_MAX + 2) return limitProblem(TOO_DEEP);
   }
   return [...tokens, ...parser.end()];
 }
 
-/** Where a line has a space that is none, which explains whatever the parser says of it. */
-function oddSpace(text: string, line: number): YamlProblem | undefined {
+/** Finds a special space in the line, which is the likely cause of a parser error there. */
+function findSpecialSpace(text: string, line: number): YamlProblem | undefined {
   const at = text.split("\n")[line - 1]?.search(ODD_SPACE) ?? -1;
   if (at < 0) return undefined;
   return {
@@ -146,8 +146,12 @@ function oddSpace(text: string, line: number): YamlProblem | undefined {
   };
 }
 
-/** The entries of a map whose key another one has before them. */
-export function repeated({ entries }: { entries: readonly YamlEntry[] }): readonly YamlEntry[] {
+/** Returns the entries whose key occurs earlier in the map. */
+export function findDuplicateKeys({
+  entries,
+}: {
+  entries: readonly YamlEntry[];
+}): readonly YamlEntry[] {
   const seen = new Set<string>();
   return entries.filter(({ key }) => seen.size === seen.add(key).size);
 }
@@ -156,8 +160,11 @@ function isEmpty(node: unknown): boolean {
   return node == null || (isScalar(node) && (node.value ?? "") === "");
 }
 
-/** The package quotes what it stumbled over, which may be half a password: what comes behind a colon or in quotes. */
-function withoutSource(message: string): string {
+/**
+ * Removes the source text that the parser quotes in its message, since it may be part of a
+ * password.
+ */
+function stripSourceText(message: string): string {
   return message.replace(/(:\s|\s*["!]|\s*in YAML stream)[\s\S]*$/, "");
 }
 
@@ -173,8 +180,11 @@ const TOKENS: Readonly<Record<string, string>> = {
   comma: ",",
 };
 
-/** An unexpected token as the character that stands there. `${NAME}` without its expansion is most of them. */
-function inCharacters(text: string): string {
+/**
+ * Replaces a token name in a message with its character. The usual cause is an unexpanded
+ * `${NAME}`.
+ */
+function replaceTokenName(text: string): string {
   const token = TOKENS[text.match(/^unexpected (\S+) (?:token|at node end)$/)?.[1] ?? ""];
   return token === undefined ? text : `unexpected "${token}"; a text that has one needs quotes`;
 }
@@ -182,7 +192,7 @@ function inCharacters(text: string): string {
 class Reader {
   readonly problems: YamlProblem[] = [];
   /** True when reading had to stop. */
-  endless = false;
+  aborted = false;
   readonly #lines: LineCounter;
   /** The last node of each name so far: an alias means the one before it. */
   readonly #anchors = new Map<string, Node>();
@@ -202,9 +212,9 @@ class Reader {
     depth: number,
     at: SourcePosition = { line: 1, column: 1 },
   ): YamlNode {
-    const place = node?.range == null ? at : placeAt(this.#lines, node.range[0]);
+    const place = node?.range == null ? at : positionAt(this.#lines, node.range[0]);
     if (node == null) return { kind: "scalar", text: "", tag: "null", ...place };
-    if (this.endless || depth > DEPTH_MAX) return this.#stop(place, TOO_DEEP);
+    if (this.aborted || depth > DEPTH_MAX) return this.#stop(place, TOO_DEEP);
     if (this.#aliases > 0 && ++this.#aliased > ALIASED_MAX)
       return this.#stop(place, `${TOO_MANY}: the limit is ${ALIASED_MAX} nodes`);
     if (isAlias(node)) return this.#alias(node.source, depth, place);
@@ -224,7 +234,7 @@ class Reader {
     if (this.#aliasedText > aliasedTextMax)
       return this.#stop(place, `${TOO_MANY}: the limit is ${aliasedTextMax} characters`);
     const plain = node.type === "PLAIN" || node.type == null;
-    return { kind: "scalar", text, tag: plain ? tagOf(text) : "str", ...place };
+    return { kind: "scalar", text, tag: plain ? resolveTag(text) : "str", ...place };
   }
 
   #alias(name: string, depth: number, place: SourcePosition): YamlNode {
@@ -237,11 +247,11 @@ class Reader {
     return node;
   }
 
-  /** Nothing that is read after this means anything, so it is the only problem told. */
+  /** Aborts parsing and makes this the only reported problem. */
   #stop(place: SourcePosition, text: string): YamlNode {
-    if (!this.endless)
+    if (!this.aborted)
       this.problems.splice(0, Number.POSITIVE_INFINITY, { ...place, text, isLimit: true });
-    this.endless = true;
+    this.aborted = true;
     return { kind: "scalar", text: "", tag: "null", ...place };
   }
 
@@ -260,13 +270,13 @@ class Reader {
       else if (key.text === "<<" && key.tag === "str") merged.push(...this.#merge(value));
       else own.push({ key: key.text, place, value });
     }
-    // A key of the block itself goes before one that is merged into it.
+    // A map's own keys take precedence over merged keys.
     const names = new Set(own.map(({ key }) => key));
     const fresh = merged.filter(({ key }) => !names.has(key) && names.add(key));
     return [...own, ...fresh];
   }
 
-  /** The entries behind `<<`: of one map, or of several, the first of which goes before. */
+  /** Returns the entries that `<<` merges. In a list of maps, earlier ones take precedence. */
   #merge(value: YamlNode): readonly YamlEntry[] {
     if (value.kind === "list") return value.items.flatMap((item) => this.#merge(item));
     if (value.kind === "map") return value.entries;
@@ -279,7 +289,7 @@ class Reader {
   }
 }
 
-function placeAt(lines: LineCounter, offset: number): SourcePosition {
+function positionAt(lines: LineCounter, offset: number): SourcePosition {
   const { line, col } = lines.linePos(offset);
   return { line: Math.max(line, 1), column: Math.max(col, 1) };
 }

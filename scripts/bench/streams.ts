@@ -21,7 +21,7 @@ import { NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { NOOP_METER } from "../../core/ports/meter.ts";
 import { Querier } from "../../core/query/engine/service.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../../core/server/http/services.ts";
-import { makeApp } from "../../core/server/routes/app.ts";
+import { createHttpApp } from "../../core/server/routes/app.ts";
 import { SimClock } from "../../core/sim/clock.ts";
 import { MemoryObjectStore } from "../../core/sim/store.ts";
 import { Bucket } from "../../core/storage/store/bucket.ts";
@@ -154,7 +154,7 @@ async function compact(): Promise<void> {
 async function measure(name: string, sources: readonly LogSource[]): Promise<void> {
   if (!name.includes(ONLY)) return;
   const querier = new Querier({ sources, limits, clock, search: portableSearch });
-  const app = makeApp(testServices({ query: querier, limits, clock }), {
+  const app = createHttpApp(testServices({ query: querier, limits, clock }), {
     ...DEFAULT_HTTP_SETTINGS,
     authEnabled: false,
   });

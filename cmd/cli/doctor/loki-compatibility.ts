@@ -1,5 +1,8 @@
 /** Settings that are unsafe while a given release of Loki shares the cluster or the bucket. */
-import { hashesSampleLabels, releaseOf } from "../../../core/config/compatibility.ts";
+import {
+  hashesSampleLabels,
+  readCompatibilityRelease,
+} from "../../../core/config/compatibility.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { hasClusterSecret } from "../../../core/config/validate-auth.ts";
 import { isBolt, type Schema } from "../../../core/model/schema.ts";
@@ -58,7 +61,7 @@ function* checkSharedBucket(
       "add that period after the move, or upgrade Loki first",
     );
   const expected = release.major >= 3 ? "3" : "2";
-  if (releaseOf(config) !== expected)
+  if (readCompatibilityRelease(config) !== expected)
     yield warning(
       `the defaults are not those of Loki ${expected}, so labels such as service_name and limits may change`,
       `start lokits with -compatibility=${release.major}.${release.minor}`,

@@ -8,7 +8,11 @@ import { GossipRingStore, ringCodec } from "../../../core/cluster/ring/gossip-st
 import type { Config } from "../../../core/config/config.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { RING_KEYS, type RingMembers, type RingName } from "../../../core/ports/ring.ts";
-import { ringConfig, ringHome, ringKey } from "../../../core/server/settings/ring-settings.ts";
+import {
+  findRingBackend,
+  ringConfig,
+  ringKey,
+} from "../../../core/server/settings/ring-settings.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { clusterAuth } from "../../server/auth/cluster-auth.ts";
 import { readMemberTls } from "../../server/cluster/member-tls.ts";
@@ -21,11 +25,11 @@ const GOSSIP_FIX =
   "check memberlist.join_members, cluster_label, TLS and cluster_auth, and that a member runs";
 
 export function ringProbes(config: Config): Probe[] {
-  if (ringHome(config, "ingester") === undefined) return [];
+  if (findRingBackend(config, "ingester") === undefined) return [];
   // Each key-value server gets one probe, preferably of the ingester ring.
   const probes = new Map<string, Probe>();
   for (const name of new Set(["ingester", ...Object.keys(RING_KEYS)] as RingName[])) {
-    const { store, block } = ringHome(config, name)!;
+    const { store, block } = findRingBackend(config, name)!;
     if (store === "memberlist") {
       probes.set(store, {
         check: "ring",
@@ -81,7 +85,7 @@ async function checkGossip(config: Config): Promise<Result[]> {
 }
 
 function checkState(config: Config, state: Uint8Array): Result[] {
-  if (ringHome(config, "ingester")?.store !== "memberlist") return [ok("answers")];
+  if (findRingBackend(config, "ingester")?.store !== "memberlist") return [ok("answers")];
   const codec = ringCodec(runtime.clock, Infinity);
   const store = new KeyValueStore([codec], NOOP_LOGGER);
   store.merge(state);

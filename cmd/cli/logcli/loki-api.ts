@@ -6,7 +6,7 @@
 import type { ArgsDef } from "citty";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { Querier } from "../../../core/query/engine/service.ts";
-import { mount } from "../../../core/server/http/router.ts";
+import { mountRoutes } from "../../../core/server/http/router.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../../../core/server/http/services.ts";
 import { TENANT_HEADER } from "../../../core/server/http/tenant.ts";
 import { detectedRoutes } from "../../../core/server/routes/detected-routes.ts";
@@ -126,7 +126,7 @@ async function openBucketApi(
   const services = { limits, clock: runtime.clock, metrics: new Metrics() };
   const context = { query, services, settings: DEFAULT_HTTP_SETTINGS };
   const routes = [...labelRoutes(context), ...indexRoutes(context), ...detectedRoutes(context)];
-  const app = mount(routes, { prefix: "", observer: { begin: () => () => {} } });
+  const app = mountRoutes(routes, { prefix: "", observer: { begin: () => () => {} } });
   const bounds = await buckets.bounds(tenant);
   return {
     get: async (path, query) => {

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
 import type { Config } from "../../../core/config/config.ts";
-import { signsIn, takesJwt } from "../../../core/config/validate-auth.ts";
+import { acceptsJwt, hasAuthentication } from "../../../core/config/validate-auth.ts";
 import type { AppSettings } from "../../server/config.ts";
 
 /** What a newcomer needs to see something. */
@@ -46,8 +46,8 @@ function accessOptions(config: Config): { curl: string; lokits: string } {
 }
 
 function credentialOptions(config: Config): { curl: string; lokits: string } {
-  if (!signsIn(config)) return { curl: "", lokits: "" };
-  if (config.items("auth.tokens").length > 0 || takesJwt(config))
+  if (!hasAuthentication(config)) return { curl: "", lokits: "" };
+  if (config.items("auth.tokens").length > 0 || acceptsJwt(config))
     return { curl: ' -H "Authorization: Bearer $TOKEN"', lokits: ' --bearer-token "$TOKEN"' };
   if (config.items("auth.users").length > 0)
     return { curl: ' -u "$NAME:$PASSWORD"', lokits: ' --username "$NAME" --password "$PASSWORD"' };

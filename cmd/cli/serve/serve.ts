@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { defineCommand } from "citty";
 import { ConfigError } from "../../../core/config/config-error.ts";
-import { STARTED, targetProblem, targetsPage } from "../../../core/config/targets.ts";
+import { SUPPORTED_TARGETS, targetProblem, targetsPage } from "../../../core/config/targets.ts";
 import { stderrJournal } from "../../platform/journal.ts";
 import { onStop } from "../../platform/stop-signals.ts";
 import { type App, startApp } from "../../server/app.ts";
@@ -109,7 +109,7 @@ async function verifyConfig(settings: VerifiedSettings): Promise<number> {
   if (loaded.listTargets) {
     for (const warning of warnings) journal.log("warn", warning);
     await print([targetsPage({ legacy: loaded.config.bool("legacy_read_target") })]);
-    console.error(`this release starts ${STARTED.join(", ")}`);
+    console.error(`this release starts ${SUPPORTED_TARGETS.join(", ")}`);
     return 0;
   }
   const { wrong, missing } = await findStartProblems(settings);

@@ -7,7 +7,7 @@ import type {
 import { Keyring } from "../../../core/cluster/memberlist/keyring.ts";
 import { ClusterSecret, MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
 import type { Config } from "../../../core/config/config.ts";
-import { hasClusterSecret, signsIn } from "../../../core/config/validate-auth.ts";
+import { hasAuthentication, hasClusterSecret } from "../../../core/config/validate-auth.ts";
 import { toHex } from "../../../core/lib/bytes/text.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -75,7 +75,7 @@ async function readSecret(config: Config): Promise<string> {
 /** Whether the member ports stay closed until `join_members`, Consul or etcd names another process. */
 export function closedWhileSingle(config: Config): boolean {
   return (
-    signsIn(config) &&
+    hasAuthentication(config) &&
     !hasClusterSecret(config) &&
     config.text("cluster_auth.mode") !== "open" &&
     config

@@ -3,9 +3,9 @@
 import type { KeySource } from "../../../adapters/jwt/verify.ts";
 import type { Config } from "../../../core/config/config.ts";
 import {
+  acceptsAnyCertificate,
+  acceptsJwt,
   isPasswordHash,
-  takesAnyCertificate,
-  takesJwt,
 } from "../../../core/config/validate-auth.ts";
 import type { Item } from "../../../core/config/value.ts";
 import { sha256 } from "../../../core/lib/bytes/digest.ts";
@@ -49,9 +49,9 @@ export class CredentialLoader {
       realm: config.text("auth.realm"),
       users: await Promise.all(users.map((item, index) => readUser(item, index, read))),
       tokens: await Promise.all(tokens.map((item, index) => readToken(item, index, read))),
-      ...(takesJwt(config) ? { jwt: await this.#jwt(read) } : {}),
+      ...(acceptsJwt(config) ? { jwt: await this.#jwt(read) } : {}),
       certificates: config.items("auth.certificates").map(readCertificate),
-      ...(takesAnyCertificate(config)
+      ...(acceptsAnyCertificate(config)
         ? { certificate: createGrants(readGrantLists(config, "auth.client_certificate")) }
         : {}),
       throttle: {

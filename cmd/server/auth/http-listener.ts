@@ -14,7 +14,7 @@ import { assertTls, type Refused } from "../../../adapters/runtime/bun/tls-front
 import { MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { ListenerBlock } from "../../../core/config/tls.ts";
-import { signsIn } from "../../../core/config/validate-auth.ts";
+import { hasAuthentication } from "../../../core/config/validate-auth.ts";
 import { toHex } from "../../../core/lib/bytes/text.ts";
 import { isLoopback, parseNetwork } from "../../../core/lib/net/addresses.ts";
 import type { HttpListener, ListenOptions } from "../../../core/ports/http-server.ts";
@@ -23,7 +23,11 @@ import type { Meter } from "../../../core/ports/meter.ts";
 import { Authenticator } from "../../../core/server/auth/authenticate.ts";
 import { FileReloader, type ReloadDeps, reloadEvery } from "../../../core/server/auth/reload.ts";
 import { Throttle } from "../../../core/server/auth/throttle.ts";
-import { type AdminRoutes, type Gate, makeGate } from "../../../core/server/http/gate.ts";
+import {
+  type AdminRoutes,
+  type AuthMiddleware,
+  createAuthMiddleware,
+} from "../../../core/server/http/auth-middleware.ts";
 import type { TenantSettings } from "../../../core/server/http/tenant.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { listen } from "../../platform/listen.ts";
@@ -46,7 +50,7 @@ export interface HttpListenerDeps {
 }
 
 export interface Entrance {
-  readonly gate: Gate;
+  readonly gate: AuthMiddleware;
   /**
    * Opens the listeners, with TLS where the configuration names a certificate; from then on files are watched.
    * `pathPrefix` is what `options.fetch` expects before `/ready`.
@@ -63,7 +67,7 @@ export async function createHttpListener(
   const read = (path: string) => readFile(path, "utf8");
   const reload: ReloadDeps = { clock, journal, meter, read };
   const groups: FileReloader[] = [];
-  const authenticator = signsIn(config)
+  const authenticator = hasAuthentication(config)
     ? await openAuthenticator(config, reload, groups)
     : undefined;
   const members = await clusterAuth(config);
@@ -72,7 +76,7 @@ export async function createHttpListener(
     deps.zeroConfig &&
     authenticator === undefined &&
     (address === "localhost" || isLoopback(address));
-  const gate = makeGate({
+  const gate = createAuthMiddleware({
     ...(authenticator === undefined ? {} : { signIn: authenticator }),
     tenants: deps.tenants,
     openPaths: config.list("auth.open_paths"),

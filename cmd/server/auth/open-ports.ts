@@ -2,10 +2,10 @@
 
 import type { Config } from "../../../core/config/config.ts";
 import { rolesOf } from "../../../core/config/targets.ts";
-import { hasClusterSecret, signsIn } from "../../../core/config/validate-auth.ts";
+import { hasAuthentication, hasClusterSecret } from "../../../core/config/validate-auth.ts";
 import { isLoopback } from "../../../core/lib/net/addresses.ts";
 import { RING_KEYS, type RingName } from "../../../core/ports/ring.ts";
-import { ringHome } from "../../../core/server/settings/ring-settings.ts";
+import { findRingBackend } from "../../../core/server/settings/ring-settings.ts";
 import { joinHost } from "../cluster/member-address.ts";
 import { sharesRings } from "../cluster/rings.ts";
 import { bindHosts, includesPeer, resolveSeeds } from "../cluster/seeds.ts";
@@ -25,7 +25,7 @@ export interface OpenPort {
 export async function unauthenticatedPorts(config: Config): Promise<OpenPort[]> {
   const members = (await isSingle(config)) ? [] : openMemberPorts(config);
   const clientAuth = config.text("server.http_tls_config.client_auth_type");
-  if (signsIn(config) || clientAuth === "RequireAndVerifyClientCert") return members;
+  if (hasAuthentication(config) || clientAuth === "RequireAndVerifyClientCert") return members;
   const http = listener(
     config.text("server.http_listen_address"),
     config.number("server.http_listen_port"),
@@ -38,7 +38,7 @@ export async function unauthenticatedPorts(config: Config): Promise<OpenPort[]> 
 
 /** For start and `-verify-config`. A configuration that asks for no authentication gets no warning. */
 export async function openPortWarnings(config: Config): Promise<string[]> {
-  if (!signsIn(config) && !hasClusterSecret(config)) return [];
+  if (!hasAuthentication(config) && !hasClusterSecret(config)) return [];
   const warning = memberPortsWarning(config);
   if (warning === undefined) return [];
   if (await isSingle(config)) return closedSeedWarnings(config);
@@ -64,7 +64,7 @@ export function memberPortsWarning(config: Config): string | undefined {
 }
 
 async function isSingle(config: Config): Promise<boolean> {
-  if (!closedWhileSingle(config) || ringHome(config, "ingester")?.store !== "memberlist")
+  if (!closedWhileSingle(config) || findRingBackend(config, "ingester")?.store !== "memberlist")
     return false;
   const { addresses, failures } = await resolveSeeds(config);
   return failures.length === 0 && !(await includesPeer(config, addresses));
@@ -91,7 +91,8 @@ function openMemberPorts(config: Config): OpenPort[] {
     ports.push({ protocol: "gRPC", ...grpc, fix });
   }
   const rings = Object.keys(RING_KEYS) as RingName[];
-  const gossips = isShared && rings.some((name) => ringHome(config, name)?.store === "memberlist");
+  const gossips =
+    isShared && rings.some((name) => findRingBackend(config, name)?.store === "memberlist");
   if (gossips && !hasGossipMtls(config)) {
     const port = config.number("memberlist.bind_port");
     for (const host of bindHosts(config))

@@ -11,7 +11,7 @@ import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rp
 import type { Route } from "../../../core/server/http/route.ts";
 import { memberlistRoutes } from "../../../core/server/routes/memberlist-routes.ts";
 import { usesSchedulerRing } from "../../../core/server/settings/queue-config.ts";
-import { isWhole } from "../../../core/server/settings/ring-settings.ts";
+import { isSelfContained } from "../../../core/server/settings/ring-settings.ts";
 import type { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { closedWhileSingle, clusterAuth } from "../auth/cluster-auth.ts";
@@ -59,7 +59,7 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
     : settings.dataDir || settings.walDir;
   const history =
     isShared && roles.includes("ingester") ? new PeerHistory(folder, journal) : undefined;
-  const mayStartAlone = isWhole(roles) && history?.hadPeers === false;
+  const mayStartAlone = isSelfContained(roles) && history?.hadPeers === false;
   const stores = isShared
     ? await (await import("./ring-stores.ts")).openRingStores(
         config,
@@ -155,11 +155,11 @@ export function ringsToJoin(
   return [
     ...(roles.includes("distributor") && isGlobal ? (["distributor"] as const) : []),
     ...(roles.includes("compactor") ? (["compactor"] as const) : []),
-    ...((isWhole(roles) && config.bool("query_scheduler.use_scheduler_ring")) ||
+    ...((isSelfContained(roles) && config.bool("query_scheduler.use_scheduler_ring")) ||
     (roles.includes("query-scheduler") && usesSchedulerRing(config))
       ? (["query-scheduler"] as const)
       : []),
-    ...((isWhole(roles) || roles.includes("index-gateway")) &&
+    ...((isSelfContained(roles) || roles.includes("index-gateway")) &&
     config.text("index_gateway.mode") === "ring"
       ? (["index-gateway"] as const)
       : []),

@@ -4,7 +4,7 @@ import { AsyncQueue } from "../../../core/lib/concurrency/async-queue.ts";
 import { upgrade } from "../../../core/ports/http-server.ts";
 import { HOP_HEADERS } from "../../../core/query/frontend/http-messages.ts";
 import { createGateway, type ProxyHandler, URL_KEYS } from "../../../core/server/http/gateway.ts";
-import { gatewayGate } from "../../../core/server/http/gateway-gate.ts";
+import { createGatewayAuth } from "../../../core/server/http/gateway-auth.ts";
 import { openWebSocket, unlimitedFetch } from "../../platform/network.ts";
 import type { App } from "../app.ts";
 import { createHttpListener } from "../auth/http-listener.ts";
@@ -25,7 +25,7 @@ export async function startGateway(settings: AppSettings): Promise<App> {
     meter,
     signal,
   });
-  const authenticate = gatewayGate(listener.gate, settings.http);
+  const authenticate = createGatewayAuth(listener.gate, settings.http);
   const gateway = createGateway({
     urlOf: (role) => config.text(URL_KEYS[role]).replace(/\/$/, ""),
     pass: proxyHttp,

@@ -15,7 +15,7 @@ import type { Follow } from "../../../core/query/engine/tail.ts";
 import { IngestersSource } from "../../../core/query/remote/ingesters-source.ts";
 import { tailIngesters } from "../../../core/query/remote/tail-ingesters.ts";
 import { serveIngester } from "../../../core/server/grpc/ingester-server/service.ts";
-import type { ReadFrom } from "../../../core/server/settings/querier-sources.ts";
+import type { AvailableSources } from "../../../core/server/settings/querier-sources.ts";
 import { withNamedChunks } from "../../../core/storage/store/chunks/named-chunks.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -77,7 +77,7 @@ export function createQuerySources(
   local: LocalIngester | undefined,
   { rings, peers }: Cluster,
   { buckets, index, withinMs, schema }: StoreDeps,
-): ReadFrom {
+): AvailableSources {
   const store = index;
   const ring = rings.ring("ingester");
   const all = new IngestersSource({

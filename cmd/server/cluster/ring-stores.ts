@@ -8,7 +8,7 @@ import { KvRingStore } from "../../../core/cluster/ring/kv-store.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { KeyValueStore } from "../../../core/ports/key-value.ts";
 import { RING_KEYS, type RingName, type RingStore } from "../../../core/ports/ring.ts";
-import { ringHome, ringKey } from "../../../core/server/settings/ring-settings.ts";
+import { findRingBackend, ringKey } from "../../../core/server/settings/ring-settings.ts";
 import { trustSystemAuthorities } from "../../platform/ca-certificates.ts";
 import { systemFetch } from "../../platform/network.ts";
 import { meteredConsul } from "../../platform/request-metrics.ts";
@@ -41,7 +41,7 @@ export async function openRingStores(
   const stores = new Map<string, RingStore>();
   let gossip: Gossip | undefined;
   for (const name of Object.keys(RING_KEYS) as RingName[]) {
-    const { store, block } = ringHome(config, name)!;
+    const { store, block } = findRingBackend(config, name)!;
     if (store === "memberlist") {
       gossip ??= await openGossip(config, deps);
       stores.set(ringKey(config, name), gossip.rings);

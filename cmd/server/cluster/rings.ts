@@ -8,9 +8,9 @@ import type { Config } from "../../../core/config/config.ts";
 import type { Journal } from "../../../core/ports/logger.ts";
 import type { Ring, RingMembers, RingName, RingStore } from "../../../core/ports/ring.ts";
 import {
+  findRingBackend,
   type RingConfig,
   ringConfig,
-  ringHome,
   type SelfConfig,
 } from "../../../core/server/settings/ring-settings.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -83,7 +83,7 @@ export function openRings(
 
 /** Whether the ingesters' ring is kept where other processes see it. */
 export function sharesRings(config: Config): boolean {
-  return ringHome(config, "ingester") !== undefined;
+  return findRingBackend(config, "ingester") !== undefined;
 }
 
 function resolveIdentity({ id, host, port, zone, interfaces }: SelfConfig, grpcPort: number) {

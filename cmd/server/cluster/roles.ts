@@ -4,8 +4,8 @@
  */
 import { type Role, rolesOf, targetProblem } from "../../../core/config/targets.ts";
 import {
-  isWhole,
-  NO_RING_HOME,
+  isSelfContained,
+  NO_RING_BACKEND,
   storeProblem,
 } from "../../../core/server/settings/ring-settings.ts";
 import type { CheckedSettings } from "../config.ts";
@@ -23,7 +23,8 @@ export function resolveRoles(settings: CheckedSettings): readonly Role[] {
   const roles = dropRulerWithoutStorage(named, config).filter(
     (role) => role !== "pattern-ingester" || config.bool("pattern_ingester.enabled"),
   );
-  const ringError = roles.length === 0 || isWhole(roles) ? undefined : ringProblem(settings);
+  const ringError =
+    roles.length === 0 || isSelfContained(roles) ? undefined : ringProblem(settings);
   if (ringError !== undefined) throw new Error(ringError);
   return roles;
 }
@@ -34,5 +35,5 @@ function ringProblem({ loaded: { config, isSet } }: CheckedSettings): string | u
   const isConfigured = blocks.some(
     (block) => isSet(`${block}.store`) || !config.isDefaultBelow(block),
   );
-  return isConfigured ? storeProblem(config) : NO_RING_HOME;
+  return isConfigured ? storeProblem(config) : NO_RING_BACKEND;
 }

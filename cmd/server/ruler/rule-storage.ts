@@ -3,7 +3,7 @@ import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import { diskRuleFiles } from "../../../adapters/disk/rule-files.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { KEYS } from "../../../core/config/keys.ts";
-import { olderBlock } from "../../../core/config/object-store.ts";
+import { toProviderBlock } from "../../../core/config/thanos-objstore.ts";
 import type { Item, Value } from "../../../core/config/value.ts";
 import { parseGoDuration } from "../../../core/lib/go/duration.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
@@ -66,7 +66,7 @@ function thanosOpener(config: Config): Opener | undefined {
   }
   return bucketOpener(config, backend, {
     prefix,
-    keys: olderBlock(backend, (name) => read(`${backend}.${name}`)),
+    keys: toProviderBlock(backend, (name) => read(`${backend}.${name}`)),
   });
 }
 

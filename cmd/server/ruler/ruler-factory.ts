@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import { PeerPool, POOL_CHECKS } from "../../../core/cluster/rpc/peer-pool.ts";
-import { releaseOf } from "../../../core/config/compatibility.ts";
+import { readCompatibilityRelease } from "../../../core/config/compatibility.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
 import type { Journal } from "../../../core/ports/logger.ts";
@@ -81,7 +81,7 @@ export async function makeRuler(
     journal,
     deletes: deps.deletes,
     settings: rulerSettings(config),
-    meter: releaseOf(config) === "3" ? deps.meter : withCortexPrefix(deps.meter),
+    meter: readCompatibilityRelease(config) === "3" ? deps.meter : withCortexPrefix(deps.meter),
     runQuery: await createQueryRunner(config, getTenantSettings, deps),
     objects: storage.stores.at(-1)!.objects,
     disk: new DiskObjectStore(join(prefix, config.text("ruler.wal.dir"), "lokits")),

@@ -8,7 +8,7 @@ import { gaugeMemory } from "../../../core/ingest/ingester/metrics.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { Pusher } from "../../../core/ports/pusher.ts";
-import { answerOf } from "../../../core/server/http/errors.ts";
+import { toHttpError } from "../../../core/server/http/errors.ts";
 import { FAMILIES } from "../../../core/server/telemetry/metric-families.ts";
 import { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -95,7 +95,7 @@ export function meteredPusher(pusher: Pusher, meter: Meter): Pusher {
       try {
         await pusher.push(tenant, streams);
       } catch (error) {
-        status = answerOf(error).status;
+        status = toHttpError(error).status;
         // A client error is not an ingester failure.
         if (!(error instanceof BadRequest)) {
           meter.count("loki_distributor_ingester_append_failures_total", 1, labels);

@@ -1,5 +1,5 @@
 /** Creates the server's logger and logs the configuration warnings. */
-import { drilldownMisses } from "../../../core/config/compatibility.ts";
+import { describeMissingDrilldownFeatures } from "../../../core/config/compatibility.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import { createLogger, type LineLogger } from "../../../core/server/telemetry/logger.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -11,7 +11,7 @@ export function openJournal(settings: AppSettings, meter: Meter): LineLogger {
   const write = (line: string) => process.stderr.write(`${line}\n`);
   const journal = createLogger({ clock, level, format, write, meter, callers: true });
   for (const warning of warnings) journal.log("warn", warning);
-  const misses = drilldownMisses(loaded.config, loaded.isSet);
+  const misses = describeMissingDrilldownFeatures(loaded.config, loaded.isSet);
   if (misses !== undefined) journal.log("info", misses);
   return journal;
 }

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
-import { Served } from "../../../fixtures/http/served.ts";
+import { InMemoryServer } from "../../../fixtures/http/in-memory-server.ts";
 import { detectLevel, SHOWN_LEVELS } from "../text/level.ts";
 import { getCompletionContext } from "./completion.ts";
 import { selectedLevels, withLevels } from "./level-filter.ts";
@@ -27,7 +27,7 @@ const QUERIES = [
 async function startServerWithLines(
   lines: readonly string[],
 ): Promise<(query: string) => Promise<string[]>> {
-  const served = await new Served({}).start();
+  const served = await new InMemoryServer({}).start();
   await served.push(
     { app: "a" },
     lines.map((line, at) => [at + 1, line]),

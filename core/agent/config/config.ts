@@ -1,7 +1,7 @@
 /** Parses promtail's configuration file and flags into an AgentConfig. */
 import { readFileLayer } from "../../config/file.ts";
-import { keysIn, treeOf } from "../../config/keys.ts";
-import { printedItem } from "../../config/print.ts";
+import { buildKeyTree, keysIn } from "../../config/keys.ts";
+import { toPrintableItem } from "../../config/print.ts";
 import type { Item, Layer, Value } from "../../config/value.ts";
 import { writeYaml } from "../../config/write-yaml.ts";
 import { readYaml, type YamlNode } from "../../config/yaml.ts";
@@ -14,7 +14,7 @@ import { CLIENT, PROMTAIL } from "./keys.ts";
 import { UNSUPPORTED_SOURCES } from "./scrape-keys.ts";
 import { asItems, asMillis, asString, asStrings, nodeAt, readLabels } from "./values.ts";
 
-export const AGENT_KEY_TREE = treeOf(PROMTAIL);
+export const AGENT_KEY_TREE = buildKeyTree(PROMTAIL);
 
 export interface StaticConfig {
   readonly labels: readonly Label[];
@@ -109,11 +109,11 @@ export function readAgentConfig(text: string, flags: Layer = NO_FLAGS): AgentCon
 
 /** Formats the configuration as YAML, with secrets masked. */
 export function printAgentConfig({ settings }: AgentConfig): string {
-  return writeYaml(printedItem([...keysIn(AGENT_KEY_TREE)], settings));
+  return writeYaml(toPrintableItem([...keysIn(AGENT_KEY_TREE)], settings));
 }
 
 export function printClient({ http }: ClientConfig): string {
-  return writeYaml(printedItem([...keysIn(treeOf(CLIENT))], http));
+  return writeYaml(toPrintableItem([...keysIn(buildKeyTree(CLIENT))], http));
 }
 
 /** `-client.external-labels=a=b,c=d` */

@@ -3,7 +3,7 @@
  * process.
  */
 
-import { type KnownFlags, type ReadFlags, readFlagsOf } from "../../config/flags.ts";
+import { type KnownFlags, type ParsedFlags, readProgramFlags } from "../../config/flags.ts";
 import { type Key, keysIn, FLAGS as LOKI_FLAGS } from "../../config/keys.ts";
 import { AGENT_KEY_TREE } from "./config.ts";
 
@@ -44,8 +44,8 @@ const AGENT_FLAGS: KnownFlags<AgentFlag> = {
 };
 
 /** Throws ConfigError of kind "flag". */
-export function readAgentFlags(args: readonly string[]): ReadFlags<AgentFlag> {
-  return readFlagsOf(AGENT_FLAGS, args);
+export function readAgentFlags(args: readonly string[]): ParsedFlags<AgentFlag> {
+  return readProgramFlags(AGENT_FLAGS, args);
 }
 
 export function formatAgentUsage(): string {

@@ -1,8 +1,8 @@
 /** The HTTP client and server keys that several blocks of promtail's configuration share. */
 import { SERVER } from "../../config/blocks/server.ts";
-import { type Row, under } from "../../config/row.ts";
+import { type KeyDefinition, under } from "../../config/key-definition.ts";
 
-export const TLS: readonly Row[] = [
+export const TLS: readonly KeyDefinition[] = [
   ["ca", "string", undefined, ""],
   ["cert", "string", undefined, ""],
   ["key", "secret", undefined, ""],
@@ -15,7 +15,7 @@ export const TLS: readonly Row[] = [
 ];
 
 /** Prometheus' HTTP client keys: authentication, TLS and proxy. */
-export const HTTP_CLIENT: readonly Row[] = [
+export const HTTP_CLIENT: readonly KeyDefinition[] = [
   ["basic_auth.username", "string", undefined, ""],
   ["basic_auth.username_file", "string", undefined, ""],
   ["basic_auth.password", "secret", undefined, ""],
@@ -43,10 +43,11 @@ export const HTTP_CLIENT: readonly Row[] = [
 ];
 
 /** Promtail's server keys are Loki's, with another default port and a few additions. */
-export function serverKeys(port: string): readonly Row[] {
+export function serverKeys(port: string): readonly KeyDefinition[] {
   return [
     ...SERVER.map(
-      (key): Row => (key[0] === "http_listen_port" ? [key[0], key[1], port, key[3]] : key),
+      (key): KeyDefinition =>
+        key[0] === "http_listen_port" ? [key[0], key[1], port, key[3]] : key,
     ),
     ["external_url", "string", "", ""],
     ["health_check_target", "bool", "true", ""],

@@ -1,10 +1,10 @@
 /** Defines every key of promtail's configuration, in the format of core/config. */
 
-import { type Row, under } from "../../config/row.ts";
+import { type KeyDefinition, under } from "../../config/key-definition.ts";
 import { HTTP_CLIENT, serverKeys } from "./http-keys.ts";
 import { SCRAPE } from "./scrape-keys.ts";
 
-export const CLIENT: readonly Row[] = [
+export const CLIENT: readonly KeyDefinition[] = [
   ["name", "string", undefined, ""],
   ["url", "string", undefined, "client.url"],
   ["batchwait", "duration", "1s", "client.batch-wait"],
@@ -22,7 +22,7 @@ export const CLIENT: readonly Row[] = [
   ["stream_lag_labels", "free", undefined, ""],
 ];
 
-export const PROMTAIL: readonly Row[] = [
+export const PROMTAIL: readonly KeyDefinition[] = [
   [
     "global.file_watch_config.min_poll_frequency",
     "duration",

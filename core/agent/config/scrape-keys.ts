@@ -1,8 +1,8 @@
 /** The keys of a scrape config. */
-import { type Row, under } from "../../config/row.ts";
+import { type KeyDefinition, under } from "../../config/key-definition.ts";
 import { HTTP_CLIENT, serverKeys, TLS } from "./http-keys.ts";
 
-const RELABEL: readonly Row[] = [
+const RELABEL: readonly KeyDefinition[] = [
   ["source_labels", "strings", undefined, ""],
   ["separator", "string", undefined, ""],
   ["regex", "string", undefined, ""],
@@ -12,12 +12,12 @@ const RELABEL: readonly Row[] = [
   ["action", "string", undefined, ""],
 ];
 
-const STATIC: readonly Row[] = [
+const STATIC: readonly KeyDefinition[] = [
   ["targets", "strings", undefined, ""],
   ["labels", "free", undefined, ""],
 ];
 
-const KUBERNETES: readonly Row[] = [
+const KUBERNETES: readonly KeyDefinition[] = [
   ["api_server", "string", "", ""],
   ["role", "string", "", ""],
   ["kubeconfig_file", "string", "", ""],
@@ -39,7 +39,7 @@ const KUBERNETES: readonly Row[] = [
   ["attach_metadata.node", "bool", "false", ""],
 ];
 
-const DOCKER: readonly Row[] = [
+const DOCKER: readonly KeyDefinition[] = [
   ["host", "string", "unix:///var/run/docker.sock", ""],
   ["port", "int", "80", ""],
   [
@@ -59,12 +59,12 @@ const DOCKER: readonly Row[] = [
   ...HTTP_CLIENT,
 ];
 
-const FILE_SD: readonly Row[] = [
+const FILE_SD: readonly KeyDefinition[] = [
   ["files", "strings", undefined, ""],
   ["refresh_interval", "span", "5m", ""],
 ];
 
-const JOURNAL: readonly Row[] = [
+const JOURNAL: readonly KeyDefinition[] = [
   ["max_age", "string", "7h", ""],
   ["json", "bool", "false", ""],
   ["labels", "free", undefined, ""],
@@ -72,7 +72,7 @@ const JOURNAL: readonly Row[] = [
   ["matches", "string", "", ""],
 ];
 
-const SYSLOG: readonly Row[] = [
+const SYSLOG: readonly KeyDefinition[] = [
   ["listen_address", "string", "", ""],
   ["listen_protocol", "string", "tcp", ""],
   ["idle_timeout", "duration", "120s", ""],
@@ -85,7 +85,7 @@ const SYSLOG: readonly Row[] = [
   ...under("tls_config", TLS),
 ];
 
-const PUSH: readonly Row[] = [
+const PUSH: readonly KeyDefinition[] = [
   ...under("server", serverKeys("3100")),
   ["labels", "free", undefined, ""],
   ["use_incoming_timestamp", "bool", "false", ""],
@@ -115,7 +115,7 @@ export const UNSUPPORTED_SOURCES: readonly string[] = [
   "triton_sd_configs",
 ];
 
-export const SCRAPE: readonly Row[] = [
+export const SCRAPE: readonly KeyDefinition[] = [
   ["job_name", "string", "", ""],
   ["pipeline_stages", "free", undefined, ""],
   ["relabel_configs", { list: RELABEL }, undefined, ""],
@@ -130,5 +130,5 @@ export const SCRAPE: readonly Row[] = [
   ["decompression.enabled", "bool", "false", ""],
   ["decompression.initial_delay", "duration", "0s", ""],
   ["decompression.format", "string", "", ""],
-  ...UNSUPPORTED_SOURCES.map((name): Row => [name, "free", undefined, ""]),
+  ...UNSUPPORTED_SOURCES.map((name): KeyDefinition => [name, "free", undefined, ""]),
 ];

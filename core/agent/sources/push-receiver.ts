@@ -21,9 +21,9 @@ import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { Meter } from "../../ports/meter.ts";
-import { answerOf, textResponse } from "../../server/http/errors.ts";
-import { PushGate } from "../../server/http/push-gate.ts";
-import { withPush } from "../../server/http/read-push.ts";
+import { textResponse, toHttpError } from "../../server/http/errors.ts";
+import { InflightPushLimiter } from "../../server/http/inflight-push-limiter.ts";
+import { withPushBody } from "../../server/http/read-push.ts";
 import { getRowPairs, pairsToStrings } from "../../storage/chunk/entry-equality.ts";
 import type { ScrapeConfig } from "../config/config.ts";
 import { asMillis } from "../config/values.ts";
@@ -63,7 +63,7 @@ export function pushReceiver(
 ): (request: Request, path: string) => Promise<Response> {
   const { job, scrape, processor, clock, meter } = options;
   const readTimeoutMs = asMillis(scrape.pushApi?.settings["server.http_server_read_timeout"]);
-  const gate = new PushGate({ pushesMax: 1000, bytesMax: 2 * BODY_BYTES_MAX, meter });
+  const gate = new InflightPushLimiter({ pushesMax: 1000, bytesMax: 2 * BODY_BYTES_MAX, meter });
   const context = { gate, clock, settings: { pushBytesMax: BODY_BYTES_MAX, readTimeoutMs } };
   const deduplicator = new IdempotencyCache(meter);
   return async (request, path) => {
@@ -74,7 +74,7 @@ export function pushReceiver(
       return new Response(null, { status: 405, headers: { Allow: "POST" } });
     const id = request.headers.get(BATCH_HEADER);
     try {
-      await withPush(request, context, (body) =>
+      await withPushBody(request, context, (body) =>
         deduplicator.once({ tenant: SINGLE_TENANT, id, bytes: body.bytes }, async () => {
           const streams = await decode(body, options);
           if (
@@ -92,7 +92,7 @@ export function pushReceiver(
       );
       return new Response(null, { status: 204 });
     } catch (error) {
-      const { status, text } = answerOf(error);
+      const { status, text } = toHttpError(error);
       // OTLP exporters do not retry a 500.
       return textResponse(status === 500 ? 503 : status, text);
     }

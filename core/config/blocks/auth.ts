@@ -1,10 +1,13 @@
-/** `auth`: who may sign in and for which tenants. Loki has nothing of the kind; without this block everybody is believed. */
-import { type Row, under } from "../row.ts";
+/**
+ * `auth`: credentials and their tenant permissions. It is a lokits extension; without it, requests
+ * are not authenticated.
+ */
+import { type KeyDefinition, under } from "../key-definition.ts";
 
 const ANY = "tenants by id, `*` for all";
 
-/** What a credential may do. */
-const GRANTS: readonly Row[] = [
+/** The permissions of a credential. */
+const GRANTS: readonly KeyDefinition[] = [
   ["read", "strings", [], "", { ours: `read permission: ${ANY}` }],
   ["write", "strings", [], "", { ours: `write permission: ${ANY}` }],
   [
@@ -25,7 +28,7 @@ const GRANTS: readonly Row[] = [
   ],
 ];
 
-const USER: readonly Row[] = [
+const USER: readonly KeyDefinition[] = [
   ["name", "string", "", "", { ours: "user name" }],
   [
     "password_hash",
@@ -38,14 +41,14 @@ const USER: readonly Row[] = [
   ...GRANTS,
 ];
 
-const TOKEN: readonly Row[] = [
+const TOKEN: readonly KeyDefinition[] = [
   ["name", "string", "", "", { ours: "identifies the caller in the server's log" }],
   ["sha256", "secret", "", "", { ours: "the bearer token's SHA-256 in hex" }],
   ["token_file", "string", "", "", { ours: "a file with the token itself" }],
   ...GRANTS,
 ];
 
-const CERTIFICATE: readonly Row[] = [
+const CERTIFICATE: readonly KeyDefinition[] = [
   ["name", "string", "", "", { ours: "identifies the caller in the server's log" }],
   ["common_name", "string", "", "", { ours: "common name of the certificate's subject" }],
   [
@@ -59,7 +62,7 @@ const CERTIFICATE: readonly Row[] = [
   ...GRANTS,
 ];
 
-const JWT: readonly Row[] = [
+const JWT: readonly KeyDefinition[] = [
   [
     "issuer",
     "string",
@@ -131,7 +134,7 @@ const JWT: readonly Row[] = [
   ...GRANTS,
 ];
 
-export const AUTH: readonly Row[] = [
+export const AUTH: readonly KeyDefinition[] = [
   ["realm", "string", "lokits", "auth.realm", { ours: "shown when a browser asks for a password" }],
   [
     "open_paths",

@@ -1,9 +1,9 @@
 /** A container of Azure Blob Storage: `storage_config.azure`, `common.storage.azure`. */
-import type { Row } from "../row.ts";
+import type { KeyDefinition } from "../key-definition.ts";
 
 const OWN_BUFFERS = "lokits limits requests in flight itself";
 
-export function azure(flags: string): readonly Row[] {
+export function azure(flags: string): readonly KeyDefinition[] {
   const flag = (name: string) => `${flags}azure.${name}`;
   return [
     ["environment", "string", "AzureGlobal", flag("environment")],

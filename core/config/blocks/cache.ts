@@ -1,8 +1,8 @@
-/** A cache: the same block stands in many places. */
-import type { Row } from "../row.ts";
+/** The keys of a cache block, which occurs in many places. */
+import type { KeyDefinition } from "../key-definition.ts";
 import { tls } from "./grpc-client.ts";
 
-export function cache(flags: string): readonly Row[] {
+export function cache(flags: string): readonly KeyDefinition[] {
   return [
     ["enable_fifocache", "bool", "false", `${flags}cache.enable-fifocache`, { removed: true }],
     ["default_validity", "duration", "1h", `${flags}default-validity`],
@@ -57,7 +57,7 @@ export function cache(flags: string): readonly Row[] {
       `${flags}memcached.circuit-breaker-interval`,
     ],
     ...tls(`${flags}memcached.`).map(
-      ([key, type, initial, flag]): Row => [
+      ([key, type, initial, flag]): KeyDefinition => [
         `memcached_client.${key}`,
         ...([type, initial, flag, { added: true, hidden: true }] as const),
       ],

@@ -1,8 +1,8 @@
 /** `chunk_store_config`: caches of chunks. */
-import { type Row, under } from "../row.ts";
+import { type KeyDefinition, under } from "../key-definition.ts";
 import { cache } from "./cache.ts";
 
-export const CHUNK_STORE: readonly Row[] = [
+export const CHUNK_STORE: readonly KeyDefinition[] = [
   ...under("chunk_cache_config", cache("store.chunks-cache.")),
   ...under("write_dedupe_cache_config", cache("store.index-cache-write.")),
   ["cache_lookups_older_than", "span", "0s", "store.cache-lookups-older-than"],

@@ -1,7 +1,7 @@
 /** `cluster_auth`: how members authenticate each other on gRPC and gossip without certificates. */
-import type { Row } from "../row.ts";
+import type { KeyDefinition } from "../key-definition.ts";
 
-export const CLUSTER_AUTH: readonly Row[] = [
+export const CLUSTER_AUTH: readonly KeyDefinition[] = [
   [
     "secret",
     "secret",

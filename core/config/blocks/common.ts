@@ -1,15 +1,15 @@
-/** `common`: settings that fill in many blocks at once (dynamic.ts). */
-import { ignored, type Row, under } from "../row.ts";
+/** `common`: settings from which the defaults of many other blocks are derived. */
+import { ignored, type KeyDefinition, under } from "../key-definition.ts";
 import { azure } from "./azure.ts";
 import { gcs } from "./gcs.ts";
 import { ring } from "./kvstore.ts";
 import { OBJECT_STORE } from "./object-store.ts";
 import { s3 } from "./s3.ts";
-import { BOS } from "./s3-doors.ts";
+import { BOS } from "./s3-compatible.ts";
 
 const NO_CLIENT = "use the service's S3 API, configured as s3";
 
-export const COMMON: readonly Row[] = [
+export const COMMON: readonly KeyDefinition[] = [
   ["path_prefix", "string", "", "common.path-prefix"],
   ...under("storage.s3", s3("common.storage.")),
   ...under("storage.gcs", gcs("common.storage.")),

@@ -1,8 +1,8 @@
 /** `compactor`: merging index files, retention, deletes. */
-import { type Row, under } from "../row.ts";
+import { type KeyDefinition, under } from "../key-definition.ts";
 import { ring } from "./kvstore.ts";
 
-export const COMPACTOR: readonly Row[] = [
+export const COMPACTOR: readonly KeyDefinition[] = [
   [
     "working_directory",
     "string",
@@ -75,7 +75,7 @@ export const COMPACTOR: readonly Row[] = [
   ...under("compactor_ring", ring("compactor.ring.")),
   ["compactor_ring.num_tokens", "int", "1", "", { added: true, hidden: true }],
   ["compactor_ring.replication_factor", "int", "1", "", { added: true, hidden: true }],
-  // A field that is on its way out in Loki, and stands in every printed configuration.
+  // A deprecated field that appears in every configuration that Loki prints.
   ["_", "bool", "false", "", { hidden: true, ignored: "it has none in Loki either" }],
   ["tables_to_compact", "int", "0", "compactor.tables-to-compact"],
   ["skip_latest_n_tables", "int", "0", "compactor.skip-latest-n-tables"],

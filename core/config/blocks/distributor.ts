@@ -1,9 +1,9 @@
-/** `distributor`: pushes on their way in. */
+/** `distributor`: receiving and forwarding pushes. */
 import { OTLP_INDEX_LABELS } from "../../model/default-limits.ts";
-import { type Row, under } from "../row.ts";
+import { type KeyDefinition, under } from "../key-definition.ts";
 import { hiddenMember, kvstore } from "./kvstore.ts";
 
-export const DISTRIBUTOR: readonly Row[] = [
+export const DISTRIBUTOR: readonly KeyDefinition[] = [
   ...under("ring.kvstore", kvstore("distributor.ring.")),
   ["ring.heartbeat_period", "duration", "5s", "distributor.ring.heartbeat-period"],
   ["ring.heartbeat_timeout", "duration", "1m", "distributor.ring.heartbeat-timeout"],

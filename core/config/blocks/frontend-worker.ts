@@ -1,8 +1,8 @@
 /** `frontend_worker`: how a querier finds its queue. */
-import { type Row, under } from "../row.ts";
+import { type KeyDefinition, under } from "../key-definition.ts";
 import { grpcClient } from "./grpc-client.ts";
 
-export const FRONTEND_WORKER: readonly Row[] = [
+export const FRONTEND_WORKER: readonly KeyDefinition[] = [
   ["frontend_address", "string", "", "querier.frontend-address"],
   ["scheduler_address", "string", "", "querier.scheduler-address"],
   ["dns_lookup_duration", "duration", "3s", "querier.dns-lookup-period"],

@@ -1,8 +1,8 @@
 /** `frontend`: the query frontend. */
-import { type Row, under } from "../row.ts";
+import { type KeyDefinition, under } from "../key-definition.ts";
 import { grpcClient, tls } from "./grpc-client.ts";
 
-export const FRONTEND: readonly Row[] = [
+export const FRONTEND: readonly KeyDefinition[] = [
   ["log_queries_longer_than", "duration", "0s", "frontend.log-queries-longer-than"],
   ["max_body_size", "int", "10485760", "frontend.max-body-size"],
   ["query_stats_enabled", "bool", "false", "frontend.query-stats-enabled"],

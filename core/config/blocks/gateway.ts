@@ -1,7 +1,7 @@
-/** `gateway`: where `-target=gateway` finds the roles. Loki has none; its chart has nginx there. */
-import type { Row } from "../row.ts";
+/** `gateway`: the upstream URLs of `-target=gateway`, which replaces the nginx of Loki's chart. */
+import type { KeyDefinition } from "../key-definition.ts";
 
-export const GATEWAY: readonly Row[] = [
+export const GATEWAY: readonly KeyDefinition[] = [
   [
     "distributor_url",
     "string",

@@ -1,9 +1,9 @@
 /** A bucket of Google Cloud Storage: `storage_config.gcs`, `common.storage.gcs`. */
-import type { Row } from "../row.ts";
+import type { KeyDefinition } from "../key-definition.ts";
 
 const OWN_CLIENT = "lokits uses HTTP/1.1 and its own retry policy";
 
-export function gcs(flags: string): readonly Row[] {
+export function gcs(flags: string): readonly KeyDefinition[] {
   return [
     ["bucket_name", "string", "", `${flags}gcs.bucketname`],
     ["endpoint", "string", "", `${flags}gcs.endpoint`, { added: true }],

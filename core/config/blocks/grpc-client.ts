@@ -1,7 +1,7 @@
 /** A gRPC client, and the TLS keys of every client. */
-import type { Row } from "../row.ts";
+import type { KeyDefinition } from "../key-definition.ts";
 
-export function grpcClient(flags: string): readonly Row[] {
+export function grpcClient(flags: string): readonly KeyDefinition[] {
   return [
     ["max_recv_msg_size", "int", "104857600", `${flags}grpc-max-recv-msg-size`],
     ["max_send_msg_size", "int", "104857600", `${flags}grpc-max-send-msg-size`],
@@ -29,7 +29,7 @@ export function grpcClient(flags: string): readonly Row[] {
   ];
 }
 
-export function tls(flags: string): readonly Row[] {
+export function tls(flags: string): readonly KeyDefinition[] {
   return [
     ["tls_cert_path", "string", "", `${flags}tls-cert-path`],
     ["tls_key_path", "string", "", `${flags}tls-key-path`],

@@ -1,8 +1,8 @@
 /** `index_gateway`: index queries for queriers. */
-import { type Row, under } from "../row.ts";
+import { type KeyDefinition, under } from "../key-definition.ts";
 import { ring } from "./kvstore.ts";
 
-export const INDEX_GATEWAY: readonly Row[] = [
+export const INDEX_GATEWAY: readonly KeyDefinition[] = [
   ["mode", "string", "simple", "index-gateway.mode"],
   ...under("ring", ring("index-gateway.ring.")),
   ["ring.num_tokens", "int", "128", "", { added: true, hidden: true }],

@@ -1,8 +1,8 @@
-/** `ingester`: chunks in memory, the write-ahead log, this member's place in the ring. */
-import { ignored, type Row, under } from "../row.ts";
+/** `ingester`: in-memory chunks, the write-ahead log and ring membership. */
+import { ignored, type KeyDefinition, under } from "../key-definition.ts";
 import { kvstore } from "./kvstore.ts";
 
-export const INGESTER: readonly Row[] = [
+export const INGESTER: readonly KeyDefinition[] = [
   ...under("lifecycler.ring.kvstore", kvstore("ring.", "collectors/", "")),
   ["lifecycler.ring.heartbeat_timeout", "duration", "1m", "ring.heartbeat-timeout"],
   ["lifecycler.ring.replication_factor", "int", "3", "distributor.replication-factor"],
@@ -37,7 +37,7 @@ export const INGESTER: readonly Row[] = [
   ["chunk_idle_period", "duration", "30m", "ingester.chunks-idle-period"],
   ["chunk_block_size", "int", "262144", "ingester.chunks-block-size"],
   ["chunk_target_size", "int", "1572864", "ingester.chunk-target-size"],
-  // Loki has gzip: 6 % smaller, half as fast to write and to read. It reads either.
+  // Loki defaults to gzip, which is 6% smaller but half as fast to write and read. Loki reads both.
   ["chunk_encoding", "string", "zstd", "ingester.chunk-encoding"],
   ["max_chunk_age", "duration", "2h", "ingester.max-chunk-age"],
   [

@@ -1,9 +1,9 @@
-/** A ring: where its members write themselves down, and who this member is. */
-import { type Row, under } from "../row.ts";
+/** The keys of a ring: its key-value store and this member's identity. */
+import { type KeyDefinition, under } from "../key-definition.ts";
 import { tls } from "./grpc-client.ts";
 
-/** The ring of a component that needs no tokens of its own kind. */
-export function ring(flags: string): readonly Row[] {
+/** The standard ring block, without a token count. */
+export function ring(flags: string): readonly KeyDefinition[] {
   return [
     ...under("kvstore", kvstore(flags)),
     ["heartbeat_period", "duration", "15s", `${flags}heartbeat-period`],
@@ -19,8 +19,8 @@ export function ring(flags: string): readonly Row[] {
   ];
 }
 
-/** Who a member is, of the two rings whose documentation leaves it out. */
-export function hiddenMember(flags: string): readonly Row[] {
+/** The instance keys of the distributor and ruler rings, which Loki does not document. */
+export function hiddenMember(flags: string): readonly KeyDefinition[] {
   return [
     ["instance_id", "string", "", `${flags}instance-id`, { hidden: true }],
     ["instance_port", "int", "0", `${flags}instance-port`, { hidden: true }],
@@ -34,7 +34,7 @@ export function kvstore(
   flags: string,
   prefix = "collectors/",
   backendFlags: string = flags,
-): readonly Row[] {
+): readonly KeyDefinition[] {
   return [
     ["store", "string", "consul", `${flags}store`],
     ["prefix", "string", prefix, `${flags}prefix`],
@@ -47,7 +47,7 @@ export function kvstore(
   ];
 }
 
-function consul(flags: string): readonly Row[] {
+function consul(flags: string): readonly KeyDefinition[] {
   return [
     ["host", "string", "localhost:8500", `${flags}hostname`],
     ["acl_token", "secret", "", `${flags}acl-token`],
@@ -59,7 +59,7 @@ function consul(flags: string): readonly Row[] {
   ];
 }
 
-function etcd(flags: string): readonly Row[] {
+function etcd(flags: string): readonly KeyDefinition[] {
   return [
     ["endpoints", "strings", [], `${flags}endpoints`],
     ["dial_timeout", "duration", "10s", `${flags}dial-timeout`],

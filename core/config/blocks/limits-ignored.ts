@@ -1,7 +1,7 @@
 /** The keys of `limits_config` that have no effect here, and why. */
-import type { Row } from "../row.ts";
+import type { KeyDefinition } from "../key-definition.ts";
 
-/** Blooms, of all releases that had them. */
+/** The bloom filter keys of all Loki releases. */
 export const BLOOMS = [
   ...["gateway_enable_filtering", "gateway_shard_size", "gateway_cache_key_interval"],
   ...["gateway_blocks_downloading_parallelism", "compactor_enable_compaction"],
@@ -14,13 +14,13 @@ export const BLOOMS = [
 
 const ONE_QUEUE = "samples are queued on disk and sent in order";
 const NO_SHARDS = "tsdb_max_bytes_per_shard determines the number of shards";
-const NO_PIECES = "lokits does not split these queries";
+const NO_SPLITTING = "lokits does not split these queries";
 const NO_PATTERN_STORE = "patterns are found when they are asked for, and not stored";
 const WHOLE_LINES = "patterns are detected in the whole line, also in JSON";
 const NO_ENGINE_2 = "lokits has one engine";
 
-/** Parts that lokits does not have, by what the names of their keys begin with. */
-const PARTS = [["bloom_", "lokits builds no blooms"]] as const;
+/** Key prefixes of components that lokits does not have. */
+const MISSING_COMPONENTS = [["bloom_", "lokits builds no blooms"]] as const;
 
 /** Keys that nothing reads, and why. Setting one gives a warning, never an error. */
 const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
@@ -36,10 +36,10 @@ const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
   tsdb_sharding_strategy: NO_SHARDS,
   tsdb_precompute_chunks: NO_SHARDS,
   max_query_capacity: "all queriers answer every tenant",
-  split_recent_metadata_queries_by_interval: NO_PIECES,
-  recent_metadata_query_window: NO_PIECES,
-  split_instant_metric_queries_by_interval: NO_PIECES,
-  split_ingester_queries_by_interval: NO_PIECES,
+  split_recent_metadata_queries_by_interval: NO_SPLITTING,
+  recent_metadata_query_window: NO_SPLITTING,
+  split_instant_metric_queries_by_interval: NO_SPLITTING,
+  split_ingester_queries_by_interval: NO_SPLITTING,
   index_gateway_max_capacity: "use index_gateway_shard_size",
   use_owned_stream_count: "all streams in memory count",
   ingestion_partitions_tenant_shard_size: "lokits writes to no Kafka",
@@ -58,9 +58,10 @@ const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
   debug_engine_streams: NO_ENGINE_2,
 };
 
-/** The row, with the reason in its note if its key has no effect. */
-export function withReason(row: Row): Row {
-  const [key, type, initial, flag, note] = row;
-  const why = PARTS.find(([prefix]) => key.startsWith(prefix))?.[1] ?? WITHOUT_EFFECT[key];
-  return why === undefined ? row : [key, type, initial, flag, { ...note, ignored: why }];
+/** Adds the reason to the definition's note if the key has no effect. */
+export function withIgnoredReason(definition: KeyDefinition): KeyDefinition {
+  const [key, type, initial, flag, note] = definition;
+  const why =
+    MISSING_COMPONENTS.find(([prefix]) => key.startsWith(prefix))?.[1] ?? WITHOUT_EFFECT[key];
+  return why === undefined ? definition : [key, type, initial, flag, { ...note, ignored: why }];
 }

@@ -1,15 +1,15 @@
-/** `limits_config`: what a tenant may do; each key may be overridden for a tenant. */
-import type { Row } from "../row.ts";
-import { ADDED_LIMITS } from "./limits-added.ts";
-import { withReason } from "./limits-ignored.ts";
+/** `limits_config`: tenant limits, which can be overridden per tenant. */
+import type { KeyDefinition } from "../key-definition.ts";
+import { withIgnoredReason } from "./limits-ignored.ts";
+import { ADDED_LIMITS } from "./limits-loki3.ts";
 
-const RETENTION_RULE: readonly Row[] = [
+const RETENTION_RULE: readonly KeyDefinition[] = [
   ["selector", "string", "", ""],
   ["priority", "int", "0", ""],
   ["period", "span", "0s", ""],
 ];
 
-const BLOCKED_QUERY: readonly Row[] = [
+const BLOCKED_QUERY: readonly KeyDefinition[] = [
   ["pattern", "string", "", ""],
   ["regex", "bool", "false", ""],
   ["types", "strings", [], "", { commas: true }],
@@ -17,7 +17,7 @@ const BLOCKED_QUERY: readonly Row[] = [
   ["hash", "int", "0", ""],
 ];
 
-const KEYS: readonly Row[] = [
+const KEYS: readonly KeyDefinition[] = [
   [
     "max_query_memory_bytes",
     "size",
@@ -144,4 +144,4 @@ const KEYS: readonly Row[] = [
   ],
 ];
 
-export const LIMITS: readonly Row[] = [...KEYS, ...ADDED_LIMITS].map(withReason);
+export const LIMITS: readonly KeyDefinition[] = [...KEYS, ...ADDED_LIMITS].map(withIgnoredReason);

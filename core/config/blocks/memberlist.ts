@@ -1,7 +1,7 @@
 /** `memberlist`: gossip between members. */
-import type { Row } from "../row.ts";
+import type { KeyDefinition } from "../key-definition.ts";
 
-export const MEMBERLIST: readonly Row[] = [
+export const MEMBERLIST: readonly KeyDefinition[] = [
   ["node_name", "string", "", "memberlist.nodename"],
   ["randomize_node_name", "bool", "true", "memberlist.randomize-node-name"],
   ["stream_timeout", "duration", "10s", "memberlist.stream-timeout", { newer: "2s" }],

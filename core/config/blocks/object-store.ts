@@ -1,11 +1,11 @@
 /** `object_store` of Loki 3.x, the store of `use_thanos_objstore`: below `storage_config` and below `common.storage`. */
-import { ignored, type Row, under } from "../row.ts";
+import { ignored, type KeyDefinition, under } from "../key-definition.ts";
 
 const NO_CLIENT = "use the service's S3 API, configured as s3";
-const HTTP = "lokits manages its S3 connection pool itself";
-const OLDER = "the client detects it or does not need it";
+const OWN_POOL = "lokits manages its S3 connection pool itself";
+const NOT_NEEDED = "the client detects it or does not need it";
 
-const S3: readonly Row[] = [
+const S3: readonly KeyDefinition[] = [
   ["endpoint", "string", "", ""],
   ["region", "string", "", ""],
   ["bucket_name", "string", "", ""],
@@ -23,33 +23,33 @@ const S3: readonly Row[] = [
   ["http.response_header_timeout", "duration", "2m", ""],
   ["http.insecure_skip_verify", "bool", "false", ""],
   ["http.tls_ca_path", "string", "", ""],
-  ["http.tls_handshake_timeout", "duration", "10s", "", { ignored: HTTP }],
-  ["http.expect_continue_timeout", "duration", "1s", "", { ignored: HTTP }],
-  ["http.max_idle_connections", "int", "100", "", { ignored: HTTP }],
-  ["http.max_idle_connections_per_host", "int", "100", "", { ignored: HTTP }],
-  ["http.max_connections_per_host", "int", "0", "", { ignored: HTTP }],
+  ["http.tls_handshake_timeout", "duration", "10s", "", { ignored: OWN_POOL }],
+  ["http.expect_continue_timeout", "duration", "1s", "", { ignored: OWN_POOL }],
+  ["http.max_idle_connections", "int", "100", "", { ignored: OWN_POOL }],
+  ["http.max_idle_connections_per_host", "int", "100", "", { ignored: OWN_POOL }],
+  ["http.max_connections_per_host", "int", "0", "", { ignored: OWN_POOL }],
   ["http.tls_cert_path", "string", "", ""],
   ["http.tls_key_path", "string", "", ""],
   ["http.tls_server_name", "string", "", ""],
-  ["list_objects_version", "string", "", "", { ignored: OLDER }],
-  ["dualstack_enabled", "bool", "true", "", { ignored: OLDER }],
-  ["native_aws_auth_enabled", "bool", "false", "", { ignored: OLDER }],
-  ["part_size", "int", "0", "", { ignored: OLDER }],
-  ["send_content_md5", "bool", "false", "", { ignored: OLDER }],
+  ["list_objects_version", "string", "", "", { ignored: NOT_NEEDED }],
+  ["dualstack_enabled", "bool", "true", "", { ignored: NOT_NEEDED }],
+  ["native_aws_auth_enabled", "bool", "false", "", { ignored: NOT_NEEDED }],
+  ["part_size", "int", "0", "", { ignored: NOT_NEEDED }],
+  ["send_content_md5", "bool", "false", "", { ignored: NOT_NEEDED }],
   ["sts_endpoint", "string", "", ""],
   ["trace.enabled", "bool", "false", "", { ignored: "see tracing.otlp_endpoint" }],
 ];
 
-const FILESYSTEM: readonly Row[] = [["dir", "string", "", ""]];
+const FILESYSTEM: readonly KeyDefinition[] = [["dir", "string", "", ""]];
 
-const GCS: readonly Row[] = [
+const GCS: readonly KeyDefinition[] = [
   ["bucket_name", "string", "", ""],
   ["service_account", "secret", "", ""],
   ["chunk_buffer_size", "int", "0", "", { ignored: "lokits limits requests in flight itself" }],
   ["max_retries", "int", "10", "", { ignored: "lokits has its own retry policy" }],
 ];
 
-const AZURE: readonly Row[] = [
+const AZURE: readonly KeyDefinition[] = [
   ["account_name", "string", "", ""],
   ["account_key", "secret", "", ""],
   ["connection_string", "secret", "", ""],
@@ -60,23 +60,23 @@ const AZURE: readonly Row[] = [
   ["chunk_delimiter", "string", "-", ""],
 ];
 
-const ALIBABA: readonly Row[] = [
+const ALIBABA: readonly KeyDefinition[] = [
   ["endpoint", "string", "", ""],
   ["bucket", "string", "", ""],
   ["access_key_id", "string", "", ""],
   ["access_key_secret", "secret", "", ""],
 ];
 
-const BOS: readonly Row[] = [
+const BOS: readonly KeyDefinition[] = [
   ["bucket", "string", "", ""],
   ["endpoint", "string", "", ""],
   ["access_key", "string", "", ""],
   ["secret_key", "secret", "", ""],
 ];
 
-const OTHERS = ["swift", "oci", "cos"];
+const UNSUPPORTED_STORES = ["swift", "oci", "cos"];
 
-export const OBJECT_STORE = since3([
+export const OBJECT_STORE = markAddedInLoki3([
   ...under("s3", S3),
   ...under("filesystem", FILESYSTEM),
   ...under("gcs", GCS),
@@ -84,18 +84,18 @@ export const OBJECT_STORE = since3([
   ...under("alibaba", ALIBABA),
   ...under("bos", BOS),
   ["storage_prefix", "string", "", ""],
-  ...OTHERS.map((name) => ignored(name, NO_CLIENT)),
+  ...UNSUPPORTED_STORES.map((name) => ignored(name, NO_CLIENT)),
 ]);
 
-export const NAMED_OBJECT_STORES = since3([
+export const NAMED_OBJECT_STORES = markAddedInLoki3([
   ["named_stores.s3", { map: S3 }, undefined, ""],
   ["named_stores.filesystem", { map: FILESYSTEM }, undefined, ""],
   ["named_stores.gcs", { map: GCS }, undefined, ""],
   ["named_stores.azure", { map: AZURE }, undefined, ""],
-  ...OTHERS.map((name) => ignored(`named_stores.${name}`, NO_CLIENT)),
+  ...UNSUPPORTED_STORES.map((name) => ignored(`named_stores.${name}`, NO_CLIENT)),
 ]);
 
-function since3(rows: readonly Row[]): readonly Row[] {
+function markAddedInLoki3(rows: readonly KeyDefinition[]): readonly KeyDefinition[] {
   return rows.map(([key, type, initial, flag, note]) => {
     return [key, type, initial, flag, { ...note, added: true }];
   });

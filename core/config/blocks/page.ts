@@ -1,12 +1,12 @@
-/** `page`: the page that a browser gets at `/`. Loki has none. */
-import type { Row } from "../row.ts";
+/** `page`: the web UI, a lokits extension. */
+import type { KeyDefinition } from "../key-definition.ts";
 
-const QUERY: readonly Row[] = [
+const QUERY: readonly KeyDefinition[] = [
   ["name", "string", "", "", { ours: "title of the saved query" }],
   ["query", "string", "", "", { ours: "its LogQL text" }],
 ];
 
-export const PAGE: readonly Row[] = [
+export const PAGE: readonly KeyDefinition[] = [
   ["enabled", "bool", "true", "page.enabled", { ours: "serves the web UI at `/`" }],
   [
     "ask_above",

@@ -1,10 +1,10 @@
-/** `pattern_ingester` of Loki 3.x: patterns of the lines that came in. */
-import { ignored, type Row } from "../row.ts";
+/** `pattern_ingester` of Loki 3.x: pattern detection during ingestion. */
+import { ignored, type KeyDefinition } from "../key-definition.ts";
 
 const WHY =
   "patterns are kept in memory only, and their ring takes the settings of ingester.lifecycler";
 
-export const PATTERN_INGESTER: readonly Row[] = [
+export const PATTERN_INGESTER: readonly KeyDefinition[] = [
   ["enabled", "bool", "false", "pattern-ingester.enabled", { added: true }],
   ["max_clusters", "int", "300", "pattern-ingester.max-clusters", { added: true }],
   [

@@ -1,7 +1,7 @@
-/** `querier`: answering queries. */
-import type { Row } from "../row.ts";
+/** `querier`: query execution. */
+import type { KeyDefinition } from "../key-definition.ts";
 
-export const QUERIER: readonly Row[] = [
+export const QUERIER: readonly KeyDefinition[] = [
   ["tail_max_duration", "duration", "1h", "querier.tail-max-duration"],
   ["extra_query_delay", "duration", "0s", "querier.extra-query-delay"],
   ["query_ingesters_within", "duration", "3h", "querier.query-ingesters-within"],

@@ -1,8 +1,8 @@
 /** `query_range`: splitting and caching of queries. */
-import { type Row, under } from "../row.ts";
+import { type KeyDefinition, under } from "../key-definition.ts";
 import { cache } from "./cache.ts";
 
-export const QUERY_RANGE: readonly Row[] = [
+export const QUERY_RANGE: readonly KeyDefinition[] = [
   ["split_queries_by_interval", "duration", undefined, "", { removed: true }],
   ["align_queries_with_step", "bool", "false", "querier.align-querier-with-step"],
   ...under("results_cache.cache", cache("frontend.")),

@@ -1,9 +1,9 @@
 /** `query_scheduler`: the queue between frontends and queriers. */
-import { type Row, under } from "../row.ts";
+import { type KeyDefinition, under } from "../key-definition.ts";
 import { grpcClient } from "./grpc-client.ts";
 import { ring } from "./kvstore.ts";
 
-export const QUERY_SCHEDULER: readonly Row[] = [
+export const QUERY_SCHEDULER: readonly KeyDefinition[] = [
   [
     "max_outstanding_requests_per_tenant",
     "int",

@@ -1,13 +1,12 @@
 /** The keys at the top of the file, and the list of blocks below them. */
 
-import { ignored, type Row, under } from "../row.ts";
+import { ignored, type KeyDefinition, under } from "../key-definition.ts";
 import { AUTH } from "./auth.ts";
 import { CHUNK_STORE } from "./chunk-store.ts";
 import { CLUSTER_AUTH } from "./cluster-auth.ts";
 import { COMMON } from "./common.ts";
 import { COMPACTOR } from "./compactor.ts";
 import { DISTRIBUTOR } from "./distributor.ts";
-import { FORMER } from "./former.ts";
 import { FRONTEND } from "./frontend.ts";
 import { FRONTEND_WORKER } from "./frontend-worker.ts";
 import { GATEWAY } from "./gateway.ts";
@@ -17,6 +16,7 @@ import { INGESTER } from "./ingester.ts";
 import { INGESTER_CLIENT } from "./ingester-client.ts";
 import { LIMITS } from "./limits.ts";
 import { MEMBERLIST } from "./memberlist.ts";
+import { OBSOLETE } from "./obsolete.ts";
 import { PAGE } from "./page.ts";
 import { PATTERN_INGESTER } from "./pattern-ingester.ts";
 import { QUERIER } from "./querier.ts";
@@ -30,8 +30,8 @@ import { STORAGE } from "./storage.ts";
 import { TABLE_MANAGER } from "./table-manager.ts";
 import { ANALYTICS, TRACING } from "./tracing.ts";
 
-/** Blocks of Loki 3.x for parts that lokits does not have. */
-const NOT_HERE = [
+/** Loki 3.x blocks of components that lokits does not have. */
+const UNSUPPORTED_BLOCKS = [
   "ui",
   "querier_rf1",
   "bloom_build",
@@ -48,7 +48,7 @@ const NOT_HERE = [
   "query_engine",
 ];
 
-export const ROOT: readonly Row[] = [
+export const ROOT: readonly KeyDefinition[] = [
   ["target", "string", "all", "target"],
   ["auth_enabled", "bool", "true", "auth.enabled"],
   [
@@ -123,17 +123,25 @@ export const ROOT: readonly Row[] = [
   ...under("tracing", TRACING),
   ...under("analytics", ANALYTICS),
   ...under("common", COMMON),
-  ...FORMER,
-  ...NOT_HERE.map((name) => ignored(name, "lokits has no such component", { added: true })),
+  ...OBSOLETE,
+  ...UNSUPPORTED_BLOCKS.map((name) =>
+    ignored(name, "lokits has no such component", { added: true }),
+  ),
 ];
 
-/** The second listener has the keys of the first, at another place and without flags. */
-function internalServer(): readonly Row[] {
-  const places: Record<string, string> = {
+/** The internal listener has the keys of `server`, with another default address and no flags. */
+function internalServer(): readonly KeyDefinition[] {
+  const defaults: Record<string, string> = {
     http_listen_address: "localhost",
     http_listen_port: "3101",
   };
   return SERVER.filter(([, , , , note]) => note?.ours === undefined).map(
-    ([key, type, initial, , note = {}]): Row => [key, type, places[key] ?? initial, "", note],
+    ([key, type, initial, , note = {}]): KeyDefinition => [
+      key,
+      type,
+      defaults[key] ?? initial,
+      "",
+      note,
+    ],
   );
 }

@@ -1,6 +1,6 @@
 /** `ruler`: recording and alerting rules. */
 
-import { ignored, type Row, under } from "../row.ts";
+import { ignored, type KeyDefinition, under } from "../key-definition.ts";
 import { azure } from "./azure.ts";
 import { gcs } from "./gcs.ts";
 import { grpcClient, tls } from "./grpc-client.ts";
@@ -10,7 +10,7 @@ import { s3 } from "./s3.ts";
 
 const NO_CLIENT = "rules are read from a folder, S3, GCS or Azure";
 
-export const RULER: readonly Row[] = [
+export const RULER: readonly KeyDefinition[] = [
   ["external_url", "url", undefined, "ruler.external.url"],
   ["datasource_uid", "string", "", "ruler.datasource-uid"],
   ["external_labels", "free", undefined, ""],

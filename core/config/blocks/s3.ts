@@ -1,7 +1,7 @@
 /** An S3 bucket: `storage_config.aws`, `common.storage.s3`, `ruler.storage.s3`. */
-import type { Row } from "../row.ts";
+import type { KeyDefinition } from "../key-definition.ts";
 
-export function s3(flags: string): readonly Row[] {
+export function s3(flags: string): readonly KeyDefinition[] {
   return [
     ["s3", "url", undefined, `${flags}s3.url`],
     ["s3forcepathstyle", "bool", "false", `${flags}s3.force-path-style`],

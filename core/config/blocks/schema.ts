@@ -1,7 +1,7 @@
 /** `schema_config`: the periods, each an item of `configs`. */
-import type { Row } from "../row.ts";
+import type { KeyDefinition } from "../key-definition.ts";
 
-export const PERIOD: readonly Row[] = [
+export const PERIOD: readonly KeyDefinition[] = [
   ["from", "day", undefined, ""],
   ["store", "string", "", ""],
   ["object_store", "string", "", ""],

@@ -1,7 +1,7 @@
 /** `server`: listeners, time and size limits of requests, the log. */
-import type { Row } from "../row.ts";
+import type { KeyDefinition } from "../key-definition.ts";
 
-export const SERVER: readonly Row[] = [
+export const SERVER: readonly KeyDefinition[] = [
   [
     "http_listen_network",
     "string",

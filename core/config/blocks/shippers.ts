@@ -1,8 +1,11 @@
-/** `boltdb_shipper` and `tsdb_shipper` of `storage_config`: where index files are made and kept, and who answers for them. */
-import { type Row, under } from "../row.ts";
+/**
+ * `boltdb_shipper` and `tsdb_shipper` of `storage_config`: index directories, caching and index
+ * gateway clients.
+ */
+import { type KeyDefinition, under } from "../key-definition.ts";
 import { grpcClient } from "./grpc-client.ts";
 
-export const SHIPPERS: readonly Row[] = [
+export const SHIPPERS: readonly KeyDefinition[] = [
   ["boltdb_shipper.active_index_directory", "string", "", "boltdb.shipper.active-index-directory"],
   ["boltdb_shipper.shared_store", "string", "", "boltdb.shipper.shared-store", { removed: true }],
   [

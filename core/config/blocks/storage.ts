@@ -1,20 +1,20 @@
-/** `storage_config`: where chunks and index files lie. */
+/** `storage_config`: where chunks and index files are stored. */
 
-import { ignored, type Row, under } from "../row.ts";
+import { ignored, type KeyDefinition, under } from "../key-definition.ts";
 import { azure } from "./azure.ts";
 import { cache } from "./cache.ts";
 import { gcs } from "./gcs.ts";
 import { NAMED_OBJECT_STORES, OBJECT_STORE } from "./object-store.ts";
 import { s3 } from "./s3.ts";
-import { ALIBABA, BOS, COS } from "./s3-doors.ts";
+import { ALIBABA, BOS, COS } from "./s3-compatible.ts";
 import { SHIPPERS } from "./shippers.ts";
 
 const NO_CLIENT = "use the service's S3 API, configured as s3";
 const OLD_STORE = "lokits has no such index store, only tsdb and boltdb-shipper";
 
-const FILESYSTEM: readonly Row[] = [["directory", "string", "", "local.chunk-directory"]];
+const FILESYSTEM: readonly KeyDefinition[] = [["directory", "string", "", "local.chunk-directory"]];
 
-export const STORAGE: readonly Row[] = [
+export const STORAGE: readonly KeyDefinition[] = [
   ...under("alibabacloud", ALIBABA),
   ...under("aws", s3("")),
   ignored("aws.dynamodb", OLD_STORE),

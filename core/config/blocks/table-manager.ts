@@ -1,7 +1,7 @@
-/** `table_manager`: taken and without effect, since tsdb tables need no manager. */
-import { ignored, type Row } from "../row.ts";
+/** `table_manager`: accepted but ignored, since TSDB tables need no manager. */
+import { ignored, type KeyDefinition } from "../key-definition.ts";
 
-export const TABLE_MANAGER: readonly Row[] = [
+export const TABLE_MANAGER: readonly KeyDefinition[] = [
   ["throughput_updates_disabled", "bool", "false", "table-manager.throughput-update-disabled"],
   ["retention_deletes_enabled", "bool", "false", "table-manager.retention-deletes-enabled"],
   ["retention_period", "span", "0s", "table-manager.retention-period"],

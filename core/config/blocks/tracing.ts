@@ -1,8 +1,8 @@
-/** `tracing` and `analytics`: what the process tells about itself. */
-import { type Row, under } from "../row.ts";
+/** `tracing` and `analytics`: trace export and usage reporting. */
+import { type KeyDefinition, under } from "../key-definition.ts";
 import { tls } from "./grpc-client.ts";
 
-export const TRACING: readonly Row[] = [
+export const TRACING: readonly KeyDefinition[] = [
   ["enabled", "bool", "true", "tracing.enabled"],
   [
     "otlp_endpoint",
@@ -22,8 +22,8 @@ export const TRACING: readonly Row[] = [
   ],
 ];
 
-/** lokits never reports its use, so these keys have nothing to say. */
-export const ANALYTICS: readonly Row[] = [
+/** lokits sends no usage reports, so these keys have no effect. */
+export const ANALYTICS: readonly KeyDefinition[] = [
   ["reporting_enabled", "bool", "true", "reporting.enabled"],
   [
     "usage_stats_url",

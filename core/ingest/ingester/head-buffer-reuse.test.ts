@@ -12,7 +12,11 @@ import type { Select } from "../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
 import { Querier } from "../../query/engine/service.ts";
-import { EPOCH, elsewhere, SECOND } from "../../server/routes/testing/kept-lines.ts";
+import {
+  createCloningWorkers,
+  EPOCH,
+  SECOND,
+} from "../../server/routes/testing/storage-layouts.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { HeadBlock } from "../../storage/chunk/head.ts";
@@ -64,7 +68,13 @@ async function queryDuringCut(query: string) {
     }
   }
   const sources = [new RacingSource(ingester)];
-  const querier = new Querier({ sources, limits, clock, search, workers: elsewhere(clock) });
+  const querier = new Querier({
+    sources,
+    limits,
+    clock,
+    search,
+    workers: createCloningWorkers(clock),
+  });
   const start = EPOCH;
   const end = EPOCH + 60n * SECOND;
   const request = { kind: "range", query, start, end, stepMs: 60_000, interval: 0n } as const;

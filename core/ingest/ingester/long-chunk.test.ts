@@ -1,11 +1,11 @@
 /** Lines of a stream that lie years apart: each is found after a flush, and the index stays small. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Served, START } from "../../../fixtures/http/served.ts";
+import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
 import { nsToMs } from "../../model/time.ts";
 
 test("lines years apart stay queryable and create few index tables", async () => {
-  const server = await new Served({
+  const server = await new InMemoryServer({
     limits: { rejectOldSamples: false, maxQueryLengthMs: 0 },
   }).start();
   const startS = nsToMs(START) / 1000;
@@ -45,7 +45,7 @@ test("lines years apart stay queryable and create few index tables", async () =>
 });
 
 test("late lines fill chunks of their day, and a repeated push doubles none", async () => {
-  const server = await new Served({
+  const server = await new InMemoryServer({
     limits: { rejectOldSamples: false, maxQueryLengthMs: 0 },
     ingester: { acceptLateLines: true },
   }).start();

@@ -13,7 +13,11 @@ import type { Select } from "../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
 import { Querier } from "../../query/engine/service.ts";
-import { EPOCH, elsewhere, SECOND } from "../../server/routes/testing/kept-lines.ts";
+import {
+  createCloningWorkers,
+  EPOCH,
+  SECOND,
+} from "../../server/routes/testing/storage-layouts.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
@@ -79,7 +83,13 @@ async function setup() {
     query: string,
     sources = [new IngesterSource(ingester), bucket.source],
   ) => {
-    const querier = new Querier({ sources, limits, clock, search, workers: elsewhere(clock) });
+    const querier = new Querier({
+      sources,
+      limits,
+      clock,
+      search,
+      workers: createCloningWorkers(clock),
+    });
     const request = { kind: "range", query, start: START, end: END, stepMs: 60_000 } as const;
     const { result } = await querier
       .prepare([tenant], { ...request, interval: 0n, limit: 100, direction: "forward" })

@@ -2,22 +2,25 @@
 
 /** Undefined when nothing is near: more than a third of the letters would have to change. */
 export function nearest(name: string, known: Iterable<string>): string | undefined {
-  const plain = normal(name);
+  const normalized = normalize(name);
   let best: string | undefined;
-  let bestDistance = Math.floor(Math.max(plain.length, 3) / 3) + 1;
+  let bestDistance = Math.floor(Math.max(normalized.length, 3) / 3) + 1;
   for (const candidate of known) {
-    const distance = editDistance(plain, normal(candidate), bestDistance);
+    const distance = editDistance(normalized, normalize(candidate), bestDistance);
     if (distance < bestDistance) [best, bestDistance] = [candidate, distance];
   }
   return best;
 }
 
-/** Letter case, dashes and underscores are the mistakes that count nothing. */
-function normal(name: string): string {
+/** Differences in case, and between dash and underscore, are ignored. */
+function normalize(name: string): string {
   return name.toLowerCase().replaceAll("-", "_");
 }
 
-/** Letters put in, taken out, changed or swapped with the next; `max` when it is that or more. */
+/**
+ * Counts insertions, deletions, substitutions and transpositions. It returns `max` early once that
+ * is certain to be reached.
+ */
 function editDistance(left: string, right: string, max: number): number {
   if (Math.abs(left.length - right.length) >= max) return max;
   let beforeLast: number[] = [];

@@ -6,13 +6,13 @@ import { rounds } from "../../../fixtures/rounds.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import {
-  ask,
+  createLayoutQuerier,
   EPOCH,
   isSameMatrix,
   MEMORY,
-  querierOf,
+  runRangeQuery,
   SECOND,
-} from "../../server/routes/testing/kept-lines.ts";
+} from "../../server/routes/testing/storage-layouts.ts";
 import { Random } from "../../sim/random.ts";
 import { partitionSpans, scanRanges } from "./exchange/partition.ts";
 import type { Querier } from "./service.ts";
@@ -51,7 +51,9 @@ function repeated<T>(all: readonly T[]): T[] {
 
 test("chunks that share a millisecond and no moment are counted without their text", async () => {
   const given = lines(() => 170_000);
-  const { count, chunksRef, blocksRead } = await counted(await querierOf(given, STORED, 1000));
+  const { count, chunksRef, blocksRead } = await counted(
+    await createLayoutQuerier(given, STORED, 1000),
+  );
   assert.deepEqual([count, blocksRead], [150, 0]);
   assert.ok(chunksRef > 5);
 });
@@ -66,12 +68,12 @@ test("lines of one millisecond are counted and weighed by the index as by their 
   for (let seed = 1; seed <= rounds(10); seed++) {
     const random = new Random(seed);
     const given = lines(() => random.pick([1, 1, 1, 90_000, 200_000, 1e6]));
-    const whole = await querierOf(given, MEMORY);
-    const stored = await querierOf(given, { ...STORED, targetSize: 400 * seed }, 1000);
+    const whole = await createLayoutQuerier(given, MEMORY);
+    const stored = await createLayoutQuerier(given, { ...STORED, targetSize: 400 * seed }, 1000);
     assert.equal((await counted(stored)).blocksRead, 0);
     for (const query of queries)
       assert.ok(
-        isSameMatrix(await ask(stored, query), await ask(whole, query)),
+        isSameMatrix(await runRangeQuery(stored, query), await runRangeQuery(whole, query)),
         `${seed}: ${query}`,
       );
   }
@@ -80,8 +82,10 @@ test("lines of one millisecond are counted and weighed by the index as by their 
 test("of chunks that overlap at their ends no more than those is read", async () => {
   const given = repeated(lines(() => 3_000_000));
   const cut = { ...STORED, targetSize: 1500, asGiven: true };
-  const { count, blocksRead, duplicates } = await counted(await querierOf(given, cut, 1000));
-  const all = await counted(await querierOf(given, { ...cut, skips: false }, 1000));
+  const { count, blocksRead, duplicates } = await counted(
+    await createLayoutQuerier(given, cut, 1000),
+  );
+  const all = await counted(await createLayoutQuerier(given, { ...cut, skips: false }, 1000));
   assert.deepEqual([count, duplicates], [150, all.duplicates]);
   assert.ok(duplicates > 0 && 2 * blocksRead < all.blocksRead, `${blocksRead} blocks`);
 });
@@ -89,7 +93,9 @@ test("of chunks that overlap at their ends no more than those is read", async ()
 test("a stored chunk that memory still has is read there alone", async () => {
   const given = lines(() => 170_000);
   for (const skips of [false, true]) {
-    const found = await counted(await querierOf(given, { ...STORED, retained: true, skips }, 1000));
+    const found = await counted(
+      await createLayoutQuerier(given, { ...STORED, retained: true, skips }, 1000),
+    );
     assert.deepEqual([found.count, found.headLines, found.chunksDownloaded], [150, 150, 0]);
   }
 });
@@ -105,15 +111,18 @@ test("each line counts once, wherever a run of chunks is cut and whoever else ha
       skips: seed % 3 > 0,
       asGiven: true,
     };
-    const whole = await querierOf(given, MEMORY);
-    const parted = await querierOf(
+    const whole = await createLayoutQuerier(given, MEMORY);
+    const parted = await createLayoutQuerier(
       seed > rounds(20) ? repeated(given) : given,
       cut,
       random.int(1, 5000),
     );
     for (const op of ["sum_over_time", "last_over_time"]) {
       const query = `${op}({app="x"} | logfmt | unwrap n [5s])`;
-      assert.ok(isSameMatrix(await ask(parted, query), await ask(whole, query)), `${seed}: ${op}`);
+      assert.ok(
+        isSameMatrix(await runRangeQuery(parted, query), await runRangeQuery(whole, query)),
+        `${seed}: ${op}`,
+      );
     }
   }
 });

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { START } from "../../../fixtures/http/served.ts";
+import { START } from "../../../fixtures/http/in-memory-server.ts";
 import { Flusher } from "../../ingest/ingester/flush.ts";
 import { Ingester } from "../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../ingest/ingester/settings.ts";

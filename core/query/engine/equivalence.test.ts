@@ -11,17 +11,17 @@ import { rounds } from "../../../fixtures/rounds.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import type { QueryResult } from "../../model/result.ts";
 import {
-  ask,
-  type Cut,
+  createLayoutQuerier,
   EPOCH,
   isSameMatrix,
   MEMORY,
-  querierOf,
-} from "../../server/routes/testing/kept-lines.ts";
+  runRangeQuery,
+  type StorageLayout,
+} from "../../server/routes/testing/storage-layouts.ts";
 import type { TestEntry } from "./scan/memory-scanner.ts";
 
 const SEED = 20261123;
-const cuts: fc.Arbitrary<Cut> = fc.record({
+const cuts: fc.Arbitrary<StorageLayout> = fc.record({
   blockSize: fc.integer({ min: 40, max: 600 }),
   targetSize: fc.integer({ min: 60, max: 1500 }),
   flushed: fc.integer({ min: 0, max: 10 }),
@@ -111,9 +111,9 @@ test("cut in any way, in memory, in a bucket or in both, a log query has the sam
       partSizes,
       async (given, cut, query, direction, limit, taskBytes) => {
         const options = { direction, limit } as const;
-        const want = await ask(await querierOf(given, MEMORY), query, options);
-        const querier = await querierOf(given, cut, taskBytes);
-        assert.deepEqual(await ask(querier, query, options), want, query);
+        const want = await runRangeQuery(await createLayoutQuerier(given, MEMORY), query, options);
+        const querier = await createLayoutQuerier(given, cut, taskBytes);
+        assert.deepEqual(await runRangeQuery(querier, query, options), want, query);
       },
     ),
     { seed: SEED, numRuns: rounds(200) },
@@ -127,8 +127,8 @@ test("and a metric query the same samples, read in parts or not", () =>
       fc.constantFrom(...METRICS),
       partSizes,
       async (given, cut, query, taskBytes) => {
-        const want = await ask(await querierOf(given, MEMORY), query);
-        const got = await ask(await querierOf(given, cut, taskBytes), query);
+        const want = await runRangeQuery(await createLayoutQuerier(given, MEMORY), query);
+        const got = await runRangeQuery(await createLayoutQuerier(given, cut, taskBytes), query);
         assert.ok(isSameMatrix(got, want), query);
       },
     ),
@@ -145,11 +145,11 @@ test("a log query over a stretch of time is that stretch of a longer one", () =>
       fc.nat(60_000),
       fc.constantFrom("forward", "backward"),
       async (given, cut, query, one, other, direction) => {
-        const querier = await querierOf(given, cut);
+        const querier = await createLayoutQuerier(given, cut);
         const start = EPOCH + BigInt(Math.min(one, other)) * 1_000_000n;
         const end = EPOCH + BigInt(Math.max(one, other)) * 1_000_000n;
-        const all = linesOf(await ask(querier, query, { direction }));
-        const part = linesOf(await ask(querier, query, { direction, start, end }));
+        const all = linesOf(await runRangeQuery(querier, query, { direction }));
+        const part = linesOf(await runRangeQuery(querier, query, { direction, start, end }));
         const want = all.filter(({ time }) => time >= start && time < end);
         assert.deepEqual(part, want, query);
       },
@@ -165,16 +165,22 @@ test("asked for piece by piece, at any bounds, the lines are those of one query"
       fc.constantFrom(...LOGS),
       fc.array(fc.nat(60_000), { maxLength: 5 }),
       async (given, cut, query, bounds) => {
-        const querier = await querierOf(given, cut);
+        const querier = await createLayoutQuerier(given, cut);
         const moments = [0, ...bounds.toSorted((a, b) => a - b), 60_001];
         const pieces = [];
         for (let index = 1; index < moments.length; index++) {
           const [start, end] = [moments[index - 1]!, moments[index]!].map(
             (ms) => EPOCH + BigInt(ms) * 1_000_000n,
           );
-          pieces.push(...linesOf(await ask(querier, query, { start: start!, end: end! })));
+          pieces.push(
+            ...linesOf(await runRangeQuery(querier, query, { start: start!, end: end! })),
+          );
         }
-        assert.deepEqual(inOrder(pieces), inOrder(linesOf(await ask(querier, query))), query);
+        assert.deepEqual(
+          inOrder(pieces),
+          inOrder(linesOf(await runRangeQuery(querier, query))),
+          query,
+        );
       },
     ),
     { seed: SEED, numRuns: rounds(60) },

@@ -6,12 +6,12 @@ import { rounds } from "../../../fixtures/rounds.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import type { QueryResult } from "../../model/result.ts";
 import {
-  ask,
+  createLayoutQuerier,
   EPOCH,
   isSameMatrix,
   MEMORY,
-  querierOf,
-} from "../../server/routes/testing/kept-lines.ts";
+  runRangeQuery,
+} from "../../server/routes/testing/storage-layouts.ts";
 import type { TestEntry } from "./scan/memory-scanner.ts";
 import type { Querier } from "./service.ts";
 
@@ -83,7 +83,7 @@ const queriesOf = (parser: string) => [
 
 /** The answer, or in which words it fails. */
 function answer(querier: Querier, query: string): Promise<QueryResult | string> {
-  return ask(querier, query).catch((error: Error) => error.message);
+  return runRangeQuery(querier, query).catch((error: Error) => error.message);
 }
 
 for (const [parser, print] of [
@@ -98,8 +98,8 @@ for (const [parser, print] of [
         fc.integer({ min: 100, max: 3000 }),
         async (given, query, blockSize) => {
           const cut = { blockSize, targetSize: 1 << 20, flushed: 10, twice: false, skips: true };
-          const want = await answer(await querierOf(given, MEMORY), query);
-          const got = await answer(await querierOf(given, cut, 1 << 20), query);
+          const want = await answer(await createLayoutQuerier(given, MEMORY), query);
+          const got = await answer(await createLayoutQuerier(given, cut, 1 << 20), query);
           if (typeof want === "string") assert.equal(got, want);
           else assert.ok(typeof got === "object" && isSameMatrix(got, want), query);
         },
@@ -125,14 +125,14 @@ test("of two fields that come to one name, the first of the line counts", async 
       line: print(own),
     }));
     const cut = { ...MEMORY, flushed: 10, skips: true };
-    const want = await querierOf(given, MEMORY);
-    const got = await querierOf(given, cut, 1 << 20);
+    const want = await createLayoutQuerier(given, MEMORY);
+    const got = await createLayoutQuerier(given, cut, 1 << 20);
     for (const name of ["app_extracted", "level_extracted"]) {
       for (const query of [
         `sum by (${name}) (count_over_time({app="x"} | ${parser} [15s]))`,
         `{app="x"} | ${parser} | ${name}="q"`,
       ])
-        assert.deepEqual(await ask(got, query), await ask(want, query), query);
+        assert.deepEqual(await runRangeQuery(got, query), await runRangeQuery(want, query), query);
     }
   }
 });
@@ -145,8 +145,8 @@ test("streams that are counted alike keep the labels that a query asks for, and 
     line: index === 11 ? '{"cut' : json({ n: index % 2, took: index, ok: true }),
   }));
   const cut = { ...MEMORY, flushed: 10, skips: true };
-  const want = await querierOf(given, MEMORY);
-  const got = await querierOf(given, cut, 1 << 20);
+  const want = await createLayoutQuerier(given, MEMORY);
+  const got = await createLayoutQuerier(given, cut, 1 << 20);
   for (const query of [
     'sum by (n) (count_over_time({app="x"} | json | __error__="" [15s]))',
     'sum by (n_extracted) (count_over_time({app="x"} | json | __error__="" [15s]))',

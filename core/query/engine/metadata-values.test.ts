@@ -3,7 +3,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { ask, EPOCH, MEMORY, querierOf, SECOND } from "../../server/routes/testing/kept-lines.ts";
+import {
+  createLayoutQuerier,
+  EPOCH,
+  MEMORY,
+  runRangeQuery,
+  SECOND,
+} from "../../server/routes/testing/storage-layouts.ts";
 import type { TestEntry } from "./scan/memory-scanner.ts";
 
 const STREAMS = 8;
@@ -55,13 +61,13 @@ for (const [name, cut, taskBytes] of [
   ["stored", STORED, 1 << 14],
 ] as const) {
   test(`${name}: filters on metadata find their lines, and count them`, async () => {
-    const querier = await querierOf(LINES, cut, taskBytes);
+    const querier = await createLayoutQuerier(LINES, cut, taskBytes);
     for (const [stages, numbers] of CASES) {
-      const lines = await ask(querier, `{app="x"} ${stages}`);
+      const lines = await runRangeQuery(querier, `{app="x"} ${stages}`);
       assert.ok(lines.kind === "streams");
       const found = lines.streams.flatMap(({ entries }) => entries.map(({ line }) => line));
       assert.deepEqual(found.sort(), numbers.map((number) => LINES[number]!.line).sort(), stages);
-      const counts = await ask(querier, `sum(count_over_time({app="x"} ${stages} [1h]))`);
+      const counts = await runRangeQuery(querier, `sum(count_over_time({app="x"} ${stages} [1h]))`);
       assert.ok(counts.kind === "matrix");
       assert.equal(counts.series[0]?.values.at(-1) ?? 0, numbers.length, stages);
     }
@@ -69,7 +75,7 @@ for (const [name, cut, taskBytes] of [
 }
 
 test("of the chunks that lack a trace id none is fetched", async () => {
-  const querier = await querierOf(LINES, STORED, 1 << 14);
+  const querier = await createLayoutQuerier(LINES, STORED, 1 << 14);
   const selected = '{app="x", pod!="7"} | trace_id="t42"';
   for (const query of [selected, `sum(count_over_time(${selected} [1m]))`]) {
     const times = { start: EPOCH, end: EPOCH + 60n * SECOND, stepMs: 60_000, interval: 0n };

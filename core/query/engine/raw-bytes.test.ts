@@ -4,7 +4,13 @@ import { test } from "node:test";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { printExpr } from "../../logql/syntax/print.ts";
-import { ask, EPOCH, MEMORY, querierOf, SECOND } from "../../server/routes/testing/kept-lines.ts";
+import {
+  createLayoutQuerier,
+  EPOCH,
+  MEMORY,
+  runRangeQuery,
+  SECOND,
+} from "../../server/routes/testing/storage-layouts.ts";
 
 const LINES = ["the order of the café is late", "the order of the cafe is late", "lost: \ufffd"];
 const ENTRIES = LINES.map((line, index) => ({
@@ -25,9 +31,9 @@ const FILTERS: Readonly<Record<string, readonly number[]>> = {
 
 test("a line filter finds a part of a character, in memory and past the index", async () => {
   for (const cut of [MEMORY, { ...MEMORY, flushed: 10, skips: true }]) {
-    const querier = await querierOf(ENTRIES, cut, 10);
+    const querier = await createLayoutQuerier(ENTRIES, cut, 10);
     for (const [filter, places] of Object.entries(FILTERS)) {
-      const result = await ask(querier, `{app="x"} ${filter}`);
+      const result = await runRangeQuery(querier, `{app="x"} ${filter}`);
       assert.ok(result.kind === "streams");
       const lines = result.streams.flatMap(({ entries }) => entries.map(({ line }) => line));
       assert.deepEqual(

@@ -12,7 +12,13 @@ import { blockOf } from "../../logql/stages/testing/blocks.ts";
 import type { LineFilterStage } from "../../logql/syntax/ast-stages.ts";
 import { parseLogQuery } from "../../logql/syntax/parse.ts";
 import type { Block } from "../../model/block.ts";
-import { ask, EPOCH, MEMORY, querierOf, SECOND } from "../../server/routes/testing/kept-lines.ts";
+import {
+  createLayoutQuerier,
+  EPOCH,
+  MEMORY,
+  runRangeQuery,
+  SECOND,
+} from "../../server/routes/testing/storage-layouts.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { CompiledQuery } from "../../storage/deletes/compiled.ts";
@@ -201,7 +207,7 @@ for (const [name, layout] of [
       line,
       metadata: createLabels({ meta: line }),
     }));
-    const querier = await querierOf(entries, layout);
+    const querier = await createLayoutQuerier(entries, layout);
     for (const pattern of patterns(30)) {
       // LogQL ignores an empty operand of `or`.
       const either = pattern === "" ? "405" : `405|${pattern}`;
@@ -210,7 +216,10 @@ for (const [name, layout] of [
         [`!~ ${quote(pattern)}`, otherRows(expectedRows(pattern))],
         [`| meta=~${quote(pattern)}`, expectedRows(anchored(pattern))],
       ] as const) {
-        const counts = await ask(querier, `sum(count_over_time({app="x"} ${filter} [1h]))`);
+        const counts = await runRangeQuery(
+          querier,
+          `sum(count_over_time({app="x"} ${filter} [1h]))`,
+        );
         assert.ok(counts.kind === "matrix");
         assert.equal(counts.series[0]?.values.at(-1) ?? 0, expected.length, filter);
       }

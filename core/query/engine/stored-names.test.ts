@@ -4,7 +4,13 @@ import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { blockOf } from "../../logql/stages/testing/blocks.ts";
-import { ask, EPOCH, MEMORY, querierOf, SECOND } from "../../server/routes/testing/kept-lines.ts";
+import {
+  createLayoutQuerier,
+  EPOCH,
+  MEMORY,
+  runRangeQuery,
+  SECOND,
+} from "../../server/routes/testing/storage-layouts.ts";
 import { CompiledQuery } from "../../storage/deletes/compiled.ts";
 
 const NAMES = {
@@ -64,12 +70,12 @@ for (const [title, layout, namesOf, otherNames] of [
   ["in a segment with columns for one spelling only", INDEXED, mixed, 506],
 ] as const) {
   test(`stored metadata names are normalized ${title}`, async () => {
-    const querier = await querierOf(entriesOf(namesOf, otherNames), layout);
-    const reference = await querierOf(entriesOf(normalized, otherNames), MEMORY);
+    const querier = await createLayoutQuerier(entriesOf(namesOf, otherNames), layout);
+    const reference = await createLayoutQuerier(entriesOf(normalized, otherNames), MEMORY);
     for (const query of QUERIES) {
-      const expected = await ask(reference, query);
+      const expected = await runRangeQuery(reference, query);
       assert.ok(Object.values(expected).some((it) => Array.isArray(it) && it.length > 0));
-      assert.deepEqual(await ask(querier, query), expected, query);
+      assert.deepEqual(await runRangeQuery(querier, query), expected, query);
     }
   });
 }

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
+  createTestFrontend,
   END,
-  given,
+  queryResult,
   range,
-  resultOf,
   START,
   signal,
   TENANTS,
@@ -23,7 +23,7 @@ const OLD = { start: START, end: START + msToNs(1_200_000) };
 function cached(generationOf = () => "") {
   const cache = new EmbeddedCache({ bytesMax: 1 << 24, ttlMs: 0, clock: new SimClock() });
   const indexCaches = { labels: cache, series: cache, stats: cache, volume: cache };
-  return given(0, {
+  return createTestFrontend(0, {
     results: cache,
     limits: { maxMetadataCacheFreshnessMs: 0, splitMetadataQueriesByIntervalMs: 300_000 },
     parts: { indexCaches, generation: async () => generationOf() },
@@ -41,7 +41,7 @@ async function knows(service: QueryService, time: TimeRange) {
       .sort(),
     await service.indexStats(TENANTS, request, signal),
     (await service.volume(TENANTS, volume, signal)).result,
-    await resultOf(service, range('sum by (app) (rate({cluster="myeks"}[2m]))', time)),
+    await queryResult(service, range('sum by (app) (rate({cluster="myeks"}[2m]))', time)),
   ];
 }
 

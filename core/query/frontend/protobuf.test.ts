@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { testServices } from "../../../fixtures/http/fakes.ts";
-import { END, given, START, signal } from "../../../fixtures/http/frontend.ts";
+import { createTestFrontend, END, START, signal } from "../../../fixtures/http/frontend.ts";
 import type { MessageInit } from "../../cluster/rpc/message.ts";
 import { TYPED_REQUEST, TYPED_RESPONSE } from "../../cluster/rpc/query-range.ts";
 import { nsToMs } from "../../model/time.ts";
-import { makeApp } from "../../server/routes/app.ts";
+import { createHttpApp } from "../../server/routes/app.ts";
 import { messageOfResponse, requestOf } from "./http-messages.ts";
 import { forFrontends } from "./loki-responses.ts";
 import { toHttpRequest, toTypedResponse } from "./protobuf.ts";
@@ -14,7 +14,7 @@ import { toHttpRequest, toTypedResponse } from "./protobuf.ts";
 const ASKED = { query: '{app="auth"}', start: START, end: END };
 
 async function ask(draft: MessageInit<typeof TYPED_REQUEST>) {
-  const app = makeApp(testServices({ query: given(0).querier }));
+  const app = createHttpApp(testServices({ query: createTestFrontend(0).querier }));
   const metadata = { ...draft.metadata, "X-Scope-OrgID": "fake" };
   const typed = TYPED_REQUEST.decode(TYPED_REQUEST.encode({ ...draft, metadata }));
   const answer = await forFrontends((request) => app.fetch(request))(

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
+  createTestFrontend,
   END,
-  given,
+  queryResult,
   range,
-  resultOf,
   START,
   signal,
   TENANTS,
@@ -39,10 +39,10 @@ const QUERIES = [
 
 for (const minutes of [0, 5, 15]) {
   test(`answers are those of the querier, in pieces of ${minutes} minutes`, async () => {
-    const { frontend, querier, asked } = given(minutes * 60_000);
+    const { frontend, querier, asked } = createTestFrontend(minutes * 60_000);
     for (const request of QUERIES) {
-      const wanted = await resultOf(querier, request);
-      assert.deepEqual(await resultOf(frontend, request), wanted, request.query);
+      const wanted = await queryResult(querier, request);
+      assert.deepEqual(await queryResult(frontend, request), wanted, request.query);
     }
     assert.equal(asked.length > QUERIES.length, minutes > 0);
   });
@@ -51,7 +51,7 @@ for (const minutes of [0, 5, 15]) {
 test("what is known is not asked for again, and answers stay the same", async () => {
   const clock = new SimClock(END);
   const cache = new EmbeddedCache({ bytesMax: 64 << 20, ttlMs: 0, clock });
-  const { frontend, querier, asked } = given(15 * 60_000, { results: cache });
+  const { frontend, querier, asked } = createTestFrontend(15 * 60_000, { results: cache });
   const minute = 60_000_000_000n;
   const windows = [
     { start: START + 5n * minute, end: END - 12n * minute },
@@ -71,8 +71,8 @@ test("what is known is not asked for again, and answers stay the same", async ()
     for (const window of windows) {
       for (const query of queries) {
         const request = { ...range(query), ...window } as QueryRequest;
-        const wanted = await resultOf(querier, request);
-        assert.deepEqual(await resultOf(frontend, request), wanted, query);
+        const wanted = await queryResult(querier, request);
+        assert.deepEqual(await queryResult(frontend, request), wanted, query);
       }
     }
     counts.push(asked.length);
@@ -87,7 +87,7 @@ test("what is known is not asked for again, and answers stay the same", async ()
 
 for (const asLoki of [false, true]) {
   test(`labels, series, sizes and volumes are those of the querier, one of Loki's: ${asLoki}`, async () => {
-    const { frontend, querier } = given(0, { asLoki });
+    const { frontend, querier } = createTestFrontend(0, { asLoki });
     const matchers = [{ name: "namespace", op: "=", value: "shop" }] as const;
     const request = { matchers, start: START, end: END };
     const volume = { ...request, limit: 10, targetLabels: ["app"], aggregateBy: "series" } as const;
@@ -111,15 +111,15 @@ for (const asLoki of [false, true]) {
 }
 
 test("a scalar has its moment also from one of Loki's queriers, which say it in seconds", async () => {
-  const { frontend, querier } = given(0, { asLoki: true });
+  const { frontend, querier } = createTestFrontend(0, { asLoki: true });
   const request = QUERIES.at(-1)!;
-  assert.deepEqual(await resultOf(frontend, request), await resultOf(querier, request));
+  assert.deepEqual(await queryResult(frontend, request), await queryResult(querier, request));
 });
 
 test("pieces together read no more than a query may", async () => {
-  const { frontend } = given(60_000, { limits: { maxQueryBytesRead: 40_000 } });
+  const { frontend } = createTestFrontend(60_000, { limits: { maxQueryBytesRead: 40_000 } });
   await assert.rejects(
-    resultOf(frontend, QUERIES[0]),
+    queryResult(frontend, QUERIES[0]),
     /^LimitExceeded: the query would read too many bytes/,
   );
 });
@@ -127,7 +127,7 @@ test("pieces together read no more than a query may", async () => {
 test("pieces together have no more series than a query may have", async () => {
   const query = 'sum by (user) (count_over_time({app="auth"} | logfmt [1m]))';
   const ask = async (maxQuerySeries: number, more: Partial<QueryRequest> = {}) => {
-    const { frontend } = given(5 * 60_000, { maxQuerySeries });
+    const { frontend } = createTestFrontend(5 * 60_000, { maxQuerySeries });
     const { result, warnings } = await frontend.prepare(TENANTS, range(query, more)).run(signal);
     assert.equal(result.kind, "matrix");
     return { count: result.series.length, warnings };
@@ -142,7 +142,7 @@ test("pieces together have no more series than a query may have", async () => {
 });
 
 test("all lines of a query come page by page", async () => {
-  const { frontend, querier } = given(15 * 60_000);
+  const { frontend, querier } = createTestFrontend(15 * 60_000);
   const request = { ...range('{cluster="myeks"}'), limit: Number.POSITIVE_INFINITY };
   const read = async (service: QueryService) => {
     const { batches } = service.lines(TENANTS, request as never, signal);
@@ -163,7 +163,7 @@ test("an error of the user comes through as it is, one of a querier is tried aga
       },
     });
   const ask = (query: string, through?: (queriers: Queriers) => Queriers) =>
-    given(0, through && { through })
+    createTestFrontend(0, through && { through })
       .frontend.prepare(TENANTS, range(query))
       .run(signal);
   await ask('{app="auth"}', failing(4));
@@ -175,17 +175,17 @@ test("an error of the user comes through as it is, one of a querier is tried aga
     assert.match(error.message, /^pipeline error: 'JSONParserErr' for series/);
     return true;
   });
-  assert.throws(() => given(0).frontend.prepare(TENANTS, range("{")), BadRequest);
+  assert.throws(() => createTestFrontend(0).frontend.prepare(TENANTS, range("{")), BadRequest);
 });
 
 test("neighbors of matches are those that a querier returns", async () => {
-  const { frontend, querier } = given(60_000);
+  const { frontend, querier } = createTestFrontend(60_000);
   const request = range('{__all__=~".*"} |= "token"', {
     limit: 3,
     around: { before: 2, after: 2 },
   });
   const lines = async (service: typeof frontend) =>
-    resultEntries(await resultOf(service, request))
+    resultEntries(await queryResult(service, request))
       .map(({ time, line }) => `${time} ${line}`)
       .sort();
   const expected = await lines(querier);

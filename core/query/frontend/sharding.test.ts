@@ -1,7 +1,13 @@
 /** A query that is asked of several queriers, of each for some streams, has the answer that one querier gives. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { END, given, range, resultOf, START } from "../../../fixtures/http/frontend.ts";
+import {
+  createTestFrontend,
+  END,
+  queryResult,
+  range,
+  START,
+} from "../../../fixtures/http/frontend.ts";
 import { rounds } from "../../../fixtures/rounds.ts";
 import type { QueryResult } from "../../model/result.ts";
 import { Random } from "../../sim/random.ts";
@@ -55,8 +61,10 @@ function rounded(result: QueryResult): unknown {
 
 test("sharded = unsharded", async () => {
   const limits = { maxQuerySeries: 10_000 };
-  const [small, large] = [2_000, 40_000].map((shardBytes) => given(0, { ...limits, shardBytes }));
-  const cut = given(10 * 60_000, { ...limits, shardBytes: 5_000 });
+  const [small, large] = [2_000, 40_000].map((shardBytes) =>
+    createTestFrontend(0, { ...limits, shardBytes }),
+  );
+  const cut = createTestFrontend(10 * 60_000, { ...limits, shardBytes: 5_000 });
   let shards = 0;
   for (let seed = 1; seed <= SEEDS; seed++) {
     const random = new Random(seed);
@@ -72,8 +80,8 @@ test("sharded = unsharded", async () => {
       !isLog && random.chance(0.3)
         ? ({ kind: "instant", time: END, query, limit, direction } as const)
         : range(query, { direction, limit, start: from } as never);
-    const wanted = await resultOf(querier, request).then(rounded, String);
-    const found = await resultOf(frontend, request).then(rounded, String);
+    const wanted = await queryResult(querier, request).then(rounded, String);
+    const found = await queryResult(frontend, request).then(rounded, String);
     assert.deepEqual(found, wanted, `seed ${seed}: ${query}`);
     shards += asked.filter((url) => url.includes("shards=")).length;
     asked.length = 0;

@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
+  createTestFrontend,
   END,
-  type Given,
-  given,
+  queryResult,
   range,
-  resultOf,
   START,
   signal,
   TENANTS,
+  type TestFrontendOptions,
 } from "../../../fixtures/http/frontend.ts";
 import { EmbeddedCache } from "../../lib/cache/embedded-cache.ts";
 import type { QueryRequest } from "../../ports/query-service.ts";
@@ -21,12 +21,19 @@ const SPLITS = 16;
 const COUNT = 'sum by (level) (count_over_time({app="auth"} | logfmt [1m]))';
 
 /** Compares a result with the querier's, and returns the number of range requests that it took. */
-function requestCounter(more: Given = {}) {
-  const { frontend, querier, asked } = given(120_000, { shardBytes: 1 << 30, ...more });
+function requestCounter(more: TestFrontendOptions = {}) {
+  const { frontend, querier, asked } = createTestFrontend(120_000, {
+    shardBytes: 1 << 30,
+    ...more,
+  });
   return async (query: string, options: Partial<QueryRequest> = {}) => {
     const request = range(query, options);
     asked.length = 0;
-    assert.deepEqual(await resultOf(frontend, request), await resultOf(querier, request), query);
+    assert.deepEqual(
+      await queryResult(frontend, request),
+      await queryResult(querier, request),
+      query,
+    );
     return asked.filter((url) => url.includes("/query_range")).length;
   };
 }
@@ -44,7 +51,7 @@ test("the number of requests follows the size of the data", async () => {
   for (const query of [COUNT, '{app="auth"}', '{app="auth"} |= "token"'])
     assert.equal(await requestCounter()(query), 1);
   const matchers = [{ name: "app", op: "=", value: "auth" }] as const;
-  const { bytes } = await given(0).querier.indexStats(
+  const { bytes } = await createTestFrontend(0).querier.indexStats(
     TENANTS,
     { matchers, start: START, end: END },
     signal,

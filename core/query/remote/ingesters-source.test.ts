@@ -17,7 +17,7 @@ import { msToNs } from "../../model/time.ts";
 import type { LogSource } from "../../ports/log-source.ts";
 import type { QueryRequest } from "../../ports/query-service.ts";
 import { TestIngesters } from "../../server/grpc/testing/ingesters.ts";
-import { elsewhere } from "../../server/routes/testing/kept-lines.ts";
+import { createCloningWorkers } from "../../server/routes/testing/storage-layouts.ts";
 import { Querier } from "../engine/service.ts";
 import { StreamCache } from "./stream-cache.ts";
 
@@ -66,7 +66,10 @@ async function setup(copies: readonly (readonly number[])[], options: SetupOptio
     await push(alone, 0, line);
   }
   const { limits, clock } = ingesters;
-  const inParts = options.taskBytes && { taskBytes: options.taskBytes, workers: elsewhere(clock) };
+  const inParts = options.taskBytes && {
+    taskBytes: options.taskBytes,
+    workers: createCloningWorkers(clock),
+  };
   const querier = (source: LogSource) =>
     new Querier({
       sources: [source],

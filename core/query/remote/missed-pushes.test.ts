@@ -2,15 +2,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createLabels } from "../../lib/labels/labels.ts";
+import { createReplicaCluster } from "../../server/routes/testing/replicas.ts";
 import {
-  ask,
+  createLayoutQuerier,
   EPOCH,
   isSameMatrix,
   MEMORY,
-  querierOf,
+  runRangeQuery,
   SECOND,
-} from "../../server/routes/testing/kept-lines.ts";
-import { clusterOf } from "../../server/routes/testing/replicas.ts";
+} from "../../server/routes/testing/storage-layouts.ts";
 import type { TestEntry } from "../engine/scan/memory-scanner.ts";
 
 const QUERIES = ["first_over_time", "last_over_time", "rate_counter"].map(
@@ -34,19 +34,19 @@ const VARIANTS = {
 
 for (const [way, [options, flushes]] of Object.entries(VARIANTS))
   test(`lines with equal timestamps keep their order, ${way}`, async () => {
-    const reference = await querierOf(ALL, MEMORY);
+    const reference = await createLayoutQuerier(ALL, MEMORY);
     for (const missed of [0, 1, 2]) {
       const replicas = [0, 1, 2].map((replica) => ({
         entries: ALL.filter((_, index) => replica !== missed || index % 4 !== missed),
         flushes,
       }));
-      const { querier, ingesters } = await clusterOf(replicas, options);
+      const { querier, ingesters } = await createReplicaCluster(replicas, options);
       for (const down of [0, 1, 2]) {
         ingesters.links.clear();
         ingesters.links.set(`ingester-${down}`, "refused");
         for (const query of QUERIES) {
-          const ours = await ask(querier, query);
-          const expected = await ask(reference, query);
+          const ours = await runRangeQuery(querier, query);
+          const expected = await runRangeQuery(reference, query);
           assert.ok(isSameMatrix(ours, expected), `${missed} missed, ${down} away: ${query}`);
         }
         await ingesters.clock.advance(600);

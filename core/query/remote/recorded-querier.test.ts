@@ -24,7 +24,7 @@ import { checkTenant, SINGLE_TENANT } from "../../model/tenant.ts";
 import { RPC_CODES } from "../../ports/rpc.ts";
 import { TestIngesters } from "../../server/grpc/testing/ingesters.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../../server/http/services.ts";
-import { makeApp } from "../../server/routes/app.ts";
+import { createHttpApp } from "../../server/routes/app.ts";
 import { Querier } from "../engine/service.ts";
 import { withGeneration } from "../frontend/generation.ts";
 import {
@@ -98,7 +98,7 @@ async function startQuerier(isDeleted = (_app: string, _line: string) => false) 
   const sources = [new IngesterSource(ingester)];
   const query = new Querier({ sources, limits, clock, search: portableSearch });
   const settings = { ...DEFAULT_HTTP_SETTINGS, authEnabled: true, multiTenantQueries: true };
-  const app = makeApp(testServices({ query, limits, clock }), settings);
+  const app = createHttpApp(testServices({ query, limits, clock }), settings);
   const fetch = withGeneration(
     forFrontends((request) => app.fetch(request)),
     async () => "1797608640364335576",

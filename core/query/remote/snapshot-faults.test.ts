@@ -6,12 +6,17 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { RELEASE, type TestIngesters } from "../../server/grpc/testing/ingesters.ts";
-import { ask, isSameMatrix, MEMORY, querierOf } from "../../server/routes/testing/kept-lines.ts";
 import {
-  clusterOf,
+  createReplicaCluster,
   type ReplicaOptions,
   replicaEntries,
 } from "../../server/routes/testing/replicas.ts";
+import {
+  createLayoutQuerier,
+  isSameMatrix,
+  MEMORY,
+  runRangeQuery,
+} from "../../server/routes/testing/storage-layouts.ts";
 import { settle } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import type { TaskWorkers } from "../engine/exchange/tasks.ts";
@@ -19,7 +24,7 @@ import type { TaskWorkers } from "../engine/exchange/tasks.ts";
 const QUERY = 'sum by (level) (count_over_time({app="x"} | logfmt | n > 7 [5s]))';
 const entries = replicaEntries(new Random(1), 2000);
 const replicas = [{ entries }, { entries }, { entries }];
-const expected = await ask(await querierOf(entries, MEMORY), QUERY);
+const expected = await runRangeQuery(await createLayoutQuerier(entries, MEMORY), QUERY);
 /** The traffic limit for a query that transfers no lines. */
 const FEW_BYTES = 20_000;
 
@@ -40,10 +45,10 @@ async function queryWithFault(fault: Fault, options: ReplicaOptions = {}) {
       return await own.run(...task);
     },
   });
-  const { querier, ingesters } = await clusterOf(replicas, { workersOf, ...options });
+  const { querier, ingesters } = await createReplicaCluster(replicas, { workersOf, ...options });
   const { clock, traffic } = ingesters;
   let tookMs: number | undefined;
-  const result = ask(querier, QUERY).finally(() => (tookMs = clock.ticksMs()));
+  const result = runRangeQuery(querier, QUERY).finally(() => (tookMs = clock.ticksMs()));
   while (tookMs === undefined) {
     // Work takes no time on this clock.
     await settle(20_000);
@@ -100,8 +105,8 @@ test("lines are fetched from ingesters of Loki or of another release", async () 
 
 test("pipeline and series limit errors are the same with and without pushdown", async () => {
   const limits = { maxQuerySeries: 20 };
-  const ours = await clusterOf(replicas, { limits });
-  const lokis = await clusterOf(replicas, { limits, asLoki: true });
+  const ours = await createReplicaCluster(replicas, { limits });
+  const lokis = await createReplicaCluster(replicas, { limits, asLoki: true });
   for (const [query, message] of [
     [
       'sum by (n) (count_over_time({app="x", pod="p1"} | json [5s]))',
@@ -109,11 +114,11 @@ test("pipeline and series limit errors are the same with and without pushdown", 
     ],
     ['count_over_time({app="x"} | logfmt [5s])', /maximum of series \(20\)/],
   ] as const) {
-    const error = await ask(lokis.querier, query).then(
+    const error = await runRangeQuery(lokis.querier, query).then(
       () => assert.fail(query),
       (cause) => cause as Error,
     );
     assert.match(error.message, message);
-    await assert.rejects(ask(ours.querier, query), error);
+    await assert.rejects(runRangeQuery(ours.querier, query), error);
   }
 });

@@ -9,14 +9,18 @@ import type { DeleteRequest } from "../../model/delete-request.ts";
 import { literalTenant, SINGLE_TENANT, type Tenant } from "../../model/tenant.ts";
 import { nsToMs } from "../../model/time.ts";
 import {
-  ask,
+  createReplicaCluster,
+  type Replica,
+  replicaEntries,
+} from "../../server/routes/testing/replicas.ts";
+import {
+  createLayoutQuerier,
   EPOCH,
   isSameMatrix,
   MEMORY,
-  querierOf,
+  runRangeQuery,
   SECOND,
-} from "../../server/routes/testing/kept-lines.ts";
-import { clusterOf, type Replica, replicaEntries } from "../../server/routes/testing/replicas.ts";
+} from "../../server/routes/testing/storage-layouts.ts";
 import { settle } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import type { TestEntry } from "../engine/scan/memory-scanner.ts";
@@ -51,12 +55,15 @@ function sumLineBytes(entries: readonly TestEntry[]): number {
 
 test("identical replicas transfer few lines, even with different flush boundaries", async () => {
   const entries = replicaEntries(new Random(1), 12_000);
-  const reference = await querierOf(entries, MEMORY);
+  const reference = await createLayoutQuerier(entries, MEMORY);
   const replicas = [[2000], [3000, 4000], [6000]].map((flushes) => ({ entries, flushes }));
-  const { querier, ingesters } = await clusterOf(replicas);
+  const { querier, ingesters } = await createReplicaCluster(replicas);
   for (const query of QUERIES.slice(0, 5)) {
     ingesters.traffic.bytes = 0;
-    assert.ok(isSameMatrix(await ask(querier, query), await ask(reference, query)), query);
+    assert.ok(
+      isSameMatrix(await runRangeQuery(querier, query), await runRangeQuery(reference, query)),
+      query,
+    );
     // Without pushdown, two replicas would send more than half of the bytes.
     const { bytes } = ingesters.traffic;
     assert.ok(bytes < sumLineBytes(entries) / 4, `${query}: ${bytes} bytes`);
@@ -108,19 +115,19 @@ test("results are exact with missing, duplicate, flushed and deleted lines in re
     const random = new Random(seed);
     const all = replicaEntries(random, 1500);
     const { deletes = [], left = all } = seed % 3 === 0 ? randomDelete(all, random) : {};
-    const { querier, ingesters } = await clusterOf(randomReplicas(all, random), {
+    const { querier, ingesters } = await createReplicaCluster(randomReplicas(all, random), {
       deletes,
       hasSegments: seed % 4 !== 0,
       settings: { chunkBlockSize: random.pick([2000, 12_000]), indexSeenMs: random.pick([0, 1e5]) },
     });
-    const reference = await querierOf(left, MEMORY);
+    const reference = await createLayoutQuerier(left, MEMORY);
     for (const query of QUERIES) {
       ingesters.links.clear();
       ingesters.links.set(`ingester-${random.int(0, 4)}`, "refused");
       const start = EPOCH + BigInt(random.pick([0, 9e9, random.int(0, 2e9)]));
       const times = { start, end: start + BigInt(random.int(5, 61)) * SECOND };
-      const ours = await ask(querier, query, times);
-      const expected = await ask(reference, query, times);
+      const ours = await runRangeQuery(querier, query, times);
+      const expected = await runRangeQuery(reference, query, times);
       assert.ok(isSameMatrix(ours, expected), `${seed}: ${query}`);
       await ingesters.clock.advance(600);
     }
@@ -129,7 +136,11 @@ test("results are exact with missing, duplicate, flushed and deleted lines in re
 
 test("each shard of a query has its own streams, and an ingester describes no others", async () => {
   const entries = replicaEntries(new Random(2), 3000);
-  const { querier, ingesters } = await clusterOf([{ entries }, { entries }, { entries }]);
+  const { querier, ingesters } = await createReplicaCluster([
+    { entries },
+    { entries },
+    { entries },
+  ]);
   await queryValues(querier);
   const unshardedBytes = ingesters.traffic.bytes;
   const counts: number[] = [];
@@ -149,7 +160,9 @@ test("each shard of a query has its own streams, and an ingester describes no ot
 test("series of a multi-tenant query carry their tenant label", async () => {
   const entries = replicaEntries(new Random(3), 600);
   const tenants = ["a", "b"].map(literalTenant);
-  const { querier } = await clusterOf([{ entries }, { entries }, { entries }], { tenants });
+  const { querier } = await createReplicaCluster([{ entries }, { entries }, { entries }], {
+    tenants,
+  });
   const query = 'sum by (__tenant_id__) (count_over_time({app="x"}[1m]))';
   assert.deepEqual(await queryValues(querier, { query }, tenants), [600, 600]);
 });

@@ -8,8 +8,8 @@ import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { serveHttpOverGrpc } from "../../server/grpc/http-service.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../../server/http/services.ts";
-import { makeApp } from "../../server/routes/app.ts";
-import { answerResponse } from "../../server/routes/query-routes.ts";
+import { createHttpApp } from "../../server/routes/app.ts";
+import { createQueryResponse } from "../../server/routes/query-routes.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SimRpc } from "../../sim/rpc.ts";
 import type { HttpResponseMessage } from "../frontend/http-messages.ts";
@@ -31,7 +31,7 @@ for (const version of RECORDED) {
     assert.ok(responses.length > 15, `${responses.length}`);
     for (const json of responses) {
       const categorize = json.data.encodingFlags !== undefined;
-      const ours = JSON.parse(await answerResponse(readAnswer(json), { categorize }).text());
+      const ours = JSON.parse(await createQueryResponse(readAnswer(json), { categorize }).text());
       assert.deepEqual(ours.data.result, json.data.result);
     }
   });
@@ -58,7 +58,7 @@ for (const version of RECORDED) {
         ...deps,
         api: new QuerierApi({ queriers: { ask }, triesMax: 1 }),
       });
-      const app = makeApp(testServices({ ...deps, query }), {
+      const app = createHttpApp(testServices({ ...deps, query }), {
         ...DEFAULT_HTTP_SETTINGS,
         authEnabled: true,
       });

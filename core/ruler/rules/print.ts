@@ -2,7 +2,7 @@
  * Formats rule groups as YAML with Loki's exact layout and quoting, because tools compare the text.
  */
 
-import { tagOf } from "../../config/scalars.ts";
+import { resolveTag } from "../../config/scalars.ts";
 import { compareText, utf8Size } from "../../lib/bytes/text.ts";
 import { printPromDuration } from "../../lib/go/duration.ts";
 import type { Labels } from "../../model/labels.ts";
@@ -89,7 +89,7 @@ function printScalar(text: string, column: number): string {
   if (text.search(ESCAPED) >= 0) return doubleQuoted(text);
   if (text.includes("\n"))
     return /^\s| \n| $|\n\t+\n*$/.test(text) ? doubleQuoted(text) : printLiteralBlock(text, column);
-  if (text.includes("\t") || tagOf(text) !== "str" || YAML_1_1_SCALAR.test(text))
+  if (text.includes("\t") || resolveTag(text) !== "str" || YAML_1_1_SCALAR.test(text))
     return doubleQuoted(text);
   return NOT_PLAIN.test(text) ? `'${text.replaceAll("'", "''")}'` : text;
 }

@@ -4,8 +4,8 @@
  */
 
 import {
+  findDuplicateKeys,
   readYaml,
-  repeated,
   type YamlEntry,
   type YamlLimits,
   type YamlNode,
@@ -74,7 +74,7 @@ export class YamlFields {
 
   entries(node: OptionalNode, type: string): readonly YamlEntry[] {
     if (node?.kind !== "map") return this.#typeMismatch(node, type, []);
-    for (const { key, place } of repeated(node)) {
+    for (const { key, place } of findDuplicateKeys(node)) {
       const { line } = node.entries.find((entry) => entry.key === key)!.place;
       this.report(place, `mapping key ${quote(key)} already defined at line ${line}`, "shape");
     }

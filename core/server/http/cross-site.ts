@@ -1,34 +1,36 @@
 /**
- * Pages of other sites in somebody's browser: they reach servers that only that browser reaches, and may act in its name.
- * Browsers keep answers from them, so reading is no matter; what writes, deletes or operates is refused.
+ * Cross-site request forgery protection. Another site's page can use a visitor's network access and
+ * credentials, so its writes, deletes, operations and tails are rejected. Reads are allowed,
+ * because the browser hides the response.
  */
-import { urlOf } from "./address.ts";
+
 import { textResponse } from "./errors.ts";
+import { parseRequestUrl } from "./request-url.ts";
 import type { RouteAccess } from "./route.ts";
 
-const REFUSED = "requests from pages of other sites are refused here\n";
+const CROSS_SITE_MESSAGE = "requests from pages of other sites are refused here\n";
 
-/** What a page may send to another site without the browser asking first whether it may (Fetch, "simple" requests). */
+/** Content types that a page may send cross-site without a CORS preflight. */
 const FORM_TYPES = ["application/x-www-form-urlencoded", "multipart/form-data", "text/plain"];
 
-/** Undefined when the request may go on. */
-export function refuseCrossSite(request: Request, access: RouteAccess): Response | undefined {
+/** Returns a 403 response, or undefined if the request is allowed. */
+export function rejectCrossSite(request: Request, access: RouteAccess): Response | undefined {
   const isTail = request.headers.has("upgrade");
   const onlyReads = access === "read" || access === "page" || access === "open";
   if (onlyReads && !isTail) return undefined;
-  return isCrossSite(request, { isTail }) ? textResponse(403, REFUSED) : undefined;
+  return isCrossSite(request, { isTail }) ? textResponse(403, CROSS_SITE_MESSAGE) : undefined;
 }
 
 function isCrossSite(request: Request, { isTail }: { isTail: boolean }): boolean {
   const { headers, method } = request;
   const site = headers.get("sec-fetch-site");
-  const isUnasked = isTail || (["GET", "HEAD", "POST"].includes(method) && isSimple(headers));
-  // The same site is also another port of this machine, or a neighbour in the company's domain.
-  if (site !== null) return site === "cross-site" || (isUnasked && site === "same-site");
-  // Over plain http browsers say only where a page is from.
+  const skipsPreflight = isTail || (["GET", "HEAD", "POST"].includes(method) && isSimple(headers));
+  // "same-site" includes other ports of this host and sibling subdomains.
+  if (site !== null) return site === "cross-site" || (skipsPreflight && site === "same-site");
+  // Over plain HTTP, browsers send only `Origin`.
   const origin = headers.get("origin");
   if (origin === null) return false;
-  return isUnasked && !isOwn(origin, request);
+  return skipsPreflight && !isSameOrigin(origin, request);
 }
 
 function isSimple(headers: Headers): boolean {
@@ -37,10 +39,10 @@ function isSimple(headers: Headers): boolean {
   return type === "" || FORM_TYPES.includes(type);
 }
 
-/** Proxies say in `X-Forwarded-Host` what the browser asked for; other sites cannot set it. */
-function isOwn(origin: string, request: Request): boolean {
+/** A proxy passes the original host in `X-Forwarded-Host`, which other sites cannot set. */
+function isSameOrigin(origin: string, request: Request): boolean {
   if (!URL.canParse(origin)) return false;
   const { host } = new URL(origin);
-  const asked = request.headers.get("x-forwarded-host")?.split(",")[0]?.trim();
-  return host === urlOf(request).host || host === asked;
+  const forwardedHost = request.headers.get("x-forwarded-host")?.split(",")[0]?.trim();
+  return host === parseRequestUrl(request).host || host === forwardedHost;
 }

@@ -1,20 +1,20 @@
-/** Answers as JSON: shapes, escapes and numbers. */
+/** Tests the JSON encoding of query responses: structure, escapes and numbers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { answer } from "../../../fixtures/http/fakes.ts";
+import { fakeQueryResponse } from "../../../fixtures/http/fakes.ts";
 import { jsonLabels, jsonStreamLabels, quoteJson } from "../../lib/go/json-text.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import type { QueryResult, ResultStream } from "../../model/result.ts";
 import { newScanStats } from "../../model/stats.ts";
-import { type EncodeOptions, encodeAnswer } from "./encode-json.ts";
-import { encodeLegacyAnswer } from "./legacy-json.ts";
+import { type EncodeOptions, encodeQueryResponse } from "./encode-json.ts";
+import { encodeLegacyResponse } from "./legacy-json.ts";
 import { jsonStats } from "./stats-json.ts";
 import { encodeTailFrame } from "./tail-json.ts";
 
-/** The answer without its stats. */
+/** Encodes a response and strips its stats. */
 function encode(result: QueryResult, options?: EncodeOptions, warnings: string[] = []): string {
-  return [...encodeAnswer(answer(result, warnings), options)]
+  return [...encodeQueryResponse(fakeQueryResponse(result, warnings), options)]
     .join("")
     .replace(/,"stats":\{.*\}\}(?=\}\n?$)/, "");
 }
@@ -24,9 +24,9 @@ const stream = (labels: Record<string, string>, ...entries: [bigint, string][]):
   entries: entries.map(([time, line]) => ({ time, line })),
 });
 
-test("encodeAnswer() gives Loki's shapes", () => {
-  const given = (result: QueryResult, want: string) => assert.equal(encode(result), want);
-  given(
+test("encodeQueryResponse() produces Loki's structure for each result type", () => {
+  const check = (result: QueryResult, want: string) => assert.equal(encode(result), want);
+  check(
     {
       kind: "streams",
       streams: [
@@ -36,11 +36,11 @@ test("encodeAnswer() gives Loki's shapes", () => {
     },
     '{"status":"success","data":{"resultType":"streams","result":[{"stream":{"g":"x","s":"A"},"values":[["1795410005000000000","line a"],["2","b"]]},{"stream":{},"values":[["3",""]]}]}\n',
   );
-  given(
+  check(
     { kind: "streams", streams: [] },
     '{"status":"success","data":{"resultType":"streams","result":[]}\n',
   );
-  given(
+  check(
     {
       kind: "matrix",
       series: [
@@ -53,26 +53,26 @@ test("encodeAnswer() gives Loki's shapes", () => {
     },
     '{"status":"success","data":{"resultType":"matrix","result":[{"metric":{"n":"0"},"values":[[1795410000,"1"],[1795410000.5,"0.5"]]}]}',
   );
-  given(
+  check(
     { kind: "vector", samples: [{ labels: [], timeMs: 1795406429999, value: Number.NaN }] },
     '{"status":"success","data":{"resultType":"vector","result":[{"metric":{},"value":[1795406429.999,"NaN"]}]}',
   );
-  given(
+  check(
     { kind: "scalar", timeMs: 1795406401500, value: 2 },
     '{"status":"success","data":{"resultType":"scalar","result":[1795406401500,"2"]}',
   );
 });
 
 test("values never have an exponent", () => {
-  const given = (value: number, want: string) =>
+  const check = (value: number, want: string) =>
     assert.match(
       encode({ kind: "vector", samples: [{ labels: [], timeMs: 0, value }] }),
       new RegExp(`\\[0,"${want}"\\]`),
     );
-  given(1e21, "1000000000000000000000");
-  given(1e-7, "0.0000001");
-  given(Number.POSITIVE_INFINITY, "\\+Inf");
-  given(Number.NEGATIVE_INFINITY, "-Inf");
+  check(1e21, "1000000000000000000000");
+  check(1e-7, "0.0000001");
+  check(Number.POSITIVE_INFINITY, "\\+Inf");
+  check(Number.NEGATIVE_INFINITY, "-Inf");
 });
 
 test("labels of streams, metadata and those of a tail are written in one way", () => {
@@ -80,13 +80,16 @@ test("labels of streams, metadata and those of a tail are written in one way", (
   const raw = '{"k":"a<b&c"}';
   const entry = { time: 1n, line: "<", metadata: [["m", "<&>"]], parsed: [["p", "<&>"]] } as const;
   const streams = [{ labels, entries: [entry] }];
-  const flat = [...encodeAnswer(answer({ kind: "streams", streams }))].join("");
+  const flat = [...encodeQueryResponse(fakeQueryResponse({ kind: "streams", streams }))].join("");
   assert.ok(flat.includes(`{"stream":${raw},"values":[["1","\\u003c"]]}`), flat);
-  const told = [...encodeAnswer(answer({ kind: "streams", streams }), { categorize: true })].join(
-    "",
-  );
+  const categorized = [
+    ...encodeQueryResponse(fakeQueryResponse({ kind: "streams", streams }), { categorize: true }),
+  ].join("");
   const categories = '{"structuredMetadata":{"m":"<&>"},"parsed":{"p":"<&>"}}';
-  assert.ok(told.includes(`{"stream":${raw},"values":[["1","\\u003c",${categories}]]}`), told);
+  assert.ok(
+    categorized.includes(`{"stream":${raw},"values":[["1","\\u003c",${categories}]]}`),
+    categorized,
+  );
   const frame = encodeTailFrame({
     entries: [{ ...entry, labels }],
     dropped: [{ time: 2n, labels }],
@@ -112,7 +115,7 @@ test("lines and metrics escape for HTML, labels of streams do not", () => {
   );
 });
 
-test("a long answer comes in pieces that join to the same JSON", () => {
+test("a long response is encoded in pieces that join to the same JSON", () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(400), fc.nat(3000)), { maxLength: 4 }), (sizes) => {
       const streams = sizes.map(([count, size], index) =>
@@ -124,7 +127,7 @@ test("a long answer comes in pieces that join to the same JSON", () => {
           ]),
         ),
       );
-      const pieces = [...encodeAnswer(answer({ kind: "streams", streams }))];
+      const pieces = [...encodeQueryResponse(fakeQueryResponse({ kind: "streams", streams }))];
       const parsed = JSON.parse(pieces.join(""));
       assert.deepEqual(
         parsed.data.result,
@@ -188,9 +191,9 @@ test("jsonStats() has every key in Loki's order", () => {
 });
 
 test("the old endpoints print labels as text and times as RFC 3339", () => {
-  const { stats } = answer({ kind: "streams", streams: [] });
+  const { stats } = fakeQueryResponse({ kind: "streams", streams: [] });
   const text = [
-    ...encodeLegacyAnswer(
+    ...encodeLegacyResponse(
       { kind: "streams", streams: [stream({ g: "x" }, [1795416244525792471n, "l"])] },
       { stats, warnings: [] },
     ),

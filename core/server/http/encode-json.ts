@@ -1,6 +1,6 @@
 /**
- * Answers of queries as Loki's JSON, in pieces: an answer of many lines
- * is never one string of its whole size.
+ * Encodes query responses as Loki's JSON. Output is yielded in pieces, so a large response is never
+ * one string.
  */
 import { formatFloat } from "../../lib/go/float.ts";
 import {
@@ -16,26 +16,26 @@ import type { Direction, QueryOutput } from "../../ports/query-service.ts";
 import { jsonStats } from "./stats-json.ts";
 import { warningsMember } from "./warnings.ts";
 
-/** Characters that a piece has at least, but for the last one. */
+/** The minimum length of every piece but the last. */
 const PIECE_CHARS = 256 * 1024;
 const PART_CHARS = PIECE_CHARS / 8;
 
 export interface EncodeOptions {
   /** `X-Loki-Response-Encoding-Flags: categorize-labels`: say where each label came from. */
   readonly categorize?: boolean;
-  /** In which the lines of each stream are, unless the query put them into another order. */
+  /** The order of each stream's lines, unless the query sorted them differently. */
   readonly direction?: Direction;
 }
 
 /** `{"status":"success","data":{"resultType":…,"result":[…],"stats":{…}}}` */
-export function* encodeAnswer(
+export function* encodeQueryResponse(
   { result, stats, warnings, cursor }: QueryOutput,
   options: EncodeOptions = {},
 ): Generator<string> {
-  const warned = warnings.length === 0 ? "" : `${warningsMember(warnings)},`;
+  const warningsJson = warnings.length === 0 ? "" : `${warningsMember(warnings)},`;
   const flags =
     options.categorize && result.kind === "streams" ? `"encodingFlags":["categorize-labels"],` : "";
-  let piece = `{"status":"success",${warned}"data":{"resultType":"${result.kind}",${flags}"result":`;
+  let piece = `{"status":"success",${warningsJson}"data":{"resultType":"${result.kind}",${flags}"result":`;
   for (const part of encodeResult(result, options)) {
     piece += part;
     if (piece.length < PIECE_CHARS) continue;
@@ -43,25 +43,25 @@ export function* encodeAnswer(
     piece = "";
   }
   const end = result.kind === "streams" ? "\n" : "";
-  const rest = cursor === undefined ? "" : `,"cursor":${quoteJson(cursor)}`;
-  yield `${piece},"stats":${jsonStats(stats, entriesOf(result), warnings)}${rest}}}${end}`;
+  const cursorJson = cursor === undefined ? "" : `,"cursor":${quoteJson(cursor)}`;
+  yield `${piece},"stats":${jsonStats(stats, countResultEntries(result), warnings)}${cursorJson}}}${end}`;
 }
 
 function* encodeResult(result: QueryResult, options: EncodeOptions): Generator<string> {
   switch (result.kind) {
     case "streams": {
       const streams = options.categorize
-        ? categorized(result.streams, options.direction ?? "backward")
+        ? regroupByStream(result.streams, options.direction ?? "backward")
         : result.streams;
-      yield* list(streams, (stream) => encodeStream(stream, options));
+      yield* encodeArray(streams, (stream) => encodeStream(stream, options));
       return;
     }
     case "matrix":
-      yield* list(result.series, encodeSeries);
+      yield* encodeArray(result.series, encodeSeries);
       return;
     case "vector":
-      yield* list(result.samples, ({ labels, timeMs, value }) => [
-        `{"metric":${jsonLabels(labels)},"value":${point(timeMs, value)}}`,
+      yield* encodeArray(result.samples, ({ labels, timeMs, value }) => [
+        `{"metric":${jsonLabels(labels)},"value":${encodePoint(timeMs, value)}}`,
       ]);
       return;
     case "scalar":
@@ -70,7 +70,10 @@ function* encodeResult(result: QueryResult, options: EncodeOptions): Generator<s
   }
 }
 
-function* list<T>(items: readonly T[], encode: (item: T) => Iterable<string>): Generator<string> {
+function* encodeArray<T>(
+  items: readonly T[],
+  encode: (item: T) => Iterable<string>,
+): Generator<string> {
   yield "[";
   for (const [index, item] of items.entries()) {
     if (index > 0) yield ",";
@@ -84,7 +87,7 @@ function* encodeStream(stream: ResultStream, options: EncodeOptions): Generator<
   const { entries } = stream;
   for (let first = 0; first < entries.length; ) {
     if (first > 0) yield ",";
-    const part = (options.categorize ? categorizedPart : plainPart)(entries, first);
+    const part = (options.categorize ? encodeCategorizedBatch : encodePlainBatch)(entries, first);
     first += part.count;
     yield part.text;
   }
@@ -92,13 +95,13 @@ function* encodeStream(stream: ResultStream, options: EncodeOptions): Generator<
 }
 
 /** Entries with commas between them, of about `PART_CHARS` characters. */
-interface Part {
+interface EncodedBatch {
   readonly text: string;
   readonly count: number;
 }
 
-/** The runtime writes many in one call sooner than each by itself. */
-function plainPart(entries: readonly ResultEntry[], first: number): Part {
+/** One `JSON.stringify` call for many entries is faster than one call each. */
+function encodePlainBatch(entries: readonly ResultEntry[], first: number): EncodedBatch {
   const pairs: string[][] = [];
   for (let at = first, chars = 0; at < entries.length && chars < PART_CHARS; at++) {
     const { time, line } = entries[at]!;
@@ -109,8 +112,8 @@ function plainPart(entries: readonly ResultEntry[], first: number): Part {
   return { text: escapeHtmlInJson(JSON.stringify(pairs)).slice(1, -1), count: pairs.length };
 }
 
-/** Measured as written: labels may be far longer than their line. */
-function categorizedPart(entries: readonly ResultEntry[], first: number): Part {
+/** Measures the encoded text, because labels may be far longer than their line. */
+function encodeCategorizedBatch(entries: readonly ResultEntry[], first: number): EncodedBatch {
   let text = "";
   let at = first;
   for (; at < entries.length && text.length < PART_CHARS; at++)
@@ -118,7 +121,7 @@ function categorizedPart(entries: readonly ResultEntry[], first: number): Part {
   return { text, count: at - first };
 }
 
-/** `["<ns>","line"]`, and with categories the labels of the entry's own. */
+/** Encodes `["<ns>","line"]`, adding the entry's own labels if `categorize` is set. */
 export function encodeEntry(entry: ResultEntry, { categorize }: EncodeOptions): string {
   const pair = `["${entry.time}",${quoteJson(entry.line)}`;
   return categorize ? `${pair},${encodeCategories(entry)}]` : `${pair}]`;
@@ -131,8 +134,8 @@ function encodeCategories({ metadata = [], parsed = [] }: ResultEntry): string {
   return `{${members.join(",")}}`;
 }
 
-/** The entries again, by the labels of their streams alone; the streams in the order of their first coming. */
-function categorized(
+/** Regroups entries by stream labels alone. Streams are in order of first appearance. */
+function regroupByStream(
   streams: readonly ResultStream[],
   direction: Direction,
 ): readonly ResultStream[] {
@@ -158,17 +161,17 @@ function categorized(
 }
 
 function* encodeSeries({ labels, times, values }: MatrixSeries): Generator<string> {
-  const points = times.map((timeMs, index) => point(timeMs, values[index]!));
+  const points = times.map((timeMs, index) => encodePoint(timeMs, values[index]!));
   yield `{"metric":${jsonLabels(labels)},"values":[${points.join(",")}]}`;
 }
 
 /** `[1795410000.5,"2"]`: seconds as a number, the value as text without an exponent. */
-function point(timeMs: number, value: number): string {
+function encodePoint(timeMs: number, value: number): string {
   return `[${formatFloat(timeMs / 1000)},"${formatFloat(value)}"]`;
 }
 
 /** Lines, samples of a matrix, or elements of a vector. */
-export function entriesOf(result: QueryResult): number {
+export function countResultEntries(result: QueryResult): number {
   switch (result.kind) {
     case "streams":
       return result.streams.reduce((sum, { entries }) => sum + entries.length, 0);

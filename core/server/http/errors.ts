@@ -1,6 +1,6 @@
 /**
- * Errors as answers: the kind gives the status, the text is for the user. Of what is not the user's
- * doing the answer tells only what cannot hold a secret; the rest is for the log.
+ * Maps errors to HTTP responses. For server errors the response contains only text that cannot hold
+ * a secret; the details go to the log.
  */
 import { BadRequest, Bug, Corrupt, LimitExceeded, Unavailable } from "../../model/errors.ts";
 import type { Level } from "../../ports/logger.ts";
@@ -10,20 +10,20 @@ import { sizedResponse } from "./responses.ts";
 /** Status of nginx, and of Loki, for a client that went away. */
 const CLIENT_CLOSED = 499;
 
-export interface Answer {
+export interface HttpError {
   readonly status: number;
   readonly text: string;
-  /** How loudly it is logged; undefined for what is only the user's mistake. */
+  /** The log level. It is undefined for client errors. */
   readonly level?: Level;
   /** Seconds after which the client may try again. */
   readonly retryAfter?: number;
 }
 
 /**
- * What failed behind the query frontend. The answer is that of the cause, but for the newline at its
- * end.
+ * Wraps a failure downstream of the query frontend. Its response is that of the cause, with a
+ * trailing newline.
  */
-export class BehindFrontend extends Error {
+export class DownstreamError extends Error {
   override readonly name = "BehindFrontend";
 
   constructor(cause: unknown) {
@@ -31,17 +31,16 @@ export class BehindFrontend extends Error {
   }
 }
 
-/** What failed, wherever it did. */
-export function causeOf(error: unknown): unknown {
-  return error instanceof BehindFrontend ? error.cause : error;
+export function unwrapDownstreamError(error: unknown): unknown {
+  return error instanceof DownstreamError ? error.cause : error;
 }
 
-export function answerOf(error: unknown): Answer {
-  if (error instanceof BehindFrontend) {
+export function toHttpError(error: unknown): HttpError {
+  if (error instanceof DownstreamError) {
     const { cause } = error;
-    const answer = answerOf(cause);
-    if (cause instanceof LimitExceeded && cause.atFrontend) return answer;
-    return { ...answer, text: `${answer.text}\n` };
+    const httpError = toHttpError(cause);
+    if (cause instanceof LimitExceeded && cause.atFrontend) return httpError;
+    return { ...httpError, text: `${httpError.text}\n` };
   }
   if (error instanceof BadRequest) {
     const { status, message: text, retryAfter } = error;
@@ -66,7 +65,7 @@ export function answerOf(error: unknown): Answer {
   return { status: 500, text: "internal error, see the log of this server", level: "error" };
 }
 
-/** A plain text answer, the text as it is. */
+/** Creates a plain text response without appending a newline. */
 export function textResponse(status: number, text: string): Response {
   return sizedResponse(text, {
     status,

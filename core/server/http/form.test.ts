@@ -1,25 +1,25 @@
-/** Parameters that are written wrongly are told as that, and not as a mistake in a query that nobody found. */
+/** Tests that malformed parameters are reported as such, rather than as query errors. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Served } from "../../../fixtures/http/served.ts";
+import { InMemoryServer } from "../../../fixtures/http/in-memory-server.ts";
 
 const FORM = "application/x-www-form-urlencoded";
 const QUERY = "query=%7Bapp%3D%22a%22%7D";
 
 async function ask(search: string, init: RequestInit = {}): Promise<readonly [number, string]> {
-  const served = await new Served().start();
+  const served = await new InMemoryServer().start();
   const response = await served.request(`/loki/api/v1/query_range?${search}`, init);
   return [response.status, await response.text()];
 }
 
-test("what escapes nothing and what separates nothing is named", async () => {
+test("invalid escapes and semicolon separators in a URL are reported", async () => {
   assert.equal((await ask(QUERY))[0], 200);
   assert.deepEqual(await ask(`${QUERY}&limit=%zz`), [400, 'invalid URL escape "%zz"']);
   assert.deepEqual(await ask(`${QUERY}&limit=5%`), [400, 'invalid URL escape "%"']);
   assert.deepEqual(await ask(`${QUERY};limit=5`), [400, "invalid semicolon separator in query"]);
 });
 
-test("so it is in a form, and its type is read as Go reads it", async () => {
+test("a form body is validated likewise, and its media type is parsed as in Go", async () => {
   const post = (type: string, body: string) =>
     ask("", { method: "POST", headers: { "Content-Type": type }, body });
   assert.equal((await post(`${FORM.toUpperCase()}; charset=utf-8`, QUERY))[0], 200);
@@ -29,7 +29,7 @@ test("so it is in a form, and its type is read as Go reads it", async () => {
   assert.match((await post("text/plain", QUERY))[1], /unexpected \$end/);
 });
 
-test("bytes that are no UTF-8 are refused, not looked for as something else", async () => {
+test("a query with invalid UTF-8 is rejected", async () => {
   const query = (text: string) => `query=%7Bapp%3D%22a%22%7D%20%7C%3D%20%22${text}%22`;
   const refused = [400, "parse error at line 1, col 18: invalid UTF-8 encoding"];
   assert.deepEqual(await ask(query("caf%e9")), refused);

@@ -1,10 +1,13 @@
-/** Parameters of a request: those of the URL, and of a POST the url-encoded ones of its body, first. */
+/**
+ * Reads request bodies and parameters. URL-encoded POST parameters take precedence over those in
+ * the URL.
+ */
 import { parseMediaType } from "../../ingest/codec/media-type.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { BadRequest, LimitExceeded, Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { urlOf } from "./address.ts";
 import { withDeadline } from "./deadline.ts";
+import { parseRequestUrl } from "./request-url.ts";
 import type { HttpSettings } from "./services.ts";
 
 /** Largest url-encoded body, as Go's package http has it. */
@@ -13,12 +16,12 @@ const FORM_BYTES_MAX = 10 * 1024 * 1024;
 const PARAMETERS_MAX = 10_000;
 
 /** Parameters in LogQL. */
-const QUERIES = ["query", "match", "match[]"];
+const LOGQL_PARAMETERS = ["query", "match", "match[]"];
 
 export class Form {
   readonly #sources: readonly URLSearchParams[];
 
-  /** What comes first wins. */
+  /** Earlier sources take precedence. */
   constructor(...sources: URLSearchParams[]) {
     this.#sources = sources;
   }
@@ -37,8 +40,8 @@ export class Form {
   }
 }
 
-/** Bounds of a body, in size and in time. */
-export interface BodyDoor {
+/** The size and time limits for reading a body. */
+export interface BodyReadDeps {
   readonly clock: Clock;
   readonly settings: Pick<HttpSettings, "queryBytesMax" | "readTimeoutMs">;
 }
@@ -46,51 +49,54 @@ export interface BodyDoor {
 /** The client stopped sending. Its connection is of no more use. */
 class StalledBody extends Unavailable {}
 
-/** Whether a request may have more of a body than was read, of which nobody wants to hear. */
-export function leavesBody(error: unknown): boolean {
+/** Reports whether the error may have left part of the request body unread. */
+export function leavesBodyUnread(error: unknown): boolean {
   return error instanceof StalledBody || (error instanceof BadRequest && error.status === 413);
 }
 
 /**
- * Reads the parameters. An url-encoded body counts up to Go's own bound, a body of another kind only
- * for its size.
+ * Reads the parameters. A URL-encoded body has Go's size limit; any other body is only checked for
+ * size.
  */
-export async function readForm(request: Request, { clock, settings }: BodyDoor): Promise<Form> {
-  const url = parametersOf(urlOf(request).search.slice(1));
+export async function readForm(request: Request, { clock, settings }: BodyReadDeps): Promise<Form> {
+  const url = parseParameters(parseRequestUrl(request).search.slice(1));
   if (request.method !== "POST") return new Form(url);
   const type = request.headers.get("content-type") ?? "";
   if (type === "" || parseMediaType(type) !== "application/x-www-form-urlencoded") {
-    await readInTime(request, settings.queryBytesMax, {
+    await readBodyWithTimeout(request, settings.queryBytesMax, {
       clock,
       ms: settings.readTimeoutMs,
-      refusal: () => new BadRequest("http: request body too large", { status: 413 }),
+      tooLargeError: () => new BadRequest("http: request body too large", { status: 413 }),
     });
     return new Form(url);
   }
-  const bytes = await readInTime(request, FORM_BYTES_MAX, {
+  const bytes = await readBodyWithTimeout(request, FORM_BYTES_MAX, {
     clock,
     ms: settings.readTimeoutMs,
-    refusal: () => new BadRequest("http: POST too large"),
+    tooLargeError: () => new BadRequest("http: POST too large"),
   });
-  return new Form(parametersOf(new TextDecoder().decode(bytes)), url);
+  return new Form(parseParameters(new TextDecoder().decode(bytes)), url);
 }
 
-/** What separates nothing and what escapes nothing would end as an error about the query: better to name it. */
-function parametersOf(text: string): URLSearchParams {
+/**
+ * Rejects invalid separators and escapes here, since they would otherwise surface as confusing
+ * query errors.
+ */
+function parseParameters(text: string): URLSearchParams {
   if (text.split("&", PARAMETERS_MAX + 1).length > PARAMETERS_MAX)
     throw new BadRequest(`too many parameters, the limit is ${PARAMETERS_MAX}`);
   if (text.includes(";")) throw new BadRequest("invalid semicolon separator in query");
   const bad = /%(?![\da-f]{2}).{0,2}/i.exec(text);
   if (bad !== null) throw new BadRequest(`invalid URL escape ${quote(bad[0])}`);
-  if (/%[89a-f]|\ufffd/i.test(text)) refuseBytes(text);
+  if (/%[89a-f]|\ufffd/i.test(text)) rejectInvalidUtf8(text);
   return new URLSearchParams(text);
 }
 
-/** Refuses a query with bytes that are no UTF-8: it would look for U+FFFD in their place, and find nothing. */
-function refuseBytes(text: string): void {
-  // Who escapes U+FFFD itself means it.
+/** A query with invalid UTF-8 would search for U+FFFD instead, and find nothing. */
+function rejectInvalidUtf8(text: string): void {
+  // An explicitly escaped U+FFFD is valid.
   const parameters = new URLSearchParams(text.replace(/%ef%bf%bd/gi, "?"));
-  for (const value of QUERIES.flatMap((name) => parameters.getAll(name))) {
+  for (const value of LOGQL_PARAMETERS.flatMap((name) => parameters.getAll(name))) {
     const before = value.split("\ufffd", 1)[0]!;
     if (before.length === value.length) continue;
     const lines = before.split("\n");
@@ -102,14 +108,14 @@ function refuseBytes(text: string): void {
 }
 
 export interface ReadBytesOptions {
-  /** What a body that is too large is refused with. */
-  readonly refusal?: (bytes: number) => Error;
-  /** Called before so many bytes are held; may throw. */
+  /** Creates the error for a body that is too large. */
+  readonly tooLargeError?: (bytes: number) => Error;
+  /** Called before this many more bytes are buffered. It may throw. */
   readonly hold?: (bytes: number) => void;
 }
 
-/** As `readBytes`, for at most `ms` milliseconds (0: for ever); then StalledBody. */
-export async function readInTime(
+/** Like `readBytes`, but throws `StalledBody` after `ms` milliseconds (0: no timeout). */
+export async function readBodyWithTimeout(
   request: Request,
   bytesMax: number,
   { clock, ms, ...options }: ReadBytesOptions & { clock: Clock; ms: number },
@@ -128,31 +134,31 @@ export async function readInTime(
   }
 }
 
-/** The body, refused before more than `bytesMax` of it are held. */
+/** Reads the body, rejecting it before more than `bytesMax` bytes are buffered. */
 async function readBytes(
   request: Request,
   bytesMax: number,
   options: ReadBytesOptions = {},
 ): Promise<Uint8Array<ArrayBuffer>> {
-  const { refusal = (bytes) => tooLarge(bytes, bytesMax), hold } = options;
-  const claimed = Number(request.headers.get("content-length") ?? Number.NaN);
-  if (claimed > bytesMax) throw refusal(claimed);
-  if (claimed > 0) hold?.(claimed);
+  const { tooLargeError = (bytes) => tooLarge(bytes, bytesMax), hold } = options;
+  const contentLength = Number(request.headers.get("content-length") ?? Number.NaN);
+  if (contentLength > bytesMax) throw tooLargeError(contentLength);
+  if (contentLength > 0) hold?.(contentLength);
   // Fast path: a body of known size needs no joining of pieces.
-  if (!Number.isNaN(claimed)) return new Uint8Array(await request.arrayBuffer());
+  if (!Number.isNaN(contentLength)) return new Uint8Array(await request.arrayBuffer());
   if (request.body === null) return new Uint8Array(0);
   const pieces: Uint8Array[] = [];
   let size = 0;
-  for await (const piece of piecesOf(request.body)) {
+  for await (const piece of readPieces(request.body)) {
     size += piece.length;
-    if (size > bytesMax) throw refusal(size);
+    if (size > bytesMax) throw tooLargeError(size);
     hold?.(piece.length);
     pieces.push(piece);
   }
   return join(pieces, size);
 }
 
-async function* piecesOf(stream: ReadableStream<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* readPieces(stream: ReadableStream<Uint8Array>): AsyncGenerator<Uint8Array> {
   const reader = stream.getReader();
   let done = false;
   try {

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { appOf } from "../../../fixtures/http/asking.ts";
-import { answer, testQuery } from "../../../fixtures/http/fakes.ts";
-import { Served } from "../../../fixtures/http/served.ts";
-import { takesGzip } from "./gzip.ts";
+import { fakeQueryResponse, testQuery } from "../../../fixtures/http/fakes.ts";
+import { InMemoryServer } from "../../../fixtures/http/in-memory-server.ts";
+import { createTestApp } from "../../../fixtures/http/test-app.ts";
+import { acceptsGzip } from "./gzip.ts";
 import type { HttpSettings } from "./services.ts";
 
 const ON = { compressResponses: true };
@@ -18,10 +18,13 @@ async function given(
   const entries = lines.map((line, index) => ({ time: BigInt(index), line }));
   const streams = [{ labels: [], entries }];
   const query = testQuery({
-    prepare: () => ({ kind: "limited", run: async () => answer({ kind: "streams", streams }) }),
+    prepare: () => ({
+      kind: "limited",
+      run: async () => fakeQueryResponse({ kind: "streams", streams }),
+    }),
     labelNames: async () => lines,
   });
-  const app = appOf({ query }, settings);
+  const app = createTestApp({ query }, settings);
   return async (path: string) => {
     const headers: Record<string, string> = accept === "" ? {} : { "Accept-Encoding": accept };
     const response = await app.request(`/loki/api/v1/${path}`, { headers });
@@ -51,7 +54,7 @@ test("long answers are compressed, short ones are not", async () => {
   );
 });
 
-test("an answer of many pieces arrives whole", async () => {
+test("a chunked response is compressed completely", async () => {
   const lines = Array.from(
     { length: 20_000 },
     (_, index) => `line ${index} of an answer of pieces`,
@@ -65,16 +68,16 @@ test("an answer of many pieces arrives whole", async () => {
   );
 });
 
-test("only when it is switched on and asked for", async () => {
+test("a response is compressed only if compression is enabled and accepted", async () => {
   assert.equal((await (await given(LONG, {}))("labels")).encoding, null);
   assert.equal((await (await given(LONG, {}))("labels")).vary, null);
   assert.equal((await (await given(LONG, ON, ""))("labels")).encoding, null);
   assert.equal((await (await given(LONG, ON, "gzip;q=0, br"))("labels")).encoding, null);
 });
 
-test("/metrics is compressed for who takes it", async () => {
-  const app = appOf();
-  // The first look counts itself, so that the second is long enough.
+test("/metrics is compressed for clients that accept gzip", async () => {
+  const app = createTestApp();
+  // The first scrape adds request metrics, which make the second long enough.
   await (await app.request("/metrics")).text();
   const headers = { "Accept-Encoding": "gzip" };
   const packed = await app.request("/metrics", { headers });
@@ -85,20 +88,20 @@ test("/metrics is compressed for who takes it", async () => {
   assert.equal((await app.request("/metrics")).headers.get("content-encoding"), null);
 });
 
-test("takesGzip() reads weights", () => {
-  const takes = (accept: string) =>
-    takesGzip(new Request("http://x", { headers: { "Accept-Encoding": accept } }));
-  assert.ok(takes("gzip"));
-  assert.ok(takes("deflate, GZIP;q=0.5"));
-  assert.ok(takes("*"));
-  assert.ok(!takes("*;q=0"));
-  assert.ok(!takes("gzip;q=0, *"));
-  assert.ok(!takes("br, deflate"));
-  assert.ok(!takes("gzip;q=x"));
+test("acceptsGzip() respects quality values", () => {
+  const accepts = (accept: string) =>
+    acceptsGzip(new Request("http://x", { headers: { "Accept-Encoding": accept } }));
+  assert.ok(accepts("gzip"));
+  assert.ok(accepts("deflate, GZIP;q=0.5"));
+  assert.ok(accepts("*"));
+  assert.ok(!accepts("*;q=0"));
+  assert.ok(!accepts("gzip;q=0, *"));
+  assert.ok(!accepts("br, deflate"));
+  assert.ok(!accepts("gzip;q=x"));
 });
 
-test("lines that stream are left as they are", async () => {
-  const served = await new Served({ http: ON }).start();
+test("streamed lines are not compressed", async () => {
+  const served = await new InMemoryServer({ http: ON }).start();
   await served.push(
     { app: "x" },
     Array.from({ length: 100 }, (_, index) => [index, `a line of some length, ${index}`]),

@@ -1,15 +1,14 @@
 /**
- * Answers of queries as gzip, for clients that take it (`frontend.compress_responses`), and `/metrics`.
- * Short ones are left as they are, and so are lines that stream as they are found: the next one must not wait for a
- * block of the compressor.
+ * Compresses responses for clients that accept gzip. Short responses are left alone, and so are
+ * streamed lines, which must not wait for a compressor block to fill.
  */
 import type { Handler, Method, Route } from "./route.ts";
 
 /** Bytes below which an answer fits one packet anyway. */
 const BYTES_MIN = 1400;
 
-/** The same route, whose answers of some types are compressed. */
-export function gzipped(
+/** Wraps a route so that its responses of the given content types are compressed. */
+export function withGzip(
   route: Route,
   compressible: readonly string[] = ["application/json"],
 ): Route {
@@ -19,46 +18,46 @@ export function gzipped(
     async (call) => {
       const response = await handler(call);
       const type = response.headers.get("content-type") ?? "";
-      if (!compressible.some((each) => type.startsWith(each))) return response;
+      if (!compressible.some((text) => type.startsWith(text))) return response;
       response.headers.append("Vary", "Accept-Encoding");
-      return takesGzip(call.request) ? await compressed(response) : response;
+      return acceptsGzip(call.request) ? await compressResponse(response) : response;
     },
   ]);
   return { ...route, methods: Object.fromEntries(methods) };
 }
 
-/** `gzip, deflate, br`, `gzip;q=0`, `*`. */
-export function takesGzip({ headers }: Request): boolean {
+/** Parses `Accept-Encoding` values such as `gzip, deflate, br`, `gzip;q=0` and `*`. */
+export function acceptsGzip({ headers }: Request): boolean {
   const weights = new Map<string, number>();
   for (const item of (headers.get("accept-encoding") ?? "").split(",")) {
     const [name = "", ...parameters] = item.split(";").map((part) => part.trim().toLowerCase());
-    const weight = parameters.find((each) => each.startsWith("q="))?.slice(2) ?? "1";
+    const weight = parameters.find((text) => text.startsWith("q="))?.slice(2) ?? "1";
     weights.set(name, Number.parseFloat(weight));
   }
   return (weights.get("gzip") ?? weights.get("*") ?? 0) > 0;
 }
 
-async function compressed(response: Response): Promise<Response> {
+async function compressResponse(response: Response): Promise<Response> {
   const { status, headers, body } = response;
   if (body === null) return response;
   const reader = body.getReader();
-  const first: Uint8Array<ArrayBuffer>[] = [];
+  const buffered: Uint8Array<ArrayBuffer>[] = [];
   let size = 0;
   let done = false;
   while (!done && size < BYTES_MIN) {
     const next = await reader.read();
     done = next.done;
     if (next.value !== undefined) {
-      first.push(next.value as Uint8Array<ArrayBuffer>);
+      buffered.push(next.value as Uint8Array<ArrayBuffer>);
       size += next.value.length;
     }
   }
-  if (size < BYTES_MIN) return new Response(new Blob(first), { status, headers });
+  if (size < BYTES_MIN) return new Response(new Blob(buffered), { status, headers });
   headers.set("Content-Encoding", "gzip");
   headers.delete("Content-Length");
   const rest = new ReadableStream<Uint8Array<ArrayBuffer>>({
     async pull(controller) {
-      const piece = first.shift() ?? (await reader.read()).value;
+      const piece = buffered.shift() ?? (await reader.read()).value;
       if (piece === undefined) controller.close();
       else controller.enqueue(piece as Uint8Array<ArrayBuffer>);
     },

@@ -1,4 +1,4 @@
-/** Text inside of pages. */
+/** Helpers for the HTML status pages. */
 export function escapeHtml(text: string): string {
   return text
     .replaceAll("&", "&amp;")

@@ -1,4 +1,4 @@
-/** The shapes of the old `/api/prom` endpoints. */
+/** Encodes the responses of the legacy `/api/prom` routes. */
 
 import { quoteJson } from "../../lib/go/json-text.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
@@ -8,7 +8,7 @@ import type { QueryOutput } from "../../ports/query-service.ts";
 import { jsonStats } from "./stats-json.ts";
 
 /** `{"streams":[{"labels":"{…}","entries":[{"ts":"…","line":"…"}]}],"stats":{…}}` */
-export function* encodeLegacyAnswer(
+export function* encodeLegacyResponse(
   result: StreamsResult,
   { stats, warnings }: Pick<QueryOutput, "stats" | "warnings">,
 ): Generator<string> {

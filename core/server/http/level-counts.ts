@@ -1,4 +1,4 @@
-/** Counts lines by how bad they are, step by step of time. */
+/** Counts lines by log level and time step. */
 import { detectLevel, type LevelNames } from "../../ingest/distributor/detect-level.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import { DETECTED_LEVEL, LEVEL_NAMES } from "../../model/levels.ts";
@@ -10,35 +10,35 @@ export interface LevelStep {
   readonly levels: ReadonlyMap<string, number>;
 }
 
-/** Of lines in order of time the steps that are complete; those without lines are left out. */
-export async function* levelSteps(
+/** Yields completed steps from lines in time order. Empty steps are omitted. */
+export async function* countLevelsByStep(
   batches: AsyncIterable<readonly LineEntry[]>,
   { step, names }: { readonly step: bigint; readonly names: LevelNames },
 ): AsyncGenerator<readonly LevelStep[]> {
-  const ofLabels = new WeakMap<EntryLabels, string>();
-  let open: { time: bigint; levels: Map<string, number> } | undefined;
+  const levelCache = new WeakMap<EntryLabels, string>();
+  let current: { time: bigint; levels: Map<string, number> } | undefined;
   for await (const batch of batches) {
-    const done: LevelStep[] = [];
+    const completed: LevelStep[] = [];
     for (const { time, line, labels } of batch) {
-      if (open === undefined || time < open.time || time >= open.time + step) {
-        if (open !== undefined) done.push(open);
-        open = { time: time - (time % step), levels: new Map() };
+      if (current === undefined || time < current.time || time >= current.time + step) {
+        if (current !== undefined) completed.push(current);
+        current = { time: time - (time % step), levels: new Map() };
       }
-      let known = ofLabels.get(labels);
-      if (known === undefined) {
-        known = levelIn(labels, names);
-        ofLabels.set(labels, known);
+      let labelLevel = levelCache.get(labels);
+      if (labelLevel === undefined) {
+        labelLevel = levelFromLabels(labels, names);
+        levelCache.set(labels, labelLevel);
       }
-      const level = known === "" ? detectLevel(line, names) : known;
-      open.levels.set(level, (open.levels.get(level) ?? 0) + 1);
+      const level = labelLevel === "" ? detectLevel(line, names) : labelLevel;
+      current.levels.set(level, (current.levels.get(level) ?? 0) + 1);
     }
-    yield done;
+    yield completed;
   }
-  if (open !== undefined) yield [open];
+  if (current !== undefined) yield [current];
 }
 
-/** "" when only the text of a line can tell. */
-function levelIn({ labels }: EntryLabels, { logLevelFields }: LevelNames): string {
+/** Returns "" if no label gives the level. */
+function levelFromLabels({ labels }: EntryLabels, { logLevelFields }: LevelNames): string {
   for (const name of [DETECTED_LEVEL, ...logLevelFields]) {
     const value = labelValue(labels, name);
     if (value !== "") return LEVEL_NAMES.get(value.toLowerCase()) ?? "unknown";

@@ -1,11 +1,11 @@
-/** The description of the API against the routes that it describes. */
+/** Checks the OpenAPI document against the routes. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { ask } from "../../../fixtures/http/asking.ts";
-import { everyApp, everyRoute } from "../../../fixtures/http/routes.ts";
-import { apiPage } from "./api-page.ts";
-import { methodsOf, openApi, templateOf } from "./openapi.ts";
+import { createAllRoutes, createFullApp } from "../../../fixtures/http/routes.ts";
+import { sendRequest } from "../../../fixtures/http/test-app.ts";
+import { renderApiReference } from "./api-reference.ts";
+import { buildOpenApi, listMethods, toPathTemplate } from "./openapi.ts";
 
 interface Schema {
   readonly type: string;
@@ -38,20 +38,23 @@ interface Document {
   readonly components: { readonly parameters: Readonly<Record<string, unknown>> };
 }
 
-const document = openApi(everyRoute(), { version: "1", prefix: "" }) as unknown as Document;
+const document = buildOpenApi(createAllRoutes(), {
+  version: "1",
+  prefix: "",
+}) as unknown as Document;
 const operations = Object.entries(document.paths).flatMap(([path, all]) =>
   Object.entries(all).map(([method, operation]) => ({ path, method, operation })),
 );
 
 test("every route is described, with all of its methods", () => {
-  for (const each of everyRoute()) {
-    const described = Object.keys(document.paths[templateOf(each.path)] ?? {});
-    const methods = methodsOf(each).map((method) => method.toLowerCase());
+  for (const each of createAllRoutes()) {
+    const described = Object.keys(document.paths[toPathTemplate(each.path)] ?? {});
+    const methods = listMethods(each).map((method) => method.toLowerCase());
     assert.deepEqual(described.sort(), methods.sort(), each.path);
   }
 });
 
-test("what is closed to other machines says so", () => {
+test("operator-only routes are marked in the document and the reference", () => {
   const closed = operations
     .filter(({ operation }) => operation.responses["403"]?.description.includes("admin_routes"))
     .map(({ path, method }) => `${method} ${path}`);
@@ -60,16 +63,16 @@ test("what is closed to other machines says so", () => {
   for (const each of ["get /ready", "get /log_level", "post /loki/api/v1/push"])
     assert.ok(!closed.includes(each), each);
   assert.match(
-    apiPage(everyRoute()),
+    renderApiReference(createAllRoutes()),
     /### `POST, PUT, GET, DELETE [^`]*delete`\n\n.*; parameters in the URL only\)/,
   );
   assert.match(
-    apiPage(everyRoute()),
+    renderApiReference(createAllRoutes()),
     /### `GET, POST \/log_level`\n\n.*\(operators: POST; no tenant\)/,
   );
 });
 
-test("an operation has a name of its own, a summary and answers", () => {
+test("every operation has a unique id, a summary and responses", () => {
   const names = new Set(operations.map(({ operation }) => operation.operationId));
   assert.equal(names.size, operations.length);
   for (const { path, method, operation } of operations) {
@@ -105,7 +108,7 @@ test("parameters in a path are those of its template, no parameter comes twice",
   }
 });
 
-test("defaults are of their type and among what is allowed", () => {
+test("parameter defaults match their type and enum", () => {
   const parameters = operations.flatMap(({ operation }) => operation.parameters ?? []);
   const forms = operations.flatMap(({ operation }) => {
     const form = operation.requestBody?.content["application/x-www-form-urlencoded"];
@@ -125,9 +128,9 @@ test("defaults are of their type and among what is allowed", () => {
 });
 
 test("a request without a tenant is 401 just where the description says so", async () => {
-  const app = everyApp({ authEnabled: true });
+  const app = createFullApp({ authEnabled: true });
   for (const { path, method, operation } of operations) {
-    const [status] = await ask(app, path.replace(/\{\w+\}/g, "x"), {
+    const [status] = await sendRequest(app, path.replace(/\{\w+\}/g, "x"), {
       method: method.toUpperCase(),
     });
     assert.equal(status === 401, "401" in operation.responses, `${method} ${path}: ${status}`);
@@ -135,8 +138,8 @@ test("a request without a tenant is 401 just where the description says so", asy
 });
 
 test("/openapi.json is the description, under the prefix", async () => {
-  const app = everyApp({ authEnabled: false, pathPrefix: "/logs" });
-  const [status, type, text] = await ask(app, "/logs/openapi.json");
+  const app = createFullApp({ authEnabled: false, pathPrefix: "/logs" });
+  const [status, type, text] = await sendRequest(app, "/logs/openapi.json");
   assert.deepEqual([status, type], [200, "application/json"]);
   const served = JSON.parse(text) as Document & { servers: unknown };
   assert.deepEqual([served.openapi, served.info.version], ["3.1.0", "2.9.1"]);
@@ -147,6 +150,6 @@ test("/openapi.json is the description, under the prefix", async () => {
 test("the API reference is up to date: run scripts/generate/api-reference.ts", () => {
   assert.equal(
     readFileSync(new URL("../../../docs/reference/api.md", import.meta.url), "utf8"),
-    apiPage(everyRoute()),
+    renderApiReference(createAllRoutes()),
   );
 });

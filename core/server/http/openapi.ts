@@ -1,36 +1,36 @@
-/** The API as an OpenAPI 3.1 document. Its routes are the source. */
+/** Generates an OpenAPI 3.1 document from the routes. */
 import {
-  type AnswerDoc,
-  accessOf,
   type Method,
   type ParameterDoc,
+  type ResponseDoc,
   type Route,
   type RouteAccess,
   type RouteDoc,
+  requiredAccess,
 } from "./route.ts";
 import { TENANT_HEADER } from "./tenant.ts";
 
 type Json = string | number | boolean | readonly Json[] | { readonly [name: string]: Json };
-type Tree = { readonly [name: string]: Json };
+type JsonObject = { readonly [name: string]: Json };
 
-const SCHEMAS: Readonly<Record<ParameterDoc["type"], Tree>> = {
+const SCHEMAS: Readonly<Record<ParameterDoc["type"], JsonObject>> = {
   string: { type: "string" },
   integer: { type: "integer" },
   boolean: { type: "boolean" },
   list: { type: "array", items: { type: "string" } },
 };
 
-export function openApi(
+export function buildOpenApi(
   routes: readonly Route[],
   { version, prefix }: { version: string; prefix: string },
-): Tree {
+): JsonObject {
   const paths: Record<string, Record<string, Json>> = {};
   for (const route of routes) {
-    const operations = methodsOf(route).map((method) => [
+    const operations = listMethods(route).map((method) => [
       method.toLowerCase(),
-      operation(route, method),
+      buildOperation(route, method),
     ]);
-    paths[templateOf(route.path)] = Object.fromEntries(operations);
+    paths[toPathTemplate(route.path)] = Object.fromEntries(operations);
   }
   return {
     openapi: "3.1.0",
@@ -52,16 +52,16 @@ export function openApi(
   };
 }
 
-export function methodsOf({ methods }: Route): Method[] {
+export function listMethods({ methods }: Route): Method[] {
   return Object.keys(methods) as Method[];
 }
 
-/** `/label/{name}/values` of `/label/:name/values`. */
-export function templateOf(path: string): string {
+/** Converts `/label/:name/values` to `/label/{name}/values`. */
+export function toPathTemplate(path: string): string {
   return path.replace(/:(\w+)(\{[^}]*\})?/g, "{$1}");
 }
 
-function operation(route: Route, method: Method): Tree {
+function buildOperation(route: Route, method: Method): JsonObject {
   const {
     path,
     summary,
@@ -69,12 +69,12 @@ function operation(route: Route, method: Method): Tree {
     tenants,
     parameters = [],
     body,
-    answers,
+    responses,
     ours,
     deprecated,
     urlOnly,
   } = route;
-  const inPath = [...templateOf(path).matchAll(/\{(\w+)\}/g)].map(([, name]) => name!);
+  const inPath = [...toPathTemplate(path).matchAll(/\{(\w+)\}/g)].map(([, name]) => name!);
   const takesForm = method === "POST" && body === undefined && urlOnly === undefined;
   const isForm = takesForm && parameters.length > inPath.length;
   const rest = parameters.filter(({ name }) => !inPath.includes(name));
@@ -82,7 +82,7 @@ function operation(route: Route, method: Method): Tree {
   const listed: Json[] = [
     ...(tenants === "none" ? [] : [{ $ref: header }]),
     ...inPath.map((name) => inPathParameter(name, parameters)),
-    // A form may have all of them, so none of the URL is required any more.
+    // A form body can supply any parameter, so none is required in the URL.
     ...rest.map((parameter) => queryParameter(parameter, isForm)),
   ];
   return {
@@ -93,18 +93,21 @@ function operation(route: Route, method: Method): Tree {
     ...(ours === undefined ? {} : { "x-lokits": true }),
     ...(listed.length === 0 ? {} : { parameters: listed }),
     ...requestBody(isForm ? rest : [], method === "GET" ? undefined : body),
-    responses: responses(answers, tenants, accessOf(route, method)),
+    responses: buildResponses(responses, tenants, requiredAccess(route, method)),
   };
 }
 
-function requestBody(form: readonly ParameterDoc[], body: RouteDoc["body"]): Tree {
+function requestBody(form: readonly ParameterDoc[], body: RouteDoc["body"]): JsonObject {
   if (body !== undefined) {
     const content = Object.fromEntries(body.types.map((type) => [type, {}]));
     return { requestBody: { description: body.text, required: true, content } };
   }
   if (form.length === 0) return {};
   const properties = Object.fromEntries(
-    form.map((each) => [each.name, { ...schemaOf(each), description: textOf(each) }]),
+    form.map((parameter) => [
+      parameter.name,
+      { ...buildSchema(parameter), description: describeParameter(parameter) },
+    ]),
   );
   const schema = { type: "object", properties };
   return {
@@ -115,76 +118,82 @@ function requestBody(form: readonly ParameterDoc[], body: RouteDoc["body"]): Tre
   };
 }
 
-function responses(
-  answers: RouteDoc["answers"],
+function buildResponses(
+  responses: RouteDoc["responses"],
   tenants: RouteDoc["tenants"],
   access: RouteAccess,
-): Tree {
+): JsonObject {
   const all: Record<string, Json> = {};
-  for (const [status, answer] of Object.entries(answers)) all[status] = response(answer);
+  for (const [status, doc] of Object.entries(responses)) all[status] = buildResponse(doc);
   if (tenants !== "none") {
-    all["401"] ??= response({ text: "No tenant is named.", type: "text/plain" });
-    all["400"] ??= response({ text: "The tenant or a parameter is none.", type: "text/plain" });
+    all["401"] ??= buildResponse({ text: "No tenant is named.", type: "text/plain" });
+    all["400"] ??= buildResponse({
+      text: "The tenant or a parameter is none.",
+      type: "text/plain",
+    });
   }
   if (access === "operate") {
     const text = "Asked from another machine, and `server.admin_routes` does not open the route.";
-    all["403"] ??= response({ text, type: "text/plain" });
+    all["403"] ??= buildResponse({ text, type: "text/plain" });
   }
   return all;
 }
 
-function response({ text, type, example }: AnswerDoc): Tree {
+function buildResponse({ text, type, example }: ResponseDoc): JsonObject {
   if (type === undefined) return { description: text };
-  const shown = example === undefined ? {} : { example: exampleOf(type, example) };
+  const shown = example === undefined ? {} : { example: parseExample(type, example) };
   return { description: text, content: { [type]: shown } };
 }
 
-function exampleOf(type: string, example: string): Json {
+function parseExample(type: string, example: string): Json {
   return type.includes("json") && !type.includes("ndjson")
     ? (JSON.parse(example) as Json)
     : example;
 }
 
-function tenantParameter(description: string): Tree {
+function tenantParameter(description: string): JsonObject {
   return { name: TENANT_HEADER, in: "header", description, schema: { type: "string" } };
 }
 
-function inPathParameter(name: string, parameters: readonly ParameterDoc[]): Tree {
-  const doc = parameters.find((each) => each.name === name);
+function inPathParameter(name: string, parameters: readonly ParameterDoc[]): JsonObject {
+  const doc = parameters.find((parameter) => parameter.name === name);
   const description = doc?.text ?? "";
   return { name, in: "path", required: true, description, schema: { type: "string" } };
 }
 
-function queryParameter(parameter: ParameterDoc, isForm: boolean): Tree {
+function queryParameter(parameter: ParameterDoc, isForm: boolean): JsonObject {
   const { name, required } = parameter;
   return {
     name,
     in: "query",
-    description: textOf(parameter),
-    schema: schemaOf(parameter),
+    description: describeParameter(parameter),
+    schema: buildSchema(parameter),
     ...(required === undefined || isForm ? {} : { required: true }),
   };
 }
 
-function schemaOf(parameter: ParameterDoc): Tree {
-  const initial = defaultOf(parameter);
+function buildSchema(parameter: ParameterDoc): JsonObject {
+  const initial = literalDefault(parameter);
   return {
     ...SCHEMAS[parameter.type],
     ...(initial === undefined ? {} : { default: initial }),
-    ...(parameter.among === undefined ? {} : { enum: parameter.among }),
+    ...(parameter.allowedValues === undefined ? {} : { enum: parameter.allowedValues }),
   };
 }
 
-/** What a client could as well send. Words such as "every stream" are none, and go into the text. */
-function defaultOf({ type, otherwise, among }: ParameterDoc): Json | undefined {
-  if (otherwise === undefined) return undefined;
-  if (type === "integer") return Number(otherwise);
-  if (type === "boolean") return otherwise === "true";
-  return among?.includes(otherwise) ? otherwise : undefined;
+/**
+ * Returns the default if it is a literal value. Prose such as "every stream" goes into the
+ * description.
+ */
+function literalDefault({ type, defaultValue, allowedValues }: ParameterDoc): Json | undefined {
+  if (defaultValue === undefined) return undefined;
+  if (type === "integer") return Number(defaultValue);
+  if (type === "boolean") return defaultValue === "true";
+  return allowedValues?.includes(defaultValue) ? defaultValue : undefined;
 }
 
-function textOf(parameter: ParameterDoc): string {
-  const { text, otherwise } = parameter;
-  if (otherwise === undefined || defaultOf(parameter) !== undefined) return text;
-  return `${text} Without it: ${otherwise}.`;
+function describeParameter(parameter: ParameterDoc): string {
+  const { text, defaultValue } = parameter;
+  if (defaultValue === undefined || literalDefault(parameter) !== undefined) return text;
+  return `${text} Without it: ${defaultValue}.`;
 }

@@ -1,4 +1,6 @@
-/** Moments, durations and integers as Loki reads them in a parameter, with Go's words for what is none. */
+/**
+ * Parses timestamps, durations and integers in parameters as Loki does, with Go's error messages.
+ */
 import { parsePromDuration } from "../../lib/go/duration.ts";
 import { parseGoFloat } from "../../lib/go/float.ts";
 import { quote } from "../../lib/go/quote.ts";
@@ -7,7 +9,10 @@ import { BadRequest } from "../../model/errors.ts";
 import { NS_PER_MS, NS_PER_SECOND } from "../../model/time.ts";
 
 const INT64_MAX = 2n ** 63n - 1n;
-/** A moment: seconds with a fraction, whole seconds or nanoseconds by their length, or RFC 3339. Undefined for "". */
+/**
+ * Parses fractional seconds, whole seconds (up to 10 characters), nanoseconds or RFC 3339. Returns
+ * undefined for "".
+ */
 export function parseTime(text: string): bigint | undefined {
   if (text === "") return undefined;
   if (text.includes(".")) {
@@ -23,7 +28,7 @@ export function parseTime(text: string): bigint | undefined {
   return moment;
 }
 
-/** The fraction of float seconds counts in milliseconds. */
+/** The fraction is rounded to milliseconds. */
 function fromSeconds(seconds: number): bigint {
   if (!Number.isFinite(seconds)) return seconds > 0 ? INT64_MAX : -INT64_MAX;
   const whole = Math.trunc(seconds);
@@ -38,7 +43,7 @@ function clamp(value: bigint): bigint {
 }
 
 /** Nanoseconds of float seconds or of a Prometheus duration. Undefined for "". */
-export function secondsOrDuration(text: string): bigint | undefined {
+export function parseSecondsOrDuration(text: string): bigint | undefined {
   if (text === "") return undefined;
   const seconds = parseGoFloat(text);
   if (seconds !== undefined) {
@@ -54,13 +59,13 @@ export function secondsOrDuration(text: string): bigint | undefined {
 }
 
 /** Go's strconv of base 10, up to 64 bits. */
-export function parseInteger(text: string, go: "Atoi" | "ParseInt"): bigint {
+export function parseInteger(text: string, goFunction: "Atoi" | "ParseInt"): bigint {
   if (!/^[+-]?\d+$/.test(text)) {
-    throw new BadRequest(`strconv.${go}: parsing ${quote(text)}: invalid syntax`);
+    throw new BadRequest(`strconv.${goFunction}: parsing ${quote(text)}: invalid syntax`);
   }
   const value = BigInt(text.replace("+", ""));
   if (value > INT64_MAX || value < -INT64_MAX - 1n) {
-    throw new BadRequest(`strconv.${go}: parsing ${quote(text)}: value out of range`);
+    throw new BadRequest(`strconv.${goFunction}: parsing ${quote(text)}: value out of range`);
   }
   return value;
 }

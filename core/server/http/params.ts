@@ -1,6 +1,6 @@
 /**
- * Loki's parameters: their forms, defaults and the words that refuse them.
- * Times become Unix nanoseconds within 64 bits.
+ * Parses query parameters with Loki's formats, defaults and error messages. Times become 64-bit
+ * Unix nanoseconds.
  */
 
 import { parsePromDuration } from "../../lib/go/duration.ts";
@@ -14,7 +14,7 @@ import type {
   RangeRequest,
 } from "../../ports/query-service.ts";
 import type { Form } from "./form.ts";
-import { parseInteger, parseTime, secondsOrDuration } from "./param-values.ts";
+import { parseInteger, parseSecondsOrDuration, parseTime } from "./param-values.ts";
 
 const HOUR = 3600n * NS_PER_SECOND;
 const LIMIT_DEFAULT = 100;
@@ -28,24 +28,28 @@ export interface Bounds {
 }
 
 /** Checks in Loki's order: bounds, their order, limit, direction, step, points, interval. */
-export function rangeRequest(form: Form, now: bigint): RangeRequest {
-  return { ...rangeWith(form, { now, limitOf: parseLimit }), ...lineOptions(form) };
+export function parseRangeRequest(form: Form, now: bigint): RangeRequest {
+  return { ...parseRangeFields(form, { now, readLimit: parseLimit }), ...parseLineOptions(form) };
 }
 
-/** The same time from one step to another, so that who asks again a moment later asks for the same moments. */
-export function onSteps({ start, end, stepMs }: RangeRequest): Pick<RangeRequest, "start" | "end"> {
+/** Rounds both bounds down to the step, so that a repeated query uses the same timestamps. */
+export function alignToStep({
+  start,
+  end,
+  stepMs,
+}: RangeRequest): Pick<RangeRequest, "start" | "end"> {
   const step = BigInt(stepMs) * NS_PER_MS;
   return { start: start - (start % step), end: end - (end % step) };
 }
 
-/** Lines as a stream: with a limit of 0 all of them, and with their neighbours when asked. */
-export function linesRequest(form: Form, now: bigint): LinesRequest {
-  const limitOf = (text: string) => (text === "0" ? Number.POSITIVE_INFINITY : parseLimit(text));
-  return { ...rangeWith(form, { now, limitOf }), ...lineOptions(form) };
+/** Parses a streaming request, in which a limit of 0 means all lines. */
+export function parseLinesRequest(form: Form, now: bigint): LinesRequest {
+  const readLimit = (text: string) => (text === "0" ? Number.POSITIVE_INFINITY : parseLimit(text));
+  return { ...parseRangeFields(form, { now, readLimit }), ...parseLineOptions(form) };
 }
 
 /** Parameters that Loki does not have. Without them, a response is like Loki's. */
-function lineOptions(form: Form): Pick<RangeRequest, "cursor" | "around"> {
+function parseLineOptions(form: Form): Pick<RangeRequest, "cursor" | "around"> {
   const cursor = form.get("cursor");
   const before = form.get("before");
   const after = form.get("after");
@@ -56,27 +60,29 @@ function lineOptions(form: Form): Pick<RangeRequest, "cursor" | "around"> {
 }
 
 /** `before` and `after`: lines around a line. */
-export function parseAround(form: Form, missing = 0): ContextSize {
+export function parseAround(form: Form, defaultCount = 0): ContextSize {
   const count = (name: string) => {
     const text = form.get(name);
-    return text === "" ? missing : Number(named(name, () => parseInteger(text, "Atoi")));
+    return text === ""
+      ? defaultCount
+      : Number(withParameterName(name, () => parseInteger(text, "Atoi")));
   };
   return { before: count("before"), after: count("after") };
 }
 
-/** A line's moment: as answers have it, nanoseconds, or as any other time. */
-export function parseMoment(text: string): bigint {
-  const time = named("time", () => parseTime(text));
+/** Parses the required `time` of a line, in nanoseconds or any other time format. */
+export function parseLineTimestamp(text: string): bigint {
+  const time = withParameterName("time", () => parseTime(text));
   if (time === undefined) throw new BadRequest("time is missing, want the nanoseconds of a line");
   return time;
 }
 
-function rangeWith(
+function parseRangeFields(
   form: Form,
-  { now, limitOf }: { now: bigint; limitOf: (text: string) => number },
+  { now, readLimit }: { now: bigint; readLimit: (text: string) => number },
 ): RangeRequest {
-  const { start, end } = bounds(form, now);
-  const limit = limitOf(form.get("limit"));
+  const { start, end } = parseBounds(form, now);
+  const limit = readLimit(form.get("limit"));
   const direction = parseDirection(form.get("direction"));
   const step = parseStep(form, { start, end });
   if ((end - start) / step > POINTS_MAX) {
@@ -84,7 +90,7 @@ function rangeWith(
       "exceeded maximum resolution of 11,000 points per time series. Try increasing the value of the step parameter",
     );
   }
-  const interval = secondsOrDuration(form.get("interval")) ?? 0n;
+  const interval = parseSecondsOrDuration(form.get("interval")) ?? 0n;
   if (interval < 0n) throw new BadRequest("interval must be >= 0");
   const stepMs = Number(step / NS_PER_MS);
   // Loki divides by zero here and answers 500.
@@ -101,31 +107,31 @@ function rangeWith(
   };
 }
 
-export function instantRequest(form: Form, now: bigint): InstantRequest {
+export function parseInstantRequest(form: Form, now: bigint): InstantRequest {
   const limit = parseLimit(form.get("limit"));
   const time = parseTime(form.get("time")) ?? now;
   const direction = parseDirection(form.get("direction"));
   return { kind: "instant", query: form.get("query"), time, limit, direction };
 }
 
-/** `start` and `end`, which may be one moment. */
-export function bounds(form: Form, now: bigint): Bounds {
-  const bounds = boundsInAnyOrder(form, now);
-  if (bounds.end >= bounds.start) return bounds;
+/** Parses `start` and `end`, which may be equal. */
+export function parseBounds(form: Form, now: bigint): Bounds {
+  const range = parseUnorderedBounds(form, now);
+  if (range.end >= range.start) return range;
   throw new BadRequest("end timestamp must not be before or equal to start time");
 }
 
-/** Without a `start` it is `since` before the end, or before now when that is earlier. */
-export function boundsInAnyOrder(form: Form, now: bigint): Bounds {
-  const since = named("since", () => parseSince(form.get("since")));
-  const end = named("end", () => parseTime(form.get("end"))) ?? now;
-  const start = named("start", () => parseTime(form.get("start")));
+/** `start` defaults to `since` before the earlier of `end` and now. */
+export function parseUnorderedBounds(form: Form, now: bigint): Bounds {
+  const since = withParameterName("since", () => parseSince(form.get("since")));
+  const end = withParameterName("end", () => parseTime(form.get("end"))) ?? now;
+  const start = withParameterName("start", () => parseTime(form.get("start")));
   return { start: start ?? (end < now ? end : now) - since, end };
 }
 
 /** Whole nanoseconds, at least 1. By default a number of seconds that gives some 250 points. */
 export function parseStep(form: Form, { start, end }: Bounds): bigint {
-  const step = secondsOrDuration(form.get("step"));
+  const step = parseSecondsOrDuration(form.get("step"));
   if (step === undefined) {
     const seconds = Math.floor(Number(end - start) / 1e9 / POINTS_WANTED);
     return BigInt(Math.max(seconds, 1)) * NS_PER_SECOND;
@@ -175,8 +181,8 @@ function stepNotPositive(): BadRequest {
   );
 }
 
-/** Says which parameter it was. */
-function named<T>(name: string, parse: () => T): T {
+/** Adds the parameter's name to a parse error. */
+function withParameterName<T>(name: string, parse: () => T): T {
   try {
     return parse();
   } catch (error) {

@@ -1,7 +1,7 @@
-/** What is logged of a query, through a whole server in memory. */
+/** Tests the query log and its metrics against an in-memory server. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Served } from "../../../fixtures/http/served.ts";
+import { InMemoryServer } from "../../../fixtures/http/in-memory-server.ts";
 import type { Journal } from "../../ports/logger.ts";
 import { Metrics } from "../telemetry/metrics.ts";
 import { withTags } from "./query-log.ts";
@@ -16,12 +16,12 @@ async function given() {
       if (message === "query") logged.push({ level, ...fields });
     },
   };
-  const served = await new Served({ own: { journal, metrics } }).start();
+  const served = await new InMemoryServer({ own: { journal, metrics } }).start();
   await served.push({ app: "x" }, [
     [1, "one"],
     [2, "two"],
   ]);
-  const asked = async (
+  const runQuery = async (
     path: string,
     params: Record<string, string>,
     tags?: string,
@@ -32,12 +32,16 @@ async function given() {
     await (await served.get(path, params, headers)).text();
     return logged.pop() ?? {};
   };
-  return { asked, metrics };
+  return { runQuery, metrics };
 }
 
 test("a query is one line with Loki's keys", async () => {
-  const { asked } = await given();
-  const line = await asked("query_range", { query: '{app="x"}', step: "15s" }, "Source=logvolhist");
+  const { runQuery } = await given();
+  const line = await runQuery(
+    "query_range",
+    { query: '{app="x"}', step: "15s" },
+    "Source=logvolhist",
+  );
   assert.deepEqual(
     { ...line, query_hash: 0 },
     {
@@ -79,27 +83,35 @@ test("a query is one line with Loki's keys", async () => {
   );
 });
 
-test("a query that is part of a trace names it; what is no trace is not told", async () => {
-  const { asked } = await given();
-  const traceOf = async (header: string) =>
-    (await asked("query_range", { query: '{app="x"}' }, undefined, header))["traceID"];
+test("a valid traceparent is logged as traceID and an invalid one is ignored", async () => {
+  const { runQuery } = await given();
+  const loggedTraceId = async (header: string) =>
+    (await runQuery("query_range", { query: '{app="x"}' }, undefined, header))["traceID"];
   const id = "0af7651916cd43dd8448eb211c80319c";
-  assert.equal(await traceOf(`00-${id}-b7ad6b7169203331-01`), id);
+  assert.equal(await loggedTraceId(`00-${id}-b7ad6b7169203331-01`), id);
   for (const wrong of ["", id, `00-${"0".repeat(32)}-b7ad6b7169203331-01`, `00-${id}x-b7-01`]) {
-    assert.equal(await traceOf(wrong), undefined, wrong);
+    assert.equal(await loggedTraceId(wrong), undefined, wrong);
   }
 });
 
-test("kinds of queries and how they end", async () => {
-  const { asked, metrics } = await given();
-  const of = async (path: string, query: string) => {
-    const { query_type: type, range_type: range, status } = await asked(path, { query });
+test("the query type, range type and status are logged", async () => {
+  const { runQuery, metrics } = await given();
+  const loggedOutcome = async (path: string, query: string) => {
+    const { query_type: type, range_type: range, status } = await runQuery(path, { query });
     return [type, range, status];
   };
-  assert.deepEqual(await of("query_range", '{app="x"} |= "o"'), ["filter", "range", 200]);
-  assert.deepEqual(await of("query", 'count_over_time({app="x"}[1m])'), ["metric", "instant", 200]);
-  // What behind the frontend is refused has been a query; what does not parse has not.
-  assert.deepEqual(await of("query_range", '{app="x"} | label_format'), [
+  assert.deepEqual(await loggedOutcome("query_range", '{app="x"} |= "o"'), [
+    "filter",
+    "range",
+    200,
+  ]);
+  assert.deepEqual(await loggedOutcome("query", 'count_over_time({app="x"}[1m])'), [
+    "metric",
+    "instant",
+    200,
+  ]);
+  // A query that fails to parse is not logged.
+  assert.deepEqual(await loggedOutcome("query_range", '{app="x"} | label_format'), [
     undefined,
     undefined,
     undefined,
@@ -112,7 +124,7 @@ test("kinds of queries and how they end", async () => {
   );
 });
 
-test("tags become fields and hide none", () => {
+test("tags become log fields without overwriting existing ones", () => {
   const fields = { query: "q" };
   const given = (header: string | null, want: Fields) =>
     assert.deepEqual(withTags(fields, header), { query: "q", ...want });

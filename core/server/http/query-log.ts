@@ -1,6 +1,6 @@
 /**
- * One line of log a query, with what it asked, what it took and who says they asked (`X-Query-Tags`):
- * the line that Loki's operators search for as `metrics.go`, with its keys. And the same in metrics.
+ * Logs one line per query with its parameters, statistics and `X-Query-Tags`, and records the query
+ * metrics. The keys match Loki's `metrics.go` line.
  */
 import { printByteSize } from "../../lib/go/byte-size.ts";
 import { printGoDuration } from "../../lib/go/duration.ts";
@@ -17,50 +17,52 @@ import type {
   QueryService,
 } from "../../ports/query-service.ts";
 import { hashOf } from "../../query/engine/limits/admission.ts";
-import { entriesOf } from "./encode-json.ts";
-import { answerOf, causeOf } from "./errors.ts";
+import { countResultEntries } from "./encode-json.ts";
+import { toHttpError, unwrapDownstreamError } from "./errors.ts";
 
-/** Seconds from which a query is called slow. */
+/** Queries that take at least this long are logged with `latency=slow`. */
 const SLOW_MS = 10_000;
-/** Characters of a query that the log has room for. */
+/** Logged queries are truncated to this many characters. */
 const QUERY_MAX = 8192;
 const TAGS_MAX = 16;
 const TAG_CHARS_MAX = 256;
 
-export interface QueryLogParts {
+export interface QueryLogDeps {
   readonly clock: Clock;
   readonly journal: Journal;
   readonly meter: Meter;
-  /** Queries that take longer have a line of their own, with their plan; 0 for none, less for all. */
+  /**
+   * Slower queries get an extra line with their plan. 0 disables it, and a negative value logs all.
+   */
   readonly slowMs?: number;
   readonly explain?: QueryService["explain"];
 }
 
-export interface AboutQuery {
+export interface QueryInfo {
   readonly http: Request;
   readonly tenants: readonly Tenant[];
   readonly request: QueryRequest;
   readonly kind: QueryKind;
 }
 
-/** Runs a query and tells of it, however it ends. */
-export type QueryLog = (about: AboutQuery, run: () => Promise<QueryOutput>) => Promise<QueryOutput>;
+/** Runs a query and logs it, whether it succeeds or fails. */
+export type QueryLog = (info: QueryInfo, run: () => Promise<QueryOutput>) => Promise<QueryOutput>;
 
-export function makeQueryLog(parts: QueryLogParts): QueryLog {
-  const { clock, journal, meter, slowMs = 0 } = parts;
+export function createQueryLog(deps: QueryLogDeps): QueryLog {
+  const { clock, journal, meter, slowMs = 0 } = deps;
   let running = 0;
   const count = (change: number) => {
     running += change;
-    // The names of Loki's frontend, of its querier, and of the frontend of 3.x: here they are one.
+    // Loki's frontend (2.x and 3.x) and querier have separate gauges, which are equal here.
     meter.gauge("cortex_query_frontend_queries_in_progress", running);
     meter.gauge("loki_query_frontend_queries_in_progress", running);
     meter.gauge("loki_querier_worker_inflight_queries", running);
   };
-  return async (about, run) => {
-    const { http, tenants, request, kind: type } = about;
+  return async (info, run) => {
+    const { http, tenants, request, kind: type } = info;
     const startMs = clock.ticksMs();
     count(1);
-    const tell = (status: number, answer?: QueryOutput) => {
+    const record = (status: number, answer?: QueryOutput) => {
       const tookMs = clock.ticksMs() - startMs;
       const fields = {
         caller: "metrics.go",
@@ -68,32 +70,32 @@ export function makeQueryLog(parts: QueryLogParts): QueryLog {
         org_id: tenants.join("|"),
         ...traceField(http.headers.get("traceparent")),
         latency: tookMs >= SLOW_MS ? "slow" : "fast",
-        ...askedFields(request, clock.now()),
+        ...requestFields(request, clock.now()),
         query_type: type,
-        duration: duration(tookMs),
+        duration: formatMs(tookMs),
         status,
-        ...answerFields(answer, tookMs),
+        ...responseFields(answer, tookMs),
       };
       journal.log("info", "query", withTags(fields, http.headers.get("x-query-tags")));
-      if (slowMs !== 0 && tookMs > slowMs) void tellSlow(about, tookMs, parts);
+      if (slowMs !== 0 && tookMs > slowMs) void logSlowQuery(info, tookMs, deps);
       const range = request.kind;
       meter.observe("logql_query_duration_seconds", tookMs / 1000, { query_type: type });
       const labels = { type, range, status_code: String(status) };
       meter.observe("loki_logql_querystats_latency_seconds", tookMs / 1000, labels);
       const method = range === "range" ? "query_range" : "query";
-      const asked = { method, status_code: String(status) };
-      meter.observe("cortex_frontend_query_range_duration_seconds", tookMs / 1000, asked);
+      const requestLabels = { method, status_code: String(status) };
+      meter.observe("cortex_frontend_query_range_duration_seconds", tookMs / 1000, requestLabels);
       // One process runs a query whole, and once.
       meter.observe("loki_query_frontend_partitions", 1);
       meter.observe("cortex_query_frontend_retries", 0);
-      if (answer !== undefined) meterScan(meter, answer, { tookMs, labels });
+      if (answer !== undefined) recordScanMetrics(meter, answer, { tookMs, labels });
     };
     try {
       const answer = await run();
-      tell(200, answer);
+      record(200, answer);
       return answer;
     } catch (error) {
-      tell(answerOf(causeOf(error)).status);
+      record(toHttpError(unwrapDownstreamError(error)).status);
       throw error;
     } finally {
       count(-1);
@@ -101,11 +103,11 @@ export function makeQueryLog(parts: QueryLogParts): QueryLog {
   };
 }
 
-/** As Loki's frontend tells of it, and what the query would read. */
-async function tellSlow(
-  { http, tenants, request }: AboutQuery,
+/** Logs a slow query as Loki's frontend does, and adds its plan. */
+async function logSlowQuery(
+  { http, tenants, request }: QueryInfo,
   tookMs: number,
-  { journal, explain }: QueryLogParts,
+  { journal, explain }: QueryLogDeps,
 ): Promise<void> {
   const { pathname, host, searchParams } = new URL(http.url);
   const params = [...searchParams].map(([name, value]) => [`param_${name}`, value] as const);
@@ -115,7 +117,7 @@ async function tellSlow(
     method: http.method,
     host,
     path: pathname,
-    time_taken: duration(tookMs),
+    time_taken: formatMs(tookMs),
     org_id: tenants.join("|"),
     ...Object.fromEntries(params),
     param_query: request.query.slice(0, QUERY_MAX),
@@ -123,16 +125,16 @@ async function tellSlow(
   });
 }
 
-/** How long a plan may take that only the log is for. */
+/** The timeout for explaining a slow query. */
 const PLAN_MS = 5000;
 
-/** The trace that a query is part of, as W3C's header names it: Grafana goes from the one to the other. */
+/** Extracts the trace id from the W3C header, so that Grafana can link the line to its trace. */
 function traceField(traceparent: string | null): Record<string, unknown> {
   const [, traceID] = /^[\da-f]{2}-([\da-f]{32})-[\da-f]{16}-/.exec(traceparent ?? "") ?? [];
   return traceID === undefined || /^0+$/.test(traceID) ? {} : { traceID };
 }
 
-function meterScan(
+function recordScanMetrics(
   meter: Meter,
   { stats: { scan } }: QueryOutput,
   { tookMs, labels }: { tookMs: number; labels: Readonly<Record<string, string>> },
@@ -148,7 +150,7 @@ function meterScan(
   meter.count(`${name}_ingester_sent_lines_total`, scan.headLines);
 }
 
-function askedFields(request: QueryRequest, now: bigint): Record<string, unknown> {
+function requestFields(request: QueryRequest, now: bigint): Record<string, unknown> {
   const { query, limit } = request;
   const isRange = request.kind === "range";
   const [start, end] = isRange ? [request.start, request.end] : [request.time, request.time];
@@ -164,23 +166,23 @@ function askedFields(request: QueryRequest, now: bigint): Record<string, unknown
   };
 }
 
-function answerFields(answer: QueryOutput | undefined, tookMs: number): Record<string, unknown> {
+function responseFields(answer: QueryOutput | undefined, tookMs: number): Record<string, unknown> {
   if (answer === undefined) return {};
   const { scan, queueMs, splits, shards } = answer.stats;
   const bytes = scan.headBytes + scan.decompressedBytes;
   const lines = scan.headLines + scan.decompressedLines;
   const perSecond = (total: number) => (tookMs > 0 ? Math.trunc((total * 1000) / tookMs) : 0);
   return {
-    returned_lines: linesOf(answer.result),
+    returned_lines: countLines(answer.result),
     throughput: printByteSize(perSecond(bytes)),
     total_bytes: printByteSize(bytes),
     total_bytes_structured_metadata: printByteSize(scan.decompressedMetadataBytes),
     lines_per_second: perSecond(lines),
     total_lines: lines,
     post_filter_lines: scan.postFilterLines,
-    total_entries: entriesOf(answer.result),
-    store_chunks_download_time: duration(scan.chunksDownloadMs),
-    queue_time: duration(queueMs),
+    total_entries: countResultEntries(answer.result),
+    store_chunks_download_time: formatMs(scan.chunksDownloadMs),
+    queue_time: formatMs(queueMs),
     splits,
     shards,
     chunk_refs: scan.chunksRef,
@@ -191,8 +193,8 @@ function answerFields(answer: QueryOutput | undefined, tookMs: number): Record<s
   };
 }
 
-function linesOf(result: QueryResult): number {
-  return result.kind === "streams" ? entriesOf(result) : 0;
+function countLines(result: QueryResult): number {
+  return result.kind === "streams" ? countResultEntries(result) : 0;
 }
 
 /** `Source=logvolhist,Feature=beta` as `source=logvolhist feature=beta`. A tag never hides a field. */
@@ -201,18 +203,18 @@ export function withTags(
   header: string | null,
 ): Readonly<Record<string, unknown>> {
   const all: Record<string, unknown> = { ...fields };
-  const taken = new Set([...Object.keys(fields), "level", "ts", "msg", "__proto__"]);
+  const reserved = new Set([...Object.keys(fields), "level", "ts", "msg", "__proto__"]);
   for (const tag of (header ?? "").split(",").slice(0, TAGS_MAX)) {
-    const cut = tag.indexOf("=");
-    if (cut <= 0) continue;
-    const name = tag.slice(0, cut).trim().toLowerCase().replace(/\W/g, "_");
-    if (name === "" || taken.has(name)) continue;
-    all[name] = tag.slice(cut + 1, cut + 1 + TAG_CHARS_MAX).trim();
-    taken.add(name);
+    const separator = tag.indexOf("=");
+    if (separator <= 0) continue;
+    const name = tag.slice(0, separator).trim().toLowerCase().replace(/\W/g, "_");
+    if (name === "" || reserved.has(name)) continue;
+    all[name] = tag.slice(separator + 1, separator + 1 + TAG_CHARS_MAX).trim();
+    reserved.add(name);
   }
   return all;
 }
 
-function duration(ms: number): string {
+function formatMs(ms: number): string {
   return printGoDuration(BigInt(Math.round(ms * 1e6)));
 }

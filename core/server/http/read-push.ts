@@ -1,36 +1,36 @@
-/** The body of a push as it comes over HTTP: within its size, its time, and what all pushes may hold. */
+/** Reads a push body within the size, time and in-flight limits. */
 import type { PushBody } from "../../ingest/codec/body.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { readInTime } from "./form.ts";
-import type { PushGate } from "./push-gate.ts";
+import { readBodyWithTimeout } from "./form.ts";
+import type { InflightPushLimiter } from "./inflight-push-limiter.ts";
 import type { HttpSettings } from "./services.ts";
 
-export interface PushDoor<Settings = HttpSettings> {
-  readonly gate: PushGate;
+export interface PushBodyDeps<Settings = HttpSettings> {
+  readonly gate: InflightPushLimiter;
   readonly clock: Clock;
   readonly settings: Pick<HttpSettings, "pushBytesMax" | "readTimeoutMs"> & Settings;
 }
 
-/** Reads a push and runs `store` with it; the push counts as under way until that is done. */
-export async function withPush<T>(
+/** Reads the body and passes it to `store`. The push is in flight until `store` finishes. */
+export async function withPushBody<T>(
   request: Request,
-  { gate, clock, settings }: PushDoor<unknown>,
+  { gate, clock, settings }: PushBodyDeps<unknown>,
   store: (body: PushBody) => Promise<T>,
 ): Promise<T> {
-  const pass = gate.enter();
+  const permit = gate.acquire();
   try {
-    const bytes = await readInTime(request, settings.pushBytesMax, {
+    const bytes = await readBodyWithTimeout(request, settings.pushBytesMax, {
       clock,
       ms: settings.readTimeoutMs,
-      hold: pass.hold,
+      hold: permit.hold,
     });
     return await store({
       bytes,
       contentType: request.headers.get("content-type") ?? "",
       contentEncoding: request.headers.get("content-encoding") ?? "",
-      hold: pass.hold,
+      hold: permit.hold,
     });
   } finally {
-    pass.leave();
+    permit.release();
   }
 }

@@ -1,4 +1,4 @@
-/** Responses of a text, of pieces, and of JSON in Loki's content types. */
+/** Builds text, JSON and chunked responses with Loki's content types. */
 import { utf8 } from "../../lib/bytes/text.ts";
 
 export type Headers = Readonly<Record<string, string>>;
@@ -11,7 +11,7 @@ export const JSON_TYPE = {
   handler: "application/json; charset=utf-8",
 } as const;
 
-/** A text whose length stands in the answer's head, so that nobody has to look at it again. */
+/** Sets `Content-Length`, so that later code can get the size without reading the body. */
 export function sizedResponse(
   text: string,
   { status = 200, headers }: { status?: number; headers: Headers },
@@ -32,13 +32,13 @@ export function jsonResponse(
   return sizedResponse(text, { status, headers: { "Content-Type": type, ...headers } });
 }
 
-/** A response of pieces. A short answer goes as one, with its length; a longer one as they are made. */
-export function pieceResponse(
+/** Sends a single piece with its length, and streams several pieces as they are produced. */
+export function chunkedResponse(
   pieces: Iterator<string>,
   type: string,
-  added: Headers = {},
+  extraHeaders: Headers = {},
 ): Response {
-  const headers = { "Content-Type": type, ...added };
+  const headers = { "Content-Type": type, ...extraHeaders };
   const first = pieces.next();
   if (first.done) return sizedResponse("", { headers });
   const second = pieces.next();

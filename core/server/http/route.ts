@@ -1,20 +1,20 @@
-/** A route: its path and handlers, who may ask, and what `/openapi.json` and the API reference tell of it. */
+/** Defines a route: its path, handlers, required access and API documentation. */
 import type { Access } from "../auth/grants.ts";
 
 export type Method = "GET" | "POST" | "PUT" | "DELETE";
 
-/** One request on its way to its handler. */
-export interface Call {
+/** The request context that a handler receives. */
+export interface RouteCall {
   readonly request: Request;
-  /** Parts of the path, decoded: `name` of `/label/:name/values`. */
+  /** Decoded path parameters, such as `name` in `/label/:name/values`. */
   readonly params: Readonly<Record<string, string>>;
   /** Aborted when the client goes away. */
   readonly signal: AbortSignal;
-  /** What the runtime gave beside the request. */
+  /** The runtime's second argument to `fetch`. */
   readonly env: unknown;
 }
 
-export type Handler = (call: Call) => Response | Promise<Response>;
+export type Handler = (call: RouteCall) => Response | Promise<Response>;
 
 export interface Route extends RouteDoc {
   readonly path: string;
@@ -24,26 +24,26 @@ export interface Route extends RouteDoc {
    * query frontend do not.
    */
   readonly newline: boolean;
-  /** GET does something here, so that HEAD is refused: whoever only looks changes nothing. */
-  readonly acts?: true;
+  /** GET has side effects on this route, so HEAD is rejected. */
+  readonly hasSideEffects?: true;
   /** A page that is shown whatever the method, as Loki's metrics are. */
   readonly anyMethod?: true;
   /** The path parameter that may contain an escaped slash. */
   readonly allowsSlashIn?: string;
 }
 
-/** What a route lets one do. */
+/** The permission that a route requires. */
 export type RouteAccess =
-  /** Of one or more tenants. */
+  /** A permission on the request's tenants. */
   | Access
-  /** Is the same for everybody and tells nothing of this server: needs no sign-in. */
+  /** Static content that reveals nothing about the server and needs no authentication. */
   | "open"
-  /** Shows how the process is. */
+  /** A status page. */
   | "page"
-  /** Changes or tells of the whole process. */
+  /** Changes or inspects the whole process. */
   | "operate";
 
-/** What a route says of itself. Whatever several say alike is in route-docs.ts. */
+/** The metadata of a route. Shared values are in route-docs.ts. */
 export interface RouteDoc {
   /** For all methods, or for GET and HEAD (`reading`) and for the others. */
   readonly access: RouteAccess | { readonly reading: RouteAccess; readonly changing: RouteAccess };
@@ -52,10 +52,10 @@ export interface RouteDoc {
   /** How many tenants may be named in the header; `none` where it is not looked at. */
   readonly tenants: "none" | "one" | "many";
   readonly parameters?: readonly ParameterDoc[];
-  /** What stands in the body, where it is no form of the parameters. */
+  /** Describes the request body, unless it is a form of the parameters. */
   readonly body?: { readonly types: readonly string[]; readonly text: string };
-  /** Answers by status, beside those of missing and wrong tenants. */
-  readonly answers: Readonly<Record<number, AnswerDoc>>;
+  /** Responses by status, other than those for a missing or invalid tenant. */
+  readonly responses: Readonly<Record<number, ResponseDoc>>;
   /** Parameters count in the URL only, whatever the method. */
   readonly urlOnly?: true;
   /** Not part of Loki. */
@@ -69,12 +69,12 @@ export interface ParameterDoc {
   readonly text: string;
   readonly type: "string" | "integer" | "boolean" | "list";
   readonly required?: true;
-  /** As a request without it is understood. */
-  readonly otherwise?: string;
-  readonly among?: readonly string[];
+  /** The default, as a literal or in prose. */
+  readonly defaultValue?: string;
+  readonly allowedValues?: readonly string[];
 }
 
-export interface AnswerDoc {
+export interface ResponseDoc {
   readonly text: string;
   /** Content type, without one there is no body. */
   readonly type?: string;
@@ -86,13 +86,13 @@ export function route(
   methods: readonly Method[],
   path: string,
   handler: Handler,
-  about: RouteDoc & Partial<Pick<Route, "newline" | "acts" | "anyMethod">>,
+  doc: RouteDoc & Partial<Pick<Route, "newline" | "hasSideEffects" | "anyMethod">>,
 ): Route {
   const entries = methods.map((method) => [method, handler]);
-  return { newline: true, ...about, path, methods: Object.fromEntries(entries) };
+  return { newline: true, ...doc, path, methods: Object.fromEntries(entries) };
 }
 
-export function accessOf({ access }: Pick<Route, "access">, method: string): RouteAccess {
+export function requiredAccess({ access }: Pick<Route, "access">, method: string): RouteAccess {
   if (typeof access === "string") return access;
   return method === "GET" || method === "HEAD" ? access.reading : access.changing;
 }

@@ -1,43 +1,43 @@
 /**
- * Routes as Loki has them: a path, its methods, a handler. What is no route is 404 with Go's text, a
- * method that a path does not have is 405 without one.
+ * Dispatches requests to routes. As in Loki, an unknown path gets 404 with Go's text, and an
+ * unsupported method an empty 405.
  */
 // The HTTP framework, which runs on every runtime: https://hono.dev.
 import { type Context, Hono } from "hono";
 import type { RequestObserver } from "../telemetry/request-observer.ts";
-import { urlOf } from "./address.ts";
-import { refuseCrossSite } from "./cross-site.ts";
-import { answerOf, causeOf, textResponse } from "./errors.ts";
-import { leavesBody } from "./form.ts";
-import type { Gate } from "./gate.ts";
-import { accessOf, type Handler, type Method, type Route } from "./route.ts";
-import { takeSocketHeaders } from "./socket-headers.ts";
+import type { AuthMiddleware } from "./auth-middleware.ts";
+import { rejectCrossSite } from "./cross-site.ts";
+import { textResponse, toHttpError, unwrapDownstreamError } from "./errors.ts";
+import { leavesBodyUnread } from "./form.ts";
+import { parseRequestUrl } from "./request-url.ts";
+import { type Handler, type Method, type Route, requiredAccess } from "./route.ts";
+import { applySubprotocolHeaders } from "./websocket-headers.ts";
 
 export interface MountOptions {
-  /** Stands before every path. */
+  /** Prepended to every path. */
   readonly prefix: string;
   readonly observer: RequestObserver;
-  /** Without one everybody may ask for everything. */
-  readonly gate?: Gate | undefined;
+  /** Without it, every request is allowed. */
+  readonly gate?: AuthMiddleware | undefined;
 }
 
-export function mount(routes: readonly Route[], options: MountOptions): Hono {
+export function mountRoutes(routes: readonly Route[], options: MountOptions): Hono {
   const { prefix, observer } = options;
-  const app = new Hono({ getPath: pathOf });
-  for (const each of routes) {
-    const label = routeLabel(each.path);
-    app.all(prefix + each.path, async (context) =>
-      sized(await serve(each, label, context, options), context, label),
+  const app = new Hono({ getPath: normalizeRequestPath });
+  for (const route of routes) {
+    const label = routeLabel(route.path);
+    app.all(prefix + route.path, async (context) =>
+      recordSize(await serve(route, label, context, options), context, label),
     );
   }
   app.notFound((context) => {
     const done = observer.begin(context.req.raw, "other");
     done(404);
-    return sized(notFound(), context, "other");
+    return recordSize(notFound(), context, "other");
   });
   return app;
 
-  function sized(response: Response, { req }: Context, route: string): Response {
+  function recordSize(response: Response, { req }: Context, route: string): Response {
     return observer.sized?.(response, { method: req.raw.method, route }) ?? response;
   }
 }
@@ -55,7 +55,7 @@ async function serve(
   const request = context.req.raw;
   const done = observer.begin(request, label);
   const params = context.req.param();
-  // An escaped slash parts a path, too, and there is no route with so many parts.
+  // An escaped slash also separates segments, so such a path matches no route.
   if (
     Object.entries(params).some(
       ([name, part]) => part.includes("/") && name !== route.allowsSlashIn,
@@ -64,17 +64,17 @@ async function serve(
     done(404);
     return notFound();
   }
-  const handler = handlerOf(route, request.method);
+  const handler = findHandler(route, request.method);
   if (handler === undefined) {
     done(405);
     return new Response(null, { status: 405 });
   }
   try {
     const { path } = route;
-    const access = accessOf(route, request.method);
-    if (request.headers.has("upgrade")) takeSocketHeaders(request);
+    const access = requiredAccess(route, request.method);
+    if (request.headers.has("upgrade")) applySubprotocolHeaders(request);
     const refusal =
-      refuseCrossSite(request, access) ??
+      rejectCrossSite(request, access) ??
       (await gate?.(request, { path, access, env: context.env }));
     if (refusal !== undefined) {
       done(refusal.status);
@@ -85,22 +85,25 @@ async function serve(
     done(response.status);
     return response;
   } catch (error) {
-    const { status, text, level, retryAfter } = answerOf(error);
-    done(status, { cause: causeOf(error), level });
-    // Whoever does not say who they are is stopped before the frontend.
+    const { status, text, level, retryAfter } = toHttpError(error);
+    done(status, { cause: unwrapDownstreamError(error), level });
+    // A 401 is raised before the frontend, so it always ends with a newline.
     const newline = route.newline || status === 401;
     const response = textResponse(status, newline && !text.endsWith("\n") ? `${text}\n` : text);
     if (retryAfter !== undefined) response.headers.set("Retry-After", `${retryAfter}`);
-    if (leavesBody(error)) response.headers.set("Connection", "close");
+    if (leavesBodyUnread(error)) response.headers.set("Connection", "close");
     return response;
   }
 }
 
-/** HEAD asks what GET would answer, without the body. */
-function handlerOf({ methods, acts, anyMethod }: Route, method: string): Handler | undefined {
+/** HEAD uses the GET handler, unless that has side effects. */
+function findHandler(
+  { methods, hasSideEffects, anyMethod }: Route,
+  method: string,
+): Handler | undefined {
   if (anyMethod === true) return methods.GET;
-  const name = method === "HEAD" && acts !== true ? "GET" : method;
-  // Any word may be a method, and an object knows more words than its own.
+  const name = method === "HEAD" && hasSideEffects !== true ? "GET" : method;
+  // The method is arbitrary client text, so inherited properties must not match.
   return Object.hasOwn(methods, name) ? methods[name as Method] : undefined;
 }
 
@@ -111,18 +114,20 @@ export function routeLabel(path: string): string {
 }
 
 const ESCAPED = /%[\da-f]{2}/gi;
-/** What means the same escaped or not (RFC 3986 §6.2.2.2); routes are made of nothing else. */
+/**
+ * Characters that mean the same when escaped (RFC 3986 §6.2.2.2). Route segments use only these.
+ */
 const UNRESERVED = /[\w.~-]/;
 
 /**
- * The path with letters as letters, as Go's mux sees them. Separators and signs of percent stay escaped:
- * a part of the path is decoded once, by whoever takes it apart. Slashes in a row are one: they come from an
- * address that ends in a slash, and Loki sends such clients on, which those that push do not follow.
+ * Decodes unreserved characters, as Go's mux does. Separators and percent signs stay escaped, so
+ * that path parameters are decoded exactly once. Repeated slashes, caused by a base URL with a
+ * trailing slash, are collapsed; Loki redirects instead, which push clients do not follow.
  */
-export function pathOf(request: Request): string {
-  const { pathname: asked } = urlOf(request);
-  const pathname = asked.includes("//") ? asked.replace(/\/{2,}/g, "/") : asked;
-  // Fast path: hardly anybody escapes what needs no escape.
+export function normalizeRequestPath(request: Request): string {
+  const { pathname: rawPath } = parseRequestUrl(request);
+  const pathname = rawPath.includes("//") ? rawPath.replace(/\/{2,}/g, "/") : rawPath;
+  // Most paths contain no escapes.
   if (!pathname.includes("%")) return pathname;
   return pathname.replace(ESCAPED, (escaped) => {
     const char = String.fromCharCode(Number.parseInt(escaped.slice(1), 16));

@@ -1,4 +1,4 @@
-/** What the routes of rules and alerts say of themselves. */
+/** API documentation of the rule and alert routes. */
 import type { RouteDoc } from "./route.ts";
 
 const READING = { group: "Rules", tenants: "one", access: "read" } as const;
@@ -28,21 +28,26 @@ export const RULE_DOCS = {
     ...READING,
     summary: "Active rules, with their health and alerts.",
     parameters: [
-      { name: "type", type: "string", text: "Only this kind of rule.", among: ["alert", "record"] },
+      {
+        name: "type",
+        type: "string",
+        text: "Only this kind of rule.",
+        allowedValues: ["alert", "record"],
+      },
       { name: "file[]", type: "list", text: "Only these namespaces." },
       { name: "rule_group[]", type: "list", text: "Only these groups." },
       { name: "rule_name[]", type: "list", text: "Only these rules." },
       { name: "exclude_alerts", type: "boolean", text: "Without the alerts." },
     ],
-    answers: STATE,
+    responses: STATE,
   },
-  alerts: { ...READING, summary: "Alerts that are pending or firing.", answers: STATE },
-  all: { ...READING, summary: "All rule groups, by namespace.", answers: GROUPS },
+  alerts: { ...READING, summary: "Alerts that are pending or firing.", responses: STATE },
+  all: { ...READING, summary: "All rule groups, by namespace.", responses: GROUPS },
   namespace: {
     ...CHANGING,
     summary: "The groups of a namespace. POST adds or replaces one, DELETE removes all.",
     body: { types: ["application/yaml"], text: "Of a POST: one rule group." },
-    answers: CHANGED,
+    responses: CHANGED,
   },
-  group: { ...CHANGING, summary: "One rule group. DELETE removes it.", answers: CHANGED },
+  group: { ...CHANGING, summary: "One rule group. DELETE removes it.", responses: CHANGED },
 } satisfies Record<string, RouteDoc>;

@@ -1,17 +1,17 @@
-/** Queries that are being answered are listed and can be ended; slow ones are told of. */
+/** Tests listing and cancelling running queries, and the slow query log. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { answer, testQuery, testServices } from "../../../fixtures/http/fakes.ts";
+import { fakeQueryResponse, testQuery, testServices } from "../../../fixtures/http/fakes.ts";
 import type { Journal } from "../../ports/logger.ts";
 import type { QueryService } from "../../ports/query-service.ts";
 import { SimClock } from "../../sim/clock.ts";
-import { makeApp } from "../routes/app.ts";
+import { createHttpApp } from "../routes/app.ts";
 import { DEFAULT_HTTP_SETTINGS } from "./services.ts";
 
 const LIST = "/lokits/api/v1/queries";
 const QUERY = "/loki/api/v1/query_range?query=%7Ba%3D%22b%22%7D";
 
-interface Listed {
+interface ListResponse {
   readonly data: readonly { readonly id: string; readonly [name: string]: unknown }[];
 }
 
@@ -23,20 +23,20 @@ function given(query: Partial<QueryService>, journal?: Journal) {
     ...(journal !== undefined && { journal }),
   });
   const settings = { ...DEFAULT_HTTP_SETTINGS, authEnabled: true, slowQueryMs: 1000 };
-  const app = makeApp(services, settings);
-  const asked = async (tenant: string, path: string, method = "GET") =>
+  const app = createHttpApp(services, settings);
+  const send = async (tenant: string, path: string, method = "GET") =>
     await app.request(
       new Request(`http://x${path}`, {
         method,
         headers: { "X-Scope-OrgID": tenant, "X-Query-Tags": "Source=test" },
       }),
     );
-  const listed = async (tenant: string) =>
-    ((await (await asked(tenant, LIST)).json()) as Listed).data;
-  return { clock, asked, listed };
+  const listQueries = async (tenant: string) =>
+    ((await (await send(tenant, LIST)).json()) as ListResponse).data;
+  return { clock, send, listQueries };
 }
 
-/** Answers only when it is told to stop. */
+/** A query that runs until it is aborted. */
 const ENDLESS: Partial<QueryService> = {
   prepare: () => ({
     kind: "limited",
@@ -48,11 +48,11 @@ const ENDLESS: Partial<QueryService> = {
 };
 
 test("a running query is listed for its tenant alone, and ends when it is cancelled", async () => {
-  const { clock, asked, listed } = given(ENDLESS);
-  const running = asked("one", QUERY);
-  while ((await listed("one")).length === 0);
+  const { clock, send, listQueries } = given(ENDLESS);
+  const running = send("one", QUERY);
+  while ((await listQueries("one")).length === 0);
   await clock.advance(250);
-  const [found, ...more] = await listed("one");
+  const [found, ...more] = await listQueries("one");
   assert.deepEqual(more, []);
   assert.deepEqual(
     { ...found, id: "" },
@@ -67,14 +67,14 @@ test("a running query is listed for its tenant alone, and ends when it is cancel
       tags: "Source=test",
     },
   );
-  assert.deepEqual(await listed("two"), []);
-  assert.equal((await asked("two", `${LIST}/${found!.id}`, "DELETE")).status, 404);
+  assert.deepEqual(await listQueries("two"), []);
+  assert.equal((await send("two", `${LIST}/${found!.id}`, "DELETE")).status, 404);
 
-  assert.equal((await asked("one", `${LIST}/${found!.id}`, "DELETE")).status, 204);
+  assert.equal((await send("one", `${LIST}/${found!.id}`, "DELETE")).status, 204);
   const ended = await running;
   assert.equal(ended.status, 499);
   assert.match(await ended.text(), /the query was cancelled/);
-  assert.deepEqual(await listed("one"), []);
+  assert.deepEqual(await listQueries("one"), []);
 });
 
 test("a query that took longer than the setting has a line with its plan", async () => {
@@ -85,23 +85,23 @@ test("a query that took longer than the setting has a line with its plan", async
     },
   };
   let tookMs = 1000;
-  const { clock, asked } = given(
+  const { clock, send } = given(
     {
       prepare: () => ({
         kind: "limited",
         run: async () => {
           await clock.advance(tookMs);
-          return answer({ kind: "streams", streams: [] });
+          return fakeQueryResponse({ kind: "streams", streams: [] });
         },
       }),
       explain: async () => ({ text: "reads 3 blocks", json: {} }),
     },
     journal,
   );
-  await asked("one", QUERY);
+  await send("one", QUERY);
   assert.deepEqual(logged, []);
   tookMs = 1001;
-  await asked("one", QUERY);
+  await send("one", QUERY);
   await new Promise(setImmediate);
   assert.deepEqual(logged, [
     {

@@ -1,21 +1,21 @@
-/** Queries that are being answered: who asked what and when, and a way to end them. */
+/** Tracks running queries, with routes to list and cancel them. */
 import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { QueryOutput } from "../../ports/query-service.ts";
-import type { AboutQuery } from "./query-log.ts";
+import type { QueryInfo } from "./query-log.ts";
 import { JSON_TYPE, jsonResponse } from "./responses.ts";
-import { type Call, type Route, route } from "./route.ts";
-import { jsonAnswer, parameter, textAnswer } from "./route-docs.ts";
+import { type Route, type RouteCall, route } from "./route.ts";
+import { jsonResponseDoc, parameter, textResponseDoc } from "./route-docs.ts";
 import type { HttpSettings } from "./services.ts";
-import { TENANT_HEADER, tenantsOf } from "./tenant.ts";
+import { resolveTenants, TENANT_HEADER } from "./tenant.ts";
 
-interface Running {
+interface RunningQuery {
   readonly id: string;
-  readonly about: AboutQuery;
+  readonly info: QueryInfo;
   readonly startedMs: number;
-  readonly ending: AbortController;
+  readonly controller: AbortController;
 }
 
 /** A client that went away has this status, too. */
@@ -23,7 +23,7 @@ const CANCELLED = 499;
 
 export class RunningQueries {
   readonly #clock: Clock;
-  readonly #running = new Map<string, Running>();
+  readonly #running = new Map<string, RunningQuery>();
   #count = 0;
 
   constructor(clock: Clock) {
@@ -32,48 +32,48 @@ export class RunningQueries {
 
   /** Runs a query under a signal that `cancel` aborts. */
   async run(
-    about: AboutQuery,
+    info: QueryInfo,
     work: (cancelled: AbortSignal) => Promise<QueryOutput>,
   ): Promise<QueryOutput> {
     const startedMs = this.#clock.nowMs();
     const id = `${startedMs.toString(36)}-${(this.#count++).toString(36)}`;
-    const ending = new AbortController();
-    this.#running.set(id, { id, about, startedMs, ending });
+    const controller = new AbortController();
+    this.#running.set(id, { id, info, startedMs, controller });
     try {
-      return await work(ending.signal);
+      return await work(controller.signal);
     } finally {
       this.#running.delete(id);
     }
   }
 
-  /** Those of the tenants, oldest first. */
-  list(tenants: readonly Tenant[]): readonly Running[] {
-    return [...this.#running.values()].filter(({ about }) =>
-      about.tenants.every((tenant) => tenants.includes(tenant)),
+  /** Returns the tenants' queries, oldest first. */
+  list(tenants: readonly Tenant[]): readonly RunningQuery[] {
+    return [...this.#running.values()].filter(({ info }) =>
+      info.tenants.every((tenant) => tenants.includes(tenant)),
     );
   }
 
   /** False when none of these tenants has such a query. */
   cancel(tenants: readonly Tenant[], id: string): boolean {
     const found = this.list(tenants).find((running) => running.id === id);
-    found?.ending.abort(new BadRequest("the query was cancelled", { status: CANCELLED }));
+    found?.controller.abort(new BadRequest("the query was cancelled", { status: CANCELLED }));
     return found !== undefined;
   }
 }
 
 const ID = parameter("id", "The query's ID from the list.", { required: true });
 
-export function runningRoutes(
+export function runningQueryRoutes(
   queries: RunningQueries,
   { clock, settings }: { readonly clock: Clock; readonly settings: HttpSettings },
 ): Route[] {
-  const tenantsOfCall = ({ request }: Call) =>
-    tenantsOf(request.headers.get(TENANT_HEADER), settings);
+  const getTenants = ({ request }: RouteCall) =>
+    resolveTenants(request.headers.get(TENANT_HEADER), settings);
 
-  function list(call: Call): Response {
+  function list(call: RouteCall): Response {
     const now = clock.nowMs();
-    const data = queries.list(tenantsOfCall(call)).map(({ id, about, startedMs }) => {
-      const { tenants, request, kind, http } = about;
+    const data = queries.list(getTenants(call)).map(({ id, info, startedMs }) => {
+      const { tenants, request, kind, http } = info;
       return {
         id,
         tenant: tenants.join("|"),
@@ -88,33 +88,33 @@ export function runningRoutes(
     return jsonResponse(`${JSON.stringify({ status: "success", data })}\n`, JSON_TYPE.data);
   }
 
-  function cancel(call: Call): Response {
+  function cancel(call: RouteCall): Response {
     const id = call.params["id"]!;
-    if (!queries.cancel(tenantsOfCall(call), id)) {
+    if (!queries.cancel(getTenants(call), id)) {
       throw new BadRequest(`no query ${quote(id)} is running`, { status: 404 });
     }
     return new Response(null, { status: 204 });
   }
 
-  const about = { group: "Reading", tenants: "many", access: "read", ours: true } as const;
+  const info = { group: "Reading", tenants: "many", access: "read", ours: true } as const;
   return [
     route(["GET"], "/lokits/api/v1/queries", list, {
-      ...about,
+      ...info,
       summary: "Running queries, oldest first.",
-      answers: {
-        200: jsonAnswer(
+      responses: {
+        200: jsonResponseDoc(
           "Those of the tenants.",
           '{"status":"success","data":[{"id":"a-0","tenant":"fake","query":"{app=\\"x\\"}","type":"limited","range":"range","started":"2023-11-01T03:00:00.000Z","running_ms":12,"tags":""}]}',
         ),
       },
     }),
     route(["DELETE"], "/lokits/api/v1/queries/:id", cancel, {
-      ...about,
+      ...info,
       summary: "Cancels a query; its client gets status 499.",
       parameters: [ID],
-      answers: {
+      responses: {
         204: { text: "Cancellation was requested." },
-        404: textAnswer("There is no such query."),
+        404: textResponseDoc("There is no such query."),
       },
     }),
   ];

@@ -1,6 +1,6 @@
 /**
- * What the HTTP API serves. A target gives what it has: a route whose service is absent does not
- * exist. The interfaces of the data path are ports, so that the layers below can implement them.
+ * The dependencies and settings of the HTTP API. A route exists only if the target provides its
+ * service. The data path's interfaces are ports, so that lower layers can implement them.
  */
 
 import type { LimitsProvider } from "../../model/limits.ts";
@@ -15,16 +15,16 @@ import type { QueryService } from "../../ports/query-service.ts";
 import type { StreamRateLookup } from "../../ports/stream-rates.ts";
 import type { Tracer } from "../../ports/tracer.ts";
 import type { Metrics } from "../telemetry/metrics.ts";
-import type { Gate } from "./gate.ts";
+import type { AuthMiddleware } from "./auth-middleware.ts";
 import type { Upgrade } from "./tail-socket.ts";
 
 export interface Services {
   readonly pusher?: Pusher;
   /** How many distributors share a tenant's rate; one when left out. */
   readonly distributors?: () => number;
-  /** How fast streams come; without it none is divided into shards. */
+  /** Per-stream ingestion rates. Without them, streams are not sharded by rate. */
   readonly streamRates?: StreamRateLookup;
-  /** `ingester.max_chunk_age`, for streams that are divided by time; Loki's default when left out. */
+  /** `ingester.max_chunk_age`, for time sharding. It defaults to Loki's value. */
   readonly chunkAgeMaxMs?: number;
   readonly query?: QueryService;
   readonly ingester?: IngesterAdmin;
@@ -38,26 +38,26 @@ export interface Services {
   readonly metrics: Metrics;
   /** How this runtime turns a request into a WebSocket; without it there is no tail. */
   readonly upgrade?: Upgrade;
-  /** Decides who may ask for what; without one everybody may ask for everything. */
-  readonly gate?: Gate;
+  /** The auth middleware. Without it, every request is allowed. */
+  readonly gate?: AuthMiddleware;
   readonly tracer?: Tracer;
-  /** Without one nothing is below `/debug`. */
+  /** Enables the `/debug` routes. */
   readonly profiler?: Profiler;
-  /** As it may be shown, without secrets. */
+  /** The command line, with secrets masked. */
   readonly commandLine?: readonly string[];
-  /** What tenants may see of their limits; without it there is no page of them. */
+  /** Enables the routes that show a tenant its limits. */
   readonly limitsPage?: LimitsPage;
-  /** Patterns of the lines that came in; without it nobody looks for them. */
+  /** Undefined when pattern detection is disabled. */
   readonly patterns?: PatternSource;
-  /** What a browser gets at `/`; without it that is 404, as in Loki. */
+  /** The web UI. Without it, `/` is 404, as in Loki. */
   readonly page?: PageSource;
 }
 
-/** The files of the page: `index.html`, and those that it names. */
+/** The files and settings of the web UI. */
 export interface PageSource {
-  /** Undefined for what is none of them. */
+  /** Returns undefined for an unknown file. */
   file(name: string): Promise<string | undefined>;
-  /** Saved for everybody: `page.queries`. */
+  /** `page.queries`: saved queries that all users see. */
   readonly queries?: readonly SavedQuery[];
   /** `page.grafana_url` */
   readonly grafanaUrl?: string;
@@ -73,17 +73,17 @@ export interface SavedQuery {
 /** A tenant's limits as they stand in a configuration: keys of `limits_config`, secrets masked. */
 export interface LimitsPage {
   of(tenant: Tenant): Readonly<Record<string, unknown>>;
-  /** Those that Logs Drilldown asks for. */
+  /** Returns the subset that is published to Logs Drilldown. */
   published(tenant: Tenant): Readonly<Record<string, unknown>>;
 }
 
 /** The process as operators see it. */
 export interface Admin {
-  /** Whether traffic may come, and if not, Loki's text for why. */
+  /** Reports readiness, with Loki's message if the process is not ready. */
   ready(): Readiness;
   /** The configuration as YAML: all of it, what differs from the defaults, or the defaults. Secrets are masked. */
   config(mode: "all" | "diff" | "defaults"): string;
-  /** The parts that the target names. */
+  /** Returns the state of each module of the target. */
   services(): readonly ServiceState[];
   logLevel(): Level;
   setLogLevel(level: Level): void;
@@ -112,8 +112,8 @@ export interface BuildInfo {
 
 export interface IngesterAdmin {
   /**
-   * Writes every chunk in memory to the store. Of what takes longer than a caller waits it says how far it
-   * is, in streams, and goes on.
+   * Flushes all in-memory chunks. A slow flush returns its progress in streams and continues in the
+   * background.
    */
   flush(): Promise<{ readonly stored: number; readonly due: number } | "done">;
   /** Stops taking lines and, as asked, flushes and leaves the ring. False when it is stopping already. */
@@ -163,10 +163,10 @@ export interface HttpSettings {
   /** Bytes of a push as it comes over the wire, and after decompression. */
   readonly pushBytesMax: number;
   readonly pushDecompressedBytesMax: number;
-  /** Ours: pushes under way at once, and bytes of their bodies. */
+  /** Limits on the number and body bytes of in-flight pushes (not in Loki). */
   readonly pushesInflightMax: number;
   readonly pushBytesInflightMax: number;
-  /** `server.http_server_read_timeout`: how long the body of a push may take to come; 0 is for ever. */
+  /** `server.http_server_read_timeout`: the timeout for reading a body. 0 disables it. */
   readonly readTimeoutMs: number;
   /** `frontend.max_body_size`. */
   readonly queryBytesMax: number;
@@ -177,7 +177,7 @@ export interface HttpSettings {
   readonly compressResponses: boolean;
   /** `query_range.align_queries_with_step`, where this process is a frontend. */
   readonly alignQueries: boolean;
-  /** `frontend.log_queries_longer_than`: 0 for none, less for all. */
+  /** `frontend.log_queries_longer_than`: 0 logs none, and a negative value logs all. */
   readonly slowQueryMs: number;
 }
 

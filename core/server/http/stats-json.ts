@@ -1,11 +1,11 @@
-/** The `stats` of an answer, with all keys and in the order of Loki 2.9.1. */
+/** Encodes a response's `stats` with the keys and order of Loki 2.9.1. */
 import { formatFloat } from "../../lib/go/float.ts";
 import type { QueryStats } from "../../ports/query-service.ts";
 import { warningsMember } from "./warnings.ts";
 
 /**
- * `entries`: lines, samples of a matrix, or elements of a vector in the answer. Blocks and warnings are no keys of
- * Loki's: they are after all others, and only where there are any.
+ * `entries` counts the result's lines or samples. `blocks` and `warnings` are lokits extensions;
+ * they come last and are omitted when empty.
  */
 export function jsonStats(
   stats: QueryStats,
@@ -17,7 +17,7 @@ export function jsonStats(
   const lines = scan.headLines + scan.decompressedLines + scan.indexedLines;
   const execSeconds = stats.execMs / 1000;
   const perSecond = (total: number) => (execSeconds > 0 ? Math.trunc(total / execSeconds) : 0);
-  const summary = object({
+  const summary = encodeNumbers({
     bytesProcessedPerSecond: perSecond(bytes),
     linesProcessedPerSecond: perSecond(lines),
     totalBytesProcessed: bytes,
@@ -31,7 +31,7 @@ export function jsonStats(
     totalPostFilterLines: scan.postFilterLines,
     totalStructuredMetadataBytesProcessed: scan.decompressedMetadataBytes,
   });
-  const querier = store({
+  const querier = encodeStore({
     chunksRef: scan.chunksRef,
     chunksDownloaded: scan.chunksDownloaded,
     downloadNs: Math.round(scan.chunksDownloadMs * 1e6),
@@ -42,28 +42,28 @@ export function jsonStats(
     postFilterLines: scan.postFilterLines,
     metadataBytes: scan.decompressedMetadataBytes,
   });
-  const ingester = object({
+  const ingester = encodeNumbers({
     totalReached: scan.ingesterChunks > 0 ? 1 : 0,
     totalChunksMatched: scan.ingesterChunks,
     totalBatches: 0,
     totalLinesSent: 0,
   });
-  const head = store({ headBytes: scan.headBytes, headLines: scan.headLines });
+  const head = encodeStore({ headBytes: scan.headBytes, headLines: scan.headLines });
   return (
     `{"summary":${summary},"querier":{"store":${querier}},` +
-    `"ingester":${ingester.slice(0, -1)},"store":${head}},"cache":${caches(scan)}${blocksMember(scan)}${warnings.length === 0 ? "" : `,${warningsMember(warnings)}`}}`
+    `"ingester":${ingester.slice(0, -1)},"store":${head}},"cache":${encodeCaches(scan)}${blocksMember(scan)}${warnings.length === 0 ? "" : `,${warningsMember(warnings)}`}}`
   );
 }
 
 /** Loki's index cache stands for the sections of index segments here. */
-function caches(scan: QueryStats["scan"]): string {
-  const chunk = cache(scan.chunkCacheHits, scan.chunkRequests);
-  const index = cache(scan.segmentCacheHits, scan.segmentRequests);
-  return `{"chunk":${chunk},"index":${index},"result":${cache(0, 0)},"statsResult":${cache(0, 0)}}`;
+function encodeCaches(scan: QueryStats["scan"]): string {
+  const chunk = encodeCache(scan.chunkCacheHits, scan.chunkRequests);
+  const index = encodeCache(scan.segmentCacheHits, scan.segmentRequests);
+  return `{"chunk":${chunk},"index":${index},"result":${encodeCache(0, 0)},"statsResult":${encodeCache(0, 0)}}`;
 }
 
-function cache(hits: number, misses: number): string {
-  return object({
+function encodeCache(hits: number, misses: number): string {
+  return encodeNumbers({
     entriesFound: hits,
     entriesRequested: hits + misses,
     entriesStored: 0,
@@ -75,7 +75,7 @@ function cache(hits: number, misses: number): string {
 }
 
 function blocksMember({ blocksRead: read, blocksSkipped: skipped }: QueryStats["scan"]): string {
-  return read + skipped === 0 ? "" : `,"blocks":${object({ read, skipped })}`;
+  return read + skipped === 0 ? "" : `,"blocks":${encodeNumbers({ read, skipped })}`;
 }
 
 interface StoreStats {
@@ -92,8 +92,8 @@ interface StoreStats {
   readonly metadataBytes?: number;
 }
 
-function store(stats: StoreStats): string {
-  const chunk = object({
+function encodeStore(stats: StoreStats): string {
+  const chunk = encodeNumbers({
     headChunkBytes: stats.headBytes ?? 0,
     headChunkLines: stats.headLines ?? 0,
     decompressedBytes: stats.decompressedBytes ?? 0,
@@ -104,7 +104,7 @@ function store(stats: StoreStats): string {
     headChunkStructuredMetadataBytes: 0,
     decompressedStructuredMetadataBytes: stats.metadataBytes ?? 0,
   });
-  const rest = object({
+  const rest = encodeNumbers({
     totalChunksRef: stats.chunksRef ?? 0,
     totalChunksDownloaded: stats.chunksDownloaded ?? 0,
     chunksDownloadTime: stats.downloadNs ?? 0,
@@ -112,7 +112,7 @@ function store(stats: StoreStats): string {
   return `${rest.slice(0, -1)},"chunk":${chunk}}`;
 }
 
-function object(numbers: Readonly<Record<string, number>>): string {
+function encodeNumbers(numbers: Readonly<Record<string, number>>): string {
   const members = Object.entries(numbers).map(([name, value]) => `"${name}":${formatFloat(value)}`);
   return `{${members.join(",")}}`;
 }

@@ -1,4 +1,4 @@
-/** Tails: frames, pings, what a slow client misses, and the ways to end. */
+/** Tests a tail session's frames, pings, dropped entries and termination. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createLabels } from "../../lib/labels/labels.ts";
@@ -6,7 +6,7 @@ import { BadRequest } from "../../model/errors.ts";
 import type { TailBatch, TailEntry } from "../../ports/tail.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
 import { encodeLegacyTailFrame, encodeTailFrame } from "./tail-json.ts";
-import { tailSession } from "./tail-session.ts";
+import { runTailSession } from "./tail-session.ts";
 
 const LABELS = createLabels({ g: "x" });
 
@@ -18,7 +18,7 @@ function entries(first: number, count: number): TailEntry[] {
   }));
 }
 
-/** A client that a test lets take frames, and a source that a test feeds. */
+/** Starts a session whose client and source the test controls. */
 function start(options: { slow?: boolean; durationMaxMs?: number } = {}) {
   const clock = new SimClock();
   const gone = new AbortController();
@@ -29,7 +29,7 @@ function start(options: { slow?: boolean; durationMaxMs?: number } = {}) {
   const batches: (TailBatch | Error | "end")[] = [];
   let wake = () => {};
   let sourceAborted = false;
-  const done = tailSession({
+  const done = runTailSession({
     clock,
     durationMaxMs: options.durationMaxMs ?? 3_600_000,
     encode: encodeTailFrame,
@@ -65,7 +65,7 @@ function start(options: { slow?: boolean; durationMaxMs?: number } = {}) {
     done,
     pings: () => pings,
     aborted: () => sourceAborted,
-    async give(batch: TailBatch | Error | "end") {
+    async emit(batch: TailBatch | Error | "end") {
       batches.push(batch);
       wake();
       await settle();
@@ -79,11 +79,11 @@ function start(options: { slow?: boolean; durationMaxMs?: number } = {}) {
 
 test("every entry is a stream of its own, at most 100 in a frame", async () => {
   const tail = start();
-  await tail.give({ entries: entries(1, 2) });
+  await tail.emit({ entries: entries(1, 2) });
   assert.deepEqual(tail.sent, [
     '{"streams":[{"stream":{"g":"x"},"values":[["1","l1"]]},{"stream":{"g":"x"},"values":[["2","l2"]]}]}',
   ]);
-  await tail.give({ entries: entries(10, 250) });
+  await tail.emit({ entries: entries(10, 250) });
   assert.deepEqual(
     tail.sent.slice(1).map((text) => JSON.parse(text).streams.length),
     [100, 100, 50],
@@ -93,9 +93,9 @@ test("every entry is a stream of its own, at most 100 in a frame", async () => {
   assert.deepEqual([tail.closed, tail.aborted()], [[], true]);
 });
 
-test("a slow client loses entries, in order and with a word", async () => {
+test("a slow client gets entries in order and a report of the dropped ones", async () => {
   const tail = start({ slow: true });
-  for (let batch = 0; batch < 15; batch++) await tail.give({ entries: entries(batch * 10, 2) });
+  for (let batch = 0; batch < 15; batch++) await tail.emit({ entries: entries(batch * 10, 2) });
   // One frame is on its way, ten wait, four batches were dropped.
   for (let frame = 0; frame < 20; frame++) await tail.takeFrame();
   const frames = tail.sent.map((text) => JSON.parse(text));
@@ -113,14 +113,14 @@ test("a slow client loses entries, in order and with a word", async () => {
   await tail.done;
 });
 
-test("the past comes whole, and every entry that a slow client misses is named or counted", async () => {
+test("the initial history is complete, and every dropped entry is listed or counted", async () => {
   const tail = start({ slow: true });
-  await tail.give({ entries: entries(0, 5000) });
-  await tail.give({ entries: entries(5000, 70_000), droppedMore: 7 });
+  await tail.emit({ entries: entries(0, 5000) });
+  await tail.emit({ entries: entries(5000, 70_000), droppedMore: 7 });
   for (let frame = 0; frame < 60; frame++) await tail.takeFrame();
   const frames = tail.sent.map((text) => JSON.parse(text));
-  const sum = (of: (frame: (typeof frames)[0]) => number) =>
-    frames.reduce((total, frame) => total + of(frame), 0);
+  const sum = (count: (frame: (typeof frames)[0]) => number) =>
+    frames.reduce((total, frame) => total + count(frame), 0);
   assert.equal(
     sum(({ streams = [] }) => streams.length),
     5000,
@@ -146,10 +146,10 @@ test("the client is pinged every second, and closed after the longest time", asy
   assert.equal(tail.clock.sleepers, 0);
 });
 
-test("a query that fails closes with its text, after what it gave", async () => {
+test("a failing query sends its pending entries, then closes with the error", async () => {
   const tail = start();
-  await tail.give({ entries: entries(1, 1) });
-  await tail.give(new BadRequest("only log selector is supported"));
+  await tail.emit({ entries: entries(1, 1) });
+  await tail.emit(new BadRequest("only log selector is supported"));
   await tail.done;
   assert.equal(tail.sent.length, 1);
   assert.deepEqual(tail.closed, [[1011, "only log selector is supported"]]);
@@ -157,27 +157,27 @@ test("a query that fails closes with its text, after what it gave", async () => 
 
 test("a source that ends by itself closes the tail", async () => {
   const tail = start();
-  await tail.give("end");
+  await tail.emit("end");
   await tail.done;
   assert.deepEqual(tail.closed, [[1011, "all ingesters closed the connection"]]);
 });
 
 test("a long reason is cut to what a close frame holds", async () => {
   const tail = start();
-  await tail.give(new BadRequest("é".repeat(100)));
+  await tail.emit(new BadRequest("é".repeat(100)));
   await tail.done;
   assert.deepEqual(tail.closed, [[1011, "é".repeat(61)]]);
 });
 
-test("what a source dropped is told with the next frame", async () => {
+test("entries that the source dropped are reported in the next frame", async () => {
   const tail = start();
-  await tail.give({ entries: [], dropped: [{ time: 7n, labels: LABELS }] });
+  await tail.emit({ entries: [], dropped: [{ time: 7n, labels: LABELS }] });
   assert.deepEqual(tail.sent, ['{"dropped_entries":[{"timestamp":"7","labels":{"g":"x"}}]}']);
   tail.gone.abort();
   await tail.done;
 });
 
-test("frames of the old path, and with categories", () => {
+test("frames are encoded in the legacy and categorized formats", () => {
   const [entry] = entries(1, 1) as [TailEntry];
   const exact = { ...entry, time: 1795416244525792471n, line: "<l>" };
   assert.equal(

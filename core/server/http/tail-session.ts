@@ -1,6 +1,6 @@
 /**
- * One tail: entries from the querier out to a WebSocket. Reading never
- * waits for the client; what a slow one cannot take is dropped, and the next frame says so.
+ * Forwards one tail's entries from the querier to a WebSocket. Reading never waits for the client:
+ * entries are dropped for a slow one, and reported in the next frame.
  */
 
 import { DroppedEntries } from "../../model/dropped-entries.ts";
@@ -8,20 +8,19 @@ import { Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { ABNORMAL_CLOSURE } from "../../ports/http-server.ts";
 import type { DroppedEntry, TailBatch, TailEntry } from "../../ports/tail.ts";
-import { answerOf } from "./errors.ts";
+import { toHttpError } from "./errors.ts";
 import type { TailSocket } from "./tail-socket.ts";
 
 /** The connection to the querier broke. That of the client is dropped too, so that it reconnects. */
 export class TailInterrupted extends Unavailable {}
 
-/** Entries of one frame. */
+/** The most entries per frame. */
 const ENTRIES_MAX = 100;
 /** Frames that wait for a slow client before entries are dropped. */
 const FRAMES_MAX = 10;
-/** Dropped entries that are remembered until the client is told; others are counted. */
+/** The most dropped entries that are listed individually. Further ones are only counted. */
 const DROPPED_MAX = 50_000;
-/** Dropped entries of one frame. */
-const DROPPED_OF_FRAME = 1000;
+const DROPPED_PER_FRAME_MAX = 1000;
 const PING_MS = 1000;
 
 /** Close code of a server that cannot go on, and the most bytes that its reason may have. */
@@ -31,7 +30,7 @@ const REASON_BYTES_MAX = 123;
 export interface TailFrame {
   readonly entries: readonly TailEntry[];
   readonly dropped: readonly DroppedEntry[];
-  /** How many were dropped beside those. */
+  /** The number of dropped entries that `dropped` does not list. */
   readonly droppedMore?: number;
 }
 
@@ -44,24 +43,29 @@ export interface TailSessionOptions {
   readonly durationMaxMs: number;
 }
 
-/** Runs until the client goes, the query fails, or the time is up. Never rejects. */
-export async function tailSession(options: TailSessionOptions): Promise<void> {
+/**
+ * Runs until the client disconnects, the query fails or the maximum duration passes. It never
+ * rejects.
+ */
+export async function runTailSession(options: TailSessionOptions): Promise<void> {
   const { socket, clock } = options;
-  const over = new AbortController();
-  const end = () => over.abort();
+  const controller = new AbortController();
+  const end = () => controller.abort();
   socket.gone.addEventListener("abort", end, { once: true });
   if (socket.gone.aborted) end();
   const queue = new FrameQueue();
   try {
     const reason = await Promise.race([
-      pump(options, queue, over.signal),
-      write(options, queue, over.signal),
-      ping(socket, clock, over.signal),
-      clock.sleep(options.durationMaxMs, over.signal).then(() => "reached tail max duration limit"),
+      pump(options, queue, controller.signal),
+      write(options, queue, controller.signal),
+      ping(socket, clock, controller.signal),
+      clock
+        .sleep(options.durationMaxMs, controller.signal)
+        .then(() => "reached tail max duration limit"),
     ]);
     if (socket.gone.aborted) return;
     if (reason instanceof TailInterrupted) socket.close(ABNORMAL_CLOSURE, "");
-    else socket.close(SERVER_ERROR, cutReason(reason));
+    else socket.close(SERVER_ERROR, truncateReason(reason));
   } finally {
     socket.gone.removeEventListener("abort", end);
     end();
@@ -81,7 +85,7 @@ async function pump(
     }
     return "all ingesters closed the connection";
   } catch (error) {
-    return error instanceof TailInterrupted ? error : answerOf(error).text;
+    return error instanceof TailInterrupted ? error : toHttpError(error).text;
   } finally {
     await queue.drained(signal);
   }
@@ -98,7 +102,7 @@ async function write(
     try {
       await socket.send(encode(frame));
     } catch (error) {
-      return answerOf(error).text;
+      return toHttpError(error).text;
     }
     queue.sent();
   }
@@ -118,10 +122,13 @@ class FrameQueue {
   readonly #frames: (readonly TailEntry[])[] = [];
   readonly #dropped = new DroppedEntries<DroppedEntry>(DROPPED_MAX);
   #sending = false;
-  /** Called when something may have changed for whoever waits. */
+  /** Waiters to wake when the queue changes. */
   readonly #waiting = new Set<() => void>();
 
-  /** Takes a batch whole unless there is a backlog: the past that a client asked for may be long. */
+  /**
+   * Enqueues the whole batch unless there is already a backlog, because the initial history may be
+   * long.
+   */
   add({ entries, dropped = [], droppedMore = 0 }: TailBatch): void {
     this.#drop(dropped);
     this.#dropped.addUnlisted(droppedMore);
@@ -141,9 +148,9 @@ class FrameQueue {
   async next(signal: AbortSignal): Promise<TailFrame | undefined> {
     while (this.#frames.length === 0 && this.#dropped.isEmpty) {
       if (signal.aborted) return undefined;
-      await this.#change(signal);
+      await this.#waitForChange(signal);
     }
-    const { named: dropped, more: droppedMore } = this.#dropped.take(DROPPED_OF_FRAME);
+    const { named: dropped, more: droppedMore } = this.#dropped.take(DROPPED_PER_FRAME_MAX);
     this.#sending = true;
     return { entries: this.#frames.shift() ?? [], dropped, droppedMore };
   }
@@ -157,7 +164,7 @@ class FrameQueue {
   async drained(signal: AbortSignal): Promise<void> {
     const isEmpty = () => this.#frames.length === 0 && this.#dropped.isEmpty && !this.#sending;
     while (!isEmpty() && !signal.aborted) {
-      await this.#change(signal);
+      await this.#waitForChange(signal);
     }
   }
 
@@ -169,7 +176,7 @@ class FrameQueue {
     for (const wake of [...this.#waiting]) wake();
   }
 
-  #change(signal: AbortSignal): Promise<void> {
+  #waitForChange(signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const done = () => {
         this.#waiting.delete(done);
@@ -183,7 +190,7 @@ class FrameQueue {
 }
 
 /** Cuts a text to what a close frame can carry, between characters. */
-function cutReason(text: string): string {
+function truncateReason(text: string): string {
   const bytes = new TextEncoder().encode(text);
   if (bytes.length <= REASON_BYTES_MAX) return text;
   let end = REASON_BYTES_MAX;

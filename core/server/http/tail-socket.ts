@@ -1,10 +1,10 @@
-/** A WebSocket as tail needs it. Each runtime has its own kind; cmd wraps it into this. */
+/** The WebSocket interface that tail needs. Each runtime's socket is adapted to it. */
 export interface TailSocket {
   /** Sends a text frame. Resolves when the client's side can take another one. */
   send(text: string): Promise<void>;
   ping(): void;
   close(code: number, reason: string): void;
-  /** Aborted when the client has gone, however it went. */
+  /** Aborted when the client disconnects for any reason. */
   readonly gone: AbortSignal;
 }
 

@@ -1,4 +1,4 @@
-/** Whose request it is: the header `X-Scope-OrgID`. */
+/** Parses the tenant header. */
 import { BadRequest } from "../../model/errors.ts";
 import { checkTenant, literalTenant, SINGLE_TENANT, type Tenant } from "../../model/tenant.ts";
 
@@ -11,17 +11,17 @@ export interface TenantSettings {
   readonly multiTenantQueries: boolean;
 }
 
-/** The tenants that a read may ask: one, or with multi-tenant queries the parts of `a|b`, sorted. */
-export function tenantsOf(header: string | null, settings: TenantSettings): readonly Tenant[] {
+/** Returns one tenant or, with multi-tenant queries, the sorted tenants of `a|b`. */
+export function resolveTenants(header: string | null, settings: TenantSettings): readonly Tenant[] {
   if (!settings.authEnabled) return [settings.noAuthTenant ?? SINGLE_TENANT];
   if (header === null || header === "") throw new BadRequest("no org id", { status: 401 });
   if (!settings.multiTenantQueries) return [literalTenant(header)];
   return [...new Set(header.split("|").map(checkTenant))].sort();
 }
 
-/** The tenant of whatever concerns exactly one: pushes, tails, deletes. */
-export function tenantOf(header: string | null, settings: TenantSettings): Tenant {
-  const [tenant, ...others] = tenantsOf(header, settings);
+/** Returns the tenant of a single-tenant request, such as a push, tail or delete. */
+export function resolveTenant(header: string | null, settings: TenantSettings): Tenant {
+  const [tenant, ...others] = resolveTenants(header, settings);
   if (others.length > 0) throw new BadRequest("multiple org IDs present");
   return tenant!;
 }

@@ -1,22 +1,22 @@
 /**
- * Answers over a bucket with bad objects: the rest is there, the bad ones are named, and `strict=true`
- * makes an error of it. Through a whole server in memory.
+ * Tests queries over damaged objects: intact data is returned, the damaged objects are named, and
+ * `strict=true` fails.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Served, START } from "../../../fixtures/http/served.ts";
+import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { addWarning } from "../../model/stats.ts";
-import { refuseWarnings, WARNINGS_HEADER, warningHeaders } from "./warnings.ts";
+import { throwOnWarnings, WARNINGS_HEADER, warningHeaders } from "./warnings.ts";
 
 const LINES = 12;
 
-/** Streams `a` and `b` in the bucket, each of one chunk or more, and what harm is done there. */
+/** Flushes streams `a` and `b`, then damages one chunk or index file. */
 async function given(
-  harm: (bytes: Uint8Array) => Uint8Array | undefined,
+  damage: (bytes: Uint8Array) => Uint8Array | undefined,
   target: "chunk" | "index",
-): Promise<{ served: Served; bad: string }> {
-  const served = await new Served({ limits: { volumeEnabled: true } }).start();
+): Promise<{ served: InMemoryServer; bad: string }> {
+  const served = await new InMemoryServer({ limits: { volumeEnabled: true } }).start();
   for (const app of ["a", "b"]) {
     const at = (second: number) => [second, `${app} ${second}`] as const;
     await served.push(
@@ -28,7 +28,7 @@ async function given(
   const all = await Array.fromAsync(served.objects.list(""));
   const keys = all.map(({ key }) => key).filter((key) => isIndex(key) === (target === "index"));
   const bad = keys[0]!;
-  const bytes = harm((await served.objects.get(bad))!);
+  const bytes = damage((await served.objects.get(bad))!);
   if (bytes === undefined) await served.objects.delete(bad);
   else await served.objects.put(bad, bytes);
   return { served, bad };
@@ -36,16 +36,16 @@ async function given(
 
 const isIndex = (key: string) => key.startsWith("index/");
 
-const HARMS: readonly (readonly [string, (bytes: Uint8Array) => Uint8Array | undefined])[] = [
+const DAMAGES: readonly (readonly [string, (bytes: Uint8Array) => Uint8Array | undefined])[] = [
   ["empty", () => new Uint8Array(0)],
   ["cut in half", (bytes) => bytes.slice(0, bytes.length >> 1)],
   ["without its last byte", (bytes) => bytes.slice(0, -1)],
-  ["with a flipped bit", (bytes) => flipped(bytes, bytes.length >> 1)],
+  ["with a flipped bit", (bytes) => flipBit(bytes, bytes.length >> 1)],
   ["of other bytes", (bytes) => new Uint8Array(bytes.length).fill(0x61)],
   ["missing", () => undefined],
 ];
 
-function flipped(bytes: Uint8Array, at: number): Uint8Array {
+function flipBit(bytes: Uint8Array, at: number): Uint8Array {
   const copy = bytes.slice();
   copy[at]! ^= 4;
   return copy;
@@ -63,9 +63,9 @@ interface Body {
   };
 }
 
-for (const [name, harm] of HARMS) {
-  test(`a chunk ${name} costs its own lines and is named in header, body and stats`, async () => {
-    const { served, bad } = await given(harm, "chunk");
+for (const [name, damage] of DAMAGES) {
+  test(`a chunk ${name} is skipped and named in the header, body and stats`, async () => {
+    const { served, bad } = await given(damage, "chunk");
     for (const [path, params] of [
       ["query_range", RANGE],
       ["query", INSTANT],
@@ -84,8 +84,8 @@ for (const [name, harm] of HARMS) {
     }
   });
 
-  test(`strict=true refuses an answer without a chunk ${name}`, async () => {
-    const { served, bad } = await given(harm, "chunk");
+  test(`strict=true fails on a chunk ${name}`, async () => {
+    const { served, bad } = await given(damage, "chunk");
     for (const [path, params] of [
       ["query_range", RANGE],
       ["query", INSTANT],
@@ -104,7 +104,7 @@ for (const [name, harm] of HARMS) {
   });
 
   test(`a stream of lines ends with the name of a chunk ${name}`, async () => {
-    const { served, bad } = await given(harm, "chunk");
+    const { served, bad } = await given(damage, "chunk");
     const response = await served.get("query_range", { ...RANGE, limit: "0", stream: "true" });
     const lines = (await response.text()).trimEnd().split("\n");
     const last = JSON.parse(lines.at(-1)!) as { warnings: string[] };
@@ -113,9 +113,9 @@ for (const [name, harm] of HARMS) {
   });
 }
 
-for (const [name, harm] of HARMS.filter(([name]) => name !== "missing")) {
+for (const [name, damage] of DAMAGES.filter(([name]) => name !== "missing")) {
   test(`an index file ${name} is named by every endpoint that reads it`, async () => {
-    const { served, bad } = await given(harm, "index");
+    const { served, bad } = await given(damage, "index");
     for (const [path, params] of [
       ["query_range", RANGE],
       ["query", INSTANT],
@@ -130,7 +130,7 @@ for (const [name, harm] of HARMS.filter(([name]) => name !== "missing")) {
       const header = response.headers.get(WARNINGS_HEADER) ?? "";
       assert.ok(header.startsWith(`1; index ${bad}: `), `${path}: ${header}`);
       const text = await response.text();
-      // Statistics of the index have no place for words.
+      // The index/stats body has no warnings member.
       if (path !== "index/stats") assert.ok(text.includes(`"warnings":["index ${bad}`), text);
       const strict = await served.get(path, { ...params, strict: "true" });
       assert.equal(strict.status, 500, path);
@@ -139,7 +139,7 @@ for (const [name, harm] of HARMS.filter(([name]) => name !== "missing")) {
   });
 }
 
-test("a whole answer says nothing of warnings, strict or not", async () => {
+test("a complete response has no warnings, strict or not", async () => {
   const { served } = await given((bytes) => bytes, "chunk");
   for (const strict of ["", "true"]) {
     const response = await served.get("query_range", { ...RANGE, strict });
@@ -153,29 +153,29 @@ test("a whole answer says nothing of warnings, strict or not", async () => {
 });
 
 test("the header is printable ASCII and stays under 4 KB however many objects are bad", () => {
-  const of = (...texts: string[]) => warningHeaders(texts)[WARNINGS_HEADER];
-  assert.equal(of(), undefined);
-  assert.equal(of("chunk a: gone"), "1; chunk a: gone");
-  assert.equal(of("a;b%\r\nü", "c"), "2; a%3Bb%25%0D%0A%C3%BC; c");
-  const many = of(
+  const headerValue = (...texts: string[]) => warningHeaders(texts)[WARNINGS_HEADER];
+  assert.equal(headerValue(), undefined);
+  assert.equal(headerValue("chunk a: gone"), "1; chunk a: gone");
+  assert.equal(headerValue("a;b%\r\nü", "c"), "2; a%3Bb%25%0D%0A%C3%BC; c");
+  const many = headerValue(
     ...Array.from({ length: 900 }, (_, index) => `chunk ${index}: ${"x".repeat(90)}`),
   );
   assert.match(many!, /^900; chunk 0: .*; \.\.\.$/);
   assert.ok(many!.length <= 4096);
-  const long = of("ü".repeat(10_000))!;
+  const long = headerValue("ü".repeat(10_000))!;
   assert.ok(long.length <= 4096);
   assert.match(long, /^1; (%C3%BC)+(%C3)?\.\.\.$/);
 });
 
 test("warnings are kept once and bounded, and an error names the first of them", () => {
-  const told = { warnings: [] as string[] };
-  for (let index = 0; index < 3000; index++) addWarning(told, `chunk ${index >> 1}`);
-  assert.equal(told.warnings.length, 1001);
-  assert.equal(told.warnings.at(-1), "more objects could not be read");
+  const collected = { warnings: [] as string[] };
+  for (let index = 0; index < 3000; index++) addWarning(collected, `chunk ${index >> 1}`);
+  assert.equal(collected.warnings.length, 1001);
+  assert.equal(collected.warnings.at(-1), "more objects could not be read");
   assert.throws(
-    () => refuseWarnings(told.warnings),
+    () => throwOnWarnings(collected.warnings),
     (error) =>
       error instanceof Corrupt && /^strict: 1001 .*chunk 19; and 981 more$/.test(error.message),
   );
-  refuseWarnings([]);
+  throwOnWarnings([]);
 });

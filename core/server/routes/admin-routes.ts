@@ -1,31 +1,38 @@
-/** What operators and their tools ask of every process. */
+/** Operational routes of every process: readiness, metrics, configuration, build and log level. */
 
-import { urlOf } from "../http/address.ts";
 import { textResponse } from "../http/errors.ts";
 import { readForm } from "../http/form.ts";
-import { gzipped } from "../http/gzip.ts";
+import { withGzip } from "../http/gzip.ts";
+import { parseRequestUrl } from "../http/request-url.ts";
 import { JSON_TYPE, jsonResponse, sizedResponse } from "../http/responses.ts";
-import { type Call, type Route, type RouteDoc, route } from "../http/route.ts";
-import { jsonAnswer, MEMBERS, OPERATING, PAGE, parameter, textAnswer } from "../http/route-docs.ts";
+import { type Route, type RouteCall, type RouteDoc, route } from "../http/route.ts";
+import {
+  jsonResponseDoc,
+  MEMBERSHIP_GROUP,
+  OPERATOR_GROUP,
+  parameter,
+  STATUS_GROUP,
+  textResponseDoc,
+} from "../http/route-docs.ts";
 import type { Admin, HttpSettings, Services } from "../http/services.ts";
 import { metricsContentType, negotiateFormat } from "../telemetry/exposition.ts";
 import { parseLogLevel } from "../telemetry/logger.ts";
 
 const CONFIG_MODE = parameter("mode", "All, what differs from the defaults, or these.", {
-  otherwise: "all",
-  among: ["all", "diff", "defaults"],
+  defaultValue: "all",
+  allowedValues: ["all", "diff", "defaults"],
 });
 const LOG_LEVEL = parameter("log_level", "The new level.", {
-  among: ["debug", "info", "warn", "error"],
+  allowedValues: ["debug", "info", "warn", "error"],
 });
 
 const LOG_LEVEL_DOC: RouteDoc = {
-  ...PAGE,
+  ...STATUS_GROUP,
   summary: "The level of the log: read (GET), change (POST).",
   parameters: [LOG_LEVEL],
-  answers: {
-    200: jsonAnswer("The level.", '{"message":"Current log level is info"}'),
-    400: jsonAnswer(
+  responses: {
+    200: jsonResponseDoc("The level.", '{"message":"Current log level is info"}'),
+    400: jsonResponseDoc(
       "There is no such level.",
       '{"status":"failed","message":"unrecognized log level"}',
     ),
@@ -43,59 +50,59 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
     return textResponse(200, lines.join(""));
   }
 
-  function config({ request }: Call): Response {
-    const mode = urlOf(request).searchParams.get("mode");
+  function config({ request }: RouteCall): Response {
+    const mode = parseRequestUrl(request).searchParams.get("mode");
     return textResponse(200, admin.config(mode === "diff" || mode === "defaults" ? mode : "all"));
   }
 
-  /** In OpenMetrics for who likes that best. */
-  function metricsPage({ request }: Call): Response {
+  /** Responds in OpenMetrics format if the client prefers it. */
+  function metricsPage({ request }: RouteCall): Response {
     const format = negotiateFormat(request.headers.get("accept") ?? "");
     const headers = { "Content-Type": metricsContentType(format), Vary: "Accept" };
     return sizedResponse(metrics.print(format), { headers });
   }
 
-  async function setLogLevel({ request }: Call): Promise<Response> {
+  async function setLogLevel({ request }: RouteCall): Promise<Response> {
     const form = await readForm(request, { clock, settings });
     return logLevelResponse(admin, form.get("log_level"));
   }
 
   return [
     route(["GET"], "/ready", ready, {
-      ...PAGE,
+      ...STATUS_GROUP,
       summary: "Readiness check.",
-      answers: { 200: textAnswer("Yes.", "ready"), 503: textAnswer("No, and why.") },
+      responses: { 200: textResponseDoc("Yes.", "ready"), 503: textResponseDoc("No, and why.") },
     }),
-    gzipped(
+    withGzip(
       route(["GET"], "/metrics", metricsPage, {
         anyMethod: true,
-        ...PAGE,
+        ...STATUS_GROUP,
         summary: "Metrics for Prometheus.",
-        answers: {
-          200: textAnswer("Text format 0.0.4; OpenMetrics 1.0.0 if the client prefers it."),
+        responses: {
+          200: textResponseDoc("Text format 0.0.4; OpenMetrics 1.0.0 if the client prefers it."),
         },
       }),
       ["text/plain", "application/openmetrics-text"],
     ),
     route(["GET"], "/config", config, {
-      ...OPERATING,
+      ...OPERATOR_GROUP,
       summary: "The configuration, secrets masked.",
       parameters: [CONFIG_MODE],
-      answers: { 200: textAnswer("YAML.") },
+      responses: { 200: textResponseDoc("YAML.") },
     }),
     route(["GET"], "/services", services, {
-      ...PAGE,
+      ...STATUS_GROUP,
       summary: "The state of each component.",
-      answers: { 200: textAnswer("A line each.", "querier => Running") },
+      responses: { 200: textResponseDoc("A line each.", "querier => Running") },
     }),
     route(
       ["GET"],
       "/analytics",
       () => textResponse(200, "This instance doesn't report usage statistics.\n"),
       {
-        ...PAGE,
+        ...STATUS_GROUP,
         summary: "Usage statistics, of which none are reported.",
-        answers: { 200: textAnswer("That there are none.") },
+        responses: { 200: textResponseDoc("That there are none.") },
       },
     ),
     route(
@@ -103,9 +110,9 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
       "/partition-ring",
       () => textResponse(200, "This instance doesn't use a partition ring.\n"),
       {
-        ...MEMBERS,
+        ...MEMBERSHIP_GROUP,
         summary: "Partitions of Kafka, which is not used.",
-        answers: { 200: textAnswer("That there are none.") },
+        responses: { 200: textResponseDoc("That there are none.") },
       },
     ),
     route(
@@ -113,16 +120,16 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
       "/loki/api/v1/status/buildinfo",
       () => jsonResponse(JSON.stringify(admin.build), JSON_TYPE.metric),
       {
-        ...PAGE,
+        ...STATUS_GROUP,
         summary: "Version and build.",
-        answers: { 200: jsonAnswer("The build.", '{"version":"2.9.1"}') },
+        responses: { 200: jsonResponseDoc("The build.", '{"version":"2.9.1"}') },
       },
     ),
     {
       ...LOG_LEVEL_DOC,
       path: "/log_level",
       methods: {
-        GET: () => message(`Current log level is ${admin.logLevel()}`),
+        GET: () => messageResponse(`Current log level is ${admin.logLevel()}`),
         POST: setLogLevel,
       },
       newline: true,
@@ -141,10 +148,10 @@ function logLevelResponse(admin: Admin, name: string): Response {
     );
   }
   admin.setLogLevel(level);
-  const answer = { status: "success", message: `Log level set to ${level}` };
-  return jsonResponse(`${JSON.stringify(answer)}\n`, JSON_TYPE.metric);
+  const body = { status: "success", message: `Log level set to ${level}` };
+  return jsonResponse(`${JSON.stringify(body)}\n`, JSON_TYPE.metric);
 }
 
-function message(text: string): Response {
+function messageResponse(text: string): Response {
   return jsonResponse(`${JSON.stringify({ message: text })}\n`, JSON_TYPE.metric);
 }

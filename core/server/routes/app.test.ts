@@ -1,33 +1,46 @@
 /** Routes, methods, content types and newlines of the API. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { appOf, ask, DATA, TEXT } from "../../../fixtures/http/asking.ts";
-import { answer, testQuery, testServices } from "../../../fixtures/http/fakes.ts";
+import { fakeQueryResponse, testQuery, testServices } from "../../../fixtures/http/fakes.ts";
+import {
+  createTestApp,
+  JSON_CONTENT_TYPE,
+  sendRequest,
+  TEXT_CONTENT_TYPE,
+} from "../../../fixtures/http/test-app.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
 import type { QueryService } from "../../ports/query-service.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
 import type { HttpSettings, Services } from "../http/services.ts";
-import { makeApp } from "./app.ts";
+import { createHttpApp } from "./app.ts";
 
-test("what is no route is 404, a method that a route has not is 405", async () => {
-  const app = appOf({ pusher: { push: async () => {} } });
-  assert.deepEqual(await ask(app, "/"), [404, TEXT, "404 page not found\n"]);
-  assert.deepEqual(await ask(app, "/loki/api/v1/labels/"), [404, TEXT, "404 page not found\n"]);
-  assert.deepEqual(await ask(app, "/loki/api/v1/push"), [405, null, ""]);
-  assert.deepEqual(await ask(app, "/ready", { method: "POST" }), [405, null, ""]);
-  assert.deepEqual(await ask(app, "/ready", { method: "HEAD" }), [200, TEXT, ""]);
-  assert.equal((await ask(makeApp(testServices()), "/loki/api/v1/labels"))[0], 404);
+test("an unknown path gets 404 and an unsupported method 405", async () => {
+  const app = createTestApp({ pusher: { push: async () => {} } });
+  assert.deepEqual(await sendRequest(app, "/"), [404, TEXT_CONTENT_TYPE, "404 page not found\n"]);
+  assert.deepEqual(await sendRequest(app, "/loki/api/v1/labels/"), [
+    404,
+    TEXT_CONTENT_TYPE,
+    "404 page not found\n",
+  ]);
+  assert.deepEqual(await sendRequest(app, "/loki/api/v1/push"), [405, null, ""]);
+  assert.deepEqual(await sendRequest(app, "/ready", { method: "POST" }), [405, null, ""]);
+  assert.deepEqual(await sendRequest(app, "/ready", { method: "HEAD" }), [
+    200,
+    TEXT_CONTENT_TYPE,
+    "",
+  ]);
+  assert.equal((await sendRequest(createHttpApp(testServices()), "/loki/api/v1/labels"))[0], 404);
 });
 
-test("routes lie below the prefix", async () => {
-  const app = appOf({}, { pathPrefix: "/logs" });
-  assert.equal((await ask(app, "/logs/ready"))[0], 200);
-  assert.equal((await ask(app, "/ready"))[0], 404);
+test("routes are served under the path prefix", async () => {
+  const app = createTestApp({}, { pathPrefix: "/logs" });
+  assert.equal((await sendRequest(app, "/logs/ready"))[0], 200);
+  assert.equal((await sendRequest(app, "/ready"))[0], 404);
 });
 
-test("tenants: none, one, several", async () => {
+test("the tenant header is validated according to the tenancy mode", async () => {
   const seen: unknown[] = [];
   const query = testQuery({
     labelNames: async (tenants) => {
@@ -35,14 +48,14 @@ test("tenants: none, one, several", async () => {
       return [];
     },
   });
-  const given = async (
+  const check = async (
     settings: Partial<HttpSettings>,
     id: string | undefined,
     path = "/loki/api/v1/labels",
   ) => {
-    const app = appOf({ query, pusher: { push: async () => {} } }, settings);
+    const app = createTestApp({ query, pusher: { push: async () => {} } }, settings);
     const headers = id === undefined ? {} : { "X-Scope-OrgID": id };
-    const [status, , text] = await ask(app, path, {
+    const [status, , text] = await sendRequest(app, path, {
       method: path.endsWith("push") ? "POST" : "GET",
       headers,
     });
@@ -50,38 +63,38 @@ test("tenants: none, one, several", async () => {
   };
   const auth = { authEnabled: true };
   const multi = { ...auth, multiTenantQueries: true };
-  assert.deepEqual(await given({}, "a/b"), [200, ["fake"]]);
-  assert.deepEqual(await given(auth, undefined), [401, "no org id\n"]);
-  assert.deepEqual(await given(auth, "a|b"), [200, ["a|b"]]);
-  assert.deepEqual(await given(auth, "x".repeat(160)), [200, ["x".repeat(160)]]);
-  assert.deepEqual(await given(auth, "ü"), [400, "invalid tenant ID"]);
-  assert.deepEqual(await given(multi, "b|a|b"), [200, ["a", "b"]]);
-  assert.deepEqual(await given(multi, "a/b"), [
+  assert.deepEqual(await check({}, "a/b"), [200, ["fake"]]);
+  assert.deepEqual(await check(auth, undefined), [401, "no org id\n"]);
+  assert.deepEqual(await check(auth, "a|b"), [200, ["a|b"]]);
+  assert.deepEqual(await check(auth, "x".repeat(160)), [200, ["x".repeat(160)]]);
+  assert.deepEqual(await check(auth, "ü"), [400, "invalid tenant ID"]);
+  assert.deepEqual(await check(multi, "b|a|b"), [200, ["a", "b"]]);
+  assert.deepEqual(await check(multi, "a/b"), [
     400,
     "tenant ID 'a/b' contains unsupported character '/'",
   ]);
-  assert.deepEqual(await given(multi, "x".repeat(151)), [
+  assert.deepEqual(await check(multi, "x".repeat(151)), [
     400,
     "tenant ID is too long: max 150 characters",
   ]);
-  assert.deepEqual(await given(multi, "a|.."), [400, "invalid tenant ID"]);
-  assert.deepEqual(await given(multi, "a|b", "/loki/api/v1/push"), [
+  assert.deepEqual(await check(multi, "a|.."), [400, "invalid tenant ID"]);
+  assert.deepEqual(await check(multi, "a|b", "/loki/api/v1/push"), [
     400,
     "multiple org IDs present\n",
   ]);
 });
 
-test("query_range and query ask the querier and answer in its kind", async () => {
-  const asked: unknown[] = [];
+test("query_range and query call the querier and set the content type by result kind", async () => {
+  const requests: unknown[] = [];
   const clock = new SimClock();
   const query = testQuery({
     prepare(_, request) {
-      asked.push({ ...request });
+      requests.push({ ...request });
       const samples = [{ labels: [], timeMs: 1000, value: 2 }];
       return {
         kind: "metric",
         run: async () =>
-          answer(
+          fakeQueryResponse(
             request.kind === "range"
               ? { kind: "streams", streams: [] }
               : { kind: "vector", samples },
@@ -89,15 +102,15 @@ test("query_range and query ask the querier and answer in its kind", async () =>
       };
     },
   });
-  const app = appOf({ query, clock });
-  const [status, type, text] = await ask(
+  const app = createTestApp({ query, clock });
+  const [status, type, text] = await sendRequest(
     app,
     "/loki/api/v1/query_range?query=x&start=1&end=2&step=1",
   );
-  assert.deepEqual([status, type, text.slice(-2)], [200, DATA, "}\n"]);
+  assert.deepEqual([status, type, text.slice(-2)], [200, JSON_CONTENT_TYPE, "}\n"]);
   const body = "query=1%2B1&time=5&limit=7";
   const headers = { "Content-Type": "application/x-www-form-urlencoded" };
-  const posted = await ask(app, "/loki/api/v1/query?query=ignored&direction=forward", {
+  const posted = await sendRequest(app, "/loki/api/v1/query?query=ignored&direction=forward", {
     method: "POST",
     headers,
     body,
@@ -106,7 +119,7 @@ test("query_range and query ask the querier and answer in its kind", async () =>
     [posted[0], posted[1], posted[2].endsWith("}}")],
     [200, "application/json", true],
   );
-  assert.deepEqual(asked, [
+  assert.deepEqual(requests, [
     {
       kind: "range",
       query: "x",
@@ -121,16 +134,21 @@ test("query_range and query ask the querier and answer in its kind", async () =>
   ]);
 });
 
-test("errors before the querier have no newline, those behind it have one", async () => {
-  const failing = (prepare: QueryService["prepare"]) => appOf({ query: testQuery({ prepare }) });
+test("execution errors end with a newline and validation errors do not", async () => {
+  const failing = (prepare: QueryService["prepare"]) =>
+    createTestApp({ query: testQuery({ prepare }) });
   const path = "/loki/api/v1/query_range?query=x";
   const parse = failing(() => {
     throw new BadRequest("parse error at line 1, col 2: nope");
   });
-  assert.deepEqual(await ask(parse, path), [400, TEXT, "parse error at line 1, col 2: nope"]);
-  assert.deepEqual(await ask(parse, "/loki/api/v1/query_range?limit=0"), [
+  assert.deepEqual(await sendRequest(parse, path), [
     400,
-    TEXT,
+    TEXT_CONTENT_TYPE,
+    "parse error at line 1, col 2: nope",
+  ]);
+  assert.deepEqual(await sendRequest(parse, "/loki/api/v1/query_range?limit=0"), [
+    400,
+    TEXT_CONTENT_TYPE,
     "limit must be a positive value",
   ]);
   const run = failing(() => ({
@@ -140,23 +158,23 @@ test("errors before the querier have no newline, those behind it have one", asyn
         new LimitExceeded("max_query_series", "maximum of series (500) reached for a single query"),
       ),
   }));
-  assert.deepEqual(await ask(run, path), [
+  assert.deepEqual(await sendRequest(run, path), [
     400,
-    TEXT,
+    TEXT_CONTENT_TYPE,
     "maximum of series (500) reached for a single query\n",
   ]);
   const broken = failing(() => ({
     kind: "limited",
     run: () => Promise.reject(new Error("key=secret")),
   }));
-  assert.deepEqual(await ask(broken, path), [
+  assert.deepEqual(await sendRequest(broken, path), [
     500,
-    TEXT,
+    TEXT_CONTENT_TYPE,
     "internal error, see the log of this server\n",
   ]);
 });
 
-test("a query ends with its client, or with its time", async () => {
+test("a query is aborted when it times out or its client disconnects", async () => {
   const clock = new SimClock();
   let aborted = 0;
   const query = testQuery({
@@ -172,16 +190,20 @@ test("a query ends with its client, or with its time", async () => {
     }),
   });
   const limits = { of: () => ({ ...DEFAULT_LIMITS, queryTimeoutMs: 1000 }) };
-  const app = appOf({ query, clock, limits });
-  const late = ask(app, "/loki/api/v1/query?query=x");
+  const app = createTestApp({ query, clock, limits });
+  const late = sendRequest(app, "/loki/api/v1/query?query=x");
   await settle();
   await clock.advance(1000);
   assert.match((await late)[2], /^Request timed out, decrease the duration/);
   const client = new AbortController();
-  const left = ask(app, "/loki/api/v1/query?query=x", { signal: client.signal });
+  const left = sendRequest(app, "/loki/api/v1/query?query=x", { signal: client.signal });
   await settle();
   client.abort();
-  assert.deepEqual(await left, [499, TEXT, "The request was cancelled by the client.\n"]);
+  assert.deepEqual(await left, [
+    499,
+    TEXT_CONTENT_TYPE,
+    "The request was cancelled by the client.\n",
+  ]);
   assert.equal(aborted, 2);
   assert.equal(clock.sleepers, 0);
 });
@@ -199,19 +221,19 @@ test("label endpoints leave out empty data; series do not", async () => {
       return [createLabels({ b: "2", a: "1" })];
     },
   });
-  const some = appOf({ query: full });
-  const none = appOf();
-  const given = async (app: ReturnType<typeof appOf>, path: string, want: string) =>
-    assert.deepEqual(await ask(app, path), [200, DATA, want], path);
-  await given(some, "/loki/api/v1/labels", '{"status":"success","data":["a\\u003c","b"]}\n');
-  await given(none, "/loki/api/v1/label", '{"status":"success"}\n');
-  await given(
+  const some = createTestApp({ query: full });
+  const none = createTestApp();
+  const check = async (app: ReturnType<typeof createTestApp>, path: string, want: string) =>
+    assert.deepEqual(await sendRequest(app, path), [200, JSON_CONTENT_TYPE, want], path);
+  await check(some, "/loki/api/v1/labels", '{"status":"success","data":["a\\u003c","b"]}\n');
+  await check(none, "/loki/api/v1/label", '{"status":"success"}\n');
+  await check(
     some,
     "/loki/api/v1/label/app%20x/values?query=%7Bc%3D%22d%22%7D",
     '{"status":"success","data":["v"]}\n',
   );
   assert.deepEqual(seen.pop(), ["app x", [{ name: "c", op: "=", value: "d" }]]);
-  await given(
+  await check(
     some,
     "/loki/api/v1/series?match[]=%7Bb%3D%22c%22%7D&match=%7Ba%3D%22b%22%7D&match=%7Ba%3D%22b%22%7D",
     '{"status":"success","data":[{"a":"1","b":"2"}]}\n',
@@ -220,24 +242,24 @@ test("label endpoints leave out empty data; series do not", async () => {
     [{ name: "a", op: "=", value: "b" }],
     [{ name: "b", op: "=", value: "c" }],
   ]);
-  await given(
+  await check(
     some,
     "/loki/api/v1/series?match[]=%7B%7D",
     '{"status":"success","data":[{"a":"1","b":"2"}]}\n',
   );
   assert.deepEqual(seen.pop(), []);
-  await given(none, "/loki/api/v1/series", '{"status":"success","data":[]}\n');
-  await given(some, "/api/prom/label", '{"values":["a\\u003c","b"]}\n');
-  await given(none, "/api/prom/label/x/values", "{}\n");
-  const bad = await ask(some, "/loki/api/v1/series?match[]=%7Bapp%3D");
+  await check(none, "/loki/api/v1/series", '{"status":"success","data":[]}\n');
+  await check(some, "/api/prom/label", '{"values":["a\\u003c","b"]}\n');
+  await check(none, "/api/prom/label/x/values", "{}\n");
+  const bad = await sendRequest(some, "/loki/api/v1/series?match[]=%7Bapp%3D");
   assert.deepEqual(bad, [
     400,
-    TEXT,
+    TEXT_CONTENT_TYPE,
     "parse error at line 1, col 6: syntax error: unexpected $end, expecting STRING",
   ]);
 });
 
-test("index statistics and volumes", async () => {
+test("the index routes return statistics and volumes", async () => {
   const seen: unknown[] = [];
   const query = testQuery({
     indexStats: async (_, { matchers }) => {
@@ -246,24 +268,27 @@ test("index statistics and volumes", async () => {
     },
     volume: async (_, request) => {
       seen.push(request);
-      return answer({ kind: "vector", samples: [] });
+      return fakeQueryResponse({ kind: "vector", samples: [] });
     },
   });
-  const app = appOf({ query, limits: { of: () => ({ ...DEFAULT_LIMITS, volumeEnabled: true }) } });
+  const app = createTestApp({
+    query,
+    limits: { of: () => ({ ...DEFAULT_LIMITS, volumeEnabled: true }) },
+  });
   const selector = "query=%7Ba%3D%22b%22%7D";
-  assert.deepEqual(await ask(app, `/loki/api/v1/index/stats?${selector}`), [
+  assert.deepEqual(await sendRequest(app, `/loki/api/v1/index/stats?${selector}`), [
     200,
-    DATA,
+    JSON_CONTENT_TYPE,
     '{"streams":3,"chunks":3,"bytes":126976,"entries":1057}\n',
   ]);
-  assert.deepEqual(await ask(app, "/loki/api/v1/index/stats"), [
+  assert.deepEqual(await sendRequest(app, "/loki/api/v1/index/stats"), [
     400,
-    TEXT,
+    TEXT_CONTENT_TYPE,
     "parse error : syntax error: unexpected $end",
   ]);
   seen.length = 0;
   const range = `/loki/api/v1/index/volume_range?${selector}&start=0&end=9&step=2s&targetLabels=x,y&limit=0`;
-  assert.deepEqual((await ask(app, range)).slice(0, 2), [200, "application/json"]);
+  assert.deepEqual((await sendRequest(app, range)).slice(0, 2), [200, "application/json"]);
   assert.deepEqual(seen, [
     {
       start: 0n,
@@ -276,35 +301,35 @@ test("index statistics and volumes", async () => {
     },
   ]);
   assert.equal(
-    (await ask(app, `/loki/api/v1/index/volume?${selector}&aggregateBy=x`))[2],
+    (await sendRequest(app, `/loki/api/v1/index/volume?${selector}&aggregateBy=x`))[2],
     "invalid aggregation option",
   );
-  assert.deepEqual(await ask(appOf(), `/loki/api/v1/index/volume?${selector}`), [
+  assert.deepEqual(await sendRequest(createTestApp(), `/loki/api/v1/index/volume?${selector}`), [
     404,
-    TEXT,
+    TEXT_CONTENT_TYPE,
     "not found",
   ]);
 });
 
-test("the old query takes a regexp and returns lines only", async () => {
-  const asked: string[] = [];
+test("the legacy query route accepts a regexp and returns only streams", async () => {
+  const requests: string[] = [];
   const query = testQuery({
     prepare(_, request) {
-      asked.push(request.query);
+      requests.push(request.query);
       return request.query.startsWith("rate")
-        ? { kind: "metric", run: async () => answer({ kind: "vector", samples: [] }) }
-        : { kind: "limited", run: async () => answer({ kind: "streams", streams: [] }) };
+        ? { kind: "metric", run: async () => fakeQueryResponse({ kind: "vector", samples: [] }) }
+        : { kind: "limited", run: async () => fakeQueryResponse({ kind: "streams", streams: [] }) };
     },
   });
-  const app = appOf({ query });
-  const [status, , text] = await ask(app, '/api/prom/query?query={a="b"}&regexp=a"b');
+  const app = createTestApp({ query });
+  const [status, , text] = await sendRequest(app, '/api/prom/query?query={a="b"}&regexp=a"b');
   assert.deepEqual(
-    [status, text.slice(0, 14), asked],
+    [status, text.slice(0, 14), requests],
     [200, '{"streams":[],', ['{a="b"} |~ "a\\"b"']],
   );
-  assert.deepEqual(await ask(app, "/api/prom/query?query=rate"), [
+  assert.deepEqual(await sendRequest(app, "/api/prom/query?query=rate"), [
     400,
-    TEXT,
+    TEXT_CONTENT_TYPE,
     "legacy endpoints only support streams result type\n",
   ]);
 });
@@ -312,14 +337,18 @@ test("the old query takes a regexp and returns lines only", async () => {
 test("a form that is too large is refused", async () => {
   const headers = { "Content-Type": "application/x-www-form-urlencoded" };
   const body = `query=${"x".repeat(10 * 1024 * 1024)}`;
-  const large = await ask(appOf(), "/loki/api/v1/query", { method: "POST", headers, body });
-  assert.deepEqual(large, [400, TEXT, "http: POST too large"]);
+  const large = await sendRequest(createTestApp(), "/loki/api/v1/query", {
+    method: "POST",
+    headers,
+    body,
+  });
+  assert.deepEqual(large, [400, TEXT_CONTENT_TYPE, "http: POST too large"]);
   const settings = { queryBytesMax: 3 };
-  const other = await ask(appOf({}, settings), "/loki/api/v1/query", {
+  const other = await sendRequest(createTestApp({}, settings), "/loki/api/v1/query", {
     method: "POST",
     body: "long",
   });
-  assert.deepEqual(other, [413, TEXT, "http: request body too large"]);
+  assert.deepEqual(other, [413, TEXT_CONTENT_TYPE, "http: request body too large"]);
 });
 
 test("tail checks its parameters, then upgrades", async () => {
@@ -339,17 +368,17 @@ test("tail checks its parameters, then upgrades", async () => {
     yield { entries: [] };
   };
   const limits = { of: () => ({ ...DEFAULT_LIMITS, maxConcurrentTailRequests: 1 }) };
-  const app = appOf({ upgrade, limits, query: testQuery({ tail: waiting }) });
+  const app = createTestApp({ upgrade, limits, query: testQuery({ tail: waiting }) });
   const headers = { upgrade: "websocket" };
   const path = "/loki/api/v1/tail?query=x";
-  assert.deepEqual(await ask(app, `${path}&delay_for=6`, { headers }), [
+  assert.deepEqual(await sendRequest(app, `${path}&delay_for=6`, { headers }), [
     400,
-    TEXT,
+    TEXT_CONTENT_TYPE,
     "delay_for can't be greater than 5\n",
   ]);
-  assert.deepEqual(await ask(app, path), [400, TEXT, "Bad Request\n"]);
-  assert.equal((await ask(app, path, { headers }))[0], 200);
-  assert.equal((await ask(app, path, { headers }))[0], 200);
+  assert.deepEqual(await sendRequest(app, path), [400, TEXT_CONTENT_TYPE, "Bad Request\n"]);
+  assert.equal((await sendRequest(app, path, { headers }))[0], 200);
+  assert.equal((await sendRequest(app, path, { headers }))[0], 200);
   await settle();
   assert.deepEqual(closes, ["max concurrent tail requests limit exceeded, count > limit (2 > 1)"]);
 });

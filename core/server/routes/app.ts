@@ -1,12 +1,12 @@
-/** The HTTP API of a target: the routes of what it has, over one port. */
+/** Assembles the HTTP API from the services that the target runs. */
 
 import type { Hono } from "hono";
 import type { QueryService } from "../../ports/query-service.ts";
-import type { AskContext } from "../http/asking.ts";
-import { gzipped } from "../http/gzip.ts";
-import { makeQueryLog } from "../http/query-log.ts";
+import { withGzip } from "../http/gzip.ts";
+import { createQueryLog } from "../http/query-log.ts";
+import type { ReadRouteDeps } from "../http/read-request.ts";
 import type { Route } from "../http/route.ts";
-import { mount } from "../http/router.ts";
+import { mountRoutes } from "../http/router.ts";
 import { DEFAULT_HTTP_SETTINGS, type HttpSettings, type Services } from "../http/services.ts";
 import { createRequestObserver } from "../telemetry/request-observer.ts";
 import { adminRoutes } from "./admin-routes.ts";
@@ -21,7 +21,6 @@ import { indexRoutes } from "./index-routes.ts";
 import { ingesterRoutes } from "./ingester-routes.ts";
 import { labelRoutes } from "./label-routes.ts";
 import { openApiRoute } from "./openapi-routes.ts";
-import { pageRoutes } from "./page-routes.ts";
 import { patternsRoutes } from "./patterns-routes.ts";
 import { profileRoutes } from "./profile-routes.ts";
 import { pushRoutes } from "./push-routes.ts";
@@ -31,12 +30,13 @@ import { NO_RULER, ruleRoutes } from "./rule-routes.ts";
 import { sessionRoutes } from "./session-routes.ts";
 import { shardsRoutes } from "./shards-routes.ts";
 import { tailRoutes } from "./tail-routes.ts";
+import { uiRoutes } from "./ui-routes.ts";
 
-/** Routes of parts that have files of their own elsewhere may be added. */
-export function makeApp(
+/** Creates the app. Other modules supply their routes as `extraRoutes`. */
+export function createHttpApp(
   services: Services,
   settings: HttpSettings = DEFAULT_HTTP_SETTINGS,
-  added: readonly Route[] = [],
+  extraRoutes: readonly Route[] = [],
 ): Hono {
   const observer = createRequestObserver({
     clock: services.clock,
@@ -45,15 +45,15 @@ export function makeApp(
     logAtInfo: settings.logRequestsAtInfo,
     tracer: services.tracer,
   });
-  const routes = routesOf(services, settings, added);
-  return mount(routes, { prefix: settings.pathPrefix, observer, gate: services.gate });
+  const routes = createRoutes(services, settings, extraRoutes);
+  return mountRoutes(routes, { prefix: settings.pathPrefix, observer, gate: services.gate });
 }
 
-/** Every route there is: what is mounted, and what the description of the API is made of. */
-export function routesOf(
+/** Lists all routes, both for mounting and for the API description. */
+export function createRoutes(
   services: Services,
   settings: HttpSettings,
-  added: readonly Route[] = [],
+  extraRoutes: readonly Route[] = [],
 ): readonly Route[] {
   const { pusher, query, ingester, upgrade } = services;
   const routes: Route[] = [
@@ -64,23 +64,25 @@ export function routesOf(
   if (pusher !== undefined) routes.push(...pushRoutes(pusher, services, settings));
   if (query !== undefined) {
     const context = { query, services, settings };
-    const asked = readingRoutes(context);
-    routes.push(...(settings.compressResponses ? asked.map((each) => gzipped(each)) : asked));
+    const readRoutes = createReadRoutes(context);
+    routes.push(
+      ...(settings.compressResponses ? readRoutes.map((route) => withGzip(route)) : readRoutes),
+    );
     if (upgrade !== undefined) routes.push(...tailRoutes(context, upgrade));
   }
   if (ingester !== undefined)
     routes.push(...ingesterRoutes(ingester, { clock: services.clock, settings }));
-  if (services.page !== undefined) routes.push(...pageRoutes(services.page));
+  if (services.page !== undefined) routes.push(...uiRoutes(services.page));
   if (services.profiler !== undefined) routes.push(...profileRoutes(services.profiler, services));
   if (services.limitsPage !== undefined) {
     routes.push(...drilldownRoutes(services.limitsPage, services, settings));
   }
-  routes.push(...added);
+  routes.push(...extraRoutes);
   if (!routes.some(({ path }) => path === NO_MEMBERLIST.path)) routes.push(NO_MEMBERLIST);
   if (query !== undefined) {
-    const known = new Set(routes.map(({ path }) => path));
-    const none = ruleRoutes(async () => NO_RULER, { settings, clock: services.clock });
-    routes.push(...none.filter(({ path }) => !known.has(path)));
+    const paths = new Set(routes.map(({ path }) => path));
+    const fallbackRoutes = ruleRoutes(async () => NO_RULER, { settings, clock: services.clock });
+    routes.push(...fallbackRoutes.filter(({ path }) => !paths.has(path)));
   }
   if (query !== undefined) {
     routes.push(...sessionRoutes(services, settings, new Set(routes.map(({ path }) => path))));
@@ -89,13 +91,13 @@ export function routesOf(
   return routes;
 }
 
-/** All that is asked of a querier and answered at once. */
-function readingRoutes(context: AskContext & { services: Services }): Route[] {
+/** Creates the querier's routes, except for tail. */
+function createReadRoutes(context: ReadRouteDeps & { services: Services }): Route[] {
   const { clock, journal, metrics: meter } = context.services;
   const { slowQueryMs: slowMs } = context.settings;
-  const explain: QueryService["explain"] = (...asked) => context.query.explain(...asked);
+  const explain: QueryService["explain"] = (...args) => context.query.explain(...args);
   return [
-    ...queryRoutes(context, makeQueryLog({ clock, journal, meter, slowMs, explain })),
+    ...queryRoutes(context, createQueryLog({ clock, journal, meter, slowMs, explain })),
     ...labelRoutes(context),
     ...indexRoutes(context),
     ...explainRoutes(context),

@@ -1,21 +1,21 @@
-/** What browsers need beyond other clients: headers of sockets, no dialog of their own, and no writing by other sites' pages. */
+/** Tests browser-specific handling: cross-site protection and WebSocket subprotocol headers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { everyApp } from "../../../fixtures/http/routes.ts";
-import { refuseCrossSite } from "../http/cross-site.ts";
-import { takeSocketHeaders } from "../http/socket-headers.ts";
+import { createFullApp } from "../../../fixtures/http/routes.ts";
+import { rejectCrossSite } from "../http/cross-site.ts";
+import { applySubprotocolHeaders } from "../http/websocket-headers.ts";
 
 const HOST = "http://logs.example:3100";
 const FORM = "application/x-www-form-urlencoded";
 
-function asked(method: string, headers: Record<string, string>): Request {
+function createRequest(method: string, headers: Record<string, string>): Request {
   const request = new Request(`${HOST}/loki/api/v1/push`, { method });
-  // Some of them a script may not set, and a server sees them all the same.
+  // Scripts may not set some of these headers, but a server still receives them.
   for (const [name, value] of Object.entries(headers)) request.headers.set(name, value);
   return request;
 }
 
-test("pages of other sites may not write, whatever their browser says of them", () => {
+test("cross-site writes are rejected, based on Sec-Fetch-Site or Origin", () => {
   const cases: [method: string, headers: Record<string, string>, refused: boolean][] = [
     ["POST", {}, false],
     ["POST", { "sec-fetch-site": "cross-site" }, true],
@@ -26,7 +26,7 @@ test("pages of other sites may not write, whatever their browser says of them", 
     ["POST", { origin: HOST, "content-type": FORM }, false],
     ["POST", { origin: "http://evil.example", "content-type": FORM }, true],
     ["POST", { origin: "null", "content-type": "text/plain;charset=utf-8" }, true],
-    // For these a browser asks first, and nobody says yes.
+    // These requests need a CORS preflight, which the server never approves.
     ["POST", { origin: "http://evil.example", "content-type": "application/json" }, false],
     ["POST", { origin: "http://proxy.example", "x-requested-with": "lokits" }, false],
     ["POST", { origin: "http://proxy.example", "x-forwarded-host": "proxy.example" }, false],
@@ -34,15 +34,19 @@ test("pages of other sites may not write, whatever their browser says of them", 
   for (const [method, headers, refused] of cases) {
     for (const access of ["write", "admin", "operate"] as const) {
       const what = `${method} ${access} ${JSON.stringify(headers)}`;
-      assert.equal(refuseCrossSite(asked(method, headers), access)?.status === 403, refused, what);
+      assert.equal(
+        rejectCrossSite(createRequest(method, headers), access)?.status === 403,
+        refused,
+        what,
+      );
     }
-    assert.equal(refuseCrossSite(asked(method, headers), "read"), undefined);
+    assert.equal(rejectCrossSite(createRequest(method, headers), "read"), undefined);
   }
 });
 
-test("a tail is for pages of this server alone", () => {
+test("a cross-origin tail is rejected", () => {
   const tail = (headers: Record<string, string>) =>
-    refuseCrossSite(asked("GET", { upgrade: "websocket", ...headers }), "read")?.status;
+    rejectCrossSite(createRequest("GET", { upgrade: "websocket", ...headers }), "read")?.status;
   assert.equal(tail({}), undefined);
   assert.equal(tail({ origin: HOST }), undefined);
   assert.equal(tail({ origin: "http://evil.example" }), 403);
@@ -50,7 +54,7 @@ test("a tail is for pages of this server alone", () => {
 });
 
 test("every route that writes, deletes or operates refuses other sites", async () => {
-  const app = everyApp({ authEnabled: false });
+  const app = createFullApp({ authEnabled: false });
   const headers = { "sec-fetch-site": "cross-site" };
   for (const [method, path, status] of [
     ["POST", "/loki/api/v1/push", 403],
@@ -73,18 +77,27 @@ const base64url = (text: string) =>
     .replaceAll("/", "_")
     .replace(/=+$/, "");
 
-test("subprotocols say what a browser's socket has no headers for", () => {
-  const taken = (protocols: string[], own: Record<string, string> = {}) => {
-    const request = asked("GET", { "sec-websocket-protocol": protocols.join(", "), ...own });
-    takeSocketHeaders(request);
+test("WebSocket subprotocols carry the tenant and authorization headers", () => {
+  const extractHeaders = (protocols: string[], own: Record<string, string> = {}) => {
+    const request = createRequest("GET", {
+      "sec-websocket-protocol": protocols.join(", "),
+      ...own,
+    });
+    applySubprotocolHeaders(request);
     return [request.headers.get("x-scope-orgid"), request.headers.get("authorization")];
   };
   const tenant = `lokits.tenant.${base64url("a|b")}`;
   const name = `lokits.authorization.${base64url("Basic YTo/Pz8+")}`;
-  assert.deepEqual(taken(["lokits.v1", tenant, name]), ["a|b", "Basic YTo/Pz8+"]);
-  assert.deepEqual(taken([tenant, name]), [null, null]);
-  assert.deepEqual(taken(["lokits.v1", tenant], { "x-scope-orgid": "mine" }), ["mine", null]);
-  const odd = ["%", "", base64url("a\r\nb"), base64url("é")].map((text) => `lokits.tenant.${text}`);
-  for (const each of odd) assert.deepEqual(taken(["lokits.v1", each])[1], null, each);
-  assert.deepEqual(taken(["lokits.v1", odd[2]!]), [null, null]);
+  assert.deepEqual(extractHeaders(["lokits.v1", tenant, name]), ["a|b", "Basic YTo/Pz8+"]);
+  assert.deepEqual(extractHeaders([tenant, name]), [null, null]);
+  assert.deepEqual(extractHeaders(["lokits.v1", tenant], { "x-scope-orgid": "mine" }), [
+    "mine",
+    null,
+  ]);
+  const malformed = ["%", "", base64url("a\r\nb"), base64url("é")].map(
+    (text) => `lokits.tenant.${text}`,
+  );
+  for (const protocol of malformed)
+    assert.deepEqual(extractHeaders(["lokits.v1", protocol])[1], null, protocol);
+  assert.deepEqual(extractHeaders(["lokits.v1", malformed[2]!]), [null, null]);
 });

@@ -1,21 +1,21 @@
-/** `context`: the lines around a line, in its own stream. Loki has no such thing. */
+/** The `context` route, a lokits extension, returns the lines around a given line in its stream. */
 import { quote } from "../../lib/go/quote.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { BadRequest } from "../../model/errors.ts";
-import { type AskContext, ask } from "../http/asking.ts";
-import { parseAround, parseMoment } from "../http/params.ts";
-import { type Call, type Route, route } from "../http/route.ts";
+import { parseAround, parseLineTimestamp } from "../http/params.ts";
+import { parseReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
+import { type Route, type RouteCall, route } from "../http/route.ts";
 import {
   AROUND,
-  jsonAnswer,
+  jsonResponseDoc,
   parameter,
-  READING,
+  READ_GROUP,
   SELECTOR,
   STRICT,
   TIME,
-  textAnswer,
+  textResponseDoc,
 } from "../http/route-docs.ts";
-import { answerResponse, categorizes, whole } from "./query-routes.ts";
+import { createQueryResponse, wantsCategorizedLabels, withStrictCheck } from "./query-routes.ts";
 
 const LINE = parameter("line", "The text of the line, if several have this timestamp.");
 const LINE_HASH = parameter(
@@ -23,12 +23,12 @@ const LINE_HASH = parameter(
   "Instead of `line`: the 32-bit FNV-1 of its UTF-8, in hexadecimal. With it a link can name a line.",
 );
 
-/** Lines before and after when a request says nothing. */
+/** The default number of lines before and after. */
 const LINES_DEFAULT = 10;
 
-export function contextRoutes(context: AskContext): Route[] {
-  async function around(call: Call): Promise<Response> {
-    const asking = await ask(context, call);
+export function contextRoutes(context: ReadRouteDeps): Route[] {
+  async function handleContext(call: RouteCall): Promise<Response> {
+    const asking = await parseReadRequest(context, call);
     const { form, tenants } = asking;
     const expr = parseQuery(form.get("query"));
     if (expr.kind !== "log") throw new BadRequest("only log selector is supported");
@@ -36,30 +36,30 @@ export function contextRoutes(context: AskContext): Route[] {
     const hash = form.get("line_hash");
     const request = {
       matchers: expr.matchers,
-      time: parseMoment(form.get("time")),
+      time: parseLineTimestamp(form.get("time")),
       ...(line === "" ? {} : { line }),
       ...(hash === "" ? {} : { lineHash: parseHash(hash) }),
       ...parseAround(form, LINES_DEFAULT),
     };
-    const answer = await asking.behind(
-      whole(asking, (signal) => context.query.context(tenants, request, signal)),
+    const result = await asking.execute(
+      withStrictCheck(asking, (signal) => context.query.context(tenants, request, signal)),
     );
-    return answerResponse(answer, {
-      categorize: categorizes(call.request),
+    return createQueryResponse(result, {
+      categorize: wantsCategorizedLabels(call.request),
       direction: "forward",
     });
   }
 
   return [
-    route(["GET", "POST"], "/loki/api/v1/context", around, {
+    route(["GET", "POST"], "/loki/api/v1/context", handleContext, {
       newline: false,
-      ...READING,
+      ...READ_GROUP,
       ours: true,
       summary: "The lines around a line, in its own stream.",
       parameters: [SELECTOR, { ...TIME, required: true }, LINE, LINE_HASH, ...AROUND, STRICT],
-      answers: {
-        200: jsonAnswer("Streams, oldest first."),
-        404: textAnswer("There is no such line."),
+      responses: {
+        200: jsonResponseDoc("Streams, oldest first."),
+        404: textResponseDoc("There is no such line."),
       },
     }),
   ];

@@ -3,17 +3,17 @@ import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { CountKind } from "../../ports/counts.ts";
 import { FIELDS_MAX, runCount } from "../../query/engine/counts.ts";
-import { type AskContext, type Asking, ask } from "../http/asking.ts";
-import { bounds, linesRequest, parseLimit } from "../http/params.ts";
+import { parseBounds, parseLimit, parseLinesRequest } from "../http/params.ts";
+import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
 import { type Handler, type Route, route } from "../http/route.ts";
 import {
   BOUNDS,
-  jsonAnswer,
+  jsonResponseDoc,
   parameter,
   QUERY,
-  READING,
-  REFUSED,
+  QUERY_ERROR_DOCS,
+  READ_GROUP,
   STEP,
   STRICT,
 } from "../http/route-docs.ts";
@@ -21,13 +21,13 @@ import { warningHeaders } from "../http/warnings.ts";
 
 const VALUES_MAX = 10_000;
 
-export function countRoutes(context: AskContext): Route[] {
-  function handler(readKind: (asking: Asking) => CountKind): Handler {
+export function countRoutes(context: ReadRouteDeps): Route[] {
+  function handler(readKind: (asking: ReadRequest) => CountKind): Handler {
     return async (call) => {
-      const asking = await ask(context, call);
+      const asking = await parseReadRequest(context, call);
       const { form, now, tenants } = asking;
-      const request = { query: form.get("query"), ...bounds(form, now) };
-      const { found, warnings } = await asking.warned((warn, signal) =>
+      const request = { query: form.get("query"), ...parseBounds(form, now) };
+      const { found, warnings } = await asking.executeWithWarnings((warn, signal) =>
         runCount(
           { ...request, ...readKind(asking) },
           { service: context.query, tenants, warn, signal },
@@ -48,7 +48,7 @@ export function countRoutes(context: AskContext): Route[] {
     return {
       kind: "line_counts",
       by: by && checkName("by", by),
-      stepMs: linesRequest(form, now).stepMs,
+      stepMs: parseLinesRequest(form, now).stepMs,
     };
   });
   const fieldCounts = handler(() => ({ kind: "field_counts" }));
@@ -58,7 +58,7 @@ export function countRoutes(context: AskContext): Route[] {
     return { kind: "top_values", field: checkName("field", form.get("field")), limit };
   });
 
-  const common = { newline: false, ...READING, ours: true } as const;
+  const common = { newline: false, ...READ_GROUP, ours: true } as const;
   return [
     route(["GET", "POST"], "/loki/api/v1/line_counts", lineCounts, {
       ...common,
@@ -70,24 +70,24 @@ export function countRoutes(context: AskContext): Route[] {
         parameter("by", "A label or field to group by."),
         STRICT,
       ],
-      answers: {
-        200: jsonAnswer(
+      responses: {
+        200: jsonResponseDoc(
           "`counts` has the start of each non-empty step in Unix milliseconds, and its lines. `storedLevels` is false if a line had no `detected_level`; its level is then that of the template function `logLevel`.",
           '{"status":"success","data":{"storedLevels":true,"series":[{"value":"web","level":"error","counts":[[1700000040000,3]]}]}}',
         ),
-        ...REFUSED,
+        ...QUERY_ERROR_DOCS,
       },
     }),
     route(["GET", "POST"], "/loki/api/v1/field_counts", fieldCounts, {
       ...common,
       summary: "Labels and fields of all lines of a log query, with line counts.",
       parameters: [QUERY, ...BOUNDS, STRICT],
-      answers: {
-        200: jsonAnswer(
+      responses: {
+        200: jsonResponseDoc(
           `The most frequent first. Add the json and logfmt parsers to the query for the fields in the text. \`truncated\` is true if there are more than ${FIELDS_MAX} names.`,
           '{"status":"success","data":{"lines":12,"truncated":false,"fields":[{"name":"user","sources":["metadata","parsed"],"lines":9}]}}',
         ),
-        ...REFUSED,
+        ...QUERY_ERROR_DOCS,
       },
     }),
     route(["GET", "POST"], "/loki/api/v1/top_values", topValues, {
@@ -101,16 +101,16 @@ export function countRoutes(context: AskContext): Route[] {
         }),
         parameter("limit", `Values to return, at most ${VALUES_MAX}.`, {
           type: "integer",
-          otherwise: "10",
+          defaultValue: "10",
         }),
         STRICT,
       ],
-      answers: {
-        200: jsonAnswer(
+      responses: {
+        200: jsonResponseDoc(
           "Exact, and not limited by `max_query_series`. `lines` have the field, with `distinct` different values.",
           '{"status":"success","data":{"lines":9,"distinct":4,"values":[{"value":"ann","lines":6}]}}',
         ),
-        ...REFUSED,
+        ...QUERY_ERROR_DOCS,
       },
     }),
   ];

@@ -1,4 +1,7 @@
-/** The delete API: there when retention is on, and for tenants whose deletion_mode is not disabled. */
+/**
+ * The delete API. It is available when retention is enabled, to tenants whose deletion_mode is not
+ * disabled.
+ */
 
 import { quoteJson } from "../../lib/go/json-text.ts";
 import { grouped } from "../../lib/text/grouped.ts";
@@ -7,27 +10,33 @@ import { BadRequest, LimitExceeded } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
 import { newRequest } from "../../storage/deletes/request.ts";
-import { urlOf } from "../http/address.ts";
+import { parseRequestUrl } from "../http/request-url.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
-import { type Call, type ParameterDoc, type Route, type RouteDoc, route } from "../http/route.ts";
-import { DELETING, jsonAnswer, parameter, textAnswer } from "../http/route-docs.ts";
+import {
+  type ParameterDoc,
+  type Route,
+  type RouteCall,
+  type RouteDoc,
+  route,
+} from "../http/route.ts";
+import { DELETE_GROUP, jsonResponseDoc, parameter, textResponseDoc } from "../http/route-docs.ts";
 import type { HttpSettings, Services } from "../http/services.ts";
-import { TENANT_HEADER, tenantOf } from "../http/tenant.ts";
+import { resolveTenant, TENANT_HEADER } from "../http/tenant.ts";
 
 const PARAMETERS: readonly ParameterDoc[] = [
   parameter("query", "What is deleted: a selector and line filters. For POST and PUT."),
   parameter("start", "Unix seconds or RFC 3339. For POST and PUT."),
-  parameter("end", "Likewise.", { otherwise: "now" }),
+  parameter("end", "Likewise.", { defaultValue: "now" }),
   parameter("max_interval", "Longest time range of each part of the request."),
   parameter("request_id", "The request to cancel. For DELETE."),
-  parameter("force", "`true`: cancel what has begun.", { type: "boolean", otherwise: "false" }),
+  parameter("force", "`true`: cancel what has begun.", { type: "boolean", defaultValue: "false" }),
 ];
 
-export interface DeleteContext {
+export interface DeleteRouteDeps {
   readonly requests: DeleteRequests;
-  /** The requests that queries of a tenant look through. */
+  /** Returns the requests that filter the tenant's queries. */
   readonly active: (tenant: Tenant) => Promise<readonly DeleteRequest[]>;
-  /** Told of every change, so that the next query sees it. */
+  /** Called after every change, so that the next query sees it. */
   readonly changed: () => void;
   /** `compactor.delete_max_interval`. */
   readonly intervalMaxMs: number;
@@ -37,52 +46,52 @@ export interface DeleteContext {
   readonly settings: HttpSettings;
 }
 
-/** Parts of one tenant that may wait at a time: each is looked at by every query. */
+/** Limits the pending parts per tenant, because every query checks each of them. */
 const PENDING_MAX = 5000;
-/** An id is a hash, so it may be taken; so often another moment is tried. */
+/** An id is a hash and may collide. This many other timestamps are then tried. */
 const ID_TRIES = 4;
 
 const DELETE_DOC: RouteDoc = {
-  ...DELETING,
+  ...DELETE_GROUP,
   summary: "Requests to delete lines: add (POST, PUT), list (GET), cancel (DELETE).",
   parameters: PARAMETERS,
   urlOnly: true,
-  answers: {
-    200: jsonAnswer(
+  responses: {
+    200: jsonResponseDoc(
       "The requests. Until `cancel_until` one can be cancelled for certain; `receipt` tells what one has removed.",
     ),
     204: { text: "Taken, or cancelled." },
-    403: textAnswer("The tenant may not delete."),
-    404: textAnswer("There is no such request."),
+    403: textResponseDoc("The tenant may not delete."),
+    404: textResponseDoc("There is no such request."),
   },
 };
 
-export function deleteRoutes(context: DeleteContext): Route[] {
-  const { requests } = context;
-  const { limits, clock, journal, metrics } = context.services;
+export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
+  const { requests } = deps;
+  const { limits, clock, journal, metrics } = deps.services;
 
-  /** The tenant, if it may delete. */
-  function asking({ request }: Call): { tenant: Tenant; params: URLSearchParams } {
-    const tenant = tenantOf(request.headers.get(TENANT_HEADER), context.settings);
+  /** Returns the tenant and parameters, or throws if the tenant may not delete. */
+  function authorize({ request }: RouteCall): { tenant: Tenant; params: URLSearchParams } {
+    const tenant = resolveTenant(request.headers.get(TENANT_HEADER), deps.settings);
     if (limits.of(tenant).deletionMode === "disabled") {
       throw new BadRequest("deletion is not available for this tenant", { status: 403 });
     }
-    return { tenant, params: urlOf(request).searchParams };
+    return { tenant, params: parseRequestUrl(request).searchParams };
   }
 
-  async function add(call: Call): Promise<Response> {
-    const { tenant, params } = asking(call);
-    const sent = {
+  async function add(call: RouteCall): Promise<Response> {
+    const { tenant, params } = authorize(call);
+    const input = {
       query: params.get("query") ?? "",
       start: params.get("start") ?? "",
       end: params.get("end") ?? "",
       maxInterval: params.get("max_interval") ?? "",
     };
     const now = clock.now();
-    const given = { tenant, intervalMaxMs: context.intervalMaxMs };
-    const parts = newRequest(sent, { ...given, now });
-    const known = await requests.list(tenant);
-    const pending = known.filter(({ status }) => status === "received").length;
+    const options = { tenant, intervalMaxMs: deps.intervalMaxMs };
+    const parts = newRequest(input, { ...options, now });
+    const existing = await requests.list(tenant);
+    const pending = existing.filter(({ status }) => status === "received").length;
     if (pending + parts.length > PENDING_MAX) {
       throw new LimitExceeded(
         "delete_requests",
@@ -90,17 +99,17 @@ export function deleteRoutes(context: DeleteContext): Route[] {
         { status: 429 },
       );
     }
-    await keep((shift) =>
-      shift === 0n ? parts : newRequest(sent, { ...given, now: now + shift }),
+    await addWithUniqueId((shift) =>
+      shift === 0n ? parts : newRequest(input, { ...options, now: now + shift }),
     );
     metrics.count("loki_compactor_delete_requests_received_total", 1, { user: tenant });
-    // Without the query: what somebody wants gone should not be in our own log.
+    // The query is not logged, since it may contain the data to be deleted.
     const { id } = parts[0]!;
     journal.log("info", "delete request received", { user: tenant, id, parts: parts.length });
     return new Response(null, { status: 204 });
   }
 
-  async function keep(make: (shift: bigint) => readonly DeleteRequest[]): Promise<void> {
+  async function addWithUniqueId(make: (shift: bigint) => readonly DeleteRequest[]): Promise<void> {
     try {
       for (let shift = 0n; ; shift++) {
         try {
@@ -111,25 +120,25 @@ export function deleteRoutes(context: DeleteContext): Route[] {
         }
       }
     } finally {
-      // Also when it failed: the world may have taken it all the same.
-      context.changed();
+      // A write that failed may still have reached the store.
+      deps.changed();
     }
   }
 
-  async function list(call: Call): Promise<Response> {
-    const { tenant, params } = asking(call);
+  async function list(call: RouteCall): Promise<Response> {
+    const { tenant, params } = authorize(call);
     const forQueries = params.get("for_querytime_filtering") === "true";
-    const parts = await (forQueries ? context.active(tenant) : requests.list(tenant));
+    const parts = await (forQueries ? deps.active(tenant) : requests.list(tenant));
     return jsonResponse(
-      `[${wishesOf(parts)
-        .map((wish) => printWish(wish, context.cancelPeriodMs))
+      `[${groupByRequest(parts)
+        .map((group) => formatRequest(group, deps.cancelPeriodMs))
         .join(",")}]\n`,
       JSON_TYPE.data,
     );
   }
 
-  async function cancel(call: Call): Promise<Response> {
-    const { tenant, params } = asking(call);
+  async function cancel(call: RouteCall): Promise<Response> {
+    const { tenant, params } = authorize(call);
     const id = params.get("request_id") ?? "";
     if (id === "") throw new BadRequest("request_id not set");
     const parts = (await requests.list(tenant)).filter((part) => part.id === id);
@@ -151,14 +160,14 @@ export function deleteRoutes(context: DeleteContext): Route[] {
         );
       }
     } finally {
-      context.changed();
+      deps.changed();
     }
     journal.log("info", "delete request cancelled", { user: tenant, id });
     return new Response(null, { status: 204 });
   }
 
-  async function generation(call: Call): Promise<Response> {
-    const { tenant } = asking(call);
+  async function generation(call: RouteCall): Promise<Response> {
+    const { tenant } = authorize(call);
     return jsonResponse(`${quoteJson(await requests.generation(tenant))}\n`, JSON_TYPE.data);
   }
 
@@ -170,36 +179,36 @@ export function deleteRoutes(context: DeleteContext): Route[] {
       newline: true,
     },
     route(["GET"], "/loki/api/v1/cache/generation_numbers", generation, {
-      ...DELETING,
+      ...DELETE_GROUP,
       summary: "A number that changes when deletes change what queries answer.",
-      answers: { 200: jsonAnswer("As text.", '"1795415754868622120"') },
+      responses: { 200: jsonResponseDoc("As text.", '"1795415754868622120"') },
     }),
   ];
 }
 
-/** The parts of each wish, oldest wish first. */
-function wishesOf(parts: readonly DeleteRequest[]): DeleteRequest[][] {
-  const wishes = [...grouped(parts, ({ id }) => id).values()];
-  return wishes.sort(([a], [b]) => a!.createdMs - b!.createdMs);
+/** Groups parts by request id, oldest request first. */
+function groupByRequest(parts: readonly DeleteRequest[]): DeleteRequest[][] {
+  const groups = [...grouped(parts, ({ id }) => id).values()];
+  return groups.sort(([a], [b]) => a!.createdMs - b!.createdMs);
 }
 
-function printWish(parts: readonly DeleteRequest[], cancelPeriodMs: number): string {
+function formatRequest(parts: readonly DeleteRequest[], cancelPeriodMs: number): string {
   const { id, query, createdMs } = parts[0]!;
   const start = Math.min(...parts.map(({ startMs }) => startMs));
   const end = Math.max(...parts.map(({ endMs }) => endMs));
   const receipts = parts.flatMap(({ receipt }) => receipt ?? []);
-  const status = statusOf(parts);
-  // Ours: who cancels before is sure that all lines are still there.
+  const status = formatStatus(parts);
+  // `cancel_until` is a lokits extension: no line is removed before that time.
   const until =
     status === "received" ? `,"cancel_until":${(createdMs + cancelPeriodMs) / 1000}` : "";
   return (
     `{"request_id":${quoteJson(id)},"start_time":${start / 1000},"end_time":${end / 1000},` +
     `"query":${quoteJson(query)},"status":"${status}","created_at":${createdMs / 1000}${until}` +
-    `${receipts.length === 0 ? "" : `,"receipt":${printReceipt(receipts)}`}}`
+    `${receipts.length === 0 ? "" : `,"receipt":${formatReceipt(receipts)}`}}`
   );
 }
 
-function statusOf(parts: readonly DeleteRequest[]): string {
+function formatStatus(parts: readonly DeleteRequest[]): string {
   const done = parts.filter(({ status }) => status === "processed").length;
   if (done === 0) return "received";
   return done === parts.length
@@ -207,9 +216,10 @@ function statusOf(parts: readonly DeleteRequest[]): string {
     : `${Math.floor((100 * done) / parts.length)}% Complete`;
 }
 
-/** Ours: what was found and removed, of all parts that are done. */
-function printReceipt(receipts: readonly DeleteReceipt[]): string {
-  const sum = (key: keyof DeleteReceipt) => receipts.reduce((total, one) => total + one[key], 0);
+/** Formats the totals of all processed parts. The receipt is a lokits extension. */
+function formatReceipt(receipts: readonly DeleteReceipt[]): string {
+  const sum = (key: keyof DeleteReceipt) =>
+    receipts.reduce((total, receipt) => total + receipt[key], 0);
   return JSON.stringify({
     processed_at: Math.max(...receipts.map(({ processedMs }) => processedMs)) / 1000,
     lines_matched: sum("linesMatched"),

@@ -1,4 +1,7 @@
-/** What Grafana asks to offer labels and fields: `detected_labels`, `detected_fields` and a field's values. */
+/**
+ * Routes from which Grafana suggests labels and fields: `detected_labels`, `detected_fields` and
+ * field values.
+ */
 
 import { type DetectedField, FieldDetector } from "../../analysis/patterns/field-detector.ts";
 import { normalizeFieldValue } from "../../analysis/patterns/field-type.ts";
@@ -10,62 +13,62 @@ import { parseLogQuery, parseSelector } from "../../logql/syntax/parse.ts";
 import type { Labels } from "../../model/labels.ts";
 import { NS_PER_MS } from "../../model/time.ts";
 import type { RangeRequest } from "../../ports/query-service.ts";
-import { type AskContext, type Asking, ask } from "../http/asking.ts";
 import type { Form } from "../http/form.ts";
-import { bounds, parseLimit, parseStep } from "../http/params.ts";
+import { parseBounds, parseLimit, parseStep } from "../http/params.ts";
+import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
-import { type Call, type Route, route } from "../http/route.ts";
+import { type Route, type RouteCall, route } from "../http/route.ts";
 import {
   BOUNDS,
-  CONTENTS,
-  jsonAnswer,
+  jsonResponseDoc,
+  METADATA_GROUP,
   NAME,
+  OPTIONAL_SELECTOR,
   parameter,
   QUERY,
-  REFUSED,
-  SOME_SELECTOR,
+  QUERY_ERROR_DOCS,
 } from "../http/route-docs.ts";
 import { warningHeaders } from "../http/warnings.ts";
-import { whole } from "./query-routes.ts";
+import { withStrictCheck } from "./query-routes.ts";
 
 const LINE_LIMIT = parameter("line_limit", "Lines that are looked at, the newest.", {
   type: "integer",
-  otherwise: "100",
+  defaultValue: "100",
 });
 const FIELD_LIMIT = parameter("limit", "Most items in the answer; also `field_limit`.", {
   type: "integer",
-  otherwise: "1000",
+  defaultValue: "1000",
 });
 
 const FIELDS_DEFAULT = 1000;
 
-export function detectedRoutes(context: AskContext): Route[] {
+export function detectedRoutes(context: ReadRouteDeps): Route[] {
   const { query, services } = context;
 
-  async function labels(call: Call): Promise<Response> {
-    const asking = await ask(context, call);
+  async function labels(call: RouteCall): Promise<Response> {
+    const asking = await parseReadRequest(context, call);
     const text = asking.form.get("query");
     const matchers = text === "" ? [] : parseSelector(text, { checked: true });
     const groups = matchers.length === 0 ? [] : [matchers];
-    const request = { ...bounds(asking.form, asking.now), groups };
-    const { found, warnings } = await asking.warned((warn, signal) =>
+    const request = { ...parseBounds(asking.form, asking.now), groups };
+    const { found, warnings } = await asking.executeWithWarnings((warn, signal) =>
       query.series(asking.tenants, { ...request, warn }, signal),
     );
     const items = cardinalities(found).map(
       ([name, count]) => `{"label":${quoteJson(name)},"cardinality":${count}}`,
     );
     const list = items.join(",");
-    return listed(items.length === 0 ? "{}" : `{"detectedLabels":[${list}]}`, warnings);
+    return listResponse(items.length === 0 ? "{}" : `{"detectedLabels":[${list}]}`, warnings);
   }
 
-  /** Looks at as many lines as the query may have. */
-  async function detect(asking: Asking, fieldsMax: number): Promise<Detected> {
+  /** Detects fields in the newest `line_limit` lines of the query. */
+  async function detect(asking: ReadRequest, fieldsMax: number): Promise<Detected> {
     const { form, tenants } = asking;
-    // Numbers have no fields.
+    // Reject metric queries, which have no fields.
     parseLogQuery(form.get("query"));
-    const prepared = query.prepare(tenants, linesOf(asking));
-    const run = whole(asking, (signal) => prepared.run(signal));
-    return await asking.behind(async (signal) => {
+    const prepared = query.prepare(tenants, buildSampleRequest(asking));
+    const run = withStrictCheck(asking, (signal) => prepared.run(signal));
+    return await asking.execute(async (signal) => {
       const { result, warnings } = await run(signal);
       const pacer = new Pacer(services.clock, signal);
       const detector = new FieldDetector({ fieldsMax, pacer, search: portableSearch });
@@ -74,55 +77,64 @@ export function detectedRoutes(context: AskContext): Route[] {
     });
   }
 
-  async function fields(call: Call): Promise<Response> {
-    const asking = await ask(context, call);
-    const limit = fieldLimit(asking.form);
+  async function fields(call: RouteCall): Promise<Response> {
+    const asking = await parseReadRequest(context, call);
+    const limit = parseFieldLimit(asking.form);
     const { fields, warnings } = await detect(asking, limit);
     const items = [...fields.values()].sort((a, b) => compareText(a.label, b.label));
-    const list = items.map(jsonField).join(",");
-    return listed(fields.size === 0 ? "{}" : `{"fields":[${list}],"limit":${limit}}`, warnings);
+    const list = items.map(encodeField).join(",");
+    return listResponse(
+      fields.size === 0 ? "{}" : `{"fields":[${list}],"limit":${limit}}`,
+      warnings,
+    );
   }
 
-  async function values(call: Call): Promise<Response> {
-    const asking = await ask(context, call);
-    const limit = fieldLimit(asking.form);
+  async function values(call: RouteCall): Promise<Response> {
+    const asking = await parseReadRequest(context, call);
+    const limit = parseFieldLimit(asking.form);
     const { fields, warnings } = await detect(asking, Number.POSITIVE_INFINITY);
     const offered = Array.from(fields.get(call.params["name"]!)?.values ?? [], normalizeFieldValue);
     const found = [...new Set(offered)].sort(compareText);
     const list = found.slice(0, limit).map(quoteJson).join(",");
-    return listed(found.length === 0 ? "{}" : `{"values":[${list}],"limit":${limit}}`, warnings);
+    return listResponse(
+      found.length === 0 ? "{}" : `{"values":[${list}],"limit":${limit}}`,
+      warnings,
+    );
   }
 
-  const both = ["GET", "POST"] as const;
+  const methods = ["GET", "POST"] as const;
   return [
-    route(both, "/loki/api/v1/detected_labels", labels, {
+    route(methods, "/loki/api/v1/detected_labels", labels, {
       newline: false,
-      ...CONTENTS,
+      ...METADATA_GROUP,
       summary: "Labels and how many values each has.",
-      parameters: [SOME_SELECTOR, ...BOUNDS],
-      answers: {
-        200: jsonAnswer("Sorted.", '{"detectedLabels":[{"label":"app","cardinality":2}]}'),
+      parameters: [OPTIONAL_SELECTOR, ...BOUNDS],
+      responses: {
+        200: jsonResponseDoc("Sorted.", '{"detectedLabels":[{"label":"app","cardinality":2}]}'),
       },
     }),
-    route(both, "/loki/api/v1/detected_fields", fields, {
+    route(methods, "/loki/api/v1/detected_fields", fields, {
       newline: false,
-      ...CONTENTS,
+      ...METADATA_GROUP,
       summary: "Fields of lines and their types, from the newest lines of a query.",
       parameters: [QUERY, ...BOUNDS, LINE_LIMIT, FIELD_LIMIT],
-      answers: {
-        200: jsonAnswer(
+      responses: {
+        200: jsonResponseDoc(
           "Sorted; structured metadata has no parsers.",
           '{"fields":[{"label":"took","type":"duration","cardinality":2,"parsers":["json"],"jsonPath":["took"]}],"limit":1000}',
         ),
-        ...REFUSED,
+        ...QUERY_ERROR_DOCS,
       },
     }),
-    route(both, "/loki/api/v1/detected_field/:name/values", values, {
+    route(methods, "/loki/api/v1/detected_field/:name/values", values, {
       newline: false,
-      ...CONTENTS,
+      ...METADATA_GROUP,
       summary: "Values of a field, from the newest lines of a query.",
       parameters: [NAME, QUERY, ...BOUNDS, LINE_LIMIT, FIELD_LIMIT],
-      answers: { 200: jsonAnswer("Sorted.", '{"values":["12ms"],"limit":1000}'), ...REFUSED },
+      responses: {
+        200: jsonResponseDoc("Sorted.", '{"values":["12ms"],"limit":1000}'),
+        ...QUERY_ERROR_DOCS,
+      },
     }),
   ];
 }
@@ -132,15 +144,15 @@ interface Detected {
   readonly warnings: readonly string[];
 }
 
-/** An answer with nothing in it is `{}` in Loki. */
-function listed(json: string, warnings: readonly string[]): Response {
+/** As in Loki, callers pass `{}` for an empty result. */
+function listResponse(json: string, warnings: readonly string[]): Response {
   return jsonResponse(`${json}\n`, JSON_TYPE.data, 200, warningHeaders(warnings));
 }
 
-/** The newest lines of the time asked for; `line_limit` is how many, since `limit` counts fields. */
-function linesOf({ form, now }: Asking): RangeRequest {
-  const { start, end } = bounds(form, now);
-  // Lines have no steps, but a step that is none is refused.
+/** Builds the request for the newest `line_limit` lines. `limit` counts fields, not lines. */
+function buildSampleRequest({ form, now }: ReadRequest): RangeRequest {
+  const { start, end } = parseBounds(form, now);
+  // The step is unused, but an invalid one is still rejected.
   parseStep(form, { start, end });
   return {
     kind: "range",
@@ -148,14 +160,14 @@ function linesOf({ form, now }: Asking): RangeRequest {
     start,
     end,
     interval: 0n,
-    // As long as the time asked for: that offends no rule.
+    // A single step over the whole range passes every limit.
     stepMs: Math.max(1, Number((end - start) / NS_PER_MS)),
     limit: parseLimit(form.get("line_limit")),
     direction: "backward",
   };
 }
 
-function fieldLimit(form: Form): number {
+function parseFieldLimit(form: Form): number {
   const text = form.get("limit") || form.get("field_limit");
   return text === "" ? FIELDS_DEFAULT : parseLimit(text);
 }
@@ -165,9 +177,9 @@ function cardinalities(series: readonly Labels[]): [name: string, values: number
   const values = new Map<string, Set<string>>();
   for (const labels of series) {
     for (const [name, value] of labels) {
-      const known = values.get(name);
-      if (known === undefined) values.set(name, new Set([value]));
-      else known.add(value);
+      const existing = values.get(name);
+      if (existing === undefined) values.set(name, new Set([value]));
+      else existing.add(value);
     }
   }
   return [...values]
@@ -175,12 +187,15 @@ function cardinalities(series: readonly Labels[]): [name: string, values: number
     .sort(([a], [b]) => compareText(a, b));
 }
 
-/** Metadata has no parsers, and says so with null: Grafana tells the two apart by that. */
-function jsonField({ label, type, values, parsers, jsonPath }: DetectedField): string {
+/**
+ * Structured metadata has `"parsers":null`, by which Grafana distinguishes it from parsed fields.
+ */
+function encodeField({ label, type, values, parsers, jsonPath }: DetectedField): string {
   const path = jsonPath === undefined ? "" : `,"jsonPath":[${jsonPath.map(quoteJson).join(",")}]`;
-  const by = parsers === undefined ? "null" : `[${[...parsers].sort().map(quoteJson).join(",")}]`;
+  const parsersJson =
+    parsers === undefined ? "null" : `[${[...parsers].sort().map(quoteJson).join(",")}]`;
   return (
     `{"label":${quoteJson(label)},"type":"${type ?? "string"}","cardinality":${values.size},` +
-    `"parsers":${by}${path}}`
+    `"parsers":${parsersJson}${path}}`
   );
 }

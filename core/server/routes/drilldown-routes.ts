@@ -1,35 +1,36 @@
-/** The limits that a tenant may see: for Logs Drilldown as JSON, for people as YAML. */
+/** Routes that show a tenant its limits: as JSON for Logs Drilldown, and as YAML. */
 import { writeYaml } from "../../config/write-yaml.ts";
 import { textResponse } from "../http/errors.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
-import { type Call, type Route, route } from "../http/route.ts";
-import { CONTENTS, jsonAnswer, textAnswer } from "../http/route-docs.ts";
+import { type Route, type RouteCall, route } from "../http/route.ts";
+import { jsonResponseDoc, METADATA_GROUP, textResponseDoc } from "../http/route-docs.ts";
 import type { HttpSettings, LimitsPage, Services } from "../http/services.ts";
-import { TENANT_HEADER, tenantOf } from "../http/tenant.ts";
+import { resolveTenant, TENANT_HEADER } from "../http/tenant.ts";
 
 export function drilldownRoutes(
   limits: LimitsPage,
   { admin, patterns }: Services,
   settings: HttpSettings,
 ): Route[] {
-  const asking = ({ request }: Call) => tenantOf(request.headers.get(TENANT_HEADER), settings);
+  const getTenant = ({ request }: RouteCall) =>
+    resolveTenant(request.headers.get(TENANT_HEADER), settings);
 
-  function drilldown(call: Call): Response {
-    const answer = {
-      limits: limits.published(asking(call)),
+  function drilldown(call: RouteCall): Response {
+    const body = {
+      limits: limits.published(getTenant(call)),
       pattern_ingester_enabled: patterns !== undefined,
       version: admin.build.version,
     };
-    return jsonResponse(`${JSON.stringify(answer)}\n`, JSON_TYPE.metric);
+    return jsonResponse(`${JSON.stringify(body)}\n`, JSON_TYPE.metric);
   }
 
   return [
     route(["GET"], "/loki/api/v1/drilldown-limits", drilldown, {
-      ...CONTENTS,
+      ...METADATA_GROUP,
       tenants: "one",
       summary: "The tenant's limits, for Logs Drilldown.",
-      answers: {
-        200: jsonAnswer(
+      responses: {
+        200: jsonResponseDoc(
           "Keys of `limits_config`.",
           '{"limits":{"volume_enabled":true},"pattern_ingester_enabled":false,"version":"2.9.1"}',
         ),
@@ -38,12 +39,12 @@ export function drilldownRoutes(
     route(
       ["GET"],
       "/config/tenant/v1/limits",
-      (call) => textResponse(200, writeYaml(limits.of(asking(call)))),
+      (call) => textResponse(200, writeYaml(limits.of(getTenant(call)))),
       {
-        ...CONTENTS,
+        ...METADATA_GROUP,
         tenants: "one",
         summary: "The tenant's limits.",
-        answers: { 200: textAnswer("YAML, keys of `limits_config`.") },
+        responses: { 200: textResponseDoc("YAML, keys of `limits_config`.") },
       },
     ),
   ];

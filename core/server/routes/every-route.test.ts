@@ -1,25 +1,25 @@
-/** Every route × method × tenant mode: who gets in, and what stops the others. */
+/** Tests the status of every combination of route, method and tenancy mode. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { everyApp, everyRoute } from "../../../fixtures/http/routes.ts";
+import { createAllRoutes, createFullApp } from "../../../fixtures/http/routes.ts";
 
-/** Looked at in the header: nothing, one tenant, one or with multi-tenant queries several. */
+/** How many tenants a route accepts. "many" needs multi-tenant queries to be enabled. */
 type Tenants = "none" | "one" | "many";
 
-interface Row {
+interface RouteCase {
   readonly path: string;
-  /** As it is asked: with what it needs to be answered at all. */
+  /** The URL to request, with its required parameters. */
   readonly url: string;
   readonly methods: string;
   readonly tenants: Tenants;
-  /** Who is let in is answered this, by method. */
+  /** The status of an admitted request, by method. */
   readonly statuses: readonly number[];
 }
 
 const V1 = "/loki/api/v1";
 const SELECTOR = "query=%7Ba%3D%22b%22%7D";
 
-const TABLE: readonly Row[] = [
+const TABLE: readonly RouteCase[] = [
   row(`${V1}/push`, "POST", "one", 400),
   row("/api/prom/push", "POST", "one", 400),
   row("/otlp/v1/logs", "POST", "one", 400),
@@ -93,52 +93,55 @@ const TABLE: readonly Row[] = [
 ];
 
 /** One status stands for all methods. */
-function row(url: string, methods: string, tenants: Tenants, ...statuses: number[]): Row {
+function row(url: string, methods: string, tenants: Tenants, ...statuses: number[]): RouteCase {
   const path = url.replace(/\?.*/, "");
   return { path, url: url.replace(":name", "app"), methods, tenants, statuses };
 }
 
 const MODES = {
-  open: everyApp({ authEnabled: false }),
-  literal: everyApp({ authEnabled: true }),
-  multi: everyApp({ authEnabled: true, multiTenantQueries: true }),
+  open: createFullApp({ authEnabled: false }),
+  literal: createFullApp({ authEnabled: true }),
+  multi: createFullApp({ authEnabled: true, multiTenantQueries: true }),
 };
 
-async function asked(
+async function send(
   mode: keyof typeof MODES,
-  { url }: Row,
+  { url }: RouteCase,
   { method, tenant }: { method: string; tenant?: string | undefined },
 ): Promise<readonly [status: number, text: string]> {
   const headers: Record<string, string> = tenant === undefined ? {} : { "X-Scope-OrgID": tenant };
   const response = await MODES[mode].request(url, { method, headers });
   const text = await response.text();
-  // Before the message of a `google.rpc.Status` stand its field and its length.
+  // The message of a `google.rpc.Status` follows its field tag and length.
   const isStatus = response.headers.get("content-type") === "application/octet-stream";
   return [response.status, isStatus ? text.slice(2) : text];
 }
 
 test("the table has every route with its methods", () => {
-  const routes = everyRoute().map(({ path, methods }) => [path, Object.keys(methods).join(" ")]);
+  const routes = createAllRoutes().map(({ path, methods }) => [
+    path,
+    Object.keys(methods).join(" "),
+  ]);
   assert.deepEqual(routes.sort(), TABLE.map(({ path, methods }) => [path, methods]).sort());
 });
 
-test("a method that a route has not is 405 without a text, whoever asks", async () => {
-  const words = ["GET", "POST", "PUT", "DELETE", "PATCH", "OPTIONS", "constructor", "toString"]
-    // Not every runtime has every word.
+test("an unsupported method gets 405 with an empty body, for any tenant", async () => {
+  const allMethods = ["GET", "POST", "PUT", "DELETE", "PATCH", "OPTIONS", "constructor", "toString"]
+    // Some runtimes do not support every method name.
     .filter((method) => new Request("http://x", { method }).method === method);
-  // Whoever asks for metrics gets them, and to most `/` is no route at all.
+  // The first two accept any method, and `/` is a 404 for most clients.
   const anyMethod = ["/metrics", "/memberlist", "/"];
   for (const row of TABLE.filter(({ path }) => !anyMethod.includes(path))) {
-    for (const method of words.filter((word) => !row.methods.split(" ").includes(word))) {
+    for (const method of allMethods.filter((word) => !row.methods.split(" ").includes(word))) {
       for (const tenant of [undefined, "a", "a|b", ".."]) {
         const what = `${method} ${row.path} ${tenant}`;
-        assert.deepEqual(await asked("multi", row, { method, tenant }), [405, ""], what);
+        assert.deepEqual(await send("multi", row, { method, tenant }), [405, ""], what);
       }
     }
   }
 });
 
-/** What a tenant id gives: let in, or status and text of the refusal. */
+/** The expected outcome for a tenant id: admitted, or the status and text of the rejection. */
 type Verdict = "in" | readonly [number, string];
 
 const INVALID: Verdict = [400, "invalid tenant ID"];
@@ -180,7 +183,7 @@ for (const [mode, tenant, one, many = one] of VERDICTS) {
     for (const row of TABLE) {
       const verdict = row.tenants === "none" ? "in" : row.tenants === "one" ? one : many;
       for (const [index, method] of row.methods.split(" ").entries()) {
-        const [status, text] = await asked(mode, row, { method, tenant });
+        const [status, text] = await send(mode, row, { method, tenant });
         const what = `${method} ${row.path}: ${status} ${text}`;
         if (verdict === "in") assert.equal(status, row.statuses[index] ?? row.statuses[0], what);
         else assert.deepEqual([status, text.trimEnd()], verdict, what);
@@ -191,17 +194,17 @@ for (const [mode, tenant, one, many = one] of VERDICTS) {
 
 test("HEAD is GET without a body, where GET only reads", async () => {
   for (const row of TABLE.filter(({ path }) => !["/flush", "/ingester/shutdown"].includes(path))) {
-    const [status] = await asked("open", row, { method: "HEAD" });
+    const [status] = await send("open", row, { method: "HEAD" });
     const index = row.methods.split(" ").indexOf("GET");
     const ofGet = row.statuses[index] ?? row.statuses[0];
     assert.equal(status, index < 0 ? 405 : ofGet, row.path);
   }
 });
 
-test("what is no route is 404, with everybody", async () => {
+test("an unknown path gets 404 for any tenant", async () => {
   for (const url of ["/", "/loki", "/loki/api/v1", "/loki/api/v1/push/", "/LOKI/api/v1/labels"]) {
     for (const tenant of [undefined, "a", ".."]) {
-      const answer = await asked("literal", row(url, "GET", "none", 404), {
+      const answer = await send("literal", row(url, "GET", "none", 404), {
         method: "GET",
         tenant,
       });

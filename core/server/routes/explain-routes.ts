@@ -1,30 +1,42 @@
-/** `explain`: what a query would do or, with `analyze=true`, did. Loki has no such thing. */
-import { type AskContext, ask } from "../http/asking.ts";
+/**
+ * The `explain` route, a lokits extension, returns a query's plan and, with `analyze=true`, its
+ * measurements.
+ */
+
 import { textResponse } from "../http/errors.ts";
 import type { Form } from "../http/form.ts";
-import { instantRequest, rangeRequest } from "../http/params.ts";
+import { parseInstantRequest, parseRangeRequest } from "../http/params.ts";
+import { parseReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
-import { type Call, type Route, route } from "../http/route.ts";
-import { parameter, RANGE, READING, REFUSED, TIME, textAnswer } from "../http/route-docs.ts";
+import { type Route, type RouteCall, route } from "../http/route.ts";
+import {
+  parameter,
+  QUERY_ERROR_DOCS,
+  RANGE,
+  READ_GROUP,
+  TIME,
+  textResponseDoc,
+} from "../http/route-docs.ts";
 
 const ANALYZE = parameter(
   "analyze",
   "`true`: run the query and report measurements of that execution.",
   {
     type: "boolean",
-    otherwise: "false",
+    defaultValue: "false",
   },
 );
-const FORMAT = parameter("format", "`json`, or text for people.", { otherwise: "text" });
+const FORMAT = parameter("format", "`json`, or text for people.", { defaultValue: "text" });
 
-export function explainRoutes(context: AskContext): Route[] {
-  async function explain(call: Call): Promise<Response> {
-    const asking = await ask(context, call);
+export function explainRoutes(context: ReadRouteDeps): Route[] {
+  async function explain(call: RouteCall): Promise<Response> {
+    const asking = await parseReadRequest(context, call);
     const { form, tenants, now } = asking;
-    // With a `time` it is the query of /query, without one that of /query_range.
-    const request = form.get("time") === "" ? rangeRequest(form, now) : instantRequest(form, now);
+    // A `time` parameter makes it an instant query.
+    const request =
+      form.get("time") === "" ? parseRangeRequest(form, now) : parseInstantRequest(form, now);
     const analyze = form.get("analyze") === "true";
-    const { text, json } = await asking.behind((signal) =>
+    const { text, json } = await asking.execute((signal) =>
       context.query.explain(tenants, request, { analyze, signal }),
     );
     if (!wantsJson(call.request, form)) return textResponse(200, `${text}\n`);
@@ -35,11 +47,11 @@ export function explainRoutes(context: AskContext): Route[] {
   return [
     route(["GET", "POST"], "/loki/api/v1/explain", explain, {
       newline: false,
-      ...READING,
+      ...READ_GROUP,
       ours: true,
       summary: "What a query would do; with `time` as /query, else as /query_range.",
       parameters: [...RANGE, TIME, ANALYZE, FORMAT],
-      answers: { 200: textAnswer("The plan and its estimates."), ...REFUSED },
+      responses: { 200: textResponseDoc("The plan and its estimates."), ...QUERY_ERROR_DOCS },
     }),
   ];
 }

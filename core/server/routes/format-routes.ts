@@ -1,16 +1,16 @@
-/** `format_query`: a query laid out for people. Its errors are JSON too. */
+/** The `format_query` route pretty-prints a query. Its errors are also JSON. */
 
 import { quoteJson } from "../../lib/go/json-text.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { prettyExpr } from "../../logql/syntax/pretty.ts";
 import { BadRequest } from "../../model/errors.ts";
-import { type BodyDoor, readForm } from "../http/form.ts";
+import { type BodyReadDeps, readForm } from "../http/form.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
-import { type Call, type Route, route } from "../http/route.ts";
-import { jsonAnswer, QUERY } from "../http/route-docs.ts";
+import { type Route, type RouteCall, route } from "../http/route.ts";
+import { jsonResponseDoc, QUERY } from "../http/route-docs.ts";
 
-export function formatRoutes(door: BodyDoor): Route[] {
-  async function format({ request }: Call): Promise<Response> {
+export function formatRoutes(door: BodyReadDeps): Route[] {
+  async function format({ request }: RouteCall): Promise<Response> {
     const form = await readForm(request, door);
     try {
       const text = prettyExpr(parseQuery(form.get("query")));
@@ -29,9 +29,9 @@ export function formatRoutes(door: BodyDoor): Route[] {
       tenants: "none",
       summary: "Formats a query.",
       parameters: [QUERY],
-      answers: {
-        200: jsonAnswer("The query.", '{"status":"success","data":"{app=\\"x\\"}"}'),
-        400: jsonAnswer("What is wrong.", '{"status":"invalid-query","error":"parse error"}'),
+      responses: {
+        200: jsonResponseDoc("The query.", '{"status":"success","data":"{app=\\"x\\"}"}'),
+        400: jsonResponseDoc("What is wrong.", '{"status":"invalid-query","error":"parse error"}'),
       },
     }),
   ];

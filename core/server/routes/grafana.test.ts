@@ -1,9 +1,9 @@
-/** The requests that Grafana makes, as recorded in fixtures/http/grafana.json, through a whole server in memory. */
+/** Replays Grafana's recorded requests (fixtures/http/grafana.json) against an in-memory server. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { Served } from "../../../fixtures/http/served.ts";
+import { InMemoryServer } from "../../../fixtures/http/in-memory-server.ts";
 
 interface Case {
   readonly name: string;
@@ -13,10 +13,10 @@ interface Case {
     readonly headers?: Readonly<Record<string, string>>;
     readonly body?: string;
   };
-  readonly want: Want;
+  readonly want: Expectation;
 }
 
-interface Want {
+interface Expectation {
   readonly status: number;
   readonly type?: string;
   /** `Content-Encoding`, "" for none. */
@@ -27,7 +27,7 @@ interface Want {
   readonly body?: unknown;
   /** A part of the body. */
   readonly subset?: object;
-  /** Its keys. */
+  /** The body's top-level keys. */
   readonly has?: readonly string[];
   /** Metrics of the result, in any order. */
   readonly metrics?: readonly unknown[];
@@ -48,13 +48,13 @@ const { push, cases } = JSON.parse(
 
 const LIMITS = { volumeEnabled: true, discoverLogLevels: true, logLevelFields: ["level"] };
 
-async function given(): Promise<Served> {
-  const own = () => ({ volume_enabled: true });
-  const limitsPage = { of: own, published: own };
+async function given(): Promise<InMemoryServer> {
+  const tenantLimits = () => ({ volume_enabled: true });
+  const limitsPage = { of: tenantLimits, published: tenantLimits };
   const upgrade = () => undefined;
   const http = { compressResponses: true };
   const options = { limits: LIMITS, patterns: true, http, own: { limitsPage, upgrade } };
-  const served = await new Served(options).start();
+  const served = await new InMemoryServer(options).start();
   await served.clock.advance(60_000);
   for (const body of push) {
     const response = await served.request("/loki/api/v1/push", {
@@ -67,11 +67,11 @@ async function given(): Promise<Served> {
   return served;
 }
 
-async function check(served: Served, { name, request, want }: Case): Promise<void> {
+async function check(served: InMemoryServer, { name, request, want }: Case): Promise<void> {
   const { url, ...init } = request;
   const response = await served.request(url, init);
   const encoding = response.headers.get("content-encoding") ?? "";
-  const text = await textOf(response, encoding);
+  const text = await readBodyText(response, encoding);
   assert.equal(response.status, want.status, `${name}: ${text}`);
   if (want.encoding !== undefined) assert.equal(encoding, want.encoding, name);
   if (want.type !== undefined) assert.equal(response.headers.get("content-type"), want.type, name);
@@ -81,7 +81,7 @@ async function check(served: Served, { name, request, want }: Case): Promise<voi
   delete body.data?.stats;
   if (want.body !== undefined) assert.deepEqual(body, want.body, name);
   if (want.has !== undefined) assert.deepEqual(Object.keys(body), want.has, name);
-  if (want.subset !== undefined) assertHas(body, want.subset, name);
+  if (want.subset !== undefined) assertSubset(body, want.subset, name);
   const result = body.data?.result ?? [];
   if (want.metrics !== undefined) {
     const metrics = result.map(({ metric }) => JSON.stringify(metric)).sort();
@@ -93,27 +93,27 @@ async function check(served: Served, { name, request, want }: Case): Promise<voi
   }
 }
 
-async function textOf(response: Response, encoding: string): Promise<string> {
+async function readBodyText(response: Response, encoding: string): Promise<string> {
   if (encoding !== "gzip") return await response.text();
   return gunzipSync(new Uint8Array(await response.arrayBuffer())).toString();
 }
 
-function assertHas(value: unknown, part: object, name: string): void {
+function assertSubset(value: unknown, part: object, name: string): void {
   for (const [key, want] of Object.entries(part)) {
     const got = (value as Record<string, unknown>)[key];
-    if (typeof want === "object") assertHas(got, want, name);
+    if (typeof want === "object") assertSubset(got, want, name);
     else assert.equal(got, want, `${name}: ${key}`);
   }
 }
 
-for (const each of cases) {
-  test(`Grafana: ${each.name}`, async () => {
+for (const testCase of cases) {
+  test(`Grafana: ${testCase.name}`, async () => {
     const served = await given();
-    // Each case stands alone, but what is read must have been written.
-    const index = cases.indexOf(each);
+    // Each case has its own server, so replay the earlier writes first.
+    const index = cases.indexOf(testCase);
     for (const before of cases.slice(0, index)) {
       if (before.request.method === "POST") await check(served, before);
     }
-    await check(served, each);
+    await check(served, testCase);
   });
 }

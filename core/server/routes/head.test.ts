@@ -1,29 +1,29 @@
-/** Whoever only looks (`curl -I`, a monitor, a proxy's check) changes nothing, on any route. */
+/** Tests that HEAD requests, as sent by monitors and proxies, have no side effects. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { testServices } from "../../../fixtures/http/fakes.ts";
-import { everyApp, everyRoute } from "../../../fixtures/http/routes.ts";
+import { createAllRoutes, createFullApp } from "../../../fixtures/http/routes.ts";
 
-/** A server that notes what is done to it. */
+/** Creates a server that records its side effects. */
 function given() {
   const done: string[] = [];
-  const note = (what: string) => async () => void done.push(what);
+  const record = (what: string) => async () => void done.push(what);
   const { admin } = testServices();
-  const shutdownMarker = { isSet: async () => false, set: note("mark"), clear: note("unmark") };
+  const shutdownMarker = { isSet: async () => false, set: record("mark"), clear: record("unmark") };
   const own = {
-    pusher: { push: note("push") },
+    pusher: { push: record("push") },
     admin: { ...admin, setLogLevel: () => void done.push("level") },
     ingester: {
-      flush: () => note("flush")().then(() => "done" as const),
-      shutdown: () => note("shutdown")().then(() => true),
+      flush: () => record("flush")().then(() => "done" as const),
+      shutdown: () => record("shutdown")().then(() => true),
       shutdownMarker,
     },
-    rings: { "/ring": { members: () => [], forget: note("forget") } },
+    rings: { "/ring": { members: () => [], forget: record("forget") } },
   };
-  return { app: everyApp({ authEnabled: false }, own, { add: note("delete") }), done };
+  return { app: createFullApp({ authEnabled: false }, own, { add: record("delete") }), done };
 }
 
-/** All that any of the routes would do something with. */
+/** Parameters that would trigger the side effect of any route. */
 const PARAMS = new URLSearchParams({
   query: '{a="b"}',
   start: "1600000000",
@@ -37,8 +37,8 @@ const PARAMS = new URLSearchParams({
   force: "true",
 });
 
-test("HEAD acts on no route", async () => {
-  for (const { path } of everyRoute()) {
+test("HEAD has no side effect on any route", async () => {
+  for (const { path } of createAllRoutes()) {
     const { app, done } = given();
     const response = await app.request(`${path.replace(":name", "a")}?${PARAMS}`, {
       method: "HEAD",
@@ -47,9 +47,9 @@ test("HEAD acts on no route", async () => {
   }
 });
 
-test("the same questions by the other methods do what they say", async () => {
+test("the same requests have side effects with the other methods", async () => {
   const { app, done } = given();
-  for (const { path, methods } of everyRoute()) {
+  for (const { path, methods } of createAllRoutes()) {
     for (const method of Object.keys(methods)) await app.request(`${path}?${PARAMS}`, { method });
   }
   const all = ["delete", "flush", "forget", "level", "mark", "shutdown", "unmark"];

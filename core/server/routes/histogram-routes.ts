@@ -1,22 +1,25 @@
-/** `histogram`: how many lines a log query has, by level and step of time, as they are counted. Loki has no such thing. */
+/**
+ * The `histogram` route, a lokits extension, streams a log query's line counts by level and time
+ * step.
+ */
 
 import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { quoteJson } from "../../lib/go/json-text.ts";
 import { NS_PER_MS } from "../../model/time.ts";
 import type { LinesRequest } from "../../ports/query-service.ts";
-import { type AskContext, ask } from "../http/asking.ts";
-import { answerOf, BehindFrontend } from "../http/errors.ts";
-import { type LevelStep, levelSteps } from "../http/level-counts.ts";
-import { LINES_TYPE, piecesResponse } from "../http/lines-json.ts";
-import { linesRequest } from "../http/params.ts";
-import { type Call, type Route, route } from "../http/route.ts";
-import { BOUNDS, QUERY, READING, REFUSED, STEP } from "../http/route-docs.ts";
+import { DownstreamError, toHttpError } from "../http/errors.ts";
+import { countLevelsByStep, type LevelStep } from "../http/level-counts.ts";
+import { NDJSON_TYPE, ndjsonResponse } from "../http/ndjson.ts";
+import { parseLinesRequest } from "../http/params.ts";
+import { parseReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
+import { type Route, type RouteCall, route } from "../http/route.ts";
+import { BOUNDS, QUERY, QUERY_ERROR_DOCS, READ_GROUP, STEP } from "../http/route-docs.ts";
 import { warningsMember } from "../http/warnings.ts";
 
-export function histogramRoutes(context: AskContext): Route[] {
-  async function histogram(call: Call): Promise<Response> {
-    const { tenants, form, now } = await ask(context, call);
-    const { query, start, end, stepMs } = linesRequest(form, now);
+export function histogramRoutes(context: ReadRouteDeps): Route[] {
+  async function histogram(call: RouteCall): Promise<Response> {
+    const { tenants, form, now } = await parseReadRequest(context, call);
+    const { query, start, end, stepMs } = parseLinesRequest(form, now);
     const request: LinesRequest = {
       kind: "range",
       query,
@@ -24,55 +27,55 @@ export function histogramRoutes(context: AskContext): Route[] {
       end,
       stepMs,
       interval: 0n,
-      // The newest first: that is where people look.
+      // Users look at the newest steps first.
       limit: Number.POSITIVE_INFINITY,
       direction: "backward",
     };
-    const gone = new AbortController();
-    const signal = deriveSignal(call.signal, gone.signal);
+    const disconnected = new AbortController();
+    const signal = deriveSignal(call.signal, disconnected.signal);
     const lines = context.query.lines(tenants, request, signal);
     const names = context.services.limits.of(tenants[0]!);
-    const steps = levelSteps(lines.batches, { step: BigInt(stepMs) * NS_PER_MS, names });
-    // A query that fails before it has a line is refused like every other.
+    const steps = countLevelsByStep(lines.batches, { step: BigInt(stepMs) * NS_PER_MS, names });
+    // Wait for the first batch, so that an early failure gets a normal error status.
     const first = await steps.next().catch((error) => {
-      throw new BehindFrontend(error);
+      throw new DownstreamError(error);
     });
-    return piecesResponse(
-      texts(first, steps, () => lines.scan.warnings),
-      () => gone.abort(),
+    return ndjsonResponse(
+      encodeSteps(first, steps, () => lines.scan.warnings),
+      () => disconnected.abort(),
     );
   }
 
   return [
     route(["GET", "POST"], "/loki/api/v1/histogram", histogram, {
       newline: false,
-      ...READING,
+      ...READ_GROUP,
       ours: true,
       summary: "Lines of a log query by level and step of time, newest first, as they are counted.",
       parameters: [QUERY, ...BOUNDS, STEP],
-      answers: {
+      responses: {
         200: {
           text: "JSON lines, one for each step that has lines; `time` is its beginning in nanoseconds. What fails later ends them with `error`.",
-          type: LINES_TYPE,
+          type: NDJSON_TYPE,
           example: '{"time":"1700000000000000000","levels":{"info":12,"error":1}}',
         },
-        ...REFUSED,
+        ...QUERY_ERROR_DOCS,
       },
     }),
   ];
 }
 
-async function* texts(
+async function* encodeSteps(
   first: IteratorResult<readonly LevelStep[]>,
   steps: AsyncGenerator<readonly LevelStep[]>,
   warnings: () => readonly string[],
 ): AsyncGenerator<string> {
   try {
     for (let next = first; next.done !== true; next = await steps.next()) {
-      if (next.value.length > 0) yield next.value.map(print).join("");
+      if (next.value.length > 0) yield next.value.map(encodeStep).join("");
     }
   } catch (error) {
-    yield `{"error":${quoteJson(answerOf(error).text)}}\n`;
+    yield `{"error":${quoteJson(toHttpError(error).text)}}\n`;
     return;
   } finally {
     await steps.return(undefined);
@@ -80,6 +83,6 @@ async function* texts(
   if (warnings().length > 0) yield `{${warningsMember(warnings())}}\n`;
 }
 
-function print({ time, levels }: LevelStep): string {
+function encodeStep({ time, levels }: LevelStep): string {
   return `{"time":"${time}","levels":${JSON.stringify(Object.fromEntries(levels))}}\n`;
 }

@@ -1,13 +1,15 @@
-/** Sizes of what is in memory only: statistics, volumes and the limit on bytes. */
+/** Tests the sizes of small and unflushed streams in statistics, volumes and the byte limit. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Served } from "../../../fixtures/http/served.ts";
+import { InMemoryServer } from "../../../fixtures/http/in-memory-server.ts";
 
 const LINE = "x".repeat(40);
 const SELECTOR = { query: '{app="a"}' };
 
-async function given(lines: number, maxQueryBytesRead = 0): Promise<Served> {
-  const served = await new Served({ limits: { volumeEnabled: true, maxQueryBytesRead } }).start();
+async function given(lines: number, maxQueryBytesRead = 0): Promise<InMemoryServer> {
+  const served = await new InMemoryServer({
+    limits: { volumeEnabled: true, maxQueryBytesRead },
+  }).start();
   if (lines > 0) {
     await served.push(
       { app: "a" },
@@ -17,25 +19,29 @@ async function given(lines: number, maxQueryBytesRead = 0): Promise<Served> {
   return served;
 }
 
-async function json(served: Served, path: string, params: Readonly<Record<string, string>> = {}) {
+async function getJson(
+  served: InMemoryServer,
+  path: string,
+  params: Readonly<Record<string, string>> = {},
+) {
   const response = await served.get(path, { ...SELECTOR, ...params });
   assert.equal(response.status, 200);
   return (await response.json()) as { data: { resultType: string; result: unknown[] } };
 }
 
-test("a small stream in memory weighs what its lines weigh", async () => {
+test("the size of a small in-memory stream is the size of its lines", async () => {
   const served = await given(2);
-  const stats: unknown = await json(served, "index/stats");
+  const stats: unknown = await getJson(served, "index/stats");
   assert.deepEqual(stats, { streams: 1, chunks: 1, bytes: 80, entries: 2 });
-  const [sample] = (await json(served, "index/volume")).data.result as { value: unknown[] }[];
+  const [sample] = (await getJson(served, "index/volume")).data.result as { value: unknown[] }[];
   assert.equal(sample!.value[1], "80");
 });
 
-test("of a small stream that lies partly outside its share counts", async () => {
-  // Three lines over two seconds, of which the first is asked for.
+test("a stream that is partly outside the range is counted proportionally", async () => {
+  // Three lines span two seconds, and the request covers the first second.
   const end = String(1_700_000_001_000_000_000n);
   const start = String(1_699_999_000_000_000_000n);
-  const stats: unknown = await json(await given(3), "index/stats", { start, end });
+  const stats: unknown = await getJson(await given(3), "index/stats", { start, end });
   assert.deepEqual(stats, { streams: 1, chunks: 1, bytes: 60, entries: 1 });
 });
 
@@ -49,19 +55,19 @@ test("max_query_bytes_read looks at the bytes of small streams", async () => {
 
 test("volumes of a time without data are a vector, with data a matrix", async () => {
   const range = { step: "60" };
-  const { data: none } = await json(await given(0), "index/volume_range", range);
+  const { data: none } = await getJson(await given(0), "index/volume_range", range);
   assert.deepEqual([none.resultType, none.result], ["vector", []]);
-  const { data: some } = await json(await given(2), "index/volume_range", range);
+  const { data: some } = await getJson(await given(2), "index/volume_range", range);
   assert.deepEqual([some.resultType, some.result.length], ["matrix", 1]);
 });
 
-/** Bytes of each app, in memory and then out of the bucket. */
+/** Returns the byte counts of each app. */
 async function volumes(
-  served: Served,
+  served: InMemoryServer,
   path: string,
   params: Readonly<Record<string, string>>,
 ): Promise<Record<string, readonly number[]>> {
-  const { data } = await json(served, path, { query: '{app=~".+"}', ...params });
+  const { data } = await getJson(served, path, { query: '{app=~".+"}', ...params });
   const result = data.result as {
     metric: { app: string };
     value?: [number, string];
@@ -78,8 +84,8 @@ function isClose(got: number, want: number): boolean {
   return Math.abs(got - want) <= 0.05 * want;
 }
 
-test("small streams weigh what they are, before a flush and after it", async () => {
-  const served = await new Served({ limits: { volumeEnabled: true } }).start();
+test("volumes of small streams are accurate before and after a flush", async () => {
+  const served = await new InMemoryServer({ limits: { volumeEnabled: true } }).start();
   const sizes = { a: 240, b: 1800, c: 5520, d: 26_400 };
   for (const [app, bytes] of Object.entries(sizes)) {
     // For half an hour, from the beginning of a step on.
@@ -89,30 +95,33 @@ test("small streams weigh what they are, before a flush and after it", async () 
       Array.from({ length: 120 }, (_, index) => [401 + index * 15, line] as const),
     );
   }
-  for (const place of ["memory", "bucket"]) {
-    if (place === "bucket") await served.flush();
+  for (const location of ["memory", "bucket"]) {
+    if (location === "bucket") await served.flush();
     const whole = await volumes(served, "index/volume", { targetLabels: "app" });
     const steps = await volumes(served, "index/volume_range", { step: "10m" });
     for (const [app, bytes] of Object.entries(sizes)) {
-      assert.ok(isClose(whole[app]![0]!, bytes), `${place} ${app}: ${whole[app]}, want ${bytes}`);
+      assert.ok(
+        isClose(whole[app]![0]!, bytes),
+        `${location} ${app}: ${whole[app]}, want ${bytes}`,
+      );
       assert.equal(steps[app]!.length, 3);
       for (const step of steps[app]!) {
-        assert.ok(isClose(step, bytes / 3), `${place} ${app}: ${steps[app]}`);
+        assert.ok(isClose(step, bytes / 3), `${location} ${app}: ${steps[app]}`);
       }
     }
   }
 });
 
-test("the sum of short steps is the whole, also of a minute and less", async () => {
-  const served = await new Served({ limits: { volumeEnabled: true } }).start();
+test("volumes of short steps add up to the total", async () => {
+  const served = await new InMemoryServer({ limits: { volumeEnabled: true } }).start();
   const lines = Array.from({ length: 3000 }, (_, second) => [second, "x".repeat(42)] as const);
   await served.push({ app: "a" }, lines);
-  for (const place of ["memory", "bucket"]) {
-    if (place === "bucket") await served.flush();
+  for (const location of ["memory", "bucket"]) {
+    if (location === "bucket") await served.flush();
     for (const step of ["5m", "1m", "12s"]) {
       const { a } = await volumes(served, "index/volume_range", { step });
       const sum = a!.reduce((total, bytes) => total + bytes, 0);
-      assert.ok(isClose(sum, 126_000), `${place}, steps of ${step}: ${sum}`);
+      assert.ok(isClose(sum, 126_000), `${location}, steps of ${step}: ${sum}`);
     }
   }
 });
@@ -121,7 +130,7 @@ test("the first point is where the time begins, the others on the grid of the st
   const served = await given(3000);
   const start = String(1_700_000_005_000_000_000n);
   const end = String(1_700_000_607_000_000_000n);
-  const { data } = await json(served, "index/volume_range", { start, end, step: "10m" });
+  const { data } = await getJson(served, "index/volume_range", { start, end, step: "10m" });
   const [{ values }] = data.result as [{ values: [number, string][] }];
   assert.deepEqual(
     values.map(([time]) => time),
@@ -129,18 +138,18 @@ test("the first point is where the time begins, the others on the grid of the st
   );
 });
 
-test("only streams that have all labels asked for count; {} is every stream", async () => {
+test("volume counts only streams with all target labels, and {} matches every stream", async () => {
   const served = await given(2);
   await served.push({ app: "b", env: "x" }, [[1, LINE]]);
-  const of = async (params: Record<string, string>) =>
-    (await json(served, "index/volume", params)).data.result.length;
-  assert.equal(await of({ query: '{app=~".+"}', targetLabels: "app" }), 2);
-  assert.equal(await of({ query: '{app=~".+"}', targetLabels: "app,env" }), 1);
-  assert.equal(await of({ query: '{app=~".+"}', targetLabels: "app,nothing" }), 0);
-  assert.equal(await of({ query: "{}" }), 2);
+  const countSeries = async (params: Record<string, string>) =>
+    (await getJson(served, "index/volume", params)).data.result.length;
+  assert.equal(await countSeries({ query: '{app=~".+"}', targetLabels: "app" }), 2);
+  assert.equal(await countSeries({ query: '{app=~".+"}', targetLabels: "app,env" }), 1);
+  assert.equal(await countSeries({ query: '{app=~".+"}', targetLabels: "app,nothing" }), 0);
+  assert.equal(await countSeries({ query: "{}" }), 2);
 });
 
-test("what would be dropped without a word is refused", async () => {
+test("index routes reject queries with more than a selector", async () => {
   const served = await given(2);
   for (const path of ["index/stats", "index/volume", "index/volume_range"]) {
     for (const query of ['{app="a"} |= "login"', '{app="a"} | json', 'rate({app="a"}[1m])']) {

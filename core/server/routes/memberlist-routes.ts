@@ -1,10 +1,10 @@
-/** `/memberlist`: who gossips here, and what they all know. */
+/** The `/memberlist` status page lists the gossip members and the keys of their shared store. */
 import { toDialAddress } from "../../cluster/memberlist/peer-address.ts";
 import type { GossipNode } from "../../cluster/memberlist/state.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { escapeHtml, STATUS_PAGE_HEADERS } from "../http/html.ts";
 import { type Route, route } from "../http/route.ts";
-import { MEMBERS, textAnswer } from "../http/route-docs.ts";
+import { MEMBERSHIP_GROUP, textResponseDoc } from "../http/route-docs.ts";
 
 export interface MemberlistView {
   readonly member: { nodes(): readonly GossipNode[]; readonly healthScore: number };
@@ -23,8 +23,8 @@ export function memberlistRoutes({ member, store }: MemberlistView, clock: Clock
       `<h1>Memberlist Status</h1><p>Current time: ${now}</p>` +
       `<ul><li>Health Score: ${member.healthScore} (lower = better, 0 = healthy)</li>` +
       `<li>Members: ${nodes.length}</li></ul>` +
-      `<h2>KV Store</h2>${table(["Key", "Codec"], keys)}` +
-      `<h2>Memberlist Cluster Members</h2>${table(["Name", "Address", "State", "Incarnation"], members)}`;
+      `<h2>KV Store</h2>${renderTable(["Key", "Codec"], keys)}` +
+      `<h2>Memberlist Cluster Members</h2>${renderTable(["Name", "Address", "State", "Incarnation"], members)}`;
     return new Response(
       `<!DOCTYPE html><html><head><meta charset="UTF-8"><title>Memberlist Status</title></head><body>${body}</body></html>\n`,
       { headers: STATUS_PAGE_HEADERS },
@@ -33,16 +33,16 @@ export function memberlistRoutes({ member, store }: MemberlistView, clock: Clock
   return [
     route(["GET"], "/memberlist", page, {
       anyMethod: true,
-      ...MEMBERS,
+      ...MEMBERSHIP_GROUP,
       summary: "Members that gossip found.",
-      answers: { 200: textAnswer("A page, or that there is no gossip.") },
+      responses: { 200: textResponseDoc("A page, or that there is no gossip.") },
     }),
   ];
 }
 
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const line = (tag: string, cells: readonly string[]) =>
+function renderTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const renderRow = (tag: string, cells: readonly string[]) =>
     `<tr>${cells.map((cell) => `<${tag}>${escapeHtml(cell)}</${tag}>`).join("")}</tr>`;
-  const lines = rows.map((cells) => line("td", cells)).join("");
-  return `<table border="1"><thead>${line("th", head)}</thead><tbody>${lines}</tbody></table>`;
+  const lines = rows.map((cells) => renderRow("td", cells)).join("");
+  return `<table border="1"><thead>${renderRow("th", head)}</thead><tbody>${lines}</tbody></table>`;
 }

@@ -1,51 +1,53 @@
 /**
- * `POST /otlp/v1/logs`: logs of OpenTelemetry over HTTP. Errors are `google.rpc.Status` in
- * protobuf; what is our fault is 503, which exporters try again. Where some records were refused, the answer is
- * the protocol's `partial_success`: senders count those and keep quiet about the others.
+ * `POST /otlp/v1/logs` ingests OpenTelemetry logs. Errors are `google.rpc.Status` in protobuf, and
+ * server errors use 503 so that exporters retry. If only some records are rejected, the response is
+ * a `partial_success`, so senders count only those as lost.
  */
 
 import type { Distributor, PartialSuccess } from "../../ingest/distributor/distributor.ts";
 import { ProtoWriter } from "../../lib/bytes/proto.ts";
 import type { Journal } from "../../ports/logger.ts";
-import { answerOf } from "../http/errors.ts";
-import { leavesBody } from "../http/form.ts";
-import { type PushDoor, withPush } from "../http/read-push.ts";
+import { toHttpError } from "../http/errors.ts";
+import { leavesBodyUnread } from "../http/form.ts";
+import { type PushBodyDeps, withPushBody } from "../http/read-push.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
-import { type Call, type Route, route } from "../http/route.ts";
-import { WRITING } from "../http/route-docs.ts";
-import { TENANT_HEADER, tenantOf } from "../http/tenant.ts";
+import { type Route, type RouteCall, route } from "../http/route.ts";
+import { WRITE_GROUP } from "../http/route-docs.ts";
+import { resolveTenant, TENANT_HEADER } from "../http/tenant.ts";
 
 export function otlpRoutes(
   distributor: Distributor,
-  { door, journal }: { door: PushDoor; journal: Journal },
+  { pushDeps, journal }: { pushDeps: PushBodyDeps; journal: Journal },
 ): Route[] {
-  async function push({ request }: Call): Promise<Response> {
+  async function push({ request }: RouteCall): Promise<Response> {
     try {
-      const tenant = tenantOf(request.headers.get(TENANT_HEADER), door.settings);
-      const partial = await withPush(request, door, (body) => distributor.pushOtlp(tenant, body));
+      const tenant = resolveTenant(request.headers.get(TENANT_HEADER), pushDeps.settings);
+      const partial = await withPushBody(request, pushDeps, (body) =>
+        distributor.pushOtlp(tenant, body),
+      );
       return partial === undefined
         ? new Response(null, { status: 204 })
         : partialResponse(partial, request.headers.get("content-type") ?? "");
     } catch (error) {
-      const { status, text, level } = answerOf(error);
-      // Who names no tenant is refused as on every route.
+      const { status, text, level } = toHttpError(error);
+      // A missing tenant gets the same plain 401 as on other routes.
       if (status === 401) throw error;
       if (level !== undefined) journal.log(level, "push over OTLP failed", { err: error });
       const response = statusResponse(status === 500 ? 503 : status, text);
-      if (leavesBody(error)) response.headers.set("Connection", "close");
+      if (leavesBodyUnread(error)) response.headers.set("Connection", "close");
       return response;
     }
   }
 
   return [
     route(["POST"], "/otlp/v1/logs", push, {
-      ...WRITING,
+      ...WRITE_GROUP,
       summary: "Stores logs of OpenTelemetry.",
       body: {
         types: ["application/x-protobuf", "application/json"],
         text: "ExportLogsServiceRequest, as it is or compressed.",
       },
-      answers: {
+      responses: {
         200: {
           text: "Some records were refused, the others are stored: `partial_success` says how many and why.",
           type: "application/x-protobuf",

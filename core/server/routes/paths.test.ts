@@ -1,27 +1,27 @@
-/** Paths as clients may write them: equal ones reach the same route, others none. */
+/** Tests the normalization and decoding of request paths. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { appOf, ask } from "../../../fixtures/http/asking.ts";
 import { testQuery } from "../../../fixtures/http/fakes.ts";
+import { createTestApp, sendRequest } from "../../../fixtures/http/test-app.ts";
 
-/** An app that answers with the name of the label whose values it was asked for. */
+/** Creates an app whose label values route echoes the label name. */
 function given(pathPrefix = "") {
   const query = testQuery({
     labelNames: async () => ["app"],
     labelValues: async (_tenants, name) => [name],
   });
-  return appOf({ query }, { pathPrefix });
+  return createTestApp({ query }, { pathPrefix });
 }
 
 const NAMES = '{"status":"success","data":["app"]}\n';
 
 async function assertReaches(path: string, want: string, prefix?: string): Promise<void> {
-  const [status, , text] = await ask(given(prefix), path);
+  const [status, , text] = await sendRequest(given(prefix), path);
   assert.deepEqual([status, text], [200, want], path);
 }
 
-async function assertLost(path: string): Promise<void> {
-  const [status, , text] = await ask(given(), path);
+async function assertNotFound(path: string): Promise<void> {
+  const [status, , text] = await sendRequest(given(), path);
   assert.deepEqual([status, text], [404, "404 page not found\n"], path);
 }
 
@@ -35,22 +35,22 @@ test("letters of a path may be escaped once, by either case of hex", async () =>
   await assertReaches("/pre%66ix/loki/api/v1/labels", NAMES, "/prefix");
 });
 
-test("slashes in a row are one, for whose address ends in a slash", async () => {
+test("repeated slashes are collapsed", async () => {
   await assertReaches("//loki/api/v1/labels", NAMES);
   await assertReaches("/loki//api/v1///labels", NAMES);
   await assertReaches("/prefix//loki/api/v1/labels", NAMES, "/prefix");
-  await assertLost("//loki/api/v1/labels//");
-  await assertLost("//");
+  await assertNotFound("//loki/api/v1/labels//");
+  await assertNotFound("//");
 });
 
-test("what is escaped twice, or separates, stays what it is", async () => {
-  await assertLost("/loki/api/v1/%256cabels");
-  await assertLost("/loki/api/v1%2flabels");
-  await assertLost("/loki/api/v1/%zzlabels");
-  await assertLost("/loki/api/v1/%6labels");
-  await assertLost("/loki/api/v1/labels%00");
-  await assertLost("/loki/api/v1/labels%20");
-  await assertLost("/loki/api/v1/%ef%bd%8cabels");
+test("double escapes, escaped separators and invalid escapes match no route", async () => {
+  await assertNotFound("/loki/api/v1/%256cabels");
+  await assertNotFound("/loki/api/v1%2flabels");
+  await assertNotFound("/loki/api/v1/%zzlabels");
+  await assertNotFound("/loki/api/v1/%6labels");
+  await assertNotFound("/loki/api/v1/labels%00");
+  await assertNotFound("/loki/api/v1/labels%20");
+  await assertNotFound("/loki/api/v1/%ef%bd%8cabels");
 });
 
 test("a part of the path is decoded once", async () => {
@@ -59,7 +59,7 @@ test("a part of the path is decoded once", async () => {
   await assertReaches(path("app"), values("app"));
   await assertReaches(path("%61pp"), values("app"));
   await assertReaches(path("%2561pp"), values("%61pp"));
-  await assertLost(path("a%2Fb"));
+  await assertNotFound(path("a%2Fb"));
   await assertReaches(path("a%252Fb"), values("a%2Fb"));
   await assertReaches(path("%c3%bc"), values("ü"));
 });

@@ -1,38 +1,41 @@
 /**
- * `/debug/pprof/*` and `/debug/fgprof` at Go's paths. Where time goes and what memory holds
- * are told in pprof's format; what only Go has is refused with a text that says so.
+ * Serves CPU and heap profiles in pprof format at Go's paths. Profiles that only Go has get 501
+ * with the reason.
  */
 
 import { ENCODINGS } from "../../ports/codecs.ts";
 import type { Profiler } from "../../ports/profiler.ts";
-import { urlOf } from "../http/address.ts";
 import { textResponse } from "../http/errors.ts";
 import { STATUS_PAGE_HEADERS } from "../http/html.ts";
+import { parseRequestUrl } from "../http/request-url.ts";
 import { sizedResponse } from "../http/responses.ts";
-import { type Call, type Route, route } from "../http/route.ts";
-import { OPERATING, parameter, textAnswer } from "../http/route-docs.ts";
+import { type Route, type RouteCall, route } from "../http/route.ts";
+import { OPERATOR_GROUP, parameter, textResponseDoc } from "../http/route-docs.ts";
 import type { Services } from "../http/services.ts";
 import { encodePprof, type Profile } from "../telemetry/pprof.ts";
 
-const PROFILED = [
-  parameter("seconds", "`profile`: how long, at most 600.", { type: "integer", otherwise: "30" }),
+const PROFILE_PARAMETERS = [
+  parameter("seconds", "`profile`: how long, at most 600.", {
+    type: "integer",
+    defaultValue: "30",
+  }),
   parameter("gc", "`heap`: 1 collects garbage first.", { type: "integer" }),
   parameter("debug", "`heap`: 1 gives text.", { type: "integer" }),
 ];
 
 const SECONDS_DEFAULT = 30;
-/** Longest profile: someone waits for the answer. */
+/** The duration is limited because the request stays open throughout. */
 const SECONDS_MAX = 600;
 
-/** Profiles that there are, and what each is. */
+/** The available profiles and their descriptions. */
 const PROFILES = {
   cmdline: "The command line of this process, secrets masked; words end with a zero byte.",
   heap: "Objects in memory by their kind. gc=1 collects garbage first, debug=1 gives text.",
   profile: "What runs, for seconds=30. Read it with: go tool pprof URL",
 } as const;
 
-/** Profiles of Go's, and why there are none here. */
-const ABSENT: Readonly<Record<string, string>> = {
+/** Unsupported Go profiles and the reasons. */
+const UNSUPPORTED: Readonly<Record<string, string>> = {
   allocs: "this runtime does not count what was allocated and is gone; heap tells what is there",
   block: "one thread of JavaScript waits for nobody",
   goroutine: "this runtime has no goroutines, and what waits has no stack",
@@ -46,8 +49,8 @@ export function profileRoutes(profiler: Profiler, services: Services): Route[] {
   const { clock, codecs, commandLine = [] } = services;
   let busy = false;
 
-  async function profile(call: Call): Promise<Response> {
-    const seconds = secondsOf(call);
+  async function profile(call: RouteCall): Promise<Response> {
+    const seconds = parseSeconds(call);
     if (seconds > SECONDS_MAX) {
       return textResponse(400, `seconds must be at most ${SECONDS_MAX}, got ${seconds}\n`);
     }
@@ -79,8 +82,8 @@ export function profileRoutes(profiler: Profiler, services: Services): Route[] {
     }
   }
 
-  async function heap({ request }: Call): Promise<Response> {
-    const params = urlOf(request).searchParams;
+  async function heap({ request }: RouteCall): Promise<Response> {
+    const params = parseRequestUrl(request).searchParams;
     const { sizes, objects } = await profiler.heap({ collect: isSet(params.get("gc")) });
     const sorted = [...objects].sort(([, a], [, b]) => b - a);
     if (isSet(params.get("debug"))) {
@@ -110,7 +113,7 @@ export function profileRoutes(profiler: Profiler, services: Services): Route[] {
     return new Response(new Uint8Array(body), { headers });
   }
 
-  function named(call: Call): Response | Promise<Response> {
+  function serveByName(call: RouteCall): Response | Promise<Response> {
     const name = call.params["name"]!;
     switch (name) {
       case "cmdline":
@@ -120,26 +123,26 @@ export function profileRoutes(profiler: Profiler, services: Services): Route[] {
       case "profile":
         return profile(call);
     }
-    if (!Object.hasOwn(ABSENT, name)) return textResponse(404, "Unknown profile\n");
-    return textResponse(501, `no profile ${name}: ${ABSENT[name]}\n`);
+    if (!Object.hasOwn(UNSUPPORTED, name)) return textResponse(404, "Unknown profile\n");
+    return textResponse(501, `no profile ${name}: ${UNSUPPORTED[name]}\n`);
   }
 
   return [
     route(["GET"], "/debug/pprof/", index, {
-      ...OPERATING,
+      ...OPERATOR_GROUP,
       summary: "Lists the available profiles.",
-      answers: { 200: { text: "A page.", type: "text/html" } },
+      responses: { 200: { text: "A page.", type: "text/html" } },
     }),
-    route(["GET"], "/debug/pprof/:name", named, {
-      ...OPERATING,
+    route(["GET"], "/debug/pprof/:name", serveByName, {
+      ...OPERATOR_GROUP,
       summary: "A profile: `profile` and `heap` as pprof has them, `cmdline` as text.",
-      parameters: PROFILED,
-      answers: {
+      parameters: PROFILE_PARAMETERS,
+      responses: {
         200: { text: "The profile, gzip of protobuf.", type: "application/octet-stream" },
-        400: textAnswer("It would take too long."),
-        404: textAnswer("Unknown profile."),
-        500: textAnswer("Another profile is in progress."),
-        501: textAnswer("Only Go has this profile."),
+        400: textResponseDoc("It would take too long."),
+        404: textResponseDoc("Unknown profile."),
+        500: textResponseDoc("Another profile is in progress."),
+        501: textResponseDoc("Only Go has this profile."),
       },
     }),
     route(
@@ -151,17 +154,17 @@ export function profileRoutes(profiler: Profiler, services: Services): Route[] {
           "no profile fgprof: what waits has no stack in this runtime; /debug/pprof/profile tells what runs\n",
         ),
       {
-        ...OPERATING,
+        ...OPERATOR_GROUP,
         summary: "Wall-clock profile; not supported.",
-        answers: { 501: textAnswer("What there is instead.") },
+        responses: { 501: textResponseDoc("What there is instead.") },
       },
     ),
   ];
 }
 
-/** As Go takes it: what is no whole number above 0 stands for the default. */
-function secondsOf({ request }: Call): number {
-  const text = urlOf(request).searchParams.get("seconds") ?? "";
+/** As in Go, anything but a positive integer selects the default. */
+function parseSeconds({ request }: RouteCall): number {
+  const text = parseRequestUrl(request).searchParams.get("seconds") ?? "";
   const seconds = /^\+?\d{1,15}$/.test(text) ? Number(text) : 0;
   return seconds > 0 ? seconds : SECONDS_DEFAULT;
 }
@@ -174,7 +177,7 @@ function index(): Response {
   const rows = Object.entries(PROFILES).map(
     ([name, what]) => `<tr><td><a href="${name}">${name}</a></td><td>${what}</td></tr>`,
   );
-  const absent = Object.entries(ABSENT).map(
+  const absent = Object.entries(UNSUPPORTED).map(
     ([name, why]) => `<tr><td>${name}</td><td>not here: ${why}</td></tr>`,
   );
   const table = `<table>${[...rows, ...absent].join("\n")}</table>`;

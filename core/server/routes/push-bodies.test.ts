@@ -1,6 +1,6 @@
 /**
- * Bodies that no agent should send: wrong for their type or encoding, larger than they may be, packed bombs,
- * a hundred thousand labels, clients that stop in the middle, and more pushes at once than there is room for.
+ * Tests hostile push bodies: wrong type or encoding, excess size, decompression bombs, huge label
+ * counts, stalled clients and overload.
  */
 import assert from "node:assert/strict";
 import { cpuUsage } from "node:process";
@@ -17,13 +17,13 @@ import type { PushStream } from "../../model/push.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { DEFAULT_HTTP_SETTINGS, type HttpSettings } from "../http/services.ts";
 import { Metrics } from "../telemetry/metrics.ts";
-import { makeApp } from "./app.ts";
+import { createHttpApp } from "./app.ts";
 
 const JSON_TYPE = "application/json";
 const PROTO_TYPE = "application/x-protobuf";
 const OTLP = "/otlp/v1/logs";
 
-interface Given {
+interface PushInput {
   readonly path?: string;
   readonly type?: string;
   readonly encoding?: string;
@@ -34,7 +34,7 @@ function serve(settings: Partial<HttpSettings> = {}, limits: Partial<Limits> = {
   const clock = new SimClock();
   const metrics = new Metrics();
   const stored: PushStream[] = [];
-  /** Pushes wait for this before they are answered. */
+  /** Pushes block until this promise resolves. */
   const slow = { until: Promise.resolve() };
   const pusher = {
     push: async (_: unknown, streams: readonly PushStream[]) => {
@@ -48,9 +48,9 @@ function serve(settings: Partial<HttpSettings> = {}, limits: Partial<Limits> = {
     pusher,
     limits: { of: () => ({ ...DEFAULT_LIMITS, ...limits }) },
   };
-  const app = makeApp(testServices(services), { ...DEFAULT_HTTP_SETTINGS, ...settings });
-  const push = async (given: Given) => {
-    const { path = "/loki/api/v1/push", type = JSON_TYPE, encoding, body } = given;
+  const app = createHttpApp(testServices(services), { ...DEFAULT_HTTP_SETTINGS, ...settings });
+  const push = async (input: PushInput) => {
+    const { path = "/loki/api/v1/push", type = JSON_TYPE, encoding, body } = input;
     const bytes = typeof body === "string" ? utf8(body) : body;
     const response = await app.fetch(
       new Request(`http://loki${path}`, {
@@ -65,13 +65,13 @@ function serve(settings: Partial<HttpSettings> = {}, limits: Partial<Limits> = {
         duplex: "half",
       } as RequestInit),
     );
-    return { status: response.status, text: await textOf(response), response };
+    return { status: response.status, text: await readMessage(response), response };
   };
   return { push, clock, metrics, stored, slow };
 }
 
-/** The message of an answer, out of google.rpc.Status where that is what came. */
-async function textOf(response: Response): Promise<string> {
+/** Reads the response text, unwrapping a google.rpc.Status. */
+async function readMessage(response: Response): Promise<string> {
   const bytes = new Uint8Array(await response.arrayBuffer());
   if (response.headers.get("content-type") !== "application/octet-stream") {
     return new TextDecoder().decode(bytes);
@@ -82,8 +82,9 @@ async function textOf(response: Response): Promise<string> {
 }
 
 const snappy = (bytes: Uint8Array) => snappyEncodeBlock(bytes);
-const pushOf = (stream: ProtoWriter) => new ProtoWriter().message(1, stream).take();
-const otlpOf = (record: string) => `{"resourceLogs":[{"scopeLogs":[{"logRecords":[${record}]}]}]}`;
+const encodePush = (stream: ProtoWriter) => new ProtoWriter().message(1, stream).take();
+const otlpBody = (record: string) =>
+  `{"resourceLogs":[{"scopeLogs":[{"logRecords":[${record}]}]}]}`;
 const good = '{"streams":[]}';
 const random = (size: number, seed: number) => {
   let state = seed | 1;
@@ -95,7 +96,7 @@ const random = (size: number, seed: number) => {
   });
 };
 
-const WRONG: Readonly<Record<string, Given & { readonly text: RegExp }>> = {
+const INVALID_BODIES: Readonly<Record<string, PushInput & { readonly text: RegExp }>> = {
   "json: nothing": { body: "", text: /the body ends there/ },
   "json: a text": { body: '"x"', text: /expected \{ of a push/ },
   "json: an array": { body: "[]", text: /expected \{ of a push/ },
@@ -107,7 +108,7 @@ const WRONG: Readonly<Record<string, Given & { readonly text: RegExp }>> = {
     text: /expected /,
   },
   "json: bytes of a protobuf push": {
-    body: snappy(pushOf(new ProtoWriter().string(1, "{}"))),
+    body: snappy(encodePush(new ProtoWriter().string(1, "{}"))),
     text: /expected \{ of a push/,
   },
   "json: gzip without saying so": { body: gzipSync(good), text: /expected \{ of a push/ },
@@ -185,28 +186,30 @@ const WRONG: Readonly<Record<string, Given & { readonly text: RegExp }>> = {
   "protobuf: labels that are no UTF-8": {
     type: PROTO_TYPE,
     body: snappy(
-      pushOf(new ProtoWriter().bytes(1, Uint8Array.of(0x7b, 0x61, 0x3d, 0x22, 0xff, 0x22, 0x7d))),
+      encodePush(
+        new ProtoWriter().bytes(1, Uint8Array.of(0x7b, 0x61, 0x3d, 0x22, 0xff, 0x22, 0x7d)),
+      ),
     ),
     text: /^couldn't parse labels: 1:4: parse error: invalid UTF-8 rune/,
   },
   "otlp json: a time that is no number": {
     path: OTLP,
-    body: otlpOf('{"timeUnixNano":"-1"}'),
+    body: otlpBody('{"timeUnixNano":"-1"}'),
     text: /decimal nanoseconds/,
   },
   "otlp json: an id that is not hexadecimal": {
     path: OTLP,
-    body: otlpOf('{"traceId":"xyz"}'),
+    body: otlpBody('{"traceId":"xyz"}'),
     text: /a trace id in hexadecimal/,
   },
   "otlp json: a whole number with a fraction": {
     path: OTLP,
-    body: otlpOf('{"body":{"intValue":"1.5"}}'),
+    body: otlpBody('{"body":{"intValue":"1.5"}}'),
     text: /a whole number/,
   },
   "otlp json: bytes that are no base64": {
     path: OTLP,
-    body: otlpOf('{"body":{"bytesValue":"*"}}'),
+    body: otlpBody('{"body":{"bytesValue":"*"}}'),
     text: /bytes in base64/,
   },
   "protobuf: nothing": { type: PROTO_TYPE, body: "", text: /^snappy: corrupt input/ },
@@ -217,12 +220,12 @@ const WRONG: Readonly<Record<string, Given & { readonly text: RegExp }>> = {
   },
   "protobuf: not packed": {
     type: PROTO_TYPE,
-    body: pushOf(new ProtoWriter().string(1, '{a="b"}')),
+    body: encodePush(new ProtoWriter().string(1, '{a="b"}')),
     text: /^snappy: corrupt input/,
   },
   "protobuf: cut": {
     type: PROTO_TYPE,
-    body: snappy(pushOf(new ProtoWriter().string(1, '{a="b"}'))).subarray(0, 6),
+    body: snappy(encodePush(new ProtoWriter().string(1, '{a="b"}'))).subarray(0, 6),
     text: /^snappy: corrupt input/,
   },
   "protobuf: packed garbage": {
@@ -242,7 +245,7 @@ const WRONG: Readonly<Record<string, Given & { readonly text: RegExp }>> = {
   },
   "protobuf: labels that are none": {
     type: PROTO_TYPE,
-    body: snappy(pushOf(new ProtoWriter().string(1, "a=b"))),
+    body: snappy(encodePush(new ProtoWriter().string(1, "a=b"))),
     text: /^couldn't parse labels: /,
   },
   "otlp: no content type that is known": {
@@ -258,12 +261,12 @@ const WRONG: Readonly<Record<string, Given & { readonly text: RegExp }>> = {
   },
   "otlp json: a record that is a text": {
     path: OTLP,
-    body: otlpOf('"x"'),
+    body: otlpBody('"x"'),
     text: /expected \{ of a log record/,
   },
   "otlp json: cut": {
     path: OTLP,
-    body: otlpOf("{").slice(0, -8),
+    body: otlpBody("{").slice(0, -8),
     text: /the body ends there|expected/,
   },
   "otlp protobuf: JSON": { path: OTLP, type: PROTO_TYPE, body: "{}", text: /^proto: / },
@@ -280,37 +283,37 @@ const WRONG: Readonly<Record<string, Given & { readonly text: RegExp }>> = {
   "half a type": { type: "application/", body: good, text: /^mime: expected token after slash/ },
 };
 
-for (const [name, { text, ...given }] of Object.entries(WRONG)) {
+for (const [name, { text, ...input }] of Object.entries(INVALID_BODIES)) {
   test(`${name} is refused with 400`, async () => {
     const { push, stored } = serve();
-    const answer = await push(given);
+    const answer = await push(input);
     assert.equal(answer.status, 400, answer.text);
     assert.match(answer.text, text);
     assert.equal(stored.length, 0);
   });
 }
 
-test("bodies at and over their sizes: as they come, and unpacked, however packed", async () => {
+test("size limits apply to compressed and decompressed bodies in every encoding", async () => {
   const body = `{"x":"${"a".repeat(100_000)}"}`;
   const otlp = { path: OTLP };
   const zstd = Uint8Array.from(ZSTD_OF_ZEROS);
-  const cases: readonly (Given & { readonly size: number })[] = [
+  const cases: readonly (PushInput & { readonly size: number })[] = [
     { body: gzipSync(body), encoding: "gzip", size: body.length },
     { body: deflateRawSync(body), encoding: "deflate", size: body.length },
     { ...otlp, body: gzipSync(body), encoding: "gzip", size: body.length },
     { ...otlp, body: lz4Frame(utf8(body), 4), encoding: "lz4", size: body.length },
   ];
-  for (const { size, ...given } of cases) {
-    const at = await serve({ pushDecompressedBytesMax: size }).push(given);
-    assert.equal(at.status, 204, `${given.encoding}: ${at.text}`);
-    const over = await serve({ pushDecompressedBytesMax: size - 1 }).push(given);
+  for (const { size, ...input } of cases) {
+    const at = await serve({ pushDecompressedBytesMax: size }).push(input);
+    assert.equal(at.status, 204, `${input.encoding}: ${at.text}`);
+    const over = await serve({ pushDecompressedBytesMax: size - 1 }).push(input);
     const text = `request body too large: over ${size - 1} bytes decompressed, limit ${size - 1} (distributor.max_decompressed_size)`;
-    assert.deepEqual([over.status, over.text.trim()], [413, text], `${given.encoding}`);
+    assert.deepEqual([over.status, over.text.trim()], [413, text], `${input.encoding}`);
   }
   const bomb = { ...otlp, body: zstd, encoding: "zstd" };
   assert.equal((await serve({ pushDecompressedBytesMax: 65_535 }).push(bomb)).status, 413);
 
-  const message = pushOf(new ProtoWriter().string(1, '{a="b"}').string(9, "z".repeat(5000)));
+  const message = encodePush(new ProtoWriter().string(1, '{a="b"}').string(9, "z".repeat(5000)));
   const proto = { type: PROTO_TYPE, body: snappy(message) };
   assert.equal((await serve({ pushDecompressedBytesMax: message.length }).push(proto)).status, 204);
   const over = await serve({ pushDecompressedBytesMax: message.length - 1 }).push(proto);
@@ -329,7 +332,7 @@ test("bodies at and over their sizes: as they come, and unpacked, however packed
   );
 });
 
-/** A frame of one block that says: 65,536 times a zero. */
+/** A zstd frame with one RLE block of 65,536 zeros. */
 const ZSTD_OF_ZEROS = [
   ...[0x28, 0xb5, 0x2f, 0xfd, 0x60, 0x00, 0xff],
   ...[((65_536 << 3) & 0xff) | 0x03, (65_536 >> 5) & 0xff, (65_536 >> 13) & 0xff, 0x00],
@@ -355,7 +358,7 @@ test("a hundred thousand attributes of a record are refused, and the record besi
   const limits = { rejectOldSamples: false, allowStructuredMetadata: true };
   const { push, stored } = serve({}, limits);
   const plain = '{"timeUnixNano":"2","body":{"stringValue":"y"}}';
-  const { status, text } = await push({ path: OTLP, body: otlpOf(`${record},${plain}`) });
+  const { status, text } = await push({ path: OTLP, body: otlpBody(`${record},${plain}`) });
   assert.equal(status, 200, text);
   assert.match(text, /"rejectedLogRecords":"1","errorMessage":"stream .* structured metadata/);
   assert.ok(text.length < 2000, `${text.length} characters`);
@@ -379,16 +382,16 @@ test("a hundred thousand streams, most of them bad, are one answer of bounded si
   assert.equal(stored.length, 1);
 });
 
-test("bytes changed at random are refused or stored, never an error of ours", async () => {
+test("randomly corrupted bodies never cause a server error", async () => {
   const stream = new ProtoWriter().string(1, '{a="b"}');
   const moment = new ProtoWriter().uint(1, 1_700_000_000);
   stream.message(2, new ProtoWriter().message(1, moment).string(2, "a line of some length"));
-  const bodies: Given[] = [
+  const bodies: PushInput[] = [
     { body: '{"streams":[{"stream":{"a":"b"},"values":[["1700000000000000000","x",{"k":"v"}]]}]}' },
-    { type: PROTO_TYPE, body: snappy(pushOf(stream)) },
+    { type: PROTO_TYPE, body: snappy(encodePush(stream)) },
     {
       path: OTLP,
-      body: otlpOf('{"timeUnixNano":"1","body":{"kvlistValue":{"values":[]}},"traceId":"00ff"}'),
+      body: otlpBody('{"timeUnixNano":"1","body":{"kvlistValue":{"values":[]}},"traceId":"00ff"}'),
     },
     {
       path: OTLP,
@@ -409,15 +412,15 @@ test("bytes changed at random are refused or stored, never an error of ours", as
   ];
   const { push } = serve({}, { rejectOldSamples: false, allowStructuredMetadata: true });
   const seed = 20_231_114;
-  for (const given of bodies) {
+  for (const input of bodies) {
     const bytes =
-      typeof given.body === "string" ? utf8(given.body) : (given.body as Uint8Array<ArrayBuffer>);
+      typeof input.body === "string" ? utf8(input.body) : (input.body as Uint8Array<ArrayBuffer>);
     for (let round = 0; round < 400; round++) {
       const noise = random(8, seed + 31 * round);
       const changed = bytes.slice(0, round % 4 === 0 ? noise[0]! % bytes.length : bytes.length);
       for (let at = 1; at < 1 + (round % 5); at++)
         changed[(noise[at]! * 7919) % changed.length] = noise[at + 1]!;
-      const { status, text } = await push({ ...given, body: changed });
+      const { status, text } = await push({ ...input, body: changed });
       assert.ok(status < 500, `${status} ${text} of round ${round}, seed ${seed}`);
     }
   }
@@ -442,7 +445,7 @@ test("a client that stops sending is cut off, and its connection closed", async 
       },
     });
     const answer = push({ path, type, body });
-    // Until its time-out sleeps on the clock there is nothing to move.
+    // Wait for the timeout to be scheduled before advancing the clock.
     while (clock.sleepers === 0) await new Promise((resolve) => setImmediate(resolve));
     await clock.advance(5000);
     const { status, text, response } = await answer;
@@ -456,11 +459,11 @@ test("a client that stops sending is cut off, and its connection closed", async 
   }
 });
 
-test("more pushes than may wait at once are refused with 503, and taken again later", async () => {
+test("pushes over the in-flight limit get 503 until there is capacity again", async () => {
   const { push, slow, metrics } = serve({ pushesInflightMax: 2 }, { rejectOldSamples: false });
-  let go = () => {};
+  let release = () => {};
   slow.until = new Promise((resolve) => {
-    go = resolve;
+    release = resolve;
   });
   const body = '{"streams":[{"stream":{"a":"b"},"values":[["1","x"]]}]}';
   const first = [push({ body }), push({ body })];
@@ -469,20 +472,20 @@ test("more pushes than may wait at once are refused with 503, and taken again la
     [third.status, third.text],
     [503, "too many pushes in flight: 2, limit 2 (distributor.max_inflight_pushes)\n"],
   );
-  go();
+  release();
   for (const { status } of await Promise.all(first)) assert.equal(status, 204);
   assert.equal((await push({ body })).status, 204);
   assert.match(metrics.print(), /lokits_pushes_refused_total\{limit="max_inflight_pushes"\} 1/);
 });
 
-test("the bytes of pushes under way are bounded: packed, unpacked, and of unknown length", async () => {
+test("in-flight bytes are limited for plain, compressed and chunked bodies", async () => {
   const line = "x".repeat(1000);
   const body = `{"streams":[{"stream":{"a":"b"},"values":[["1","${line}"]]}]}`;
   const max = 2 * body.length + 100;
   const { push, slow } = serve({ pushBytesInflightMax: max }, { rejectOldSamples: false });
-  let go = () => {};
+  let release = () => {};
   slow.until = new Promise((resolve) => {
-    go = resolve;
+    release = resolve;
   });
   const first = [push({ body }), push({ body })];
   await new Promise((resolve) => setTimeout(resolve, 0));
@@ -495,17 +498,17 @@ test("the bytes of pushes under way are bounded: packed, unpacked, and of unknow
       controller.close();
     },
   });
-  const packed = gzipSync(body);
-  assert.ok(packed.length < 100);
-  for (const given of [{ body }, { body: piece }, { path: OTLP, body }]) {
-    const { status, text } = await push(given);
+  const compressed = gzipSync(body);
+  assert.ok(compressed.length < 100);
+  for (const input of [{ body }, { body: piece }, { path: OTLP, body }]) {
+    const { status, text } = await push(input);
     assert.equal(status, 503, text);
     assert.match(text, refused);
   }
-  // Packed it would fit, but not unpacked.
-  const bomb = await push({ body: packed, encoding: "gzip" });
+  // This body fits only while it is compressed.
+  const bomb = await push({ body: compressed, encoding: "gzip" });
   assert.deepEqual([bomb.status, /use too much memory/.test(bomb.text)], [503, true]);
-  go();
+  release();
   for (const { status } of await Promise.all(first)) assert.equal(status, 204);
   for (let round = 0; round < 5; round++) assert.equal((await push({ body })).status, 204);
 });

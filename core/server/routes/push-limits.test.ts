@@ -1,51 +1,51 @@
 /**
- * Every limit of taking lines in: a push just under it, one at it, one over it, over HTTP into an ingester; the
- * status, Loki's words, and the metrics that count what was thrown away.
+ * Tests every ingestion limit just under, at and over its value, checking the status, Loki's
+ * message and the discard metrics.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
-  type Pushed,
+  createPushServer,
   type PushedStream,
+  type PushServer,
   SECOND,
   START,
-  serve,
   stream,
-} from "../../../fixtures/http/pushed.ts";
+} from "../../../fixtures/http/push-server.ts";
 import type { Limits } from "../../model/limits.ts";
 
-const x = (size: number) => "x".repeat(size);
+const filler = (size: number) => "x".repeat(size);
 const now = String(START);
 /** One line of so many bytes. */
-const line = (size: number) => [stream({ app: "x" }, [now, x(size)])];
+const line = (size: number) => [stream({ app: "x" }, [now, filler(size)])];
 const streams = (count: number) =>
   Array.from({ length: count }, (_, index) => stream({ app: `a${index}` }, [now, "l"]));
 
 interface Case {
   readonly limits: Partial<Limits>;
-  readonly cluster?: Parameters<typeof serve>[1];
-  /** What comes before the push that counts. */
-  readonly before?: (served: Pushed) => Promise<unknown>;
+  readonly cluster?: Parameters<typeof createPushServer>[1];
+  /** Runs before the push under test. */
+  readonly before?: (served: PushServer) => Promise<unknown>;
   readonly push: (size: number) => PushedStream[];
-  /** The largest that is let pass. */
+  /** The largest accepted size. */
   readonly at: number;
   readonly status: number;
   readonly text: string;
   readonly reason: string;
-  /** Lines and bytes that are thrown away of the push that is one over. */
+  /** The lines and bytes discarded at size `at + 1`. */
   readonly discarded: readonly [lines: number, bytes: number];
 }
 
-const RATE = (limit: number, lines: number, bytes: number) =>
+const rateLimitMessage = (limit: number, lines: number, bytes: number) =>
   `Ingestion rate limit exceeded for user t (limit: ${limit} bytes/sec) while attempting to ingest '${lines}' lines totaling '${bytes}' bytes, reduce log volume or contact your Loki administrator to see if the limit can be increased`;
-const STREAMS =
+const STREAM_LIMIT_MESSAGE =
   "Maximum active stream limit exceeded, reduce the number of active streams (reduce labels or reduce label values), or contact your Loki administrator to see if the limit can be increased, user: 't'";
-const STREAM_RATE = (size: number) =>
+const streamRateMessage = (size: number) =>
   `entry with timestamp 2023-11-14 22:13:20 +0000 UTC ignored, reason: 'Per stream rate limit exceeded (limit: 10B/sec) while attempting to ingest for stream '{app="x"}' totaling ${size}B, consider splitting a stream via additional labels or contact your Loki administrator to see if the limit can be increased',\nuser 't', total ignored: 1 out of 1 for stream: {app="x"}`;
 const secondsAfter = (seconds: number) => String(START + BigInt(seconds) * SECOND);
 
-/** After a burst is used up, and a second has passed. */
-async function spent({ push, clock }: Pushed): Promise<void> {
+/** Uses up the burst, then advances the clock by one second. */
+async function exhaustBurst({ push, clock }: PushServer): Promise<void> {
   assert.equal((await push(...line(100))).status, 204);
   await clock.advance(1000);
 }
@@ -56,7 +56,7 @@ const CASES: Readonly<Record<string, Case>> = {
     push: line,
     at: 100,
     status: 429,
-    text: RATE(10, 1, 101),
+    text: rateLimitMessage(10, 1, 101),
     reason: "rate_limited",
     discarded: [1, 101],
   },
@@ -67,31 +67,31 @@ const CASES: Readonly<Record<string, Case>> = {
       ingestionRateStrategy: "local",
     },
     cluster: { distributors: 2 },
-    before: spent,
+    before: exhaustBurst,
     push: line,
     at: 50,
     status: 429,
-    text: RATE(50, 1, 51),
+    text: rateLimitMessage(50, 1, 51),
     reason: "rate_limited",
     discarded: [1, 51],
   },
   "ingestion_rate_mb, global: each of two distributors has half of it": {
     limits: { ingestionRateBytes: 50, ingestionBurstBytes: 100 },
     cluster: { distributors: 2 },
-    before: spent,
+    before: exhaustBurst,
     push: line,
     at: 25,
     status: 429,
-    text: RATE(25, 1, 26),
+    text: rateLimitMessage(25, 1, 26),
     reason: "rate_limited",
     discarded: [1, 26],
   },
   "ingestion_rate_mb counts metadata where it is allowed": {
     limits: { ingestionRateBytes: 10, ingestionBurstBytes: 100, allowStructuredMetadata: true },
-    push: (size) => [stream({ app: "x" }, [now, x(90), { k: x(size - 91) }])],
+    push: (size) => [stream({ app: "x" }, [now, filler(90), { k: filler(size - 91) }])],
     at: 100,
     status: 429,
-    text: RATE(10, 1, 101),
+    text: rateLimitMessage(10, 1, 101),
     reason: "rate_limited",
     discarded: [1, 101],
   },
@@ -100,17 +100,17 @@ const CASES: Readonly<Record<string, Case>> = {
     push: line,
     at: 100,
     status: 429,
-    text: STREAM_RATE(101),
+    text: streamRateMessage(101),
     reason: "per_stream_rate_limit",
     discarded: [1, 101],
   },
   per_stream_rate_limit: {
     limits: { perStreamRateLimit: 10, perStreamRateLimitBurst: 100 },
-    before: spent,
+    before: exhaustBurst,
     push: line,
     at: 10,
     status: 429,
-    text: STREAM_RATE(11),
+    text: streamRateMessage(11),
     reason: "per_stream_rate_limit",
     discarded: [1, 11],
   },
@@ -119,7 +119,7 @@ const CASES: Readonly<Record<string, Case>> = {
     push: streams,
     at: 3,
     status: 429,
-    text: STREAMS,
+    text: STREAM_LIMIT_MESSAGE,
     reason: "stream_limit",
     discarded: [1, 1],
   },
@@ -128,7 +128,7 @@ const CASES: Readonly<Record<string, Case>> = {
     push: streams,
     at: 4,
     status: 429,
-    text: STREAMS,
+    text: STREAM_LIMIT_MESSAGE,
     reason: "stream_limit",
     discarded: [1, 1],
   },
@@ -138,7 +138,7 @@ const CASES: Readonly<Record<string, Case>> = {
     push: streams,
     at: 6,
     status: 429,
-    text: STREAMS,
+    text: STREAM_LIMIT_MESSAGE,
     reason: "stream_limit",
     discarded: [1, 1],
   },
@@ -147,13 +147,13 @@ const CASES: Readonly<Record<string, Case>> = {
     push: streams,
     at: 2,
     status: 429,
-    text: STREAMS,
+    text: STREAM_LIMIT_MESSAGE,
     reason: "stream_limit",
     discarded: [1, 1],
   },
   max_label_name_length: {
     limits: { maxLabelNameLength: 8 },
-    push: (size) => [stream({ [x(size)]: "v" }, [now, "line"])],
+    push: (size) => [stream({ [filler(size)]: "v" }, [now, "line"])],
     at: 8,
     status: 400,
     text: `stream '{xxxxxxxxx="v"}' has label name too long: 'xxxxxxxxx'`,
@@ -162,7 +162,7 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   "max_label_value_length, in bytes": {
     limits: { maxLabelValueLength: 8 },
-    push: (size) => [stream({ app: `é${x(size - 2)}` }, [now, "line"], [now, "two"])],
+    push: (size) => [stream({ app: `é${filler(size - 2)}` }, [now, "line"], [now, "two"])],
     at: 8,
     status: 400,
     text: `stream '{app="éxxxxxxx"}' has label value too long: 'éxxxxxxx'`,
@@ -237,7 +237,7 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   max_structured_metadata_size: {
     limits: { allowStructuredMetadata: true, maxStructuredMetadataSize: 16 },
-    push: (size) => [stream({ app: "x" }, [now, "line", { key: x(size - 3) }])],
+    push: (size) => [stream({ app: "x" }, [now, "line", { key: filler(size - 3) }])],
     at: 16,
     status: 400,
     text: "stream '{app=\"x\"}' has structured metadata too large: '17' bytes, limit: '16' bytes. Please see `limits_config.max_structured_metadata_size` or contact your Loki administrator to increase it",
@@ -295,11 +295,11 @@ const CASES: Readonly<Record<string, Case>> = {
   },
 };
 
-for (const [name, given] of Object.entries(CASES)) {
-  const { limits, cluster, before, push, at, status, text, reason, discarded } = given;
+for (const [name, testCase] of Object.entries(CASES)) {
+  const { limits, cluster, before, push, at, status, text, reason, discarded } = testCase;
   test(`${name}: under, at, over`, async () => {
     const ask = async (size: number) => {
-      const served = serve(limits, cluster);
+      const served = createPushServer(limits, cluster);
       await before?.(served);
       const answer = await served.push(...push(size));
       return { answer, discards: served.samples(/^loki_discarded/) };
@@ -318,7 +318,7 @@ for (const [name, given] of Object.entries(CASES)) {
   });
 }
 
-test("a limit of 0 is none", async () => {
+test("a limit of 0 means unlimited", async () => {
   const none = {
     maxLabelNameLength: 0,
     maxLabelValueLength: 0,
@@ -332,18 +332,24 @@ test("a limit of 0 is none", async () => {
     allowStructuredMetadata: true,
     rejectOldSamples: false,
   };
-  const labels = Object.fromEntries(Array.from({ length: 40 }, (_, i) => [`l${i}${x(2000)}`, "v"]));
-  const metadata = Object.fromEntries(Array.from({ length: 200 }, (_, i) => [`k${i}`, x(500)]));
-  const answer = await serve(none).push(
-    stream(labels, ["1", x(300_000), metadata]),
+  const labels = Object.fromEntries(
+    Array.from({ length: 40 }, (_, i) => [`l${i}${filler(2000)}`, "v"]),
+  );
+  const metadata = Object.fromEntries(
+    Array.from({ length: 200 }, (_, i) => [`k${i}`, filler(500)]),
+  );
+  const answer = await createPushServer(none).push(
+    stream(labels, ["1", filler(300_000), metadata]),
     ...streams(6000),
   );
   assert.deepEqual(answer, { status: 204, text: "" });
 });
 
 test("max_line_size_truncate: lines are cut, stored and counted", async () => {
-  const served = serve({ maxLineSize: 10, maxLineSizeTruncate: true });
-  const answer = await served.push(stream({ app: "x" }, [now, x(10)], [now, x(13)], [now, x(30)]));
+  const served = createPushServer({ maxLineSize: 10, maxLineSizeTruncate: true });
+  const answer = await served.push(
+    stream({ app: "x" }, [now, filler(10)], [now, filler(13)], [now, filler(30)]),
+  );
   assert.equal(answer.status, 204);
   const labels = '{reason="line_too_long",truncated="t"}';
   assert.deepEqual(served.samples(/^loki_(mutated|discarded)/), [
@@ -352,23 +358,23 @@ test("max_line_size_truncate: lines are cut, stored and counted", async () => {
   ]);
 });
 
-test("what the ingester refuses and what comes before it are told together", async () => {
-  const served = serve({ maxLineSize: 8, maxStreamsPerUser: 1 });
+test("ingester and validation rejections are reported together", async () => {
+  const served = createPushServer({ maxLineSize: 8, maxStreamsPerUser: 1 });
   const { status, text } = await served.push(
     stream({ app: "good" }, [now, "good"]),
-    stream({ app: "long" }, [now, x(9)]),
+    stream({ app: "long" }, [now, filler(9)]),
     stream({ app: "many" }, [now, "one"]),
   );
   assert.equal(status, 429);
   assert.equal(
     text,
-    `${STREAMS}\nMax entry size '8' bytes exceeded for stream '{app="long"}' while adding an entry with length '9' bytes\n`,
+    `${STREAM_LIMIT_MESSAGE}\nMax entry size '8' bytes exceeded for stream '{app="long"}' while adding an entry with length '9' bytes\n`,
   );
 });
 
-test("block_ingestion_until: refused until then, and with status 200 only thrown away", async () => {
+test("block_ingestion_until rejects pushes until that time, or silently discards them with status 200", async () => {
   const until = { blockIngestionUntilMs: Number(START / 1_000_000n) + 60_000 };
-  const served = serve(until);
+  const served = createPushServer(until);
   const text = `ingestion blocked for user 't' until '2023-11-14T22:14:20Z' with status code '260'\n`;
   assert.deepEqual(await served.push(...line(7)), { status: 260, text });
   await served.clock.advance(59_999);
@@ -378,31 +384,31 @@ test("block_ingestion_until: refused until then, and with status 200 only thrown
   assert.deepEqual(served.samples(/^loki_discarded_bytes/), [
     'loki_discarded_bytes_total{reason="blocked_ingestion",tenant="t"} 14',
   ]);
-  const silent = serve({ ...until, blockIngestionStatusCode: 200 });
+  const silent = createPushServer({ ...until, blockIngestionStatusCode: 200 });
   assert.deepEqual(await silent.push(...line(7)), { status: 204, text: "" });
   assert.deepEqual(silent.samples(/^loki_ingester_streams_created/), []);
 });
 
-test("simulated_push_latency: the answer waits", async () => {
-  const { push, clock } = serve({ simulatedPushLatencyMs: 500 });
-  let answered = false;
+test("simulated_push_latency delays the response", async () => {
+  const { push, clock } = createPushServer({ simulatedPushLatencyMs: 500 });
+  let responded = false;
   const answer = push(...line(1)).then(() => {
-    answered = true;
+    responded = true;
   });
   await clock.advance(499);
-  assert.equal(answered, false);
+  assert.equal(responded, false);
   await clock.advance(1);
   await answer;
 });
 
 test("good streams of a push are stored, and each bad one is reported", async () => {
-  const served = serve({
+  const served = createPushServer({
     maxLineSize: 8,
     maxStreamsPerUser: 2,
     perStreamRateLimit: 1,
     perStreamRateLimitBurst: 12,
   });
-  const bad = { "bad-1": x(9), "bad-2": x(10) };
+  const bad = { "bad-1": filler(9), "bad-2": filler(10) };
   const answer = await served.push(
     stream({ app: "bad-1" }, [now, bad["bad-1"]]),
     stream({ app: "good" }, [now, "good"]),
@@ -420,7 +426,8 @@ test("good streams of a push are stored, and each bad one is reported", async ()
   assert.deepEqual(served.samples(/^loki_ingester_streams_created/), [
     'loki_ingester_streams_created_total{tenant="t"} 2',
   ]);
-  // Both that an ingester refuses are told, the last one first, as Loki tells of it alone.
+  // Both ingester rejections are reported. The last comes first, because Loki reports only that
+  // one.
   const later = await served.push(
     stream({ app: "third" }, [now, "new"]),
     stream({ app: "good" }, [now, "aaaaaaaa"], [now, "bbbbbbbb"]),

@@ -1,28 +1,28 @@
-/** `POST /loki/api/v1/push`, its old name, and the same over OTLP. */
+/** The push routes: `/loki/api/v1/push`, its legacy path, and OTLP. */
 import { Distributor } from "../../ingest/distributor/distributor.ts";
 import { BATCH_HEADER, IdempotencyCache } from "../../ingest/distributor/idempotency.ts";
 import type { Pusher } from "../../ports/pusher.ts";
-import { PushGate } from "../http/push-gate.ts";
-import { type PushDoor, withPush } from "../http/read-push.ts";
-import { type Call, type Route, type RouteDoc, route } from "../http/route.ts";
-import { LEGACY, textAnswer, WRITING } from "../http/route-docs.ts";
+import { InflightPushLimiter } from "../http/inflight-push-limiter.ts";
+import { type PushBodyDeps, withPushBody } from "../http/read-push.ts";
+import { type Route, type RouteCall, type RouteDoc, route } from "../http/route.ts";
+import { LEGACY_GROUP, textResponseDoc, WRITE_GROUP } from "../http/route-docs.ts";
 import type { HttpSettings, Services } from "../http/services.ts";
-import { TENANT_HEADER, tenantOf } from "../http/tenant.ts";
+import { resolveTenant, TENANT_HEADER } from "../http/tenant.ts";
 import { otlpRoutes } from "./otlp-routes.ts";
 
-const PUSH: RouteDoc = {
-  ...WRITING,
+const PUSH_DOC: RouteDoc = {
+  ...WRITE_GROUP,
   summary: "Stores lines.",
   body: {
     types: ["application/json", "application/x-protobuf"],
     text: "Streams of lines; protobuf is snappy-compressed. `Content-Encoding` gzip and deflate are taken.",
   },
-  answers: {
+  responses: {
     204: { text: "Stored." },
-    400: textAnswer("Some or all of it was refused, and why; what was not refused is stored."),
-    413: textAnswer("The body is too large."),
-    429: textAnswer("A rate or a number of streams is exceeded."),
-    500: textAnswer("It could not be stored; the push may be repeated."),
+    400: textResponseDoc("Some or all of it was refused, and why; what was not refused is stored."),
+    413: textResponseDoc("The body is too large."),
+    429: textResponseDoc("A rate or a number of streams is exceeded."),
+    500: textResponseDoc("It could not be stored; the push may be repeated."),
   },
 };
 
@@ -40,30 +40,30 @@ export function pushRoutes(pusher: Pusher, services: Services, settings: HttpSet
     ...(services.chunkAgeMaxMs === undefined ? {} : { chunkAgeMaxMs: services.chunkAgeMaxMs }),
     ...(services.distributors === undefined ? {} : { distributors: services.distributors }),
   });
-  const gate = new PushGate({
+  const gate = new InflightPushLimiter({
     pushesMax: settings.pushesInflightMax,
     bytesMax: settings.pushBytesInflightMax,
     meter: metrics,
   });
-  const door: PushDoor = { gate, clock, settings };
-  const known = new IdempotencyCache(metrics);
+  const pushDeps: PushBodyDeps = { gate, clock, settings };
+  const deduplicator = new IdempotencyCache(metrics);
 
-  async function push({ request }: Call): Promise<Response> {
-    const tenant = tenantOf(request.headers.get(TENANT_HEADER), settings);
+  async function push({ request }: RouteCall): Promise<Response> {
+    const tenant = resolveTenant(request.headers.get(TENANT_HEADER), settings);
     const id = request.headers.get(BATCH_HEADER);
-    await withPush(request, door, (body) =>
-      known.once({ tenant, id, bytes: body.bytes }, () => distributor.push(tenant, body)),
+    await withPushBody(request, pushDeps, (body) =>
+      deduplicator.once({ tenant, id, bytes: body.bytes }, () => distributor.push(tenant, body)),
     );
     return new Response(null, { status: 204 });
   }
 
   return [
-    route(["POST"], "/loki/api/v1/push", push, PUSH),
+    route(["POST"], "/loki/api/v1/push", push, PUSH_DOC),
     route(["POST"], "/api/prom/push", push, {
-      ...PUSH,
-      group: LEGACY.group,
+      ...PUSH_DOC,
+      group: LEGACY_GROUP.group,
       deprecated: "use /loki/api/v1/push",
     }),
-    ...otlpRoutes(distributor, { door, journal: services.journal }),
+    ...otlpRoutes(distributor, { pushDeps, journal: services.journal }),
   ];
 }

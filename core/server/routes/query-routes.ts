@@ -4,33 +4,38 @@ import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { QueryOutput, QueryRequest } from "../../ports/query-service.ts";
-import { type AskContext, type Asking, ask } from "../http/asking.ts";
-import { type EncodeOptions, encodeAnswer } from "../http/encode-json.ts";
-import { BehindFrontend } from "../http/errors.ts";
-import { encodeLegacyAnswer } from "../http/legacy-json.ts";
-import { linesResponse } from "../http/lines-json.ts";
-import { instantRequest, linesRequest, onSteps, rangeRequest } from "../http/params.ts";
-import type { AboutQuery, QueryLog } from "../http/query-log.ts";
-import { mannerOf } from "../http/query-manner.ts";
-import { JSON_TYPE, pieceResponse } from "../http/responses.ts";
-import { type Call, type Route, route } from "../http/route.ts";
+import { type EncodeOptions, encodeQueryResponse } from "../http/encode-json.ts";
+import { DownstreamError } from "../http/errors.ts";
+import { encodeLegacyResponse } from "../http/legacy-json.ts";
+import { linesResponse } from "../http/ndjson.ts";
+import {
+  alignToStep,
+  parseInstantRequest,
+  parseLinesRequest,
+  parseRangeRequest,
+} from "../http/params.ts";
+import { parseQueryHints } from "../http/query-hints.ts";
+import type { QueryInfo, QueryLog } from "../http/query-log.ts";
+import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
+import { chunkedResponse, JSON_TYPE } from "../http/responses.ts";
+import { type Route, type RouteCall, route } from "../http/route.ts";
 import {
   AROUND,
   DIRECTION,
-  jsonAnswer,
-  LEGACY,
+  jsonResponseDoc,
+  LEGACY_GROUP,
   LIMIT,
   parameter,
   QUERY,
+  QUERY_ERROR_DOCS,
   RANGE,
-  READING,
-  REFUSED,
+  READ_GROUP,
   REGEXP,
   STRICT,
   TIME,
 } from "../http/route-docs.ts";
-import { RunningQueries, runningRoutes } from "../http/running-queries.ts";
-import { isStrict, refuseWarnings, warningHeaders } from "../http/warnings.ts";
+import { RunningQueries, runningQueryRoutes } from "../http/running-queries.ts";
+import { isStrict, throwOnWarnings, warningHeaders } from "../http/warnings.ts";
 
 const CURSOR = parameter(
   "cursor",
@@ -38,136 +43,141 @@ const CURSOR = parameter(
 );
 const STREAM = parameter("stream", "`true`: JSON lines, in batches during the scan.", {
   type: "boolean",
-  otherwise: "false",
+  defaultValue: "false",
 });
 
 const SILENT_LOG: QueryLog = (_, run) => run();
 
 const ENCODING_FLAGS = "X-Loki-Response-Encoding-Flags";
 
-/** Queries are told of to `log` when there is one. */
-export function queryRoutes(context: AskContext, log: QueryLog = SILENT_LOG): Route[] {
+export function queryRoutes(context: ReadRouteDeps, log: QueryLog = SILENT_LOG): Route[] {
   const { query, services, settings } = context;
   const running = new RunningQueries(services.clock);
 
-  /** Runs a query, told of and listed, until it is cancelled. */
-  const tracked = (
-    about: AboutQuery,
-    asking: Asking,
+  /** Runs a query with logging, and registers it so that it can be listed and cancelled. */
+  const runTracked = (
+    info: QueryInfo,
+    asking: ReadRequest,
     run: (signal: AbortSignal) => Promise<QueryOutput>,
   ) =>
-    log(about, () =>
-      running.run(about, (cancelled) =>
-        asking.behind((signal) => run(deriveSignal(signal, cancelled))),
+    log(info, () =>
+      running.run(info, (cancelled) =>
+        asking.execute((signal) => run(deriveSignal(signal, cancelled))),
       ),
     );
 
-  async function answer(call: Call, asking: Asking, asked: QueryRequest): Promise<Response> {
-    let request = { ...asked, ...mannerOf(call.request, asking.form) };
+  async function runQuery(
+    call: RouteCall,
+    asking: ReadRequest,
+    parsed: QueryRequest,
+  ): Promise<Response> {
+    let request = { ...parsed, ...parseQueryHints(call.request, asking.form) };
     let prepared = query.prepare(asking.tenants, request);
     if (settings.alignQueries && request.kind === "range" && prepared.kind === "metric") {
-      request = { ...request, ...onSteps(request) };
+      request = { ...request, ...alignToStep(request) };
       prepared = query.prepare(asking.tenants, request);
     }
-    const run = whole(asking, (signal) => prepared.run(signal));
-    const about = { http: call.request, tenants: asking.tenants, request, kind: prepared.kind };
-    const result = await tracked(about, asking, run);
-    return answerResponse(result, {
-      categorize: categorizes(call.request),
+    const run = withStrictCheck(asking, (signal) => prepared.run(signal));
+    const info = { http: call.request, tenants: asking.tenants, request, kind: prepared.kind };
+    const result = await runTracked(info, asking, run);
+    return createQueryResponse(result, {
+      categorize: wantsCategorizedLabels(call.request),
       instant: request.kind === "instant",
       direction: request.direction,
     });
   }
 
-  async function legacy(call: Call): Promise<Response> {
-    const asking = await ask(context, call);
-    const request = rangeRequest(asking.form, asking.now);
+  async function handleLegacy(call: RouteCall): Promise<Response> {
+    const asking = await parseReadRequest(context, call);
+    const request = parseRangeRequest(asking.form, asking.now);
     const regexp = asking.form.get("regexp");
     const text = regexp === "" ? request.query : `${request.query} |~ ${quote(regexp)}`;
     const prepared = query.prepare(asking.tenants, { ...request, query: text });
     if (prepared.kind === "metric") {
-      throw new BehindFrontend(new BadRequest("legacy endpoints only support streams result type"));
+      throw new DownstreamError(
+        new BadRequest("legacy endpoints only support streams result type"),
+      );
     }
-    const run = whole(asking, (signal) => prepared.run(signal));
-    const about = { http: call.request, tenants: asking.tenants, request, kind: prepared.kind };
-    const found = await tracked(about, asking, run);
-    const { result, warnings } = found;
+    const run = withStrictCheck(asking, (signal) => prepared.run(signal));
+    const info = { http: call.request, tenants: asking.tenants, request, kind: prepared.kind };
+    const response = await runTracked(info, asking, run);
+    const { result, warnings } = response;
     if (result.kind !== "streams") throw new TypeError(`log query gave a ${result.kind}`);
-    const pieces = encodeLegacyAnswer(result, found);
-    return pieceResponse(pieces, JSON_TYPE.data, warningHeaders(warnings));
+    const pieces = encodeLegacyResponse(result, response);
+    return chunkedResponse(pieces, JSON_TYPE.data, warningHeaders(warnings));
   }
 
-  /** `stream=true`, which Loki knows nothing of: JSON lines as they are found. */
-  async function stream(call: Call, asking: Asking): Promise<Response> {
+  /** Handles `stream=true`, a lokits extension that sends NDJSON during the scan. */
+  async function stream(call: RouteCall, asking: ReadRequest): Promise<Response> {
     const tags = call.request.headers.get("x-query-tags");
-    const request = { ...linesRequest(asking.form, asking.now), ...(tags && { tags }) };
-    const gone = new AbortController();
-    const signal = deriveSignal(call.signal, gone.signal);
+    const request = { ...parseLinesRequest(asking.form, asking.now), ...(tags && { tags }) };
+    const disconnected = new AbortController();
+    const signal = deriveSignal(call.signal, disconnected.signal);
     const lines = query.lines(asking.tenants, request, signal);
     const options = {
-      categorize: categorizes(call.request),
+      categorize: wantsCategorizedLabels(call.request),
       cursor: request.cursor !== undefined,
       strict: isStrict(asking.form),
     };
-    return await linesResponse(lines, { ...options, leave: () => gone.abort() });
+    return await linesResponse(lines, { ...options, onCancel: () => disconnected.abort() });
   }
 
-  async function range(call: Call): Promise<Response> {
-    const asking = await ask(context, call);
+  async function handleRange(call: RouteCall): Promise<Response> {
+    const asking = await parseReadRequest(context, call);
     if (asking.form.get("stream") === "true") return await stream(call, asking);
-    return await answer(call, asking, rangeRequest(asking.form, asking.now));
+    return await runQuery(call, asking, parseRangeRequest(asking.form, asking.now));
   }
 
-  async function instant(call: Call): Promise<Response> {
-    const asking = await ask(context, call);
-    return await answer(call, asking, instantRequest(asking.form, asking.now));
+  async function handleInstant(call: RouteCall): Promise<Response> {
+    const asking = await parseReadRequest(context, call);
+    return await runQuery(call, asking, parseInstantRequest(asking.form, asking.now));
   }
 
   const both = ["GET", "POST"] as const;
   return [
-    ...runningRoutes(running, { clock: services.clock, settings }),
-    route(both, "/loki/api/v1/query_range", range, {
+    ...runningQueryRoutes(running, { clock: services.clock, settings }),
+    route(both, "/loki/api/v1/query_range", handleRange, {
       newline: false,
-      ...READING,
+      ...READ_GROUP,
       summary: "Range query: lines, or metric values at each step.",
       parameters: [...RANGE, STRICT, CURSOR, STREAM, ...AROUND],
-      answers: {
-        200: jsonAnswer(
+      responses: {
+        200: jsonResponseDoc(
           "Streams or a matrix, with statistics.",
           '{"status":"success","data":{"resultType":"streams","result":[{"stream":{"app":"x"},"values":[["1700000000000000000","line"]]}],"stats":{}}}',
         ),
-        ...REFUSED,
+        ...QUERY_ERROR_DOCS,
       },
     }),
-    route(both, "/loki/api/v1/query", instant, {
+    route(both, "/loki/api/v1/query", handleInstant, {
       newline: false,
-      ...READING,
+      ...READ_GROUP,
       summary: "Instant query.",
       parameters: [QUERY, TIME, LIMIT, DIRECTION, STRICT],
-      answers: {
-        200: jsonAnswer(
+      responses: {
+        200: jsonResponseDoc(
           "A vector, a scalar or streams, with statistics.",
           '{"status":"success","data":{"resultType":"vector","result":[{"metric":{},"value":[1700000000,"2"]}],"stats":{}}}',
         ),
-        ...REFUSED,
+        ...QUERY_ERROR_DOCS,
       },
     }),
-    route(both, "/api/prom/query", legacy, {
+    route(both, "/api/prom/query", handleLegacy, {
       newline: false,
-      ...LEGACY,
+      ...LEGACY_GROUP,
       summary: "Log query over a time range.",
       parameters: [...RANGE, REGEXP, STRICT],
-      answers: {
-        200: jsonAnswer("Streams with label texts.", '{"streams":[],"stats":{}}'),
-        ...REFUSED,
+      responses: {
+        200: jsonResponseDoc("Streams with label texts.", '{"streams":[],"stats":{}}'),
+        ...QUERY_ERROR_DOCS,
       },
       deprecated: "use /loki/api/v1/query_range",
     }),
   ];
 }
 
-/** Lines and numbers differ in their content types, and in the newline at the end. */
-export function answerResponse(
+/** Log and metric results differ in content type and trailing newline. */
+export function createQueryResponse(
   answer: QueryOutput,
   options: EncodeOptions & { instant?: boolean } = {},
 ): Response {
@@ -175,24 +185,28 @@ export function answerResponse(
   const isLines = answer.result.kind === "streams";
   const linesType = instant ? JSON_TYPE.handler : JSON_TYPE.data;
   const type = isLines ? linesType : JSON_TYPE.metric;
-  return pieceResponse(encodeAnswer(answer, options), type, warningHeaders(answer.warnings));
+  return chunkedResponse(
+    encodeQueryResponse(answer, options),
+    type,
+    warningHeaders(answer.warnings),
+  );
 }
 
-/** The work, which with `strict=true` gives a whole answer or none. */
-export function whole(
-  { form }: Asking,
+/** Wraps `work` so that, with `strict=true`, an incomplete result is an error. */
+export function withStrictCheck(
+  { form }: ReadRequest,
   work: (signal: AbortSignal) => Promise<QueryOutput>,
 ): (signal: AbortSignal) => Promise<QueryOutput> {
   if (!isStrict(form)) return work;
   return async (signal) => {
     const answer = await work(signal);
-    refuseWarnings(answer.warnings);
+    throwOnWarnings(answer.warnings);
     return answer;
   };
 }
 
 /** Whether the client wants to know where each label came from. */
-export function categorizes({ headers }: Request): boolean {
+export function wantsCategorizedLabels({ headers }: Request): boolean {
   const flags = headers.get(ENCODING_FLAGS) ?? "";
   return flags.split(",").some((flag) => flag.trim() === "categorize-labels");
 }

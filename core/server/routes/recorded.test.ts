@@ -1,11 +1,14 @@
-/** Answers recorded from Loki 2.9.1 that need no data (fixtures/http), byte for byte but for `stats`. */
+/**
+ * Compares responses that need no data with recordings of Loki 2.9.1 (fixtures/http), ignoring
+ * `stats`.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { answer, testQuery, testServices } from "../../../fixtures/http/fakes.ts";
+import { fakeQueryResponse, testQuery, testServices } from "../../../fixtures/http/fakes.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../http/services.ts";
-import { makeApp } from "./app.ts";
+import { createHttpApp } from "./app.ts";
 
 interface Recorded {
   readonly path: string;
@@ -19,14 +22,20 @@ const RECORDED: readonly Recorded[] = JSON.parse(
   readFileSync(new URL("../../../fixtures/http/answers.json", import.meta.url), "utf8"),
 );
 
-test("requests are answered as recorded", async () => {
+test("responses match the recordings", async () => {
   const query = testQuery({
     prepare(_, request) {
       parseQuery(request.query);
-      return { kind: "limited", run: async () => answer({ kind: "streams", streams: [] }) };
+      return {
+        kind: "limited",
+        run: async () => fakeQueryResponse({ kind: "streams", streams: [] }),
+      };
     },
   });
-  const app = makeApp(testServices({ query }), { ...DEFAULT_HTTP_SETTINGS, authEnabled: false });
+  const app = createHttpApp(testServices({ query }), {
+    ...DEFAULT_HTTP_SETTINGS,
+    authEnabled: false,
+  });
   for (const { path, params, status, type, body } of RECORDED) {
     const response = await app.request(`${path}?${new URLSearchParams(params)}`);
     const text = await response.text();

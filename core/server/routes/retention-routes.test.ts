@@ -1,25 +1,25 @@
-/** `retention` over a bucket of two tenants: each is told of its own, and nothing changes. */
+/** Tests that the retention route is read-only and shows a tenant only its own data. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { everyService } from "../../../fixtures/http/routes.ts";
+import { createAllServices } from "../../../fixtures/http/routes.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { outlookOf } from "../../storage/compactor/outlook.ts";
 import { runRetention } from "../../storage/compactor/pass.ts";
 import { DAY_0, HOUR_MS, World } from "../../storage/compactor/testing/world.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../http/services.ts";
-import { makeApp } from "./app.ts";
+import { createHttpApp } from "./app.ts";
 import { retentionRoutes } from "./retention-routes.ts";
 
 async function given(authEnabled = true) {
   const world = new World({ nowMs: DAY_0 + 40 * DAY_MS + 12 * HOUR_MS });
   for (const tenant of ["shop", "bank"]) {
     world.limit(tenant, { retentionPeriodMs: 20 * DAY_MS });
-    const on = (day: number) => ({
+    const streamOnDay = (day: number) => ({
       tenant,
       labels: { app: tenant },
       lines: [{ timeMs: DAY_0 + day * DAY_MS, line: "x" }],
     });
-    await world.store([19, 21, 30].map(on));
+    await world.store([19, 21, 30].map(streamOnDay));
   }
   const options = world.options();
   const settings = { ...DEFAULT_HTTP_SETTINGS, authEnabled };
@@ -29,42 +29,42 @@ async function given(authEnabled = true) {
     limits: options.tenantLimits,
     settings,
   });
-  const app = makeApp(everyService(), settings, routes);
-  const ask = async (query: string) =>
+  const app = createHttpApp(createAllServices(), settings, routes);
+  const send = async (query: string) =>
     await app.request(`/loki/api/v1/retention?${query}`, { headers: { "X-Scope-OrgID": "shop" } });
   const keys = async () => {
     const all: string[] = [];
     for await (const { key } of options.sites[0]!.objects.list("")) all.push(key);
     return all;
   };
-  return { world, ask, keys, told: async (query: string) => await (await ask(query)).json() };
+  return { world, send, keys, getJson: async (query: string) => await (await send(query)).json() };
 }
 
-test("retention tells what would go of the tenant, now and later, and writes nothing", async () => {
-  const { told, ask, keys } = await given();
+test("retention previews the tenant's deletions and writes nothing", async () => {
+  const { getJson, send, keys } = await given();
   const before = await keys();
-  assert.equal((await told("")).period_seconds, 20 * 86_400);
-  assert.equal((await told("preview=0s")).would_go.lines, 1);
-  const later = await told("preview=24h");
+  assert.equal((await getJson("")).period_seconds, 20 * 86_400);
+  assert.equal((await getJson("preview=0s")).would_go.lines, 1);
+  const later = await getJson("preview=24h");
   assert.equal(later.would_go.lines, 2);
   assert.doesNotMatch(JSON.stringify(later), /bank/);
   assert.deepEqual(await keys(), before);
-  assert.equal((await ask("preview=soon")).status, 400);
+  assert.equal((await send("preview=soon")).status, 400);
 });
 
 test("retention names the tenant's rules that wait to be confirmed", async () => {
-  const { world, told } = await given();
+  const { world, getJson } = await given();
   await runRetention(world.options());
   for (const tenant of ["shop", "bank"]) world.limit(tenant, { retentionPeriodMs: DAY_MS });
-  const { waiting, would_go, if_confirmed } = await told("preview=0s");
+  const { waiting, would_go, if_confirmed } = await getJson("preview=0s");
   assert.deepEqual(waiting, ["tenant shop: 480h becomes 24h"]);
   assert.deepEqual([would_go.lines, if_confirmed.lines], [0, 2]);
 });
 
-test("retention keeps the size of the whole store from a tenant", async () => {
-  const { sizes: own } = await (await given()).told("sizes=true");
+test("retention hides the total store size from a tenant", async () => {
+  const { sizes: own } = await (await given()).getJson("sizes=true");
   assert.deepEqual(Object.keys(own), ["tenant_bytes"]);
-  const { sizes: all } = await (await given(false)).told("sizes=true");
+  const { sizes: all } = await (await given(false)).getJson("sizes=true");
   assert.ok(own.tenant_bytes > 0 && all.store_bytes > own.tenant_bytes);
   assert.equal(all.free_bytes, 7);
 });

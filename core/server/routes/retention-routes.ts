@@ -1,4 +1,7 @@
-/** `retention`: how long a tenant's lines are kept, what would go, and what they weigh. Loki has no such thing. */
+/**
+ * The `retention` route, a lokits extension, returns a tenant's retention settings, a preview of
+ * deletions and storage sizes.
+ */
 
 import { parsePromDuration } from "../../lib/go/duration.ts";
 import { quote } from "../../lib/go/quote.ts";
@@ -10,17 +13,17 @@ import { nsToMs } from "../../model/time.ts";
 import type { LossReport } from "../../storage/compactor/losses.ts";
 import type { Outlook } from "../../storage/compactor/outlook.ts";
 import { administersAll } from "../auth/grants.ts";
-import { urlOf } from "../http/address.ts";
-import { credentialOf } from "../http/gate.ts";
+import { getCredential } from "../http/auth-middleware.ts";
+import { parseRequestUrl } from "../http/request-url.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
-import { type Call, type Route, route } from "../http/route.ts";
-import { DELETING, jsonAnswer, parameter, textAnswer } from "../http/route-docs.ts";
+import { type Route, type RouteCall, route } from "../http/route.ts";
+import { DELETE_GROUP, jsonResponseDoc, parameter, textResponseDoc } from "../http/route-docs.ts";
 import type { HttpSettings } from "../http/services.ts";
-import { TENANT_HEADER, tenantOf } from "../http/tenant.ts";
+import { resolveTenant, TENANT_HEADER } from "../http/tenant.ts";
 
-export interface RetentionContext {
+export interface RetentionRouteDeps {
   readonly outlook: Outlook;
-  /** Room on the disk that has the chunks; undefined when they lie on none. */
+  /** Returns the free space of the chunk disk, or undefined if chunks are not on a disk. */
   readonly freeBytes: () => Promise<number | undefined>;
   readonly limits: LimitsProvider;
   readonly settings: HttpSettings;
@@ -31,14 +34,16 @@ export function retentionRoutes({
   freeBytes,
   limits,
   settings,
-}: RetentionContext): Route[] {
-  async function retention(call: Call): Promise<Response> {
-    const tenant = tenantOf(call.request.headers.get(TENANT_HEADER), settings);
-    const params = urlOf(call.request).searchParams;
+}: RetentionRouteDeps): Route[] {
+  async function retention(call: RouteCall): Promise<Response> {
+    const tenant = resolveTenant(call.request.headers.get(TENANT_HEADER), settings);
+    const params = parseRequestUrl(call.request).searchParams;
     const ahead = params.get("preview");
-    const preview = ahead ? await outlook.preview(tenant, aheadMs(ahead), call.signal) : undefined;
+    const preview = ahead
+      ? await outlook.preview(tenant, parsePreviewMs(ahead), call.signal)
+      : undefined;
     const { retentionPeriodMs, retentionStream } = limits.of(tenant);
-    const answer = {
+    const body = {
       enabled: outlook.settings.enabled,
       period_seconds: retentionPeriodMs / 1000,
       streams: retentionStream.map(({ selector, priority, periodMs }) => ({
@@ -48,16 +53,19 @@ export function retentionRoutes({
       })),
       retention_size: outlook.settings.sizeBytes,
       waiting: await outlook.waiting(tenant),
-      ...(preview && { would_go: lossOf(preview.losses), if_confirmed: lossOf(preview.withheld) }),
+      ...(preview && {
+        would_go: formatLosses(preview.losses),
+        if_confirmed: formatLosses(preview.withheld),
+      }),
       ...(params.get("sizes") === "true" && { sizes: await sizes(tenant, call) }),
     };
-    return jsonResponse(`${JSON.stringify(answer)}\n`, JSON_TYPE.data);
+    return jsonResponse(`${JSON.stringify(body)}\n`, JSON_TYPE.data);
   }
 
-  /** The whole store tells of other tenants. */
-  async function sizes(tenant: Tenant, { request, signal }: Call): Promise<object> {
+  /** The total size reveals other tenants' usage, so it needs admin rights on all tenants. */
+  async function sizes(tenant: Tenant, { request, signal }: RouteCall): Promise<object> {
     const { own, all } = await outlook.weigh(tenant, signal);
-    const grants = credentialOf(request)?.grants;
+    const grants = getCredential(request)?.grants;
     const seesAll = !settings.authEnabled || (grants !== undefined && administersAll(grants));
     return {
       tenant_bytes: own,
@@ -67,7 +75,7 @@ export function retentionRoutes({
 
   return [
     route(["GET"], "/loki/api/v1/retention", retention, {
-      ...DELETING,
+      ...DELETE_GROUP,
       ours: true,
       summary: "Retention settings, a preview of deletions, and the size of the store. Read-only.",
       parameters: [
@@ -77,21 +85,21 @@ export function retentionRoutes({
         ),
         parameter("sizes", "`true`: list the store to measure its size.", {
           type: "boolean",
-          otherwise: "false",
+          defaultValue: "false",
         }),
       ],
-      answers: {
-        200: jsonAnswer(
+      responses: {
+        200: jsonResponseDoc(
           "A period of 0 is for ever. `waiting` are changes that need `retention_confirm`. `preview` adds `would_go` and `if_confirmed`: chunks, lines and bytes, also by stream and day. Where there are tenants, `store_bytes` and `free_bytes` need admin permission for all tenants.",
           '{"enabled":true,"period_seconds":2592000,"streams":[],"retention_size":0,"waiting":[],"sizes":{"tenant_bytes":5100,"store_bytes":9000,"free_bytes":8000000}}',
         ),
-        400: textAnswer("`preview` is no duration."),
+        400: textResponseDoc("`preview` is no duration."),
       },
     }),
   ];
 }
 
-function aheadMs(text: string): number {
+function parsePreviewMs(text: string): number {
   try {
     return nsToMs(parsePromDuration(text));
   } catch (cause) {
@@ -99,6 +107,6 @@ function aheadMs(text: string): number {
   }
 }
 
-function lossOf({ total, streams, days }: LossReport): object {
+function formatLosses({ total, streams, days }: LossReport): object {
   return { ...total, streams, days };
 }

@@ -1,21 +1,21 @@
-/** Rings as pages for people and as JSON for programs. */
+/** Ring status routes, as HTML or JSON. */
 import { computeOwnership } from "../../cluster/ring/ownership.ts";
-import { urlOf } from "../http/address.ts";
-import { type BodyDoor, readForm } from "../http/form.ts";
+import { type BodyReadDeps, readForm } from "../http/form.ts";
 import { escapeHtml, STATUS_PAGE_HEADERS } from "../http/html.ts";
+import { parseRequestUrl } from "../http/request-url.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
-import { type Call, type Route, type RouteDoc, route } from "../http/route.ts";
-import { MEMBERS, parameter, textAnswer } from "../http/route-docs.ts";
+import { type Route, type RouteCall, type RouteDoc, route } from "../http/route.ts";
+import { MEMBERSHIP_GROUP, parameter, textResponseDoc } from "../http/route-docs.ts";
 import type { HttpSettings, RingMember, RingView, Services } from "../http/services.ts";
 
 const FORGET = parameter("forget", "The member to remove from the ring.");
 const TOKENS = parameter("tokens", "`true` shows tokens.", { type: "boolean" });
 
 const RING: RouteDoc = {
-  ...MEMBERS,
+  ...MEMBERSHIP_GROUP,
   summary: "Members of a ring, as a page or with `Accept: application/json` as JSON.",
   parameters: [TOKENS, FORGET],
-  answers: { 200: { text: "The members.", type: "text/html" }, 302: { text: "Forgotten." } },
+  responses: { 200: { text: "The members.", type: "text/html" }, 302: { text: "Forgotten." } },
 };
 
 export function ringRoutes({ rings = {}, clock }: Services, settings: HttpSettings): Route[] {
@@ -24,15 +24,19 @@ export function ringRoutes({ rings = {}, clock }: Services, settings: HttpSettin
     path,
     newline: true,
     methods: {
-      GET: ({ request }: Call) =>
-        typeof ring === "string" ? unused(ring) : show(ring, request, clock.nowMs()),
-      POST: (call: Call) =>
-        typeof ring === "string" ? unused(ring) : forget(ring, call, { clock, settings }),
+      GET: ({ request }: RouteCall) =>
+        typeof ring === "string"
+          ? unusedRingResponse(ring)
+          : statusResponse(ring, request, clock.nowMs()),
+      POST: (call: RouteCall) =>
+        typeof ring === "string"
+          ? unusedRingResponse(ring)
+          : forget(ring, call, { clock, settings }),
     },
   }));
 }
 
-/** A process without gossip says so. */
+/** The fallback route of a process without memberlist. */
 export const NO_MEMBERLIST: Route = route(
   ["GET"],
   "/memberlist",
@@ -42,35 +46,39 @@ export const NO_MEMBERLIST: Route = route(
     }),
   {
     anyMethod: true,
-    ...MEMBERS,
+    ...MEMBERSHIP_GROUP,
     summary: "Members that gossip found.",
-    answers: { 200: textAnswer("A page, or that there is no gossip.") },
+    responses: { 200: textResponseDoc("A page, or that there is no gossip.") },
   },
 );
 
-function unused(why: string): Response {
-  return html(`<h1>Ring Status</h1><p>${escapeHtml(why)}</p>`);
+function unusedRingResponse(why: string): Response {
+  return htmlResponse(`<h1>Ring Status</h1><p>${escapeHtml(why)}</p>`);
 }
 
-function show(ring: RingView, request: Request, nowMs: number): Response {
+function statusResponse(ring: RingView, request: Request, nowMs: number): Response {
   const members = ring.members();
   if (request.headers.get("accept")?.includes("application/json")) {
     const shards = members.map(jsonMember);
     const text = JSON.stringify({ shards, now: isoTime(nowMs) });
     return jsonResponse(text, JSON_TYPE.metric);
   }
-  const withTokens = urlOf(request).searchParams.get("tokens") === "true";
-  return html(content(members, ring.forget !== undefined, withTokens, nowMs));
+  const withTokens = parseRequestUrl(request).searchParams.get("tokens") === "true";
+  return htmlResponse(renderMembers(members, ring.forget !== undefined, withTokens, nowMs));
 }
 
-function html(body: string): Response {
+function htmlResponse(body: string): Response {
   return new Response(
     `<!DOCTYPE html><html><head><meta charset="UTF-8"><title>Ring Status</title></head><body>${body}</body></html>\n`,
     { headers: STATUS_PAGE_HEADERS },
   );
 }
 
-async function forget(ring: RingView, { request }: Call, door: BodyDoor): Promise<Response> {
+async function forget(
+  ring: RingView,
+  { request }: RouteCall,
+  door: BodyReadDeps,
+): Promise<Response> {
   const id = (await readForm(request, door)).get("forget");
   if (id !== "") await ring.forget?.(id);
   return new Response(null, { status: 302, headers: { Location: "#" } });
@@ -100,9 +108,9 @@ const COLUMNS = [
   "Actions",
 ];
 
-function content(
+function renderMembers(
   members: readonly RingMember[],
-  forgets: boolean,
+  canForget: boolean,
   withTokens: boolean,
   nowMs: number,
 ): string {
@@ -118,7 +126,7 @@ function content(
       String(member.tokens.length),
       `${(shares[index]! * 100).toFixed(1)}%`,
     ].map((text) => `<td>${escapeHtml(text)}</td>`);
-    const button = forgets
+    const button = canForget
       ? `<button name="forget" value="${escapeHtml(member.id)}" type="submit">Forget</button>`
       : "";
     const tokens = withTokens
@@ -133,7 +141,7 @@ function content(
   );
 }
 
-/** Heartbeats are whole seconds, and say no more. */
+/** Heartbeats have a resolution of one second, so a zero fraction is omitted. */
 function isoTime(ms: number): string {
   return new Date(ms).toISOString().replace(".000Z", "Z");
 }

@@ -4,47 +4,48 @@ import { BadRequest } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { RuleApi, RuleFilter } from "../../ports/rules.ts";
-import { urlOf } from "../http/address.ts";
 import { textResponse } from "../http/errors.ts";
-import { readInTime } from "../http/form.ts";
+import { readBodyWithTimeout } from "../http/form.ts";
+import { parseRequestUrl } from "../http/request-url.ts";
 import { JSON_TYPE, jsonResponse, sizedResponse } from "../http/responses.ts";
-import { type Call, type Handler, type Route, route } from "../http/route.ts";
+import { type Handler, type Route, type RouteCall, route } from "../http/route.ts";
 import { RULE_DOCS } from "../http/rule-docs.ts";
 import type { HttpSettings } from "../http/services.ts";
-import { TENANT_HEADER, tenantOf } from "../http/tenant.ts";
+import { resolveTenant, TENANT_HEADER } from "../http/tenant.ts";
 
 const GROUP_BYTES_MAX = 1024 * 1024;
 
 const ACCEPTED = '{"status":"success","data":null,"errorType":"","error":""}';
 
-/** The ruler is asked for with each request, so that it may be loaded with the first. */
+/** `ruler` is called for each request, so that it can be loaded lazily. */
 export function ruleRoutes(
   ruler: () => Promise<RuleApi>,
   { settings, clock }: { readonly settings: HttpSettings; readonly clock: Clock },
 ): Route[] {
-  type Ask<T> = (api: RuleApi, asked: Asked) => Promise<T>;
+  type Operation<T> = (api: RuleApi, call: RuleCall) => Promise<T>;
   const handler =
-    <T>(ask: Ask<T>, answer: (value: T) => Response): Handler =>
+    <T>(operation: Operation<T>, respond: (value: T) => Response): Handler =>
     async (call) => {
-      const tenant = tenantOf(call.request.headers.get(TENANT_HEADER), settings);
+      const tenant = resolveTenant(call.request.headers.get(TENANT_HEADER), settings);
       try {
-        const [namespace, group] = [call.params["namespace"], call.params["group"]].map(decoded);
-        return answer(await ask(await ruler(), { ...call, tenant, namespace, group }));
+        const [namespace, group] = [call.params["namespace"], call.params["group"]].map(decodeName);
+        return respond(await operation(await ruler(), { ...call, tenant, namespace, group }));
       } catch (error) {
         if (error instanceof ServerError) return textResponse(500, error.json);
         throw error;
       }
     };
-  const json = (ask: Ask<string>) => handler(ask, (text) => jsonResponse(text, JSON_TYPE.metric));
-  const yaml = (ask: Ask<string>) =>
-    handler(ask, (text) =>
+  const json = (operation: Operation<string>) =>
+    handler(operation, (text) => jsonResponse(text, JSON_TYPE.metric));
+  const yaml = (operation: Operation<string>) =>
+    handler(operation, (text) =>
       sizedResponse(text, { headers: { "Content-Type": "application/yaml" } }),
     );
-  const change = (ask: Ask<void>) =>
-    handler(ask, () => jsonResponse(ACCEPTED, JSON_TYPE.metric, 202));
+  const change = (operation: Operation<void>) =>
+    handler(operation, () => jsonResponse(ACCEPTED, JSON_TYPE.metric, 202));
 
   const rules = json((api, { tenant, request, signal }) =>
-    api.rules(tenant, filterOf(request), signal),
+    api.rules(tenant, parseFilter(request), signal),
   );
   const alerts = json((api, { tenant, signal }) => api.alerts(tenant, signal));
   const list = yaml((api, { tenant, namespace }) => api.list(tenant, namespace));
@@ -53,10 +54,10 @@ export function ruleRoutes(
     api.remove(tenant, namespace!, group),
   );
   const set = change(async (api, { tenant, namespace, request }) => {
-    const body = await readInTime(request, GROUP_BYTES_MAX, {
+    const body = await readBodyWithTimeout(request, GROUP_BYTES_MAX, {
       clock,
       ms: settings.readTimeoutMs,
-      refusal: tooLarge,
+      tooLargeError: tooLarge,
     });
     await api.set(tenant, namespace!, body);
   });
@@ -89,13 +90,13 @@ function tooLarge(bytes: number): BadRequest {
   });
 }
 
-interface Asked extends Call {
+interface RuleCall extends RouteCall {
   readonly tenant: Tenant;
   readonly namespace: string | undefined;
   readonly group: string | undefined;
 }
 
-/** What Loki's ruler answers with 500 and JSON that calls itself text. */
+/** An error that Loki's ruler returns as 500, with a JSON body and a text content type. */
 export class ServerError extends BadRequest {
   readonly json = JSON.stringify({
     status: "error",
@@ -105,8 +106,8 @@ export class ServerError extends BadRequest {
   });
 }
 
-/** For the second time, as Loki does it: Grafana sends a slash as `%252F`. */
-function decoded(name: string | undefined): string | undefined {
+/** Decodes a second time, as Loki does, because Grafana sends a slash as `%252F`. */
+function decodeName(name: string | undefined): string | undefined {
   if (name === undefined) return undefined;
   try {
     return decodeURIComponent(name);
@@ -117,8 +118,8 @@ function decoded(name: string | undefined): string | undefined {
   }
 }
 
-function filterOf(request: Request): RuleFilter {
-  const params = new URLSearchParams(urlOf(request).search);
+function parseFilter(request: Request): RuleFilter {
+  const params = new URLSearchParams(parseRequestUrl(request).search);
   const all = (name: string) => [...params.getAll(`${name}[]`), ...params.getAll(name)];
   const type = params.get("type")?.toLowerCase();
   return {
@@ -130,19 +131,22 @@ function filterOf(request: Request): RuleFilter {
   };
 }
 
-const NOT_HERE =
+const NO_RULER_MESSAGE =
   "this process has no ruler: it takes a place for rules (ruler.storage) and a target with the ruler";
 
-function refusing(status: number, why: string): () => Promise<never> {
+function rejectWith(status: number, why: string): () => Promise<never> {
   return () => Promise.reject(new BadRequest(why, { status }));
 }
 
-/** Where nobody evaluates rules: Grafana lists them for every data source, and takes a missing route for a broken server. */
+/**
+ * The fallback without a ruler. Grafana lists rules for every data source, and treats a missing
+ * route as a broken server.
+ */
 export const NO_RULER: RuleApi = {
-  list: refusing(404, "no rule groups found"),
-  get: refusing(404, "group does not exist"),
-  set: refusing(405, NOT_HERE),
-  remove: refusing(405, NOT_HERE),
+  list: rejectWith(404, "no rule groups found"),
+  get: rejectWith(404, "group does not exist"),
+  set: rejectWith(405, NO_RULER_MESSAGE),
+  remove: rejectWith(405, NO_RULER_MESSAGE),
   rules: async () => '{"status":"success","data":{"groups":[]},"errorType":"","error":""}',
   alerts: async () => '{"status":"success","data":{"alerts":[]},"errorType":"","error":""}',
 };

@@ -1,23 +1,26 @@
-/** `session`: what a client may do here and what this server has, so that it offers nothing that would be refused. */
+/**
+ * The `session` route reports the client's permissions and the server's features, so that a UI
+ * offers only what will work.
+ */
 
 import type { Tenant } from "../../model/tenant.ts";
 import type { Grants } from "../auth/grants.ts";
-import { credentialOf } from "../http/gate.ts";
+import { getCredential } from "../http/auth-middleware.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
-import { type Call, type Route, route } from "../http/route.ts";
-import { jsonAnswer, PAGE } from "../http/route-docs.ts";
+import { type Route, type RouteCall, route } from "../http/route.ts";
+import { jsonResponseDoc, STATUS_GROUP } from "../http/route-docs.ts";
 import type { HttpSettings, Services } from "../http/services.ts";
-import { TENANT_HEADER, tenantsOf } from "../http/tenant.ts";
+import { resolveTenants, TENANT_HEADER } from "../http/tenant.ts";
 
-/** Something that a server may be without, and the setting that switches it on. */
-interface Part {
+/** An optional feature and the setting that enables it. */
+interface Feature {
   readonly name: string;
   readonly on: boolean;
   readonly setting: string;
 }
 
-/** Without sign-in everybody may do everything. */
-const ALL: Grants = { read: ["*"], write: ["*"], admin: ["*"], defaultTenant: undefined };
+/** Without authentication, every client has all permissions. */
+const ALL_GRANTS: Grants = { read: ["*"], write: ["*"], admin: ["*"], defaultTenant: undefined };
 
 export function sessionRoutes(
   services: Services,
@@ -26,7 +29,7 @@ export function sessionRoutes(
 ): Route[] {
   const { limits, patterns, page, admin } = services;
 
-  function partsOf(tenants: readonly Tenant[]): readonly Part[] {
+  function listFeatures(tenants: readonly Tenant[]): readonly Feature[] {
     const all = tenants.map((tenant) => limits.of(tenant));
     const hasDeletes = paths.has("/loki/api/v1/delete");
     return [
@@ -46,20 +49,20 @@ export function sessionRoutes(
     ];
   }
 
-  /** Whoever has not chosen yet is told what holds for all; a name that is none is refused where it matters. */
-  function namedIn(header: string | null): readonly Tenant[] {
+  /** Tolerates a missing or invalid tenant, which the data routes reject. */
+  function tryParseTenants(header: string | null): readonly Tenant[] {
     try {
-      return tenantsOf(header, settings);
+      return resolveTenants(header, settings);
     } catch {
       return [];
     }
   }
 
-  function session({ request }: Call): Response {
-    const credential = credentialOf(request);
-    const { defaultTenant, ...grants } = credential?.grants ?? ALL;
-    const tenants = namedIn(request.headers.get(TENANT_HEADER) || defaultTenant || null);
-    const answer = {
+  function session({ request }: RouteCall): Response {
+    const credential = getCredential(request);
+    const { defaultTenant, ...grants } = credential?.grants ?? ALL_GRANTS;
+    const tenants = tryParseTenants(request.headers.get(TENANT_HEADER) || defaultTenant || null);
+    const body = {
       ...(credential && { name: credential.name, kind: credential.kind }),
       tenants: {
         wanted: settings.authEnabled,
@@ -67,23 +70,23 @@ export function sessionRoutes(
         ...(defaultTenant !== undefined && { default: defaultTenant }),
         ...grants,
       },
-      parts: partsOf(tenants),
+      parts: listFeatures(tenants),
       queries: page?.queries ?? [],
       ...(page?.grafanaUrl && { grafana_url: page.grafanaUrl }),
       ...(page?.askAboveBytes && { ask_above_bytes: page.askAboveBytes }),
       version: admin.build.revision,
     };
-    return jsonResponse(`${JSON.stringify(answer)}\n`, JSON_TYPE.metric);
+    return jsonResponse(`${JSON.stringify(body)}\n`, JSON_TYPE.metric);
   }
 
   return [
     route(["GET"], "/loki/api/v1/session", session, {
-      ...PAGE,
+      ...STATUS_GROUP,
       group: "Reading",
       ours: true,
       summary: "The caller's identity and tenants, and the server's enabled features.",
-      answers: {
-        200: jsonAnswer(
+      responses: {
+        200: jsonResponseDoc(
           "`tenants.wanted` is whether requests must name one, `several` whether a query may name more, `*` stands for all of them; `parts` have the setting that switches each on.",
           '{"name":"ann","kind":"user","tenants":{"wanted":true,"several":false,"default":"shop","read":["shop"],"write":[],"admin":[]},"parts":[{"name":"volume","on":false,"setting":"limits_config.volume_enabled"}],"queries":[],"version":"lokits-0.1.0"}',
         ),

@@ -1,38 +1,38 @@
-/** `index/shards`: into how many pieces a query may be cut so that each weighs as much as asked. */
+/** The `index/shards` route splits the fingerprint space into shards of a target size. */
 import { parseByteSize } from "../../lib/go/byte-size.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { collectSelectors } from "../../logql/syntax/visit.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { IndexStats } from "../../ports/query-service.ts";
-import { type AskContext, ask } from "../http/asking.ts";
-import { bounds } from "../http/params.ts";
+import { parseBounds } from "../http/params.ts";
+import { parseReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
-import { type Call, type Route, route } from "../http/route.ts";
-import { BOUNDS, CONTENTS, jsonAnswer, parameter, QUERY } from "../http/route-docs.ts";
+import { type Route, type RouteCall, route } from "../http/route.ts";
+import { BOUNDS, jsonResponseDoc, METADATA_GROUP, parameter, QUERY } from "../http/route-docs.ts";
 import { warningHeaders } from "../http/warnings.ts";
 
 const TARGET_BYTES = parameter("targetBytesPerShard", "Target size of a shard, such as `600MB`.", {
-  otherwise: "600MB",
+  defaultValue: "600MB",
 });
 
 /** Loki's default of `tsdb_max_bytes_per_shard`. */
 const BYTES_DEFAULT = 600 * 2 ** 20;
-/** More pieces than this nobody could run. */
+/** More shards than this would be impractical to run. */
 const SHARDS_MAX = 1 << 16;
 const FINGERPRINTS = 2n ** 64n;
 
-export function shardsRoutes(context: AskContext): Route[] {
-  async function shards(call: Call): Promise<Response> {
-    const asking = await ask(context, call);
+export function shardsRoutes(context: ReadRouteDeps): Route[] {
+  async function shards(call: RouteCall): Promise<Response> {
+    const asking = await parseReadRequest(context, call);
     const { form, tenants, now } = asking;
     const target = targetBytes(form.get("targetBytesPerShard"));
     // Loki's frontends ask for metric queries, too.
     const [matchers = []] = collectSelectors(parseQuery(form.get("query")));
-    const request = { ...bounds(form, now), matchers };
-    const { found, warnings } = await asking.warned((warn, signal) =>
+    const request = { ...parseBounds(form, now), matchers };
+    const { found, warnings } = await asking.executeWithWarnings((warn, signal) =>
       context.query.indexStats(tenants, { ...request, warn }, signal),
     );
-    const list = cut(found, target).map(jsonShard);
+    const list = splitIntoShards(found, target).map(encodeShard);
     const text = `{"shards":[${list.join(",")}]}\n`;
     return jsonResponse(text, JSON_TYPE.data, 200, warningHeaders(warnings));
   }
@@ -40,11 +40,11 @@ export function shardsRoutes(context: AskContext): Route[] {
   return [
     route(["GET", "POST"], "/loki/api/v1/index/shards", shards, {
       newline: false,
-      ...CONTENTS,
+      ...METADATA_GROUP,
       summary: "Fingerprint ranges of a target size.",
       parameters: [QUERY, ...BOUNDS, TARGET_BYTES],
-      answers: {
-        200: jsonAnswer(
+      responses: {
+        200: jsonResponseDoc(
           "They cover all fingerprints.",
           '{"shards":[{"bounds":{"min":0,"max":1},"stats":{"streams":1,"chunks":1,"bytes":1,"entries":1}}]}',
         ),
@@ -53,7 +53,7 @@ export function shardsRoutes(context: AskContext): Route[] {
   ];
 }
 
-export interface WeighedShard {
+export interface SizedShard {
   /** First and last fingerprint. */
   readonly min: bigint;
   readonly max: bigint;
@@ -64,7 +64,7 @@ export interface WeighedShard {
  * Equal ranges of fingerprints, a power of two of them: fingerprints are hashes, so equal ranges hold
  * about equal parts of everything.
  */
-export function cut(stats: IndexStats, targetBytes: number): WeighedShard[] {
+export function splitIntoShards(stats: IndexStats, targetBytes: number): SizedShard[] {
   let count = 1;
   while (count < SHARDS_MAX && stats.bytes / count > targetBytes) count *= 2;
   const width = FINGERPRINTS / BigInt(count);
@@ -89,7 +89,7 @@ function targetBytes(text: string): number {
   return bytes;
 }
 
-function jsonShard({ min, max, stats }: WeighedShard): string {
+function encodeShard({ min, max, stats }: SizedShard): string {
   const { streams, chunks, bytes, entries } = stats;
   const json = JSON.stringify({ streams, chunks, bytes, entries });
   return `{"bounds":{"min":${min},"max":${max}},"stats":${json}}`;

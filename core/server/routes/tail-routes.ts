@@ -1,43 +1,51 @@
-/** `tail`: a query that goes on, over a WebSocket. */
+/** The `tail` routes stream live query results over a WebSocket. */
 import { quote } from "../../lib/go/quote.ts";
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { NS_PER_SECOND } from "../../model/time.ts";
 import type { TailBatch, TailRequest } from "../../ports/tail.ts";
-import type { AskContext } from "../http/asking.ts";
 import { type Form, readForm } from "../http/form.ts";
 import { parseTime } from "../http/param-values.ts";
 import { parseLimit, parseTailDelay } from "../http/params.ts";
-import { type Call, type Route, route } from "../http/route.ts";
-import { LEGACY, LIMIT, parameter, QUERY, READING, REGEXP, START } from "../http/route-docs.ts";
+import type { ReadRouteDeps } from "../http/read-request.ts";
+import { type Route, type RouteCall, route } from "../http/route.ts";
+import {
+  LEGACY_GROUP,
+  LIMIT,
+  parameter,
+  QUERY,
+  READ_GROUP,
+  REGEXP,
+  START,
+} from "../http/route-docs.ts";
 import { encodeLegacyTailFrame, encodeTailFrame } from "../http/tail-json.ts";
-import { TailMeter } from "../http/tail-meter.ts";
-import { type TailFrame, tailSession } from "../http/tail-session.ts";
+import { TailMetrics } from "../http/tail-metrics.ts";
+import { runTailSession, type TailFrame } from "../http/tail-session.ts";
 import type { TailSocket, Upgrade } from "../http/tail-socket.ts";
-import { TENANT_HEADER, tenantOf } from "../http/tenant.ts";
-import { categorizes } from "./query-routes.ts";
+import { resolveTenant, TENANT_HEADER } from "../http/tenant.ts";
+import { wantsCategorizedLabels } from "./query-routes.ts";
 
 const DELAY_FOR = parameter("delay_for", "Seconds that entries are held back, 0 to 5.", {
   type: "integer",
-  otherwise: "0",
+  defaultValue: "0",
 });
 
-const PAST_DEFAULT = 3600n * NS_PER_SECOND;
+const DEFAULT_LOOKBACK = 3600n * NS_PER_SECOND;
 
-export function tailRoutes(context: AskContext, upgrade: Upgrade): Route[] {
+export function tailRoutes(context: ReadRouteDeps, upgrade: Upgrade): Route[] {
   const { query, services, settings } = context;
   const { clock, limits, metrics } = services;
   const active = new Map<Tenant, number>();
-  const tails = new TailMeter(metrics);
+  const tails = new TailMetrics(metrics);
 
-  function count(tenant: Tenant, change: number): number {
+  function adjustActive(tenant: Tenant, change: number): number {
     const tails = (active.get(tenant) ?? 0) + change;
     if (tails === 0) active.delete(tenant);
     else active.set(tenant, tails);
     return tails;
   }
 
-  /** The query's entries, once the tenant may tail at all. */
+  /** Checks the tenant's concurrent tail limit, then yields the query's batches. */
   async function* batches(
     tenant: Tenant,
     request: TailRequest,
@@ -54,15 +62,15 @@ export function tailRoutes(context: AskContext, upgrade: Upgrade): Route[] {
     yield* query.tail(tenant, request, signal);
   }
 
-  async function tail(call: Call, encode: (frame: TailFrame) => string): Promise<Response> {
-    const tenant = tenantOf(call.request.headers.get(TENANT_HEADER), settings);
+  async function tail(call: RouteCall, encode: (frame: TailFrame) => string): Promise<Response> {
+    const tenant = resolveTenant(call.request.headers.get(TENANT_HEADER), settings);
     const form = await readForm(call.request, { clock, settings });
-    const request = tailRequest(form, clock.now());
+    const request = parseTailRequest(form, clock.now());
     const run = async (socket: TailSocket) => {
-      count(tenant, 1);
+      adjustActive(tenant, 1);
       const metered = tails.begin();
       try {
-        await tailSession({
+        await runTailSession({
           socket,
           clock,
           encode: (frame) => {
@@ -73,7 +81,7 @@ export function tailRoutes(context: AskContext, upgrade: Upgrade): Route[] {
           durationMaxMs: settings.tailDurationMaxMs,
         });
       } finally {
-        count(tenant, -1);
+        adjustActive(tenant, -1);
         metered.end();
       }
     };
@@ -88,16 +96,16 @@ export function tailRoutes(context: AskContext, upgrade: Upgrade): Route[] {
       both,
       "/loki/api/v1/tail",
       (call) => {
-        const categorize = categorizes(call.request);
+        const categorize = wantsCategorizedLabels(call.request);
         return tail(call, (frame) => encodeTailFrame(frame, { categorize }));
       },
       {
-        ...READING,
+        ...READ_GROUP,
         tenants: "one",
         summary:
           "Lines as they come, over a WebSocket. What a slow client misses is in `dropped_entries`; past 50,000 it is counted, in `dropped_more`.",
         parameters: [QUERY, DELAY_FOR, LIMIT, START],
-        answers: {
+        responses: {
           101: {
             text: "The socket is open; errors of the query close it with 1011. A browser gives its headers as subprotocols: `lokits.v1` first, then `lokits.tenant.`, `lokits.authorization.` or `lokits.flags.` (encoding flags), each with the value in base64url.",
           },
@@ -105,19 +113,19 @@ export function tailRoutes(context: AskContext, upgrade: Upgrade): Route[] {
       },
     ),
     route(both, "/api/prom/tail", (call) => tail(call, encodeLegacyTailFrame), {
-      ...LEGACY,
+      ...LEGACY_GROUP,
       tenants: "one",
       summary: "Lines as they come, over a WebSocket.",
       parameters: [QUERY, DELAY_FOR, LIMIT, START, REGEXP],
-      answers: { 101: { text: "The socket is open." } },
+      responses: { 101: { text: "The socket is open." } },
       deprecated: "use /loki/api/v1/tail",
     }),
   ];
 }
 
-function tailRequest(form: Form, now: bigint): TailRequest {
+function parseTailRequest(form: Form, now: bigint): TailRequest {
   const limit = parseLimit(form.get("limit"));
-  const start = parseTime(form.get("start")) ?? now - PAST_DEFAULT;
+  const start = parseTime(form.get("start")) ?? now - DEFAULT_LOOKBACK;
   const delayMs = parseTailDelay(form.get("delay_for"));
   const regexp = form.get("regexp");
   const query = form.get("query");

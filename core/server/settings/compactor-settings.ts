@@ -1,4 +1,4 @@
-/** What the `compactor` block says of a pass. */
+/** Reads the settings of a compaction pass from the `compactor` block. */
 
 import type { Config } from "../../config/config.ts";
 import type { PassOptions } from "../../storage/compactor/pass.ts";

@@ -1,6 +1,6 @@
-/** What the configuration says of the HTTP API and its listener. */
+/** Reads the settings of the HTTP API and its listener. */
 
-import { releaseOf } from "../../config/compatibility.ts";
+import { readCompatibilityRelease } from "../../config/compatibility.ts";
 import type { LoadedConfig } from "../../config/load.ts";
 import { rolesOf } from "../../config/targets.ts";
 import { literalTenant } from "../../model/tenant.ts";
@@ -13,9 +13,9 @@ export function httpSettings(
   { config, target, isSet }: LoadedConfig,
   memoryBytes = Number.POSITIVE_INFINITY,
 ): ListenerSettings {
-  const fitted = (key: string, share: number) =>
+  const fitToMemory = (key: string, share: number) =>
     isSet(key) ? config.number(key) : Math.min(config.number(key), Math.floor(memoryBytes * share));
-  const inflight = fitted("distributor.max_inflight_push_bytes", 1 / 2);
+  const inflight = fitToMemory("distributor.max_inflight_push_bytes", 1 / 2);
   const isFrontend = rolesOf(target.split(",").map((name) => name.trim())).includes(
     "query-frontend",
   );
@@ -23,14 +23,14 @@ export function httpSettings(
     ...DEFAULT_HTTP_SETTINGS,
     authEnabled: config.bool("auth_enabled"),
     noAuthTenant: literalTenant(config.text("no_auth_tenant")),
-    volumeAtStepEnd: releaseOf(config) === "3",
+    volumeAtStepEnd: readCompatibilityRelease(config) === "3",
     multiTenantQueries: config.bool("querier.multi_tenant_queries_enabled"),
     pathPrefix: config.text("server.http_path_prefix"),
-    pushBytesMax: fitted("distributor.max_recv_msg_size", 1 / 8),
+    pushBytesMax: fitToMemory("distributor.max_recv_msg_size", 1 / 8),
     // A larger body could never be admitted, but would be decompressed first.
     pushDecompressedBytesMax: Math.min(
       inflight,
-      fitted("distributor.max_decompressed_size", 1 / 8),
+      fitToMemory("distributor.max_decompressed_size", 1 / 8),
     ),
     pushesInflightMax: config.number("distributor.max_inflight_pushes"),
     pushBytesInflightMax: inflight,

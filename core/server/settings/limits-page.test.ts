@@ -1,9 +1,9 @@
-/** What a tenant may see of its limits: all of them on its page, those that Loki publishes for Logs Drilldown. */
+/** Tests the limits shown to a tenant, and the subset published to Logs Drilldown. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { loadConfig } from "../../config/load.ts";
 import { checkTenant } from "../../model/tenant.ts";
-import { limitsPage } from "./limits-page.ts";
+import { createLimitsPage } from "./limits-page.ts";
 import { TenantLimits } from "./tenant-limits.ts";
 
 const CONFIG = `storage_config: {filesystem: {directory: ./data}}
@@ -23,13 +23,13 @@ async function given(more = "") {
   });
   const limits = new TenantLimits(loaded, async () => "overrides: {a: {max_query_series: 7}}");
   await limits.reload();
-  return limitsPage(loaded, limits);
+  return createLimitsPage(loaded, limits);
 }
 
 const A = checkTenant("a");
 const B = checkTenant("b");
 
-test("published limits are few, a tenant's own, and name the attributes that are labels", async () => {
+test("published limits are a per-tenant subset that includes the OTLP label attributes", async () => {
   const page = await given();
   const { otlp_config: otlp, ...shown } = page.published(A);
   assert.equal(shown["max_query_series"], 7);
@@ -40,7 +40,7 @@ test("published limits are few, a tenant's own, and name the attributes that are
   assert.match(JSON.stringify(otlp), /"action":"index_label","attributes":\["service\.name",/);
 });
 
-test("tenant_limits_allow_publish says which", async () => {
+test("tenant_limits_allow_publish selects the published limits", async () => {
   const page = await given("tenant_limits_allow_publish: [query_timeout, nothing]\n");
   assert.deepEqual(Object.keys(page.published(A)), ["query_timeout"]);
 });

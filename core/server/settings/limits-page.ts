@@ -1,4 +1,4 @@
-/** The pages of a tenant's limits: `limits_config` with the tenant's overrides over it. */
+/** Builds the view of a tenant's limits: `limits_config` with the tenant's overrides applied. */
 import type { Config } from "../../config/config.ts";
 import type { LoadedConfig } from "../../config/load.ts";
 import { configTree } from "../../config/print.ts";
@@ -6,10 +6,10 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { LimitsPage } from "../http/services.ts";
 import type { TenantLimits } from "./tenant-limits.ts";
 
-/** Free blocks that may hold passwords: whoever may see the limits is not who may see those. */
+/** Free-form blocks that may contain passwords, which tenants must not see. */
 const HIDDEN = /^ruler_remote_write_(headers|config|relabel_configs)$/;
 
-/** What Loki publishes when `tenant_limits_allow_publish` says nothing. */
+/** Loki's default for `tenant_limits_allow_publish`. */
 const PUBLISHED = [
   ...["discover_log_levels", "discover_service_name", "log_level_fields", "max_line_size_truncate"],
   ...["max_entries_limit_per_query", "max_query_bytes_read", "max_query_length"],
@@ -18,28 +18,30 @@ const PUBLISHED = [
   ...["retention_stream", "volume_enabled", "volume_max_series"],
 ];
 
-export function limitsPage(loaded: LoadedConfig, limits: TenantLimits): LimitsPage {
-  const configOf = (tenant: Tenant) => {
+export function createLimitsPage(loaded: LoadedConfig, limits: TenantLimits): LimitsPage {
+  const tenantConfig = (tenant: Tenant) => {
     const layer = limits.overrides.limits.get(tenant);
     return layer === undefined ? loaded.config : loaded.withOverrides(layer);
   };
-  const shown = (config: Config) => {
+  const visibleLimits = (config: Config) => {
     const all = configTree(config, "all")["limits_config"] ?? {};
     return Object.fromEntries(Object.entries(all).filter(([name]) => !HIDDEN.test(name)));
   };
   return {
-    of: (tenant) => shown(configOf(tenant)),
+    of: (tenant) => visibleLimits(tenantConfig(tenant)),
     published(tenant) {
-      const config = configOf(tenant);
-      const own = config.list("tenant_limits_allow_publish");
+      const config = tenantConfig(tenant);
+      const allowed = config.list("tenant_limits_allow_publish");
       const all: Readonly<Record<string, unknown>> = {
-        ...shown(config),
+        ...visibleLimits(config),
         // Otherwise Drilldown would query streams that lokits never writes.
         metric_aggregation_enabled: false,
         pattern_persistence_enabled: false,
-        otlp_config: otlpOf(config, shown(config)["otlp_config"]),
+        otlp_config: withOtlpDefaults(config, visibleLimits(config)["otlp_config"]),
       };
-      const names = (own.length > 0 ? own : PUBLISHED).filter((name) => Object.hasOwn(all, name));
+      const names = (allowed.length > 0 ? allowed : PUBLISHED).filter((name) =>
+        Object.hasOwn(all, name),
+      );
       return Object.fromEntries(names.map((name) => [name, all[name]]));
     },
   };
@@ -49,8 +51,10 @@ interface OtlpTree {
   readonly resource_attributes?: { readonly attributes_config?: readonly unknown[] };
 }
 
-/** With the attributes of resources that are labels unless a tenant says otherwise. */
-function otlpOf(config: Config, tree: unknown): unknown {
+/**
+ * Adds the default resource attributes that become labels, unless the tenant ignores the defaults.
+ */
+function withOtlpDefaults(config: Config, tree: unknown): unknown {
   const otlp = (tree ?? {}) as OtlpTree;
   if (config.bool("limits_config.otlp_config.resource_attributes.ignore_defaults")) return otlp;
   const key = "distributor.otlp_config.default_resource_attributes_as_index_labels";

@@ -4,18 +4,19 @@ import { compileRegex } from "../../lib/regex/regex.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { OtlpAction, OtlpConfig, OtlpRule } from "../../model/limits.ts";
 
-/** Throws BadRequest when a pattern is none. */
-export function otlpConfigOf(config: Config): OtlpConfig {
-  const at = (key: string) => `limits_config.otlp_config.${key}`;
-  const rules = (key: string) => config.items(at(key)).map((item) => ruleOf(item, at(key)));
-  const own = rules("resource_attributes.attributes_config");
+/** Throws BadRequest for an invalid regex. */
+export function readOtlpConfig(config: Config): OtlpConfig {
+  const keyPath = (key: string) => `limits_config.otlp_config.${key}`;
+  const rules = (key: string) =>
+    config.items(keyPath(key)).map((item) => parseRule(item, keyPath(key)));
+  const tenantRules = rules("resource_attributes.attributes_config");
   return {
-    resource: config.bool(at("resource_attributes.ignore_defaults"))
-      ? own
-      : [defaultRule(config), ...own],
+    resource: config.bool(keyPath("resource_attributes.ignore_defaults"))
+      ? tenantRules
+      : [defaultRule(config), ...tenantRules],
     scope: rules("scope_attributes"),
     log: rules("log_attributes"),
-    severityTextAsLabel: config.bool(at("severity_text_as_label")),
+    severityTextAsLabel: config.bool(keyPath("severity_text_as_label")),
   };
 }
 
@@ -24,7 +25,7 @@ function defaultRule(config: Config): OtlpRule {
   return { action: "index_label", attributes: config.list(key), regex: "" };
 }
 
-function ruleOf(item: ReturnType<Config["items"]>[number], path: string): OtlpRule {
+function parseRule(item: ReturnType<Config["items"]>[number], path: string): OtlpRule {
   const { action, attributes, regex } = item;
   const pattern = String(regex ?? "");
   try {

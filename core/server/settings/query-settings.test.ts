@@ -1,7 +1,7 @@
 /** Settings in the forms that Loki documents, from the file to the response. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Served } from "../../../fixtures/http/served.ts";
+import { InMemoryServer } from "../../../fixtures/http/in-memory-server.ts";
 import { loadConfig } from "../../config/load.ts";
 import { httpSettings } from "./http-settings.ts";
 import { limitsFrom } from "./tenant-limits.ts";
@@ -11,13 +11,13 @@ common: {path_prefix: data, storage: {filesystem: {chunks_directory: chunks}}}
 schema_config: {configs: [{from: 2020-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: i_, period: 24h}}]}
 `;
 
-async function serve(text: string): Promise<Served> {
+async function serve(text: string): Promise<InMemoryServer> {
   const loaded = await loadConfig({
     args: ["-config.file=a"],
     env: {},
     readFile: async () => BASE + text,
   });
-  return await new Served({
+  return await new InMemoryServer({
     limits: limitsFrom(loaded.config),
     http: httpSettings(loaded),
   }).start();

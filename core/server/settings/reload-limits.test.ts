@@ -1,4 +1,4 @@
-/** Limits of tenants from a file that is read again while we run: what holds, what is said, what is counted. */
+/** Tests reloading tenant overrides: the effective limits, log lines and metrics. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { testServices } from "../../../fixtures/http/fakes.ts";
@@ -7,7 +7,7 @@ import { sha256 } from "../../lib/bytes/digest.ts";
 import { toHex } from "../../lib/bytes/text.ts";
 import type { Journal } from "../../ports/logger.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
-import { makeApp } from "../routes/app.ts";
+import { createHttpApp } from "../routes/app.ts";
 import { Metrics } from "../telemetry/metrics.ts";
 import { reloadLimits } from "./reload-limits.ts";
 import { TenantLimits } from "./tenant-limits.ts";
@@ -19,7 +19,7 @@ schema_config:
 limits_config: {max_line_size: 8, discover_log_levels: false, shard_streams: {enabled: true}}
 `;
 
-async function loaded(more = "") {
+async function load(more = "") {
   const readFile = async () => CONFIG + more;
   return await loadConfig({ args: ["-config.file=c.yaml"], readFile, env: {}, nowMs: 1.7e12 });
 }
@@ -27,26 +27,26 @@ async function loaded(more = "") {
 /** Runs with a file that a test writes to. */
 async function given(first: string, more = "runtime_config: {file: o.yaml}\n") {
   const file = { text: first };
-  const limits = new TenantLimits(await loaded(more), async () => file.text);
+  const limits = new TenantLimits(await load(more), async () => file.text);
   await limits.reload();
   const clock = new SimClock();
   const meter = new Metrics();
-  const said: string[] = [];
+  const logged: string[] = [];
   const journal: Journal = {
     log: (level, text, fields) =>
-      void said.push(
+      void logged.push(
         `${level} ${text}${fields?.["err"] === undefined ? "" : `: ${fields["err"]}`}`,
       ),
   };
-  const over = new AbortController();
-  void reloadLimits(limits, { everyMs: 10_000, clock, journal, meter, signal: over.signal });
+  const controller = new AbortController();
+  void reloadLimits(limits, { everyMs: 10_000, clock, journal, meter, signal: controller.signal });
   await settle();
   const pushed: string[] = [];
   const pusher = {
     push: async (_: unknown, streams: readonly { labelText: string }[]) =>
       void pushed.push(...streams.map(({ labelText }) => labelText)),
   };
-  const app = makeApp(testServices({ limits, clock, pusher, metrics: new Metrics() }));
+  const app = createHttpApp(testServices({ limits, clock, pusher, metrics: new Metrics() }));
   const push = async (
     tenant: string,
     line: string,
@@ -65,17 +65,17 @@ async function given(first: string, more = "runtime_config: {file: o.yaml}\n") {
       .print()
       .split("\n")
       .filter((line) => line.startsWith("loki_runtime"));
-  return { file, clock, limits, said, push, metrics, stop: () => over.abort() };
+  return { file, clock, limits, logged, push, metrics, stop: () => controller.abort() };
 }
 
-/** Reading a file again waits for the world outside, not for the clock. */
-async function until(isSo: () => boolean): Promise<void> {
-  for (let turn = 0; turn < 10_000 && !isSo(); turn++) await new Promise(setImmediate);
-  assert.ok(isSo());
+/** Polls, because a reload does real asynchronous work outside the simulated clock. */
+async function until(condition: () => boolean): Promise<void> {
+  for (let turn = 0; turn < 10_000 && !condition(); turn++) await new Promise(setImmediate);
+  assert.ok(condition());
 }
 
-test("a limit that is read again holds for the next push, of its tenant alone", async () => {
-  const { file, clock, limits, push, said, metrics, stop } = await given(
+test("a reloaded limit applies to the next push of that tenant only", async () => {
+  const { file, clock, limits, push, logged, metrics, stop } = await given(
     "overrides: {a: {max_line_size: 9}}",
   );
   const status = async (tenant: string) => (await push(tenant, "123456789"))[0];
@@ -86,7 +86,7 @@ test("a limit that is read again holds for the next push, of its tenant alone", 
   await clock.advance(1);
   await until(() => limits.of("b" as never).maxLineSize === 9);
   assert.deepEqual([await status("a"), await status("b")], [400, 204]);
-  assert.deepEqual(said, []);
+  assert.deepEqual(logged, []);
   const texts = ["overrides: {a: {max_line_size: 9}}", file.text];
   const [old, now] = await Promise.all(texts.map(async (text) => toHex(await sha256(text))));
   assert.deepEqual(metrics().toSorted(), [
@@ -99,15 +99,18 @@ test("a limit that is read again holds for the next push, of its tenant alone", 
   stop();
 });
 
-test("a file that is wrong changes nothing and is told of; one that is right again makes it good", async () => {
-  const { file, clock, limits, push, said, metrics, stop } = await given(
+test("an invalid file is logged and ignored until it is corrected", async () => {
+  const { file, clock, limits, push, logged, metrics, stop } = await given(
     "overrides: {a: {max_line_size: 9}}",
   );
   file.text = "overrides: {a: {max_line_size: many}}";
   await clock.advance(10_000);
-  await until(() => said.length > 0);
+  await until(() => logged.length > 0);
   assert.equal((await push("a", "123456789"))[0], 204);
-  assert.match(said.join("\n"), /^warn overrides not reloaded: .*o\.yaml: yaml: unmarshal errors/s);
+  assert.match(
+    logged.join("\n"),
+    /^warn overrides not reloaded: .*o\.yaml: yaml: unmarshal errors/s,
+  );
   assert.ok(metrics().includes("loki_runtime_config_last_reload_successful 0"));
   file.text = "overrides: {a: {max_line_size: 7}}";
   await clock.advance(10_000);
@@ -117,17 +120,17 @@ test("a file that is wrong changes nothing and is told of; one that is right aga
   stop();
 });
 
-test("what has no effect for a tenant is said once", async () => {
+test("a warning about an ineffective override is logged once", async () => {
   const text = "overrides: {a: {ingestion_rate_strategy: local}, b: }";
-  const { clock, limits, said, stop } = await given(text);
+  const { clock, limits, logged, stop } = await given(text);
   const want = [
     "warn limits_config.ingestion_rate_strategy of tenant a has no effect: all tenants share their rates in the same way",
     "warn the overrides of tenant b are empty and skipped",
   ];
-  assert.deepEqual(said.toSorted(), want);
+  assert.deepEqual(logged.toSorted(), want);
   assert.equal(limits.of("a" as never).ingestionRateStrategy, "global");
   await clock.advance(60_000);
-  assert.equal(said.length, want.length);
+  assert.equal(logged.length, want.length);
   stop();
 });
 
@@ -144,7 +147,7 @@ test("per_tenant_override_config is the older name of the file", async () => {
   assert.equal(older.of("a" as never).maxLineSize, 9);
 });
 
-test("policies, fields and streams by time, as they are written", async () => {
+test("overrides configure policies, field discovery and time sharding", async () => {
   const { push, limits, stop } = await given(`overrides:
   a:
     policy_stream_mapping:
@@ -167,36 +170,42 @@ test("policies, fields and streams by time, as they are written", async () => {
   stop();
 });
 
-test("policies and fields that are none are refused by the name of their key", async () => {
-  const refused = async (text: string, want: RegExp) => {
+test("invalid policies and fields are rejected with the name of their key", async () => {
+  const assertRejected = async (text: string, want: RegExp) => {
     const { limits, file, stop } = await given("");
     file.text = `overrides: {a: {${text}}}`;
     await assert.rejects(limits.reload(), want);
     stop();
   };
-  await refused(
+  await assertRejected(
     "policy_stream_mapping: [a]",
     /tenant a: limits_config.policy_stream_mapping is \["a"\], want a block of names/,
   );
-  await refused(
+  await assertRejected(
     "policy_stream_mapping: {p: x}",
     /policy_stream_mapping.p is "x", want a list of selectors/,
   );
-  await refused("policy_stream_mapping: {p: [{selector: '{'}]}", /invalid labels matchers: /);
-  await refused("policy_stream_mapping: {p: [{priority: 1}]}", /want a selector and a priority/);
-  await refused(
+  await assertRejected(
+    "policy_stream_mapping: {p: [{selector: '{'}]}",
+    /invalid labels matchers: /,
+  );
+  await assertRejected(
+    "policy_stream_mapping: {p: [{priority: 1}]}",
+    /want a selector and a priority/,
+  );
+  await assertRejected(
     "policy_stream_mapping: {p: [{selector: '{a=\"b\"}', priority: high}]}",
     /priority is "high", want a number/,
   );
-  await refused(
+  await assertRejected(
     "policy_enforced_labels: {p: zone}",
     /policy_enforced_labels.p is "zone", want a list of names/,
   );
-  await refused(
+  await assertRejected(
     "block_ingestion_policy_until: {p: soon}",
     /block_ingestion_policy_until of p is "soon", want a time in RFC 3339/,
   );
-  await refused(
+  await assertRejected(
     "discover_generic_fields: {fields: {f: 3}}",
     /discover_generic_fields.fields.f is 3, want a list of names/,
   );

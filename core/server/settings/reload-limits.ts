@@ -1,11 +1,11 @@
-/** Reloads the tenants' overrides (`runtime_config`) while we run, with log lines and metrics of it. */
+/** Periodically reloads the tenant overrides (`runtime_config`), with logging and metrics. */
 import type { Clock } from "../../ports/clock.ts";
 import type { Journal } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { TenantLimits } from "./tenant-limits.ts";
 
-export interface ReloadParts {
-  /** 0 is never. */
+export interface ReloadDeps {
+  /** 0 disables reloading. */
   readonly everyMs: number;
   readonly clock: Clock;
   readonly journal: Journal;
@@ -13,15 +13,18 @@ export interface ReloadParts {
   readonly signal: AbortSignal;
 }
 
-/** Overrides have been read once. A file that is wrong changes nothing; each warning is said once while it holds. */
-export async function reloadLimits(limits: TenantLimits, parts: ReloadParts): Promise<void> {
-  const { everyMs, clock, journal, meter, signal } = parts;
-  let said: readonly string[] = [];
+/**
+ * Expects the overrides to be loaded already. An invalid file changes nothing, and a persisting
+ * warning is logged once.
+ */
+export async function reloadLimits(limits: TenantLimits, deps: ReloadDeps): Promise<void> {
+  const { everyMs, clock, journal, meter, signal } = deps;
+  let logged: readonly string[] = [];
   let hash: string | undefined;
-  const tell = () => {
+  const report = () => {
     const { warnings } = limits.overrides;
-    for (const text of warnings) if (!said.includes(text)) journal.log("warn", text);
-    said = warnings;
+    for (const text of warnings) if (!logged.includes(text)) journal.log("warn", text);
+    logged = warnings;
     if (limits.sha256 === undefined) return;
     meter.gauge(SUCCESSFUL, 1);
     if (limits.sha256 === hash) return;
@@ -29,13 +32,13 @@ export async function reloadLimits(limits: TenantLimits, parts: ReloadParts): Pr
     hash = limits.sha256;
     meter.gauge(HASH, 1, { sha256: hash });
   };
-  tell();
+  report();
   while (everyMs > 0) {
     await clock.sleep(everyMs, signal);
     if (signal.aborted) return;
     try {
       await limits.reload();
-      tell();
+      report();
     } catch (error) {
       meter.gauge(SUCCESSFUL, 0);
       journal.log("warn", "overrides not reloaded", { err: error });

@@ -1,4 +1,4 @@
-/** Each ring as the configuration has it: where it is kept, how it is looked up, how this process lives in it. */
+/** Reads each ring's key-value store, lookup settings and lifecycler settings. */
 
 import { DEFAULT_LIFECYCLER, type LifecyclerSettings } from "../../cluster/ring/lifecycler.ts";
 import { DEFAULT_RING, type RingSettings } from "../../cluster/ring/ring.ts";
@@ -6,7 +6,7 @@ import type { Config } from "../../config/config.ts";
 import { type Role, rolesOf } from "../../config/targets.ts";
 import { RING_KEYS, type RingName } from "../../ports/ring.ts";
 
-/** Where a ring's settings stand. The ingester's is older than the others, and its keys are called otherwise. */
+/** The configuration block of each ring. The ingester's block has different key names. */
 const PATHS: Readonly<Record<RingName, string>> = {
   ingester: "ingester.lifecycler",
   distributor: "distributor.ring",
@@ -17,7 +17,10 @@ const PATHS: Readonly<Record<RingName, string>> = {
   "pattern-ingester": "ingester.lifecycler",
 };
 
-/** After how many heartbeat timeouts the others take a silent member out; ingesters are only asked to. */
+/**
+ * The heartbeat timeouts after which an unhealthy member is forgotten. For ingesters this is
+ * opt-in.
+ */
 const FORGET_TIMEOUTS: Readonly<Record<Exclude<RingName, "ingester">, number>> = {
   distributor: 10,
   "query-scheduler": 10,
@@ -31,7 +34,7 @@ export interface RingConfig {
   readonly name: RingName;
   /** `memberlist`, `inmemory`, … */
   readonly store: string;
-  /** In the store, prefix and all. */
+  /** The key in the store, including the prefix. */
   readonly key: string;
   readonly lookup: RingSettings;
   readonly life: LifecyclerSettings;
@@ -40,7 +43,7 @@ export interface RingConfig {
   readonly tokensFile: string;
 }
 
-/** What is said of this member; "" and 0 leave it to the machine. */
+/** This member's configured identity. "" and 0 mean automatic. */
 export interface SelfConfig {
   readonly id: string;
   readonly host: string;
@@ -49,54 +52,61 @@ export interface SelfConfig {
   readonly interfaces: readonly string[];
 }
 
-/** Where other processes see a ring. */
-export interface RingHome {
+/** The key-value store through which processes share a ring. */
+export interface RingBackend {
   readonly store: "memberlist" | "consul" | "etcd";
   /** The path of its `kvstore`. */
   readonly block: string;
 }
 
-/** Undefined for a process that is alone. A ring that names no place is where the ingesters' is. */
-export function ringHome(config: Config, name: RingName): RingHome | undefined {
-  const block = kvstoreOf(name);
+/**
+ * Returns undefined for a standalone process. A ring without its own store uses the ingester
+ * ring's.
+ */
+export function findRingBackend(config: Config, name: RingName): RingBackend | undefined {
+  const block = kvstorePath(name);
   const store = config.text(`${block}.store`);
   if (store === "memberlist") return { store, block };
   if (store === "etcd" && config.list(`${block}.etcd.endpoints`).length > 0)
     return { store, block };
-  if (store !== "consul") return name === "ingester" ? undefined : ringHome(config, "ingester");
+  if (store !== "consul")
+    return name === "ingester" ? undefined : findRingBackend(config, "ingester");
   if (!config.isDefaultBelow(`${block}.consul`)) return { store, block };
-  if (name !== "ingester") return ringHome(config, "ingester");
-  // Consul on this machine is Loki's default, and stands in the files of many who have none.
-  return isWhole(rolesOf(config.text("target").split(","))) ? undefined : { store, block };
+  if (name !== "ingester") return findRingBackend(config, "ingester");
+  // A local Consul is Loki's default, so it appears in many configurations that do not run one.
+  return isSelfContained(rolesOf(config.text("target").split(","))) ? undefined : { store, block };
 }
 
-/** In its store, prefix and all. */
+/** Returns the ring's key in its store, including the prefix. */
 export function ringKey(config: Config, name: RingName): string {
-  return config.text(`${kvstoreOf(name)}.prefix`) + RING_KEYS[name];
+  return config.text(`${kvstorePath(name)}.prefix`) + RING_KEYS[name];
 }
 
-function kvstoreOf(name: RingName): string {
+function kvstorePath(name: RingName): string {
   return `${PATHS[name]}${PATHS[name] === PATHS.ingester ? ".ring" : ""}.kvstore`;
 }
 
 /** Whether a process with these roles needs no other. */
-export function isWhole(roles: readonly Role[]): boolean {
+export function isSelfContained(roles: readonly Role[]): boolean {
   return roles.includes("ingester") && roles.includes("querier");
 }
 
-export const NO_RING_HOME =
+export const NO_RING_BACKEND =
   "rings have no place that other processes see: set memberlist.join_members, or the store of ingester.lifecycler.ring.kvstore to consul with consul.host or to etcd with etcd.endpoints";
 
-/** Why a process with this configuration finds no others; undefined when it can, or is not to. */
+/**
+ * Explains why this process cannot find its peers. Returns undefined if it can, or if its ring is
+ * in memory.
+ */
 export function storeProblem(config: Config): string | undefined {
   const { store } = ringConfig(config, "ingester");
-  if (store === "inmemory" || ringHome(config, "ingester") !== undefined) return undefined;
-  return `ingester.lifecycler.ring.kvstore.store is ${store}, and ${NO_RING_HOME}`;
+  if (store === "inmemory" || findRingBackend(config, "ingester") !== undefined) return undefined;
+  return `ingester.lifecycler.ring.kvstore.store is ${store}, and ${NO_RING_BACKEND}`;
 }
 
 export function ringConfig(config: Config, name: RingName): RingConfig {
   if (name === "pattern-ingester") return patternRing(config);
-  return name === "ingester" ? ingesterRing(config) : plainRing(config, name);
+  return name === "ingester" ? ingesterRing(config) : standardRing(config, name);
 }
 
 /** Store, name and address are those that an ingester would have. Members keep nothing over a restart. */
@@ -125,86 +135,86 @@ function patternRing(config: Config): RingConfig {
 }
 
 function ingesterRing(config: Config): RingConfig {
-  const at = (key: string) => `ingester.lifecycler.${key}`;
-  const timeoutMs = config.ms(at("ring.heartbeat_timeout"));
+  const keyPath = (key: string) => `ingester.lifecycler.${key}`;
+  const timeoutMs = config.ms(keyPath("ring.heartbeat_timeout"));
   return {
     name: "ingester",
-    store: config.text(at("ring.kvstore.store")),
-    key: config.text(at("ring.kvstore.prefix")) + RING_KEYS.ingester,
+    store: config.text(keyPath("ring.kvstore.store")),
+    key: config.text(keyPath("ring.kvstore.prefix")) + RING_KEYS.ingester,
     lookup: {
       ...DEFAULT_RING,
-      replicationFactor: config.number(at("ring.replication_factor")),
+      replicationFactor: config.number(keyPath("ring.replication_factor")),
       heartbeatTimeoutMs: timeoutMs,
-      zoneAware: config.bool(at("ring.zone_awareness_enabled")),
-      excludedZones: zonesOf(config.text(at("ring.excluded_zones"))),
+      zoneAware: config.bool(keyPath("ring.zone_awareness_enabled")),
+      excludedZones: parseZones(config.text(keyPath("ring.excluded_zones"))),
     },
     life: {
-      tokenCount: config.number(at("num_tokens")),
-      heartbeatPeriodMs: config.ms(at("heartbeat_period")),
-      joinAfterMs: config.ms(at("join_after")),
-      observePeriodMs: config.ms(at("observe_period")),
-      unregisters: config.bool(at("unregister_on_shutdown")),
-      // An ingester that comes back has lines that nobody else has: it is only forgotten where that is wanted.
+      tokenCount: config.number(keyPath("num_tokens")),
+      heartbeatPeriodMs: config.ms(keyPath("heartbeat_period")),
+      joinAfterMs: config.ms(keyPath("join_after")),
+      observePeriodMs: config.ms(keyPath("observe_period")),
+      unregisters: config.bool(keyPath("unregister_on_shutdown")),
+      // A returning ingester may hold the only copy of some lines, so forgetting it is opt-in.
       forgetAfterMs: config.bool("ingester.autoforget_unhealthy") ? timeoutMs : undefined,
     },
     self: {
-      id: config.text(at("id")),
-      host: config.text(at("address")),
-      port: config.number(at("port")),
-      zone: config.text(at("availability_zone")),
-      interfaces: config.list(at("interface_names")),
+      id: config.text(keyPath("id")),
+      host: config.text(keyPath("address")),
+      port: config.number(keyPath("port")),
+      zone: config.text(keyPath("availability_zone")),
+      interfaces: config.list(keyPath("interface_names")),
     },
-    tokensFile: config.text(at("tokens_file_path")),
+    tokensFile: config.text(keyPath("tokens_file_path")),
   };
 }
 
-function plainRing(config: Config, name: Exclude<RingName, "ingester">): RingConfig {
-  const at = (key: string) => `${PATHS[name]}.${key}`;
-  // These know neither zones nor a file of tokens.
-  const isShort = name === "distributor" || name === "ruler";
-  const timeoutMs = config.ms(at("heartbeat_timeout"));
-  const own = (key: string) => (isShort ? "" : config.text(at(key)));
+function standardRing(config: Config, name: Exclude<RingName, "ingester">): RingConfig {
+  const keyPath = (key: string) => `${PATHS[name]}.${key}`;
+  // These rings have no zone or tokens file settings.
+  const isBasicRing = name === "distributor" || name === "ruler";
+  const timeoutMs = config.ms(keyPath("heartbeat_timeout"));
+  const optionalText = (key: string) => (isBasicRing ? "" : config.text(keyPath(key)));
   return {
     name,
-    store: config.text(at("kvstore.store")),
-    key: config.text(at("kvstore.prefix")) + RING_KEYS[name],
+    store: config.text(keyPath("kvstore.store")),
+    key: config.text(keyPath("kvstore.prefix")) + RING_KEYS[name],
     lookup: {
       ...DEFAULT_RING,
-      replicationFactor: replicasOf(config, name),
+      replicationFactor: readReplicationFactor(config, name),
       heartbeatTimeoutMs: timeoutMs,
-      zoneAware: !isShort && config.bool(at("zone_awareness_enabled")),
+      zoneAware: !isBasicRing && config.bool(keyPath("zone_awareness_enabled")),
       quorum: "one",
     },
     life: {
       ...DEFAULT_LIFECYCLER,
-      tokenCount: tokensOf(config, name),
-      heartbeatPeriodMs: config.ms(at("heartbeat_period")),
+      tokenCount: readTokenCount(config, name),
+      heartbeatPeriodMs: config.ms(keyPath("heartbeat_period")),
       forgetAfterMs: timeoutMs > 0 ? timeoutMs * FORGET_TIMEOUTS[name] : undefined,
     },
     self: {
-      id: config.text(at("instance_id")),
-      host: config.text(at("instance_addr")),
-      port: config.number(at("instance_port")),
-      zone: own("instance_availability_zone"),
-      interfaces: config.list(at("instance_interface_names")),
+      id: config.text(keyPath("instance_id")),
+      host: config.text(keyPath("instance_addr")),
+      port: config.number(keyPath("instance_port")),
+      zone: optionalText("instance_availability_zone"),
+      interfaces: config.list(keyPath("instance_interface_names")),
     },
-    tokensFile: own("tokens_file_path"),
+    tokensFile: optionalText("tokens_file_path"),
   };
 }
 
-function replicasOf(config: Config, name: RingName): number {
-  // Each of these works for itself.
+function readReplicationFactor(config: Config, name: RingName): number {
+  // These rings do not replicate.
   if (name === "distributor" || name === "ruler") return 1;
   return config.number(`${PATHS[name]}.replication_factor`);
 }
 
-function tokensOf(config: Config, name: RingName): number {
+function readTokenCount(config: Config, name: RingName): number {
   if (name === "ruler") return config.number("ruler.ring.num_tokens");
-  // The number is no setting of Loki's.
+  // Loki has no setting for these token counts.
   return name === "index-gateway" ? 128 : 1;
 }
 
-function zonesOf(text: string): readonly string[] {
+function parseZones(text: string): readonly string[] {
   return text
     .split(",")
     .map((zone) => zone.trim())

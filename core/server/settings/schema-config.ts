@@ -1,4 +1,4 @@
-/** Reads `schema_config`: the schema that is written by, and what of it cannot be read or written. */
+/** Reads `schema_config`, finds unsupported periods and suggests migrations. */
 import type { Config } from "../../config/config.ts";
 import { dayMs } from "../../config/day.ts";
 import type { Item } from "../../config/value.ts";
@@ -17,30 +17,33 @@ import {
   writtenSchema,
 } from "../../storage/store/index/unread-periods.ts";
 
-export function schemaOf(config: Config): Schema {
-  return writtenSchema(configured(config));
+export function readSchemaConfig(config: Config): Schema {
+  return writtenSchema(readPeriods(config));
 }
 
-export function unreadOf(config: Config): readonly UnreadPeriod[] {
-  return unreadPeriods(configured(config));
+export function findUnreadablePeriods(config: Config): readonly UnreadPeriod[] {
+  return unreadPeriods(readPeriods(config));
 }
 
-function configured(config: Config): Schema {
+function readPeriods(config: Config): Schema {
   return config.items("schema_config.configs").map((period): SchemaPeriod => {
     return {
       fromMs: dayMs(String(period["from"] ?? "1970-01-01")),
       schema: period["schema"] as SchemaVersion,
       store: String(period["store"]),
       objectStore: String(period["object_store"]),
-      indexPrefix: tableNameOf(period).prefix,
+      indexPrefix: splitTablePrefix(period).prefix,
       tableMs: Number(period["index.period"]) / 1e6,
       ...(period["store"] === "boltdb-shipper" && { rowShards: Number(period["row_shards"]) }),
     };
   });
 }
 
-/** `team/index_` are tables `index_…` in a folder `team/`: tables are listed by folders. */
-export function tableNameOf(period: Item): { folders: string; prefix: string } {
+/**
+ * Splits a prefix such as `team/index_` into folder and table prefix, because tables are listed by
+ * folder.
+ */
+export function splitTablePrefix(period: Item): { folders: string; prefix: string } {
   const text = String(period["index.prefix"]);
   const at = text.lastIndexOf("/") + 1;
   return { folders: text.slice(0, at), prefix: text.slice(at) };
@@ -52,27 +55,34 @@ const OLDER_STORES = [
   ...["gcp", "gcp-columnkey", "cassandra", "grpc-store"],
 ];
 
-/** Why this schema cannot be written by at this moment, with the way out. */
-export function writtenProblem(config: Config, nowMs: number): string | undefined {
-  const schema = configured(config);
-  const stranger = schema.find((period) => !isRead(period) && !OLDER_STORES.includes(period.store));
-  if (stranger !== undefined) {
-    return `Unrecognized storage client ${stranger.store}, choose one of: boltdb-shipper, tsdb`;
+/**
+ * Explains why the schema cannot be written now, and how to fix it. Returns undefined if it can.
+ */
+export function findSchemaWriteProblem(config: Config, nowMs: number): string | undefined {
+  const schema = readPeriods(config);
+  const unrecognized = schema.find(
+    (period) => !isRead(period) && !OLDER_STORES.includes(period.store),
+  );
+  if (unrecognized !== undefined) {
+    return `Unrecognized storage client ${unrecognized.store}, choose one of: boltdb-shipper, tsdb`;
   }
   const active = periodAt(schema, nowMs);
   if (active === undefined || isRead(active)) return undefined;
   const item = config.items("schema_config.configs")[schema.indexOf(active)]!;
-  return `not implemented yet: index store ${active.store}, which is written to now; ${wayOut(schema, { active, item, nowMs })}`;
+  return `not implemented yet: index store ${active.store}, which is written to now; ${suggestFix(schema, { active, item, nowMs })}`;
 }
 
-/** How to move on from an older index that is written to: a period from tomorrow on, for the tables of today stay as they are. */
-export function moveAdvice(config: Config, nowMs: number): string | undefined {
-  const schema = configured(config);
+/**
+ * Suggests a TSDB period to replace an active BoltDB index. It starts tomorrow, so that today's
+ * tables stay unchanged.
+ */
+export function suggestTsdbMigration(config: Config, nowMs: number): string | undefined {
+  const schema = readPeriods(config);
   const active = periodAt(schema, nowMs);
   if (!isBolt(active) || schema.some(({ fromMs }) => fromMs > nowMs)) return undefined;
   const item = config.items("schema_config.configs")[schema.indexOf(active!)]!;
-  const period = periodText({
-    from: dayOf(nowMs + DAY_MS),
+  const period = formatPeriod({
+    from: formatDay(nowMs + DAY_MS),
     objectStore: active!.objectStore,
     schema: "v13",
     prefix: String(item["index.prefix"]),
@@ -81,33 +91,33 @@ export function moveAdvice(config: Config, nowMs: number): string | undefined {
 }
 
 /** Today is the first day that lokits can write; what Loki wrote of it before stays in the old table. */
-function wayOut(
+function suggestFix(
   schema: Schema,
   { active, item, nowMs }: { active: SchemaPeriod; item: Item; nowMs: number },
 ): string {
-  const today = dayOf(nowMs);
+  const today = formatDay(nowMs);
   const next = schema.find((period) => period.fromMs > nowMs);
   if (next !== undefined && isRead(next)) {
-    return `the period from ${dayOf(next.fromMs)} on is tsdb: start lokits then, or set its date to ${today}`;
+    return `the period from ${formatDay(next.fromMs)} on is tsdb: start lokits then, or set its date to ${today}`;
   }
-  if (dayOf(active.fromMs) === today)
+  if (formatDay(active.fromMs) === today)
     return "its period begins today: make it tsdb with schema v13";
   const { objectStore } = active;
   const prefix = `${item["index.prefix"]}tsdb_`;
-  const period = periodText({ from: today, objectStore, schema: "v13", prefix });
+  const period = formatPeriod({ from: today, objectStore, schema: "v13", prefix });
   return `add this period at the end of schema_config.configs: - ${period}`;
 }
 
-/** What a configuration says of its index once the older ones were rewritten as tsdb, as YAML. */
+/** Returns the YAML to use after the older indexes have been rewritten as TSDB. */
 export function migratedConfig(config: Config): string {
   const periods = config.items("schema_config.configs").map((item) => {
     const schema = item["schema"] as SchemaVersion;
     const store = String(item["store"]);
-    return `    - ${periodText({
+    return `    - ${formatPeriod({
       from: String(item["from"]),
       store: store.startsWith("boltdb") ? "tsdb" : store,
       objectStore: String(item["object_store"]),
-      // Their chunks are called alike.
+      // v9 to v11 use the same chunk keys.
       schema: schema === "v9" || schema === "v10" ? "v11" : schema,
       prefix: String(item["index.prefix"]),
       path: String(item["index.path_prefix"] ?? ""),
@@ -125,14 +135,14 @@ export function migratedConfig(config: Config): string {
   ].join("\n");
 }
 
-/** A period as it stands in a configuration, of tsdb when nothing else is said. */
-function periodText(period: {
+/** Formats a period as YAML. The store defaults to tsdb. */
+function formatPeriod(period: {
   readonly from: string;
   readonly store?: string;
   readonly objectStore: string;
   readonly schema: SchemaVersion;
   readonly prefix: string;
-  /** The folder of tables, where it is another than Loki's. */
+  /** The tables' path prefix, if it differs from Loki's default. */
   readonly path?: string;
 }): string {
   const { from, store = "tsdb", objectStore, schema, prefix, path = "" } = period;
@@ -141,6 +151,6 @@ function periodText(period: {
   return `{from: ${from}, store: ${store}, object_store: ${objectStore}, schema: ${schema}, index: ${index}}`;
 }
 
-function dayOf(ms: number): string {
+function formatDay(ms: number): string {
   return new Date(Math.floor(ms / DAY_MS) * DAY_MS).toISOString().slice(0, 10);
 }

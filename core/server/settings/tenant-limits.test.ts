@@ -1,4 +1,4 @@
-/** Every key of `limits_config` is held against something, or says in a warning that it is not. */
+/** Tests that every key of `limits_config` is either enforced or warns that it has no effect. */
 
 import assert from "node:assert/strict";
 import { readdir, readFile } from "node:fs/promises";
@@ -14,24 +14,24 @@ import { limitsFrom, TenantLimits } from "./tenant-limits.ts";
 
 const ROOT = resolve(import.meta.dirname, "../../..");
 
-/** Keys that are no limits of a tenant, by the file that reads them. */
+/** Keys that are not tenant limits, and the files that read them. */
 const READ_ELSEWHERE: Readonly<Record<string, string>> = {
   per_tenant_override_config: "core/config/load.ts",
   per_tenant_override_period: "cmd/server/config.ts",
 };
 
-/** Remembers what it was asked for. */
-class Recording extends Config {
-  readonly asked = new Set<string>();
+/** Records which keys are read. */
+class RecordingConfig extends Config {
+  readonly readPaths = new Set<string>();
 
   override value(path: string) {
-    this.asked.add(path);
+    this.readPaths.add(path);
     return super.value(path);
   }
 }
 
 test("each key is read, or setting it gives a warning that says why not", async () => {
-  const config = new Recording([
+  const config = new RecordingConfig([
     new Map(
       Object.entries({
         "ruler.remote_write.enabled": true,
@@ -47,7 +47,7 @@ test("each key is read, or setting it gives a warning that says why not", async 
     const file = READ_ELSEWHERE[key];
     const isRead =
       file === undefined
-        ? config.asked.has(path)
+        ? config.readPaths.has(path)
         : (await readFile(join(ROOT, file), "utf8")).includes(path);
     if (isRead === (note.ignored !== undefined)) {
       problems.push(`${path} is ${isRead ? "read and noted as without effect" : "not read"}`);
@@ -80,7 +80,7 @@ test("a key without effect gives one warning when it is set", async () => {
   );
 });
 
-test("a tenant's overrides are its own, one key at a time, and are read again while we run", async () => {
+test("overrides apply per tenant and key, and an invalid reload keeps them", async () => {
   const loaded = await load(`${BASE}limits_config: {max_line_size: 1KB, ingestion_rate_mb: 2}
 runtime_config: {file: overrides.yaml}
 `);
@@ -109,13 +109,13 @@ runtime_config: {file: overrides.yaml}
 
 test("rules for attributes of OpenTelemetry are checked", async () => {
   const otlp = (text: string) => `${BASE}limits_config: {otlp_config: ${text}}\n`;
-  const refused = (text: string, want: RegExp) => assert.rejects(load(otlp(text)), want);
-  await refused(
+  const assertRejected = (text: string, want: RegExp) => assert.rejects(load(otlp(text)), want);
+  await assertRejected(
     "{scope_attributes: [{action: index_label, attributes: [a]}]}",
     /otlp_config.scope_attributes has the action "index_label", want structured_metadata, drop/,
   );
-  await refused("{scope_attributes: [{action: drop}]}", /neither attributes nor a regex/);
-  await refused("{scope_attributes: [{actoin: drop}]}", /actoin/);
+  await assertRejected("{scope_attributes: [{action: drop}]}", /neither attributes nor a regex/);
+  await assertRejected("{scope_attributes: [{actoin: drop}]}", /actoin/);
   const loaded = await load(otlp('{scope_attributes: [{action: drop, regex: "("}]}'));
   assert.throws(
     () => limitsFrom(loaded.config),

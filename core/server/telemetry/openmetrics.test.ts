@@ -1,7 +1,7 @@
 /** `/metrics` as OpenMetrics 1.0.0, if the client prefers it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { appOf } from "../../../fixtures/http/asking.ts";
+import { createTestApp } from "../../../fixtures/http/test-app.ts";
 import { negotiateFormat } from "./exposition.ts";
 import { Metrics } from "./metrics.ts";
 
@@ -73,7 +73,9 @@ test("/metrics honours Accept and Accept-Encoding", async () => {
   const metrics = new Metrics();
   for (let index = 0; index < 100; index++) metrics.count("c_total", 1, { index: String(index) });
   const check = async (headers: Readonly<Record<string, string>>) => {
-    const { headers: got, ...response } = await appOf({ metrics }).request("/metrics", { headers });
+    const { headers: got, ...response } = await createTestApp({ metrics }).request("/metrics", {
+      headers,
+    });
     return { got, response };
   };
   for (const [accept, type] of [

@@ -6,14 +6,14 @@ import { NOOP_LOGGER } from "../../ports/logger.ts";
 import type { QueryService } from "../../ports/query-service.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../http/services.ts";
-import { makeApp } from "../routes/app.ts";
+import { createHttpApp } from "../routes/app.ts";
 import { Metrics } from "./metrics.ts";
 import { createRequestObserver } from "./request-observer.ts";
 
 async function requestPaths(paths: readonly string[]): Promise<string[]> {
   const metrics = new Metrics();
   const query = { labels: async () => [] } as unknown as QueryService;
-  const app = makeApp(testServices({ metrics, query }), DEFAULT_HTTP_SETTINGS);
+  const app = createHttpApp(testServices({ metrics, query }), DEFAULT_HTTP_SETTINGS);
   for (const path of paths) await (await app.fetch(new Request(`http://loki${path}`))).text();
   return readRequestCounts(metrics);
 }

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Served, START } from "../../../fixtures/http/served.ts";
+import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
 import { rounds } from "../../../fixtures/rounds.ts";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
@@ -23,7 +23,7 @@ const FLIPS = rounds(1000);
 
 /** Three streams with an index file each. */
 async function given(): Promise<MemoryObjectStore> {
-  const served = await new Served().start();
+  const served = await new InMemoryServer().start();
   for (let app = 0; app < 3; app++) {
     const lines = Array.from({ length: 20 }, (_, row) => {
       const line = `${app} status=${200 + row} path=/some/where/${row % 5}`;

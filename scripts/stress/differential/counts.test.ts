@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../../core/sim/random.ts";
-import { Served, START } from "../../../fixtures/http/served.ts";
+import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
 import { rounds } from "../../../fixtures/rounds.ts";
 import { askCounts, countLines } from "./counts.ts";
 
@@ -48,7 +48,7 @@ const STAGES = [
 const ENDINGS = ["| distinct a", "| sort by b", "| sort by a | first 3", "| last 4 | sort by a"];
 
 test("counts equal the lines of generated pipelines", async () => {
-  const served = await new Served().start();
+  const served = await new InMemoryServer().start();
   await served.push(
     { app: "x" },
     LINES.map((line, second) => [second, line]),

@@ -4,7 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Served, START, type TestLine } from "../../../../fixtures/http/served.ts";
+import {
+  InMemoryServer,
+  START,
+  type TestLine,
+} from "../../../../fixtures/http/in-memory-server.ts";
 import { portableSearch } from "../../../lib/bytes/search.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { LimitExceeded } from "../../../model/errors.ts";
@@ -29,8 +33,8 @@ function range(query: string, limit = 100): RangeRequest {
   };
 }
 
-async function given(limits: Partial<Limits>): Promise<Served> {
-  const served = await new Served({ limits }).start();
+async function given(limits: Partial<Limits>): Promise<InMemoryServer> {
+  const served = await new InMemoryServer({ limits }).start();
   for (let app = 0; app < 8; app++) {
     const lines = Array.from(
       { length: 64 },
@@ -42,7 +46,7 @@ async function given(limits: Partial<Limits>): Promise<Served> {
   return served;
 }
 
-const run = ({ querier }: Served, request: RangeRequest) =>
+const run = ({ querier }: InMemoryServer, request: RangeRequest) =>
   querier.prepare([SINGLE_TENANT], request).run(new AbortController().signal);
 
 /** Limit as it is configured, its value, a query that wants too much, and what it is told. */
@@ -152,7 +156,7 @@ for (const [name, limits, request, message] of CASES) {
     assert.equal(error.limit, name);
     assert.match(error.message, message);
     assert.ok(error.status >= 400 && error.status < 500, `status ${error.status}`);
-    const other = new Served().start();
+    const other = new InMemoryServer().start();
     assert.equal((await run(await other, range('{app="a1"}'))).result.kind, "streams");
   });
 }

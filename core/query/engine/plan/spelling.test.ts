@@ -4,12 +4,12 @@ import { test } from "node:test";
 import { createLabels } from "../../../lib/labels/labels.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import {
+  createLayoutQuerier,
   EPOCH,
   isSameMatrix,
   MEMORY,
-  querierOf,
   SECOND,
-} from "../../../server/routes/testing/kept-lines.ts";
+} from "../../../server/routes/testing/storage-layouts.ts";
 import { Random } from "../../../sim/random.ts";
 import type { ScanMeasure } from "../explain.ts";
 
@@ -36,8 +36,12 @@ const ENTRIES = IDS.flatMap((id, row) => {
   }));
 });
 
-const indexed = querierOf(ENTRIES, { ...MEMORY, blockSize: 16_384, flushed: 10, skips: true }, 1e6);
-const plain = querierOf(ENTRIES, MEMORY);
+const indexed = createLayoutQuerier(
+  ENTRIES,
+  { ...MEMORY, blockSize: 16_384, flushed: 10, skips: true },
+  1e6,
+);
+const plain = createLayoutQuerier(ENTRIES, MEMORY);
 
 /** Also checks the result against a plain scan, and the analysis against the statistics. */
 async function blocksRead(query: string): Promise<number> {

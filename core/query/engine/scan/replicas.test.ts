@@ -13,14 +13,14 @@ import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import { NOOP_LOGGER } from "../../../ports/logger.ts";
 import { NOOP_METER } from "../../../ports/meter.ts";
 import {
-  ask,
+  createCloningWorkers,
+  createLayoutQuerier,
   EPOCH,
-  elsewhere,
   isSameMatrix,
   MEMORY,
-  querierOf,
+  runRangeQuery,
   SECOND,
-} from "../../../server/routes/testing/kept-lines.ts";
+} from "../../../server/routes/testing/storage-layouts.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { Random } from "../../../sim/random.ts";
 import { SIM_SCHEMA } from "../../../sim/schema.ts";
@@ -71,7 +71,7 @@ async function stored(replicas: readonly { entries: TestEntry[]; chunkRows: numb
       await clock.advance(1000);
     }
   }
-  const workers = elsewhere(clock);
+  const workers = createCloningWorkers(clock);
   return new Querier({ sources: [bucket.source], limits, clock, search, workers, taskBytes: 9000 });
 }
 
@@ -139,7 +139,7 @@ test("whatever replicas lack, repeat or have in another order, answers are those
     });
     const start = EPOCH + BigInt(random.pick([0, random.int(0, 2e9)]));
     const times = { start, end: start + BigInt(random.pick([5, 61])) * SECOND };
-    const whole = await querierOf(all, MEMORY);
+    const whole = await createLayoutQuerier(all, MEMORY);
     const copies = await stored(replicas);
     for (const query of [
       'sum by (side) (bytes_over_time({app="x"}[2s]))',
@@ -148,7 +148,10 @@ test("whatever replicas lack, repeat or have in another order, answers are those
       SCAN,
     ])
       assert.ok(
-        isSameMatrix(await ask(copies, query, times), await ask(whole, query, times)),
+        isSameMatrix(
+          await runRangeQuery(copies, query, times),
+          await runRangeQuery(whole, query, times),
+        ),
         `${seed}: ${query}`,
       );
   }

@@ -3,8 +3,18 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { literalTenant } from "../../../model/tenant.ts";
 import { Random } from "../../../sim/random.ts";
-import { ask, EPOCH, MEMORY, querierOf, SECOND } from "../../routes/testing/kept-lines.ts";
-import { clusterOf, type ReplicaOptions, replicaEntries } from "../../routes/testing/replicas.ts";
+import {
+  createReplicaCluster,
+  type ReplicaOptions,
+  replicaEntries,
+} from "../../routes/testing/replicas.ts";
+import {
+  createLayoutQuerier,
+  EPOCH,
+  MEMORY,
+  runRangeQuery,
+  SECOND,
+} from "../../routes/testing/storage-layouts.ts";
 import { RELEASE } from "../testing/ingesters.ts";
 
 const entries = replicaEntries(new Random(1), 2000);
@@ -19,16 +29,16 @@ const SELECTIVE = [
 ];
 
 test("rows that the pipeline drops are not transferred", async () => {
-  const { querier, ingesters } = await clusterOf(replicas, { sliceBytes: 80_000 });
+  const { querier, ingesters } = await createReplicaCluster(replicas, { sliceBytes: 80_000 });
   for (const query of SELECTIVE) {
     ingesters.traffic.bytes = 0;
-    await ask(querier, query);
+    await runRangeQuery(querier, query);
     assert.ok(ingesters.traffic.bytes < 10_000, `${query}: ${ingesters.traffic.bytes} bytes`);
   }
 });
 
 test("results match one process, also with ingesters that cannot run the pipeline", async () => {
-  const reference = await querierOf(entries, MEMORY);
+  const reference = await createLayoutQuerier(entries, MEMORY);
   const variants: ReplicaOptions[] = [
     {},
     { asLoki: true },
@@ -40,13 +50,16 @@ test("results match one process, also with ingesters that cannot run the pipelin
     '{app="x"} | logfmt | n > 50 | distinct level',
   ];
   for (const variant of variants) {
-    const { querier, ingesters } = await clusterOf(replicas, { sliceBytes: 80_000, ...variant });
+    const { querier, ingesters } = await createReplicaCluster(replicas, {
+      sliceBytes: 80_000,
+      ...variant,
+    });
     for (const query of [...SELECTIVE, ...others])
       for (const direction of ["forward", "backward"] as const) {
         const options = { direction, limit: 200 };
         assert.deepEqual(
-          await ask(querier, query, options),
-          await ask(reference, query, options),
+          await runRangeQuery(querier, query, options),
+          await runRangeQuery(reference, query, options),
           query,
         );
         await ingesters.clock.advance(600);
@@ -56,7 +69,7 @@ test("results match one process, also with ingesters that cannot run the pipelin
 
 test("a filter on the label of the tenant is left to the querier, which alone knows it", async () => {
   const tenants = ["a", "b"].map(literalTenant);
-  const { querier } = await clusterOf(replicas, { tenants });
+  const { querier } = await createReplicaCluster(replicas, { tenants });
   const query = '{app="x"} | logfmt | n > 1990 | line_format "{{.__tenant_id__}}" |= "b"';
   const times = { start: EPOCH, end: EPOCH + 60n * SECOND, stepMs: 1000, interval: 0n };
   const request = { kind: "range", ...times, limit: 99, direction: "forward" } as const;

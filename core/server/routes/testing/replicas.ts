@@ -19,9 +19,9 @@ import { FilteredSource } from "../../../storage/deletes/filtered-source.ts";
 import { Bucket } from "../../../storage/store/bucket.ts";
 import { startInlineBuild } from "../../../storage/store/segments/build.ts";
 import { SCHEMA_V13, TestIngesters, type TestOptions } from "../../grpc/testing/ingesters.ts";
-import { EPOCH, elsewhere, push, SECOND } from "./kept-lines.ts";
+import { createCloningWorkers, EPOCH, push, SECOND } from "./storage-layouts.ts";
 
-/** What an ingester is sent, in this order. After so many entries it stores all that it has. */
+/** The entries that an ingester receives, in order, and the entry counts after which it flushes. */
 export interface Replica {
   readonly entries: readonly TestEntry[];
   readonly flushes?: readonly number[];
@@ -34,7 +34,10 @@ export interface ReplicaOptions extends TestOptions {
   readonly tenants?: readonly Tenant[];
 }
 
-/** Of four streams, within a minute, of which one is slow. Many lie on the edge of a millisecond, or just behind it. */
+/**
+ * Generates about a minute of entries in four streams, one of them sparse. Many are on or just
+ * after a millisecond boundary.
+ */
 export function replicaEntries(random: Random, count: number): TestEntry[] {
   const gapsNs = [0, 1, 700_000, 1_000_000, (random.int(1, 200) * 1e9) / count];
   let time = EPOCH + 1n;
@@ -50,10 +53,13 @@ export function replicaEntries(random: Random, count: number): TestEntry[] {
   });
 }
 
-export async function clusterOf(replicas: readonly Replica[], options: ReplicaOptions = {}) {
+export async function createReplicaCluster(
+  replicas: readonly Replica[],
+  options: ReplicaOptions = {},
+) {
   const { hasSegments = true, deletes = [], tenants = [SINGLE_TENANT] } = options;
-  const own = { ...DEFAULT_LIMITS, splitQueriesByIntervalMs: 0, ...options.limits };
-  const limits = { of: () => own };
+  const tenantLimits = { ...DEFAULT_LIMITS, splitQueriesByIntervalMs: 0, ...options.limits };
+  const limits = { of: () => tenantLimits };
   const now = EPOCH + 120n * SECOND;
   const bucket = new Bucket({
     schema: SCHEMA_V13,
@@ -86,8 +92,10 @@ export async function clusterOf(replicas: readonly Replica[], options: ReplicaOp
   const { clock } = ingesters;
   const filter = deletes.length > 0 ? new DeleteFilter(deletes, { search }) : undefined;
   const filters = { of: async () => filter, problemsOf: async () => [] };
-  const sources = [ingesters.source, bucket.source].map((one) => new FilteredSource(one, filters));
-  const workers = elsewhere(clock);
+  const sources = [ingesters.source, bucket.source].map(
+    (source) => new FilteredSource(source, filters),
+  );
+  const workers = createCloningWorkers(clock);
   const querier = new Querier({ sources, limits, clock, search, workers, taskBytes: 30_000 });
   return { ingesters, querier, bucket };
 }

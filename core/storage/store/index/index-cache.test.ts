@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Served, START } from "../../../../fixtures/http/served.ts";
+import { InMemoryServer, START } from "../../../../fixtures/http/in-memory-server.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
@@ -49,7 +49,7 @@ class World {
   /** `days` tables of a file each; the last one is today's. */
   async fill(days: number): Promise<this> {
     for (let day = 1 - days; day <= 0; day++) {
-      const served = await new Served({ limits: { rejectOldSamples: false } }).start();
+      const served = await new InMemoryServer({ limits: { rejectOldSamples: false } }).start();
       await served.push({ app: "a" }, [[day * 86_400, `day ${day}`]]);
       await served.flush();
       for await (const { key } of served.objects.list("")) {

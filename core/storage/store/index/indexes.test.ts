@@ -1,7 +1,7 @@
 /** Tables that change under a query: a compactor puts one file in the place of others, at any moment. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Served, START } from "../../../../fixtures/http/served.ts";
+import { InMemoryServer, START } from "../../../../fixtures/http/in-memory-server.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { newScanStats } from "../../../model/stats.ts";
@@ -23,7 +23,7 @@ class ChangingStore extends MemoryObjectStore {
 
 /** Three streams, each in an index file of its own. */
 async function given(): Promise<{ objects: ChangingStore; keys: string[] }> {
-  const served = await new Served().start();
+  const served = await new InMemoryServer().start();
   for (const app of ["a", "b", "c"]) {
     await served.push({ app }, [[1, app]]);
     await served.flush();

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Served, START } from "../../../../fixtures/http/served.ts";
+import { InMemoryServer, START } from "../../../../fixtures/http/in-memory-server.ts";
 import { ByteWriter } from "../../../lib/bytes/writer.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
@@ -35,7 +35,7 @@ const BUILT = `multitenant/${TABLE}/1700000000-host-1700000000000000000.tsdb`;
 
 /** A bucket with two chunks, and the index file that named them; in the bucket there is none. */
 async function given() {
-  const served = await new Served().start();
+  const served = await new InMemoryServer().start();
   await served.push({ app: "a" }, [[1, "one"]]);
   await served.push({ app: "b" }, [[2, "two"]]);
   await served.flush();
@@ -160,7 +160,7 @@ test("index files that were built are uploaded under their names and removed", a
 test("heads of both places and both kinds of series are read, each chunk once", async () => {
   const world = await given();
   const all = await chunksOf(world);
-  const served = await new Served().start();
+  const served = await new InMemoryServer().start();
   await served.push({ app: "a" }, [[1, "one"]]);
   await served.flush();
   const ofA = (await chunksOf({ ...world, objects: served.objects }))[0]!.fingerprint;

@@ -6,13 +6,13 @@ import { createLabels } from "../../../../lib/labels/labels.ts";
 import { PipelineError } from "../../../../logql/stages/pipeline-error.ts";
 import { SINGLE_TENANT } from "../../../../model/tenant.ts";
 import {
-  ask,
+  createLayoutQuerier,
   EPOCH,
   isSameMatrix,
   MEMORY,
-  querierOf,
+  runRangeQuery,
   SECOND,
-} from "../../../../server/routes/testing/kept-lines.ts";
+} from "../../../../server/routes/testing/storage-layouts.ts";
 import { Random } from "../../../../sim/random.ts";
 import type { TestEntry } from "../../scan/memory-scanner.ts";
 import type { Querier } from "../../service.ts";
@@ -179,7 +179,7 @@ test("a query gives the same result from index columns as from text", async () =
   for (let seed = 0; seed < rounds(4); seed++) {
     const random = new Generator(seed);
     const entries = random.entries();
-    const plain = await querierOf(entries, MEMORY);
+    const plain = await createLayoutQuerier(entries, MEMORY);
     const layout = {
       blockSize: random.pick([400, 4000]),
       targetSize: random.pick([500, 50_000]),
@@ -189,7 +189,7 @@ test("a query gives the same result from index columns as from text", async () =
       twice: random.chance(0.1),
       skips: true,
     };
-    const indexed = await querierOf(entries, layout, random.pick([undefined, 2000]));
+    const indexed = await createLayoutQuerier(entries, layout, random.pick([undefined, 2000]));
     for (let count = 0; count < QUERIES_PER_ROUND; count++) {
       const request = random.request();
       const want = await run(plain, request);
@@ -211,14 +211,18 @@ const WORDS: TestEntry[] = Array.from({ length: 20 }, (_, at) => ({
 
 test("`date` of a value that is no time reads the clock over columns too", async () => {
   const query = '{app="x"} | logfmt | label_format year=`{{ date "2006" .a }}` | year="2023"';
-  const result = await ask(await querierOf(WORDS, { ...MEMORY, flushed: 10, skips: true }), query);
+  const result = await runRangeQuery(
+    await createLayoutQuerier(WORDS, { ...MEMORY, flushed: 10, skips: true }),
+    query,
+  );
   assert.equal(result.kind === "streams" && result.streams[0]?.entries.length, WORDS.length);
 });
 
 test("a filter on the error sees what a parser's early filter has set", async () => {
-  const querier = await querierOf(WORDS, MEMORY);
+  const querier = await createLayoutQuerier(WORDS, MEMORY);
   for (const filter of ['__error__=""', '__error__!=""']) {
-    const after = (parser: string) => ask(querier, `{app="x"} | ${parser} | ${filter} | a > 1`);
+    const after = (parser: string) =>
+      runRangeQuery(querier, `{app="x"} | ${parser} | ${filter} | a > 1`);
     assert.deepEqual(await after('pattern "a=<a> "'), await after("logfmt"));
   }
 });

@@ -1,0 +1,55 @@
+/**
+ * The configuration of `lokits serve` without a file: one process on loopback with one data folder.
+ * It overrides those Loki 2.9.1 defaults that would reject a new user's first pushes or queries. It
+ * is written as values so that start-up needs no YAML parser.
+ */
+import { PERIOD } from "./blocks/schema.ts";
+import { buildKeyTree, keysIn } from "./keys.ts";
+import type { Item, Layer, Value } from "./value.ts";
+
+const SECOND_NS = 1_000_000_000n;
+
+/** Creates a schema period, with defaults for the omitted keys. */
+function createPeriod(values: Item): Item {
+  const item: Record<string, Value> = {};
+  for (const { path, initial } of keysIn(buildKeyTree(PERIOD))) {
+    const value = values[path] ?? initial;
+    if (value !== undefined) item[path] = value;
+  }
+  return item;
+}
+
+export const DEFAULT_DATA_DIR = "./lokits-data";
+
+export const DEFAULT_SERVER_LAYER: Layer = new Map<string, Value>([
+  ["auth_enabled", false],
+  ["server.http_listen_address", "127.0.0.1"],
+  ["server.http_listen_port", 3100],
+  ["common.path_prefix", DEFAULT_DATA_DIR],
+  ["common.replication_factor", 1],
+  ["common.instance_addr", "127.0.0.1"],
+  // load.ts moves these two along with the prefix.
+  ["common.storage.filesystem.chunks_directory", `${DEFAULT_DATA_DIR}/chunks`],
+  ["common.storage.filesystem.rules_directory", `${DEFAULT_DATA_DIR}/rules`],
+  ["ruler.storage.local.writable", true],
+  ["ruler.enable_alertmanager_v2", true],
+  [
+    "schema_config.configs",
+    [
+      createPeriod({
+        from: "1970-01-01",
+        store: "tsdb",
+        object_store: "filesystem",
+        schema: "v13",
+        "index.prefix": "index_",
+        "index.period": 86_400n * SECOND_NS,
+      }),
+    ],
+  ],
+  ["limits_config.allow_structured_metadata", true],
+  ["limits_config.reject_old_samples", false],
+  ["ingester.accept_late_lines", true],
+  ["limits_config.max_query_length", 0n],
+  ["limits_config.volume_enabled", true],
+  ["limits_config.query_timeout", 300n * SECOND_NS],
+]);

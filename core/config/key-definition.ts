@@ -1,0 +1,71 @@
+/**
+ * A key definition gives a setting's name, type, default and flag. Parsing, printing and the
+ * reference all use these definitions.
+ */
+
+/** How a key's text is parsed (see scalars.ts). */
+export type ScalarType =
+  | "string"
+  | "secret" // Printed as asterisks.
+  | "url" // Printed without its password.
+  | "bool"
+  | "int"
+  | "float"
+  | "duration" // Go's: 1h30m, and a bare number of nanoseconds.
+  | "span" // Prometheus's: 1d12h.
+  | "size" // 3MB, always by 1024.
+  | "window" // 63KiB1023B.
+  | "day" // 2023-10-31
+  | "strings"
+  | "free"; // Any YAML, which lokits passes on or ignores.
+
+/** A scalar, a list of blocks, or blocks by names that the user chooses. */
+export type KeyType =
+  | ScalarType
+  | { readonly list: readonly KeyDefinition[] }
+  | { readonly map: readonly KeyDefinition[] };
+
+export interface Note {
+  /** Added in Loki 3.x. */
+  readonly added?: true;
+  /** Removed in Loki 3.x, but still accepted here. */
+  readonly removed?: true;
+  /** A list that may also be written as one comma-separated string. */
+  readonly commas?: true;
+  /** Loki accepts the key without documenting it. */
+  readonly hidden?: true;
+  /**
+   * For a key that is in neither Loki 2.9 nor 3.7, the releases that had it, such as `2.0 to 2.2`.
+   */
+  readonly only?: string;
+  /** The default in Loki 3.7.6, if it differs. */
+  readonly newer?: string;
+  /** Why the key has no effect. Setting it causes a warning. */
+  readonly ignored?: string;
+  /** What to use instead. The key still works, but setting it causes a warning. */
+  readonly deprecated?: string;
+  /** A key that only lokits has; the text says what it does. */
+  readonly ours?: string;
+}
+
+/** The default is written as a user would write it; undefined when the key has none. The flag is "" when there is none. */
+export type KeyDefinition = readonly [
+  key: string,
+  type: KeyType,
+  initial: string | readonly string[] | undefined,
+  flag: string,
+  note?: Note,
+];
+
+/** Prefixes the definitions with a block's path. */
+export function under(
+  path: string,
+  definitions: readonly KeyDefinition[],
+): readonly KeyDefinition[] {
+  return definitions.map(([key, ...rest]) => [`${path}.${key}`, ...rest]);
+}
+
+/** Defines a free-form block that lokits accepts and ignores. */
+export function ignored(path: string, why: string, note: Note = {}): KeyDefinition {
+  return [path, "free", undefined, "", { ...note, ignored: why }];
+}

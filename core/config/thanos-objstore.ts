@@ -1,0 +1,226 @@
+/**
+ * Translates the `use_thanos_objstore` settings of Loki 3.x to the older per-provider blocks, which
+ * they override. Object names are the same in both.
+ */
+import type { Config } from "./config.ts";
+import { keysBelow } from "./keys.ts";
+import type { Item, Layer, Value } from "./value.ts";
+
+const STORAGE = "storage_config.object_store";
+const COMMON = "common.storage.object_store";
+const ENABLED_KEY = "storage_config.use_thanos_objstore";
+
+/** Maps each S3 key of the older block to its Thanos name. */
+const S3_KEY_NAMES: Readonly<Record<string, string>> = {
+  bucketnames: "bucket_name",
+  endpoint: "endpoint",
+  region: "region",
+  access_key_id: "access_key_id",
+  secret_access_key: "secret_access_key",
+  session_token: "session_token",
+  insecure: "insecure",
+  "backoff_config.max_retries": "max_retries",
+  "sse.type": "sse.type",
+  "sse.kms_key_id": "sse.kms_key_id",
+  "sse.kms_encryption_context": "sse.kms_encryption_context",
+  "http_config.idle_conn_timeout": "http.idle_conn_timeout",
+  "http_config.response_header_timeout": "http.response_header_timeout",
+  "http_config.insecure_skip_verify": "http.insecure_skip_verify",
+  "http_config.ca_file": "http.tls_ca_path",
+  "http_config.cert_file": "http.tls_cert_path",
+  "http_config.key_file": "http.tls_key_path",
+  "http_config.server_name": "http.tls_server_name",
+  sts_endpoint: "sts_endpoint",
+};
+
+/** The same mappings for the other providers. */
+const OTHER_PROVIDERS = [
+  {
+    kind: "gcs",
+    block: "gcs",
+    bucket: "bucket_name",
+    names: { bucket_name: "bucket_name", service_account: "service_account" },
+  },
+  {
+    kind: "azure",
+    block: "azure",
+    bucket: "container_name",
+    names: Object.fromEntries(
+      [
+        ...["account_name", "account_key", "connection_string", "container_name"],
+        ...["endpoint_suffix", "max_retries", "user_assigned_id", "chunk_delimiter"],
+      ].map((name) => [name, name]),
+    ),
+  },
+  {
+    kind: "alibaba",
+    block: "alibabacloud",
+    bucket: "bucket",
+    names: {
+      bucket: "bucket",
+      endpoint: "endpoint",
+      access_key_id: "access_key_id",
+      secret_access_key: "access_key_secret",
+    },
+  },
+  {
+    kind: "bos",
+    block: "bos",
+    bucket: "bucket",
+    names: {
+      bucket_name: "bucket",
+      endpoint: "endpoint",
+      access_key_id: "access_key",
+      secret_access_key: "secret_key",
+    },
+  },
+] as const satisfies readonly {
+  readonly kind: string;
+  readonly block: string;
+  /** The key that marks this store as configured. */
+  readonly bucket: string;
+  readonly names: Readonly<Record<string, string>>;
+}[];
+
+/** Services that use virtual-hosted addressing. Others use path style. */
+const HOSTED = /\.(amazonaws|googleapis|aliyuncs)\.com(\.cn)?(:\d+)?$/;
+
+/** Empty unless `use_thanos_objstore` is on. */
+export function objectStoreLayer(config: Config): Layer {
+  const layer = new Map<string, Value>();
+  if (!config.bool(ENABLED_KEY)) return layer;
+  const blockPath = activeBlockPath(config);
+  const prefix = config.text(`${blockPath}.storage_prefix`);
+  for (const [key, value] of Object.entries(
+    translateS3((name) => config.value(`${blockPath}.s3.${name}`)),
+  )) {
+    layer.set(`storage_config.aws.${key}`, value);
+  }
+  const inFolder = (folder: string) => (prefix === "" ? folder : `${folder}/${prefix}`);
+  const folder = config.text(`${blockPath}.filesystem.dir`);
+  if (folder !== "") layer.set("storage_config.filesystem.directory", inFolder(folder));
+  const isBucket =
+    config.text(`${blockPath}.s3.bucket_name`) !== "" ||
+    OTHER_PROVIDERS.some(
+      ({ kind, bucket }) => config.text(`${blockPath}.${kind}.${bucket}`) !== "",
+    );
+  for (const { kind, block, bucket, names } of OTHER_PROVIDERS) {
+    if (config.text(`${blockPath}.${kind}.${bucket}`) === "") continue;
+    const item = translateProvider(kind, names, (name) =>
+      config.value(`${blockPath}.${kind}.${name}`),
+    );
+    for (const [key, value] of Object.entries(item))
+      layer.set(`storage_config.${block}.${key}`, value);
+  }
+  for (const { kind, block, names } of OTHER_PROVIDERS.slice(0, 2)) {
+    const items = Object.entries((config.value(`${STORAGE}.named_stores.${kind}`) ?? {}) as Item);
+    layer.set(
+      `storage_config.named_stores.${block}`,
+      mapNamedStores(items as [string, Item][], (item) =>
+        translateProvider(kind, names, (name) => item[name]),
+      ),
+    );
+  }
+  layer.set("storage_config.object_prefix", isBucket && prefix !== "" ? `${prefix}/` : "");
+  const [buckets, folders] = ["s3", "filesystem"].map((kind) =>
+    Object.entries((config.value(`${STORAGE}.named_stores.${kind}`) ?? {}) as Item),
+  ) as [[string, Item][], [string, Item][]];
+  layer.set(
+    "storage_config.named_stores.aws",
+    mapNamedStores(buckets, (item) => translateS3((name) => item[name])),
+  );
+  layer.set(
+    "storage_config.named_stores.filesystem",
+    mapNamedStores(folders, ({ dir }) => ({ directory: inFolder(String(dir)) })),
+  );
+  return layer;
+}
+
+/** Translates a store's keys to the older block. The result is empty for an unknown store. */
+export function toProviderBlock(kind: string, read: (name: string) => Value | undefined): Item {
+  if (kind === "s3") return translateS3(read);
+  return translateProvider(
+    kind,
+    OTHER_PROVIDERS.find((other) => other.kind === kind)?.names ?? {},
+    read,
+  );
+}
+
+function mapNamedStores(items: readonly [string, Item][], change: (item: Item) => Item): Item {
+  return Object.fromEntries(items.map(([name, item]) => [name, change(item)]));
+}
+
+/** The block under `common` applies unless `storage_config` has its own. */
+function activeBlockPath(config: Config): string {
+  return config.isDefaultBelow(STORAGE) ? COMMON : STORAGE;
+}
+
+function translateProvider(
+  kind: string,
+  names: Readonly<Record<string, string>>,
+  read: (name: string) => Value | undefined,
+): Item {
+  const item: Record<string, Value> = {};
+  for (const [key, name] of Object.entries(names)) item[key] = read(name) ?? "";
+  if (kind !== "azure") return item;
+  // Either counts only when there is no key.
+  const isAssigned = Boolean(item["user_assigned_id"]);
+  return { ...item, use_managed_identity: isAssigned, use_default_credentials: !isAssigned };
+}
+
+function translateS3(read: (name: string) => Value | undefined): Item {
+  const bucket: Record<string, Value> = {};
+  for (const [key, name] of Object.entries(S3_KEY_NAMES)) bucket[key] = read(name) ?? "";
+  const lookup = read("bucket_lookup_type");
+  const endpoint = String(read("endpoint"));
+  const isInPath = lookup === "auto" && endpoint !== "" && !HOSTED.test(endpoint);
+  return {
+    ...bucket,
+    s3: "",
+    s3forcepathstyle: lookup === "path" || isInPath,
+    storage_class: read("storage_class") || "STANDARD",
+    signature_version: "v4",
+    chunk_delimiter: "",
+  };
+}
+
+/** The key that each `object_store` of a schema requires. */
+const REQUIRED_KEYS = [
+  [["s3", "aws"], "s3.bucket_name"],
+  [["filesystem"], "filesystem.dir"],
+  [["gcs"], "gcs.bucket_name"],
+  [["azure"], "azure.container_name"],
+  [["alibabacloud"], "alibaba.bucket"],
+  [["bos"], "bos.bucket"],
+] as const satisfies readonly (readonly [readonly string[], string])[];
+
+export function objectStoreProblems(config: Config): readonly string[] {
+  if (!config.bool(ENABLED_KEY)) return [];
+  const stores = config.items("schema_config.configs").map(({ object_store: name }) => name);
+  const blockPath = activeBlockPath(config);
+  const problems = [] as string[];
+  for (const [names, key] of REQUIRED_KEYS) {
+    if (!names.some((name) => stores.includes(name))) continue;
+    if (config.text(`${blockPath}.${key}`) !== "") continue;
+    problems.push(`use_thanos_objstore is on, and ${STORAGE}.${key} is not set`);
+  }
+  const lookup = config.text(`${blockPath}.s3.bucket_lookup_type`);
+  if (!["auto", "path", "virtual-hosted"].includes(lookup)) {
+    problems.push(`bucket_lookup_type is "${lookup}", want auto, path or virtual-hosted`);
+  }
+  if (!/^[a-zA-Z0-9-]*$/.test(config.text(`${blockPath}.storage_prefix`))) {
+    problems.push(
+      "storage prefix contains invalid characters, it may only contain letters, digits and dashes",
+    );
+  }
+  return problems;
+}
+
+/** A warning where the block is set and not used. */
+export function unusedObjectStoreWarnings(config: Config): readonly string[] {
+  if (config.bool(ENABLED_KEY)) return [];
+  const idle = [STORAGE, COMMON].filter((blockPath) =>
+    keysBelow(blockPath).some(({ path, type }) => type !== "free" && !config.isDefault(path)),
+  );
+  return idle.map((blockPath) => `${blockPath} has no effect: ${ENABLED_KEY} is false`);
+}

@@ -1,0 +1,246 @@
+/** Tests the auth middleware by credential, route and client address. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { createAllRoutes } from "../../../fixtures/http/routes.ts";
+import { sha256 } from "../../lib/bytes/digest.ts";
+import { parseNetwork } from "../../lib/net/addresses.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { Authenticator } from "../auth/authenticate.ts";
+import { createGrants } from "../auth/grants.ts";
+import { type AuthMiddlewareOptions, createAuthMiddleware } from "./auth-middleware.ts";
+import { requiredAccess } from "./route.ts";
+
+const ROUTES = new Map(createAllRoutes().map((route) => [route.path, route]));
+
+const PAGES = ["/ready", "/metrics"];
+
+async function createAuthenticator(): Promise<Authenticator> {
+  const token = async (name: string, lists: Partial<Parameters<typeof createGrants>[0]>) => ({
+    name,
+    digest: await sha256(name),
+    grants: createGrants({ read: [], write: [], admin: [], ...lists }),
+  });
+  return new Authenticator(
+    {
+      realm: "r",
+      users: [],
+      tokens: [
+        await token("reader", { read: ["a", "b"] }),
+        await token("agent", { write: ["a"] }),
+        await token("all", { read: ["*"], write: ["*"] }),
+        await token("keeper", { read: ["a"], admin: ["a"] }),
+        await token("root", { admin: ["*"] }),
+      ],
+      certificates: [],
+      throttle: { failuresMax: 0, windowMs: 1 },
+    },
+    {
+      clock: new SimClock(),
+      journal: NOOP_LOGGER,
+      meter: NOOP_METER,
+      passwords: { verify: async () => false },
+      salt: "",
+    },
+  );
+}
+
+interface RequestOptions {
+  readonly token?: string;
+  readonly tenant?: string;
+  readonly method?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly host?: string;
+}
+
+async function given(overrides: Partial<AuthMiddlewareOptions> = {}, peer = "9.9.9.9") {
+  const gate = createAuthMiddleware({
+    tenants: { authEnabled: true, multiTenantQueries: true },
+    openPaths: PAGES,
+    adminRoutes: "loopback",
+    trustedProxies: [],
+    peerOf: () => peer,
+    ...overrides,
+  });
+  return async (
+    path: string,
+    { token, tenant, method = "GET", headers, host }: RequestOptions = {},
+  ) => {
+    const request = new Request(`http://${host ?? "localhost"}:3100${path}`, {
+      method,
+      headers: {
+        ...(token === undefined ? {} : { Authorization: `Bearer ${token}` }),
+        ...(tenant === undefined ? {} : { "X-Scope-OrgID": tenant }),
+        ...headers,
+      },
+    });
+    const response = await gate(request, {
+      path,
+      access: requiredAccess(ROUTES.get(path)!, method),
+      env: undefined,
+    });
+    if (response === undefined) return `in ${request.headers.get("X-Scope-OrgID") ?? ""}`.trim();
+    return response;
+  };
+}
+
+async function status(pending: Promise<Response | string>): Promise<number | string> {
+  const answer = await pending;
+  return typeof answer === "string" ? answer : answer.status;
+}
+
+const QUERY = "/loki/api/v1/query_range";
+const PUSH = "/loki/api/v1/push";
+const DELETE = "/loki/api/v1/delete";
+
+test("each credential reads, writes and administers its tenants and no others", async () => {
+  const ask = await given({ signIn: await createAuthenticator() });
+  const cases: [string, RequestOptions, number | string][] = [
+    [QUERY, {}, 401],
+    [QUERY, { tenant: "a" }, 401],
+    [QUERY, { token: "wrong", tenant: "a" }, 401],
+    [QUERY, { token: "reader", tenant: "a" }, "in a"],
+    [QUERY, { token: "reader", tenant: "a|b" }, "in a|b"],
+    [QUERY, { token: "reader", tenant: "a|c" }, 403],
+    [QUERY, { token: "reader", tenant: "c" }, 403],
+    [QUERY, { token: "agent", tenant: "a" }, 403],
+    [QUERY, { token: "all", tenant: "c" }, "in c"],
+    [QUERY, { token: "reader", tenant: "a", method: "POST" }, "in a"],
+    ["/loki/api/v1/tail", { token: "reader", tenant: "c" }, 403],
+    [PUSH, { token: "reader", tenant: "a", method: "POST" }, 403],
+    [PUSH, { token: "agent", tenant: "a", method: "POST" }, "in a"],
+    [PUSH, { token: "agent", tenant: "b", method: "POST" }, 403],
+    [PUSH, { token: "agent", method: "POST" }, "in a"],
+    ["/otlp/v1/logs", { token: "reader", tenant: "a", method: "POST" }, 403],
+    ["/otlp/v1/logs", { token: "agent", tenant: "a", method: "POST" }, "in a"],
+    [DELETE, { token: "keeper", tenant: "a", method: "POST" }, "in a"],
+    [DELETE, { token: "all", tenant: "a", method: "POST" }, 403],
+    [DELETE, { token: "keeper", tenant: "a" }, "in a"],
+    [DELETE, { token: "keeper", tenant: "b", method: "DELETE" }, 403],
+  ];
+  for (const [path, asked, want] of cases) {
+    assert.equal(await status(ask(path, asked)), want, `${path} ${JSON.stringify(asked)}`);
+  }
+});
+
+test("without a header and without a default tenant there is no tenant, as in Loki", async () => {
+  const ask = await given({ signIn: await createAuthenticator() });
+  await assert.rejects(ask(QUERY, { token: "reader" }), { message: "no org id", status: 401 });
+});
+
+test("a single-tenant server authorizes against its own tenant and ignores the header", async () => {
+  const single = { authEnabled: false, multiTenantQueries: false };
+  const ask = await given({ signIn: await createAuthenticator(), tenants: single });
+  assert.equal(await status(ask(QUERY, { token: "reader", tenant: "a" })), 403);
+  assert.equal(await status(ask(QUERY, { token: "all", tenant: "a" })), "in a");
+});
+
+test("open paths need no credentials, and other pages accept any valid one", async () => {
+  const ask = await given({ signIn: await createAuthenticator() });
+  assert.equal(await status(ask("/ready")), "in");
+  assert.equal(await status(ask("/metrics")), "in");
+  assert.equal(await status(ask("/ring")), 401);
+  assert.equal(await status(ask("/ring", { token: "agent" })), "in");
+});
+
+test("operator routes need admin rights on all tenants and a local peer", async () => {
+  for (const path of ["/flush", "/ingester/shutdown", "/config", "/debug/pprof/"]) {
+    const remote = await given({ signIn: await createAuthenticator() });
+    assert.equal(await status(remote(path, { token: "root" })), 403, path);
+    const local = await given({ signIn: await createAuthenticator() }, "127.0.0.1");
+    assert.equal(await status(local(path)), 401, path);
+    assert.equal(await status(local(path, { token: "keeper" })), 403, path);
+    assert.equal(await status(local(path, { token: "root" })), "in", path);
+    const open = await given({ signIn: await createAuthenticator(), adminRoutes: "signed-in" });
+    assert.equal(await status(open(path, { token: "root" })), "in", path);
+    assert.equal(await status(open(path)), 401, path);
+  }
+});
+
+test("without authentication, operator routes are still restricted to loopback", async () => {
+  const remote = await given();
+  assert.equal(await status(remote(QUERY, { tenant: "x" })), "in x");
+  assert.equal(await status(remote("/log_level")), "in");
+  assert.equal(await status(remote("/ring")), "in");
+  for (const [path, method] of [
+    ["/flush", "GET"],
+    ["/flush", "POST"],
+    ["/ingester/flush_shutdown", "POST"],
+    ["/ingester/prepare_shutdown", "GET"],
+    ["/log_level", "POST"],
+    ["/compactor/ring", "POST"],
+    ["/config", "GET"],
+  ] as const) {
+    const answer = await remote(path, { method });
+    assert.ok(answer instanceof Response, path);
+    assert.equal(answer.status, 403);
+    assert.match(await answer.text(), /server\.admin_routes/);
+    assert.equal(await status((await given({}, "127.0.0.1"))(path, { method })), "in");
+    assert.equal(await status((await given({}, "::1"))(path, { method })), "in");
+    assert.equal(await status((await given({ adminRoutes: "open" }))(path, { method })), "in");
+  }
+});
+
+test("a proxied request is local only if a trusted proxy reports a loopback client", async () => {
+  const headers = { "X-Forwarded-For": "127.0.0.1" };
+  const plain = await given({}, "127.0.0.1");
+  assert.equal(await status(plain("/flush", { headers })), 403);
+  assert.equal(await status(plain("/flush", { headers: { Forwarded: "for=127.0.0.1" } })), 403);
+  const trusting = await given({ trustedProxies: [parseNetwork("127.0.0.1")!] }, "127.0.0.1");
+  assert.equal(
+    await status(trusting("/flush", { headers: { "X-Forwarded-For": "8.8.8.8" } })),
+    403,
+  );
+  assert.equal(await status(trusting("/flush", { headers: { "X-Forwarded-For": "::1" } })), "in");
+  const spoofed = await given({ trustedProxies: [parseNetwork("10.0.0.1")!] });
+  assert.equal(await status(spoofed("/flush", { headers })), 403);
+});
+
+test("a cross-site page in a local browser cannot reach operator routes", async () => {
+  const local = await given({}, "127.0.0.1");
+  const site = (value: string) => ({ headers: { "Sec-Fetch-Site": value } });
+  assert.equal(await status(local("/flush", site("cross-site"))), 403);
+  assert.equal(await status(local("/flush", site("same-site"))), 403);
+  assert.equal(await status(local("/flush", site("same-origin"))), "in");
+  assert.equal(await status(local("/flush", { host: "rebound.example" })), 403);
+  assert.equal(await status(local("/flush", { host: "127.0.0.1" })), "in");
+  assert.equal(await status(local("/flush", { host: "[::1]" })), "in");
+});
+
+test("rejections carry the authentication challenge and reveal no tenant", async () => {
+  const ask = await given({ signIn: await createAuthenticator() });
+  const unknown = (await ask(QUERY, { tenant: "acme" })) as Response;
+  assert.equal(unknown.headers.get("WWW-Authenticate"), 'Bearer realm="r"');
+  const other = (await ask(QUERY, { token: "reader", tenant: "acme" })) as Response;
+  const text = `${await unknown.text()}${await other.text()}`;
+  assert.doesNotMatch(text, /acme|reader|\ba\b.*\bb\b/);
+  assert.match(text, /may not read the tenant/);
+});
+
+test("the access that a route requires can depend on the method", () => {
+  const given: [string, string, string][] = [
+    ["/loki/api/v1/push", "POST", "write"],
+    ["/loki/api/v1/delete", "HEAD", "read"],
+    ["/loki/api/v1/delete", "PUT", "admin"],
+    ["/loki/api/v1/format_query", "POST", "page"],
+    ["/ring", "GET", "page"],
+    ["/ring", "POST", "operate"],
+    ["/metrics", "POST", "operate"],
+    ["/config", "GET", "operate"],
+    ["/config/tenant/v1/limits", "GET", "read"],
+  ];
+  for (const [path, method, access] of given)
+    assert.equal(requiredAccess(ROUTES.get(path)!, method), access, path);
+});
+
+test("the closed callback fires only for rejected operator requests", async () => {
+  const reported: string[] = [];
+  const closed = (path: string, peer: string) => void reported.push(`${path} ${peer}`);
+  const remote = await given({ closed });
+  await remote("/ingester/shutdown", { method: "POST" });
+  await remote("/ready");
+  await (await given({ closed }, "127.0.0.1"))("/flush");
+  await (await given({ closed, adminRoutes: "open" }))("/flush");
+  assert.deepEqual(reported, ["/ingester/shutdown 9.9.9.9"]);
+});

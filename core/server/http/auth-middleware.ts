@@ -1,0 +1,183 @@
+/**
+ * Runs before every route. It authenticates the client, authorizes it for the requested tenants,
+ * and restricts operator routes to loopback unless the configuration opens them.
+ */
+
+import {
+  clientAddress,
+  isLoopback,
+  isTrusted,
+  type Network,
+  parseAddress,
+} from "../../lib/net/addresses.ts";
+import type { ClientCertificate } from "../../ports/authentication.ts";
+import type { Authenticator, Credential } from "../auth/authenticate.ts";
+import { type Access, administersAll, type Grants, permits } from "../auth/grants.ts";
+import { textResponse } from "./errors.ts";
+import { parseRequestUrl } from "./request-url.ts";
+import type { RouteAccess } from "./route.ts";
+import { resolveTenants, TENANT_HEADER, type TenantSettings } from "./tenant.ts";
+
+/**
+ * Returns a rejection, or undefined if the request may proceed. Throws for an invalid tenant id.
+ */
+export type AuthMiddleware = (
+  request: Request,
+  route: { readonly path: string; readonly access: RouteAccess; readonly env: unknown },
+) => Promise<Response | undefined>;
+
+export interface AuthMiddlewareOptions {
+  /** Undefined when authentication is disabled, as in Loki. */
+  readonly signIn?: Authenticator;
+  readonly tenants: TenantSettings;
+  /** Pages that need no authentication. */
+  readonly openPaths: readonly string[];
+  /** `server.admin_routes`: which clients may use the operator routes. */
+  readonly adminRoutes: AdminRoutes;
+  /** Called when `adminRoutes` rejects a remote peer, such as a pod's preStop hook. */
+  readonly closed?: (path: string, peer: string) => void;
+  /** Proxies whose `X-Forwarded-For` is trusted. */
+  readonly trustedProxies: readonly Network[];
+  /** Whether another cluster member sent the request. Members may read every tenant, and nothing else. */
+  readonly isMember?: (request: Request, env: unknown) => boolean;
+  /** When set, requests must be addressed to localhost, an IP address or one of these names. This stops DNS rebinding. */
+  readonly hostNames?: readonly string[] | undefined;
+  /** The address at the other end of the connection, where the runtime knows it. */
+  readonly peerOf: (request: Request, env: unknown) => string | undefined;
+  /** Returns the connection's verified client certificate, if any. */
+  readonly certificateOf?: (request: Request, env: unknown) => ClientCertificate | undefined;
+}
+
+export type AdminRoutes = "loopback" | "signed-in" | "open";
+
+const credentials = new WeakMap<Request, Credential>();
+
+/** Returns the credential of an admitted request, or undefined if it needed no authentication. */
+export function getCredential(request: Request): Credential | undefined {
+  return credentials.get(request);
+}
+
+/** Any of these headers means that the peer is a proxy rather than the client. */
+const FORWARDED = ["x-forwarded-for", "forwarded", "x-real-ip"];
+
+const LOOPBACK_ONLY_MESSAGE =
+  "this route is open to peers on the server's own machine only; to open it set server.admin_routes " +
+  "to signed-in or open (-server.admin-routes)\n";
+
+const FOREIGN_HOST =
+  "without a configuration file this server answers only for localhost and IP addresses; " +
+  "behind a proxy, start it with -server.trusted-proxies=127.0.0.1\n";
+
+export function createAuthMiddleware(options: AuthMiddlewareOptions): AuthMiddleware {
+  const { signIn, openPaths, adminRoutes, trustedProxies, peerOf } = options;
+
+  return async (request, { path, access, env }) => {
+    const peer = peerOf(request, env) ?? "";
+    if (access === "operate" && adminRoutes === "loopback" && !isLocal(request, peer)) {
+      options.closed?.(path, peer);
+      return textResponse(403, LOOPBACK_ONLY_MESSAGE);
+    }
+    if (!isAllowedHost(request, peer)) return textResponse(403, FOREIGN_HOST);
+    if (signIn === undefined || access === "open") return undefined;
+    if (access === "read" && options.isMember?.(request, env)) return undefined;
+    if (access === "page" && openPaths.includes(path)) return undefined;
+
+    const client = clientAddress(peer, request.headers.get("x-forwarded-for"), trustedProxies);
+    const certificate = options.certificateOf?.(request, env);
+    const verdict = await signIn.authenticate(
+      request.headers.get("authorization"),
+      client,
+      certificate,
+    );
+    if (verdict.kind === "stranger") return textResponse(403, `${verdict.why}\n`);
+    if (verdict.kind === "unknown") return challengeResponse(verdict.challenge, request);
+    if (verdict.kind === "throttled") return throttledResponse(verdict.waitMs);
+    credentials.set(request, verdict.credential);
+    const { grants } = verdict.credential;
+    if (access === "page") return undefined;
+    if (access === "operate")
+      return administersAll(grants) ? undefined : forbiddenResponse("operate this server");
+    return authorizeTenants(request, access, grants);
+  };
+
+  function isAllowedHost(request: Request, peer: string): boolean {
+    const { hostNames } = options;
+    if (hostNames === undefined || isLocalhostOrIp(request)) return true;
+    const { hostname } = parseRequestUrl(request);
+    // No site can register a name without a dot, and proxies send such names for their upstreams.
+    return (
+      !hostname.includes(".") || hostNames.includes(hostname) || isTrusted(peer, trustedProxies)
+    );
+  }
+
+  function authorizeTenants(
+    request: Request,
+    access: Access,
+    grants: Grants,
+  ): Response | undefined {
+    const { headers } = request;
+    const named = headers.get(TENANT_HEADER);
+    const isNamed = named !== null && named !== "";
+    if (!isNamed && grants.defaultTenant !== undefined) {
+      headers.set(TENANT_HEADER, grants.defaultTenant);
+    }
+    const tenants = resolveTenants(headers.get(TENANT_HEADER), options.tenants);
+    return permits(grants, { access, tenants }) ? undefined : forbiddenResponse(ACTIONS[access]);
+  }
+
+  /**
+   * Reports whether the request originated on this machine, and not from another site's page in a
+   * browser.
+   */
+  function isLocal(request: Request, peer: string): boolean {
+    const { headers } = request;
+    if (FORWARDED.some((name) => headers.has(name))) {
+      if (!isTrusted(peer, trustedProxies)) return false;
+      return isLoopback(clientAddress(peer, headers.get("x-forwarded-for"), trustedProxies));
+    }
+    const site = headers.get("sec-fetch-site") ?? "none";
+    return isLoopback(peer) && ["none", "same-origin"].includes(site) && isLocalhostOrIp(request);
+  }
+}
+
+const ACTIONS: Readonly<Record<Access, string>> = {
+  read: "read the tenant of this request",
+  write: "write to the tenant of this request",
+  admin: "administer the tenant of this request",
+};
+
+function forbiddenResponse(action: string): Response {
+  return textResponse(403, `these credentials may not ${action}\n`);
+}
+
+/**
+ * Browsers open their login dialog for the Basic scheme. Scripts get X-Basic instead, so that the
+ * page can show its own.
+ */
+function challengeResponse(challenge: string, { headers }: Request): Response {
+  const response = textResponse(401, "sign in to use this server\n");
+  const byScript = (headers.get("sec-fetch-mode") ?? "navigate") !== "navigate";
+  const isPage = byScript || headers.get("x-requested-with") === "lokits";
+  response.headers.set(
+    "WWW-Authenticate",
+    isPage ? challenge.replace(/^Basic /, "X-Basic ") : challenge,
+  );
+  return response;
+}
+
+function throttledResponse(waitMs: number): Response {
+  const response = textResponse(
+    429,
+    "too many failed sign-ins from this address, wait before the next\n",
+  );
+  response.headers.set("Retry-After", String(Math.ceil(waitMs / 1000)));
+  return response;
+}
+
+/**
+ * Accepts only localhost and IP addresses, since DNS rebinding can make any other name same-origin.
+ */
+function isLocalhostOrIp(request: Request): boolean {
+  const { hostname } = parseRequestUrl(request);
+  return /(^|\.)localhost$/.test(hostname) || parseAddress(hostname) !== undefined;
+}

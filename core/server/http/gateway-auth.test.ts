@@ -1,0 +1,20 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { createAllRoutes } from "../../../fixtures/http/routes.ts";
+import { gatewayAccess } from "./gateway-auth.ts";
+import { requiredAccess } from "./route.ts";
+
+test("the gateway requires the same access as each route that it forwards", () => {
+  const forwarded = createAllRoutes().filter(({ path }) =>
+    /^\/(loki|api|otlp|prometheus)\//.test(path),
+  );
+  assert.ok(forwarded.length > 30);
+  for (const route of forwarded) {
+    for (const method of Object.keys(route.methods))
+      assert.equal(
+        gatewayAccess(method, route.path),
+        requiredAccess(route, method),
+        `${method} ${route.path}`,
+      );
+  }
+});

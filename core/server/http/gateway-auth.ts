@@ -1,0 +1,54 @@
+/** Authenticates requests at the gateway, which has no routes of its own that could declare their access. */
+import { permits } from "../auth/grants.ts";
+import { type AuthMiddleware, getCredential } from "./auth-middleware.ts";
+import { rejectCrossSite } from "./cross-site.ts";
+import { textResponse, toHttpError } from "./errors.ts";
+import type { RouteAccess } from "./route.ts";
+import { normalizeRequestPath } from "./router.ts";
+import { resolveTenant, resolveTenants, TENANT_HEADER, type TenantSettings } from "./tenant.ts";
+import { applySubprotocolHeaders } from "./websocket-headers.ts";
+
+const PUSH = /^\/(api\/prom\/push|loki\/api\/v1\/push|otlp\/v1\/logs)$/;
+const PAGE = /^\/(ready|loki\/api\/v1\/(status\/buildinfo|format_query|session))$/;
+const POSTED_QUERY =
+  /^\/(api\/prom|loki\/api\/v1)\/(query|query_range|series|labels?|tail|patterns|explain|context|histogram|top_values|(line|field)_counts|detected_(fields|labels)|(label|detected_field)\/[^/]+\/values|index\/(stats|shards|volume|volume_range))$/;
+
+/** An unknown request that may change something needs `admin`: the server behind may read its path differently. */
+export function gatewayAccess(method: string, path: string): RouteAccess {
+  if (path === "/") return "open";
+  if (PUSH.test(path)) return "write";
+  if (PAGE.test(path)) return "page";
+  const reads =
+    method === "GET" || method === "HEAD" || (method === "POST" && POSTED_QUERY.test(path));
+  return reads ? "read" : "admin";
+}
+
+/** The returned function gives a refusal, or undefined when the request may be forwarded. */
+export function createGatewayAuth(gate: AuthMiddleware, settings: TenantSettings) {
+  return async (request: Request, env: unknown): Promise<Response | undefined> => {
+    const path = normalizeRequestPath(request);
+    const access = gatewayAccess(request.method, path);
+    try {
+      if (request.headers.has("upgrade")) applySubprotocolHeaders(request);
+      const refusal = await gate(request, { path, access, env });
+      const grants = getCredential(request)?.grants;
+      if (refusal !== undefined || grants === undefined) return refusal;
+      if (
+        !settings.authEnabled &&
+        (access === "read" || access === "write" || access === "admin")
+      ) {
+        // The auth middleware ignored the tenant header, but the upstream server may not.
+        const singleTenant = resolveTenant(null, settings);
+        const tenants = resolveTenants(request.headers.get(TENANT_HEADER) || singleTenant, {
+          ...settings,
+          authEnabled: true,
+        });
+        if (!permits(grants, { access, tenants })) request.headers.set(TENANT_HEADER, singleTenant);
+      }
+      return rejectCrossSite(request, access);
+    } catch (error) {
+      const { status, text } = toHttpError(error);
+      return textResponse(status, `${text.trimEnd()}\n`);
+    }
+  };
+}

@@ -1,0 +1,36 @@
+/** Tests that cached label JSON equals freshly encoded JSON. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { jsonLabels } from "../../lib/go/json-text.ts";
+import { LabelJsonCache } from "./label-json-cache.ts";
+
+const RUNS = { seed: 20231201, numRuns: 300 };
+const text = fc.oneof(
+  fc.string({ unit: "binary", maxLength: 8 }),
+  fc.constantFrom("app", "<b>&", '"', "\u2028"),
+);
+const labels = fc.array(fc.tuple(text, text), { maxLength: 5 });
+
+test("the cache returns the right JSON on a miss, on a hit and after eviction", () => {
+  fc.assert(
+    fc.property(
+      fc.array(labels, { maxLength: 10 }),
+      fc.integer({ min: 0, max: 200 }),
+      (all, max) => {
+        const cache = new LabelJsonCache(max);
+        for (const labelSet of [...all, ...all])
+          assert.equal(cache.of(labelSet), jsonLabels(labelSet));
+      },
+    ),
+    RUNS,
+  );
+});
+
+test("equal label sets have equal JSON, and different sets do not", () => {
+  const cache = new LabelJsonCache();
+  assert.equal(cache.of([["app", "x"]]), '{"app":"x"}');
+  assert.equal(cache.of([["app", "x"]]), '{"app":"x"}');
+  assert.equal(cache.of([["app", "y"]]), '{"app":"y"}');
+  assert.equal(cache.of([]), "{}");
+});

@@ -1,0 +1,56 @@
+/**
+ * Parses the query hints that Grafana and query frontends send: tags, actor, cache control, parent
+ * query and shards.
+ */
+
+import { NS_PER_MS } from "../../model/time.ts";
+import type { QueryHints } from "../../ports/query-service.ts";
+import type { Form } from "./form.ts";
+
+/** Logs Drilldown prefers partial results to a series limit error. */
+const DRILLDOWN = /(^|,)\s*source\s*=\s*grafana-lokiexplore-app\s*(,|$)/i;
+
+export function parseQueryHints({ headers }: Request, form: Form): QueryHints {
+  const tags = headers.get("x-query-tags") ?? "";
+  const partialSeries = DRILLDOWN.test(tags);
+  const pieceOf = parseLimitsContext(headers.get("x-loki-query-limits-context"));
+  const shards = form.all("shards");
+  const isFresh = /\bno-(cache|store)\b/i.test(headers.get("cache-control") ?? "");
+  const actor = headers.get("x-loki-actor-path") ?? "";
+  return {
+    ...(actor !== "" && { actor }),
+    ...(shards.length > 0 && { shards }),
+    ...(isFresh && { isFresh }),
+    ...(tags !== "" && { tags }),
+    ...(partialSeries && { partialSeries }),
+    ...(pieceOf !== undefined && { pieceOf }),
+  };
+}
+
+/**
+ * Parses `{"expr":"…","from":"…","to":"…"}`, with RFC 3339 times. Grafana splits long queries and
+ * sends this with the first subquery. An invalid value is ignored.
+ */
+function parseLimitsContext(text: string | null): QueryHints["pieceOf"] {
+  if (text === null) return undefined;
+  let json: unknown;
+  try {
+    json = JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+  const { expr, from, to } = (json ?? {}) as Readonly<Record<string, unknown>>;
+  const start = parseTimestamp(from);
+  const end = parseTimestamp(to);
+  if (typeof expr !== "string" || expr === "" || start === undefined || end === undefined) {
+    return undefined;
+  }
+  return end < start ? undefined : { query: expr, start, end };
+}
+
+function parseTimestamp(value: unknown): bigint | undefined {
+  const ms = typeof value === "string" ? Date.parse(value) : value;
+  return typeof ms === "number" && Number.isFinite(ms)
+    ? BigInt(Math.trunc(ms)) * NS_PER_MS
+    : undefined;
+}

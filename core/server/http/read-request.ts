@@ -1,0 +1,72 @@
+/**
+ * The common first step of read endpoints: resolves the tenants, parameters and timeout of a
+ * request.
+ */
+import { addWarning } from "../../model/stats.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import type { QueryService, Warn } from "../../ports/query-service.ts";
+import { withDeadline } from "./deadline.ts";
+import { DownstreamError } from "./errors.ts";
+import { type Form, readForm } from "./form.ts";
+import type { RouteCall } from "./route.ts";
+import type { HttpSettings, Services } from "./services.ts";
+import { resolveTenants, TENANT_HEADER } from "./tenant.ts";
+import { isStrict, throwOnWarnings } from "./warnings.ts";
+
+export interface ReadRequest {
+  readonly tenants: readonly Tenant[];
+  readonly form: Form;
+  /** Unix nanoseconds. */
+  readonly now: bigint;
+  /** Runs `work` within the tenants' query timeout. Failures are wrapped in `DownstreamError`. */
+  execute<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T>;
+  /**
+   * Like `execute`, but collects warnings about skipped data. With `strict=true` a warning is an
+   * error.
+   */
+  executeWithWarnings<T>(
+    work: (warn: Warn, signal: AbortSignal) => Promise<T>,
+  ): Promise<WithWarnings<T>>;
+}
+
+export interface WithWarnings<T> {
+  readonly found: T;
+  readonly warnings: readonly string[];
+}
+
+export interface ReadRouteDeps {
+  readonly query: QueryService;
+  readonly services: Pick<Services, "limits" | "clock" | "metrics">;
+  readonly settings: HttpSettings;
+}
+
+export async function parseReadRequest(
+  { services, settings }: ReadRouteDeps,
+  call: RouteCall,
+): Promise<ReadRequest> {
+  const { clock, limits } = services;
+  const tenants = resolveTenants(call.request.headers.get(TENANT_HEADER), settings);
+  const form = await readForm(call.request, { clock, settings });
+  const timeouts = tenants.map((tenant) => limits.of(tenant).queryTimeoutMs).filter((ms) => ms > 0);
+  const ms = timeouts.length === 0 ? 0 : Math.min(...timeouts);
+  async function execute<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    try {
+      return await withDeadline(work, { clock, ms, signal: call.signal });
+    } catch (error) {
+      throw new DownstreamError(error);
+    }
+  }
+  return {
+    tenants,
+    form,
+    now: clock.now(),
+    execute,
+    executeWithWarnings: (work) =>
+      execute(async (signal) => {
+        const collected = { warnings: [] as string[] };
+        const found = await work((text) => addWarning(collected, text), signal);
+        if (isStrict(form)) throwOnWarnings(collected.warnings);
+        return { found, ...collected };
+      }),
+  };
+}

@@ -1,0 +1,39 @@
+/**
+ * Browsers cannot set WebSocket headers, so they send them as subprotocols: `lokits.v1`, then
+ * `lokits.tenant.<base64url>`, `lokits.authorization.<base64url>` or `lokits.flags.<base64url>`.
+ * The server selects the first.
+ */
+import { TENANT_HEADER } from "./tenant.ts";
+
+const BASE_PROTOCOL = "lokits.v1";
+const HEADERS: readonly (readonly [prefix: string, header: string])[] = [
+  ["lokits.tenant.", TENANT_HEADER],
+  ["lokits.authorization.", "Authorization"],
+  ["lokits.flags.", "X-Loki-Response-Encoding-Flags"],
+];
+
+/** Copies the subprotocol values into the request's headers. Existing headers take precedence. */
+export function applySubprotocolHeaders({ headers }: Request): void {
+  const protocols = (headers.get("sec-websocket-protocol") ?? "")
+    .split(",")
+    .map((each) => each.trim());
+  if (protocols[0] !== BASE_PROTOCOL) return;
+  for (const protocol of protocols) {
+    const mapping = HEADERS.find(([prefix]) => protocol.startsWith(prefix));
+    if (mapping === undefined || headers.has(mapping[1])) continue;
+    const value = decode(protocol.slice(mapping[0].length));
+    if (value !== undefined) headers.set(mapping[1], value);
+  }
+}
+
+/** Returns undefined for an invalid header value, which is then ignored. */
+function decode(text: string): string | undefined {
+  try {
+    const binary = atob(text.replaceAll("-", "+").replaceAll("_", "/"));
+    const bytes = Uint8Array.from(binary, (character) => character.charCodeAt(0));
+    const value = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+    return /^[\t\x20-\x7e]*$/.test(value) ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,158 @@
+/** Tests the operational routes: status, ingester control, rings and metrics. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { TEST_ADMIN } from "../../../fixtures/http/fakes.ts";
+import { createTestApp, sendRequest, TEXT_CONTENT_TYPE } from "../../../fixtures/http/test-app.ts";
+import type { IngesterAdmin } from "../http/services.ts";
+
+test("the admin routes report readiness, services, configuration, build and log level", async () => {
+  let level = "info";
+  const admin = {
+    ...TEST_ADMIN,
+    logLevel: () => level as "info",
+    setLogLevel: (to: string) => void (level = to),
+  };
+  const app = createTestApp({ admin });
+  assert.deepEqual(await sendRequest(app, "/ready"), [200, TEXT_CONTENT_TYPE, "ready\n"]);
+  assert.deepEqual(await sendRequest(app, "/services"), [
+    200,
+    TEXT_CONTENT_TYPE,
+    "querier => Running\n",
+  ]);
+  assert.deepEqual(await sendRequest(app, "/config?mode=diff"), [
+    200,
+    TEXT_CONTENT_TYPE,
+    "mode: diff\n",
+  ]);
+  assert.equal(
+    (await sendRequest(app, "/loki/api/v1/status/buildinfo"))[2],
+    '{"version":"2.9.1","revision":"r","branch":"b","buildUser":"u","buildDate":"d","goVersion":"g"}',
+  );
+  assert.equal(
+    (await sendRequest(app, "/log_level"))[2],
+    '{"message":"Current log level is info"}\n',
+  );
+  const set = (name: string) =>
+    sendRequest(app, `/log_level?log_level=${name}`, { method: "POST" });
+  assert.deepEqual(await set("x"), [
+    400,
+    "application/json",
+    '{"status":"failed","message":"unrecognized log level \\"x\\""}\n',
+  ]);
+  assert.equal(
+    (await set("debug"))[2],
+    '{"status":"success","message":"Log level set to debug"}\n',
+  );
+  assert.equal(level, "debug");
+  assert.equal((await sendRequest(app, "/memberlist"))[2], "This instance doesn't use memberlist.");
+  const stopping = { ...TEST_ADMIN, ready: () => ({ ok: false, text: "Application is stopping" }) };
+  assert.deepEqual(await sendRequest(createTestApp({ admin: stopping }), "/ready"), [
+    503,
+    TEXT_CONTENT_TYPE,
+    "Application is stopping\n",
+  ]);
+});
+
+test("the ingester routes flush, shut down and set the shutdown marker", async () => {
+  const calls: unknown[] = [];
+  let stopped = false;
+  let flushed: Awaited<ReturnType<IngesterAdmin["flush"]>> = "done";
+  const ingester = {
+    flush: async () => {
+      calls.push("flush");
+      return flushed;
+    },
+    shutdown: async (options: object) => {
+      calls.push(options);
+      return stopped ? false : (stopped = true);
+    },
+  };
+  const app = createTestApp({ ingester });
+  assert.equal((await sendRequest(app, "/flush", { method: "POST" }))[0], 204);
+  flushed = { stored: 4000, due: 50_000 };
+  assert.deepEqual(await sendRequest(app, "/flush", { method: "POST" }), [
+    ...[202, TEXT_CONTENT_TYPE, "flushing: 4000 of 50000 streams are stored\n"],
+  ]);
+  assert.equal(
+    (await sendRequest(app, "/ingester/shutdown?terminate=false", { method: "POST" }))[0],
+    204,
+  );
+  assert.deepEqual(calls, [
+    "flush",
+    "flush",
+    { flush: true, deleteRingTokens: false, terminate: false },
+  ]);
+  const again = await sendRequest(app, "/ingester/shutdown", { method: "POST" });
+  assert.deepEqual(again, [503, TEXT_CONTENT_TYPE, "Ingester is stopping or already stopped.\n"]);
+  assert.deepEqual(await sendRequest(app, "/ingester/prepare_shutdown"), [500, null, ""]);
+  let set = false;
+  const shutdownMarker = {
+    isSet: async () => set,
+    set: async () => void (set = true),
+    clear: async () => void (set = false),
+  };
+  const marked = createTestApp({ ingester: { ...ingester, shutdownMarker } });
+  const path = "/ingester/prepare_shutdown";
+  assert.equal((await sendRequest(marked, path))[2], "unset");
+  assert.equal((await sendRequest(marked, path, { method: "POST" }))[0], 204);
+  assert.equal((await sendRequest(marked, path))[2], "set");
+  assert.equal((await sendRequest(marked, path, { method: "DELETE" }))[0], 204);
+});
+
+test("rings show their members and forget them", async () => {
+  const forgotten: string[] = [];
+  const member = {
+    id: "a<",
+    state: "ACTIVE",
+    address: "127.0.0.1:9095",
+    zone: "",
+    registeredMs: 0,
+    heartbeatMs: 1000,
+    tokens: [2 ** 31, 0],
+  };
+  const ring = { members: () => [member], forget: async (id: string) => void forgotten.push(id) };
+  const app = createTestApp({ rings: { "/ring": ring } });
+  const headers = { Accept: "application/json" };
+  const [, , text] = await sendRequest(app, "/ring", { headers });
+  assert.deepEqual(JSON.parse(text).shards, [
+    {
+      id: "a<",
+      state: "ACTIVE",
+      address: "127.0.0.1:9095",
+      timestamp: "1970-01-01T00:00:01Z",
+      registered_timestamp: "1970-01-01T00:00:00Z",
+      zone: "",
+      tokens: [2 ** 31, 0],
+    },
+  ]);
+  const page = (await sendRequest(app, "/ring"))[2];
+  assert.match(page, /<title>Ring Status<\/title>.*<td>a&lt;<\/td>.*<td>100\.0%<\/td>.*Forget/);
+  const form = { "Content-Type": "application/x-www-form-urlencoded" };
+  assert.equal(
+    (await sendRequest(app, "/ring", { method: "POST", headers: form, body: "forget=a%3C" }))[0],
+    302,
+  );
+  assert.deepEqual(forgotten, ["a<"]);
+});
+
+test("an unused ring's page gives the reason and ignores forget requests", async () => {
+  const app = createTestApp({ rings: { "/distributor/ring": "Not <used>." } });
+  assert.match((await sendRequest(app, "/distributor/ring"))[2], /<p>Not &lt;used&gt;\.<\/p>/);
+  const post = { method: "POST", body: "forget=a" };
+  assert.equal((await sendRequest(app, "/distributor/ring", post))[0], 200);
+});
+
+test("requests are measured by route", async () => {
+  const app = createTestApp();
+  await sendRequest(app, "/loki/api/v1/label/app/values");
+  await sendRequest(app, "/nowhere");
+  const text = (await sendRequest(app, "/metrics"))[2];
+  const count = (labels: string) => `loki_request_duration_seconds_count{${labels}} 1\n`;
+  assert.ok(
+    text.includes(
+      count('method="GET",route="loki_api_v1_label_name_values",status_code="200",ws="false"'),
+    ),
+  );
+  assert.ok(text.includes(count('method="GET",route="other",status_code="404",ws="false"')));
+  assert.ok(text.includes('loki_inflight_requests{method="GET",route="metrics"} 1\n'));
+});

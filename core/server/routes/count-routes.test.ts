@@ -1,0 +1,167 @@
+/** The counting API against counts of the generated input, by metric queries and by scanning. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { testServices } from "../../../fixtures/http/fakes.ts";
+import * as cluster from "../../../fixtures/http/frontend.ts";
+import { InMemoryServer, START, type TestLine } from "../../../fixtures/http/in-memory-server.ts";
+import { ALL_STREAMS } from "../../model/matcher.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import type { CountSeries } from "../../ports/counts.ts";
+import { resultSeries } from "../../query/frontend/merge.ts";
+import { readAnswer } from "../../query/frontend/read-answer.ts";
+import { createHttpApp } from "./app.ts";
+
+const PARSED = `${ALL_STREAMS} | json | logfmt # both formats`;
+const ROWS = fc
+  .sample(
+    fc.record({
+      format: fc.nat(2),
+      user: fc.nat(30),
+      level: fc.constantFrom("info", "warn", "error"),
+    }),
+    { seed: 1, numRuns: 150 },
+  )
+  .map((row, second) => ({ ...row, second, user: `u${row.user}` }));
+
+async function serve(maxQuerySeries: number): Promise<InMemoryServer> {
+  const served = await new InMemoryServer({ limits: { maxQuerySeries } }).start();
+  for (const { format, user, level, second } of ROWS) {
+    const lines: TestLine[] = [
+      [second, JSON.stringify({ msg: "no debug", level, user })],
+      [second, `${level.toUpperCase()} lost info of user=${user}`],
+      [second, "debug text", { user, detected_level: level }],
+    ];
+    await served.push({ [`label${format}`]: "x" }, [lines[format]!]);
+    if (second === 80) await served.flush();
+  }
+  return served;
+}
+
+function tally(keys: readonly string[]): Record<string, number> {
+  const counts: Record<string, number> = {};
+  for (const key of keys) counts[key] = (counts[key] ?? 0) + 1;
+  return counts;
+}
+
+for (const maxQuerySeries of [500, 2]) {
+  test(`counts are exact at the bounds, with max_query_series ${maxQuerySeries}`, async () => {
+    const served = await serve(maxQuerySeries);
+    for (const [from, to] of [
+      [0, 140],
+      [7, 133],
+      [21, 29],
+      [15, 45],
+    ] as const) {
+      const rows = ROWS.slice(from, to);
+      const get = async (path: string, more: Record<string, string> = {}) => {
+        const time = (second: number) => String(START + BigInt(second * 1e9));
+        const response = await served.get(path, {
+          query: PARSED,
+          start: time(from),
+          end: time(to),
+          ...more,
+        });
+        const text = await response.text();
+        assert.equal(response.status, 200, text);
+        return JSON.parse(text).data;
+      };
+
+      const { series, storedLevels } = await get("line_counts", { by: "user", step: "20" });
+      const cells = (series as CountSeries[]).flatMap(({ value, level, counts }) =>
+        counts.map(([ms, lines]) => [`${value} ${level} ${(ms / 1000) % 1000}`, lines]),
+      );
+      assert.equal(storedLevels, false);
+      assert.deepEqual(
+        Object.fromEntries(cells),
+        tally(rows.map(({ user, level, second }) => `${user} ${level} ${second - (second % 20)}`)),
+      );
+
+      const users = tally(rows.map(({ user }) => user));
+      const top = await get("top_values", { field: "user", limit: "3" });
+      assert.deepEqual([top.lines, top.distinct], [rows.length, Object.keys(users).length]);
+      for (const [rank, lines] of Object.values(users)
+        .sort((a, b) => b - a)
+        .slice(0, 3)
+        .entries())
+        assert.deepEqual([top.values[rank].lines, users[top.values[rank].value]], [lines, lines]);
+
+      const { fields, lines } = await get("field_counts");
+      assert.deepEqual(
+        [lines, fields[0].name, fields[0].lines],
+        [rows.length, "user", rows.length],
+      );
+      assert.equal(
+        (await get("top_values", { query: `${PARSED}\n| first 4`, field: "user" })).lines,
+        4,
+      );
+    }
+  });
+}
+
+/** The `data` of a response from a query frontend, and from its querier. */
+function queryFrontendAndQuerier(path: string, params: Record<string, string>) {
+  const limits = { maxEntriesLimitPerQuery: 20 };
+  const { frontend, querier } = cluster.createTestFrontend(5 * 60_000, { limits });
+  const bounds = { start: `${cluster.START + 7_000_000_000n}`, end: `${cluster.END}` };
+  const url = `/loki/api/v1/${path}?${new URLSearchParams({ ...bounds, ...params })}`;
+  return Promise.all(
+    [frontend, querier].map(async (query) => {
+      const app = createHttpApp(testServices({ query }));
+      const response = await app.request(url, { headers: { "X-Scope-OrgID": SINGLE_TENANT } });
+      const text = await response.text();
+      assert.equal(response.status, 200, text);
+      return JSON.parse(text).data;
+    }),
+  );
+}
+
+for (const ending of ["", "| distinct level", "| sort by level", "| first 30", "| last 3"]) {
+  test(`a query frontend gives the querier's counts of | logfmt ${ending}`, async () => {
+    const query = `${ALL_STREAMS} |= "token" | logfmt ${ending}`;
+    for (const path of ["top_values", "line_counts", "field_counts"]) {
+      const params = { query, field: "level", by: "app", step: "120" };
+      const [split, whole] = await queryFrontendAndQuerier(path, params);
+      assert.ok((whole.lines ?? whole.series.length) > 0);
+      assert.deepEqual(split, whole);
+    }
+  });
+}
+
+test("max_query_range does not limit counts, since it does not limit their query", async () => {
+  const served = await new InMemoryServer({ limits: { maxQueryRangeMs: 60_000 } }).start();
+  await served.push({ app: "x" }, [[1, "a"]]);
+  const response = await served.get("top_values", { query: ALL_STREAMS, field: "app" });
+  assert.match(await response.text(), /"lines":1,/);
+});
+
+test("the volume of all streams includes those without a label of the selector", async () => {
+  const served = await new InMemoryServer({ limits: { volumeEnabled: true } }).start();
+  await served.push({ app: "x", env: "a" }, [[1, "x".repeat(2048)]]);
+  await served.push({ app: "y" }, [[1, "y".repeat(4096)]]);
+  for (const path of ["index/volume", "index/volume_range"]) {
+    const total = async (query: string) => {
+      const response = await served.get(path, { query, step: "600" });
+      const series = resultSeries(readAnswer(JSON.parse(await response.text())).result);
+      return series.flatMap(({ values }) => [...values]).reduce((a, b) => a + b, 0);
+    };
+    const expected = await total('{app=~".+"}');
+    assert.ok(expected > 0);
+    assert.equal(await total(ALL_STREAMS), expected);
+    assert.equal(await total('{__all__=~".*", env!="b"}'), expected);
+  }
+});
+
+test("bad parameters are refused", async () => {
+  const served = await new InMemoryServer().start();
+  for (const bad of [
+    { field: "" },
+    { field: "a) or (b" },
+    { limit: "10001" },
+    { query: "vector(1)" },
+    { query: '{app=~".*"}' },
+  ]) {
+    const response = await served.get("top_values", { query: ALL_STREAMS, field: "a", ...bad });
+    assert.equal(response.status, 400, await response.text());
+  }
+});

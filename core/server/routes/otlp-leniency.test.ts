@@ -1,0 +1,90 @@
+/** Tests OTLP input that Loki rejects or partly drops, but lokits stores in full. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { queryAllEntries } from "../../../fixtures/api/replay-push.ts";
+import { InMemoryServer } from "../../../fixtures/http/in-memory-server.ts";
+import { DEFAULT_LIMITS, OTLP_INDEX_LABELS } from "../../model/default-limits.ts";
+
+const text = (key: string, value: string) => ({ key, value: { stringValue: value } });
+
+interface PushInput {
+  readonly resource?: object;
+  readonly record?: object;
+  readonly type?: string;
+  readonly body?: string;
+}
+
+/** Pushes one record and returns the status and the stored entry. */
+async function pushRecord({ resource, record, type = "application/json", body }: PushInput) {
+  const tenants = { none: { otlp: { ...DEFAULT_LIMITS.otlp, resource: [] } } };
+  const limits = { rejectOldSamples: false, maxQueryLengthMs: 0 };
+  const served = await new InMemoryServer({ tenants, limits, http: { authEnabled: true } }).start();
+  const logRecords = [{ timeUnixNano: "1700000000000000000", ...record }];
+  const request = { resourceLogs: [{ resource, scopeLogs: [{ logRecords }] }] };
+  const found = [];
+  for (const tenant of ["all", "none"]) {
+    const response = await served.request("/otlp/v1/logs", {
+      method: "POST",
+      headers: { "Content-Type": type, "X-Scope-OrgID": tenant },
+      body: body ?? JSON.stringify(request),
+    });
+    const entries = await queryAllEntries(served, tenant);
+    found.push({ status: response.status, entries: entries.length, ...entries[0] });
+  }
+  return { found: found[0]!, withoutLabels: found[1]! };
+}
+
+test("a Content-Type may have parameters and capitals", async () => {
+  for (const type of ["application/json; charset=utf-8", "Application/JSON"]) {
+    const { found } = await pushRecord({ type });
+    assert.deepEqual([found.status, found.entries], [204, 1], type);
+  }
+});
+
+test("a record with malformed ids or unusual attribute names is stored", async () => {
+  const attributes = [text("서울", "1"), text("부산", "2"), text("", "3"), text(".", "4")];
+  const { found } = await pushRecord({ record: { traceId: "0102", spanId: "01", attributes } });
+  assert.deepEqual([found.status, found.entries], [204, 1]);
+  assert.deepEqual(found.metadata, {
+    trace_id: "0102",
+    span_id: "01",
+    U_c11c_c6b8: "1",
+    U_bd80_c0b0: "2",
+    _: "3",
+    U_2e: "4",
+  });
+});
+
+test("all of the labels that OpenTelemetry has by default may come at once", async () => {
+  const attributes = OTLP_INDEX_LABELS.map((name) => text(name, "v"));
+  const { found } = await pushRecord({ resource: { attributes } });
+  assert.deepEqual([found.status, found.entries], [204, 1]);
+  assert.equal(Object.keys(found.labels!).length, OTLP_INDEX_LABELS.length);
+});
+
+test("service_name is added when the rules leave no label", async () => {
+  const { withoutLabels } = await pushRecord({
+    resource: { attributes: [text("service.name", "shop")] },
+  });
+  assert.deepEqual([withoutLabels.status, withoutLabels.labels], [204, { service_name: "shop" }]);
+  const nameless = (await pushRecord({})).withoutLabels;
+  assert.deepEqual([nameless.status, nameless.labels], [204, { service_name: "unknown_service" }]);
+});
+
+test("a request without records is a success", async () => {
+  for (const body of ["{}", '{"resourceLogs":[]}', '{"resourceLogs":[{"scopeLogs":[{}]}]}']) {
+    const { found } = await pushRecord({ body });
+    assert.deepEqual([found.status, found.entries], [204, 0], body);
+  }
+});
+
+test("the event name and the resource's dropped attribute count are stored", async () => {
+  const { found } = await pushRecord({
+    resource: { droppedAttributesCount: 5 },
+    record: { eventName: "started" },
+  });
+  assert.deepEqual(found.metadata, {
+    event_name: "started",
+    resource_dropped_attributes_count: "5",
+  });
+});

@@ -1,0 +1,134 @@
+/** Patterns over HTTP, from a push to the filter that finds the lines again. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { InMemoryServer, START, type TestLine } from "../../../fixtures/http/in-memory-server.ts";
+import { quote } from "../../lib/go/quote.ts";
+
+const LINES: readonly TestLine[] = [
+  [1, 'level=info msg="GET /cart" took=12ms'],
+  [2, 'level=info msg="PUT /pay" took=3ms'],
+  [14, 'level=error msg="<b>broken</b> \\"x\\"" code=7'],
+  [15, '{"level":"warn","user":"ann","n":1}'],
+  [16, '{"level":"warn","user":"bob","n":2}'],
+];
+
+interface Pattern {
+  readonly pattern: string;
+  readonly level: string;
+  readonly samples: readonly (readonly [number, number])[];
+}
+
+async function given(): Promise<InMemoryServer> {
+  const served = await new InMemoryServer({ patterns: true }).start();
+  await served.push({ app: "x" }, LINES);
+  return served;
+}
+
+async function patterns(
+  served: InMemoryServer,
+  params: Record<string, string>,
+): Promise<Pattern[]> {
+  const response = await served.get("patterns", params);
+  const text = await response.text();
+  assert.equal(response.status, 200, text);
+  return (JSON.parse(text) as { data: Pattern[] }).data;
+}
+
+test("the response matches Loki's byte for byte", async () => {
+  const served = await given();
+  const response = await served.get("patterns", { query: '{app="x"}', step: "10s" });
+  assert.equal(response.headers.get("content-type"), "application/json; charset=UTF-8");
+  assert.equal(
+    await response.text(),
+    '{"status":"success","data":[' +
+      '{"pattern":"{\\"level\\":\\"warn\\",\\"user\\":\\u003c_\\u003e,\\"n\\":\\u003c_\\u003e}","level":"warn","samples":[[1700000010,2]]},' +
+      '{"pattern":"level=error msg=\\"\\u003c_\\u003e \\\\\\"x\\\\\\"\\" code=\\u003c_\\u003e","level":"error","samples":[[1700000010,1]]},' +
+      '{"pattern":"level=info msg=\\"GET /cart\\" took=\\u003c_\\u003e","level":"info","samples":[[1700000000,1]]},' +
+      '{"pattern":"level=info msg=\\"PUT /pay\\" took=\\u003c_\\u003e","level":"info","samples":[[1700000000,1]]}' +
+      "]}\n",
+  );
+});
+
+test("the filter of each pattern finds as many lines as were counted", async () => {
+  const served = await given();
+  for (const { pattern, samples } of await patterns(served, { query: '{app="x"}' })) {
+    const query = `{app="x"} |> ${quote(pattern)}`;
+    const response = await served.get("query_range", { query });
+    const { data } = (await response.json()) as { data: { result: { values: unknown[] }[] } };
+    const lines = data.result.flatMap(({ values }) => values).length;
+    assert.equal(
+      lines,
+      samples.reduce((sum, [, count]) => sum + count, 0),
+      query,
+    );
+  }
+});
+
+test("patterns respect the step, bounds and selector", async () => {
+  const served = await given();
+  const samples = async (params: Record<string, string>) =>
+    (await patterns(served, { query: '{app="x"}', ...params })).map((series) => series.samples);
+  assert.deepEqual(await samples({ step: "60s" }), [
+    [[1_699_999_980, 2]],
+    [[1_699_999_980, 1]],
+    [[1_699_999_980, 1]],
+    [[1_699_999_980, 1]],
+  ]);
+  assert.deepEqual(await samples({ step: "10s", end: String(START + 9_000_000_000n) }), [
+    [[1_700_000_000, 1]],
+    [[1_700_000_000, 1]],
+  ]);
+  assert.deepEqual(await patterns(served, { query: '{app="y"}' }), []);
+  assert.deepEqual(await patterns(served, { query: '{app="x"}', start: "2", end: "1" }), []);
+});
+
+test("invalid queries get 400, and a server without patterns responds 404", async () => {
+  const served = await given();
+  const send = async (params: Record<string, string>, from = served) => {
+    const response = await from.get("patterns", params);
+    return [response.status, await response.text()];
+  };
+  // A filter would otherwise be silently ignored.
+  for (const query of ['rate({app="x"}[1m])', '{app="x"} |= "GET"', '{app="x"} | json']) {
+    assert.deepEqual(await send({ query }), [400, "only label matchers are supported"]);
+  }
+  assert.equal((await send({ query: "" }))[0], 400);
+  const without = await new InMemoryServer().start();
+  assert.deepEqual(await send({ query: '{app="x"}' }, without), [404, "not found"]);
+});
+
+test("steps without lines are 0 between the first line and the last", async () => {
+  const served = await new InMemoryServer({ patterns: true }).start();
+  await served.push({ app: "x" }, [
+    [1, "job 1 done"],
+    [41, "job 2 done"],
+  ]);
+  const samples = async (step: string) =>
+    (await patterns(served, { query: '{app="x"}', step })).map((series) => series.samples);
+  assert.deepEqual(await samples("20s"), [
+    [
+      [1_700_000_000, 1],
+      [1_700_000_020, 0],
+      [1_700_000_040, 1],
+    ],
+  ]);
+  assert.equal((await samples("10s"))[0]!.length, 2);
+});
+
+test("lines that were refused make no patterns", async () => {
+  const served = await new InMemoryServer({
+    patterns: true,
+    limits: { perStreamRateLimit: 10, perStreamRateLimitBurst: 10 },
+  }).start();
+  await assert.rejects(
+    served.push({ app: "x" }, [
+      [1, "one"],
+      [2, "this is far too much"],
+    ]),
+  );
+  const found = await patterns(served, { query: '{app="x"}' });
+  assert.deepEqual(
+    found.map(({ pattern }) => pattern),
+    ["one"],
+  );
+});

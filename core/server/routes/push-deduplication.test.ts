@@ -1,0 +1,181 @@
+/**
+ * Replays 120 pushes with duplicates, out-of-order entries and metadata (fixtures/push/entries),
+ * and expects the entries that Loki 3.7.6 keeps.
+ */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import fc from "fast-check";
+import {
+  InMemoryServer,
+  type InMemoryServerOptions,
+} from "../../../fixtures/http/in-memory-server.ts";
+import { rounds } from "../../../fixtures/rounds.ts";
+import { DEFAULT_INGESTER } from "../../ingest/ingester/settings.ts";
+
+interface Entry {
+  readonly time: string;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly line: string;
+  readonly metadata?: Readonly<Record<string, string>>;
+}
+
+interface Recorded {
+  readonly pushes: readonly { readonly body: unknown; readonly status: number }[];
+  readonly entries: readonly Entry[];
+}
+
+const RUNS = ["push-1", "push-2"].map((name): Recorded => {
+  const url = new URL(`../../../fixtures/push/entries/${name}.json`, import.meta.url);
+  return JSON.parse(readFileSync(url, "utf8"));
+});
+
+async function given(options: InMemoryServerOptions = {}): Promise<InMemoryServer> {
+  const limits = { rejectOldSamples: false, maxEntriesLimitPerQuery: 0, ...options.limits };
+  return await new InMemoryServer({ ...options, limits }).start();
+}
+
+async function send(
+  served: InMemoryServer,
+  { body, status }: Recorded["pushes"][number],
+): Promise<void> {
+  const headers = { "Content-Type": "application/json" };
+  const init = { method: "POST", headers, body: JSON.stringify(body) };
+  const response = await served.request("/loki/api/v1/push", init);
+  assert.equal(response.status, status, await response.text());
+}
+
+/** Every entry as a text, sorted. */
+async function queryEntries(served: InMemoryServer, direction: string): Promise<string[]> {
+  const params = {
+    query: '{run=~".+"}',
+    limit: "100000",
+    direction,
+    start: "1698462000000000000",
+    end: "1698463000000000000",
+  };
+  const headers = { "X-Loki-Response-Encoding-Flags": "categorize-labels" };
+  const { data } = await (await served.get("query_range", params, headers)).json();
+  const streams: { stream: Entry["labels"]; values: [string, string, Categories][] }[] =
+    data.result;
+  return streams
+    .flatMap(({ stream: labels, values }) =>
+      values.map(([time, line, { structuredMetadata: metadata = {} }]) =>
+        entryKey({ time, labels, line, metadata }),
+      ),
+    )
+    .sort();
+}
+
+interface Categories {
+  readonly structuredMetadata?: Readonly<Record<string, string>>;
+}
+
+function entryKey({ time, labels, line, metadata = {} }: Entry): string {
+  const sorted = (record: object) => Object.entries(record).sort(([a], [b]) => (a < b ? -1 : 1));
+  return JSON.stringify([time, sorted(labels), line, sorted(metadata)]);
+}
+
+async function check(
+  served: InMemoryServer,
+  { entries }: Pick<Recorded, "entries">,
+  where: string,
+): Promise<void> {
+  const want = entries.map(entryKey).sort();
+  for (const direction of ["forward", "backward"]) {
+    assert.deepEqual(await queryEntries(served, direction), want, `${where}, ${direction}`);
+  }
+  assert.equal(await countEntries(served), want.length, `${where}, counted`);
+}
+
+async function countEntries(served: InMemoryServer): Promise<number> {
+  const query = 'sum(count_over_time({run=~".+"}[1000s]))';
+  const answer = await served.get("query", { query, time: "1698462999" });
+  const { data } = (await answer.json()) as { data: { result: { value: [number, string] }[] } };
+  return Number(data.result[0]?.value[1] ?? 0);
+}
+
+/** Long enough for a WAL checkpoint, but too short for a flush. */
+const CHECKPOINT_MS = 2 * DEFAULT_INGESTER.wal.checkpointDurationMs;
+
+/** Chunks of a few lines, of one block each or of many; and one chunk of one block. */
+const SIZES = {
+  "one block": { chunkBlockSize: 1 << 18, chunkTargetSize: 1 << 20 },
+  "many blocks": { chunkBlockSize: 60, chunkTargetSize: 1 << 20 },
+  "many chunks": { chunkBlockSize: 60, chunkTargetSize: 150 },
+};
+
+for (const [sizes, ingester] of Object.entries(SIZES)) {
+  for (const [index, run] of RUNS.entries()) {
+    test(`run ${index + 1}, ${sizes}: the entries are Loki's in memory, after a restart, after a flush`, async () => {
+      const served = await given({ ingester });
+      for (const push of run.pushes) await send(served, push);
+      await check(served, run, "in memory");
+      await served.restart();
+      await check(served, run, "after a restart");
+      await served.clock.advance(CHECKPOINT_MS);
+      await served.restart();
+      await check(served, run, "after a restart from a checkpoint");
+      // Agents resend unacknowledged pushes.
+      for (const push of run.pushes) await send(served, push);
+      await check(served, run, "sent twice");
+      await served.flush();
+      await check(served, run, "after a flush");
+    });
+
+    test(`run ${index + 1}, ${sizes}: the entries are Loki's when they lie in several places`, async () => {
+      const served = await given({ ingester });
+      for (const [at, push] of run.pushes.entries()) {
+        if (at % 7 === 6) await served.flush();
+        if (at % 11 === 10) await served.restart();
+        await send(served, push);
+        // Resend entries that may have been flushed already.
+        if (at % 5 === 4) await send(served, run.pushes[at - 3]!);
+      }
+      await check(served, run, "in store and memory");
+    });
+  }
+}
+
+/** Few times, lines and pairs, so that most entries differ in one thing only. */
+const step = fc.oneof(
+  { weight: 6, arbitrary: fc.array(entryArbitrary(), { minLength: 1, maxLength: 8 }) },
+  { weight: 1, arbitrary: fc.constant("flush" as const) },
+  { weight: 1, arbitrary: fc.constant("restart" as const) },
+);
+
+function entryArbitrary() {
+  const pair = fc.tuple(fc.constantFrom("pid", "host"), fc.constantFrom("1", "2"));
+  return fc.record({
+    second: fc.integer({ min: 0, max: 3 }),
+    line: fc.constantFrom("started", "stopped"),
+    pairs: fc.uniqueArray(pair, { selector: ([name]) => name, maxLength: 2 }),
+  });
+}
+
+test("entries are deduplicated by timestamp, line and metadata across flushes and restarts", async () => {
+  const sizes = fc.constantFrom(...Object.values(SIZES), { chunkBlockSize: 8, chunkTargetSize: 0 });
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { maxLength: 14 }), sizes, async (steps, ingester) => {
+      const served = await given({ ingester });
+      const want = new Map<string, Entry>();
+      for (const action of steps) {
+        if (action === "flush") await served.flush();
+        else if (action === "restart") await served.restart();
+        else {
+          const labels = { run: "x" };
+          const values = action.map(({ second, line, pairs }) => {
+            const time = `169846200${second}000000000`;
+            const metadata = Object.fromEntries(pairs);
+            const entry = { time, labels, line, metadata };
+            want.set(entryKey(entry), entry);
+            return [time, line, metadata];
+          });
+          await send(served, { body: { streams: [{ stream: labels, values }] }, status: 204 });
+        }
+      }
+      await check(served, { entries: [...want.values()] }, JSON.stringify(steps));
+    }),
+    { seed: 11, numRuns: rounds(60) },
+  );
+});

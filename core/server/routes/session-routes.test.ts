@@ -1,0 +1,76 @@
+/** Tests the identity, tenants and features that the session route reports. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { createFullApp } from "../../../fixtures/http/routes.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import type { Authenticator } from "../auth/authenticate.ts";
+import { createGrants } from "../auth/grants.ts";
+import { createAuthMiddleware } from "../http/auth-middleware.ts";
+
+const PATH = "/loki/api/v1/session";
+
+/** A stub with only the method that the auth middleware calls. */
+const SIGN_IN = {
+  who: async (authorization: string | null) =>
+    authorization === null
+      ? { kind: "unknown", challenge: 'Basic realm="r", charset="UTF-8"' }
+      : {
+          kind: "known",
+          credential: {
+            kind: "user",
+            name: "ann",
+            grants: createGrants({ read: ["shop", "web"], write: ["shop"], admin: [] }),
+          },
+        },
+} as unknown as Authenticator;
+
+const gate = createAuthMiddleware({
+  signIn: SIGN_IN,
+  tenants: { authEnabled: true, multiTenantQueries: false },
+  openPaths: [],
+  adminRoutes: "loopback",
+  trustedProxies: [],
+  peerOf: () => "127.0.0.1",
+});
+
+const featureStates = (session: { parts: { name: string; on: boolean }[] }) =>
+  Object.fromEntries(session.parts.map(({ name, on }) => [name, on]));
+
+test("without authentication all permissions are granted, and features follow the tenant's limits", async () => {
+  const limits = {
+    of: (tenant: string) => ({ ...DEFAULT_LIMITS, volumeEnabled: tenant === "big" }),
+  };
+  const app = createFullApp({ authEnabled: true }, { limits });
+  const getSession = async (tenant: string) =>
+    (await app.request(PATH, { headers: { "X-Scope-OrgID": tenant } })).json();
+  assert.deepEqual((await getSession("")).tenants, {
+    wanted: true,
+    several: false,
+    read: ["*"],
+    write: ["*"],
+    admin: ["*"],
+  });
+  assert.equal(featureStates(await getSession("big"))["volume"], true);
+  assert.equal(featureStates(await getSession("small"))["volume"], false);
+  assert.equal(featureStates(await getSession("small"))["tail"], true);
+});
+
+test("an authenticated user gets its identity and grants", async () => {
+  const app = createFullApp({ authEnabled: true }, { gate });
+  const session = await (await app.request(PATH, { headers: { Authorization: "x" } })).json();
+  assert.deepEqual([session.name, session.kind], ["ann", "user"]);
+  assert.deepEqual(session.tenants.read, ["shop", "web"]);
+});
+
+test("a script's request gets an X-Basic challenge, which opens no browser dialog", async () => {
+  const app = createFullApp({ authEnabled: true }, { gate });
+  const challenge = async (headers: Record<string, string>) => {
+    const response = await app.request(PATH, { headers });
+    assert.equal(response.status, 401);
+    return response.headers.get("www-authenticate");
+  };
+  assert.match((await challenge({})) ?? "", /^Basic /);
+  assert.match((await challenge({ "sec-fetch-mode": "navigate" })) ?? "", /^Basic /);
+  assert.match((await challenge({ "sec-fetch-mode": "cors" })) ?? "", /^X-Basic /);
+  assert.match((await challenge({ "x-requested-with": "lokits" })) ?? "", /^X-Basic /);
+});

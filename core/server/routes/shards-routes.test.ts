@@ -1,0 +1,79 @@
+/** Tests the shards route and the tenant limits routes. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { InMemoryServer } from "../../../fixtures/http/in-memory-server.ts";
+import { createTestApp, sendRequest, TEXT_CONTENT_TYPE } from "../../../fixtures/http/test-app.ts";
+import { splitIntoShards } from "./shards-routes.ts";
+
+const stats = (bytes: number) => ({ streams: 8, chunks: 16, bytes, entries: 100 });
+
+test("splitIntoShards() covers every fingerprint with shards of at most the target size", () => {
+  for (const [bytes, target, count] of [
+    [0, 100, 1],
+    [100, 100, 1],
+    [101, 100, 2],
+    [1000, 100, 16],
+  ] as const) {
+    const shards = splitIntoShards(stats(bytes), target);
+    assert.equal(shards.length, count);
+    assert.equal(shards[0]!.min, 0n);
+    assert.equal(shards.at(-1)!.max, 2n ** 64n - 1n);
+    for (const [index, { min }] of shards.entries()) {
+      if (index > 0) assert.equal(min, shards[index - 1]!.max + 1n);
+    }
+    assert.ok(shards.every(({ stats }) => stats.bytes <= target));
+  }
+});
+
+test("splitIntoShards() caps the number of shards", () => {
+  assert.equal(splitIntoShards(stats(2 ** 50), 1).length, 65_536);
+});
+
+test("index/shards returns bounds and sizes", async () => {
+  const served = await new InMemoryServer().start();
+  await served.push({ app: "x" }, [[1, "a".repeat(1000)]]);
+  const getShards = async (params: Record<string, string>) => {
+    const response = await served.get("index/shards", params);
+    return [response.status, await response.text()];
+  };
+  const [status, text] = await getShards({ query: '{app="x"}' });
+  assert.equal(status, 200);
+  assert.match(
+    text as string,
+    /^\{"shards":\[\{"bounds":\{"min":0,"max":18446744073709551615\},"stats":\{"streams":1,"chunks":1,"bytes":\d+,"entries":1\}\}\]\}\n$/,
+  );
+  const [, two] = await getShards({ query: '{app="x"}', targetBytesPerShard: "600" });
+  assert.match(two as string, /"max":9223372036854775807\}.*"min":9223372036854775808,/);
+  assert.deepEqual(await getShards({ query: '{app="x"}', targetBytesPerShard: "none" }), [
+    400,
+    "targetBytesPerShard must be a positive value",
+  ]);
+  assert.equal((await getShards({ query: "" }))[0], 400);
+});
+
+test("a tenant sees its limits, as JSON and as YAML", async () => {
+  const limitsPage = {
+    of: (tenant: string) => ({ volume_enabled: tenant === "a", retention_period: "0s" }),
+    published: (tenant: string) => ({ volume_enabled: tenant === "a" }),
+  };
+  const app = createTestApp({ limitsPage }, { authEnabled: true });
+  const headers = { "X-Scope-OrgID": "a" };
+  const [status, type, text] = await sendRequest(app, "/loki/api/v1/drilldown-limits", { headers });
+  assert.deepEqual([status, type], [200, "application/json"]);
+  assert.deepEqual(JSON.parse(text), {
+    limits: { volume_enabled: true },
+    pattern_ingester_enabled: false,
+    version: "2.9.1",
+  });
+  assert.deepEqual(await sendRequest(app, "/config/tenant/v1/limits", { headers }), [
+    200,
+    TEXT_CONTENT_TYPE,
+    "volume_enabled: true\nretention_period: 0s\n",
+  ]);
+  assert.deepEqual(await sendRequest(app, "/config/tenant/v1/limits"), [
+    401,
+    TEXT_CONTENT_TYPE,
+    "no org id\n",
+  ]);
+  assert.equal((await sendRequest(createTestApp(), "/loki/api/v1/drilldown-limits"))[0], 404);
+});

@@ -1,0 +1,42 @@
+/** Tests `query_range.align_queries_with_step`, which aligns metric queries but not log queries. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
+
+interface ResponseBody {
+  readonly data: {
+    readonly result: readonly {
+      readonly values: readonly (readonly [time: number | string, value: string])[];
+    }[];
+  };
+}
+
+async function given(alignQueries: boolean) {
+  const served = await new InMemoryServer({ http: { alignQueries } }).start();
+  await served.push({ app: "x" }, [
+    [1, "one"],
+    [70, "two"],
+  ]);
+  const queryTimestamps = async (query: string) => {
+    const start = START + 5_000_000_000n;
+    const end = START + 135_000_000_000n;
+    const params = { query, step: "60", start: `${start}`, end: `${end}`, limit: "10" };
+    const answer = (await (await served.get("query_range", params)).json()) as ResponseBody;
+    return answer.data.result.flatMap(({ values }) => values.map(([time]) => time));
+  };
+  return queryTimestamps;
+}
+
+test("an aligned query has no step past its end", async () => {
+  const first = Number(START / 1_000_000_000n);
+  assert.equal(first % 60, 20);
+  const metricQuery = 'count_over_time({app="x"}[5m])';
+  // Without alignment, splitting by time may put the last step past the end.
+  assert.deepEqual(await (await given(false))(metricQuery), [first + 40, first + 100, first + 160]);
+  assert.deepEqual(await (await given(true))(metricQuery), [first + 40, first + 100]);
+});
+
+test("a log query keeps its requested time range", async () => {
+  const queryTimestamps = await given(true);
+  assert.deepEqual(await queryTimestamps('{app="x"}'), [`${START + 70_000_000_000n}`]);
+});

@@ -1,0 +1,183 @@
+/** Test helpers that store the same lines in different layouts and query them. */
+
+import { Flusher } from "../../../ingest/ingester/flush.ts";
+import { Ingester } from "../../../ingest/ingester/ingester.ts";
+import { DEFAULT_INGESTER } from "../../../ingest/ingester/settings.ts";
+import { IngesterSource } from "../../../ingest/ingester/source.ts";
+import { portableSearch } from "../../../lib/bytes/search.ts";
+import { portableCodecs } from "../../../lib/compress/codecs.ts";
+import { printLabels } from "../../../lib/labels/labels.ts";
+import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
+import type { QueryResult } from "../../../model/result.ts";
+import { SINGLE_TENANT, type Tenant } from "../../../model/tenant.ts";
+import { NOOP_LOGGER } from "../../../ports/logger.ts";
+import { NOOP_METER } from "../../../ports/meter.ts";
+import { inlineWorkers } from "../../../ports/workers.ts";
+import { runTask } from "../../../query/engine/exchange/run-task.ts";
+import { sharedTask } from "../../../query/engine/exchange/shared-task.ts";
+import type { TaskWorkers } from "../../../query/engine/exchange/tasks.ts";
+import { blockOf, type TestEntry } from "../../../query/engine/scan/memory-scanner.ts";
+import { Querier } from "../../../query/engine/service.ts";
+import { isClose } from "../../../query/engine/testing/close.ts";
+import { SimClock } from "../../../sim/clock.ts";
+import { SIM_SCHEMA } from "../../../sim/schema.ts";
+import { MemoryObjectStore } from "../../../sim/store.ts";
+import { Bucket } from "../../../storage/store/bucket.ts";
+import { startInlineBuild } from "../../../storage/store/segments/build.ts";
+
+export const SECOND = 1_000_000_000n;
+export const EPOCH = 1_700_002_800n * SECOND;
+const LIMITS = {
+  of: () => ({
+    ...DEFAULT_LIMITS,
+    allowStructuredMetadata: true,
+    // Splitting would change the order of streams in a backward result.
+    splitQueriesByIntervalMs: 0,
+  }),
+};
+
+export interface StorageLayout {
+  /** Bytes of a block, and of a chunk. */
+  readonly blockSize: number;
+  readonly targetSize: number;
+  /** The tenths of the lines that are flushed before the rest is pushed. */
+  readonly flushed: number;
+  /** Lines in each flush, which writes a segment of its own. */
+  readonly flushLines?: number;
+  /** Whether what is flushed stays in memory, too, so that both places have it. */
+  readonly twice: boolean;
+  /** Whether chunks have index segments. */
+  readonly skips: boolean;
+  /** Pushes lines unsorted, so that blocks and chunks may overlap. */
+  readonly asGiven?: boolean;
+  /** Stored chunks stay in memory as they are. */
+  readonly retained?: boolean;
+}
+
+export const MEMORY: StorageLayout = {
+  blockSize: 1 << 20,
+  targetSize: 1 << 20,
+  flushed: 0,
+  twice: false,
+  skips: false,
+};
+
+/** Runs tasks inline, but clones their input and output as a worker thread would. */
+export function createCloningWorkers(clock: SimClock): TaskWorkers {
+  const tools = { codecs: portableCodecs, search: portableSearch, clock };
+  return inlineWorkers(
+    async (task, signal) =>
+      structuredClone(await runTask(structuredClone(sharedTask(task)), tools, signal)),
+    3,
+  );
+}
+
+/** Creates a querier over lines in the given layout. It scans in tasks of `taskBytes`. */
+export async function createLayoutQuerier(
+  entries: readonly TestEntry[],
+  layout: StorageLayout,
+  taskBytes?: number,
+  workers = createCloningWorkers,
+): Promise<Querier> {
+  const clock = new SimClock(EPOCH + 120n * SECOND);
+  const deps = {
+    schema: SIM_SCHEMA,
+    limits: LIMITS,
+    codecs: portableCodecs,
+    clock,
+    journal: NOOP_LOGGER,
+  };
+  const bucket = new Bucket({
+    ...deps,
+    objects: new MemoryObjectStore(),
+    form: "plain",
+    indexPrefix: "index/",
+    uploader: "m-1",
+    ...(layout.skips && {
+      segments: { startBuild: () => startInlineBuild(portableCodecs) },
+    }),
+  });
+  const { blockSize: chunkBlockSize, targetSize: chunkTargetSize } = layout;
+  const chunkRetainPeriodMs = layout.retained ? 60_000 : 0;
+  const settings = { ...DEFAULT_INGESTER, chunkBlockSize, chunkTargetSize, chunkRetainPeriodMs };
+  const ingester = new Ingester({ ...deps, settings, meter: NOOP_METER });
+  const count = Math.floor((entries.length * layout.flushed) / 10);
+  const first = entries.slice(0, count);
+  const step = layout.flushLines ?? count;
+  for (let at = 0; at < count; at += step) {
+    await push(ingester, first.slice(at, at + step), layout);
+    await new Flusher(ingester, bucket).sweep({ force: true });
+  }
+  if (layout.twice) await push(ingester, first, layout);
+  const memory = new IngesterSource(ingester);
+  await push(ingester, entries.slice(count), layout);
+  // What is flushed stays in memory for a while. Without it all lines come from the bucket.
+  const isStoreOnly = layout.flushed === 10 && !layout.twice && !layout.retained;
+  const sources = [...(isStoreOnly ? [] : [memory]), bucket.source];
+  const taskOptions = taskBytes === undefined ? {} : { taskBytes, workers: workers(clock) };
+  return new Querier({ sources, limits: LIMITS, clock, search: portableSearch, ...taskOptions });
+}
+
+/** Pushes lines in time order, unless `asGiven` is set. Equal timestamps keep their order. */
+export async function push(
+  ingester: Ingester,
+  entries: readonly TestEntry[],
+  {
+    asGiven,
+    tenant = SINGLE_TENANT,
+  }: Pick<StorageLayout, "asGiven"> & { readonly tenant?: Tenant },
+): Promise<void> {
+  const streams = new Map<string, TestEntry[]>();
+  for (const entry of entries) {
+    const text = printLabels(entry.labels);
+    streams.set(text, [...(streams.get(text) ?? []), entry]);
+  }
+  for (const [labelText, rows] of streams) {
+    if (!asGiven) rows.sort((a, b) => Number(a.time - b.time));
+    const { labels } = rows[0]!;
+    await ingester.push(tenant, [{ labels, labelText, rows: blockOf(rows) }]);
+  }
+}
+
+interface Options {
+  readonly start?: bigint;
+  readonly end?: bigint;
+  readonly direction?: "forward" | "backward";
+  readonly limit?: number;
+}
+
+export async function runRangeQuery(
+  querier: Querier,
+  query: string,
+  options: Options = {},
+): Promise<QueryResult> {
+  const request = {
+    kind: "range",
+    query,
+    start: EPOCH,
+    end: EPOCH + 61n * SECOND,
+    stepMs: 5000,
+    interval: 0n,
+    limit: 1000,
+    direction: "forward",
+    ...options,
+  } as const;
+  const run = querier.prepare([SINGLE_TENANT], request);
+  const { result, warnings } = await run.run(new AbortController().signal);
+  if (warnings.length > 0) throw new Error(`warnings: ${warnings.join()}`);
+  return result;
+}
+
+/** Whether two metric queries have the same series, up to the last bits of sums that were added in another order. */
+export function isSameMatrix(a: QueryResult, b: QueryResult): boolean {
+  if (a.kind !== "matrix" || b.kind !== "matrix" || a.series.length !== b.series.length)
+    return false;
+  return a.series.every(({ labels, times, values }, index) => {
+    const other = b.series[index]!;
+    return (
+      printLabels(labels) === printLabels(other.labels) &&
+      String(times) === String(other.times) &&
+      values.every((value, at) => isClose(value, other.values[at]))
+    );
+  });
+}

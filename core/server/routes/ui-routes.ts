@@ -1,0 +1,107 @@
+/**
+ * Serves the web UI and its assets. A client that does not accept HTML gets 404 at `/`, as in Loki.
+ */
+import { textResponse } from "../http/errors.ts";
+import { withGzip } from "../http/gzip.ts";
+import { type Headers, sizedResponse } from "../http/responses.ts";
+import { type Route, type RouteCall, route } from "../http/route.ts";
+import { PUBLIC_GROUP, parameter, textResponseDoc } from "../http/route-docs.ts";
+import type { PageSource } from "../http/services.ts";
+
+/**
+ * The UI displays untrusted log text. Trusted Types forbid parsing any string as HTML, and the page
+ * may connect only to this server.
+ */
+const CONTENT_SECURITY_POLICY = [
+  "default-src 'none'",
+  "script-src 'self'",
+  "style-src 'self'",
+  "img-src 'self' data:",
+  "connect-src 'self'",
+  "base-uri 'none'",
+  "form-action 'none'",
+  "frame-ancestors 'none'",
+  "require-trusted-types-for 'script'",
+  "trusted-types 'none'",
+].join("; ");
+
+const SECURITY_HEADERS: Headers = {
+  "Content-Security-Policy": CONTENT_SECURITY_POLICY,
+  "X-Content-Type-Options": "nosniff",
+  "Referrer-Policy": "no-referrer",
+};
+
+const TYPES: Readonly<Record<string, string>> = {
+  html: "text/html; charset=utf-8",
+  js: "text/javascript; charset=utf-8",
+  css: "text/css; charset=utf-8",
+};
+
+const INDEX = "index.html";
+const COMPRESSED = ["text/html", "text/javascript", "text/css"];
+
+export function uiRoutes(page: PageSource): Route[] {
+  async function index({ request }: RouteCall): Promise<Response> {
+    const { method, headers } = request;
+    const isPageRequest =
+      (method === "GET" || method === "HEAD") && acceptsHtml(headers.get("accept") ?? "");
+    const text = isPageRequest ? await page.file(INDEX) : undefined;
+    if (text === undefined) return notFound();
+    return fileResponse(INDEX, text, { "Cache-Control": "no-cache", Vary: "Accept" });
+  }
+
+  /** Asset names contain a content hash, so they can be cached indefinitely. */
+  async function file({ params }: RouteCall): Promise<Response> {
+    const name = params["name"] ?? "";
+    const text = name === INDEX ? undefined : await page.file(name);
+    if (text === undefined) return notFound();
+    return fileResponse(name, text, { "Cache-Control": "public, max-age=31536000, immutable" });
+  }
+
+  return [
+    withGzip(
+      route(["GET"], "/", index, {
+        anyMethod: true,
+        ...PUBLIC_GROUP,
+        ours: true,
+        summary: "The web UI.",
+        responses: {
+          200: { text: "The page.", type: "text/html" },
+          404: textResponseDoc("The request does not accept `text/html`."),
+        },
+      }),
+      COMPRESSED,
+    ),
+    withGzip(
+      route(["GET"], "/page/:name", file, {
+        ...PUBLIC_GROUP,
+        ours: true,
+        summary: "A static file of the web UI.",
+        parameters: [parameter("name", "The file name.", { required: true })],
+        responses: {
+          200: { text: "The file.", type: "text/javascript" },
+          404: textResponseDoc("There is no such file."),
+        },
+      }),
+      COMPRESSED,
+    ),
+  ];
+}
+
+/** Requires an explicit `text/html`, because most clients send a wildcard by default. */
+function acceptsHtml(accept: string): boolean {
+  return accept
+    .split(",")
+    .some((item) => /^\s*text\/html\s*(;(?!\s*q=0(\.0*)?\s*$)|$)/i.test(item));
+}
+
+function fileResponse(name: string, text: string, headers: Headers): Response {
+  const type = TYPES[name.slice(name.lastIndexOf(".") + 1)] ?? "text/plain; charset=utf-8";
+  return sizedResponse(text, {
+    headers: { "Content-Type": type, ...SECURITY_HEADERS, ...headers },
+  });
+}
+
+function notFound(): Response {
+  return textResponse(404, "404 page not found\n");
+}
