@@ -1,4 +1,4 @@
-/** The home in SQLite: the contract, and what is its own. */
+/** Runs the store contract against SQLite, plus SQLite-specific cases. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -11,7 +11,7 @@ import type { Tenant } from "../../core/model/tenant.ts";
 import { deleteRequestsContract } from "../../core/ports/delete-requests.contract.ts";
 import { SimClock } from "../../core/sim/clock.ts";
 import { SqliteDeleteRequests } from "./delete-requests.ts";
-import { openSqlite, type SqliteFile } from "./file.ts";
+import { openSqlite, type SqliteFile } from "./driver.ts";
 
 const folder = await mkdtemp(join(tmpdir(), "lokits-sqlite-"));
 after(() => rm(folder, { recursive: true }));
@@ -25,13 +25,13 @@ deleteRequestsContract("sqlite", async () => {
   return { store: open(path), reopen: async () => open(path) };
 });
 
-test("the file has Loki's tables, and commits wait for the disk", async () => {
+test("the database has Loki's tables and uses WAL mode", async () => {
   const path = newPath();
-  const home = open(path);
-  const wish = { tenant: "t" as Tenant, id: "0000000a", query: "{}", createdMs: 7 };
-  await home.add([
-    { ...wish, part: 0, startMs: 0, endMs: 9, status: "received" },
-    { ...wish, part: 1, startMs: 10, endMs: 19, status: "received" },
+  const store = open(path);
+  const request = { tenant: "t" as Tenant, id: "0000000a", query: "{}", createdMs: 7 };
+  await store.add([
+    { ...request, part: 0, startMs: 0, endMs: 9, status: "received" },
+    { ...request, part: 1, startMs: 10, endMs: 19, status: "received" },
   ]);
   const receipt = {
     processedMs: 50,
@@ -40,7 +40,7 @@ test("the file has Loki's tables, and commits wait for the disk", async () => {
     chunksRemoved: 0,
     chunksRewritten: 1,
   };
-  await home.process("t" as Tenant, "0000000a", 0, receipt);
+  await store.process("t" as Tenant, "0000000a", 0, receipt);
   const raw = openSqlite(path);
   assert.deepEqual(raw.query("SELECT * FROM requests").all(), [
     {
@@ -62,15 +62,15 @@ test("the file has Loki's tables, and commits wait for the disk", async () => {
     { type: "integer" },
   ]);
   assert.deepEqual(raw.query("PRAGMA journal_mode").get(), { journal_mode: "wal" });
-  await home.process("t" as Tenant, "0000000a", 1, { ...receipt, processedMs: 60 });
+  await store.process("t" as Tenant, "0000000a", 1, { ...receipt, processedMs: 60 });
   assert.deepEqual(raw.query("SELECT completed_at, processed_shards FROM requests").all(), [
     { completed_at: 60, processed_shards: 2 },
   ]);
   raw.close();
-  await home.close();
+  await store.close();
 });
 
-test("a file that Loki wrote is taken over: what waits, and what is done", async () => {
+test("adopt() imports pending and processed requests from Loki's database", async () => {
   const path = newPath();
   await open(path).close();
   const raw = openSqlite(path);
@@ -81,31 +81,31 @@ test("a file that Loki wrote is taken over: what waits, and what is done", async
   shard.run(20, 29);
   shard.run(10, 19);
   raw.close();
-  const home = open(path);
-  assert.deepEqual(await home.list(), []);
-  assert.equal(home.foreign().length, 3);
-  home.adopt();
-  assert.deepEqual(home.foreign(), []);
+  const store = open(path);
+  assert.deepEqual(await store.list(), []);
+  assert.equal(store.foreign().length, 3);
+  store.adopt();
+  assert.deepEqual(store.foreign(), []);
   assert.deepEqual(
-    (await home.list()).map(({ id, part, startMs, status }) => [id, part, startMs, status]),
+    (await store.list()).map(({ id, part, startMs, status }) => [id, part, startMs, status]),
     [
       ["aaaaaaaa", 1, 10, "received"],
       ["aaaaaaaa", 2, 20, "received"],
       ["bbbbbbbb", 0, 0, "processed"],
     ],
   );
-  await home.close();
+  await store.close();
 });
 
-test("close() lets go of the file at once: nothing beside it is left to vanish later", async () => {
+test("close() releases the file immediately and removes the WAL files", async () => {
   const path = newPath();
-  const home = open(path);
-  await home.list();
-  await home.close();
+  const store = open(path);
+  await store.list();
+  await store.close();
   assert.deepEqual([existsSync(`${path}-wal`), existsSync(`${path}-shm`)], [false, false]);
 });
 
-test("a file that is no database is Corrupt, and stays as it is", async () => {
+test("opening a file that is not a database throws Corrupt", async () => {
   const path = newPath();
   await writeFile(path, "x".repeat(5000));
   assert.throws(() => open(path), {
@@ -114,21 +114,21 @@ test("a file that is no database is Corrupt, and stays as it is", async () => {
   });
 });
 
-test("a file of the first release gets a version, and one of a later release stays as it is", async () => {
+test("a first-release database is migrated, and a newer version is rejected", async () => {
   const path = newPath();
   const stored = "../../fixtures/stored/format-1/folder/compactor/deletion/delete_requests";
   for (const suffix of ["", "-wal"]) {
     const from = join(import.meta.dirname, stored, `delete_requests.sqlite${suffix}`);
     await copyFile(from, path + suffix);
   }
-  const versionIn = (file: SqliteFile) =>
+  const readVersion = (file: SqliteFile) =>
     (file.query("PRAGMA user_version").get() as { user_version: number }).user_version;
   for (const found of [0, 1]) {
     const raw = openSqlite(path);
-    assert.equal(versionIn(raw), found);
+    assert.equal(readVersion(raw), found);
     raw.close();
-    const home = open(path);
-    const list = await home.list();
+    const store = open(path);
+    const list = await store.list();
     assert.deepEqual(
       list.map(({ tenant, status, receipt }) => [tenant, status, receipt?.linesRemoved]),
       [
@@ -137,7 +137,7 @@ test("a file of the first release gets a version, and one of a later release sta
         ["alice", "received", undefined],
       ],
     );
-    await home.close();
+    await store.close();
   }
   const raw = openSqlite(path);
   raw.exec("PRAGMA user_version = 99");
@@ -145,7 +145,7 @@ test("a file of the first release gets a version, and one of a later release sta
   assert.throws(() => open(path), { message: "it is of version 99, this release knows 1" });
 });
 
-test("a file whose tables lack something is Corrupt when it is opened", async () => {
+test("opening a database with a missing column throws Corrupt", async () => {
   const path = newPath();
   await open(path).close();
   const raw = openSqlite(path);
@@ -154,7 +154,7 @@ test("a file whose tables lack something is Corrupt when it is opened", async ()
   assert.throws(() => open(path), { name: "Corrupt", message: /chunks_rewritten/ });
 });
 
-test("a process that is killed has what it was told is kept", async () => {
+test("acknowledged requests survive SIGKILL", async () => {
   const path = newPath();
   const code = `
     import { SqliteDeleteRequests } from ${JSON.stringify(new URL("./delete-requests.ts", import.meta.url).href)};
@@ -169,18 +169,18 @@ test("a process that is killed has what it was told is kept", async () => {
   const child = spawn(process.execPath, "Bun" in globalThis ? ["-e", code] : flags, {
     stdio: ["ignore", "pipe", "inherit"],
   });
-  let told = "";
-  for await (const piece of child.stdout) {
-    told += new TextDecoder().decode(piece);
-    if (told.split("\n").length > 20) break;
+  let output = "";
+  for await (const data of child.stdout) {
+    output += new TextDecoder().decode(data);
+    if (output.split("\n").length > 20) break;
   }
   const exited = once(child, "close");
   child.kill("SIGKILL");
   await exited;
-  const home = open(path);
-  const ids = new Set((await home.list()).map(({ id }) => id));
-  const lines = told.split("\n").slice(0, -1);
+  const store = open(path);
+  const ids = new Set((await store.list()).map(({ id }) => id));
+  const lines = output.split("\n").slice(0, -1);
   assert.ok(lines.length >= 20);
   for (const id of lines) assert.ok(ids.has(id), id);
-  await home.close();
+  await store.close();
 });

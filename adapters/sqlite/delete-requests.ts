@@ -1,6 +1,6 @@
 /**
- * Delete requests in SQLite, on a node with a disk. One process writes; a commit is on disk before a
- * call resolves, so a kill at any moment loses nothing that was answered.
+ * Stores delete requests in SQLite. There is one writer, and each commit is synced before the call
+ * resolves, so a crash loses no acknowledged request.
  */
 
 import { and, asc, count, eq, gte, isNull, sql } from "drizzle-orm";
@@ -13,12 +13,12 @@ import { assert, BadRequest } from "../../core/model/errors.ts";
 import { literalTenant, type Tenant } from "../../core/model/tenant.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { DeleteRequestList } from "../../core/ports/delete-requests.ts";
-import type { SqliteFile, Tables } from "./file.ts";
-import { foreignParts } from "./foreign.ts";
-import { asking, openDatabase } from "./open.ts";
+import type { SqliteFile, Tables } from "./driver.ts";
+import { readLokiParts } from "./loki-requests.ts";
+import { openDatabase, translateErrors } from "./open.ts";
 import { cacheGen, parts, requests, shards } from "./tables.ts";
 
-export interface SqliteHomeOptions {
+export interface SqliteDeleteRequestsOptions {
   readonly clock: Clock;
 }
 
@@ -28,29 +28,33 @@ export class SqliteDeleteRequests implements DeleteRequestList {
   readonly #clock: Clock;
 
   /**
-   * Opens the file or makes it; its folder must be there. Throws Corrupt when it is no database or not
-   * ours, and UnknownVersion when a later release wrote it.
+   * Opens or creates the file; its directory must exist. Throws Corrupt if it is not a delete
+   * request database, and UnknownVersion if a later release wrote it.
    */
-  constructor(path: string, { clock }: SqliteHomeOptions) {
+  constructor(path: string, { clock }: SqliteDeleteRequestsOptions) {
     this.#clock = clock;
     const opened = openDatabase(path);
     this.#file = opened.file;
     this.#db = opened.db;
   }
 
-  async add(wish: readonly DeleteRequest[]): Promise<void> {
-    const [first] = wish;
+  async add(requestParts: readonly DeleteRequest[]): Promise<void> {
+    const [first] = requestParts;
     assert(first !== undefined, "a delete request without parts");
     const { id, tenant: userId, query, createdMs: createdAt } = first;
-    this.#change((db) => {
-      const known = db.select({ id: requests.id }).from(requests).where(eq(requests.id, id)).get();
-      if (known !== undefined) throw new BadRequest(`delete request ${id} is there already`);
-      const startTime = Math.min(...wish.map(({ startMs }) => startMs));
-      const endTime = Math.max(...wish.map(({ endMs }) => endMs));
-      const totalShards = wish.length;
+    this.#transact((db) => {
+      const existing = db
+        .select({ id: requests.id })
+        .from(requests)
+        .where(eq(requests.id, id))
+        .get();
+      if (existing !== undefined) throw new BadRequest(`delete request ${id} is there already`);
+      const startTime = Math.min(...requestParts.map(({ startMs }) => startMs));
+      const endTime = Math.max(...requestParts.map(({ endMs }) => endMs));
+      const totalShards = requestParts.length;
       const row = { id, userId, createdAt, startTime, endTime, totalShards, query };
       db.insert(requests).values(row).run();
-      for (const { part, startMs, endMs } of wish) {
+      for (const { part, startMs, endMs } of requestParts) {
         const bounds = { startTime: startMs, endTime: endMs };
         db.insert(shards)
           .values({ id, userId, ...bounds })
@@ -59,12 +63,12 @@ export class SqliteDeleteRequests implements DeleteRequestList {
           .values({ id, part, ...bounds })
           .run();
       }
-      this.#bump(db, userId);
+      this.#bumpGeneration(db, userId);
     });
   }
 
   async list(tenant?: Tenant): Promise<DeleteRequest[]> {
-    return asking(() =>
+    return translateErrors(() =>
       this.#db
         .select()
         .from(requests)
@@ -72,68 +76,71 @@ export class SqliteDeleteRequests implements DeleteRequestList {
         .where(tenant === undefined ? undefined : eq(requests.userId, tenant))
         .orderBy(asc(requests.createdAt), asc(requests.userId), asc(requests.id), asc(parts.part))
         .all()
-        .map(({ requests: wish, lokits_parts: part }) => requestOf(wish, part)),
+        .map(({ requests: request, lokits_parts: part }) => toDeleteRequest(request, part)),
     );
   }
 
-  /** A damaged file does not open, or its list rejects. */
+  /** Always empty: a corrupt file makes the constructor or `list` fail instead. */
   unread(): readonly UnreadableDeleteRequest[] {
     return [];
   }
 
   async process(tenant: Tenant, id: string, part: number, receipt: DeleteReceipt): Promise<void> {
-    this.#change((db) => {
+    this.#transact((db) => {
       const { processedMs, ...counts } = receipt;
-      if (this.#open(db, tenant, id, part).length === 0) return;
+      if (this.#pendingParts(db, tenant, id, part).length === 0) return;
       db.update(parts)
         .set({ ...counts, processedAt: processedMs })
         .where(and(eq(parts.id, id), eq(parts.part, part)))
         .run();
-      const own = and(eq(parts.id, id), eq(parts.part, part));
-      const bounds = db.select().from(parts).where(own).get()!;
+      const condition = and(eq(parts.id, id), eq(parts.part, part));
+      const bounds = db.select().from(parts).where(condition).get()!;
       db.delete(shards)
         .where(and(eq(shards.id, id), eq(shards.startTime, bounds.startTime)))
         .run();
-      this.#settle(db, id, processedMs);
-      this.#bump(db, tenant);
+      this.#updateRequestRow(db, id, processedMs);
+      this.#bumpGeneration(db, tenant);
     });
   }
 
   async cancel(tenant: Tenant, id: string): Promise<boolean> {
-    return this.#change((db) => {
-      if (this.#open(db, tenant, id).length === 0) return false;
+    return this.#transact((db) => {
+      if (this.#pendingParts(db, tenant, id).length === 0) return false;
       db.delete(shards).where(eq(shards.id, id)).run();
       db.delete(parts)
         .where(and(eq(parts.id, id), isNull(parts.processedAt)))
         .run();
-      this.#settle(db, id, this.#clock.nowMs());
-      this.#bump(db, tenant);
+      this.#updateRequestRow(db, id, this.#clock.nowMs());
+      this.#bumpGeneration(db, tenant);
       return true;
     });
   }
 
   async generation(tenant: Tenant): Promise<string> {
-    return asking(() => generationOf(this.#db, tenant));
+    return translateErrors(() => readGeneration(this.#db, tenant));
   }
 
   async close(): Promise<void> {
     this.#file.close();
   }
 
-  /** What Loki left in this file to be done. Our lists do not have it before `adopt`. */
+  /**
+   * Returns the requests that Loki wrote to this file. `list` omits them until `adopt` is called.
+   */
   foreign(): DeleteRequest[] {
-    return asking(() => foreignParts(this.#db).map(({ wish, part }) => requestOf(wish, part)));
+    return translateErrors(() =>
+      readLokiParts(this.#db).map(({ request, part }) => toDeleteRequest(request, part)),
+    );
   }
 
-  /** Makes ours what Loki left. */
+  /** Imports the requests that Loki wrote. */
   adopt(): void {
-    this.#change((db) => {
-      for (const { part } of foreignParts(db)) db.insert(parts).values(part).run();
+    this.#transact((db) => {
+      for (const { part } of readLokiParts(db)) db.insert(parts).values(part).run();
     });
   }
 
-  /** Parts that wait to be processed. */
-  #open(db: Writer, tenant: Tenant, id: string, part?: number) {
+  #pendingParts(db: Writer, tenant: Tenant, id: string, part?: number) {
     return db
       .select({ part: parts.part })
       .from(parts)
@@ -149,12 +156,12 @@ export class SqliteDeleteRequests implements DeleteRequestList {
       .all();
   }
 
-  /** Brings the row of a wish in line with its parts; without any it goes. */
-  #settle(db: Writer, id: string, completedAt: number): void {
-    const countOf = (where = eq(parts.id, id)) =>
+  /** Updates the request row from its parts, or deletes it if none remain. */
+  #updateRequestRow(db: Writer, id: string, completedAt: number): void {
+    const countParts = (where = eq(parts.id, id)) =>
       db.select({ rows: count() }).from(parts).where(where).get()!.rows;
-    const total = countOf();
-    const done = countOf(and(eq(parts.id, id), gte(parts.processedAt, 0))!);
+    const total = countParts();
+    const done = countParts(and(eq(parts.id, id), gte(parts.processedAt, 0))!);
     if (total === 0) {
       db.delete(requests).where(eq(requests.id, id)).run();
       return;
@@ -169,9 +176,9 @@ export class SqliteDeleteRequests implements DeleteRequestList {
       .run();
   }
 
-  /** The next generation: now, but after the one before. */
-  #bump(db: Writer, tenant: Tenant): void {
-    const before = BigInt(generationOf(db, tenant) || 0);
+  /** Sets the generation to the current time, keeping it strictly increasing. */
+  #bumpGeneration(db: Writer, tenant: Tenant): void {
+    const before = BigInt(readGeneration(db, tenant) || 0);
     const now = this.#clock.now();
     const genNum = sql`CAST(${`${now > before ? now : before + 1n}`} AS INTEGER)`;
     db.insert(cacheGen)
@@ -180,35 +187,35 @@ export class SqliteDeleteRequests implements DeleteRequestList {
       .run();
   }
 
-  #change<T>(work: (db: Writer) => T): T {
-    return asking(() => this.#db.transaction(work, { behavior: "immediate" }));
+  #transact<T>(work: (db: Writer) => T): T {
+    return translateErrors(() => this.#db.transaction(work, { behavior: "immediate" }));
   }
 }
 
 /** The database, or a transaction on it. */
 type Writer = Pick<Tables, "select" | "insert" | "update" | "delete">;
 
-function generationOf(db: Writer, tenant: Tenant): string {
+function readGeneration(db: Writer, tenant: Tenant): string {
   const text = sql<string>`CAST(${cacheGen.genNum} AS TEXT)`;
   const row = db.select({ text }).from(cacheGen).where(eq(cacheGen.userId, tenant)).get();
   return row?.text ?? "";
 }
 
-function requestOf(
-  wish: typeof requests.$inferSelect,
+function toDeleteRequest(
+  request: typeof requests.$inferSelect,
   part: typeof parts.$inferSelect,
 ): DeleteRequest {
   const base = {
-    tenant: literalTenant(wish.userId),
-    id: wish.id,
+    tenant: literalTenant(request.userId),
+    id: request.id,
     part: part.part,
-    query: wish.query,
+    query: request.query,
     startMs: part.startTime,
     endMs: part.endTime,
-    createdMs: wish.createdAt,
+    createdMs: request.createdAt,
   };
   if (part.processedAt === null) return { ...base, status: "received" };
-  // What Loki processed has no receipt.
+  // Requests that Loki processed have no receipt.
   if (part.linesMatched === null) return { ...base, status: "processed" };
   const receipt = {
     processedMs: part.processedAt,

@@ -1,22 +1,26 @@
 /**
- * A folder that one process has for itself. The lock is SQLite's on an empty file: the kernel lets go of it
- * however the process ends, it counts between containers of one machine, and nothing is left to clean up.
+ * An exclusive directory lock, implemented as an SQLite lock on an empty file. The kernel releases
+ * it however the process exits, it works across containers on one host, and it needs no cleanup.
  */
 import { join } from "node:path";
-import { openSqlite, type SqliteFile } from "./file.ts";
+import { openSqlite, type SqliteFile } from "./driver.ts";
 
 const FILE = "lokits.lock";
 
-/** "taken" when another has it; "none" where files cannot be locked, as on some network mounts. */
+/**
+ * "taken" means that another process holds the lock; "none" that locking is unsupported, as on some
+ * network mounts.
+ */
 export type FolderLock = { readonly release: () => void } | "taken" | "none";
 
-/** The folder must be there. */
+/** The directory must exist. */
 export function lockFolder(folder: string): FolderLock {
   let file: SqliteFile | undefined;
   try {
     file = openSqlite(join(folder, FILE));
     file.exec("PRAGMA busy_timeout = 0");
-    // Nothing is ever written, so that a full disk is no matter; a journal on disk would be made all the same.
+    // Locking must work on a full disk, and SQLite would create a journal file even though nothing
+    // is written.
     file.exec("PRAGMA journal_mode = MEMORY");
     file.exec("BEGIN EXCLUSIVE");
     const held = file;

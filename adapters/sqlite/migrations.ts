@@ -1,32 +1,36 @@
 /**
- * Versions of the file of delete requests, as SQLite's `user_version`, and the way from each to the next.
- * A file that Loki made, and one of the first release, have none: 0.
+ * Schema migrations of the delete request database, tracked in `user_version`. Files from Loki and
+ * from the first release have version 0.
  *
- * A step changes only what an earlier release does not miss, so that one can be gone back; where that
- * cannot be, `core/FORMATS.md` says so.
+ * A migration must keep the file usable by earlier releases, to allow rollback. `core/FORMATS.md`
+ * lists any exception.
  */
 import { UnknownVersion } from "../../core/lib/bytes/versioned-json.ts";
-import type { SqliteFile } from "./file.ts";
+import type { SqliteFile } from "./driver.ts";
 import { SCHEMA } from "./tables.ts";
 
-/** The statements that make version n + 1 of version n. */
-const STEPS: readonly (readonly string[])[] = [SCHEMA];
+/** Entry n migrates version n to version n + 1. */
+const MIGRATIONS: readonly (readonly string[])[] = [SCHEMA];
 
-/** The whole way in one transaction: a kill leaves the old version or the new one. Throws UnknownVersion. */
+/**
+ * Runs all migrations in one transaction, so a crash leaves the old or the new version. Throws
+ * UnknownVersion.
+ */
 export function migrate(file: SqliteFile): void {
   const work = file.transaction(() => {
-    const version = versionOf(file);
-    for (const step of STEPS.slice(version)) for (const statement of step) file.exec(statement);
-    file.exec(`PRAGMA user_version = ${STEPS.length}`);
+    const version = readVersion(file);
+    for (const step of MIGRATIONS.slice(version))
+      for (const statement of step) file.exec(statement);
+    file.exec(`PRAGMA user_version = ${MIGRATIONS.length}`);
   });
-  // Fast path: nothing is written, so that a full disk is no matter.
-  if (versionOf(file) !== STEPS.length) work.immediate();
+  // An up-to-date file is not written to, so it opens on a full disk.
+  if (readVersion(file) !== MIGRATIONS.length) work.immediate();
 }
 
-function versionOf(file: SqliteFile): number {
+function readVersion(file: SqliteFile): number {
   const { user_version: version } = file.query("PRAGMA user_version").get() as {
     user_version: number;
   };
-  if (version <= STEPS.length) return version;
-  throw new UnknownVersion(`it is of version ${version}, this release knows ${STEPS.length}`);
+  if (version <= MIGRATIONS.length) return version;
+  throw new UnknownVersion(`it is of version ${version}, this release knows ${MIGRATIONS.length}`);
 }

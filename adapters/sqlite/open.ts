@@ -1,24 +1,24 @@
-/** Opens the database of delete requests, and says what SQLite throws in our words. */
+/** Opens the delete request database and translates SQLite errors. */
 import { getTableColumns, getTableName } from "drizzle-orm";
 import { Corrupt, Unavailable } from "../../core/model/errors.ts";
-import { openSqlite, type SqliteFile, type Tables, tablesOf } from "./file.ts";
+import { createDrizzle, openSqlite, type SqliteFile, type Tables } from "./driver.ts";
 import { migrate } from "./migrations.ts";
 import { cacheGen, parts, requests, shards } from "./tables.ts";
 
-/** A writer that waits for another process's transaction gives up after this long. */
-const BUSY_MS = 5000;
+/** How long a writer waits for another process's transaction. */
+const BUSY_TIMEOUT_MS = 5000;
 
-/** With our tables at their newest version. A commit is on disk when it returns. */
+/** Opens and migrates the database. Commits are synced to disk before they return. */
 export function openDatabase(path: string): { file: SqliteFile; db: Tables } {
-  return asking(() => {
+  return translateErrors(() => {
     const file = openSqlite(path);
     try {
-      file.exec(`PRAGMA busy_timeout = ${BUSY_MS}`);
+      file.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}`);
       file.exec("PRAGMA journal_mode = WAL");
       file.exec("PRAGMA synchronous = FULL");
       migrate(file);
-      proveTables(file);
-      return { file, db: tablesOf(file) };
+      verifyColumns(file);
+      return { file, db: createDrizzle(file) };
     } catch (error) {
       file.close();
       throw error;
@@ -26,29 +26,31 @@ export function openDatabase(path: string): { file: SqliteFile; db: Tables } {
   });
 }
 
-/** SQLite takes the name of a column that is not there for a text, so the tables are held against ours. */
-function proveTables(file: SqliteFile): void {
+/**
+ * Checks that every column exists, because SQLite treats an unknown quoted column name as a string
+ * literal.
+ */
+function verifyColumns(file: SqliteFile): void {
   for (const table of [requests, shards, cacheGen, parts]) {
     const rows = file.query("SELECT name FROM pragma_table_info(?)").all(getTableName(table));
-    const there = new Set((rows as { name: string }[]).map(({ name }) => name));
-    const lacking = Object.values(getTableColumns(table)).find(({ name }) => !there.has(name));
-    if (lacking === undefined) continue;
-    const what = `${getTableName(table)} has no ${lacking.name}`;
-    throw new Corrupt(`the database of delete requests: ${what}`);
+    const existing = new Set((rows as { name: string }[]).map(({ name }) => name));
+    const missing = Object.values(getTableColumns(table)).find(({ name }) => !existing.has(name));
+    if (missing === undefined) continue;
+    const reason = `${getTableName(table)} has no ${missing.name}`;
+    throw new Corrupt(`the database of delete requests: ${reason}`);
   }
 }
 
-/** Codes of a file that is no database, or a damaged one. */
-const DAMAGE = new Set(["SQLITE_NOTADB", "SQLITE_CORRUPT"]);
+const CORRUPTION_CODES = new Set(["SQLITE_NOTADB", "SQLITE_CORRUPT"]);
 
-/** What SQLite throws is the disk's or the world's failure, not ours and not the user's. */
-export function asking<T>(work: () => T): T {
+/** Rethrows SQLite errors as Corrupt or Unavailable: they are neither bugs nor user errors. */
+export function translateErrors<T>(work: () => T): T {
   try {
     return work();
   } catch (error) {
     if (!(error instanceof Error) || error.name !== "SQLiteError") throw error;
     const message = `the database of delete requests: ${error.message}`;
-    const isDamaged = "code" in error && DAMAGE.has(String(error.code));
+    const isDamaged = "code" in error && CORRUPTION_CODES.has(String(error.code));
     throw new (isDamaged ? Corrupt : Unavailable)(message, { cause: error });
   }
 }

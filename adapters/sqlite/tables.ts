@@ -1,6 +1,6 @@
 /**
- * The tables of delete requests: Loki 3.x's, so that its file can be taken
- * over, and one of our own with the parts and their receipts. Times are milliseconds.
+ * The delete request schema: Loki 3.x's tables, so that its file can be imported, and one extra
+ * table for parts and receipts. Times are in milliseconds.
  */
 // Typed SQL over Bun's SQLite: https://orm.drizzle.team. Nothing else here writes SQL for rows.
 import { index, integer, primaryKey, sqliteTable, text } from "drizzle-orm/sqlite-core";
@@ -25,13 +25,16 @@ export const shards = sqliteTable("shards", {
   endTime: integer("end_time").notNull(),
 });
 
-/** The generation is a 64-bit number, more than a JavaScript one holds: it is written and read as text. */
+/**
+ * The generation is a 64-bit integer, too large for a JavaScript number, so it is read and written
+ * as text.
+ */
 export const cacheGen = sqliteTable("cache_gen", {
   userId: text("user_id").primaryKey(),
   genNum: text("gen_num").notNull(),
 });
 
-/** Ours: every part of a wish; with a receipt once it is processed. */
+/** Specific to lokits: one row per request part, with a receipt once it is processed. */
 export const parts = sqliteTable(
   "lokits_parts",
   {
@@ -51,7 +54,6 @@ export const parts = sqliteTable(
   ],
 );
 
-/** What makes the tables. */
 export const SCHEMA: readonly string[] = [
   `CREATE TABLE IF NOT EXISTS requests (
     id TEXT NOT NULL PRIMARY KEY, user_id TEXT NOT NULL, created_at INT NOT NULL, completed_at INT,

@@ -7,7 +7,7 @@ import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { until } from "../../adapters/runtime/bun/testing/until.ts";
-import { OWN } from "../../core/storage/compactor/places.ts";
+import { STATE_PREFIX } from "../../core/storage/compactor/keys.ts";
 import { startMoto } from "../../scripts/integration/moto.ts";
 import { type S3Service, TEST_KEYS } from "../../scripts/integration/s3-service.ts";
 import { openS3 } from "../stores/s3.ts";
@@ -57,7 +57,7 @@ async function queryLines(server: RunningServer, more = ""): Promise<Response> {
 async function listFiles(folder: string): Promise<string[]> {
   const all = await readdir(folder, { recursive: true, withFileTypes: true }).catch(() => []);
   const files = all.filter((item) => item.isFile()).map((item) => join(item.parentPath, item.name));
-  return files.filter((file) => !file.includes(`/chunks/${OWN}`));
+  return files.filter((file) => !file.includes(`/chunks/${STATE_PREFIX}`));
 }
 
 test("queries span filesystem and S3 periods, cache remote index files and report damaged objects", async (t) => {
@@ -77,7 +77,7 @@ test("queries span filesystem and S3 periods, cache remote index files and repor
     await fetch(`${server.url}/flush`, { method: "POST" });
     const remote = async () =>
       (await Array.fromAsync(objects.list(""), ({ key }) => key)).filter(
-        (key) => !key.startsWith(OWN),
+        (key) => !key.startsWith(STATE_PREFIX),
       );
     await until("both files are there", async () => (await remote()).length === 2);
     const local = await listFiles(join(cwd, "chunks"));

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { OWN } from "../../core/storage/compactor/places.ts";
+import { STATE_PREFIX } from "../../core/storage/compactor/keys.ts";
 import { readChunkName } from "../../core/storage/repair/chunk-name.ts";
 import type { PeriodStore } from "./store-config.ts";
 
@@ -62,7 +62,7 @@ async function contentProblem(store: PeriodStore): Promise<string | undefined> {
   let listed = 0;
   for await (const { key } of objects.list("")) {
     // What a compactor keeps there is left when retention took all chunks.
-    const isKnown = key.startsWith(OWN) || readChunkName(key) !== undefined;
+    const isKnown = key.startsWith(STATE_PREFIX) || readChunkName(key) !== undefined;
     if (isKnown || ++listed === LISTED_MAX) return undefined;
   }
   return "holds no index and no chunks";

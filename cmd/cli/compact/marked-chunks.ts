@@ -3,12 +3,12 @@
 import { Corrupt } from "../../../core/model/errors.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import type { ChunkName } from "../../../core/storage/chunk/keys.ts";
+import { MARKS_PREFIX } from "../../../core/storage/compactor/keys.ts";
 import { decodeMarks } from "../../../core/storage/compactor/marks.ts";
-import { MARKS } from "../../../core/storage/compactor/places.ts";
 
 /** An unindexed, unmarked chunk is known to be lost only if every mark file is readable. */
 export async function areMarksReadable(store: ObjectStore): Promise<boolean> {
-  for await (const { key } of store.list(MARKS)) {
+  for await (const { key } of store.list(MARKS_PREFIX)) {
     const bytes = await store.get(key);
     try {
       if (bytes !== undefined) decodeMarks(bytes);
@@ -21,7 +21,7 @@ export async function areMarksReadable(store: ObjectStore): Promise<boolean> {
 }
 
 export async function* readMarkedChunks(store: ObjectStore): AsyncGenerator<ChunkName> {
-  for await (const { key } of store.list(MARKS)) {
+  for await (const { key } of store.list(MARKS_PREFIX)) {
     const bytes = await store.get(key);
     if (bytes === undefined) continue;
     try {

@@ -6,7 +6,7 @@ import { Corrupt } from "../../../core/model/errors.ts";
 import { DAY_MS, isBolt, type Schema, type SchemaVersion } from "../../../core/model/schema.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
-import { rewriteSelected } from "../../../core/storage/compactor/rewrite.ts";
+import { rewriteSelected } from "../../../core/storage/compactor/rewrite-chunk.ts";
 import { filtersByTenant } from "../../../core/storage/deletes/filter.ts";
 import { type RebuildReport, rebuildIndex } from "../../../core/storage/repair/rebuild.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";

@@ -1,7 +1,7 @@
 /** Formats the report of a compactor pass or dry run, as text or as one JSON object. */
-import type { JoinReport } from "../../../core/storage/compactor/join.ts";
-import type { PackReport } from "../../../core/storage/compactor/pack.ts";
+import type { ChunkMergeReport } from "../../../core/storage/compactor/merge-chunks.ts";
 import type { PassReport } from "../../../core/storage/compactor/pass.ts";
+import type { RecompressReport } from "../../../core/storage/compactor/recompress.ts";
 import { formatByteCount } from "./bucket-tools.ts";
 
 export interface ReportOptions {
@@ -110,14 +110,14 @@ export function formatTextReport(report: PassReport, options: ReportOptions): st
 }
 
 function formatJoinReport(
-  { chunksBefore, chunksAfter, duplicates }: JoinReport,
+  { chunksBefore, chunksAfter, duplicates }: ChunkMergeReport,
   { dryRun }: ReportOptions,
 ): string {
   if (dryRun) return `joining: ${chunksBefore} chunks would be read`;
   return `joining: ${chunksBefore} chunks became ${chunksAfter}, ${duplicates} duplicate lines dropped`;
 }
 
-function formatPackReport(report: PackReport, { dryRun }: ReportOptions): string {
+function formatPackReport(report: RecompressReport, { dryRun }: ReportOptions): string {
   const { chunks, kb, packed, bytesBefore, bytesAfter } = report;
   if (dryRun)
     return `packing: ${chunks} cold chunks, ~${formatByteCount(1024 * kb)} uncompressed, would be read`;

@@ -11,8 +11,8 @@ import {
   compactorSettings as settingsOf,
 } from "../../../core/server/settings/compactor-settings.ts";
 import type { FlushBarrier } from "../../../core/storage/compactor/delete-run.ts";
-import type { JoinSettings } from "../../../core/storage/compactor/join.ts";
-import type { PackSettings } from "../../../core/storage/compactor/pack.ts";
+import type { ChunkMergeSettings } from "../../../core/storage/compactor/merge-chunks.ts";
+import type { RecompressSettings } from "../../../core/storage/compactor/recompress.ts";
 import type { Site } from "../../../core/storage/compactor/run.ts";
 import { Compactor } from "../../../core/storage/compactor/service.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
@@ -22,7 +22,7 @@ import type { AppSettings } from "../config.ts";
 import { createCompactorCodecs } from "./compression-offload.ts";
 import { appliedDeletes } from "./deletes.ts";
 
-export const DEFAULT_CHUNK_MERGE: JoinSettings = {
+export const DEFAULT_CHUNK_MERGE: ChunkMergeSettings = {
   afterMs: 0,
   blockSize: DEFAULT_INGESTER.chunkBlockSize,
   targetSize: DEFAULT_INGESTER.chunkTargetSize,
@@ -30,8 +30,8 @@ export const DEFAULT_CHUNK_MERGE: JoinSettings = {
 
 /** The settings recompress cold chunks on background threads. */
 export function compactorSettings(config: Config): CompactorSettings & {
-  readonly joining: JoinSettings;
-  readonly packing: PackSettings;
+  readonly joining: ChunkMergeSettings;
+  readonly packing: RecompressSettings;
 } {
   const packing = recompressionAfter(config.ms("compactor.pack_after"));
   const joining = {
@@ -42,7 +42,7 @@ export function compactorSettings(config: Config): CompactorSettings & {
   return { ...settingsOf(config), joining, packing };
 }
 
-export function recompressionAfter(afterMs: number): PackSettings {
+export function recompressionAfter(afterMs: number): RecompressSettings {
   return { afterMs, codecs: createCompactorCodecs(runtime.codecs) };
 }
 

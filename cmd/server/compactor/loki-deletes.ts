@@ -11,14 +11,14 @@ import { ENCODINGS } from "../../../core/ports/codecs.ts";
 import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
 import type { Journal } from "../../../core/ports/logger.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
+import { STATE_PREFIX } from "../../../core/storage/compactor/keys.ts";
 import { decodeLokiRequests } from "../../../core/storage/compactor/loki-files.ts";
-import { OWN } from "../../../core/storage/compactor/places.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { AppSettings } from "../config.ts";
 
 /** Has an empty object `<tenant>/<id>` for each imported request. */
-const IMPORTED = `${OWN}deletes-from-loki/`;
+const IMPORTED = `${STATE_PREFIX}deletes-from-loki/`;
 const FILE_BYTES_MAX = 256 << 20;
 
 export interface RequestSources extends Pick<AppSettings, "loaded"> {

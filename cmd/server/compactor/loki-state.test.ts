@@ -7,7 +7,7 @@ import { gunzipSync } from "node:zlib";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import { literalTenant } from "../../../core/model/tenant.ts";
 import { Metrics } from "../../../core/server/telemetry/metrics.ts";
-import { decodeMarks, nameText } from "../../../core/storage/compactor/marks.ts";
+import { decodeMarks, formatChunkName } from "../../../core/storage/compactor/marks.ts";
 import { settingsOf } from "../../../fixtures/stored/settings.ts";
 import { inFolder } from "../../testing/process.ts";
 import { type AppSettings, loadSettings } from "../config.ts";
@@ -85,7 +85,7 @@ test("marker files become marks of the same time; damaged files are reported and
     );
     assert.deepEqual(await keys(markers), [`${markers}1798514650000000000`]);
     const [mark] = await keys("chunks/lokits/marks/1798514650858-");
-    assert.deepEqual(decodeMarks((await disk.get(mark!))!).map(nameText), [
+    assert.deepEqual(decodeMarks((await disk.get(mark!))!).map(formatChunkName), [
       "t/ad4b285083278519/1a2a6119fab:1a2a6119fab:70cd761e",
     ]);
   });

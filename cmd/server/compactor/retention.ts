@@ -3,7 +3,7 @@ import { statfs } from "node:fs/promises";
 import type { Route } from "../../../core/server/http/route.ts";
 import { retentionRoutes } from "../../../core/server/routes/retention-routes.ts";
 import { compactorSettings } from "../../../core/server/settings/compactor-settings.ts";
-import { outlookOf } from "../../../core/storage/compactor/outlook.ts";
+import { createRetentionForecast } from "../../../core/storage/compactor/retention-forecast.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { AppSettings } from "../config.ts";
@@ -14,7 +14,7 @@ export function wireRetentionRoutes(
   buckets: Buckets,
 ): Route[] {
   const { deletes: _, ...pass } = compactorSettings(config);
-  const forecast = outlookOf({
+  const forecast = createRetentionForecast({
     ...runtime,
     ...pass,
     sites: listIndexLocations(buckets),

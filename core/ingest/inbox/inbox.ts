@@ -12,7 +12,7 @@ import type { Journal } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { FlushBarrier } from "../../storage/compactor/delete-run.ts";
-import { stampedKey, stampOf } from "../../storage/compactor/places.ts";
+import { createTimestampedKey, parseKeyTimestamp } from "../../storage/compactor/keys.ts";
 import { encodePushObject, PUSHES } from "./push-object.ts";
 
 export interface InboxDeps {
@@ -31,7 +31,7 @@ export class Inbox implements Pusher {
 
   async push(tenant: Tenant, streams: readonly PushStream[]): Promise<void> {
     const { objects, clock, random } = this.#deps;
-    const key = stampedKey(`${PUSHES}${tenant}/`, clock.nowMs(), random);
+    const key = createTimestampedKey(`${PUSHES}${tenant}/`, clock.nowMs(), random);
     await objects.put(key, encodePushObject(streams));
   }
 }
@@ -55,7 +55,7 @@ export function inboxBarrier(objects: ObjectStore, journal: Journal): FlushBarri
 
 async function oldestPush(objects: ObjectStore, folder: string) {
   for await (const { key } of objects.list(folder)) {
-    const atMs = stampOf(folder, key);
+    const atMs = parseKeyTimestamp(folder, key);
     if (atMs !== undefined) return { key, atMs };
   }
   return undefined;

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createAllServices } from "../../../fixtures/http/routes.ts";
 import { DAY_MS } from "../../model/schema.ts";
-import { outlookOf } from "../../storage/compactor/outlook.ts";
 import { runRetention } from "../../storage/compactor/pass.ts";
+import { createRetentionForecast } from "../../storage/compactor/retention-forecast.ts";
 import { DAY_0, HOUR_MS, World } from "../../storage/compactor/testing/world.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../http/services.ts";
 import { createHttpApp } from "./app.ts";
@@ -24,7 +24,7 @@ async function given(authEnabled = true) {
   const options = world.options();
   const settings = { ...DEFAULT_HTTP_SETTINGS, authEnabled };
   const routes = retentionRoutes({
-    outlook: outlookOf(options),
+    outlook: createRetentionForecast(options),
     freeBytes: async () => 7,
     limits: options.tenantLimits,
     settings,

@@ -10,8 +10,8 @@ import { BadRequest } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { nsToMs } from "../../model/time.ts";
-import type { LossReport } from "../../storage/compactor/losses.ts";
-import type { Outlook } from "../../storage/compactor/outlook.ts";
+import type { RemovalReport } from "../../storage/compactor/removal-stats.ts";
+import type { RetentionForecast } from "../../storage/compactor/retention-forecast.ts";
 import { administersAll } from "../auth/grants.ts";
 import { getCredential } from "../http/auth-middleware.ts";
 import { parseRequestUrl } from "../http/request-url.ts";
@@ -22,7 +22,7 @@ import type { HttpSettings } from "../http/services.ts";
 import { resolveTenant, TENANT_HEADER } from "../http/tenant.ts";
 
 export interface RetentionRouteDeps {
-  readonly outlook: Outlook;
+  readonly outlook: RetentionForecast;
   /** Returns the free space of the chunk disk, or undefined if chunks are not on a disk. */
   readonly freeBytes: () => Promise<number | undefined>;
   readonly limits: LimitsProvider;
@@ -107,6 +107,6 @@ function parsePreviewMs(text: string): number {
   }
 }
 
-function formatLosses({ total, streams, days }: LossReport): object {
+function formatLosses({ total, streams, days }: RemovalReport): object {
   return { ...total, streams, days };
 }

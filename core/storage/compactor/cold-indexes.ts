@@ -1,6 +1,6 @@
 /**
- * Visits each tenant's index file in the tables that ended a while ago, once. Which files are done is recorded
- * after the work; without the record the work is repeated and finds nothing to gain.
+ * Runs a job once on each tenant's index file in old tables. Completion is recorded after the job;
+ * if the record is lost, the job runs again and changes nothing.
  */
 import { decodeVersionedJson, encodeVersionedJson } from "../../lib/bytes/versioned-json.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
@@ -10,19 +10,19 @@ import type { Random } from "../../ports/clock.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkStore } from "../store/chunks/chunks.ts";
 import type { Table } from "../tsdb/table.ts";
-import type { IndexParts } from "./index-set.ts";
+import type { IndexDeps } from "./index-io.ts";
 import { listTable } from "./list-table.ts";
 import { tablesOf } from "./run.ts";
 
-export interface ColdOptions extends IndexParts {
+export interface ColdOptions extends IndexDeps {
   readonly schema: Schema;
   /** Holds the chunks and the compactor's own records. */
   readonly objects: ObjectStore;
   readonly chunks: ChunkStore;
   readonly random: Random;
-  /** Counts what would be read. */
+  /** Only counts the chunks that would be read. */
   readonly dryRun?: boolean;
-  /** In the clock's ticks; no further index is begun after it. */
+  /** A monotonic-clock deadline after which no further index is started. */
   readonly untilMs?: number;
 }
 
@@ -41,7 +41,7 @@ export interface TableFailure {
   readonly error: unknown;
 }
 
-/** A failure ends its table and is returned; the others go on. */
+/** A failure aborts only its own table and is returned. */
 export async function visitColdIndexes(
   job: ColdJob,
   options: ColdOptions,
@@ -80,7 +80,7 @@ async function visitTable(
 ): Promise<void> {
   const { store, prefix, journal, clock, objects, dryRun, untilMs = Infinity } = options;
   const { common, own } = await listTable(store, prefix, table.name, journal);
-  // What is not merged yet waits for that.
+  // The table must be compacted first.
   if (common.length > 0) return;
   const done = await readRecord(objects, recordKey);
   for (const [tenant, files] of own) {
@@ -92,7 +92,7 @@ async function visitTable(
   }
 }
 
-/** The index files that are done, by tenant. One that cannot be read costs the work once more. */
+/** Returns the completed index file of each tenant. A corrupt record counts as empty. */
 async function readRecord(objects: ObjectStore, key: string): Promise<Map<string, string>> {
   const bytes = await objects.get(key);
   if (bytes === undefined) return new Map();

@@ -1,7 +1,7 @@
 /**
- * What a run of delete requests writes down: which ones it is about, and what it found for them, chunk by
- * chunk. It only makes receipts exact. Where it is damaged the deletes go on, and the log says that receipts
- * may be too small; where a later release wrote it, they wait for that one.
+ * The persisted state of a delete run: its requests and the outcome for each chunk. It exists only
+ * to make receipts exact. If it is corrupt, deletion continues and logs that receipts may
+ * undercount. If a later release wrote it, deletion waits for that release.
  */
 
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
@@ -15,33 +15,35 @@ import {
 import { Corrupt } from "../../model/errors.ts";
 import type { Journal } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
-import { BATCH, PROGRESS } from "./places.ts";
+import { DELETE_BATCH_KEY, DELETE_PROGRESS_PREFIX } from "./keys.ts";
 
-/** What became of a chunk. */
 export type Outcome = "removed" | "rewritten";
 
 export interface ChunkOutcome {
   /** The name of the chunk. */
   readonly chunk: string;
   readonly outcome: Outcome;
-  /** Lines by request. */
+  /** The number of lines deleted by each request. */
   readonly lines: readonly (readonly [request: string, lines: number])[];
 }
 
 export interface Batch {
   readonly requests: ReadonlySet<string>;
-  /** Every table was visited, and what is left waits for a chunk that cannot be read. */
+  /**
+   * Whether every table was visited, so that the remaining requests are blocked by an unreadable
+   * chunk.
+   */
   readonly isDone: boolean;
 }
 
-interface ReadParts {
+interface ReadDeps {
   readonly store: ObjectStore;
   readonly journal: Journal;
 }
 
-/** Undefined when there is none, or a damaged one. Throws UnknownVersion. */
-export async function readBatch({ store, journal }: ReadParts): Promise<Batch | undefined> {
-  const bytes = await store.get(BATCH);
+/** Returns undefined if the batch is missing or corrupt. Throws UnknownVersion. */
+export async function readBatch({ store, journal }: ReadDeps): Promise<Batch | undefined> {
+  const bytes = await store.get(DELETE_BATCH_KEY);
   if (bytes === undefined) return undefined;
   try {
     const { requests, isDone } = decodeVersionedJson(bytes);
@@ -49,17 +51,17 @@ export async function readBatch({ store, journal }: ReadParts): Promise<Batch | 
     return { requests: new Set(requests as string[]), isDone: isDone === true };
   } catch (error) {
     if (error instanceof UnknownVersion) {
-      throw new UnknownVersion(`${BATCH}: ${error.message}`, { cause: error });
+      throw new UnknownVersion(`${DELETE_BATCH_KEY}: ${error.message}`, { cause: error });
     }
-    tellDamage(journal, BATCH, error);
+    logCorruption(journal, DELETE_BATCH_KEY, error);
     return undefined;
   }
 }
 
 /** Tests whether a tenant has requests in an interrupted run. Its receipts count by chunk name, so names must not change. */
-export async function hasUnfinishedDeletes(parts: ReadParts): Promise<(tenant: string) => boolean> {
+export async function hasUnfinishedDeletes(deps: ReadDeps): Promise<(tenant: string) => boolean> {
   try {
-    const batch = await readBatch(parts);
+    const batch = await readBatch(deps);
     const requests = batch === undefined || batch.isDone ? [] : [...batch.requests];
     return (tenant) => requests.some((id) => id.startsWith(`${tenant}/`));
   } catch (error) {
@@ -69,46 +71,45 @@ export async function hasUnfinishedDeletes(parts: ReadParts): Promise<(tenant: s
 }
 
 export async function readProgress(
-  { store, journal }: ReadParts,
+  { store, journal }: ReadDeps,
   key: string,
 ): Promise<ChunkOutcome[]> {
   const bytes = await store.get(key);
   const lines = bytes === undefined ? [] : fromUtf8(bytes).split("\n").slice(0, -1);
   return lines.flatMap((line) => {
     try {
-      return [foundOf(parseVersionedJson(line))];
+      return [parseOutcome(parseVersionedJson(line))];
     } catch (error) {
-      tellDamage(journal, key, error);
+      logCorruption(journal, key, error);
       return [];
     }
   });
 }
 
-function foundOf({ chunk, outcome, lines }: JsonRecord): ChunkOutcome {
+function parseOutcome({ chunk, outcome, lines }: JsonRecord): ChunkOutcome {
   if (typeof chunk !== "string" || !Array.isArray(lines)) {
     throw new Corrupt("it does not say what was deleted");
   }
   return { chunk, outcome: outcome as Outcome, lines: lines as ChunkOutcome["lines"] };
 }
 
-function tellDamage(journal: Journal, key: string, error: unknown): void {
+function logCorruption(journal: Journal, key: string, error: unknown): void {
   if (!(error instanceof Corrupt)) throw error;
   journal.log("error", "receipts of deletes may be too small", { key, err: error.message });
 }
 
-/** The list of requests goes last: while it is there the run goes on. */
-export async function forget(store: ObjectStore): Promise<void> {
-  for (const key of await keysOf(store)) await store.delete(key);
-  await store.delete(BATCH);
+/** Deletes the batch object last, because the run resumes as long as it exists. */
+export async function clearProgress(store: ObjectStore): Promise<void> {
+  for (const key of await listProgressKeys(store)) await store.delete(key);
+  await store.delete(DELETE_BATCH_KEY);
 }
 
-/** Where progress is written down. */
-export async function keysOf(store: ObjectStore): Promise<string[]> {
+export async function listProgressKeys(store: ObjectStore): Promise<string[]> {
   const keys: string[] = [];
-  for await (const { key } of store.list(PROGRESS)) keys.push(key);
+  for await (const { key } of store.list(DELETE_PROGRESS_PREFIX)) keys.push(key);
   return keys;
 }
 
-export function printProgress(found: readonly ChunkOutcome[]): Uint8Array {
-  return utf8(found.map((each) => formatVersionedJson({ ...each })).join(""));
+export function encodeProgress(outcomes: readonly ChunkOutcome[]): Uint8Array {
+  return utf8(outcomes.map((outcome) => formatVersionedJson({ ...outcome })).join(""));
 }

@@ -1,14 +1,13 @@
 /**
- * A run of delete requests: which are under way, what was found for them, when they are done.
+ * Tracks one batch of delete requests from selection to receipts.
  *
- * Receipts are exact though a run may be killed at any moment and repeated. The requests of a run are
- * written down first and stay the same until all of them are done, so a chunk is always met by the same
- * requests; what they take of a chunk is written down under the chunk's name before an index leaves the
- * chunk out. A chunk that is met twice, in two tables or in two runs, is counted once by its name; what
- * it was replaced by has no line left that the same requests take.
+ * Receipts stay exact across crashes. The batch is persisted first and does not change until it is
+ * finished, so a chunk is always filtered by the same requests. Deleted line counts are persisted
+ * under the chunk's name before an index drops the chunk. A chunk seen twice, in two tables or two
+ * runs, is counted once, and its replacement has no matching lines.
  *
- * A request that selects a chunk which cannot be read is not done: what the chunk holds may be read again
- * one day, and queries must go on hiding it. It waits for the next run, in which others join it.
+ * A request that selects an unreadable chunk stays pending: the chunk may be repaired, so queries
+ * must keep filtering it. The request is retried in the next batch.
  */
 import { encodeVersionedJson } from "../../lib/bytes/versioned-json.ts";
 import type { DeleteReceipt, DeleteRequest } from "../../model/delete-request.ts";
@@ -23,22 +22,24 @@ import type { ChunkName } from "../chunk/keys.ts";
 import { type DeleteCounts, DeleteFilter } from "../deletes/filter.ts";
 import {
   type ChunkOutcome,
-  forget,
-  keysOf,
+  clearProgress,
+  encodeProgress,
+  listProgressKeys,
   type Outcome,
-  printProgress,
   readBatch,
   readProgress,
 } from "./delete-progress.ts";
-import { nameText } from "./marks.ts";
-import { BATCH, PROGRESS, stampedKey } from "./places.ts";
+import { createTimestampedKey, DELETE_BATCH_KEY, DELETE_PROGRESS_PREFIX } from "./keys.ts";
+import { formatChunkName } from "./marks.ts";
 
-/** What passes between the end of the time to cancel and the first run: nobody cancels to the second. */
+/**
+ * A margin after the cancellation period, so that a late cancellation does not race with the run.
+ */
 const GRACE_MS = 60_000;
 
 export interface DeleteSettings {
   readonly cancelPeriodMs: number;
-  /** Requests that are done in one run. */
+  /** The maximum number of new requests per run. */
   readonly batchSize: number;
 }
 
@@ -51,7 +52,7 @@ export type FlushBarrier = (
   signal?: AbortSignal,
 ) => Promise<readonly DeleteRequest[]>;
 
-export interface DeleteParts {
+export interface DeleteRunDeps {
   readonly barrier?: FlushBarrier;
   readonly signal?: AbortSignal;
   readonly store: ObjectStore;
@@ -61,7 +62,7 @@ export interface DeleteParts {
   readonly random: Random;
   readonly journal: Journal;
   readonly search?: ByteSearch;
-  /** Nothing is written down. */
+  /** Disables all writes. */
   readonly dryRun?: boolean;
 }
 
@@ -71,60 +72,69 @@ export interface FinishedRequest {
 }
 
 export class DeleteRun {
-  readonly #parts: DeleteParts;
+  readonly #deps: DeleteRunDeps;
   readonly #requests: readonly DeleteRequest[];
   readonly #filters = new Map<Tenant, DeleteFilter>();
-  #found: ChunkOutcome[] = [];
-  /** Requests that met a chunk which could not be read, and the keys of such chunks. */
-  readonly #waiting = new Set<string>();
-  readonly #unread = new Set<string>();
+  #outcomes: ChunkOutcome[] = [];
+  /** The IDs of requests blocked by an unreadable chunk, and the keys of those chunks. */
+  readonly #blocked = new Set<string>();
+  readonly #unreadableChunks = new Set<string>();
 
-  private constructor(parts: DeleteParts, requests: readonly DeleteRequest[]) {
-    this.#parts = parts;
+  private constructor(deps: DeleteRunDeps, requests: readonly DeleteRequest[]) {
+    this.#deps = deps;
     this.#requests = requests;
-    const options = parts.search === undefined ? {} : { search: parts.search };
+    const options = deps.search === undefined ? {} : { search: deps.search };
     for (const { tenant } of requests) {
       if (this.#filters.has(tenant)) continue;
-      const own = requests.filter((request) => request.tenant === tenant);
-      const filter = new DeleteFilter(own, options);
+      const tenantRequests = requests.filter((request) => request.tenant === tenant);
+      const filter = new DeleteFilter(tenantRequests, options);
       for (const problem of filter.problems) {
-        parts.journal.log("error", "delete request takes nothing away", { user: tenant, problem });
+        deps.journal.log("error", "delete request takes nothing away", { user: tenant, problem });
       }
-      // Done without having taken anything it would not even be told of any more.
-      for (const request of filter.broken) this.#waiting.add(idOf(request));
+      // An invalid request stays pending so that it keeps being reported.
+      for (const request of filter.broken) this.#blocked.add(requestKey(request));
       this.#filters.set(tenant, filter);
     }
   }
 
-  /** The run that was not finished, or a new one; undefined when there is nothing to delete. */
-  static async begin(parts: DeleteParts, settings: DeleteSettings): Promise<DeleteRun | undefined> {
-    const { store, dryRun } = parts;
-    const all = await parts.requests.list();
+  /** Resumes an interrupted run or starts a new one. Returns undefined if no request is due. */
+  static async begin(
+    deps: DeleteRunDeps,
+    settings: DeleteSettings,
+  ): Promise<DeleteRun | undefined> {
+    const { store, dryRun } = deps;
+    const all = await deps.requests.list();
     const received = all.filter(({ status }) => status === "received");
     const rewritten = new Set(
-      received.length > 0 ? (await parts.requests.rewritten()).map(idOf) : [],
+      received.length > 0 ? (await deps.requests.rewritten()).map(requestKey) : [],
     );
-    const pending = received.filter((request) => !rewritten.has(idOf(request)));
-    const begun = await readBatch(parts);
-    const unfinished = pending.filter((request) => begun?.requests.has(idOf(request)));
-    const left = await withoutCancelled(inOrder(unfinished), parts);
-    if (left.length > 0 && !begun?.isDone) return new DeleteRun(parts, left);
-    if (left.length === 0 && begun !== undefined && !dryRun) await forget(store);
+    const pending = received.filter((request) => !rewritten.has(requestKey(request)));
+    const savedBatch = await readBatch(deps);
+    const unfinished = pending.filter((request) => savedBatch?.requests.has(requestKey(request)));
+    const remaining = await withoutCancelled(sortRequests(unfinished), deps);
+    if (remaining.length > 0 && !savedBatch?.isDone) return new DeleteRun(deps, remaining);
+    if (remaining.length === 0 && savedBatch !== undefined && !dryRun) await clearProgress(store);
 
     const { cancelPeriodMs, batchSize } = settings;
-    const readyMs = parts.clock.nowMs() - cancelPeriodMs - GRACE_MS;
-    const mayGo = (tenant: Tenant) => parts.limits.of(tenant).deletionMode === "filter-and-delete";
-    const fresh = pending.filter((request) => {
-      return request.createdMs <= readyMs && mayGo(request.tenant) && !left.includes(request);
+    const readyMs = deps.clock.nowMs() - cancelPeriodMs - GRACE_MS;
+    const allowsDeletion = (tenant: Tenant) =>
+      deps.limits.of(tenant).deletionMode === "filter-and-delete";
+    const eligible = pending.filter((request) => {
+      return (
+        request.createdMs <= readyMs &&
+        allowsDeletion(request.tenant) &&
+        !remaining.includes(request)
+      );
     });
-    // Those that wait take nobody's place, or a damaged chunk would keep all requests from being done.
-    const next = inOrder(fresh).slice(0, batchSize);
-    const stored =
-      next.length > 0 && parts.barrier ? await parts.barrier(next, parts.signal) : next;
-    const due = inOrder([...left, ...(await withoutCancelled(stored, parts))]);
+    // Blocked requests do not count towards the batch size, or one corrupt chunk could starve all
+    // others.
+    const next = sortRequests(eligible).slice(0, batchSize);
+    const stored = next.length > 0 && deps.barrier ? await deps.barrier(next, deps.signal) : next;
+    const due = sortRequests([...remaining, ...(await withoutCancelled(stored, deps))]);
     if (due.length === 0) return undefined;
-    if (!dryRun) await store.put(BATCH, encodeVersionedJson({ requests: due.map(idOf) }));
-    return new DeleteRun(parts, due);
+    if (!dryRun)
+      await store.put(DELETE_BATCH_KEY, encodeVersionedJson({ requests: due.map(requestKey) }));
+    return new DeleteRun(deps, due);
   }
 
   get tenants(): ReadonlySet<Tenant> {
@@ -135,28 +145,28 @@ export class DeleteRun {
     return this.#requests.map(({ startMs, endMs }) => ({ fromMs: startMs, throughMs: endMs }));
   }
 
-  /** What takes lines of a tenant between two moments, both included; undefined when nothing does. */
+  /** Returns the tenant's filter if any request overlaps the inclusive time range. */
   filterOf(tenant: Tenant, fromMs: number, throughMs: number): DeleteFilter | undefined {
-    const touches = this.#requests.some(
+    const overlaps = this.#requests.some(
       (request) =>
         request.tenant === tenant && request.startMs <= throughMs && request.endMs >= fromMs,
     );
-    return touches ? this.#filters.get(tenant) : undefined;
+    return overlaps ? this.#filters.get(tenant) : undefined;
   }
 
-  /** Keeps what requests take of a chunk. It lasts from the next `save` on. */
+  /** Records the lines deleted from a chunk. The next `save` persists them. */
   record(chunk: ChunkName, outcome: Outcome, counts: DeleteCounts): void {
-    const lines = [...counts].map(([request, count]) => [idOf(request), count] as const);
-    this.#found.push({ chunk: nameText(chunk), outcome, lines });
+    const lines = [...counts].map(([request, count]) => [requestKey(request), count] as const);
+    this.#outcomes.push({ chunk: formatChunkName(chunk), outcome, lines });
   }
 
-  /** A chunk that these requests select cannot be read: they are not done with this run. */
-  obstruct(requests: readonly DeleteRequest[], chunk: { key: string; err: string }): void {
-    for (const request of requests) this.#waiting.add(idOf(request));
-    // Two tables may name it.
-    if (this.#unread.has(chunk.key)) return;
-    this.#unread.add(chunk.key);
-    this.#parts.journal.log("error", "chunk not searched for deletes", {
+  /** Keeps the requests pending because they select an unreadable chunk. */
+  block(requests: readonly DeleteRequest[], chunk: { key: string; err: string }): void {
+    for (const request of requests) this.#blocked.add(requestKey(request));
+    // Two tables may reference the same chunk.
+    if (this.#unreadableChunks.has(chunk.key)) return;
+    this.#unreadableChunks.add(chunk.key);
+    this.#deps.journal.log("error", "chunk not searched for deletes", {
       chunk: chunk.key,
       err: chunk.err,
       requests: requests.map(({ id }) => id).join(","),
@@ -165,24 +175,30 @@ export class DeleteRun {
   }
 
   async save(): Promise<void> {
-    const { store, clock, random, dryRun } = this.#parts;
-    const found = this.#found;
-    this.#found = [];
-    if (found.length === 0 || dryRun) return;
-    await store.put(stampedKey(PROGRESS, clock.nowMs(), random), printProgress(found));
+    const { store, clock, random, dryRun } = this.#deps;
+    const outcomes = this.#outcomes;
+    this.#outcomes = [];
+    if (outcomes.length === 0 || dryRun) return;
+    await store.put(
+      createTimestampedKey(DELETE_PROGRESS_PREFIX, clock.nowMs(), random),
+      encodeProgress(outcomes),
+    );
   }
 
-  /** Every table was visited: records the receipts of the requests that met no damage. The sweep completes them. */
+  /**
+   * Records the receipts of the unblocked requests once every table has been visited. The sweep
+   * completes them.
+   */
   async finish(): Promise<FinishedRequest[]> {
-    const { store, requests, clock, dryRun } = this.#parts;
+    const { store, requests, clock, dryRun } = this.#deps;
     if (dryRun) return [];
-    const found = await this.#allFound();
-    const sums = sumsOf(found);
+    const outcomes = await this.#loadOutcomes();
+    const sums = sumByRequest(outcomes);
     const processedMs = clock.nowMs();
     const finished: FinishedRequest[] = [];
     for (const request of this.#requests) {
-      if (this.#waiting.has(idOf(request))) continue;
-      const { lines, removed, rewritten } = sums.get(idOf(request)) ?? NO_SUM;
+      if (this.#blocked.has(requestKey(request))) continue;
+      const { lines, removed, rewritten } = sums.get(requestKey(request)) ?? NO_SUM;
       const receipt: DeleteReceipt = {
         processedMs,
         linesMatched: lines,
@@ -193,38 +209,44 @@ export class DeleteRun {
       await requests.markRewritten(request, receipt);
       finished.push({ request, receipt });
     }
-    if (this.#waiting.size === 0) await forget(store);
-    else await this.#wait(found);
+    if (this.#blocked.size === 0) await clearProgress(store);
+    else await this.#carryOverBlocked(outcomes);
     return finished;
   }
 
-  /** Keeps what was found for the requests that wait, as their receipts are to have it, and lets others join them. */
-  async #wait(found: readonly ChunkOutcome[]): Promise<void> {
-    const { store, clock, random } = this.#parts;
-    const old = await keysOf(store);
-    const kept = found.flatMap((each) => {
-      const lines = each.lines.filter(([id]) => this.#waiting.has(id));
-      return lines.length === 0 ? [] : [{ ...each, lines }];
+  /**
+   * Keeps the progress of blocked requests for their receipts, and opens the batch to new requests.
+   */
+  async #carryOverBlocked(outcomes: readonly ChunkOutcome[]): Promise<void> {
+    const { store, clock, random } = this.#deps;
+    const old = await listProgressKeys(store);
+    const kept = outcomes.flatMap((outcome) => {
+      const lines = outcome.lines.filter(([id]) => this.#blocked.has(id));
+      return lines.length === 0 ? [] : [{ ...outcome, lines }];
     });
-    const fresh = stampedKey(PROGRESS, clock.nowMs(), random);
-    if (kept.length > 0) await store.put(fresh, printProgress(kept));
-    for (const key of old) if (key !== fresh) await store.delete(key);
-    await store.put(BATCH, encodeVersionedJson({ requests: [...this.#waiting], isDone: true }));
+    const newKey = createTimestampedKey(DELETE_PROGRESS_PREFIX, clock.nowMs(), random);
+    if (kept.length > 0) await store.put(newKey, encodeProgress(kept));
+    for (const key of old) if (key !== newKey) await store.delete(key);
+    await store.put(
+      DELETE_BATCH_KEY,
+      encodeVersionedJson({ requests: [...this.#blocked], isDone: true }),
+    );
   }
 
-  /** Of each chunk what was found last. */
-  async #allFound(): Promise<ChunkOutcome[]> {
-    const found = new Map<string, ChunkOutcome>();
-    for (const key of await keysOf(this.#parts.store)) {
-      for (const each of await readProgress(this.#parts, key)) found.set(each.chunk, each);
+  /** Returns the latest outcome of each chunk. */
+  async #loadOutcomes(): Promise<ChunkOutcome[]> {
+    const outcomes = new Map<string, ChunkOutcome>();
+    for (const key of await listProgressKeys(this.#deps.store)) {
+      for (const outcome of await readProgress(this.#deps, key))
+        outcomes.set(outcome.chunk, outcome);
     }
-    return [...found.values()];
+    return [...outcomes.values()];
   }
 }
 
 async function withoutCancelled(
   listed: readonly DeleteRequest[],
-  { requests }: DeleteParts,
+  { requests }: DeleteRunDeps,
 ): Promise<DeleteRequest[]> {
   const active: DeleteRequest[] = [];
   for (const request of listed) if (!(await requests.isCancelled(request))) active.push(request);
@@ -239,9 +261,9 @@ interface Sum {
 
 const NO_SUM: Sum = { lines: 0, removed: 0, rewritten: 0 };
 
-function sumsOf(found: readonly ChunkOutcome[]): Map<string, Sum> {
+function sumByRequest(outcomes: readonly ChunkOutcome[]): Map<string, Sum> {
   const sums = new Map<string, Sum>();
-  for (const { outcome, lines } of found) {
+  for (const { outcome, lines } of outcomes) {
     for (const [id, count] of lines) {
       const sum = sums.get(id) ?? { ...NO_SUM };
       sum.lines += count;
@@ -252,14 +274,20 @@ function sumsOf(found: readonly ChunkOutcome[]): Map<string, Sum> {
   return sums;
 }
 
-/** A line counts for the first request that takes it, so their order is the same in every run. */
-function inOrder(requests: readonly DeleteRequest[]): DeleteRequest[] {
+/**
+ * The order must be deterministic, because a line is attributed to the first request that matches
+ * it.
+ */
+function sortRequests(requests: readonly DeleteRequest[]): DeleteRequest[] {
   return requests.toSorted(
-    (a, b) => a.startMs - b.startMs || a.createdMs - b.createdMs || (idOf(a) < idOf(b) ? -1 : 1),
+    (a, b) =>
+      a.startMs - b.startMs ||
+      a.createdMs - b.createdMs ||
+      (requestKey(a) < requestKey(b) ? -1 : 1),
   );
 }
 
-/** Slashes are not for tenants, so two requests never have the same. */
-function idOf({ tenant, id, part }: DeleteRequest): string {
+/** The key is unique because tenant IDs cannot contain slashes. */
+function requestKey({ tenant, id, part }: DeleteRequest): string {
   return `${tenant}/${id}/${part}`;
 }

@@ -1,40 +1,41 @@
 /**
- * The lease of a store that is full, where not even the lease can be written though what comes under it
- * would make room. Then things are deleted without it, one by one, until it fits:
+ * Acquires the lease on a store that is too full to write it. Objects are deleted one at a time,
+ * without the lease, until it fits: first obsolete lease terms, then unindexed chunks whose marks
+ * are due.
  *
- *  - terms of the lease that do not count any more, then
- *  - chunks that a sweep would delete: marked long enough ago, and named by no index.
- *
- * Before each of them the lease is tried for, which fails otherwise when another has it: so nobody is at
- * work, and nobody can begin before there is room, which is when we get the lease ourselves.
+ * Acquisition is retried before each deletion and stops if another process holds the lease. So no
+ * other compactor is running, and none can start until there is space.
  */
 import { Unavailable } from "../../model/errors.ts";
-import { type HeldBy, Lease } from "./lease.ts";
-import { type LeaseParts, oldTerms, TERM_MS } from "./lease-terms.ts";
+import { Lease, type LeaseHolder } from "./lease.ts";
+import { type LeaseDeps, listObsoleteTerms, TERM_MS } from "./lease-terms.ts";
 import { deleteChunk, dueChunks, type SweepOptions } from "./sweep.ts";
 
-/** Whether a store has no room, by the words that disks and object stores have for it. */
-export function isFull(error: unknown): boolean {
+/** Detects the out-of-space errors of disks and object stores. */
+export function isStoreFull(error: unknown): boolean {
   return (
     error instanceof Unavailable && /\b(ENOSPC|EDQUOT|XMinioStorageFull)\b/.test(error.message)
   );
 }
 
-/** The lease and what was deleted for it, or who has it. Throws Unavailable when nothing may be deleted. */
-export async function takeOnFull(
-  parts: LeaseParts,
+/**
+ * Returns the lease or its holder, and the number of deleted objects. Throws Unavailable if nothing
+ * can be deleted.
+ */
+export async function acquireLeaseOnFullStore(
+  deps: LeaseDeps,
   sweeping: SweepOptions,
-): Promise<{ readonly lease: Lease | HeldBy; readonly deleted: number }> {
-  // Marks of somebody whose lease ended just now are left alone.
+): Promise<{ readonly lease: Lease | LeaseHolder; readonly deleted: number }> {
+  // Skip the marks of a compactor whose lease has only just expired.
   const delayMs = Math.max(sweeping.delayMs, 2 * TERM_MS);
-  let waiting: AsyncGenerator<() => Promise<void>> | undefined;
+  let deletions: AsyncGenerator<() => Promise<void>> | undefined;
   for (let deleted = 0; ; deleted++) {
     try {
-      return { lease: await Lease.take(parts), deleted };
+      return { lease: await Lease.take(deps), deleted };
     } catch (error) {
-      if (!isFull(error)) throw error;
-      waiting ??= deletable({ ...sweeping, delayMs });
-      const next = await waiting.next();
+      if (!isStoreFull(error)) throw error;
+      deletions ??= safeDeletions({ ...sweeping, delayMs });
+      const next = await deletions.next();
       if (next.done === true) {
         throw new Unavailable(
           "store is full, and nothing in it may be deleted before something is written: no marked chunk is due",
@@ -46,8 +47,8 @@ export async function takeOnFull(
   }
 }
 
-async function* deletable(sweeping: SweepOptions): AsyncGenerator<() => Promise<void>> {
+async function* safeDeletions(sweeping: SweepOptions): AsyncGenerator<() => Promise<void>> {
   const { objects } = sweeping;
-  for (const key of await oldTerms(objects)) yield () => objects.delete(key);
+  for (const key of await listObsoleteTerms(objects)) yield () => objects.delete(key);
   for await (const chunk of dueChunks(sweeping)) yield () => deleteChunk(chunk, sweeping);
 }

@@ -26,13 +26,13 @@ class LaggingStore extends MemoryObjectStore {
   }
 }
 
-async function given() {
-  const objects: LaggingStore = new LaggingStore({ nowMs: () => world.clock.nowMs() });
-  const world: World = new World({ nowMs: NOW, objects });
+async function setUp() {
+  const objects: LaggingStore = new LaggingStore({ nowMs: () => env.clock.nowMs() });
+  const env: World = new World({ nowMs: NOW, objects });
   const store = (app: string, line: string) =>
-    world.store([{ tenant: "t", labels: { app }, lines: [{ timeMs: DAY_0, line }] }]);
+    env.store([{ tenant: "t", labels: { app }, lines: [{ timeMs: DAY_0, line }] }]);
   for (const line of ["one", "two", "secret"]) await store("a", line);
-  const options = world.options(
+  const options = env.options(
     {},
     {
       sweeping: { delayMs: 60_000, workers: 1 },
@@ -42,104 +42,107 @@ async function given() {
   /** Runs under the lease while time passes. */
   const run = async (work: (options: PassOptions) => Promise<unknown> = runPass) => {
     let isDone = false;
-    const result = underLease({ ...options, holder: "a" }, async (own) => void (await work(own)));
+    const result = underLease(
+      { ...options, holder: "a" },
+      async (leased) => void (await work(leased)),
+    );
     result.catch(() => {}).then(() => (isDone = true));
-    while (!isDone) await world.clock.advance(100);
+    while (!isDone) await env.clock.advance(100);
     assert.equal(await result, undefined);
   };
   const lag = (prefix: string) => {
     objects.omits = ({ key, modifiedMs }) =>
-      key.startsWith(prefix) && world.clock.nowMs() - modifiedMs! < 20_000;
+      key.startsWith(prefix) && env.clock.nowMs() - modifiedMs! < 20_000;
   };
   const request = () =>
-    world.delete({
+    env.delete({
       tenant: "t",
       id: "00000001",
       query: '{app="a"} |= "secret"',
       startMs: 0,
       endMs: NOW,
     });
-  return { world, objects, options, store, run, lag, request };
+  return { env, objects, options, store, run, lag, request };
 }
 
 test("a joined chunk survives the sweep when listings lag behind the index upload", async () => {
-  const { world, store, run, lag } = await given();
+  const { env, store, run, lag } = await setUp();
   await run();
   await store("late", "four");
-  await world.clock.advance(HOUR_MS);
+  await env.clock.advance(HOUR_MS);
   lag("index/");
   await run();
-  assert.equal((await world.lines()).length, 4);
-  assert.equal((await world.chunkKeys()).length, 2);
+  assert.equal((await env.lines()).length, 4);
+  assert.equal((await env.chunkKeys()).length, 2);
 });
 
 test("a joined chunk survives when one listing omits an old index file", async () => {
-  const { world, objects, run } = await given();
+  const { env, objects, run } = await setUp();
   await run();
-  await world.clock.advance(HOUR_MS);
+  await env.clock.advance(HOUR_MS);
   let listings = 0;
   objects.omits = ({ key }) => key.startsWith("index/") && listings++ === 0;
   await run(runSweep);
-  assert.equal((await world.lines()).length, 3);
+  assert.equal((await env.lines()).length, 3);
 });
 
 test("a joined chunk survives when a new index file is listed once and then omitted", async () => {
-  const { world, objects, store, run } = await given();
+  const { env, objects, store, run } = await setUp();
   await run();
   await store("late", "four");
-  await world.clock.advance(HOUR_MS);
+  await env.clock.advance(HOUR_MS);
   let listings = 0;
   objects.omits = ({ key, modifiedMs }) =>
     key.startsWith("index/") && modifiedMs! >= NOW + HOUR_MS && listings++ > 0;
   await run();
   objects.omits = () => false;
-  assert.equal((await world.lines()).length, 4);
+  assert.equal((await env.lines()).length, 4);
 });
 
 test("a request is not processed while its marks are missing from listings", async () => {
-  const { world, run, lag, request } = await given();
+  const { env, run, lag, request } = await setUp();
   await request();
-  await world.clock.advance(2 * DAY_MS);
+  await env.clock.advance(2 * DAY_MS);
   lag("lokits/marks/");
   await run();
-  assert.equal((await world.requests.list())[0]!.status, "received");
+  assert.equal((await env.requests.list())[0]!.status, "received");
 });
 
 test("a cancelled request deletes nothing when the cancellation is not listed", async () => {
-  const { world, objects, run, request } = await given();
+  const { env, objects, run, request } = await setUp();
   await request();
-  await world.clock.advance(2 * DAY_MS);
-  await world.requests.cancel(literalTenant("t"), "00000001");
+  await env.clock.advance(2 * DAY_MS);
+  await env.requests.cancel(literalTenant("t"), "00000001");
   objects.omits = ({ key }) => key.endsWith("cancelled.json");
   await run();
-  assert.equal((await world.lines()).length, 3);
+  assert.equal((await env.lines()).length, 3);
 });
 
 test("the lease has exactly one holder when its terms are not listed", async () => {
-  const { world, objects, lag } = await given();
+  const { env, objects, lag } = await setUp();
   lag("");
-  const take = (holder: string) => Lease.take({ store: objects, clock: world.clock, holder });
+  const take = (holder: string) => Lease.take({ store: objects, clock: env.clock, holder });
   for (let round = 0; round < 12; round++) {
     const lease = await take("a");
     assert.ok(lease instanceof Lease);
     assert.ok(!((await take("b")) instanceof Lease));
     await lease.release();
-    await world.clock.advance(3000);
+    await env.clock.advance(3000);
   }
 });
 
 test("rebuild --replace keeps an indexed chunk that the listing omits", async () => {
-  const { world, objects, options } = await given();
-  const [omitted] = await world.chunkKeys();
+  const { env, objects, options } = await setUp();
+  const [omitted] = await env.chunkKeys();
   objects.omits = ({ key }) => key === omitted;
   await rebuildIndex({
     store: objects,
     codecs: options.codecs,
-    clock: world.clock,
+    clock: env.clock,
     indexPrefix: "index/",
     tablePrefix: "index_",
     replace: true,
     onFinding: ({ what }) => assert.fail(what),
   });
-  assert.equal((await world.lines()).length, 3);
+  assert.equal((await env.lines()).length, 3);
 });

@@ -1,4 +1,3 @@
-/** The lease: who gets it, who loses it, and that two compactors at once do what one does. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
@@ -7,54 +6,54 @@ import { DAY_MS } from "../../model/schema.ts";
 import type { Journal } from "../../ports/logger.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
+import { LEASE_PREFIX } from "./keys.ts";
 import { Lease } from "./lease.ts";
 import { TERM_MS } from "./lease-terms.ts";
 import { runPass } from "./pass.ts";
-import { LEASES } from "./places.ts";
 import { DAY_0, HOUR_MS, World } from "./testing/world.ts";
 
-async function take(parts: { store: MemoryObjectStore; clock: SimClock }, holder: string) {
-  const lease = await Lease.take({ ...parts, holder });
+async function take(deps: { store: MemoryObjectStore; clock: SimClock }, holder: string) {
+  const lease = await Lease.take({ ...deps, holder });
   return lease instanceof Lease ? lease : undefined;
 }
 
-function given() {
+function setUp() {
   return { store: new MemoryObjectStore(), clock: new SimClock() };
 }
 
-test("one of two gets the lease, the other is told who has it and gets it when it is given back", async () => {
-  const parts = given();
+test("one of two contenders acquires the lease, and it is available again after release", async () => {
+  const deps = setUp();
   const [a, b] = await Promise.all([
-    Lease.take({ ...parts, holder: "a" }),
-    Lease.take({ ...parts, holder: "b" }),
+    Lease.take({ ...deps, holder: "a" }),
+    Lease.take({ ...deps, holder: "b" }),
   ]);
   const [lease, other] = a instanceof Lease ? [a, b] : [b, a];
   assert.ok(lease instanceof Lease && !(other instanceof Lease));
   assert.equal(other.holder, lease === a ? "a" : "b");
   lease.check();
   await lease.release();
-  const next = await take(parts, "c");
+  const next = await take(deps, "c");
   next!.check();
   await next!.release();
 });
 
-test("a holder goes on for as long as it works, and leaves few objects behind", async () => {
-  const parts = given();
-  const lease = (await take(parts, "a"))!;
+test("the holder keeps renewing the lease and deletes old terms", async () => {
+  const deps = setUp();
+  const lease = (await take(deps, "a"))!;
   for (let minute = 0; minute < 30; minute++) {
-    await parts.clock.advance(60_000);
+    await deps.clock.advance(60_000);
     lease.check();
-    assert.equal(await take(parts, "b"), undefined);
+    assert.equal(await take(deps, "b"), undefined);
   }
   let terms = 0;
-  for await (const _ of parts.store.list(LEASES)) terms++;
+  for await (const _ of deps.store.list(LEASE_PREFIX)) terms++;
   assert.ok(terms <= 10, `${terms} terms`);
   await lease.release();
 });
 
-test("a holder that is gone is followed after its end; when it comes back it may not write", async () => {
-  const { store, clock } = given();
-  // A clock of its own that stands still: a process that was stopped.
+test("an expired lease is taken over, and the old holder's writes are rejected", async () => {
+  const { store, clock } = setUp();
+  // A separate, frozen clock simulates a paused process.
   const stopped = new SimClock(clock.now());
   const old = (await take({ store, clock: stopped }, "old"))!;
   const guarded = old.guard(store);
@@ -62,7 +61,7 @@ test("a holder that is gone is followed after its end; when it comes back it may
   assert.equal(await take({ store, clock }, "new"), undefined);
   await clock.advance(7000);
   const lease = (await take({ store, clock }, "new"))!;
-  // It wakes, and its first act is to go on: the number is taken.
+  // The process resumes and tries to renew, but the next term is taken.
   await stopped.advance(16_000);
   await settle();
   await assert.rejects(guarded.put("a", new Uint8Array()), {
@@ -77,9 +76,9 @@ test("a holder that is gone is followed after its end; when it comes back it may
 });
 
 test("a holder that does not reach the store stops before its term ends", async () => {
-  const { store, clock } = given();
+  const { store, clock } = setUp();
   const lease = (await take({ store, clock }, "a"))!;
-  store.faults.add({ op: "*", path: `${LEASES}*` });
+  store.faults.add({ op: "*", path: `${LEASE_PREFIX}*` });
   await clock.advance(TERM_MS - 1);
   lease.check();
   await clock.advance(2);
@@ -87,10 +86,10 @@ test("a holder that does not reach the store stops before its term ends", async 
   await lease.release();
 });
 
-test("two compactors at once: one works, one is refused, and nothing is lost", async () => {
-  const world = new World({ nowMs: DAY_0 + 20 * DAY_MS }).limit("t", { retentionPeriodMs: DAY_MS });
+test("only one of several concurrent compactors runs, and no lines are lost", async () => {
+  const env = new World({ nowMs: DAY_0 + 20 * DAY_MS }).limit("t", { retentionPeriodMs: DAY_MS });
   for (let day = 5; day < 20; day++) {
-    await world.store([
+    await env.store([
       {
         tenant: "t",
         labels: { app: "x" },
@@ -104,11 +103,11 @@ test("two compactors at once: one works, one is refused, and nothing is lost", a
     ]);
   }
   const compactor = async (holder: string): Promise<boolean> => {
-    const { objects: store, clock } = world;
+    const { objects: store, clock } = env;
     const lease = await Lease.take({ store, clock, holder });
     if (!(lease instanceof Lease)) return false;
     const guarded = lease.guard(store);
-    const report = await runPass(world.options({}, { store: guarded }));
+    const report = await runPass(env.options({}, { store: guarded }));
     assert.deepEqual(report.compaction.failures, []);
     await lease.release();
     return true;
@@ -116,15 +115,15 @@ test("two compactors at once: one works, one is refused, and nothing is lost", a
   const worked = await Promise.all(["a", "b", "c"].map(compactor));
   assert.deepEqual(worked.filter(Boolean).length, 1);
   assert.deepEqual(
-    (await world.lines()).filter((line) => line.startsWith("t ")),
+    (await env.lines()).filter((line) => line.startsWith("t ")),
     [...[`t {app="x"} ${DAY_0 + 19 * DAY_MS + HOUR_MS} 19`]],
   );
-  assert.equal((await world.lines()).filter((line) => line.startsWith("u ")).length, 15);
+  assert.equal((await env.lines()).filter((line) => line.startsWith("u ")).length, 15);
   assert.equal(await compactor("b"), true);
 });
 
-test("a term that cannot be read is held until it has stood unchanged, then taken with a warning", async () => {
-  for (const [text, why] of [
+test("an unreadable term counts as held until a timeout, then is taken over with a warning", async () => {
+  for (const [text, reason] of [
     ["", /0 characters that are no JSON/],
     ["\0\0", /no JSON/],
     ['{"version":2,"owner":"x","until":99999999999999}', /of version 2, this release knows 1/],
@@ -133,38 +132,38 @@ test("a term that cannot be read is held until it has stood unchanged, then take
   ] as const) {
     const clock = new SimClock();
     const store = new MemoryObjectStore({ nowMs: () => clock.nowMs() });
-    const said: string[] = [];
+    const logs: string[] = [];
     const journal: Journal = {
-      log: (level, message, fields) => void said.push(`${level} ${message} ${fields?.["err"]}`),
+      log: (level, message, fields) => void logs.push(`${level} ${message} ${fields?.["err"]}`),
     };
-    const parts = { store, clock, journal, holder: "b", unreadMs: 5 * 60_000 };
-    await store.put(`${LEASES}000000000041`, utf8(text));
+    const deps = { store, clock, journal, holder: "b", unreadMs: 5 * 60_000 };
+    await store.put(`${LEASE_PREFIX}000000000041`, utf8(text));
     await clock.advance(5 * 60_000 - 1);
-    const held = await Lease.take(parts);
+    const held = await Lease.take(deps);
     assert.ok(!(held instanceof Lease));
-    assert.match(held.holder, why);
-    assert.deepEqual(said, []);
+    assert.match(held.holder, reason);
+    assert.deepEqual(logs, []);
     await clock.advance(1);
-    const lease = await Lease.take(parts);
+    const lease = await Lease.take(deps);
     assert.ok(lease instanceof Lease);
-    assert.equal(said.length, 1);
-    assert.match(said[0]!, /^warn took over a lease that cannot be read/);
+    assert.equal(logs.length, 1);
+    assert.match(logs[0]!, /^warn took over a lease that cannot be read/);
     await lease.release();
-    assert.equal(new TextDecoder().decode(await store.get(`${LEASES}000000000041`)), text);
+    assert.equal(new TextDecoder().decode(await store.get(`${LEASE_PREFIX}000000000041`)), text);
   }
 });
 
-test("leave() lets the next one begin at once, and takes nothing from another", async () => {
-  const parts = { ...given(), yieldMs: HOUR_MS };
-  const lease = await Lease.take({ ...parts, holder: "a" });
+test("leave() ends the caller's reservation and does not affect another holder", async () => {
+  const deps = { ...setUp(), yieldMs: HOUR_MS };
+  const lease = await Lease.take({ ...deps, holder: "a" });
   assert.ok(lease instanceof Lease);
   await lease.release();
-  assert.equal(await take(parts, "b"), undefined);
-  await Lease.leave({ ...parts, holder: "b" });
-  assert.equal(await take(parts, "b"), undefined);
-  await Lease.leave({ ...parts, holder: "a" });
-  const next = (await take(parts, "b"))!;
-  await Lease.leave({ ...parts, holder: "a" });
+  assert.equal(await take(deps, "b"), undefined);
+  await Lease.leave({ ...deps, holder: "b" });
+  assert.equal(await take(deps, "b"), undefined);
+  await Lease.leave({ ...deps, holder: "a" });
+  const next = (await take(deps, "b"))!;
+  await Lease.leave({ ...deps, holder: "a" });
   next.check();
   await next.release();
 });

@@ -1,4 +1,7 @@
-/** Lists the index files of a table: those directly in its folder are common, a folder below it is a tenant. */
+/**
+ * Lists the index files of a table. Multi-tenant files are directly in its folder, and each
+ * subfolder belongs to one tenant.
+ */
 
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
@@ -7,8 +10,7 @@ import type { ObjectInfo, ObjectStore } from "../../ports/object-store.ts";
 import { parseFileName, tablePrefix } from "../tsdb/table.ts";
 import type { TableFiles } from "./plan.ts";
 
-/** Listings that are asked for at a time. */
-const LISTINGS = 8;
+const CONCURRENT_LISTINGS = 8;
 
 /** Objects that are not named like index files, and folders that are not named like tenants, are left alone. */
 export async function listTable(
@@ -26,7 +28,7 @@ export async function listTable(
     if (tenant === undefined) warn(`${base}${folder}/`);
     return tenant ?? [];
   });
-  const listings = await mapConcurrent(tenants, LISTINGS, (tenant) =>
+  const listings = await mapConcurrent(tenants, CONCURRENT_LISTINGS, (tenant) =>
     store.folders(`${base}${tenant}/`),
   );
 

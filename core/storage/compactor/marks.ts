@@ -1,8 +1,8 @@
 /**
- * Marks: the names of chunks that may be no longer wanted, in objects of the bucket. A mark is written
- * before the index file that leaves the chunk out, and before a chunk that no index names yet; so a
- * chunk without a name in an index always has a mark, wherever the compactor was killed. The other way
- * round a mark proves nothing: who deletes by it asks the index first (sweep.ts).
+ * Deletion marks: objects that list chunks which may be obsolete. A mark is written before an index
+ * drops a chunk and before a new chunk is uploaded, so a crash never leaves an unindexed chunk
+ * without one. A marked chunk may still be in use, so the sweep checks the index before deleting
+ * it.
  */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
@@ -11,45 +11,46 @@ import { Corrupt } from "../../model/errors.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { type ChunkName, chunkKey, parseChunkKey } from "../chunk/keys.ts";
-import { MARKS, stampedKey } from "./places.ts";
+import { createTimestampedKey, MARKS_PREFIX } from "./keys.ts";
 
-/** Chunks that one object marks. */
+/** The maximum number of chunks per marks object. */
 export const MARKS_MAX = 100_000;
 
-const HEAD = /^lokits-marks 1 (\d{1,6}) ([0-9a-f]{8})\n/;
-const OTHER_HEAD = /^lokits-marks (\d+) /;
+const HEADER = /^lokits-marks 1 (\d{1,6}) ([0-9a-f]{8})\n/;
+const ANY_VERSION_HEADER = /^lokits-marks (\d+) /;
 
-/** The name of a chunk as one text, the same whatever the schema of its period. */
-export function nameText(chunk: ChunkName): string {
+/** Formats a chunk's name independently of the schema version. */
+export function formatChunkName(chunk: ChunkName): string {
   return chunkKey("v12", chunk.tenant, chunk.fingerprint, chunk);
 }
 
 function encodeMarks(chunks: readonly ChunkName[]): Uint8Array {
-  const body = utf8(chunks.map((chunk) => `${nameText(chunk)}\n`).join(""));
-  const sum = crc32c(body).toString(16).padStart(8, "0");
-  const head = utf8(`lokits-marks 1 ${chunks.length} ${sum}\n`);
-  const bytes = new Uint8Array(head.length + body.length);
-  bytes.set(head);
-  bytes.set(body, head.length);
+  const body = utf8(chunks.map((chunk) => `${formatChunkName(chunk)}\n`).join(""));
+  const checksum = crc32c(body).toString(16).padStart(8, "0");
+  const header = utf8(`lokits-marks 1 ${chunks.length} ${checksum}\n`);
+  const bytes = new Uint8Array(header.length + body.length);
+  bytes.set(header);
+  bytes.set(body, header.length);
   return bytes;
 }
 
-/** Throws Corrupt unless every byte is as it was written. */
+/** Throws Corrupt if the header, checksum or count is wrong. */
 export function decodeMarks(bytes: Uint8Array): ChunkName[] {
-  const head = HEAD.exec(fromUtf8(bytes.subarray(0, 64)));
-  if (head === null) {
-    const version = OTHER_HEAD.exec(fromUtf8(bytes.subarray(0, 64)))?.[1];
+  const header = HEADER.exec(fromUtf8(bytes.subarray(0, 64)));
+  if (header === null) {
+    const version = ANY_VERSION_HEADER.exec(fromUtf8(bytes.subarray(0, 64)))?.[1];
     if (version !== undefined && version !== "1") {
       throw new UnknownVersion(`marks are of version ${version}, this release knows 1`);
     }
     throw new Corrupt("marks do not start with lokits-marks 1");
   }
-  const body = bytes.subarray(head[0].length);
-  const sum = crc32c(body).toString(16).padStart(8, "0");
-  if (sum !== head[2]) throw new Corrupt(`marks: checksum is ${head[2]}, of the bytes ${sum}`);
+  const body = bytes.subarray(header[0].length);
+  const checksum = crc32c(body).toString(16).padStart(8, "0");
+  if (checksum !== header[2])
+    throw new Corrupt(`marks: checksum is ${header[2]}, of the bytes ${checksum}`);
   const lines = fromUtf8(body).split("\n").slice(0, -1);
-  if (lines.length !== Number(head[1])) {
-    throw new Corrupt(`${head[1]} marks claimed, ${lines.length} there`);
+  if (lines.length !== Number(header[1])) {
+    throw new Corrupt(`${header[1]} marks claimed, ${lines.length} there`);
   }
   return lines.map((line) => {
     const name = parseChunkKey(line);
@@ -63,18 +64,18 @@ export class Marker {
   readonly #clock: Clock;
   readonly #random: Random;
 
-  constructor(parts: { store: ObjectStore; clock: Clock; random: Random }) {
-    this.#store = parts.store;
-    this.#clock = parts.clock;
-    this.#random = parts.random;
+  constructor(deps: { store: ObjectStore; clock: Clock; random: Random }) {
+    this.#store = deps.store;
+    this.#clock = deps.clock;
+    this.#random = deps.random;
   }
 
-  /** When this resolves the marks last. */
+  /** The marks are durable when this resolves. */
   async mark(chunks: readonly ChunkName[], atMs = this.#clock.nowMs()): Promise<void> {
     for (let first = 0; first < chunks.length; first += MARKS_MAX) {
-      const some = chunks.slice(first, first + MARKS_MAX);
-      const key = stampedKey(MARKS, atMs, this.#random);
-      await this.#store.put(key, encodeMarks(some));
+      const batch = chunks.slice(first, first + MARKS_MAX);
+      const key = createTimestampedKey(MARKS_PREFIX, atMs, this.#random);
+      await this.#store.put(key, encodeMarks(batch));
     }
   }
 }

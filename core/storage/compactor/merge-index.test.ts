@@ -1,4 +1,4 @@
-/** Merging file by file against the writer of whole files: the same bytes, whatever the files are. */
+/** Checks that the incremental index merge produces the same bytes as IndexWriter. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -15,7 +15,7 @@ import { IndexMerge } from "./merge-index.ts";
 
 type Series = readonly [labels: Record<string, string>, chunks: readonly ChunkRef[]];
 
-async function merged(
+async function mergeFiles(
   version: 2 | 3,
   add: (merge: IndexMerge) => void,
   tenant = "t",
@@ -34,8 +34,12 @@ async function merged(
   );
 }
 
-/** The file of all these series by the writer that has them all. */
-function whole(version: 2 | 3, files: readonly (readonly Series[])[], tenant?: string): Uint8Array {
+/** Builds the reference file with IndexWriter. */
+function buildIndex(
+  version: 2 | 3,
+  files: readonly (readonly Series[])[],
+  tenant?: string,
+): Uint8Array {
   const writer = new IndexWriter({ version });
   for (const [labels, chunks] of files.flat()) {
     const set = createLabels(labels);
@@ -66,32 +70,32 @@ const FILES = fc.array(fc.array(fc.tuple(LABELS, CHUNKS), { minLength: 1, maxLen
   maxLength: 5,
 });
 
-test("files that are merged one by one give the bytes of one that was written at once", async () => {
+test("merging files one by one gives the same bytes as writing all series at once", async () => {
   await fc.assert(
     fc.asyncProperty(
       FILES,
       fc.constantFrom<2 | 3>(2, 3),
       fc.constantFrom<2 | 3>(2, 3),
       async (files, from, to) => {
-        const wanted = whole(to, files);
-        const own = await merged(to, (merge) => {
-          for (const file of files) merge.addOwn(whole(from, [file]), "t" as Tenant);
+        const expected = buildIndex(to, files);
+        const own = await mergeFiles(to, (merge) => {
+          for (const file of files) merge.addOwn(buildIndex(from, [file]), "t" as Tenant);
         });
-        assert.deepEqual(own, wanted);
-        const common = await merged(to, (merge) => {
+        assert.deepEqual(own, expected);
+        const common = await mergeFiles(to, (merge) => {
           for (const file of files) {
-            merge.addCommon(whole(from, [file], "t"));
-            merge.addCommon(whole(from, [file], "u"));
+            merge.addCommon(buildIndex(from, [file], "t"));
+            merge.addCommon(buildIndex(from, [file], "u"));
           }
         });
-        assert.deepEqual(common, wanted);
+        assert.deepEqual(common, expected);
       },
     ),
     { seed: 20231028, numRuns: 60 },
   );
 });
 
-test("a file that is written in several pieces is the same", async () => {
+test("a large index streamed in several writes matches the reference", async () => {
   const files = [0, 1].map((part) =>
     Array.from({ length: 1900 }, (_, number): Series => {
       const labels = { app: `app-${number % 100}`, pod: `pod-${number}` };
@@ -102,16 +106,16 @@ test("a file that is written in several pieces is the same", async () => {
       return [labels, chunks];
     }),
   );
-  const bytes = await merged(3, (merge) => {
-    for (const file of files) merge.addOwn(whole(3, [file]), "t" as Tenant);
+  const bytes = await mergeFiles(3, (merge) => {
+    for (const file of files) merge.addOwn(buildIndex(3, [file]), "t" as Tenant);
   });
   assert.ok(bytes.length > 4.2 * 2 ** 20);
-  assert.ok(Buffer.from(bytes).equals(whole(3, files)));
+  assert.ok(Buffer.from(bytes).equals(buildIndex(3, files)));
 });
 
-test("what a file brings is counted, and a series without a tenant is no series of a common file", () => {
+test("addOwn() counts series and chunks, and addCommon() rejects a series without a tenant", () => {
   const chunk = { fromMs: 5, throughMs: 6, checksum: 1, kb: 1, entries: 1 };
-  const file = whole(2, [
+  const file = buildIndex(2, [
     [
       [{ app: "x" }, [chunk, { ...chunk, checksum: 2 }]],
       [{ app: "y" }, [chunk]],

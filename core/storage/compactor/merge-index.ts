@@ -1,10 +1,10 @@
 /**
- * Merges the index files of a table into one file for each tenant. Common files hold the series of all
- * tenants, with the tenant as a label; own files are of one tenant, without. Files are added one by one
- * and need not stay: what is kept of them is numbers.
+ * Merges the index files of a table into one file per tenant. "Common" files hold all tenants, with
+ * the tenant as a label; "own" files hold one tenant. Files are added one at a time and can then be
+ * released.
  *
- * A tenant becomes a part of keys. Series whose tenant cannot be one are kept apart, as they were in the
- * common files: they cost nobody else anything.
+ * The tenant ID becomes part of the object key. Series whose tenant is invalid in a key are
+ * collected separately, so that they do not block other tenants.
  */
 
 import { Corrupt } from "../../model/errors.ts";
@@ -15,7 +15,7 @@ import { walkFile } from "../tsdb/series-walk.ts";
 import { TENANT_LABEL } from "../tsdb/table.ts";
 import { SymbolNumbers } from "./symbol-numbers.ts";
 
-/** What a file brought: its series, and the chunks that they name. */
+/** The number of series and chunk references in an added file. */
 export interface AddedFile {
   readonly version: IndexVersion;
   readonly series: number;
@@ -26,20 +26,22 @@ export class IndexMerge {
   readonly #tenants = new Map<Tenant, MergedTenant>();
   readonly #symbols = new SymbolNumbers();
 
-  /** Series of tenants that no folder can be named after, still with their label. */
+  /** The series whose tenant is not a valid folder name. They keep their tenant label. */
   readonly strays = new MergedTenant(this.#symbols.texts);
   readonly #strayTenants = new Set<string>();
 
-  /** Adds a file of all tenants. Corrupt when a series has none: it would be lost with the file. */
+  /**
+   * Adds a multi-tenant file. Throws Corrupt if a series has no tenant, because it would be lost.
+   */
   addCommon(bytes: Uint8Array): void {
     const label = this.#symbols.numberOf(TENANT_LABEL);
     const seen = new Map<number, MergedTenant>();
     this.#add(bytes, (pairs, count) => {
       const at = indexOfName(pairs, count, label);
       if (at < 0) throw new Corrupt("a series of a common file has no tenant");
-      const number = pairs[2 * at + 1]!;
-      let tenant = seen.get(number);
-      if (tenant === undefined) seen.set(number, (tenant = this.#owner(number)));
+      const symbolId = pairs[2 * at + 1]!;
+      let tenant = seen.get(symbolId);
+      if (tenant === undefined) seen.set(symbolId, (tenant = this.#tenantForSymbol(symbolId)));
       if (tenant === this.strays) return { tenant, count };
       pairs.copyWithin(2 * at, 2 * at + 2, 2 * count);
       return { tenant, count: count - 1 };
@@ -56,7 +58,6 @@ export class IndexMerge {
     return [...this.#strayTenants];
   }
 
-  /** What there is of each tenant so far. */
   get tenants(): ReadonlyMap<Tenant, MergedTenant> {
     return this.#tenants;
   }
@@ -65,8 +66,8 @@ export class IndexMerge {
     this.#tenants.delete(tenant);
   }
 
-  #owner(number: number): MergedTenant {
-    const id = this.#symbols.texts[number]!;
+  #tenantForSymbol(symbolId: number): MergedTenant {
+    const id = this.#symbols.texts[symbolId]!;
     const tenant = storedTenant(id);
     if (tenant !== undefined) return this.#tenant(tenant);
     this.#strayTenants.add(id);
@@ -80,20 +81,21 @@ export class IndexMerge {
     return tenant;
   }
 
-  /** `ownerOf` gets the numbers of the pairs of a series, name and value, and may take one out. */
+  /** `resolveTenant` receives the name and value symbol IDs of a series, and may remove a pair. */
   #add(
     bytes: Uint8Array,
-    ownerOf: (pairs: Uint32Array, count: number) => { tenant: MergedTenant; count: number },
+    resolveTenant: (pairs: Uint32Array, count: number) => { tenant: MergedTenant; count: number },
   ): AddedFile {
     const { version, symbols, each } = walkFile(bytes);
-    const numberOf = this.#symbols.read(symbols, version);
+    const toSymbolId = this.#symbols.read(symbols, version);
     let pairs = new Uint32Array(64);
     let series = 0;
     let chunks = 0;
     each((raw) => {
       if (pairs.length < raw.refs.length) pairs = new Uint32Array(raw.refs.length);
-      for (let index = 0; index < 2 * raw.pairs; index++) pairs[index] = numberOf(raw.refs[index]!);
-      const { tenant, count } = ownerOf(pairs, raw.pairs);
+      for (let index = 0; index < 2 * raw.pairs; index++)
+        pairs[index] = toSymbolId(raw.refs[index]!);
+      const { tenant, count } = resolveTenant(pairs, raw.pairs);
       tenant.add(raw, pairs, count);
       chunks += raw.count;
       series++;

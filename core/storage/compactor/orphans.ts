@@ -25,11 +25,17 @@ import { listKeys } from "../store/objects/list-keys.ts";
 import type { IndexEntry } from "../store/sink.ts";
 import { DELETE_REQUESTS, isIndexKey, type Table, tableNumber, tablesFor } from "../tsdb/table.ts";
 import type { DeleteRun } from "./delete-run.ts";
-import { fetchIndex, packWhole, uploadIndex } from "./index-set.ts";
+import { compressIndexFile, fetchIndex, uploadIndex } from "./index-io.ts";
+import {
+  createTimestampedKey,
+  MARKS_PREFIX,
+  ORPHAN_SCANS_PREFIX,
+  parseKeyTimestamp,
+  STATE_PREFIX,
+} from "./keys.ts";
 import { decodeMarks, Marker } from "./marks.ts";
-import { MARKS, ORPHAN_SCANS, OWN, stampedKey, stampOf } from "./places.ts";
 import type { RetentionSettings } from "./retention.ts";
-import { rewriteSelected } from "./rewrite.ts";
+import { rewriteSelected } from "./rewrite-chunk.ts";
 import { type Site, tablesOf } from "./run.ts";
 import { DAYS_MAX, indexFiles, type SweepOptions, wantedDays } from "./sweep.ts";
 
@@ -103,7 +109,7 @@ class OrphanScan {
     const { journal } = this.#options;
     let count = 0;
     for await (const batch of this.#batches(prefixes, isWanted)) {
-      const folder = await foreignIndex(this.#options);
+      const folder = await findForeignIndex(this.#options);
       if (folder !== undefined) {
         journal.log("warn", "unindexed chunks are left alone: the bucket has another index", {
           folder,
@@ -129,7 +135,7 @@ class OrphanScan {
         const name = readChunkName(key)?.name;
         if (name === undefined || known.has(name)) continue;
         const tenant = storedTenant(name.tenant);
-        if (tenant === undefined || this.#tablesOf(name).length === 0) continue;
+        if (tenant === undefined || this.#tablesForChunk(name).length === 0) continue;
         const orphan = { ...name, tenant, key, modifiedMs };
         if (isWanted(orphan)) batch.push(orphan);
         if (batch.length === BATCH_SIZE) yield batch.splice(0);
@@ -138,20 +144,21 @@ class OrphanScan {
     if (batch.length > 0) yield batch;
   }
 
-  /** Those that are indexed or marked. */
+  /** Returns the chunks that are indexed or marked. */
   async #knownChunks(): Promise<ChunkSet> {
     const { objects } = this.#options;
     const known = new ChunkSet();
     const tenants = this.#deletes?.tenants;
     const days = this.#deletes && wantedDays(this.#deletes.ranges);
-    for await (const { key, tenant, parts } of indexFiles(this.#options, days)) {
+    for await (const { key, tenant, parts: deps } of indexFiles(this.#options, days)) {
       if (tenant !== undefined && tenants?.has(tenant) === false) continue;
-      for (const series of (await fetchIndex(key, parts)).wholeSeries()) {
+      for (const series of (await fetchIndex(key, deps)).wholeSeries()) {
         for (const ref of series.chunks) known.add(series.fingerprint, ref.checksum);
       }
     }
-    for await (const { key } of objects.list(MARKS)) {
-      const bytes = stampOf(MARKS, key) === undefined ? undefined : await objects.get(key);
+    for await (const { key } of objects.list(MARKS_PREFIX)) {
+      const bytes =
+        parseKeyTimestamp(MARKS_PREFIX, key) === undefined ? undefined : await objects.get(key);
       try {
         for (const name of bytes ? decodeMarks(bytes) : [])
           known.add(name.fingerprint, name.checksum);
@@ -163,8 +170,8 @@ class OrphanScan {
     return known;
   }
 
-  /** The tables of this store that should name a chunk. */
-  #tablesOf({
+  /** Returns the tables of this store that should reference a chunk. */
+  #tablesForChunk({
     fromMs,
     throughMs,
   }: Pick<ChunkName, "fromMs" | "throughMs">): { table: Table; site: Site }[] {
@@ -198,7 +205,9 @@ class OrphanScan {
         return true;
       }
       // The lines may have been pushed again on purpose, or the bucket was copied.
-      const earlier = [...rest.counts.keys()].find((each) => appliedMs(each) < orphan.modifiedMs);
+      const earlier = [...rest.counts.keys()].find(
+        (request) => appliedMs(request) < orphan.modifiedMs,
+      );
       if (earlier !== undefined && this.#deletes === undefined) {
         journal.log(
           "warn",
@@ -256,14 +265,14 @@ class OrphanScan {
     const { schema, codecs } = this.#options;
     const heads = new Map<Site, IndexHead>();
     for (const entry of entries) {
-      for (const { table, site } of this.#tablesOf(entry.ref))
+      for (const { table, site } of this.#tablesForChunk(entry.ref))
         getOrInsert(heads, site, () => new IndexHead()).add(table, entry);
     }
     for (const [site, head] of heads) {
       await head.flush(async (tables) => {
         for (const content of tables) {
           const { table } = content;
-          const packed = await packWhole(buildHeadFile(content), { table, schema }, codecs);
+          const packed = await compressIndexFile(buildHeadFile(content), { table, schema }, codecs);
           const own = await listKeys(site.store, `${site.prefix}${table.name}/`);
           await uploadIndex({ table, own, packed }, { ...this.#options, ...site });
         }
@@ -314,11 +323,15 @@ function chunkId(fingerprint: bigint, checksum: number): bigint {
 /** Whether a scan is due. It is recorded beforehand, so that one which fails is not repeated by every pass. */
 async function claimScan({ objects, clock, random }: OrphanOptions): Promise<boolean> {
   const nowMs = clock.nowMs();
-  const earlier = await listKeys(objects, ORPHAN_SCANS);
-  if (earlier.some((key) => Math.abs(nowMs - (stampOf(ORPHAN_SCANS, key) ?? 0)) < DAY_MS))
+  const earlier = await listKeys(objects, ORPHAN_SCANS_PREFIX);
+  if (
+    earlier.some(
+      (key) => Math.abs(nowMs - (parseKeyTimestamp(ORPHAN_SCANS_PREFIX, key) ?? 0)) < DAY_MS,
+    )
+  )
     return false;
   if ((await firstKeys(objects, "", LARGE_STORE_OBJECTS)).length === LARGE_STORE_OBJECTS)
-    await objects.put(stampedKey(ORPHAN_SCANS, nowMs, random), new Uint8Array());
+    await objects.put(createTimestampedKey(ORPHAN_SCANS_PREFIX, nowMs, random), new Uint8Array());
   for (const key of earlier) await objects.delete(key);
   return true;
 }
@@ -345,14 +358,15 @@ async function externalRemovalsUntilMs({
 }
 
 /** A folder with the index of another installation. Its chunks would all look like orphans. */
-async function foreignIndex(options: OrphanOptions, parent = ""): Promise<string | undefined> {
+async function findForeignIndex(options: OrphanOptions, parent = ""): Promise<string | undefined> {
   const { objects, indexes } = options;
   const prefixes = indexes.map(({ prefix }) => prefix);
   for (const name of (await objects.folders(parent)).folders) {
     const folder = `${parent}${name}/`;
-    if (folder === OWN || (prefixes.includes(parent) && tableNumber(name) !== undefined)) continue;
+    if (folder === STATE_PREFIX || (prefixes.includes(parent) && tableNumber(name) !== undefined))
+      continue;
     if (prefixes.some((prefix) => prefix.startsWith(folder))) {
-      const found = await foreignIndex(options, folder);
+      const found = await findForeignIndex(options, folder);
       if (found !== undefined) return found;
     } else {
       // Loki's few files of delete requests sort before the tables.

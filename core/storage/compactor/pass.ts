@@ -1,7 +1,7 @@
 /**
- * One pass over everything that a configuration stores: compaction, then retention and deletes, then the
- * sweep of what was marked long ago. Delete requests are processed when every table of every store
- * was visited and the replaced chunks are swept.
+ * One compactor pass over all configured stores: compaction, retention and deletes, then the sweep
+ * of marked chunks. A delete request becomes processed once every table has been visited and the
+ * replaced chunks are swept.
  */
 
 import { UnknownVersion } from "../../lib/bytes/versioned-json.ts";
@@ -21,14 +21,22 @@ import {
   type FinishedRequest,
   type FlushBarrier,
 } from "./delete-run.ts";
-import { isFull } from "./full-store.ts";
-import type { IndexParts } from "./index-set.ts";
-import { type JoinOptions, type JoinReport, type JoinSettings, joinCold } from "./join.ts";
-import { Losses } from "./losses.ts";
+import { isStoreFull } from "./full-store.ts";
+import type { IndexDeps } from "./index-io.ts";
+import {
+  type ChunkMergeOptions,
+  type ChunkMergeReport,
+  type ChunkMergeSettings,
+  mergeColdChunks,
+} from "./merge-chunks.ts";
 import { deleteOrphanSkipFiles } from "./orphan-skip-files.ts";
 import { type OrphanOptions, recoverForDeletes, recoverOrphans } from "./orphans.ts";
-import { type PackReport, type PackSettings, packCold } from "./pack.ts";
-import { proveUnknown } from "./prove.ts";
+import {
+  type RecompressReport,
+  type RecompressSettings,
+  recompressColdChunks,
+} from "./recompress.ts";
+import { RemovalStats } from "./removal-stats.ts";
 import {
   applyRetention,
   type RetentionOptions,
@@ -51,6 +59,7 @@ import {
 } from "./segments.ts";
 import { isSweepDue, type SweepOptions, type SweepReport, sweep } from "./sweep.ts";
 import { reportProcessed, tellOfRetention } from "./tell.ts";
+import { verifyUnknownTables } from "./verify-indexes.ts";
 
 export interface PassOptions extends MaintenanceOptions {
   readonly random: Random;
@@ -58,66 +67,68 @@ export interface PassOptions extends MaintenanceOptions {
   readonly choice: TableChoice;
   readonly retention: RetentionSettings;
   readonly sweeping: { readonly delayMs: number; readonly workers: number };
-  readonly joining?: JoinSettings;
-  readonly onJoined?: NonNullable<JoinOptions["onJoined"]>;
-  readonly packing?: PackSettings;
+  readonly joining?: ChunkMergeSettings;
+  readonly onJoined?: NonNullable<ChunkMergeOptions["onJoined"]>;
+  readonly packing?: RecompressSettings;
   readonly deletes?: {
     readonly requests: DeleteRequests;
     readonly settings: DeleteSettings;
     readonly barrier?: FlushBarrier;
   };
   readonly appliedDeletes?: NonNullable<OrphanOptions["appliedDeletes"]>;
-  /** For a guessed schema, with which unindexed chunks may belong to an unknown index. */
+  /**
+   * Set when the schema was inferred, because unindexed chunks may then belong to an unknown index.
+   */
   readonly ignoresOrphans?: boolean;
   readonly search?: ByteSearch;
   readonly preview?: RetentionOptions["preview"];
-  /** Reads index files too that need no merging, to know that they are sound. */
+  /** Also verifies the index files that need no merging. */
   readonly provesAll?: boolean;
-  /** Told of tables that had files to merge, and of the place of their site in the list. */
+  /** Called for each table that had files to merge, with the index of its location in `sites`. */
   readonly onMerged?: (site: number, table: string) => void;
 }
 
 export interface PassReport {
   readonly compaction: CompactAllReport;
-  /** Undefined when there is nothing to keep to: no retention, no size, no deletes. */
+  /** Undefined if retention, the size limit and deletes are all disabled. */
   readonly retention: PassRetention | undefined;
   readonly sweep: SweepReport | undefined;
   /** Orphaned chunks that the periodic scan recovered. */
   readonly orphans?: number;
   readonly segments: SegmentReport;
-  /** Undefined when small chunks are not joined. */
-  readonly joined: JoinReport | undefined;
-  /** Undefined when cold chunks stay as they are. */
-  readonly packed: PackReport | undefined;
+  /** Undefined if chunk merging is disabled. */
+  readonly joined: ChunkMergeReport | undefined;
+  /** Undefined if recompression is disabled. */
+  readonly packed: RecompressReport | undefined;
 }
 
-/** What became of all stores. */
+/** The retention results of all stores. */
 export interface PassRetention extends RetentionReport {
-  readonly losses: Losses;
-  /** What would go if the rules were confirmed. */
-  readonly withheld: Losses;
+  readonly losses: RemovalStats;
+  /** The data that would be removed if the policy were confirmed. */
+  readonly withheld: RemovalStats;
   readonly finished: readonly FinishedRequest[];
 }
 
-export async function runPass(given: PassOptions): Promise<PassReport> {
+export async function runPass(passOptions: PassOptions): Promise<PassReport> {
   const maintenance = new SegmentMaintenance();
-  const options = { ...given, onMerged: maintenance.onMerged };
+  const options = { ...passOptions, onMerged: maintenance.onMerged };
   const updateSegments = () =>
     maintenance.run(options, { graceMs: 0, merges: true, catchUpDays: 0 });
   if (options.dryRun) {
     const compaction = await runCompaction(options);
     const retention = await runRetention(options);
-    const joined = await runJoining(options);
-    const packed = await runPacking(options);
+    const joined = await runChunkMerge(options);
+    const packed = await runRecompression(options);
     const segments = await updateSegments();
     return { compaction, retention, joined, packed, sweep: undefined, segments };
   }
   const orphans = await runOrphanScan(options);
-  const [compaction, retention] = await sweptWhenFull(options, async () => {
+  const [compaction, retention] = await withSweepOnFullStore(options, async () => {
     return [await runCompaction(options), await runRetention(options)] as const;
   });
-  const joined = await runJoining(options);
-  const packed = await runPacking(options);
+  const joined = await runChunkMerge(options);
+  const packed = await runRecompression(options);
   const sweep = await runSweep(options);
   await runSkipFileCleanup(options);
   return {
@@ -131,12 +142,17 @@ export async function runPass(given: PassOptions): Promise<PassReport> {
   };
 }
 
-/** Work; when the store is too full for it what is marked goes all the same, so that the next try has room. */
-export async function sweptWhenFull<T>(options: PassOptions, work: () => Promise<T>): Promise<T> {
+/**
+ * Runs `work`. If the store is full, sweeps before rethrowing so that the next attempt has space.
+ */
+export async function withSweepOnFullStore<T>(
+  options: PassOptions,
+  work: () => Promise<T>,
+): Promise<T> {
   try {
     return await work();
   } catch (error) {
-    if (!isFull(error)) throw error;
+    if (!isStoreFull(error)) throw error;
     const { chunksDeleted } = await runSweep(options);
     options.journal.log("warn", "store is full, only the sweep was done", { chunksDeleted });
     throw error;
@@ -152,7 +168,7 @@ export async function runCompaction(options: PassOptions): Promise<CompactAllRep
     const merged = (table: string) => onMerged?.(number, table);
     const site = { ...rest, clock, store, prefix, onMerged: merged };
     const report = await compactAll(site);
-    reports.push(rest.provesAll ? await withUnknown(report, site) : report);
+    reports.push(rest.provesAll ? await addUnknownTableFailures(report, site) : report);
   }
   const report = reports.reduce(sumCompactions);
   const status = report.failures.length === 0 ? "success" : "failure";
@@ -165,12 +181,12 @@ export async function runCompaction(options: PassOptions): Promise<CompactAllRep
 }
 
 export async function runRetention(options: PassOptions): Promise<PassRetention | undefined> {
-  const { retention, sites, deletes: wanted, onMerged: _, ...rest } = options;
-  const isWanted = retention.enabled || retention.sizeBytes > 0 || wanted !== undefined;
-  if (!isWanted) return undefined;
+  const { retention, sites, deletes: deleteOptions, onMerged: _, ...rest } = options;
+  const isEnabled = retention.enabled || retention.sizeBytes > 0 || deleteOptions !== undefined;
+  if (!isEnabled) return undefined;
   const startMs = options.clock.ticksMs();
   const deletes = await beginDeletes(options);
-  const tally = { losses: new Losses(), withheld: new Losses() };
+  const tally = { losses: new RemovalStats(), withheld: new RemovalStats() };
   const scanFailures: { table: string; error: unknown }[] = [];
   if (deletes !== undefined && !options.dryRun) {
     const { errors } = await scanStores(options, (store) => recoverForDeletes(deletes, store));
@@ -178,8 +194,8 @@ export async function runRetention(options: PassOptions): Promise<PassRetention 
   }
   const reports: RetentionReport[] = [];
   for (const site of sites.toReversed()) {
-    const own = { ...rest, ...site, ...tally, retention, ...(deletes && { deletes }) };
-    reports.push(await applyRetention(own));
+    const retentionOptions = { ...rest, ...site, ...tally, retention, ...(deletes && { deletes }) };
+    reports.push(await applyRetention(retentionOptions));
   }
   const sum = reports.reduce(sumRetentions);
   // A damaged table fails the scan too, and is reported once.
@@ -215,7 +231,7 @@ async function scanStores(
   const errors: unknown[] = [];
   for (const indexes of grouped(options.sites, ({ objects }) => objects).values()) {
     try {
-      count += await scan({ ...options, ...sweepOf(indexes[0]!, options), indexes });
+      count += await scan({ ...options, ...createSweepOptions(indexes[0]!, options), indexes });
     } catch (err) {
       if (options.signal?.aborted) throw err;
       options.journal.log("warn", "failed to scan for orphaned chunks", { err });
@@ -225,44 +241,53 @@ async function scanStores(
   return { count, errors };
 }
 
-/** Joins the small chunks of every site. No index is begun after `untilMs`, in the clock's ticks. */
-export async function runJoining(
+/**
+ * Merges small chunks in every location. No index is started after `untilMs` on the monotonic
+ * clock.
+ */
+export async function runChunkMerge(
   options: PassOptions,
   untilMs = Infinity,
-): Promise<JoinReport | undefined> {
+): Promise<ChunkMergeReport | undefined> {
   const { joining, sites, journal } = options;
   if (joining === undefined || joining.afterMs === 0) return undefined;
   const isBusy = await hasUnfinishedDeletes({ store: sites.at(-1)!.objects, journal });
-  const report: JoinReport = { chunksBefore: 0, chunksAfter: 0, duplicates: 0, failures: [] };
+  const report: ChunkMergeReport = { chunksBefore: 0, chunksAfter: 0, duplicates: 0, failures: [] };
   for (const site of sites)
-    await joinCold({ ...options, ...site, joining, untilMs, isBusy }, report);
+    await mergeColdChunks({ ...options, ...site, joining, untilMs, isBusy }, report);
   return report;
 }
 
-/** Cold chunks of every site; no index is begun from a moment of the clock's ticks on. */
-export async function runPacking(
+/**
+ * Recompresses cold chunks in every location. No index is started after `untilMs` on the monotonic
+ * clock.
+ */
+export async function runRecompression(
   options: PassOptions,
   untilMs?: number,
-): Promise<PackReport | undefined> {
+): Promise<RecompressReport | undefined> {
   const { packing, sites, onMerged: _, ...rest } = options;
   if (packing === undefined || packing.afterMs === 0) return undefined;
   const until = untilMs === undefined ? {} : { untilMs };
   const sum = { chunks: 0, kb: 0, packed: 0, bytesBefore: 0, bytesAfter: 0 };
   for (const site of sites) {
-    const report = await packCold({ ...rest, ...site, ...until, packing });
-    for (const name of Object.keys(sum) as (keyof PackReport)[]) sum[name] += report[name];
+    const report = await recompressColdChunks({ ...rest, ...site, ...until, packing });
+    for (const name of Object.keys(sum) as (keyof RecompressReport)[]) sum[name] += report[name];
   }
   return sum;
 }
 
-/** The sweep of every store: a chunk goes when no index of any site that shares the store names it. */
+/**
+ * Sweeps every store. A marked chunk is deleted only if no index that shares its store references
+ * it.
+ */
 export async function runSweep(options: PassOptions): Promise<SweepReport> {
   const reports: SweepReport[] = [];
   const swept = new Set<ObjectStore>();
   for (const { objects, chunks } of options.sites) {
     if (swept.has(objects)) continue;
     swept.add(objects);
-    reports.push(await sweep(sweepOf({ objects, chunks }, options)));
+    reports.push(await sweep(createSweepOptions({ objects, chunks }, options)));
   }
   await completeDeletes(options, [...swept]);
   return reports.reduce((a, b) => ({
@@ -297,9 +322,9 @@ async function completeDeletes(
 
 export async function runSkipFileCleanup(options: PassOptions): Promise<void> {
   const { sites, journal } = options;
-  for (const site of new Map(sites.map((each) => [each.objects, each])).values()) {
+  for (const site of new Map(sites.map((location) => [location.objects, location])).values()) {
     try {
-      const count = await deleteOrphanSkipFiles(sweepOf(site, options));
+      const count = await deleteOrphanSkipFiles(createSweepOptions(site, options));
       if (count > 0) journal.log("info", "deleted skip files of removed chunks", { count });
     } catch (err) {
       if (!(err instanceof Corrupt)) throw err;
@@ -308,8 +333,8 @@ export async function runSkipFileCleanup(options: PassOptions): Promise<void> {
   }
 }
 
-/** The sweep of one store, and of every index that can name its chunks. */
-export function sweepOf(
+/** Returns the sweep options for one store, with every index that can reference its chunks. */
+export function createSweepOptions(
   { objects, chunks }: Pick<Site, "objects" | "chunks">,
   options: PassOptions,
 ): SweepOptions {
@@ -317,14 +342,14 @@ export function sweepOf(
   return { ...options, ...options.sweeping, objects, chunks, indexes };
 }
 
-/** What is under way is written down with the newest chunks. */
+/** The run's progress is kept in the store of the newest schema period. */
 async function beginDeletes(options: PassOptions): Promise<DeleteRun | undefined> {
   const { deletes, tenantLimits: limits, sites } = options;
   if (deletes === undefined) return undefined;
-  const { settings, ...own } = deletes;
-  const parts = { ...options, ...own, limits, store: sites.at(-1)!.objects };
+  const { settings, ...deleteDeps } = deletes;
+  const deps = { ...options, ...deleteDeps, limits, store: sites.at(-1)!.objects };
   try {
-    return await DeleteRun.begin(parts, settings);
+    return await DeleteRun.begin(deps, settings);
   } catch (error) {
     if (!(error instanceof UnknownVersion)) throw error;
     options.journal.log("error", "deletes wait for the release that began them", {
@@ -334,13 +359,16 @@ async function beginDeletes(options: PassOptions): Promise<DeleteRun | undefined
   }
 }
 
-/** What a compaction says, with what is damaged among the tables that it did not know. */
-async function withUnknown(
+/** Adds a failure for each corrupt table that is not in the schema. */
+async function addUnknownTableFailures(
   report: CompactAllReport,
-  options: IndexParts & { readonly schema: Schema },
+  options: IndexDeps & { readonly schema: Schema },
 ): Promise<CompactAllReport> {
   const known = new Set((await tablesOf(options)).map(({ name }) => name));
-  return { ...report, failures: [...report.failures, ...(await proveUnknown(known, options))] };
+  return {
+    ...report,
+    failures: [...report.failures, ...(await verifyUnknownTables(known, options))],
+  };
 }
 
 function sumCompactions(a: CompactAllReport, b: CompactAllReport): CompactAllReport {

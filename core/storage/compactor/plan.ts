@@ -1,4 +1,4 @@
-/** What is to be done with the files of a table so that every tenant has one file and the table none. */
+/** Plans the compaction of a table into one file per tenant. */
 import type { Tenant } from "../../model/tenant.ts";
 
 /** The keys of the index files of a table. */
@@ -9,7 +9,7 @@ export interface TableFiles {
   readonly own: ReadonlyMap<Tenant, readonly string[]>;
 }
 
-/** A tenant whose files become one: these, and what the common files have of it. */
+/** A tenant whose own files are merged with its series from the multi-tenant files. */
 export interface TenantJob {
   readonly tenant: Tenant;
   readonly own: readonly string[];
@@ -22,7 +22,6 @@ export function planTable(files: TableFiles, tenantsInCommon: Iterable<Tenant>):
   return [...touched].sort().map((tenant) => ({ tenant, own: files.own.get(tenant) ?? [] }));
 }
 
-/** Tables in the order of their numbers, newest first, without what is no table. */
 export function newestFirst<T extends { readonly number: number }>(tables: readonly T[]): T[] {
   return tables.toSorted((a, b) => b.number - a.number);
 }

@@ -1,4 +1,4 @@
-/** Retention and deletes on a whole bucket: what goes, what stays, what is said of it. */
+/** Tests retention and deletes on a whole bucket. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DAY_MS } from "../../model/schema.ts";
@@ -10,7 +10,7 @@ import { DAY_0, HOUR_MS, type Line, World } from "./testing/world.ts";
 
 const NOW = DAY_0 + 40 * DAY_MS + 12 * HOUR_MS;
 
-/** Lines one minute apart from a moment on, numbered. */
+/** Returns numbered lines, one minute apart. */
 function lines(fromMs: number, count: number, text = "line"): Line[] {
   return Array.from({ length: count }, (_, index) => ({
     timeMs: fromMs + index * 60_000,
@@ -18,17 +18,17 @@ function lines(fromMs: number, count: number, text = "line"): Line[] {
   }));
 }
 
-async function sweepAll(world: World, delayMs = 0) {
-  return await runSweep(world.options({}, { sweeping: { delayMs, workers: 4 } }));
+async function sweepAll(env: World, delayMs = 0) {
+  return await runSweep(env.options({}, { sweeping: { delayMs, workers: 4 } }));
 }
 
 async function applyRetention(options: PassOptions) {
   return (await runRetention(options))!;
 }
 
-test("chunks go when their last line is older than the period of their stream", async () => {
-  const world = new World({ nowMs: NOW });
-  world.limit("t", {
+test("a chunk expires when its last line is older than its stream's retention period", async () => {
+  const env = new World({ nowMs: NOW });
+  env.limit("t", {
     retentionPeriodMs: 20 * DAY_MS,
     retentionStream: [
       { selector: [{ name: "app", op: "=", value: "debug" }], priority: 1, periodMs: DAY_MS },
@@ -41,15 +41,15 @@ test("chunks go when their last line is older than the period of their stream", 
     labels,
     lines: lines(DAY_0 + day * DAY_MS, 3, `day ${day}`),
   });
-  await world.store([
+  await env.store([
     ...[one(19, { app: "x" }), one(21, { app: "x" })],
     ...[one(38, { app: "debug" }), one(39, { app: "debug" }), one(40, { app: "debug" })],
     ...[one(36, { app: "dull" }), one(38, { app: "dull" })],
     ...[one(1, { app: "debug", env: "prod" })],
     { tenant: "u", labels: { app: "x" }, lines: lines(DAY_0, 3, "kept for ever") },
   ]);
-  const report = await applyRetention(world.options());
-  const kept = new Set((await world.lines()).map((line) => line.replace(/ \d+ (.*) \d+$/, " $1")));
+  const report = await applyRetention(env.options());
+  const kept = new Set((await env.lines()).map((line) => line.replace(/ \d+ (.*) \d+$/, " $1")));
   assert.deepEqual([...kept].sort(), [
     't {app="debug", env="prod"} day 1',
     't {app="debug"} day 40',
@@ -70,68 +70,66 @@ test("chunks go when their last line is older than the period of their stream", 
 });
 
 test("a chunk is deleted after the delay and no sooner", async () => {
-  const world = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: DAY_MS });
-  await world.store([
+  const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: DAY_MS });
+  await env.store([
     { tenant: "t", labels: { app: "x" }, lines: lines(DAY_0, 3) },
     { tenant: "t", labels: { app: "x" }, lines: lines(NOW - HOUR_MS, 3) },
   ]);
-  await applyRetention(world.options());
-  assert.equal((await world.chunkKeys()).length, 2);
-  assert.equal((await sweepAll(world, 2 * HOUR_MS)).chunksDeleted, 0);
-  await world.clock.advance(2 * HOUR_MS + 1);
-  const { chunksDeleted, left } = await sweepAll(world, 2 * HOUR_MS);
+  await applyRetention(env.options());
+  assert.equal((await env.chunkKeys()).length, 2);
+  assert.equal((await sweepAll(env, 2 * HOUR_MS)).chunksDeleted, 0);
+  await env.clock.advance(2 * HOUR_MS + 1);
+  const { chunksDeleted, left } = await sweepAll(env, 2 * HOUR_MS);
   assert.deepEqual({ chunksDeleted, left }, { chunksDeleted: 1, left: 0 });
-  assert.equal((await world.chunkKeys()).length, 1);
-  assert.equal((await world.lines()).length, 3);
+  assert.equal((await env.chunkKeys()).length, 1);
+  assert.equal((await env.lines()).length, 3);
 });
 
-test("a chunk that crosses midnight lives as long as its last line, in the later table alone", async () => {
-  const world = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 10 * DAY_MS });
+test("a chunk that crosses midnight stays in the later table until its last line expires", async () => {
+  const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 10 * DAY_MS });
   const midnight = DAY_0 + 31 * DAY_MS;
-  await world.store([
-    { tenant: "t", labels: { app: "x" }, lines: lines(midnight - 5 * 60_000, 10) },
-  ]);
-  const tables = async () => (await world.objects.folders("index/")).folders;
-  await applyRetention(world.options());
+  await env.store([{ tenant: "t", labels: { app: "x" }, lines: lines(midnight - 5 * 60_000, 10) }]);
+  const tables = async () => (await env.objects.folders("index/")).folders;
+  await applyRetention(env.options());
   assert.deepEqual(await tables(), ["index_19688", "index_19689"]);
-  await world.clock.advance(-12 * HOUR_MS + DAY_MS + 60_000);
-  await applyRetention(world.options());
+  await env.clock.advance(-12 * HOUR_MS + DAY_MS + 60_000);
+  await applyRetention(env.options());
   assert.deepEqual(await tables(), ["index_19689"]);
-  assert.equal((await sweepAll(world)).chunksDeleted, 0);
-  assert.equal((await world.lines()).length, 10);
-  await world.clock.advance(DAY_MS);
-  await applyRetention(world.options());
+  assert.equal((await sweepAll(env)).chunksDeleted, 0);
+  assert.equal((await env.lines()).length, 10);
+  await env.clock.advance(DAY_MS);
+  await applyRetention(env.options());
   assert.deepEqual(await tables(), []);
-  assert.equal((await sweepAll(world)).chunksDeleted, 1);
-  assert.deepEqual(await world.chunkKeys(), []);
+  assert.equal((await sweepAll(env)).chunksDeleted, 1);
+  assert.deepEqual(await env.chunkKeys(), []);
 });
 
-test("a chunk whose oldest table is gone already is counted when the rest of it goes, once", async () => {
+test("a chunk whose oldest table is already deleted is counted once when it expires", async () => {
   for (const shorter of [false, true]) {
-    const world = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 9.5 * DAY_MS });
+    const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 9.5 * DAY_MS });
     const midnight = DAY_0 + 31 * DAY_MS;
-    await world.store([
+    await env.store([
       { tenant: "t", labels: { app: "x" }, lines: lines(midnight - 5 * 60_000, 10) },
-      // Of four tables, the first of which goes first.
+      // This chunk spans four tables.
       {
         tenant: "t",
         labels: { app: "y" },
         lines: [-1, 0, 1, 2].map((day) => ({ timeMs: midnight + day * DAY_MS, line: `${day}` })),
       },
     ]);
-    const trimmed = await applyRetention(world.options());
+    const trimmed = await applyRetention(env.options());
     assert.deepEqual(trimmed.losses.total, { chunks: 0, lines: 0, bytes: 0 });
-    assert.deepEqual((await world.objects.folders("index/")).folders.length, 3);
+    assert.deepEqual((await env.objects.folders("index/")).folders.length, 3);
     if (shorter) {
-      world.limit("t", { retentionPeriodMs: DAY_MS });
-      const asked = await applyRetention(world.options());
-      assert.deepEqual(asked.withheld.total, { chunks: 2, lines: 14, bytes: 2048 });
-      assert.deepEqual(asked.losses.total.chunks, 0);
-    } else await world.clock.advance(8 * DAY_MS);
-    const options = world.options({ confirmed: true });
-    const would = await applyRetention({ ...options, dryRun: true });
-    const went = await applyRetention(options);
-    for (const { losses } of [would, went]) {
+      env.limit("t", { retentionPeriodMs: DAY_MS });
+      const unconfirmed = await applyRetention(env.options());
+      assert.deepEqual(unconfirmed.withheld.total, { chunks: 2, lines: 14, bytes: 2048 });
+      assert.deepEqual(unconfirmed.losses.total.chunks, 0);
+    } else await env.clock.advance(8 * DAY_MS);
+    const options = env.options({ confirmed: true });
+    const preview = await applyRetention({ ...options, dryRun: true });
+    const applied = await applyRetention(options);
+    for (const { losses } of [preview, applied]) {
       const { total, days } = losses.report({ streams: 0 });
       assert.deepEqual(total, { chunks: 2, lines: 14, bytes: 2048 });
       assert.deepEqual(
@@ -139,66 +137,67 @@ test("a chunk whose oldest table is gone already is counted when the rest of it 
         [["2023-11-27", 14]],
       );
     }
-    assert.equal((await sweepAll(world)).chunksDeleted, 2);
-    assert.deepEqual(await world.lines(), []);
+    assert.equal((await sweepAll(env)).chunksDeleted, 2);
+    assert.deepEqual(await env.lines(), []);
     assert.equal((await applyRetention(options)).losses.total.lines, 0);
   }
 });
 
-test("delete requests take whole chunks, and lines out of chunks, with exact receipts", async () => {
-  const world = new World({ nowMs: NOW });
+test("delete requests remove whole chunks and single lines, with exact receipts", async () => {
+  const env = new World({ nowMs: NOW });
   const day = DAY_0 + 38 * DAY_MS;
-  await world.store([
+  await env.store([
     { tenant: "t", labels: { app: "x" }, lines: lines(day, 20, "a") },
     { tenant: "t", labels: { app: "x" }, lines: lines(day + HOUR_MS, 20, "b") },
-    // Named by two tables.
+    // Two tables reference this chunk.
     { tenant: "t", labels: { app: "y" }, lines: lines(day + DAY_MS - 10 * 60_000, 20, "c") },
     { tenant: "u", labels: { app: "y" }, lines: lines(day, 20, "d") },
   ]);
-  await world.delete({
+  await env.delete({
     tenant: "t",
     id: "00000001",
     query: '{app="x"}',
     startMs: day + 30_000,
     endMs: day + 90 * 60_000,
   });
-  await world.delete({
+  await env.delete({
     tenant: "t",
     id: "00000002",
     query: '{app=~".+"} |~ "[0-9]5$"',
     startMs: day,
     endMs: day + 2 * DAY_MS,
   });
-  assert.deepEqual((await applyRetention(world.options())).finished, [], "not yet");
-  await world.clock.advance(24 * HOUR_MS + 60_000);
-  const { finished } = await applyRetention(world.options());
+  assert.deepEqual((await applyRetention(env.options())).finished, [], "not yet");
+  await env.clock.advance(24 * HOUR_MS + 60_000);
+  const { finished } = await applyRetention(env.options());
   assert.deepEqual(
     finished.map(({ request, receipt }) => [
       ...[request.id, receipt.linesMatched, receipt.linesRemoved],
       ...[receipt.chunksRemoved, receipt.chunksRewritten],
     ]),
-    // The second finds a line 15 of the chunk of two tables; those of the others the first one took.
+    // Request 2 starts earlier, so it is credited with line 15 of the two chunks that are
+    // rewritten.
     [
       ["00000002", 2, 2, 0, 2],
       ["00000001", 38, 38, 1, 1],
     ],
   );
-  const rest = await world.lines();
+  const rest = await env.lines();
   assert.equal(rest.length, 80 - 40);
   assert.ok(rest.includes(`t {app="x"} ${day} a 0`));
-  assert.deepEqual(await applyRetention(world.options()).then((again) => again.finished), []);
-  await sweepAll(world);
-  assert.deepEqual(await world.lines(), rest);
-  assert.deepEqual(await world.orphans(), []);
-  assert.equal((await world.chunkKeys()).length, 3);
-  const [first] = await world.requests.list("t" as Tenant);
+  assert.deepEqual(await applyRetention(env.options()).then((again) => again.finished), []);
+  await sweepAll(env);
+  assert.deepEqual(await env.lines(), rest);
+  assert.deepEqual(await env.orphans(), []);
+  assert.equal((await env.chunkKeys()).length, 3);
+  const [first] = await env.requests.list("t" as Tenant);
   assert.equal(first!.status, "processed");
 });
 
-test("a bucket over retention_size loses its oldest days until it is within", async () => {
-  const world = new World({ nowMs: NOW });
+test("the oldest days are removed until the bucket fits retention_size", async () => {
+  const env = new World({ nowMs: NOW });
   for (let day = 30; day <= 40; day++) {
-    await world.store([
+    await env.store([
       {
         tenant: day % 2 === 0 ? "t" : "u",
         labels: { app: "x" },
@@ -208,23 +207,21 @@ test("a bucket over retention_size loses its oldest days until it is within", as
   }
   const sizes = async () => {
     let total = 0;
-    for await (const { size, key } of world.objects.list(""))
+    for await (const { size, key } of env.objects.list(""))
       if (!key.startsWith("lokits/")) total += size;
     return total;
   };
   const before = await sizes();
   const sizeBytes = Math.floor(before * 0.6);
-  await applyRetention(world.options({ enabled: false, sizeBytes }));
+  await applyRetention(env.options({ enabled: false, sizeBytes }));
   // Marked chunks do not count again while they wait.
-  await applyRetention(world.options({ enabled: false, sizeBytes }));
-  await sweepAll(world);
+  await applyRetention(env.options({ enabled: false, sizeBytes }));
+  await sweepAll(env);
   const after = await sizes();
   assert.ok(after <= sizeBytes && after > sizeBytes - before / 5, `${before} → ${after}`);
   const days = [
     ...new Set(
-      (await world.lines()).map((line) =>
-        Math.floor((Number(line.split(" ")[2]) - DAY_0) / DAY_MS),
-      ),
+      (await env.lines()).map((line) => Math.floor((Number(line.split(" ")[2]) - DAY_0) / DAY_MS)),
     ),
   ];
   assert.deepEqual(
@@ -233,40 +230,40 @@ test("a bucket over retention_size loses its oldest days until it is within", as
   );
 });
 
-test("rules that keep less wait to be confirmed, and what they would take is said", async () => {
-  const world = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 30 * DAY_MS });
+test("reduced retention awaits confirmation and reports what it would remove", async () => {
+  const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 30 * DAY_MS });
   for (const day of [5, 20, 35]) {
-    await world.store([
+    await env.store([
       { tenant: "t", labels: { app: "x" }, lines: lines(DAY_0 + day * DAY_MS, 10) },
     ]);
   }
-  assert.deepEqual((await applyRetention(world.options())).shrinkages, []);
-  assert.equal((await world.lines()).length, 20);
-  world.limit("t", { retentionPeriodMs: 10 * DAY_MS });
-  const report = await applyRetention(world.options());
+  assert.deepEqual((await applyRetention(env.options())).shrinkages, []);
+  assert.equal((await env.lines()).length, 20);
+  env.limit("t", { retentionPeriodMs: 10 * DAY_MS });
+  const report = await applyRetention(env.options());
   assert.deepEqual(report.shrinkages, ["tenant t: 720h becomes 240h"]);
   assert.equal(report.withheld.total.lines, 10);
-  assert.equal((await world.lines()).length, 20);
-  await applyRetention(world.options({ confirmed: true }));
-  assert.equal((await world.lines()).length, 10);
-  const sized = await applyRetention(world.options({ sizeBytes: 100 }));
+  assert.equal((await env.lines()).length, 20);
+  await applyRetention(env.options({ confirmed: true }));
+  assert.equal((await env.lines()).length, 10);
+  const sized = await applyRetention(env.options({ sizeBytes: 100 }));
   assert.deepEqual(sized.shrinkages, ["retention_size: no limit becomes 100 bytes"]);
   assert.equal(sized.withheld.total.lines, 10);
-  assert.equal((await world.lines()).length, 10);
-  assert.deepEqual((await applyRetention(world.options())).shrinkages, []);
+  assert.equal((await env.lines()).length, 10);
+  assert.deepEqual((await applyRetention(env.options())).shrinkages, []);
 });
 
 test("the oldest line kept is known before index files are merged, in a dry run too", async () => {
-  const world = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
+  const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
   const keptMs = DAY_0 + 38 * DAY_MS + 3 * HOUR_MS;
   for (const [tenant, fromMs] of [
     ...[["t", DAY_0] as const, ["t", keptMs + DAY_MS] as const, ["t", keptMs] as const],
     ...[["u", keptMs + HOUR_MS] as const, ["u", keptMs + 2 * HOUR_MS] as const],
   ]) {
-    await world.store([{ tenant, labels: { app: "x" }, lines: lines(fromMs, 10) }]);
+    await env.store([{ tenant, labels: { app: "x" }, lines: lines(fromMs, 10) }]);
   }
   for (const dryRun of [true, false]) {
-    const { oldestMs } = await applyRetention({ ...world.options(), dryRun });
+    const { oldestMs } = await applyRetention({ ...env.options(), dryRun });
     assert.deepEqual([...oldestMs].sort(), [
       ["t", keptMs],
       ["u", keptMs + HOUR_MS],
@@ -274,70 +271,70 @@ test("the oldest line kept is known before index files are merged, in a dry run 
   }
 });
 
-test("the first time that rules are applied is said with what goes", async () => {
-  const world = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
-  await world.store([{ tenant: "t", labels: { app: "x" }, lines: lines(DAY_0, 10) }]);
-  const said: unknown[] = [];
+test("the first application of retention logs what it removes", async () => {
+  const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
+  await env.store([{ tenant: "t", labels: { app: "x" }, lines: lines(DAY_0, 10) }]);
+  const logs: unknown[] = [];
   const journal: Journal = {
     log: (level, message, fields) => {
-      if (message.includes("first time")) said.push([level, message, fields]);
+      if (message.includes("first time")) logs.push([level, message, fields]);
     },
   };
   const amount = { chunks: 1, lines: 10, bytes: 1024 };
-  const options = world.options({}, { journal });
+  const options = env.options({}, { journal });
   assert.equal((await applyRetention({ ...options, dryRun: true })).isFirst, true);
   assert.equal((await applyRetention(options)).isFirst, true);
   assert.equal((await applyRetention(options)).isFirst, false);
-  assert.deepEqual(said, [
+  assert.deepEqual(logs, [
     ["warn", "retention would be applied to this bucket for the first time", amount],
     ["warn", "retention is applied to this bucket for the first time", amount],
   ]);
 });
 
-test("a dry run says what would go and writes nothing", async () => {
-  const world = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
-  await world.store([
+test("a dry run reports what would be removed and writes nothing", async () => {
+  const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
+  await env.store([
     { tenant: "t", labels: { app: "x" }, lines: lines(DAY_0, 10) },
     { tenant: "t", labels: { app: "y" }, lines: lines(DAY_0 + 38 * DAY_MS, 10) },
   ]);
-  await world.delete({
+  await env.delete({
     tenant: "t",
     id: "00000001",
     query: '{app="y"} |= "line 3"',
     startMs: 0,
     endMs: NOW,
   });
-  await world.clock.advance(25 * HOUR_MS);
+  await env.clock.advance(25 * HOUR_MS);
   const keys = async () => {
     const found: string[] = [];
-    for await (const { key } of world.objects.list("")) found.push(key);
+    for await (const { key } of env.objects.list("")) found.push(key);
     return found;
   };
   const before = await keys();
-  const { losses } = await applyRetention({ ...world.options(), dryRun: true });
+  const { losses } = await applyRetention({ ...env.options(), dryRun: true });
   assert.deepEqual(await keys(), before);
   assert.equal(losses.total.lines, 11);
 });
 
-test("a damaged index file leaves its table alone, and deletes are not done yet", async () => {
-  const world = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
-  await world.store([{ tenant: "t", labels: { app: "x" }, lines: lines(DAY_0, 10) }]);
-  await world.store([{ tenant: "t", labels: { app: "x" }, lines: lines(DAY_0 + 38 * DAY_MS, 10) }]);
-  await world.delete({ tenant: "t", id: "00000001", query: '{app="x"}', startMs: 0, endMs: NOW });
-  await world.clock.advance(25 * HOUR_MS);
+test("a corrupt index file fails its table and keeps delete requests pending", async () => {
+  const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
+  await env.store([{ tenant: "t", labels: { app: "x" }, lines: lines(DAY_0, 10) }]);
+  await env.store([{ tenant: "t", labels: { app: "x" }, lines: lines(DAY_0 + 38 * DAY_MS, 10) }]);
+  await env.delete({ tenant: "t", id: "00000001", query: '{app="x"}', startMs: 0, endMs: NOW });
+  await env.clock.advance(25 * HOUR_MS);
   const bad = "index/index_19658/1-a.tsdb.gz";
-  await world.objects.put(bad, new Uint8Array([1, 2, 3]));
-  const { failures, finished } = await applyRetention(world.options());
+  await env.objects.put(bad, new Uint8Array([1, 2, 3]));
+  const { failures, finished } = await applyRetention(env.options());
   assert.deepEqual(
     failures.map(({ table }) => table),
     ["index_19658"],
   );
   assert.deepEqual(finished, []);
-  await world.objects.delete(bad);
-  const again = await applyRetention(world.options());
+  await env.objects.delete(bad);
+  const again = await applyRetention(env.options());
   assert.deepEqual(
     again.finished.map(({ receipt }) => receipt.linesRemoved),
     [10],
   );
-  assert.deepEqual(await world.lines(), []);
+  assert.deepEqual(await env.lines(), []);
 });

@@ -1,7 +1,6 @@
 /**
- * Retention and deletes over the index of one bucket, newest table first. A table that must be gone
- * through is compacted before, so a tenant has one index file there. A failure ends its table, and the
- * others go on.
+ * Applies retention and deletes to the index of one bucket, newest table first. An affected table
+ * is compacted first, so each tenant has one file. A failure aborts only its own table.
  */
 
 import { Unavailable } from "../../model/errors.ts";
@@ -14,66 +13,66 @@ import { atLeast, type Cutoffs } from "../deletes/cutoffs.ts";
 import type { ChunkStore } from "../store/chunks/chunks.ts";
 import { parseFileName, type Table, TENANT_LABEL } from "../tsdb/table.ts";
 import type { DeleteRun } from "./delete-run.ts";
-import { type Expired, expireTenant } from "./expire.ts";
-import { fetchIndex, readTenant } from "./index-set.ts";
+import { type ExpireResult, expireTenant } from "./expire-chunks.ts";
+import { fetchIndex, readTenantIndex } from "./index-io.ts";
 import { listTable } from "./list-table.ts";
-import type { Losses } from "./losses.ts";
 import { Marker } from "./marks.ts";
-import { OldestKept } from "./oldest.ts";
+import { OldestRetained } from "./oldest-retained.ts";
 import type { TableFiles } from "./plan.ts";
-import { planRules } from "./rules-plan.ts";
+import type { RemovalStats } from "./removal-stats.ts";
+import { planRetention } from "./retention-policy.ts";
 import { type CompactOptions, compactTable, tablesOf } from "./run.ts";
 import { sizeCutoff } from "./size-cutoff.ts";
 
 export interface RetentionSettings {
-  /** Whether the periods of limits are kept to. */
+  /** Whether the retention periods in the tenant limits are enforced. */
   readonly enabled: boolean;
-  /** The most that the bucket may weigh, bytes; 0 for no limit. */
+  /** The maximum bucket size in bytes; 0 for no limit. */
   readonly sizeBytes: number;
-  /** Rules that keep less than those before are taken without a question. */
+  /** Whether a policy that retains less than the previous one may be applied. */
   readonly confirmed: boolean;
   /** How long one table may take; 0 for no limit. */
   readonly tableTimeoutMs: number;
 }
 
 export interface RetentionOptions extends CompactOptions {
-  /** Where chunks lie, and what the compactor keeps for itself. */
+  /** Holds the chunks and the compactor's state. */
   readonly objects: ObjectStore;
   readonly chunks: ChunkStore;
   readonly tenantLimits: LimitsProvider;
   readonly random: Random;
   readonly meter: Meter;
   readonly retention: RetentionSettings;
-  /** Requests that are under way; finished by whoever knows that every bucket was gone through. */
+  /** The current delete run. The caller finishes it after all buckets are processed. */
   readonly deletes?: DeleteRun;
-  /** Of a dry run: it looks at one tenant, as if it were so much later. */
+  /** Limits a dry run to one tenant and evaluates it `aheadMs` in the future. */
   readonly preview?: { readonly tenant: Tenant; readonly aheadMs: number } | undefined;
-  /** Counts what goes, and what would if rules were confirmed. */
-  readonly losses: Losses;
-  readonly withheld: Losses;
+  /** `losses` counts removed data; `withheld` counts data whose removal awaits confirmation. */
+  readonly losses: RemovalStats;
+  readonly withheld: RemovalStats;
 }
 
 export interface RetentionReport {
-  /** Indexes that were rewritten, and that were deleted as nothing was left. */
+  /** The numbers of indexes rewritten, and deleted because they became empty. */
   readonly modified: number;
   readonly deleted: number;
   /** No rules were ever applied to this bucket before. */
   readonly isFirst: boolean;
-  /** Why new rules have to be confirmed. */
+  /** Describes each retention reduction that needs confirmation. */
   readonly shrinkages: readonly string[];
-  /** First moment of what is kept, Unix milliseconds. */
+  /** The oldest retained timestamp of each tenant, in Unix milliseconds. */
   readonly oldestMs: ReadonlyMap<Tenant, number>;
   readonly failures: readonly { readonly table: string; readonly error: unknown }[];
 }
 
 export async function applyRetention(options: RetentionOptions): Promise<RetentionReport> {
   const run = new RetentionRun(options);
-  return await run.all();
+  return await run.run();
 }
 
 class RetentionRun {
   readonly #options: RetentionOptions;
-  readonly oldest = new OldestKept();
+  readonly oldest = new OldestRetained();
   readonly #failures: { table: string; error: unknown }[] = [];
   readonly #actions = { none: 0, modified: 0, deleted: 0 };
 
@@ -81,26 +80,26 @@ class RetentionRun {
     this.#options = options;
   }
 
-  async all(): Promise<RetentionReport> {
+  async run(): Promise<RetentionReport> {
     const { retention } = this.#options;
-    const listed: Listed[] = [];
+    const listed: ListedTable[] = [];
     for (const table of await tablesOf(this.#options)) {
-      await this.#each(table, async () => listed.push(await this.#list(table)));
+      await this.#tryTable(table, async () => listed.push(await this.#list(table)));
     }
-    const tenants = new Set(listed.flatMap((each) => each.tenants));
-    const own = { ...this.#options, store: this.#options.objects };
-    const plan = await planRules(tenants, retention, own);
-    const sizeMs = await sizeCutoff(plan.sizeBytes, own);
-    const withheldMs = await sizeCutoff(plan.withheldSizeBytes, own);
+    const tenants = new Set(listed.flatMap((entry) => entry.tenants));
+    const stateOptions = { ...this.#options, store: this.#options.objects };
+    const plan = await planRetention(tenants, retention, stateOptions);
+    const sizeMs = await sizeCutoff(plan.sizeBytes, stateOptions);
+    const withheldMs = await sizeCutoff(plan.withheldSizeBytes, stateOptions);
     const cutoffs = (tenant: Tenant) => atLeast(plan.of(tenant), sizeMs);
     const withheld = (tenant: Tenant) => {
       const rules = plan.withheld(tenant);
       return rules && atLeast(rules, withheldMs);
     };
-    const wanted = { cutoffs, withheld };
+    const tenantCutoffs = { cutoffs, withheld };
     for (const [index, { table, files, tenants }] of listed.entries()) {
-      const visit = new TableVisit(this.#options, table, wanted, this);
-      await this.#each(table, () => visit.go(files, tenants));
+      const visit = new TableVisit(this.#options, table, tenantCutoffs, this);
+      await this.#tryTable(table, () => visit.run(files, tenants));
       this.#options.onTable?.(index + 1, listed.length, "retention");
     }
     return {
@@ -109,12 +108,12 @@ class RetentionRun {
       isFirst: plan.isFirst,
       shrinkages: plan.shrinkages,
       failures: this.#failures,
-      oldestMs: await this.oldest.all(this.#options),
+      oldestMs: await this.oldest.resolve(this.#options),
     };
   }
 
-  /** A failure is of this table alone. */
-  async #each(table: Table, work: () => Promise<unknown>): Promise<void> {
+  /** Runs `work` and records a failure instead of throwing it. */
+  async #tryTable(table: Table, work: () => Promise<unknown>): Promise<void> {
     const { signal, journal } = this.#options;
     signal?.throwIfAborted();
     try {
@@ -127,8 +126,11 @@ class RetentionRun {
     }
   }
 
-  /** Common files are of a dry run, of a table that was left out of compaction, or came just now. */
-  async #list(table: Table): Promise<Listed> {
+  /**
+   * Multi-tenant files can remain in a dry run, in a table excluded from compaction, or after a
+   * recent upload.
+   */
+  async #list(table: Table): Promise<ListedTable> {
     const { store, prefix, journal } = this.#options;
     const files = await listTable(store, prefix, table.name, journal);
     const tenants = new Set(files.own.keys());
@@ -139,14 +141,14 @@ class RetentionRun {
       }
     }
     const only = this.#options.preview?.tenant;
-    return { table, files, tenants: [...tenants].filter((each) => each === (only ?? each)) };
+    return { table, files, tenants: [...tenants].filter((tenant) => tenant === (only ?? tenant)) };
   }
 
-  /** An index was gone through. */
-  visited(table: Table, tenant: Tenant, expired: Expired, spentMs: number): void {
+  /** Records the result and metrics for one tenant's index. */
+  visited(table: Table, tenant: Tenant, expired: ExpireResult, spentMs: number): void {
     const { meter } = this.#options;
     this.#actions[expired.action]++;
-    this.oldest.kept(tenant, expired.oldestMs);
+    this.oldest.record(tenant, expired.oldestMs);
     const labels = { table: table.name, user: tenant };
     const name = "loki_boltdb_shipper_retention_marker";
     meter.count(`${name}_count_total`, expired.dropped, { table: table.name });
@@ -158,37 +160,41 @@ class RetentionRun {
   }
 }
 
-interface Listed {
+interface ListedTable {
   readonly table: Table;
   readonly files: TableFiles;
   readonly tenants: readonly Tenant[];
 }
 
-interface Wanted {
+interface TenantCutoffs {
   readonly cutoffs: (tenant: Tenant) => Cutoffs;
   readonly withheld: (tenant: Tenant) => Cutoffs | undefined;
 }
 
-/** Who is told what the visits find. */
-interface Visited {
-  readonly oldest: OldestKept;
-  visited(table: Table, tenant: Tenant, expired: Expired, spentMs: number): void;
+interface VisitRecorder {
+  readonly oldest: OldestRetained;
+  visited(table: Table, tenant: Tenant, expired: ExpireResult, spentMs: number): void;
 }
 
 class TableVisit {
   readonly #options: RetentionOptions;
   readonly #table: Table;
-  readonly #wanted: Wanted;
-  readonly #run: Visited;
+  readonly #cutoffs: TenantCutoffs;
+  readonly #run: VisitRecorder;
 
-  constructor(options: RetentionOptions, table: Table, wanted: Wanted, run: Visited) {
+  constructor(
+    options: RetentionOptions,
+    table: Table,
+    tenantCutoffs: TenantCutoffs,
+    run: VisitRecorder,
+  ) {
     this.#options = options;
     this.#table = table;
-    this.#wanted = wanted;
+    this.#cutoffs = tenantCutoffs;
     this.#run = run;
   }
 
-  async go(listed: TableFiles, known: readonly Tenant[]): Promise<void> {
+  async run(listed: TableFiles, known: readonly Tenant[]): Promise<void> {
     const { clock, retention, dryRun } = this.#options;
     const startMs = clock.ticksMs();
     const checkTime = () => {
@@ -201,7 +207,7 @@ class TableVisit {
     };
     let files = listed;
     let tenants = known;
-    const isCompact = files.common.length === 0 && [...files.own.values()].every(isOne);
+    const isCompact = files.common.length === 0 && [...files.own.values()].every(isSingleFile);
     if (!isCompact && !dryRun && tenants.some((tenant) => this.#isDue(tenant, files))) {
       files = await this.#compact();
       tenants = [...files.own.keys()];
@@ -210,18 +216,18 @@ class TableVisit {
       checkTime();
       if (this.#isDue(tenant, files)) await this.#visit(tenant, files, checkTime);
       else {
-        const { fromMs } = boundsOf(this.#table, files, tenant);
-        if (fromMs === -Infinity) this.#run.oldest.unread(this.#table, files, tenant);
-        else this.#run.oldest.kept(tenant, fromMs);
+        const { fromMs } = boundsFromFileNames(this.#table, files, tenant);
+        if (fromMs === -Infinity) this.#run.oldest.recordUnread(this.#table, files, tenant);
+        else this.#run.oldest.record(tenant, fromMs);
       }
     }
   }
 
   #isDue(tenant: Tenant, files: TableFiles): boolean {
-    const { cutoffs, withheld } = this.#wanted;
+    const { cutoffs, withheld } = this.#cutoffs;
     const latestMs = Math.max(cutoffs(tenant).latestMs, withheld(tenant)?.latestMs ?? -Infinity);
     if (this.#table.fromMs < latestMs) return true;
-    const { fromMs, throughMs } = boundsOf(this.#table, files, tenant);
+    const { fromMs, throughMs } = boundsFromFileNames(this.#table, files, tenant);
     return this.#options.deletes?.filterOf(tenant, fromMs, throughMs) !== undefined;
   }
 
@@ -233,13 +239,16 @@ class TableVisit {
 
   async #visit(tenant: Tenant, files: TableFiles, checkTime: () => void): Promise<void> {
     const { clock } = this.#options;
-    const { cutoffs } = this.#wanted;
+    const { cutoffs } = this.#cutoffs;
     const startMs = clock.ticksMs();
     const table = this.#table;
     const own = files.own.get(tenant) ?? [];
-    const reader = await readTenant({ table, tenant, common: files.common, own }, this.#options);
+    const reader = await readTenantIndex(
+      { table, tenant, common: files.common, own },
+      this.#options,
+    );
     if (reader === undefined) return;
-    const withheld = this.#wanted.withheld(tenant);
+    const withheld = this.#cutoffs.withheld(tenant);
     const marker = new Marker({ ...this.#options, store: this.#options.objects });
     const job = {
       table,
@@ -254,12 +263,15 @@ class TableVisit {
   }
 }
 
-function isOne(files: readonly string[]): boolean {
+function isSingleFile(files: readonly string[]): boolean {
   return files.length === 1;
 }
 
-/** The moments that a tenant's files claim in their names; where one does not, a chunk may be of any time. */
-function boundsOf(
+/**
+ * Returns the time range in the names of a tenant's files, or an unbounded range if any name lacks
+ * one.
+ */
+function boundsFromFileNames(
   table: Table,
   { own, common }: TableFiles,
   tenant: Tenant,

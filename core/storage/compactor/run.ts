@@ -14,8 +14,8 @@ import type { SegmentWriter } from "../store/segments/writer.ts";
 import { DELETE_REQUESTS, type Table, tableNamed } from "../tsdb/table.ts";
 import { listTable } from "./list-table.ts";
 import { newestFirst, planTable } from "./plan.ts";
-import { leftAlone, proveIndexes } from "./prove.ts";
 import { type CompactReport, NOTHING, type TableOptions, TableRun } from "./table-run.ts";
+import { unmergedFiles, verifyIndexes } from "./verify-indexes.ts";
 
 /** One of the stores of a schema. Two may share their objects and keep their tables in different folders. */
 export interface Site {
@@ -138,7 +138,7 @@ export async function compactTable(
   const reports = await mapConcurrent(jobs, UPLOADS, (job) => run.replace(job));
   if (!(await run.keepStrays(files.common))) await run.remove(files.common);
   // Last: what is damaged there keeps nothing here from being merged.
-  if (options.provesAll) await proveIndexes(leftAlone(files, jobs), options);
+  if (options.provesAll) await verifyIndexes(unmergedFiles(files, jobs), options);
 
   const spentMs = clock.ticksMs() - startMs;
   journal.log("info", "finished compacting table", {

@@ -25,9 +25,9 @@ function chunk(app: string, day = 0, tenant = "t") {
   return { tenant, labels: { app }, lines };
 }
 
-function given(settings: SegmentSettings = {}, world = new World({ nowMs: NOW })) {
-  const base = world.options();
-  const bucket = world.bucket("writer", {
+function given(settings: SegmentSettings = {}, env = new World({ nowMs: NOW })) {
+  const base = env.options();
+  const bucket = env.bucket("writer", {
     startBuild: () => startInlineBuild(base.codecs),
     ...settings,
   });
@@ -35,16 +35,16 @@ function given(settings: SegmentSettings = {}, world = new World({ nowMs: NOW })
   const options = { ...base, sites: [{ ...base.sites[0]!, segments, segmentWriter }] };
   const maintenance = new SegmentMaintenance();
   const access = { stats: newScanStats() };
-  const keys = () => Array.fromAsync(world.objects.list(SEGMENTS_PREFIX), ({ key }) => key);
-  const locate = async (reader: Bucket = world.bucket("reader")) => {
-    const places = (await world.named()).map(({ name }) => ({
+  const keys = () => Array.fromAsync(env.objects.list(SEGMENTS_PREFIX), ({ key }) => key);
+  const locate = async (reader: Bucket = env.bucket("reader")) => {
+    const places = (await env.named()).map(({ name }) => ({
       ...name,
       ref: { ...name, kb: 0, entries: 0 },
     }));
     return await reader.segments.locate(places, access);
   };
   return {
-    world,
+    world: env,
     bucket,
     options,
     access,
@@ -52,35 +52,35 @@ function given(settings: SegmentSettings = {}, world = new World({ nowMs: NOW })
     locate,
     /** Rows of each chunk according to the segments; 0 if it is not covered. */
     rows: async (reader?: Bucket) => (await locate(reader)).map((found) => found?.rows ?? 0),
-    flush: (...chunks: ReturnType<typeof chunk>[]) => world.store(chunks, bucket),
+    flush: (...chunks: ReturnType<typeof chunk>[]) => env.store(chunks, bucket),
     maintain: (policy: Partial<MaintenancePolicy> = {}) =>
       maintenance.run(options, { graceMs: HOUR_MS, merges: true, catchUpDays: 7, ...policy }),
     /** The codecs of the test world do not compress. */
     mentions: async (word: string) => {
       for (const key of await keys())
-        if (fromUtf8((await world.objects.get(key))!).includes(word)) return true;
+        if (fromUtf8((await env.objects.get(key))!).includes(word)) return true;
       return false;
     },
   };
 }
 
 test("an index upload writes one segment per tenant and day, found with two requests", async () => {
-  const { world, flush, keys, rows, access } = given();
+  const { world: env, flush, keys, rows, access } = given();
   await flush(chunk("a"), chunk("b"), chunk("c", 1), chunk("a", 0, "u"));
   assert.equal((await keys()).length, 3);
-  const reader = world.bucket("reader");
+  const reader = env.bucket("reader");
   for (const _ of [1, 2]) assert.deepEqual(await rows(reader), [4, 4, 4, 4]);
-  assert.deepEqual(await rows(world.bucket("off", { enabled: false })), [0, 0, 0, 0]);
+  assert.deepEqual(await rows(env.bucket("off", { enabled: false })), [0, 0, 0, 0]);
   assert.equal(access.stats.segmentRequests, 6);
 });
 
 test("a reader notices segments that another process adds and merges", async () => {
-  const { world, flush, rows, locate, maintain, access, keys } = given();
-  const reader = world.bucket("reader", { marksDamage: true });
+  const { world: env, flush, rows, locate, maintain, access, keys } = given();
+  const reader = env.bucket("reader", { marksDamage: true });
   await flush(chunk("a"));
   const [before] = await locate(reader);
   await flush(chunk("b"));
-  await world.clock.advance(5000);
+  await env.clock.advance(5000);
   assert.deepEqual(await rows(reader), [4, 4]);
   await maintain({ graceMs: 0 });
   await assert.rejects(before!.group.lengths(access), Corrupt);
@@ -90,34 +90,34 @@ test("a reader notices segments that another process adds and merges", async () 
 });
 
 test("a damaged section is noticed by a query and repaired by another process", async () => {
-  const { world, flush, rows, locate, maintain, access, keys } = given();
+  const { world: env, flush, rows, locate, maintain, access, keys } = given();
   await flush(chunk("a"));
   await maintain();
-  const reader = world.bucket("reader", { marksDamage: true });
+  const reader = env.bucket("reader", { marksDamage: true });
   const [found] = await locate(reader);
   const key = (await keys())[0]!;
   const footerSize = Number(key.split("-")[3]);
-  await world.objects.put(key, (await world.objects.get(key))!.fill(7, 0, -footerSize));
+  await env.objects.put(key, (await env.objects.get(key))!.fill(7, 0, -footerSize));
   await assert.rejects(found!.group.lengths(access), Corrupt);
   assert.deepEqual([await rows(reader), await rows(), reader.segments.damagedCount], [[0], [0], 1]);
   await maintain();
-  await world.clock.advance(5000);
+  await env.clock.advance(5000);
   assert.deepEqual([await rows(reader), (await keys()).length], [[4], 1]);
 });
 
 test("a trickle of flushes yields few segments, and all of it is covered in the end", async () => {
-  const { world, bucket, flush, keys, rows, maintain } = given({ inBackground: true });
+  const { world: env, bucket, flush, keys, rows, maintain } = given({ inBackground: true });
   for (let i = 0; i < 20; i++) await flush(chunk(`app${i}`));
   assert.equal((await maintain()).written, 0, "catch-up leaves pending chunks to the writer");
-  await world.clock.advance(15 * 60_000);
+  await env.clock.advance(15 * 60_000);
   await flush(chunk("last"));
   await bucket.segmentWriter!.close(1000);
   assert.deepEqual([(await keys()).length, new Set(await rows())], [5, new Set([4])]);
 });
 
 test("a server catches up after a crash and after a failed build, and reports coverage", async () => {
-  const { world, flush, rows, options } = given();
-  await world.store([chunk("a"), chunk("b", 1)]);
+  const { world: env, flush, rows, options } = given();
+  await env.store([chunk("a"), chunk("b", 1)]);
   await underLease({ ...options, holder: "crashed" }, async () => {});
   const meter = new Metrics();
   const compactor = new Compactor({
@@ -128,13 +128,13 @@ test("a server catches up after a crash and after a failed build, and reports co
     retentionIntervalMs: 0,
   });
   const wait = async () => {
-    for (let i = 0; i < 9; i++) await world.clock.advance(10_000);
+    for (let i = 0; i < 9; i++) await env.clock.advance(10_000);
   };
   compactor.start();
   await wait();
   assert.deepEqual(await rows(), [4, 4]);
   assert.match(meter.print(), /^lokits_segment_coverage_ratio 1$/m);
-  world.objects.faults.add({ op: "put", nth: 3 });
+  env.objects.faults.add({ op: "put", nth: 3 });
   await flush(chunk("c", 1));
   assert.deepEqual(await rows(), [4, 4, 0]);
   await wait();
@@ -143,8 +143,8 @@ test("a server catches up after a crash and after a failed build, and reports co
 });
 
 test("catch-up goes newest first, within its days and its time", async () => {
-  const { world, rows, maintain } = given();
-  await world.store([chunk("a", -1), chunk("a"), chunk("a", 1)]);
+  const { world: env, rows, maintain } = given();
+  await env.store([chunk("a", -1), chunk("a"), chunk("a", 1)]);
   const { missing, made } = await maintain({ catchUpDays: 2, untilMs: 0 });
   assert.deepEqual([missing, made, await rows()], [2, 1, [0, 0, 4]]);
   await maintain({ catchUpDays: 2 });
@@ -152,19 +152,19 @@ test("catch-up goes newest first, within its days and its time", async () => {
 });
 
 test("a pass indexes the tables that it merges, unless it is a dry run or told not to", async () => {
-  const { world, options, keys, rows } = given();
-  await world.store([chunk("a"), chunk("a", 0, "u")]);
+  const { world: env, options, keys, rows } = given();
+  await env.store([chunk("a"), chunk("a", 0, "u")]);
   const { missing, made } = (await runPass({ ...options, dryRun: true })).segments;
   assert.deepEqual([missing, made], [2, 0]);
   await runPass({ ...options, buildsSegments: false });
   assert.deepEqual(await keys(), []);
-  await world.store([chunk("b")]);
+  await env.store([chunk("b")]);
   assert.equal((await runPass(options)).segments.made, 3);
   assert.deepEqual(await rows(), [4, 4, 4]);
 });
 
 test("an open day is merged in tiers and a finished one whole; inputs stay for one more run", async () => {
-  const { world, flush, keys, maintain } = given();
+  const { world: env, flush, keys, maintain } = given();
   const afterRun = async () => (await maintain()) && (await keys()).length;
   for (let i = 0; i < 7; i++) await flush(chunk(`app${i}`, 1));
   assert.equal(await afterRun(), 7);
@@ -172,25 +172,25 @@ test("an open day is merged in tiers and a finished one whole; inputs stay for o
   assert.deepEqual([await afterRun(), await afterRun()], [9, 1]);
   await flush(chunk("ninth", 1));
   assert.equal(await afterRun(), 2);
-  await world.clock.advance(DAY_MS);
+  await env.clock.advance(DAY_MS);
   assert.deepEqual([await afterRun(), await afterRun(), await afterRun()], [3, 1, 1]);
 });
 
 test("retention removes segments, also where none can be built", async () => {
-  const { world, flush, keys, rows } = given();
+  const { world: env, flush, keys, rows } = given();
   await flush(chunk("old", -5), chunk("new"));
-  await runPass(world.limit("t", { retentionPeriodMs: 3 * DAY_MS }).options());
+  await runPass(env.limit("t", { retentionPeriodMs: 3 * DAY_MS }).options());
   assert.deepEqual([(await keys()).length, await rows()], [1, [4]]);
 });
 
 test("chunks that another compactor removed are purged after the grace period", async () => {
-  const { world, flush, mentions, maintain, rows } = given();
+  const { world: env, flush, mentions, maintain, rows } = given();
   await flush(chunk("secret"), chunk("kept"));
-  for await (const { key } of world.objects.list("index/")) await world.objects.delete(key);
-  await world.store([chunk("kept")]);
+  for await (const { key } of env.objects.list("index/")) await env.objects.delete(key);
+  await env.store([chunk("kept")]);
   await maintain();
   assert.ok(await mentions("secret"), "its index file might still be on its way");
-  await world.clock.advance(HOUR_MS);
+  await env.clock.advance(HOUR_MS);
   await maintain();
   assert.deepEqual([await mentions("secret"), await rows()], [false, [4]]);
 });
@@ -212,11 +212,14 @@ test("killed at any step, a merge uncovers nothing and a processed delete leaves
       const objects = new MemoryObjectStore();
       for await (const { key } of origin.world.objects.list(""))
         await objects.put(key, (await origin.world.objects.get(key))!);
-      const { world, options, rows, keys, mentions } = given(
-        {},
-        new World({ nowMs: NOW + 2 * DAY_MS, objects }),
-      );
-      const isProcessed = async () => (await world.requests.list())[0]!.status === "processed";
+      const {
+        world: env,
+        options,
+        rows,
+        keys,
+        mentions,
+      } = given({}, new World({ nowMs: NOW + 2 * DAY_MS, objects }));
+      const isProcessed = async () => (await env.requests.list())[0]!.status === "processed";
       objects.faults.add({ op, nth, stop: true });
       await runPass(options).catch(() => {});
       isKilled = await keys().then(
@@ -229,7 +232,7 @@ test("killed at any step, a merge uncovers nothing and a processed delete leaves
       const step = `${op} ${nth}`;
       assert.deepEqual((await rows()).slice(0, 2), [4, 4], step);
       if (await isProcessed()) assert.equal(await mentions("secret"), false, step);
-      await world.clock.advance(60_000);
+      await env.clock.advance(60_000);
       await runPass(options);
       assert.deepEqual(
         [await rows(), (await keys()).length, await isProcessed(), await mentions("secret")],

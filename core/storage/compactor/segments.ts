@@ -26,7 +26,7 @@ import {
   tenantMatcher,
   withoutTenant,
 } from "../tsdb/table.ts";
-import { fetchIndex } from "./index-set.ts";
+import { fetchIndex } from "./index-io.ts";
 import { listTable } from "./list-table.ts";
 import type { TableFiles } from "./plan.ts";
 import type { OnTable, Site } from "./run.ts";

@@ -4,22 +4,22 @@
  * and tried again with the next pass.
  */
 import type { ObjectStore } from "../../ports/object-store.ts";
-import { takeOnFull } from "./full-store.ts";
-import { type HeldBy, Lease } from "./lease.ts";
-import type { LeaseParts } from "./lease-terms.ts";
-import { ListedWrites } from "./listed-writes.ts";
+import { ConsistentListingStore } from "./consistent-listing.ts";
+import { acquireLeaseOnFullStore } from "./full-store.ts";
+import { Lease, type LeaseHolder } from "./lease.ts";
+import type { LeaseDeps } from "./lease-terms.ts";
 import { ORPHAN_AGE_MS } from "./orphans.ts";
 import type { PassOptions } from "./pass.ts";
 import {
+  createSweepOptions,
+  runChunkMerge,
   runCompaction,
-  runJoining,
   runOrphanScan,
-  runPacking,
+  runRecompression,
   runRetention,
   runSkipFileCleanup,
   runSweep,
-  sweepOf,
-  sweptWhenFull,
+  withSweepOnFullStore,
 } from "./pass.ts";
 import type { Site } from "./run.ts";
 import { SegmentMaintenance } from "./segments.ts";
@@ -141,7 +141,7 @@ export class Compactor {
       await runOrphanScan(options);
     }
     const untilMs = clock.ticksMs() + compactionIntervalMs / 2;
-    await sweptWhenFull(options, async () => {
+    await withSweepOnFullStore(options, async () => {
       const { onMerged } = this.#segments;
       await runCompaction({ ...options, onMerged, provesAll: !this.#hasProved });
       this.#hasProved = true;
@@ -153,12 +153,12 @@ export class Compactor {
     const { chunksDeleted } = await runSweep(options);
     if (chunksDeleted > 0) journal.log("info", "deleted marked chunks", { count: chunksDeleted });
     if (this.#passes++ % CLEANUP_PASSES === 0) await runSkipFileCleanup(options);
-    const joined = await runJoining(options, untilMs);
+    const joined = await runChunkMerge(options, untilMs);
     if (joined !== undefined && joined.chunksBefore > 0) {
       const { chunksBefore: before, chunksAfter: after, duplicates } = joined;
       journal.log("info", "joined small chunks", { before, after, duplicates });
     }
-    const packed = await runPacking(options, untilMs);
+    const packed = await runRecompression(options, untilMs);
     if (packed !== undefined && packed.packed > 0) {
       const { packed: count, bytesBefore: before, bytesAfter: after } = packed;
       journal.log("info", "packed cold chunks", { count, before, after });
@@ -187,17 +187,20 @@ export class Compactor {
  * holds a lease when that is somebody else; then nothing was done.
  */
 export async function underLease(
-  options: PassOptions & Pick<LeaseParts, "holder" | "yieldMs" | "unreadMs">,
+  options: PassOptions & Pick<LeaseDeps, "holder" | "yieldMs" | "unreadMs">,
   work: (options: PassOptions) => Promise<void>,
-): Promise<HeldBy | undefined> {
+): Promise<LeaseHolder | undefined> {
   const { clock, journal, holder, yieldMs = 0, unreadMs } = options;
   const leases: Lease[] = [];
   let deletedForRoom = 0;
   try {
     for (const site of onePerStore(options.sites)) {
       const turns = { holder, yieldMs, ...(unreadMs !== undefined && { unreadMs }) };
-      const parts = { store: site.objects, clock, journal, ...turns };
-      const { lease, deleted } = await takeOnFull(parts, sweepOf(site, options));
+      const deps = { store: site.objects, clock, journal, ...turns };
+      const { lease, deleted } = await acquireLeaseOnFullStore(
+        deps,
+        createSweepOptions(site, options),
+      );
       if (!(lease instanceof Lease)) return lease;
       leases.push(lease);
       deletedForRoom += deleted;
@@ -213,7 +216,7 @@ export async function underLease(
 
 /** Says in all stores that this holder, which has no lease now, will not come back for one. */
 export async function leaveLeases(
-  options: Pick<PassOptions, "sites" | "clock" | "journal"> & Pick<LeaseParts, "holder">,
+  options: Pick<PassOptions, "sites" | "clock" | "journal"> & Pick<LeaseDeps, "holder">,
 ): Promise<void> {
   for (const { objects: store } of onePerStore(options.sites)) {
     await Lease.leave({ ...options, store }).catch((err) =>
@@ -241,7 +244,7 @@ function guarded(options: PassOptions, leases: readonly Lease[]): Site[] {
   const guard = (store: ObjectStore): ObjectStore => {
     const known =
       guards.get(store) ??
-      new ListedWrites(
+      new ConsistentListingStore(
         leases.reduce((inner, lease) => lease.guard(inner), store),
         options,
       );

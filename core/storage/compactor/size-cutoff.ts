@@ -11,8 +11,8 @@ import type { Journal } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { fromFilesystemKey, parseChunkKey } from "../chunk/keys.ts";
 import { parseListing, partitionDay } from "../store/segments/keys.ts";
+import { MARKS_PREFIX } from "./keys.ts";
 import { decodeMarks } from "./marks.ts";
-import { MARKS } from "./places.ts";
 
 export interface SizeParts {
   readonly store: ObjectStore;
@@ -21,11 +21,11 @@ export interface SizeParts {
 }
 
 /** What ends before this moment, Unix milliseconds, has to go; -Infinity when the bucket is within the limit. */
-export async function sizeCutoff(sizeBytes: number, parts: SizeParts): Promise<number> {
+export async function sizeCutoff(sizeBytes: number, deps: SizeParts): Promise<number> {
   if (sizeBytes <= 0) return -Infinity;
-  const { days, total } = await weighDays(parts);
+  const { days, total } = await weighDays(deps);
   if (total <= sizeBytes) return -Infinity;
-  const today = Math.floor(parts.clock.nowMs() / DAY_MS);
+  const today = Math.floor(deps.clock.nowMs() / DAY_MS);
   let rest = total;
   let cutoffMs = -Infinity;
   for (const [day, bytes] of [...days].sort(([a], [b]) => a - b)) {
@@ -35,7 +35,7 @@ export async function sizeCutoff(sizeBytes: number, parts: SizeParts): Promise<n
     cutoffMs = (day + 1) * DAY_MS;
   }
   const more = rest > sizeBytes ? ", which is not enough without the current day" : "";
-  parts.journal.log("warn", `bucket is larger than retention_size${more}`, {
+  deps.journal.log("warn", `bucket is larger than retention_size${more}`, {
     bytes: total,
     retention_size: sizeBytes,
     ...(Number.isFinite(cutoffMs) && { wanted_gone_before: new Date(cutoffMs).toISOString() }),
@@ -44,11 +44,11 @@ export async function sizeCutoff(sizeBytes: number, parts: SizeParts): Promise<n
 }
 
 /** Bytes of chunks and their segments by the day of their last line, and of everything that does not wait to be deleted. */
-async function weighDays(parts: SizeParts): Promise<{ days: Map<number, number>; total: number }> {
-  const marked = await markedChunks(parts);
+async function weighDays(deps: SizeParts): Promise<{ days: Map<number, number>; total: number }> {
+  const marked = await markedChunks(deps);
   const days = new Map<number, number>();
   let total = 0;
-  for await (const { key, size } of parts.store.list("")) {
+  for await (const { key, size } of deps.store.list("")) {
     const name = parseChunkKey(key) ?? filesystemName(key);
     if (name !== undefined && marked.has(identity(name))) continue;
     total += size;
@@ -61,7 +61,7 @@ async function weighDays(parts: SizeParts): Promise<{ days: Map<number, number>;
 
 async function markedChunks({ store, journal }: SizeParts): Promise<Set<number>> {
   const marked = new Set<number>();
-  for await (const { key } of store.list(MARKS)) {
+  for await (const { key } of store.list(MARKS_PREFIX)) {
     const bytes = await store.get(key);
     if (bytes === undefined) continue;
     try {

@@ -15,17 +15,17 @@ import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkName } from "../chunk/keys.ts";
 import type { ChunkStore } from "../store/chunks/chunks.ts";
 import { tableNumber, tenantMatcher } from "../tsdb/table.ts";
-import { fetchIndex, type IndexParts } from "./index-set.ts";
+import { fetchIndex, type IndexDeps } from "./index-io.ts";
+import { MARKS_PREFIX, parseKeyTimestamp } from "./keys.ts";
 import { listTable } from "./list-table.ts";
-import { decodeMarks, nameText } from "./marks.ts";
-import { MARKS, stampOf } from "./places.ts";
+import { decodeMarks, formatChunkName } from "./marks.ts";
 
-export interface SweepOptions extends Omit<IndexParts, "store" | "prefix"> {
+export interface SweepOptions extends Omit<IndexDeps, "store" | "prefix"> {
   /** Where the marks and the chunks lie. */
   readonly objects: ObjectStore;
   readonly chunks: ChunkStore;
   /** Every index that can name a chunk of this store. */
-  readonly indexes: readonly Pick<IndexParts, "store" | "prefix">[];
+  readonly indexes: readonly Pick<IndexDeps, "store" | "prefix">[];
   readonly meter: Meter;
   /** How long a chunk stays after it was marked: readers may still have the old index. */
   readonly delayMs: number;
@@ -82,8 +82,8 @@ async function listDue({ objects, clock, delayMs }: SweepOptions): Promise<MarkK
   const dueMs = clock.nowMs() - delayMs;
   const due: string[] = [];
   const young: string[] = [];
-  for await (const { key } of objects.list(MARKS)) {
-    const stampMs = stampOf(MARKS, key);
+  for await (const { key } of objects.list(MARKS_PREFIX)) {
+    const stampMs = parseKeyTimestamp(MARKS_PREFIX, key);
     if (stampMs === undefined) continue;
     if (stampMs <= dueMs) due.push(key);
     else young.push(key);
@@ -127,7 +127,7 @@ async function dropMarkedAgain(
     const bytes = await objects.get(key);
     try {
       for (const name of bytes === undefined ? [] : decodeMarks(bytes))
-        chunks.delete(nameText(name));
+        chunks.delete(formatChunkName(name));
     } catch (error) {
       // It is reported when it is due.
       if (!(error instanceof Corrupt)) throw error;
@@ -137,8 +137,8 @@ async function dropMarkedAgain(
 
 /** Whether there is anything to sweep: one listing tells, since marks are named in the order of time. */
 export async function isSweepDue(objects: ObjectStore, dueMs: number): Promise<boolean> {
-  for await (const { key } of objects.list(MARKS)) {
-    const stampMs = stampOf(MARKS, key);
+  for await (const { key } of objects.list(MARKS_PREFIX)) {
+    const stampMs = parseKeyTimestamp(MARKS_PREFIX, key);
     if (stampMs !== undefined) return stampMs <= dueMs;
   }
   return false;
@@ -156,13 +156,13 @@ async function nextBatch(
     const key = due.shift()!;
     const bytes = await objects.get(key);
     if (bytes === undefined) continue;
-    const stampMs = stampOf(MARKS, key)!;
+    const stampMs = parseKeyTimestamp(MARKS_PREFIX, key)!;
     meter.gauge(
       "loki_boltdb_shipper_retention_sweeper_marker_file_processing_current_time",
       stampMs / 1000,
     );
     try {
-      for (const name of decodeMarks(bytes)) chunks.set(nameText(name), name);
+      for (const name of decodeMarks(bytes)) chunks.set(formatChunkName(name), name);
       keys.push(key);
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
@@ -206,11 +206,11 @@ export async function namedAmong(
   const see = (text: string) => chunks.has(text) && named.add(text);
   const read = new Map<ObjectStore, Set<string>>();
   for (let round = 0; round < LISTINGS && named.size < chunks.size; round++) {
-    for await (const { key, tenant, parts } of indexFiles(options, wanted)) {
-      const keys = getOrInsert(read, parts.store, () => new Set());
+    for await (const { key, tenant, parts: deps } of indexFiles(options, wanted)) {
+      const keys = getOrInsert(read, deps.store, () => new Set());
       if (keys.has(key) || (tenant !== undefined && !tenants.has(tenant))) continue;
       keys.add(key);
-      await eachNamed(key, tenant ?? tenants, parts, see);
+      await eachNamed(key, tenant ?? tenants, deps, see);
     }
   }
   return named;
@@ -220,18 +220,19 @@ export async function namedAmong(
 export async function* indexFiles(
   options: SweepOptions,
   days?: ReadonlySet<number>,
-): AsyncGenerator<{ key: string; tenant?: Tenant; parts: IndexParts }> {
+): AsyncGenerator<{ key: string; tenant?: Tenant; parts: IndexDeps }> {
   // Older indexes also have tables of a week.
   const numbers = days && new Set([...days].flatMap((day) => [day, Math.floor(day / 7)]));
   for (const index of options.indexes) {
-    const parts = { ...options, ...index };
+    const deps = { ...options, ...index };
     const { folders } = await index.store.folders(index.prefix);
     for (const table of folders) {
       const number = tableNumber(table);
       if (number === undefined || numbers?.has(number) === false) continue;
       const files = await listTable(index.store, index.prefix, table, options.journal);
-      for (const [tenant, keys] of files.own) for (const key of keys) yield { key, tenant, parts };
-      for (const key of files.common) yield { key, parts };
+      for (const [tenant, keys] of files.own)
+        for (const key of keys) yield { key, tenant, parts: deps };
+      for (const key of files.common) yield { key, parts: deps };
     }
   }
 }
@@ -253,13 +254,13 @@ export function wantedDays(
 async function eachNamed(
   key: string,
   of: Tenant | ReadonlySet<Tenant>,
-  parts: IndexParts,
+  deps: IndexDeps,
   visit: (text: string) => void,
 ): Promise<void> {
-  const reader = await fetchIndex(key, parts);
+  const reader = await fetchIndex(key, deps);
   const visitAll = (tenant: Tenant, matchers: Parameters<typeof reader.wholeSeries>[0]) => {
     for (const { fingerprint, chunks } of reader.wholeSeries(matchers)) {
-      for (const ref of chunks) visit(nameText({ tenant, fingerprint, ...ref }));
+      for (const ref of chunks) visit(formatChunkName({ tenant, fingerprint, ...ref }));
     }
   };
   if (typeof of === "string") visitAll(of, []);

@@ -8,17 +8,17 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { Table } from "../tsdb/table.ts";
 import type { WrittenIndex } from "../tsdb/write-merged.ts";
 import {
-  blaming,
-  fetchBytes,
-  type IndexParts,
-  packMerged,
+  compressMergedIndex,
+  fetchIndexBytes,
+  type IndexDeps,
   removeIndex,
   uploadIndex,
-} from "./index-set.ts";
+  withFileContext,
+} from "./index-io.ts";
 import { type AddedFile, IndexMerge } from "./merge-index.ts";
 import type { TenantJob } from "./plan.ts";
 
-export interface TableOptions extends IndexParts {
+export interface TableOptions extends IndexDeps {
   readonly schema: Schema;
   /** Reads and merges, but leaves the store as it is. */
   readonly dryRun?: boolean;
@@ -87,7 +87,7 @@ export class TableRun {
       await this.remove(own, tenant);
       return { ...NOTHING, tenants: 1, filesIn: own.length };
     }
-    const packed = await packMerged(merged, { table, schema, tenant }, codecs);
+    const packed = await compressMergedIndex(merged, { table, schema, tenant }, codecs);
     // It takes much memory, and nobody asks again.
     this.#merge.forget(tenant);
     // Fast path: a run that ended before the common files went has done this tenant already.
@@ -115,7 +115,7 @@ export class TableRun {
     if (common.length === 1 && this.#hasOnlyStrays) return true;
     if (this.#options.dryRun) return false;
     const { schema, codecs } = this.#options;
-    const packed = await packMerged(strays, { table, schema }, codecs);
+    const packed = await compressMergedIndex(strays, { table, schema }, codecs);
     await uploadIndex({ table, own: common, packed }, this.#options);
     return false;
   }
@@ -125,10 +125,10 @@ export class TableRun {
     const { journal, clock } = this.#options;
     await mapConcurrent(keys, DOWNLOADS, async (key) => {
       const startMs = clock.ticksMs();
-      const bytes = await fetchBytes(key, this.#options);
+      const bytes = await fetchIndexBytes(key, this.#options);
       // `13 kB`, as Loki says it.
       const size = printByteSize(bytes.length).replace(/(?=[A-Za-z]+$)(?<=\d)/, " ");
-      blaming(key, () => add(bytes));
+      withFileContext(key, () => add(bytes));
       // What is kept of it are copies.
       release(bytes);
       journal.log("info", "downloaded file", {

@@ -3,7 +3,7 @@ import type { Clock } from "../../ports/clock.ts";
 import type { Journal } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { FinishedRequest } from "./delete-run.ts";
-import type { Losses } from "./losses.ts";
+import type { RemovalStats } from "./removal-stats.ts";
 import type { RetentionReport } from "./retention.ts";
 
 interface TellParts {
@@ -18,7 +18,7 @@ const RETENTION = "loki_compactor_apply_retention";
 const RETENTION_BEFORE = "loki_boltdb_shipper_apply_retention";
 
 export function tellOfRetention(
-  report: RetentionReport & { readonly losses: Losses; readonly withheld: Losses },
+  report: RetentionReport & { readonly losses: RemovalStats; readonly withheld: RemovalStats },
   { meter, journal, clock, dryRun, tookMs }: TellParts & { readonly tookMs: number },
 ): void {
   for (const [user, fromMs] of report.oldestMs) {

@@ -66,7 +66,7 @@ export function atLeast(cutoffs: Cutoffs, momentMs: number): Cutoffs {
 
 /**
  * Whether lines that the old rules keep may be let go by the new ones. Says yes when in doubt: rules
- * that overlap are not solved against each other, the numbers of what would go are (expire.ts).
+ * that overlap are not solved against each other, the numbers of what would go are (expire-chunks.ts).
  */
 export function shrinks(old: RetentionRules, now: RetentionRules): boolean {
   const length = (periodMs: number) => (periodMs > 0 ? periodMs : Infinity);

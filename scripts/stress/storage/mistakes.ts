@@ -2,8 +2,8 @@
 
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { parseChunkKey } from "../../../core/storage/chunk/keys.ts";
+import { ConsistentListingStore } from "../../../core/storage/compactor/consistent-listing.ts";
 import { Lease } from "../../../core/storage/compactor/lease.ts";
-import { ListedWrites } from "../../../core/storage/compactor/listed-writes.ts";
 import { IndexFiles } from "../../../core/storage/store/index/index-files.ts";
 import { type Invariant, type Report, runStorage } from "./run.ts";
 
@@ -32,7 +32,7 @@ export const MISTAKES: readonly Mistake[] = [
             return leased;
           },
         }),
-        patch(ListedWrites.prototype, { put: (...request) => leased.put(...request) }),
+        patch(ConsistentListingStore.prototype, { put: (...request) => leased.put(...request) }),
       ];
     },
   },
@@ -55,9 +55,9 @@ export const MISTAKES: readonly Mistake[] = [
     violates: "surviving text",
     setup: { topology: "single", kill: 0.01 },
     install() {
-      const { list } = ListedWrites.prototype;
+      const { list } = ConsistentListingStore.prototype;
       return [
-        patch(ListedWrites.prototype, {
+        patch(ConsistentListingStore.prototype, {
           async *list(...request) {
             for await (const object of list.apply(this, request))
               if (parseChunkKey(object.key) === undefined) yield object;

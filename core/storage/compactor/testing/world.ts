@@ -27,9 +27,9 @@ import { BucketDeleteRequests } from "../../deletes/bucket-home.ts";
 import { Bucket, type SegmentSettings } from "../../store/bucket.ts";
 import { openIndexFile } from "../../store/index/stored-index.ts";
 import { TENANT_LABEL } from "../../tsdb/table.ts";
-import { decodeMarks, nameText } from "../marks.ts";
+import { MARKS_PREFIX, parseKeyTimestamp } from "../keys.ts";
+import { decodeMarks, formatChunkName } from "../marks.ts";
 import type { PassOptions } from "../pass.ts";
-import { MARKS, stampOf } from "../places.ts";
 import type { RetentionSettings } from "../retention.ts";
 
 /** 2023-10-28T00:00:00Z, as good a day as any. */
@@ -202,7 +202,11 @@ export class World {
       for (const { labels, fingerprint, chunks } of reader.wholeSeries()) {
         const tenant = own === undefined ? labelValue(labels, TENANT_LABEL) : folder!;
         for (const ref of chunks)
-          found.set(nameText({ tenant, fingerprint, ...ref }), { tenant, fingerprint, ...ref });
+          found.set(formatChunkName({ tenant, fingerprint, ...ref }), {
+            tenant,
+            fingerprint,
+            ...ref,
+          });
       }
     }
     return [...found].map(([key, name]) => ({ key, name }));
@@ -211,9 +215,10 @@ export class World {
   /** Chunk objects that no index names and no mark either, or only marks older than a time: nobody would delete them. */
   async orphans(options: { markedBeforeMs?: number } = {}): Promise<string[]> {
     const known = new Set((await this.named()).map(({ key }) => key));
-    for await (const { key } of this.objects.list(MARKS)) {
-      if (stampOf(MARKS, key)! < (options.markedBeforeMs ?? 0)) continue;
-      for (const name of decodeMarks((await this.objects.get(key))!)) known.add(nameText(name));
+    for await (const { key } of this.objects.list(MARKS_PREFIX)) {
+      if (parseKeyTimestamp(MARKS_PREFIX, key)! < (options.markedBeforeMs ?? 0)) continue;
+      for (const name of decodeMarks((await this.objects.get(key))!))
+        known.add(formatChunkName(name));
     }
     return (await this.chunkKeys()).filter((key) => !known.has(key));
   }

@@ -1,4 +1,6 @@
-/** A chunk without the lines that delete requests take: the same format and encoding, another key. */
+/**
+ * Rewrites a chunk without its deleted lines, in the same format and encoding but under a new key.
+ */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import type { Block } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
@@ -12,7 +14,7 @@ import type { ChunkStore } from "../store/chunks/chunks.ts";
 import { kbOf } from "../store/index/weigh.ts";
 import type { ChunkPlace, IndexEntry } from "../store/sink.ts";
 
-export type Rewritten =
+export type RewriteResult =
   | { readonly kind: "same" }
   | { readonly kind: "absent" }
   | { readonly kind: "gone"; readonly counts: DeleteCounts }
@@ -24,20 +26,19 @@ export type Rewritten =
     };
 
 /**
- * Reads a chunk and leaves out what the requests take. The same chunk and requests give the same bytes,
- * so work that is repeated after a kill finds its own objects. Corrupt when a part of the chunk cannot be
- * read: then nothing is left out.
+ * The output is deterministic, so a retry after a crash writes the same objects. Throws Corrupt,
+ * removing nothing, if any part of the chunk is unreadable.
  */
 export async function rewriteChunk(
-  place: ChunkPlace,
+  location: ChunkPlace,
   deletes: StreamDeletes,
-  parts: { readonly chunks: ChunkStore; readonly codecs: Codecs; readonly signal?: AbortSignal },
-): Promise<Rewritten> {
-  const { codecs } = parts;
-  const object = await parts.chunks.get(place, parts.signal);
+  deps: { readonly chunks: ChunkStore; readonly codecs: Codecs; readonly signal?: AbortSignal },
+): Promise<RewriteResult> {
+  const { codecs } = deps;
+  const object = await deps.chunks.get(location, deps.signal);
   if (object === undefined) return { kind: "absent" };
   const table = readTable(object.chunk);
-  // Fast path: the times of the blocks are finer than those of the index.
+  // Fast path: block time ranges are more precise than the range in the index.
   const isTouched = table.blocks.some(({ minTime, maxTime }) => deletes.touches(minTime, maxTime));
   if (!isTouched) return { kind: "same" };
 
@@ -78,12 +79,12 @@ export async function rewriteChunk(
   return { kind: "rewritten", counts, ref, object: bytes };
 }
 
-/** The same, without reading a chunk that no request selects. */
+/** Like `rewriteChunk`, but skips reading a chunk that no request selects. */
 export async function rewriteSelected(
   chunk: IndexEntry,
   filter: DeleteFilter | undefined,
-  parts: Parameters<typeof rewriteChunk>[2],
-): Promise<Rewritten> {
+  deps: Parameters<typeof rewriteChunk>[2],
+): Promise<RewriteResult> {
   const deletes = filter?.of(chunk.labels, msToNs(chunk.ref.fromMs), msToNs(chunk.ref.throughMs));
-  return deletes === undefined ? { kind: "same" } : await rewriteChunk(chunk, deletes, parts);
+  return deletes === undefined ? { kind: "same" } : await rewriteChunk(chunk, deletes, deps);
 }

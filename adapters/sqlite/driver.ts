@@ -1,6 +1,6 @@
 /**
- * One SQLite file, by the module that the runtime has: Bun's own, which is quicker, or the one that Node and Deno share.
- * Both are asked for by name when a file is opened, since neither can be imported everywhere.
+ * A common interface over `bun:sqlite` (faster) and `node:sqlite` (Node and Deno). The module is
+ * loaded when a file is opened, because neither can be imported on every runtime.
  */
 import type { SQLInputValue, StatementSync } from "node:sqlite";
 import { SQLiteBunSession } from "drizzle-orm/bun-sqlite/session";
@@ -12,42 +12,48 @@ export interface Statement {
   all(...params: Value[]): unknown[];
   get(...params: Value[]): unknown;
   run(...params: Value[]): unknown;
-  /** Rows without names. */
+  /** Returns rows as arrays. */
   values(...params: Value[]): unknown[][];
 }
 
-/** A piece of work as one transaction: calling it begins one that locks once it writes, `immediate` one that locks at once. */
+/**
+ * Runs a function in a transaction. A plain call locks on the first write; `immediate` locks at the
+ * start.
+ */
 export type Transaction = (() => void) & Record<"deferred" | "immediate" | "exclusive", () => void>;
 
-/** What Bun's `Database` is to us. What fails is an error with the name SQLiteError and SQLite's own code. */
+/**
+ * The subset of Bun's `Database` in use. Failures throw an error named SQLiteError with SQLite's
+ * error code.
+ */
 export interface SqliteFile {
   exec(sql: string): void;
   query(sql: string): Statement;
   prepare(sql: string): Statement;
   transaction(work: () => void): Transaction;
-  /** Lets go of the file at once. Its statements are void. */
+  /** Releases the file immediately and invalidates its statements. */
   close(): void;
 }
 
 export type Tables = BaseSQLiteDatabase<"sync", void>;
 
-/** Opens the file or makes it; its folder must be there. */
+/** Opens or creates the file; its directory must exist. */
 export function openSqlite(path: string): SqliteFile {
-  const own = builtin("bun:sqlite");
-  if (own !== undefined) {
-    const file = new own.Database(path, { create: true });
+  const bunSqlite = loadBuiltin("bun:sqlite");
+  if (bunSqlite !== undefined) {
+    const file = new bunSqlite.Database(path, { create: true });
     const close = file.close.bind(file, true);
     // Without `true` Bun keeps the file open until the last of drizzle's statements is collected as garbage.
     return Object.assign(file, { close }) as unknown as SqliteFile;
   }
-  const shared = builtin("node:sqlite");
-  if (shared === undefined)
+  const nodeSqlite = loadBuiltin("node:sqlite");
+  if (nodeSqlite === undefined)
     throw new Error("this runtime has no SQLite: it takes Bun, Deno or Node 22.15");
-  return new SharedFile(told(() => new shared.DatabaseSync(path)));
+  return new NodeSqliteFile(withBunErrors(() => new nodeSqlite.DatabaseSync(path)));
 }
 
-/** Drizzle over a file. Its own way to one imports `bun:sqlite`. */
-export function tablesOf(file: SqliteFile): Tables {
+/** Builds the Drizzle instance by hand, because Drizzle's factory imports `bun:sqlite`. */
+export function createDrizzle(file: SqliteFile): Tables {
   const dialect = new SQLiteSyncDialect();
   const session = new SQLiteBunSession(file as never, dialect, undefined);
   return new BaseSQLiteDatabase("sync", dialect, session as never, undefined) as Tables;
@@ -58,11 +64,11 @@ interface Builtins {
   "node:sqlite": typeof import("node:sqlite");
 }
 
-function builtin<Name extends keyof Builtins>(name: Name): Builtins[Name] | undefined {
+function loadBuiltin<Name extends keyof Builtins>(name: Name): Builtins[Name] | undefined {
   return process.getBuiltinModule?.(name) as Builtins[Name] | undefined;
 }
 
-class SharedFile implements SqliteFile {
+class NodeSqliteFile implements SqliteFile {
   readonly #file: InstanceType<Builtins["node:sqlite"]["DatabaseSync"]>;
 
   constructor(file: InstanceType<Builtins["node:sqlite"]["DatabaseSync"]>) {
@@ -70,25 +76,26 @@ class SharedFile implements SqliteFile {
   }
 
   exec(sql: string): void {
-    told(() => this.#file.exec(sql));
+    withBunErrors(() => this.#file.exec(sql));
   }
 
   query(sql: string): Statement {
-    const named = told(() => this.#file.prepare(sql));
-    let plain: StatementSync | undefined;
-    const withoutNames = () => {
-      plain ??= this.#file.prepare(sql);
-      plain.setReturnArrays(true);
-      return plain;
+    const statement = withBunErrors(() => this.#file.prepare(sql));
+    let arrayStatement: StatementSync | undefined;
+    const getArrayStatement = () => {
+      arrayStatement ??= this.#file.prepare(sql);
+      arrayStatement.setReturnArrays(true);
+      return arrayStatement;
     };
     return {
-      all: (...params) => told(() => named.all(...params)).map((row) => ({ ...row })),
+      all: (...params) => withBunErrors(() => statement.all(...params)).map((row) => ({ ...row })),
       get: (...params) => {
-        const row = told(() => named.get(...params));
+        const row = withBunErrors(() => statement.get(...params));
         return row === undefined ? null : { ...row };
       },
-      run: (...params) => told(() => named.run(...params)),
-      values: (...params) => told(() => withoutNames().all(...params)) as unknown as unknown[][],
+      run: (...params) => withBunErrors(() => statement.run(...params)),
+      values: (...params) =>
+        withBunErrors(() => getArrayStatement().all(...params)) as unknown as unknown[][],
     };
   }
 
@@ -97,8 +104,8 @@ class SharedFile implements SqliteFile {
   }
 
   transaction(work: () => void): Transaction {
-    const begun = (how: string) => () => {
-      this.exec(`BEGIN ${how}`);
+    const withMode = (mode: string) => () => {
+      this.exec(`BEGIN ${mode}`);
       try {
         work();
         this.exec("COMMIT");
@@ -107,8 +114,8 @@ class SharedFile implements SqliteFile {
         throw error;
       }
     };
-    const deferred = begun("DEFERRED");
-    const others = { immediate: begun("IMMEDIATE"), exclusive: begun("EXCLUSIVE") };
+    const deferred = withMode("DEFERRED");
+    const others = { immediate: withMode("IMMEDIATE"), exclusive: withMode("EXCLUSIVE") };
     return Object.assign(() => deferred(), { deferred, ...others });
   }
 
@@ -117,20 +124,20 @@ class SharedFile implements SqliteFile {
   }
 }
 
-/** Deno tells only the words. */
+/** Deno reports only the message, so the code is derived from it. */
 const CODES: readonly (readonly [words: string, code: string])[] = [
   ["database is locked", "SQLITE_BUSY"],
   ["file is not a database", "SQLITE_NOTADB"],
   ["database disk image is malformed", "SQLITE_CORRUPT"],
 ];
 
-/** Makes of what `node:sqlite` throws the error that Bun's throws. */
-function told<T>(work: () => T): T {
+/** Converts `node:sqlite` errors to the form that Bun throws. */
+function withBunErrors<T>(work: () => T): T {
   try {
     return work();
   } catch (error) {
     if (!(error instanceof Error)) throw error;
-    const code = CODES.find(([words]) => error.message.includes(words))?.[1] ?? "SQLITE_ERROR";
+    const code = CODES.find(([message]) => error.message.includes(message))?.[1] ?? "SQLITE_ERROR";
     throw Object.assign(new Error(error.message, { cause: error }), { name: "SQLiteError", code });
   }
 }

@@ -1,7 +1,7 @@
 /**
- * The compactor is killed at every call to the store in turn, with compaction, retention and deletes
- * under way. Nothing that is to be kept is ever missing, no index names what is not there, nothing is
- * left that nobody would delete, and the next run ends the work with the receipts of an unbroken one.
+ * Crashes the compactor at each store call during compaction, retention and deletes. No retained
+ * line may be lost, no index may reference a missing chunk, no chunk may leak, and the next run
+ * must produce the same receipts as an uninterrupted one.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -23,98 +23,98 @@ function lines(fromMs: number, count: number, text: string): Line[] {
   }));
 }
 
-/** A bucket in which every kind of thing is to be done. */
-async function given(): Promise<World> {
-  const world = new World({ nowMs: NOW });
+/** Creates a bucket that needs compaction, retention and deletes. */
+async function setUp(): Promise<World> {
+  const env = new World({ nowMs: NOW });
   const day = (number: number) => DAY_0 + number * DAY_MS;
   const x = { tenant: "t", labels: { app: "x" } };
-  await world.store([
+  await env.store([
     { ...x, lines: lines(day(3), 5, "old") },
     { ...x, lines: lines(day(15), 10, "some") },
     { tenant: "u", labels: { app: "x" }, lines: lines(day(3), 5, "kept") },
   ]);
-  await world.store([
+  await env.store([
     { ...x, lines: lines(day(15) + HOUR_MS, 10, "whole") },
-    // Crosses midnight: two tables name it.
+    // This chunk crosses midnight, so two tables reference it.
     { ...x, lines: lines(day(16) - 5 * 60_000, 10, "night") },
     { tenant: "t", labels: { app: "y" }, lines: lines(day(11) - 5 * 60_000, 10, "edge") },
   ]);
-  await world.delete({
+  await env.delete({
     tenant: "t",
     id: "00000001",
     query: '{app="x"} |= "3"',
     startMs: 0,
     endMs: NOW,
   });
-  await world.delete({
+  await env.delete({
     tenant: "t",
     id: "00000002",
     query: '{app="x"}',
     startMs: day(15) + 30 * 60_000,
     endMs: day(15) + 2 * HOUR_MS,
   });
-  await world.clock.advance(25 * HOUR_MS);
-  return world;
+  await env.clock.advance(25 * HOUR_MS);
+  return env;
 }
 
-async function copyOf(world: World, faults = new Faults()): Promise<World> {
+async function cloneEnv(env: World, faults = new Faults()): Promise<World> {
   const objects = new MemoryObjectStore({ faults });
-  for await (const { key } of world.objects.list("")) {
-    await objects.put(key, (await world.objects.get(key))!);
+  for await (const { key } of env.objects.list("")) {
+    await objects.put(key, (await env.objects.get(key))!);
   }
-  return new World({ nowMs: world.clock.nowMs(), objects }).limit("t", LIMITS);
+  return new World({ nowMs: env.clock.nowMs(), objects }).limit("t", LIMITS);
 }
 
-/** The same bucket as a process finds it that has just been started. */
-function restarted(world: World): World {
-  world.objects.faults.clear();
-  world.objects.restart();
-  const { objects, clock } = world;
+/** Reopens the bucket as a new process would. */
+function restart(env: World): World {
+  env.objects.faults.clear();
+  env.objects.restart();
+  const { objects, clock } = env;
   return new World({ nowMs: clock.nowMs(), objects }).limit("t", LIMITS);
 }
 
-function pass(world: World) {
-  return runPass(world.options({}, { sweeping: { delayMs: DELAY_MS, workers: 3 } }));
+function pass(env: World) {
+  return runPass(env.options({}, { sweeping: { delayMs: DELAY_MS, workers: 3 } }));
 }
 
-async function receipts(world: World): Promise<unknown> {
-  const requests = await world.requests.list();
+async function receipts(env: World): Promise<unknown> {
+  const requests = await env.requests.list();
   return requests.map(({ id, status, receipt }) => [
     ...[id, status, receipt?.linesMatched, receipt?.linesRemoved],
     ...[receipt?.chunksRemoved, receipt?.chunksRewritten],
   ]);
 }
 
-test("a kill at any call of the first run or the sweep after it loses nothing and leaves nothing", async () => {
-  const origin = await given();
-  const whole = await copyOf(origin);
-  const before = new Set(await whole.lines());
-  await pass(whole);
-  const rest = await whole.lines();
-  await whole.clock.advance(DELAY_MS + HOUR_MS);
-  await pass(whole);
-  const wanted = await receipts(whole);
+test("a crash at any store call of a pass or sweep loses no lines and leaks no chunks", async () => {
+  const origin = await setUp();
+  const reference = await cloneEnv(origin);
+  const before = new Set(await reference.lines());
+  await pass(reference);
+  const rest = await reference.lines();
+  await reference.clock.advance(DELAY_MS + HOUR_MS);
+  await pass(reference);
+  const expected = await receipts(reference);
   assert.ok(rest.length < before.size);
-  assert.deepEqual(wanted, [
+  assert.deepEqual(expected, [
     ["00000001", "processed", 2, 2, 0, 2],
     ["00000002", "processed", 10, 10, 1, 0],
   ]);
-  const objectsLeft = (await whole.chunkKeys()).length;
-  assert.equal(objectsLeft, (await whole.named()).length);
+  const objectsLeft = (await reference.chunkKeys()).length;
+  assert.equal(objectsLeft, (await reference.named()).length);
 
-  const calls = await callsOf(origin);
+  const calls = await recordCalls(origin);
   assert.ok(calls.length > 100, `only ${calls.length} calls`);
   const kills = calls.flatMap((op, index) => {
-    // What a put carries arrives at one kill and not at another.
-    const parts = op === "put" ? [0, 1] : [0];
-    return parts.map((part) => ({ nth: index + 1, part }));
+    // An interrupted put is tested both as stored and as lost.
+    const fractions = op === "put" ? [0, 1] : [0];
+    return fractions.map((part) => ({ nth: index + 1, part }));
   });
   for (const { nth, part } of kills) {
     const faults = new Faults();
-    const world = await copyOf(origin, faults);
+    const env = await cloneEnv(origin, faults);
     faults.add({ op: "*", nth, part, stop: true });
-    await assert.rejects(runTwice(world), Unavailable);
-    const later = restarted(world);
+    await assert.rejects(runTwice(env), Unavailable);
+    const later = restart(env);
     const seen = new Set(await later.lines());
     for (const line of rest) assert.ok(seen.has(line), `killed at ${nth}: lost ${line}`);
     for (const line of seen) assert.ok(before.has(line), `killed at ${nth}: made up ${line}`);
@@ -123,17 +123,17 @@ test("a kill at any call of the first run or the sweep after it loses nothing an
     await later.clock.advance(60_000);
     await pass(later);
     assert.deepEqual(await later.lines(), rest, `killed at ${nth}: after the next run`);
-    // One delay and one run later nothing is left that no index names.
+    // After the delay and another run, no unindexed chunk remains.
     await later.clock.advance(DELAY_MS + 60_000);
     await pass(later);
     assert.deepEqual(await later.lines(), rest, `killed at ${nth}: after the sweep`);
-    assert.deepEqual(await receipts(later), wanted, `killed at ${nth}: receipts`);
+    assert.deepEqual(await receipts(later), expected, `killed at ${nth}: receipts`);
     assert.equal((await later.chunkKeys()).length, objectsLeft, `killed at ${nth}: objects left`);
   }
 });
 
-/** The calls to the store that two whole runs make. */
-async function callsOf(origin: World): Promise<string[]> {
+/** Returns the store calls of two uninterrupted runs. */
+async function recordCalls(origin: World): Promise<string[]> {
   const calls: string[] = [];
   const faults = new (class extends Faults {
     override match(op: string, path: string) {
@@ -141,19 +141,19 @@ async function callsOf(origin: World): Promise<string[]> {
       return super.match(op, path);
     }
   })();
-  const world = await copyOf(origin, faults);
+  const env = await cloneEnv(origin, faults);
   calls.length = 0;
-  await runTwice(world);
+  await runTwice(env);
   return calls;
 }
 
 /** A run, and after the delay another that sweeps. */
-async function runTwice(world: World): Promise<void> {
-  // A failure of a table is reported; a store that stopped fails what comes after it.
-  const report = await pass(world);
+async function runTwice(env: World): Promise<void> {
+  // Table failures are reported in the result instead of being thrown.
+  const report = await pass(env);
   if (report.retention!.failures.length + report.compaction.failures.length > 0) {
     throw new Unavailable("stopped in a table");
   }
-  await world.clock.advance(DELAY_MS + 1000);
-  await pass(world);
+  await env.clock.advance(DELAY_MS + 1000);
+  await pass(env);
 }

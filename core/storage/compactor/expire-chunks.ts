@@ -1,11 +1,11 @@
 /**
- * Retention and deletes on the index of one tenant in one table: every chunk stays, goes, or is written
- * again without some lines.
+ * Applies retention and deletes to one tenant's index in one table. Each chunk is kept, dropped, or
+ * rewritten without the deleted lines.
  *
- * The order on the store makes a kill at any call harmless. First the marks: of the chunks that go, and
- * of new ones before they are put. Then what deletes found, then the new chunks, then the new index
- * file, then the old ones away. So a new index names only what is there, and what no index names has a
- * mark. When the old file is still there it is merged in again, and all of this happens once more.
+ * The write order is crash-safe: mark the dropped and the new chunks, save the delete progress,
+ * upload the new chunks, upload the new index file, delete the old ones. An index therefore
+ * references only existing chunks, and every unreferenced chunk has a mark. If an old index file
+ * survives, it is merged in again and the work is repeated.
  */
 
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
@@ -24,22 +24,20 @@ import type { IndexReader } from "../tsdb/reader.ts";
 import type { Table } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
 import type { DeleteRun } from "./delete-run.ts";
-import { type IndexParts, packWhole, removeIndex, uploadIndex } from "./index-set.ts";
-import type { Losses } from "./losses.ts";
+import { compressIndexFile, type IndexDeps, removeIndex, uploadIndex } from "./index-io.ts";
 import { MARKS_MAX, type Marker } from "./marks.ts";
-import { rewriteChunk } from "./rewrite.ts";
+import type { RemovalStats } from "./removal-stats.ts";
+import { rewriteChunk } from "./rewrite-chunk.ts";
 
-// What expire.ts is given for the index of one tenant in one table, and what it answers.
-
-interface ExpireParts extends IndexParts {
+interface ExpireDeps extends IndexDeps {
   readonly schema: Schema;
   readonly chunks: ChunkStore;
   readonly marker: Marker;
-  readonly losses: Losses;
+  readonly losses: RemovalStats;
   readonly deletes?: DeleteRun;
-  /** Asked at every series: throws when the table has taken too long. */
+  /** Called for each series. Throws once the table has timed out. */
   readonly checkTime?: () => void;
-  /** Looks and counts, and leaves the store as it is. */
+  /** Counts without modifying the store. */
   readonly dryRun?: boolean;
 }
 
@@ -47,33 +45,35 @@ interface TenantTable {
   readonly table: Table;
   readonly tenant: Tenant;
   readonly cutoffs: Cutoffs;
-  /** What would go by rules that wait to be confirmed, and is only counted. */
-  readonly withheld?: { readonly cutoffs: Cutoffs; readonly losses: Losses };
-  /** The files that `reader` is of, to be replaced. */
+  /**
+   * The cutoffs of a policy awaiting confirmation. Chunks that they would expire are only counted.
+   */
+  readonly withheld?: { readonly cutoffs: Cutoffs; readonly losses: RemovalStats };
+  /** The files behind `reader`, which will be replaced. */
   readonly own: readonly string[];
   readonly reader: IndexReader;
 }
 
-/** What happened to the index: `none` when every chunk stays. */
-export interface Expired {
+/** The action is `none` if every chunk was kept. */
+export interface ExpireResult {
   readonly action: "none" | "modified" | "deleted";
-  /** Chunks that the index does not name any more. */
+  /** The number of chunks removed from the index. */
   readonly dropped: number;
-  /** First moment of what stays, Unix milliseconds; Infinity when nothing does. */
+  /** The oldest retained timestamp in Unix milliseconds, or Infinity if nothing remains. */
   readonly oldestMs: number;
 }
 
-/** New chunks that wait for their marks, and puts at a time. */
-const WAITING_BYTES = 16 << 20;
-const PUTS = 8;
+/** New chunks are buffered up to this size, because they must be marked before upload. */
+const PENDING_BYTES_MAX = 16 << 20;
+const CONCURRENT_UPLOADS = 8;
 
-export async function expireTenant(job: TenantTable, parts: ExpireParts): Promise<Expired> {
-  const run = new TenantRun(job, parts);
+export async function expireTenant(job: TenantTable, deps: ExpireDeps): Promise<ExpireResult> {
+  const run = new TenantRun(job, deps);
   for (const series of job.reader.wholeSeries()) {
-    parts.signal?.throwIfAborted();
-    parts.checkTime?.();
-    const wait = run.sift(series.labels, series.fingerprint, series.chunks);
-    // Only deletes have to look into chunks; an index of expired ones is gone through without a pause.
+    deps.signal?.throwIfAborted();
+    deps.checkTime?.();
+    const wait = run.processSeries(series.labels, series.fingerprint, series.chunks);
+    // Only deletes read chunks, so retention alone avoids an await per series.
     if (wait !== undefined) await wait;
   }
   return await run.finish();
@@ -81,28 +81,28 @@ export async function expireTenant(job: TenantTable, parts: ExpireParts): Promis
 
 class TenantRun {
   readonly #job: TenantTable;
-  readonly #parts: ExpireParts;
+  readonly #deps: ExpireDeps;
   readonly #filter: DeleteFilter | undefined;
   readonly #writer: IndexWriter;
   #dropped = 0;
   #seen = 0;
   #oldestMs = Infinity;
   #changed = false;
-  /** Since the last flush: what is to be marked, and new chunks to be put. */
+  /** The marks and new chunks buffered since the last flush. */
   #marks: ChunkName[] = [];
   #puts: StoredChunk[] = [];
   #putBytes = 0;
 
-  constructor(job: TenantTable, parts: ExpireParts) {
+  constructor(job: TenantTable, deps: ExpireDeps) {
     const { tenant, reader, table } = job;
     this.#job = job;
-    this.#parts = parts;
-    this.#filter = parts.deletes?.filterOf(tenant, reader.fromMs, reader.throughMs);
+    this.#deps = deps;
+    this.#filter = deps.deletes?.filterOf(tenant, reader.fromMs, reader.throughMs);
     this.#writer = new IndexWriter({ version: getIndexVersion(table.period) });
   }
 
-  /** Goes through the chunks of one series. A promise when chunks must be read or marks written. */
-  sift(
+  /** Returns a promise only if chunks must be read or marks written. */
+  processSeries(
     labels: Labels,
     fingerprint: bigint,
     chunks: readonly ChunkRef[],
@@ -110,25 +110,25 @@ class TenantRun {
     const { table, cutoffs } = this.#job;
     this.#seen += chunks.length;
     const cutoffMs = cutoffs.of(labels);
-    // The whole table is past, so a chunk that goes on into the next one is found there.
-    const tableIsPast = table.throughMs < cutoffMs;
+    // If the whole table has expired, a chunk that extends into the next table stays indexed there.
+    const isTableExpired = table.throughMs < cutoffMs;
     const kept: ChunkRef[] = [];
-    const touched: ChunkRef[] = [];
+    const matched: ChunkRef[] = [];
     for (const ref of chunks) {
       if (ref.throughMs < cutoffMs) this.#drop(labels, fingerprint, ref);
-      else if (tableIsPast && ref.throughMs > table.throughMs) this.#leave(fingerprint, ref);
-      else if (this.#isTouched(labels, ref)) touched.push(ref);
+      else if (isTableExpired && ref.throughMs > table.throughMs) this.#unindex(fingerprint, ref);
+      else if (this.#matchesDelete(labels, ref)) matched.push(ref);
       else kept.push(ref);
     }
-    if (touched.length > 0) return this.#siftTouched(labels, fingerprint, kept, touched);
+    if (matched.length > 0) return this.#applyDeletes(labels, fingerprint, kept, matched);
     this.#keep(labels, fingerprint, kept);
     return this.#marks.length >= MARKS_MAX ? this.#flush() : undefined;
   }
 
   /** Replaces the index when something changed. */
-  async finish(): Promise<Expired> {
+  async finish(): Promise<ExpireResult> {
     const { table, tenant, own } = this.#job;
-    const { dryRun } = this.#parts;
+    const { dryRun } = this.#deps;
     if (this.#seen === 0) throw new Corrupt(`index of ${tenant} in ${table.name} has no chunks`);
     const oldestMs = this.#oldestMs;
     if (!this.#changed) return { action: "none", dropped: 0, oldestMs };
@@ -136,65 +136,72 @@ class TenantRun {
     if (!dryRun) {
       await this.#flush();
       if (!isEmpty) {
-        const { schema, codecs } = this.#parts;
-        const packed = await packWhole(this.#writer.finish(), { table, schema, tenant }, codecs);
-        await uploadIndex({ table, tenant, own, packed }, this.#parts);
+        const { schema, codecs } = this.#deps;
+        const packed = await compressIndexFile(
+          this.#writer.finish(),
+          { table, schema, tenant },
+          codecs,
+        );
+        await uploadIndex({ table, tenant, own, packed }, this.#deps);
       }
-      await removeIndex({ table, tenant, keys: own }, this.#parts);
+      await removeIndex({ table, tenant, keys: own }, this.#deps);
     }
     return { action: isEmpty ? "deleted" : "modified", dropped: this.#dropped, oldestMs };
   }
 
-  #isTouched(labels: Labels, ref: ChunkRef): boolean {
-    // Fast path: no request is about this tenant and time.
+  #matchesDelete(labels: Labels, ref: ChunkRef): boolean {
+    // Fast path: no request covers this tenant and time range.
     if (this.#filter === undefined) return false;
     return this.#filter.of(labels, msToNs(ref.fromMs), msToNs(ref.throughMs)) !== undefined;
   }
 
-  async #siftTouched(
+  async #applyDeletes(
     labels: Labels,
     fingerprint: bigint,
     kept: ChunkRef[],
-    touched: readonly ChunkRef[],
+    matched: readonly ChunkRef[],
   ): Promise<void> {
-    for (const ref of touched) {
+    for (const ref of matched) {
       const rest = await this.#withoutDeleted(labels, fingerprint, ref);
       if (rest !== undefined) kept.push(rest);
-      if (this.#putBytes >= WAITING_BYTES || this.#marks.length >= MARKS_MAX) await this.#flush();
+      if (this.#putBytes >= PENDING_BYTES_MAX || this.#marks.length >= MARKS_MAX)
+        await this.#flush();
     }
     this.#keep(labels, fingerprint, kept);
   }
 
-  /** What the index is to name in the place of a chunk, undefined for nothing. */
+  /** Returns the reference that replaces `ref` in the index, or undefined to drop it. */
   async #withoutDeleted(
     labels: Labels,
     fingerprint: bigint,
     ref: ChunkRef,
   ): Promise<ChunkRef | undefined> {
     const { tenant, table } = this.#job;
-    const { deletes, chunks } = this.#parts;
+    const { deletes, chunks } = this.#deps;
     const from = msToNs(ref.fromMs);
     const through = msToNs(ref.throughMs);
-    const own = this.#filter!.of(labels, from, through)!;
+    const streamDeletes = this.#filter!.of(labels, from, through)!;
     const name = { tenant, fingerprint, ...ref };
-    // Of a chunk that its index does not know the entries of they are counted as they go.
-    const request = ref.entries === 0 ? undefined : own.takesAll(from, through);
+    // If the index has no entry count, the chunk must be read to count its lines.
+    const request = ref.entries === 0 ? undefined : streamDeletes.takesAll(from, through);
     if (request !== undefined) {
       deletes!.record(name, "removed", new Map([[request, ref.entries]]));
       this.#drop(labels, fingerprint, ref);
       return undefined;
     }
-    const place = { tenant, fingerprint, ref };
-    const rewritten = await rewriteChunk(place, own, this.#parts).catch((error: unknown) => {
-      // Nobody can read its lines now. It stays as it is, for those who repair buckets, and so do the requests.
-      if (!(error instanceof Corrupt)) throw error;
-      deletes!.obstruct(own.requests, { key: chunks.keyOf(place), err: error.message });
-      return { kind: "same" as const };
-    });
+    const location = { tenant, fingerprint, ref };
+    const rewritten = await rewriteChunk(location, streamDeletes, this.#deps).catch(
+      (error: unknown) => {
+        // The corrupt chunk is kept for repair, and its requests stay pending.
+        if (!(error instanceof Corrupt)) throw error;
+        deletes!.block(streamDeletes.requests, { key: chunks.keyOf(location), err: error.message });
+        return { kind: "same" as const };
+      },
+    );
     if (rewritten.kind === "absent") {
-      this.#parts.journal.log("warn", "chunk selected by a delete request is not in the store", {
-        chunk: chunks.keyOf(place),
-        requests: own.requests.map(({ id }) => id).join(","),
+      this.#deps.journal.log("warn", "chunk selected by a delete request is not in the store", {
+        chunk: chunks.keyOf(location),
+        requests: streamDeletes.requests.map(({ id }) => id).join(","),
         hint: "if the chunk is restored, repeat the requests",
       });
       return ref;
@@ -208,50 +215,50 @@ class TenantRun {
     }
     deletes!.record(name, "rewritten", rewritten.counts);
     this.#drop(labels, fingerprint, ref, lines);
-    const fresh = rewritten.ref;
-    // What is left may lie in the next table or the one before only, which names the old chunk too.
-    if (fresh.throughMs < table.fromMs || fresh.fromMs > table.throughMs) return undefined;
-    this.#marks.push({ tenant, fingerprint, ...fresh });
-    this.#puts.push({ tenant, labels, fingerprint, ref: fresh, object: rewritten.object });
+    const newRef = rewritten.ref;
+    // The remaining lines may all fall in an adjacent table, which also references the old chunk.
+    if (newRef.throughMs < table.fromMs || newRef.fromMs > table.throughMs) return undefined;
+    this.#marks.push({ tenant, fingerprint, ...newRef });
+    this.#puts.push({ tenant, labels, fingerprint, ref: newRef, object: rewritten.object });
     this.#putBytes += rewritten.object.length;
-    return fresh;
+    return newRef;
   }
 
   #keep(labels: Labels, fingerprint: bigint, kept: readonly ChunkRef[]): void {
     if (kept.length === 0) return;
     this.#writer.add(labels, fingerprint, kept);
     const { tenant, table, withheld } = this.#job;
-    const waitingMs = withheld?.cutoffs.of(labels) ?? -Infinity;
+    const unconfirmedCutoffMs = withheld?.cutoffs.of(labels) ?? -Infinity;
     for (const ref of kept) {
       if (ref.fromMs < this.#oldestMs) this.#oldestMs = ref.fromMs;
-      if (ref.throughMs < waitingMs)
+      if (ref.throughMs < unconfirmedCutoffMs)
         withheld!.losses.add({ tenant, labels, fingerprint, table }, ref);
     }
   }
 
   #drop(labels: Labels, fingerprint: bigint, ref: ChunkRef, lines?: number): void {
     const { tenant, table } = this.#job;
-    this.#leave(fingerprint, ref);
-    this.#parts.losses.add({ tenant, labels, fingerprint, table }, ref, lines);
+    this.#unindex(fingerprint, ref);
+    this.#deps.losses.add({ tenant, labels, fingerprint, table }, ref, lines);
   }
 
-  #leave(fingerprint: bigint, ref: ChunkRef): void {
+  #unindex(fingerprint: bigint, ref: ChunkRef): void {
     this.#changed = true;
     this.#dropped++;
     const { fromMs, throughMs, checksum } = ref;
     const { tenant } = this.#job;
-    // Marked by every table that drops it: whether another one still names it is asked by the sweep.
+    // Every table that drops the chunk marks it. The sweep checks for remaining references.
     this.#marks.push({ tenant, fingerprint, fromMs, throughMs, checksum });
   }
 
   async #flush(): Promise<void> {
-    const { marker, deletes, chunks, dryRun } = this.#parts;
+    const { marker, deletes, chunks, dryRun } = this.#deps;
     const marks = this.#marks;
     const puts = this.#puts;
     [this.#marks, this.#puts, this.#putBytes] = [[], [], 0];
     if (dryRun) return;
     await marker.mark(marks);
     await deletes?.save();
-    await mapConcurrent(puts, PUTS, (chunk) => chunks.put(chunk));
+    await mapConcurrent(puts, CONCURRENT_UPLOADS, (chunk) => chunks.put(chunk));
   }
 }

@@ -1,47 +1,56 @@
-/** What retention has in store for a tenant, and what the store weighs. Nothing here writes, so it needs no lease. */
+/**
+ * Forecasts retention for a tenant and measures storage usage. It is read-only, so it needs no
+ * lease.
+ */
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
-import { Losses, type LossReport } from "./losses.ts";
 import type { PassOptions } from "./pass.ts";
 import { runRetention } from "./pass.ts";
+import { type RemovalReport, RemovalStats } from "./removal-stats.ts";
 import type { RetentionSettings } from "./retention.ts";
-import { planRules } from "./rules-plan.ts";
+import { planRetention } from "./retention-policy.ts";
 
-export interface Outlook {
+export interface RetentionForecast {
   readonly settings: Pick<RetentionSettings, "enabled" | "sizeBytes">;
-  /** Changes that keep less of the tenant and wait for `retention_confirm`, a sentence each. */
+  /** Describes each retention reduction that awaits `retention_confirm`. */
   waiting(tenant: Tenant): Promise<readonly string[]>;
-  /** What a pass would take so much later, and what more once waiting rules are confirmed. */
+  /**
+   * Returns what a pass would remove `aheadMs` from now, and what confirming the policy would add.
+   */
   preview(tenant: Tenant, aheadMs: number, signal: AbortSignal): Promise<Preview>;
-  /** Bytes of the tenant's objects and of all; they may be some minutes old. */
+  /** Returns the bytes stored by the tenant and in total. The values may be several minutes old. */
   weigh(tenant: Tenant, signal: AbortSignal): Promise<{ own: number; all: number }>;
 }
 
 export interface Preview {
-  readonly losses: LossReport;
-  readonly withheld: LossReport;
+  readonly losses: RemovalReport;
+  readonly withheld: RemovalReport;
 }
 
-/** Streams that a preview names. */
-const STREAMS = 20;
-/** A listing is good for so many times as long as it took: whoever keeps asking cannot keep a store busy. */
-const LISTING_LIFE = 100;
-const LISTING_LIFE_MS_MAX = 900_000;
+const PREVIEW_STREAMS_MAX = 20;
+/**
+ * A listing is cached for this multiple of its duration, so repeated requests cannot overload the
+ * store.
+ */
+const LISTING_TTL_FACTOR = 100;
+const LISTING_TTL_MS_MAX = 900_000;
 
-export function outlookOf(given: Omit<PassOptions, "journal" | "meter" | "deletes">): Outlook {
-  // A look must not pass for a run in the log or the metrics.
-  const options = { ...given, journal: NOOP_LOGGER, meter: NOOP_METER, dryRun: true };
+export function createRetentionForecast(
+  passOptions: Omit<PassOptions, "journal" | "meter" | "deletes">,
+): RetentionForecast {
+  // A forecast must not appear as a real run in logs or metrics.
+  const options = { ...passOptions, journal: NOOP_LOGGER, meter: NOOP_METER, dryRun: true };
   const { clock, retention } = options;
   const stores = new Set(options.sites.map(({ objects }) => objects));
-  const turns = new Semaphore(1);
-  let listed = { untilMs: -Infinity, folders: new Map<string, number>() };
+  const mutex = new Semaphore(1);
+  let cached = { untilMs: -Infinity, folders: new Map<string, number>() };
 
   async function list(signal: AbortSignal): Promise<ReadonlyMap<string, number>> {
     const startMs = clock.ticksMs();
-    if (startMs < listed.untilMs) return listed.folders;
+    if (startMs < cached.untilMs) return cached.folders;
     const folders = new Map<string, number>();
     for (const store of stores) {
       for await (const { key, size } of store.list("", { signal })) {
@@ -50,8 +59,8 @@ export function outlookOf(given: Omit<PassOptions, "journal" | "meter" | "delete
       }
     }
     const endMs = clock.ticksMs();
-    listed = {
-      untilMs: endMs + Math.min(LISTING_LIFE_MS_MAX, LISTING_LIFE * (endMs - startMs)),
+    cached = {
+      untilMs: endMs + Math.min(LISTING_TTL_MS_MAX, LISTING_TTL_FACTOR * (endMs - startMs)),
       folders,
     };
     return folders;
@@ -62,7 +71,7 @@ export function outlookOf(given: Omit<PassOptions, "journal" | "meter" | "delete
     async waiting(tenant) {
       const changes = new Set<string>();
       for (const store of stores) {
-        const plan = await planRules(new Set([tenant]), retention, { ...options, store });
+        const plan = await planRetention(new Set([tenant]), retention, { ...options, store });
         for (const change of plan.shrinkages) changes.add(change);
       }
       return [...changes].filter(
@@ -72,18 +81,19 @@ export function outlookOf(given: Omit<PassOptions, "journal" | "meter" | "delete
     },
     async preview(tenant, aheadMs, signal) {
       const run = () => runRetention({ ...options, signal, preview: { tenant, aheadMs } });
-      const report = await turns.run(run, signal);
+      const report = await mutex.run(run, signal);
       const [failure] = report?.failures ?? [];
       if (failure !== undefined) {
         throw new Unavailable(`table ${failure.table} cannot be read just now`, {
           cause: failure.error,
         });
       }
-      const told = (losses = new Losses()) => losses.report({ streams: STREAMS });
-      return { losses: told(report?.losses), withheld: told(report?.withheld) };
+      const toReport = (losses = new RemovalStats()) =>
+        losses.report({ streams: PREVIEW_STREAMS_MAX });
+      return { losses: toReport(report?.losses), withheld: toReport(report?.withheld) };
     },
     async weigh(tenant, signal) {
-      const folders = await turns.run(() => list(signal), signal);
+      const folders = await mutex.run(() => list(signal), signal);
       return {
         own: folders.get(tenant) ?? 0,
         all: [...folders.values()].reduce((a, b) => a + b, 0),

@@ -1,9 +1,10 @@
 /**
- * Cold chunks compressed harder: those of tables that ended a while ago, where it makes them smaller by enough. Lines, blocks and
- * times stay as they are.
+ * Recompresses the chunks of old tables if that saves enough space. Settings and logs call this
+ * "packing". Lines, blocks and timestamps are unchanged.
  *
- * The order on the store is that of expire.ts: marks of old and new chunks, the new chunks, the new index file, the old one away. A kill
- * anywhere leaves an index whose chunks are all there, and marks for what no index names.
+ * The write order is crash-safe: mark the old and new chunks, upload the new chunks, upload the new
+ * index file, delete the old one. An index references only existing chunks, and every unreferenced
+ * chunk has a mark.
  */
 
 import { crc32c } from "../../lib/bytes/crc32c.ts";
@@ -21,23 +22,23 @@ import type { SeriesRefs } from "../tsdb/reader.ts";
 import type { Table } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
 import { type ColdOptions, visitColdIndexes } from "./cold-indexes.ts";
-import { fetchIndex, packWhole, removeIndex, uploadIndex } from "./index-set.ts";
+import { compressIndexFile, fetchIndex, removeIndex, uploadIndex } from "./index-io.ts";
+import { RECOMPRESSED_PREFIX } from "./keys.ts";
 import { Marker } from "./marks.ts";
-import { PACKED } from "./places.ts";
 
-export interface PackSettings {
-  /** Tables that ended so long ago are packed; 0 for none. */
+export interface RecompressSettings {
+  /** The minimum time since the end of a table; 0 disables recompression. */
   readonly afterMs: number;
-  /** What compresses chunks, on other threads where there are any. */
+  /** The codecs for recompression, which use worker threads if available. */
   readonly codecs: Codecs;
 }
 
-export interface PackOptions extends ColdOptions {
-  readonly packing: PackSettings;
+export interface RecompressOptions extends ColdOptions {
+  readonly packing: RecompressSettings;
 }
 
-export interface PackReport {
-  /** Chunks that were looked at, and KiB of their lines. */
+export interface RecompressReport {
+  /** The number of chunks examined and their uncompressed size in KiB. */
   readonly chunks: number;
   readonly kb: number;
   /** Chunks that were replaced, and their bytes before and after. */
@@ -46,37 +47,36 @@ export interface PackReport {
   readonly bytesAfter: number;
 }
 
-/** A chunk that keeps more of its size than this stays. */
-const WORTH = 0.95;
-/** Series that are gone through at a time, and new chunks that wait for their marks. */
-const WIDTH = 4;
-const WAITING_BYTES = 16 << 20;
-const PUTS = 8;
+/** A chunk is replaced only if it shrinks to at most this fraction of its size. */
+const SIZE_RATIO_MAX = 0.95;
+const CONCURRENT_SERIES = 4;
+const PENDING_BYTES_MAX = 16 << 20;
+const CONCURRENT_UPLOADS = 8;
 
-export async function packCold(options: PackOptions): Promise<PackReport> {
-  const run = new PackRun(options);
+export async function recompressColdChunks(options: RecompressOptions): Promise<RecompressReport> {
+  const run = new RecompressRun(options);
   const { afterMs } = options.packing;
   await visitColdIndexes(
-    { verb: "pack", records: PACKED, afterMs, visit: run.tenant.bind(run) },
+    { verb: "pack", records: RECOMPRESSED_PREFIX, afterMs, visit: run.tenant.bind(run) },
     options,
   );
   return run.report;
 }
 
-class PackRun {
+class RecompressRun {
   readonly report = { chunks: 0, kb: 0, packed: 0, bytesBefore: 0, bytesAfter: 0 };
-  readonly #options: PackOptions;
+  readonly #options: RecompressOptions;
   readonly #marker: Marker;
-  #waiting: StoredChunk[] = [];
+  #pending: StoredChunk[] = [];
   #replaced: { tenant: Tenant; fingerprint: bigint; ref: ChunkRef }[] = [];
-  #waitingBytes = 0;
+  #pendingBytes = 0;
 
-  constructor(options: PackOptions) {
+  constructor(options: RecompressOptions) {
     this.#options = options;
     this.#marker = new Marker({ ...options, store: options.objects });
   }
 
-  /** Gives the index file that is there afterwards. */
+  /** Returns the key of the tenant's resulting index file. */
   async tenant(table: Table, tenant: Tenant, file: string): Promise<string> {
     const { signal, schema, codecs } = this.#options;
     const before = this.report.packed;
@@ -85,25 +85,30 @@ class PackRun {
     const visit = async ({ labels, fingerprint, chunks }: SeriesRefs) => {
       const refs: ChunkRef[] = [];
       for (const ref of chunks)
-        refs.push(await this.#chunk(table, { tenant, labels, fingerprint, ref }));
+        refs.push(await this.#recompress(table, { tenant, labels, fingerprint, ref }));
       writer.add(labels, fingerprint, refs);
     };
-    const bounds = { width: WIDTH, bytesMax: Number.POSITIVE_INFINITY, sizeOf: () => 0, signal };
+    const bounds = {
+      width: CONCURRENT_SERIES,
+      bytesMax: Number.POSITIVE_INFINITY,
+      sizeOf: () => 0,
+      signal,
+    };
     await forEachConcurrent(reader.wholeSeries(), visit, bounds);
     signal?.throwIfAborted();
     await this.#flush();
     if (this.report.packed === before) return file;
-    const packed = await packWhole(writer.finish(), { table, schema, tenant }, codecs);
+    const packed = await compressIndexFile(writer.finish(), { table, schema, tenant }, codecs);
     const key = await uploadIndex({ table, tenant, own: [file], packed }, this.#options);
     await removeIndex({ table, tenant, keys: [file] }, this.#options);
     return key;
   }
 
-  /** What the index is to name in the place of a chunk. */
-  async #chunk(table: Table, chunk: Omit<StoredChunk, "object">): Promise<ChunkRef> {
+  /** Returns the new reference, or the original if the chunk is unchanged. */
+  async #recompress(table: Table, chunk: Omit<StoredChunk, "object">): Promise<ChunkRef> {
     const { chunks, packing, signal, dryRun, journal } = this.#options;
     const { ref } = chunk;
-    // Another table names it too, and would go on with the old one.
+    // Another table also references this chunk and would keep using the original.
     if (ref.fromMs < table.fromMs || ref.throughMs > table.throughMs) return ref;
     this.report.chunks++;
     this.report.kb += ref.kb;
@@ -111,20 +116,21 @@ class PackRun {
     try {
       const object = await chunks.get(chunk, signal);
       const smaller = object && (await recompressChunk(object.chunk, packing.codecs));
-      if (smaller === undefined || smaller.length > WORTH * object!.chunk.length) return ref;
+      if (smaller === undefined || smaller.length > SIZE_RATIO_MAX * object!.chunk.length)
+        return ref;
       const bytes = encodeObject({ ...object!, chunk: smaller });
-      const fresh = { ...ref, checksum: crc32c(bytes) };
+      const newRef = { ...ref, checksum: crc32c(bytes) };
       this.report.packed++;
       this.report.bytesBefore += object!.chunk.length;
       this.report.bytesAfter += smaller.length;
       this.#replaced.push(chunk);
-      this.#waiting.push({ ...chunk, ref: fresh, object: bytes });
-      this.#waitingBytes += bytes.length;
-      if (this.#waitingBytes >= WAITING_BYTES) await this.#flush();
-      return fresh;
+      this.#pending.push({ ...chunk, ref: newRef, object: bytes });
+      this.#pendingBytes += bytes.length;
+      if (this.#pendingBytes >= PENDING_BYTES_MAX) await this.#flush();
+      return newRef;
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
-      // It stays as it is, for those who repair buckets.
+      // The corrupt chunk is kept for repair.
       journal.log("warn", "chunk is not packed", {
         key: chunks.keyOf(chunk),
         err: error.message,
@@ -134,15 +140,15 @@ class PackRun {
   }
 
   async #flush(): Promise<void> {
-    const waiting = this.#waiting;
+    const pending = this.#pending;
     const replaced = this.#replaced;
-    [this.#waiting, this.#replaced, this.#waitingBytes] = [[], [], 0];
-    const names = [...replaced, ...waiting].map(({ tenant, fingerprint, ref }) => {
+    [this.#pending, this.#replaced, this.#pendingBytes] = [[], [], 0];
+    const names = [...replaced, ...pending].map(({ tenant, fingerprint, ref }) => {
       const { fromMs, throughMs, checksum } = ref;
       return { tenant, fingerprint, fromMs, throughMs, checksum };
     });
     if (names.length === 0) return;
     await this.#marker.mark(names);
-    await mapConcurrent(waiting, PUTS, (chunk) => this.#options.chunks.put(chunk));
+    await mapConcurrent(pending, CONCURRENT_UPLOADS, (chunk) => this.#options.chunks.put(chunk));
   }
 }

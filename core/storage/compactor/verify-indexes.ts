@@ -1,53 +1,53 @@
 /**
- * Proves index files that a compaction leaves as they are: a tenant's only file is nobody's to read
- * otherwise, and damaged it would be found by the query that misses its lines.
+ * Verifies the index files that compaction does not read. Otherwise corruption in a tenant's only
+ * file would go unnoticed until a query needed it.
  */
 
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { tableNumber } from "../tsdb/table.ts";
-import { fetchIndex, type IndexParts } from "./index-set.ts";
+import { fetchIndex, type IndexDeps } from "./index-io.ts";
 import { listTable } from "./list-table.ts";
 import type { TableFiles, TenantJob } from "./plan.ts";
 
-/** Files that are in memory at a time. */
-const PROVED_AT_ONCE = 2;
+/** Limits the number of files in memory. */
+const CONCURRENT_FILES = 2;
 
-/** The files that are of no job. */
-export function leftAlone(files: TableFiles, jobs: readonly TenantJob[]): string[] {
+/** Returns the files that no job merges. */
+export function unmergedFiles(files: TableFiles, jobs: readonly TenantJob[]): string[] {
   const merged = new Set(jobs.map(({ tenant }) => tenant));
   return [...files.own].filter(([tenant]) => !merged.has(tenant)).flatMap(([, keys]) => keys);
 }
 
-/** Reads all of them, and throws Corrupt with the first damaged one when there are any; the log has the others. */
-export async function proveIndexes(keys: readonly string[], parts: IndexParts): Promise<void> {
+/** Reads all files, throws Corrupt for the first corrupt one, and logs the others. */
+export async function verifyIndexes(keys: readonly string[], deps: IndexDeps): Promise<void> {
   const damaged: Corrupt[] = [];
-  await mapConcurrent(keys, PROVED_AT_ONCE, async (key) => {
+  await mapConcurrent(keys, CONCURRENT_FILES, async (key) => {
     try {
-      await fetchIndex(key, parts);
+      await fetchIndex(key, deps);
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
       damaged.push(error);
     }
   });
   for (const { message } of damaged.slice(1)) {
-    parts.journal.log("error", "index file is damaged", { err: message });
+    deps.journal.log("error", "index file is damaged", { err: message });
   }
   if (damaged.length > 0) throw damaged[0]!;
 }
 
 /**
- * Proves tables that the schema does not know. A schema that was read off a bucket has none for a table
- * whose files are all damaged, so they would pass for a table of somebody else.
+ * Verifies the tables that are not in the schema. An inferred schema omits a table whose files are
+ * all corrupt, so it would be mistaken for another installation's.
  */
-export async function proveUnknown(
+export async function verifyUnknownTables(
   known: ReadonlySet<string>,
-  parts: IndexParts,
+  deps: IndexDeps,
 ): Promise<{ table: string; error: Corrupt }[]> {
-  const { store, prefix, journal } = parts;
+  const { store, prefix, journal } = deps;
   const failures: { table: string; error: Corrupt }[] = [];
-  // Of an older index there may be a table a day for years.
+  // Tables of older index types are logged together, because there may be years of them.
   const older: string[] = [];
   for (const table of (await store.folders(prefix)).folders) {
     if (known.has(table) || tableNumber(table) === undefined) continue;
@@ -58,7 +58,7 @@ export async function proveUnknown(
       continue;
     }
     try {
-      await proveIndexes(keys, parts);
+      await verifyIndexes(keys, deps);
       journal.log("warn", "left alone a table that the schema does not know", {
         "table-name": table,
       });

@@ -1,9 +1,10 @@
 /**
- * Joins the small chunks of each stream in tables that ended a while ago.
+ * Merges the small chunks of each stream in old tables. Settings and logs call this "joining".
  *
- * The order of writes makes a kill harmless: mark the new chunks, put them and read them back, mark the originals,
- * upload the new index file, remove the old one. Every index names only chunks that exist, and every chunk that
- * none names has a mark. While both index files exist, queries drop the duplicates as they do those of replicas.
+ * The write order is crash-safe: mark the new chunks, upload and read them back, mark the
+ * originals, upload the new index file, delete the old one. An index references only existing
+ * chunks, and every unreferenced chunk has a mark. While both index files exist, queries
+ * deduplicate the entries as they do for replicas.
  */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
@@ -19,29 +20,37 @@ import type { SeriesRefs } from "../tsdb/reader.ts";
 import type { Table } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
 import { type ColdOptions, type TableFailure, visitColdIndexes } from "./cold-indexes.ts";
-import { fetchIndex, packWhole, removeIndex, uploadIndex } from "./index-set.ts";
-import { type DecodedChunk, decodeChunk, joinChunks, repeatsEntries } from "./join-chunks.ts";
-import { decodedBytes, planJoins } from "./join-plan.ts";
+import { compressIndexFile, fetchIndex, removeIndex, uploadIndex } from "./index-io.ts";
+import { MERGED_PREFIX } from "./keys.ts";
 import { Marker } from "./marks.ts";
-import { JOINED } from "./places.ts";
+import {
+  type DecodedChunk,
+  decodeChunk,
+  hasDuplicateEntries,
+  mergeChunks,
+} from "./merge-chunks-encode.ts";
+import { decodedBytes, planChunkMerges } from "./merge-chunks-plan.ts";
 
-export interface JoinSettings {
-  /** Tables that ended so long ago are joined; 0 for none. */
+export interface ChunkMergeSettings {
+  /** The minimum time since the end of a table; 0 disables merging. */
   readonly afterMs: number;
-  /** Of the new chunks, as for an ingester. A chunk with fewer bytes of lines than `targetSize` is small. */
+  /**
+   * The sizes of new chunks, as in the ingester. A chunk with fewer uncompressed bytes than
+   * `targetSize` is small.
+   */
   readonly blockSize: number;
   readonly targetSize: number;
 }
 
-export interface JoinOptions extends ColdOptions {
-  readonly joining: JoinSettings;
-  /** Told how many chunks of a tenant and table are joined so far. */
+export interface ChunkMergeOptions extends ColdOptions {
+  readonly joining: ChunkMergeSettings;
+  /** Reports how many chunks of a tenant and table have been merged so far. */
   readonly onJoined?: (table: string, chunks: number) => void;
   /** Tenants that must wait for a later pass. */
   readonly isBusy: (tenant: Tenant) => boolean;
 }
 
-export interface JoinReport {
+export interface ChunkMergeReport {
   /** Chunks that were replaced, or that a dry run would read. */
   chunksBefore: number;
   chunksAfter: number;
@@ -50,27 +59,30 @@ export interface JoinReport {
   readonly failures: TableFailure[];
 }
 
-const STREAMS_AT_ONCE = 4;
+const CONCURRENT_STREAMS = 4;
 const DECODED_BYTES_MAX = 16 << 20;
-const REQUESTS_AT_ONCE = 8;
+const CONCURRENT_REQUESTS = 8;
 /** New chunks share one marks object, and wait in memory for it. */
 const PENDING_BYTES_MAX = 16 << 20;
 const PROGRESS_MS = 10_000;
 
 /** Adds what it did to `report`. */
-export async function joinCold(options: JoinOptions, report: JoinReport): Promise<void> {
+export async function mergeColdChunks(
+  options: ChunkMergeOptions,
+  report: ChunkMergeReport,
+): Promise<void> {
   const visit = async (table: Table, tenant: Tenant, file: string) =>
     options.isBusy(tenant)
       ? undefined
-      : await new TenantJoin(table, tenant, options).run(file, report);
-  const job = { verb: "join", records: JOINED, afterMs: options.joining.afterMs, visit };
+      : await new TenantChunkMerger(table, tenant, options).run(file, report);
+  const job = { verb: "join", records: MERGED_PREFIX, afterMs: options.joining.afterMs, visit };
   report.failures.push(...(await visitColdIndexes(job, options)));
 }
 
-class TenantJoin {
+class TenantChunkMerger {
   readonly #table: Table;
   readonly #tenant: Tenant;
-  readonly #options: JoinOptions;
+  readonly #options: ChunkMergeOptions;
   readonly #marker: Marker;
   readonly #pacer: Pacer;
   readonly #originals: ChunkName[] = [];
@@ -80,7 +92,7 @@ class TenantJoin {
   #pendingBytes = 0;
   #loggedMs: number;
 
-  constructor(table: Table, tenant: Tenant, options: JoinOptions) {
+  constructor(table: Table, tenant: Tenant, options: ChunkMergeOptions) {
     this.#table = table;
     this.#tenant = tenant;
     this.#options = options;
@@ -89,33 +101,33 @@ class TenantJoin {
     this.#loggedMs = options.clock.ticksMs();
   }
 
-  /** Returns the tenant's index file after the join. */
-  async run(file: string, report: JoinReport): Promise<string> {
+  /** Returns the key of the tenant's index file after the merge. */
+  async run(file: string, report: ChunkMergeReport): Promise<string> {
     const { signal, schema, codecs, dryRun, joining } = this.#options;
-    const place = { table: this.#table, tenant: this.#tenant };
+    const location = { table: this.#table, tenant: this.#tenant };
     const reader = await fetchIndex(file, this.#options);
-    const writer = new IndexWriter({ version: getIndexVersion(place.table.period) });
+    const writer = new IndexWriter({ version: getIndexVersion(location.table.period) });
     const visit = async (series: SeriesRefs) => {
       const refs = new Set(series.chunks);
-      for (const group of planJoins(series.chunks, place.table, joining.targetSize)) {
+      for (const group of planChunkMerges(series.chunks, location.table, joining.targetSize)) {
         if (dryRun) report.chunksBefore += group.length;
-        else await this.#join(series, group, refs);
+        else await this.#mergeGroup(series, group, refs);
       }
       writer.add(series.labels, series.fingerprint, [...refs]);
     };
     await forEachConcurrent(reader.wholeSeries(), visit, {
-      width: STREAMS_AT_ONCE,
+      width: CONCURRENT_STREAMS,
       bytesMax: DECODED_BYTES_MAX,
       sizeOf: ({ chunks }) => chunks.reduce((sum, ref) => sum + decodedBytes(ref), 0),
       signal,
     });
     signal?.throwIfAborted();
     if (this.#originals.length === 0) return file;
-    await this.#store();
-    const packed = await packWhole(writer.finish(), { ...place, schema }, codecs);
+    await this.#uploadPending();
+    const packed = await compressIndexFile(writer.finish(), { ...location, schema }, codecs);
     await this.#marker.mark(this.#originals);
-    const key = await uploadIndex({ ...place, own: [file], packed }, this.#options);
-    await removeIndex({ ...place, keys: [file] }, this.#options);
+    const key = await uploadIndex({ ...location, own: [file], packed }, this.#options);
+    await removeIndex({ ...location, keys: [file] }, this.#options);
     report.chunksBefore += this.#originals.length;
     report.chunksAfter += this.#written;
     report.duplicates += this.#duplicates;
@@ -123,55 +135,58 @@ class TenantJoin {
   }
 
   /** Replaces the chunks of `group` in `refs`, if that gains anything. */
-  async #join(
+  async #mergeGroup(
     { labels, fingerprint }: SeriesRefs,
     group: readonly ChunkRef[],
     refs: Set<ChunkRef>,
   ): Promise<void> {
     const { joining, codecs } = this.#options;
     const tenant = this.#tenant;
-    const read = await mapConcurrent(group, REQUESTS_AT_ONCE, (ref) =>
+    const read = await mapConcurrent(group, CONCURRENT_REQUESTS, (ref) =>
       this.#read({ tenant, fingerprint, ref }),
     );
     const inputs = read.filter((chunk) => chunk !== undefined);
     if (inputs.length < 2) return;
-    const joined = await joinChunks(inputs, { ...joining, codecs, pacer: this.#pacer });
+    const merged = await mergeChunks(inputs, { ...joining, codecs, pacer: this.#pacer });
     const rowsBefore = inputs
       .flatMap(({ blocks }) => blocks)
       .reduce((sum, { rows }) => sum + rows, 0);
-    const duplicates = joined.reduce((left, { ref }) => left - ref.entries, rowsBefore);
-    if (joined.length >= inputs.length && duplicates === 0) return;
+    const duplicates = merged.reduce((left, { ref }) => left - ref.entries, rowsBefore);
+    if (merged.length >= inputs.length && duplicates === 0) return;
     for (const ref of group.filter((_, at) => read[at] !== undefined)) {
       refs.delete(ref);
       this.#originals.push({ tenant, fingerprint, ...ref });
     }
-    for (const { ref, object } of joined) {
+    for (const { ref, object } of merged) {
       refs.add(ref);
       this.#pending.push({ tenant, labels, fingerprint, ref, object });
       this.#pendingBytes += object.length;
     }
-    this.#written += joined.length;
+    this.#written += merged.length;
     this.#duplicates += duplicates;
-    if (this.#pendingBytes >= PENDING_BYTES_MAX) await this.#store();
+    if (this.#pendingBytes >= PENDING_BYTES_MAX) await this.#uploadPending();
     this.#logProgress();
   }
 
-  /** Undefined for a chunk that must stay as it is. */
-  async #read(place: ChunkPlace): Promise<DecodedChunk | undefined> {
+  /** Returns undefined for a chunk that must not be merged. */
+  async #read(location: ChunkPlace): Promise<DecodedChunk | undefined> {
     const { chunks, codecs, signal, journal } = this.#options;
     try {
-      const object = await chunks.get(place, signal);
+      const object = await chunks.get(location, signal);
       if (object === undefined) throw new Corrupt("no such object");
       const decoded = await decodeChunk(object, codecs);
-      return repeatsEntries(decoded) ? undefined : decoded;
+      return hasDuplicateEntries(decoded) ? undefined : decoded;
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
-      journal.log("warn", "chunk is not joined", { key: chunks.keyOf(place), err: error.message });
+      journal.log("warn", "chunk is not joined", {
+        key: chunks.keyOf(location),
+        err: error.message,
+      });
       return undefined;
     }
   }
 
-  async #store(): Promise<void> {
+  async #uploadPending(): Promise<void> {
     const { chunks, signal } = this.#options;
     const pending = this.#pending;
     this.#pending = [];
@@ -179,7 +194,7 @@ class TenantJoin {
     await this.#marker.mark(
       pending.map(({ tenant, fingerprint, ref }) => ({ tenant, fingerprint, ...ref })),
     );
-    await mapConcurrent(pending, REQUESTS_AT_ONCE, async (chunk) => {
+    await mapConcurrent(pending, CONCURRENT_REQUESTS, async (chunk) => {
       await chunks.put(chunk);
       const stored = await chunks.part(chunk, undefined, signal);
       if (stored === undefined || crc32c(stored) !== chunk.ref.checksum) {

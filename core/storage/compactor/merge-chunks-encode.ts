@@ -21,7 +21,7 @@ export interface DecodedChunk {
   readonly blocks: readonly Block[];
 }
 
-export interface JoinedChunk {
+export interface MergedChunk {
   readonly ref: ChunkRef;
   readonly object: Uint8Array;
 }
@@ -43,22 +43,25 @@ export async function decodeChunk(object: ChunkObject, codecs: Codecs): Promise<
   return { object, table, blocks };
 }
 
-/** Queries show an entry twice that one block has twice. A join would drop one, and so change answers. */
-export function repeatsEntries({ blocks }: DecodedChunk): boolean {
+/**
+ * Queries return both copies of an entry repeated within a block. Merging would drop one and change
+ * results.
+ */
+export function hasDuplicateEntries({ blocks }: DecodedChunk): boolean {
   return blocks.some((block) => withoutDuplicates(block, undefined) !== undefined);
 }
 
 /** The new chunks have the encoding of the last input. Throws Corrupt unless they decode to the inputs' entries. */
-export async function joinChunks(
+export async function mergeChunks(
   inputs: readonly DecodedChunk[],
   options: EncodeOptions,
-): Promise<JoinedChunk[]> {
+): Promise<MergedChunk[]> {
   const blocks = inputs.flatMap((input) => input.blocks);
   const copies = inputs.flatMap((input, copy) => input.blocks.map(() => copy));
   const { block } = mergeBlocks(blocks, copies);
   const { object: header, table } = inputs.at(-1)!;
   const format = inputs.some((input) => input.table.format >= 4) ? 4 : 3;
-  const joined: JoinedChunk[] = [];
+  const merged: MergedChunk[] = [];
   for (let row = 0; row < block.rows; ) {
     const builder = new ChunkBuilder({ ...options, format, encoding: table.encoding });
     // Entries with one timestamp stay in one chunk, which keeps their order.
@@ -74,22 +77,22 @@ export async function joinChunks(
     const bounds = { fromMs: nsToMs(minTime), throughMs: nsToMsCeil(maxTime) };
     const object = encodeObject({ ...header, ...bounds, chunk });
     const kb = kbOf(builder.uncompressedSize);
-    joined.push({
+    merged.push({
       object,
       ref: { ...bounds, checksum: crc32c(object), kb, entries: builder.rows },
     });
   }
-  await verify(blocks, joined, options);
-  return joined;
+  await verify(blocks, merged, options);
+  return merged;
 }
 
 async function verify(
   inputs: readonly Block[],
-  joined: readonly JoinedChunk[],
+  merged: readonly MergedChunk[],
   { codecs, pacer }: EncodeOptions,
 ): Promise<void> {
   const blocks: Block[] = [];
-  for (const { object } of joined)
+  for (const { object } of merged)
     blocks.push(...(await decodeChunk(openObject(object), codecs)).blocks);
   const { block: output, duplicates } = mergeBlocks(blocks);
   const found = new Uint8Array(output.rows);

@@ -1,4 +1,4 @@
-/** The index of one tenant in one table: read from its files, whatever they are, and replaced by one. */
+/** Downloads, compresses, uploads and deletes the index files of a table. */
 
 import { release } from "../../lib/bytes/release.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -24,23 +24,25 @@ import {
 import { type WrittenIndex, writeIndex } from "../tsdb/write-merged.ts";
 import { IndexMerge } from "./merge-index.ts";
 
-export interface IndexParts {
-  /** Where the index lies: with the chunks, or in a store of its own. */
+export interface IndexDeps {
+  /** The store of the index, which may differ from that of the chunks. */
   readonly store: ObjectStore;
   readonly codecs: Codecs;
-  /** Where the tables lie in the store, `index/`. */
+  /** The key prefix of the tables, such as `index/`. */
   readonly prefix: string;
   readonly clock: Clock;
   readonly journal: Journal;
   readonly signal?: AbortSignal;
 }
 
-/** Files that are fetched or deleted at a time. */
-const INDEX_LANES = 16;
+const CONCURRENT_DELETES = 16;
 
-/** A file as it is when decompressed, the caller's to release. Corrupt with the key, Unavailable when it went away. */
-export async function fetchBytes(key: string, parts: IndexParts): Promise<Uint8Array> {
-  const { store: objects, codecs, prefix, signal } = parts;
+/**
+ * Returns the decompressed file, which the caller must release. Throws Corrupt, or Unavailable if
+ * the file has been deleted.
+ */
+export async function fetchIndexBytes(key: string, deps: IndexDeps): Promise<Uint8Array> {
+  const { store: objects, codecs, prefix, signal } = deps;
   signal?.throwIfAborted();
   const tenant = parseIndexKey(prefix, key)?.tenant;
   try {
@@ -54,37 +56,37 @@ export async function fetchBytes(key: string, parts: IndexParts): Promise<Uint8A
   }
 }
 
-/** The same with every byte that a reader reads proven. */
-export async function fetchIndex(key: string, parts: IndexParts): Promise<IndexReader> {
-  const bytes = await fetchBytes(key, parts);
-  return blaming(key, () => {
+/** Fetches and opens an index file, verifying every section that a reader uses. */
+export async function fetchIndex(key: string, deps: IndexDeps): Promise<IndexReader> {
+  const bytes = await fetchIndexBytes(key, deps);
+  return withFileContext(key, () => {
     const reader = IndexReader.open(bytes);
     reader.prove();
     return reader;
   });
 }
 
-/** One reader of all files of a tenant; undefined when they have no series of it. */
-export async function readTenant(
+/** Merges a tenant's files into one reader. Returns undefined if the tenant has no series. */
+export async function readTenantIndex(
   sources: {
     readonly table: Table;
     readonly tenant: Tenant;
     readonly common: readonly string[];
     readonly own: readonly string[];
   },
-  parts: IndexParts,
+  deps: IndexDeps,
 ): Promise<IndexReader | undefined> {
   const { table, tenant, common, own } = sources;
   // Fast path: compacted already.
-  if (common.length === 0 && own.length === 1) return await fetchIndex(own[0]!, parts);
+  if (common.length === 0 && own.length === 1) return await fetchIndex(own[0]!, deps);
   const merge = new IndexMerge();
   for (const key of common) {
-    const bytes = await fetchBytes(key, parts);
-    blaming(key, () => merge.addCommon(bytes));
+    const bytes = await fetchIndexBytes(key, deps);
+    withFileContext(key, () => merge.addCommon(bytes));
   }
   for (const key of own) {
-    const bytes = await fetchBytes(key, parts);
-    blaming(key, () => merge.addOwn(bytes, tenant));
+    const bytes = await fetchIndexBytes(key, deps);
+    withFileContext(key, () => merge.addOwn(bytes, tenant));
   }
   const merged = merge.tenants.get(tenant);
   if (merged === undefined || merged.seriesCount === 0) return undefined;
@@ -93,8 +95,8 @@ export async function readTenant(
   return IndexReader.open(file.view());
 }
 
-/** A new index file, compressed, and what names it. */
-export interface PackedIndex {
+/** A compressed index file and the values that make up its name. */
+export interface CompressedIndex {
   readonly stored: Uint8Array;
   readonly bounds: {
     readonly fromMs: number;
@@ -103,53 +105,56 @@ export interface PackedIndex {
   };
 }
 
-/** As one gzip member: Go's readers take several, others stop after the first. */
-export async function packMerged(
+/** Writes a single gzip member, because some readers stop after the first. */
+export async function compressMergedIndex(
   merged: MergedTenant,
-  place: BoltTable,
+  target: BoltTable,
   codecs: Codecs,
-): Promise<PackedIndex & { readonly written: WrittenIndex }> {
-  const { period } = place.table;
+): Promise<CompressedIndex & { readonly written: WrittenIndex }> {
+  const { period } = target.table;
   if (isBolt(period)) {
     const file = new ByteWriter(64 * 1024);
     const written = await writeIndex(merged, getIndexVersion(period), (piece) => file.raw(piece));
-    return { ...(await packWhole(file.view(), place, codecs)), written };
+    return { ...(await compressIndexFile(file.view(), target, codecs)), written };
   }
   const gzip = codecs.gzip();
   const written = await writeIndex(merged, getIndexVersion(period), (piece) => gzip.write(piece));
   return { stored: await gzip.finish(), bounds: written, written };
 }
 
-/** Of a file that is whole in memory. */
-export async function packWhole(
+/** Compresses an index file that is entirely in memory. */
+export async function compressIndexFile(
   file: Uint8Array,
-  place: BoltTable,
+  target: BoltTable,
   codecs: Codecs,
-): Promise<PackedIndex> {
-  // Opening what was written is the other half of proving what was read.
+): Promise<CompressedIndex> {
+  // Opening the new file also validates it.
   const bounds = IndexReader.open(file);
-  return { stored: await packIndex(file, place, codecs), bounds };
+  return { stored: await packIndex(file, target, codecs), bounds };
 }
 
-/** A file that takes the place of `own`; without a tenant it is common to all. */
+/** A file that replaces the files in `own`. Without a tenant it is a multi-tenant file. */
 interface Replacement {
   readonly table: Table;
   readonly tenant?: Tenant;
   readonly own: readonly string[];
-  readonly packed: PackedIndex;
+  readonly packed: CompressedIndex;
 }
 
-/** Uploads it under a key that none of the old files has, and gives the key: readers keep files by their name. */
-export async function uploadIndex(file: Replacement, parts: IndexParts): Promise<string> {
-  const { signal } = parts;
-  const key = freshKey(file, parts);
-  await parts.store.put(key, file.packed.stored, signal && { signal });
+/**
+ * Uploads the file and returns its key. The key differs from all old ones, because readers cache
+ * files by name.
+ */
+export async function uploadIndex(file: Replacement, deps: IndexDeps): Promise<string> {
+  const { signal } = deps;
+  const key = unusedKey(file, deps);
+  await deps.store.put(key, file.packed.stored, signal && { signal });
   return key;
 }
 
 export async function removeIndex(
   files: { readonly table: Table; readonly tenant?: Tenant; readonly keys: readonly string[] },
-  { store, journal }: IndexParts,
+  { store, journal }: IndexDeps,
 ): Promise<void> {
   const { table, tenant, keys } = files;
   if (keys.length === 0) return;
@@ -158,11 +163,11 @@ export async function removeIndex(
     ...(tenant === undefined ? {} : { "user-id": tenant }),
     count: keys.length,
   });
-  await mapConcurrent(keys, INDEX_LANES, (key) => store.delete(key));
+  await mapConcurrent(keys, CONCURRENT_DELETES, (key) => store.delete(key));
 }
 
-/** Runs `read`, and says of which file it is when that file is damaged. */
-export function blaming<T>(key: string, read: () => T): T {
+/** Runs `read` and adds the file's key to any Corrupt error. */
+export function withFileContext<T>(key: string, read: () => T): T {
   try {
     return read();
   } catch (error) {
@@ -170,9 +175,9 @@ export function blaming<T>(key: string, read: () => T): T {
   }
 }
 
-function freshKey(
+function unusedKey(
   { table, tenant, own, packed }: Replacement,
-  { clock, prefix }: IndexParts,
+  { clock, prefix }: IndexDeps,
 ): string {
   let seconds = Math.floor(clock.nowMs() / 1000);
   for (;;) {

@@ -21,26 +21,26 @@ import type {
 } from "../../ports/object-store.ts";
 import { RECENT_MS } from "../store/index/listings.ts";
 import { isIndexKey } from "../tsdb/table.ts";
-import { MARKS, PROGRESS } from "./places.ts";
+import { DELETE_PROGRESS_PREFIX, MARKS_PREFIX } from "./keys.ts";
 
 const FIRST_RETRY_MS = 250;
 const MAX_RETRY_MS = 2000;
 
-export interface ListedWritesOptions {
+export interface ConsistentListingOptions {
   readonly clock: Clock;
   readonly journal: Journal;
   readonly signal?: AbortSignal;
 }
 
-export class ListedWrites implements ObjectStore {
+export class ConsistentListingStore implements ObjectStore {
   readonly #store: ObjectStore;
-  readonly #options: ListedWritesOptions;
+  readonly #options: ConsistentListingOptions;
   /** Sizes of the written objects by key, for each folder above them. */
   readonly #written = new Map<string, Map<string, number>>();
   /** A lagging listing may still have these. */
   readonly #deleted = new Set<string>();
 
-  constructor(store: ObjectStore, options: ListedWritesOptions) {
+  constructor(store: ObjectStore, options: ConsistentListingOptions) {
     this.#store = store;
     this.#options = options;
   }
@@ -52,7 +52,7 @@ export class ListedWrites implements ObjectStore {
   async put(key: string, bytes: Uint8Array, options?: PutOptions): Promise<boolean> {
     if (!isTracked(key)) return await this.#store.put(key, bytes, options);
     // Recorded first, because a request that fails may have stored the object.
-    for (const folder of foldersAbove(key))
+    for (const folder of parentFolders(key))
       getOrInsert(this.#written, folder, () => new Map()).set(key, bytes.length);
     this.#deleted.delete(key);
     const isStored = await this.#store.put(key, bytes, options);
@@ -63,7 +63,7 @@ export class ListedWrites implements ObjectStore {
   async delete(key: string, options?: CallOptions): Promise<void> {
     await this.#store.delete(key, options);
     if (!isTracked(key)) return;
-    for (const folder of foldersAbove(key)) this.#written.get(folder)?.delete(key);
+    for (const folder of parentFolders(key)) this.#written.get(folder)?.delete(key);
     this.#deleted.add(key);
   }
 
@@ -121,9 +121,9 @@ export class ListedWrites implements ObjectStore {
 }
 
 function isTracked(key: string): boolean {
-  return key.startsWith(MARKS) || key.startsWith(PROGRESS) || isIndexKey(key);
+  return key.startsWith(MARKS_PREFIX) || key.startsWith(DELETE_PROGRESS_PREFIX) || isIndexKey(key);
 }
 
-function foldersAbove(key: string): string[] {
+function parentFolders(key: string): string[] {
   return Array.from(key.matchAll(/\//g), ({ index }) => key.slice(0, index + 1));
 }

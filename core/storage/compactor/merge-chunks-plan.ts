@@ -1,4 +1,4 @@
-/** Which chunks of a stream are joined, decided from the index alone. */
+/** Selects the chunks of a stream to merge, using only the index. */
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 
 /** A group is read into memory whole. It ends at the first gap after this many bytes, or anywhere at the maximum. */
@@ -11,11 +11,11 @@ export function decodedBytes({ kb, entries }: ChunkRef): number {
 }
 
 /**
- * Groups of two or more consecutive chunks, each of which is small or overlaps another: replicas' chunks do, and
- * so do the input and output of an interrupted join. No group reaches across a chunk that stays, because queries
- * would have to merge the two.
+ * Returns groups of two or more consecutive chunks, each of which is small or overlaps another.
+ * Overlaps come from replicas and interrupted merges. No group spans a chunk that is kept, because
+ * queries would have to merge the two.
  */
-export function planJoins(
+export function planChunkMerges(
   refs: readonly ChunkRef[],
   day: Pick<ChunkRef, "fromMs" | "throughMs">,
   smallBytes: number,

@@ -1,8 +1,7 @@
 /**
- * Counts the lines that retention and delete requests take away, by tenant, stream and day: of a run that was
- * made, or of a dry one. Tables are gone
- * through newest first, and a chunk that several of them name is counted with the first that drops it:
- * older ones may have let it go long before.
+ * Counts the data that retention and deletes remove, by tenant, stream and day, in real and dry
+ * runs. Tables are visited newest first. A chunk referenced by several tables is counted by the
+ * first that drops it, since older tables may have dropped it long ago.
  */
 
 import { printLabels } from "../../lib/labels/labels.ts";
@@ -10,75 +9,80 @@ import type { ChunkRef } from "../../model/chunk-ref.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Table } from "../tsdb/table.ts";
-import { nameText } from "./marks.ts";
+import { formatChunkName } from "./marks.ts";
 
-/** Streams that are told apart; what other streams lose counts for their tenant and day only. */
+/** Streams beyond this limit count only towards their tenant and day. */
 const STREAMS_MAX = 100_000;
 
 export interface Amount {
   chunks: number;
   lines: number;
-  /** Uncompressed, roughly: the index has whole KiB a chunk, and none counts for less than one. */
+  /**
+   * The approximate uncompressed size. The index stores whole KiB, and a chunk counts as at least 1
+   * KiB.
+   */
   bytes: number;
 }
 
-/** The stream that loses something, in one table. */
-export interface Loser {
+export interface AffectedStream {
   readonly tenant: Tenant;
   readonly labels: Labels;
   readonly fingerprint: bigint;
   readonly table: Table;
 }
 
-export interface LossReport {
+export interface RemovalReport {
   readonly total: Amount;
   readonly tenants: readonly (Amount & { readonly tenant: string })[];
-  /** Those that lose most. */
+  /** The streams with the most bytes removed. */
   readonly streams: readonly (Amount & { readonly tenant: string; readonly stream: string })[];
   readonly days: readonly (Amount & { readonly day: string })[];
 }
 
-export class Losses {
-  readonly #total: Amount = none();
+export class RemovalStats {
+  readonly #total: Amount = zeroAmount();
   readonly #tenants = new Map<string, Amount>();
   readonly #streams = new Map<string, Amount & { tenant: string; stream: string }>();
   readonly #days = new Map<string, Amount>();
-  /** Counted chunks that older tables may name too, with their first moment: about those of one midnight. */
+  /**
+   * The start times of counted chunks that older tables may also reference: roughly those crossing
+   * one midnight.
+   */
   readonly #spanning = new Map<string, number>();
   #tableFromMs = Infinity;
 
-  /** A chunk, or the lines that it loses. Lines weigh their share of the chunk. */
-  add(loser: Loser, ref: ChunkRef, taken?: number): void {
-    if (this.#isCounted(loser, ref)) return;
-    const { tenant, labels } = loser;
-    const lines = taken ?? ref.entries;
-    // An older index does not say how many entries there are.
-    const whole = taken === undefined || (ref.entries > 0 && taken >= ref.entries);
+  /** Counts a whole chunk, or some of its lines with a proportional share of its size. */
+  add(affected: AffectedStream, ref: ChunkRef, removedLines?: number): void {
+    if (this.#isCounted(affected, ref)) return;
+    const { tenant, labels } = affected;
+    const lines = removedLines ?? ref.entries;
+    // Older index formats have no entry count.
+    const whole = removedLines === undefined || (ref.entries > 0 && removedLines >= ref.entries);
     const size = Math.max(1, ref.kb) * 1024;
     const bytes = whole ? size : Math.round((size * lines) / Math.max(lines, ref.entries));
     const amount = { chunks: whole ? 1 : 0, lines, bytes };
     const day = new Date(ref.fromMs).toISOString().slice(0, 10);
-    sum(this.#total, amount);
-    sum(entryOf(this.#tenants, tenant, none), amount);
-    sum(entryOf(this.#days, day, none), amount);
+    addAmount(this.#total, amount);
+    addAmount(getOrCreate(this.#tenants, tenant, zeroAmount), amount);
+    addAmount(getOrCreate(this.#days, day, zeroAmount), amount);
     const stream = printLabels(labels);
     const key = `${tenant} ${stream}`;
     if (this.#streams.size >= STREAMS_MAX && !this.#streams.has(key)) return;
-    sum(
-      entryOf(this.#streams, key, () => ({ tenant, stream, ...none() })),
+    addAmount(
+      getOrCreate(this.#streams, key, () => ({ tenant, stream, ...zeroAmount() })),
       amount,
     );
   }
 
-  #isCounted({ tenant, fingerprint, table }: Loser, ref: ChunkRef): boolean {
+  #isCounted({ tenant, fingerprint, table }: AffectedStream, ref: ChunkRef): boolean {
     if (table.fromMs !== this.#tableFromMs) {
       this.#tableFromMs = table.fromMs;
       for (const [name, fromMs] of this.#spanning)
         if (fromMs > table.throughMs) this.#spanning.delete(name);
     }
-    // Fast path: no other table names it.
+    // Fast path: no other table references the chunk.
     if (ref.fromMs >= table.fromMs && ref.throughMs <= table.throughMs) return false;
-    const name = nameText({ tenant, fingerprint, ...ref });
+    const name = formatChunkName({ tenant, fingerprint, ...ref });
     if (this.#spanning.has(name)) return true;
     if (ref.fromMs < table.fromMs) this.#spanning.set(name, ref.fromMs);
     return false;
@@ -88,8 +92,8 @@ export class Losses {
     return this.#total;
   }
 
-  /** The streams that lose most, so many of them, and everything of the rest. */
-  report({ streams }: { streams: number }): LossReport {
+  /** Returns all totals, with the stream list limited to the largest `streams` entries. */
+  report({ streams }: { streams: number }): RemovalReport {
     const byKey = (map: Map<string, Amount>) => [...map].sort(([a], [b]) => (a < b ? -1 : 1));
     return {
       total: this.#total,
@@ -100,17 +104,17 @@ export class Losses {
   }
 }
 
-function none(): Amount {
+function zeroAmount(): Amount {
   return { chunks: 0, lines: 0, bytes: 0 };
 }
 
-function sum(into: Amount, { chunks, lines, bytes }: Amount): void {
+function addAmount(into: Amount, { chunks, lines, bytes }: Amount): void {
   into.chunks += chunks;
   into.lines += lines;
   into.bytes += bytes;
 }
 
-function entryOf<T>(map: Map<string, T>, key: string, make: () => T): T {
+function getOrCreate<T>(map: Map<string, T>, key: string, make: () => T): T {
   let entry = map.get(key);
   if (entry === undefined) map.set(key, (entry = make()));
   return entry;

@@ -1,4 +1,3 @@
-/** Cold chunks are compressed harder: the lines stay, whenever the compactor is killed. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { zstdCompressSync } from "node:zlib";
@@ -18,8 +17,8 @@ import { NOOP_METER } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import type { MemoryObjectStore } from "../../sim/store.ts";
-import { type PackOptions, packCold } from "./pack.ts";
-import { PACKED } from "./places.ts";
+import { RECOMPRESSED_PREFIX } from "./keys.ts";
+import { type RecompressOptions, recompressColdChunks } from "./recompress.ts";
 import { compactAll } from "./run.ts";
 import { sweep } from "./sweep.ts";
 
@@ -31,10 +30,10 @@ const codecs: Codecs = {
       : portableCodecs.compress(encoding, bytes, options),
 };
 
-/** One for all runs: marks are told apart by it. */
+/** All runs share one generator so that their marks get distinct keys. */
 const random = new Random(7);
 
-function optionsOf(objects: MemoryObjectStore, schema: Schema): PackOptions {
+function createOptions(objects: MemoryObjectStore, schema: Schema): RecompressOptions {
   return {
     store: objects,
     objects,
@@ -49,9 +48,9 @@ function optionsOf(objects: MemoryObjectStore, schema: Schema): PackOptions {
   };
 }
 
-async function given() {
+async function setUp() {
   const { objects, schema } = await smallBucket({ encoding: "none" });
-  await compactAll(optionsOf(objects, schema));
+  await compactAll(createOptions(objects, schema));
   return { objects, schema };
 }
 
@@ -60,70 +59,73 @@ async function allLines(objects: MemoryObjectStore, schema: Schema) {
   return [await linesOf(bucket, "team-a"), await linesOf(bucket, "team-b")];
 }
 
-async function sizeOf(objects: MemoryObjectStore): Promise<number> {
+async function totalChunkBytes(objects: MemoryObjectStore): Promise<number> {
   let sum = 0;
   for await (const { key, size } of objects.list("")) if (key.startsWith("team-")) sum += size;
   return sum;
 }
 
-/** Deletes what is marked and named by no index. */
-async function swept(objects: MemoryObjectStore, schema: Schema): Promise<void> {
-  const options = optionsOf(objects, schema);
+/** Deletes the marked chunks that no index references. */
+async function sweepNow(objects: MemoryObjectStore, schema: Schema): Promise<void> {
+  const options = createOptions(objects, schema);
   await sweep({ ...options, indexes: [options], meter: NOOP_METER, delayMs: 0, workers: 1 });
 }
 
-test("chunks of old days become smaller, keep their lines, and are looked at once", async () => {
-  const { objects, schema } = await given();
+test("old chunks are recompressed once and keep their lines", async () => {
+  const { objects, schema } = await setUp();
   const lines = await allLines(objects, schema);
-  const size = await sizeOf(objects);
-  const would = await packCold({ ...optionsOf(objects, schema), dryRun: true });
-  assert.deepEqual([would.chunks, would.packed], [4, 0]);
-  const report = await packCold(optionsOf(objects, schema));
+  const size = await totalChunkBytes(objects);
+  const preview = await recompressColdChunks({ ...createOptions(objects, schema), dryRun: true });
+  assert.deepEqual([preview.chunks, preview.packed], [4, 0]);
+  const report = await recompressColdChunks(createOptions(objects, schema));
   // The fifth crosses midnight.
   assert.deepEqual([report.chunks, report.packed], [4, 4]);
   assert.ok(report.bytesAfter < 0.7 * report.bytesBefore);
   assert.deepEqual(await allLines(objects, schema), lines);
-  await swept(objects, schema);
+  await sweepNow(objects, schema);
   assert.deepEqual(await allLines(objects, schema), lines);
-  assert.equal(await sizeOf(objects), size - report.bytesBefore + report.bytesAfter);
-  assert.equal((await packCold(optionsOf(objects, schema))).chunks, 0);
+  assert.equal(await totalChunkBytes(objects), size - report.bytesBefore + report.bytesAfter);
+  assert.equal((await recompressColdChunks(createOptions(objects, schema))).chunks, 0);
 });
 
-test("tables that are not old enough wait, and a chunk that gains nothing stays", async () => {
-  const { objects, schema } = await given();
-  const options = optionsOf(objects, schema);
-  const young = await packCold({ ...options, packing: { afterMs: 9 * DAY_MS, codecs } });
+test("recent tables and chunks that would not shrink are skipped", async () => {
+  const { objects, schema } = await setUp();
+  const options = createOptions(objects, schema);
+  const young = await recompressColdChunks({
+    ...options,
+    packing: { afterMs: 9 * DAY_MS, codecs },
+  });
   assert.equal(young.chunks, 0);
-  await packCold(options);
-  const size = await sizeOf(objects);
-  for await (const { key } of objects.list(PACKED)) await objects.delete(key);
-  const again = await packCold(optionsOf(objects, schema));
-  assert.deepEqual([again.chunks, again.packed, await sizeOf(objects)], [4, 0, size]);
+  await recompressColdChunks(options);
+  const size = await totalChunkBytes(objects);
+  for await (const { key } of objects.list(RECOMPRESSED_PREFIX)) await objects.delete(key);
+  const again = await recompressColdChunks(createOptions(objects, schema));
+  assert.deepEqual([again.chunks, again.packed, await totalChunkBytes(objects)], [4, 0, size]);
 });
 
-test("a damaged chunk stays as it is", async () => {
-  const { objects, schema } = await given();
+test("a corrupt chunk is not recompressed", async () => {
+  const { objects, schema } = await setUp();
   const [key] = (await Array.fromAsync(objects.list("team-b/"))).map((object) => object.key);
   const bytes = (await objects.get(key!))!;
   const damaged = bytes.with(bytes.length >> 1, bytes[bytes.length >> 1]! ^ 1);
   await objects.put(key!, damaged);
-  assert.equal((await packCold(optionsOf(objects, schema))).packed, 3);
-  await swept(objects, schema);
+  assert.equal((await recompressColdChunks(createOptions(objects, schema))).packed, 3);
+  await sweepNow(objects, schema);
   assert.deepEqual(await objects.get(key!), damaged);
 });
 
-test("a kill at any call loses no line and leaves nothing behind", async () => {
-  const { objects: origin, schema } = await given();
+test("a crash at any store call loses no lines and leaks no chunks", async () => {
+  const { objects: origin, schema } = await setUp();
   const lines = await allLines(origin, schema);
-  const whole = await copyOf(origin);
-  await packCold(optionsOf(whole, schema));
-  await swept(whole, schema);
-  const size = await sizeOf(whole);
+  const reference = await copyOf(origin);
+  await recompressColdChunks(createOptions(reference, schema));
+  await sweepNow(reference, schema);
+  const size = await totalChunkBytes(reference);
   let kills = 0;
   for (let nth = 1; ; nth++) {
     const objects = await copyOf(origin);
     objects.faults.add({ op: "*", nth, stop: true });
-    await packCold(optionsOf(objects, schema)).catch(() => {});
+    await recompressColdChunks(createOptions(objects, schema)).catch(() => {});
     const wasKilled = await objects.get("any").then(
       () => false,
       () => true,
@@ -131,11 +133,11 @@ test("a kill at any call loses no line and leaves nothing behind", async () => {
     objects.faults.clear();
     objects.restart();
     assert.deepEqual(await allLines(objects, schema), lines, `killed at call ${nth}`);
-    await compactAll(optionsOf(objects, schema));
-    await packCold(optionsOf(objects, schema));
-    await swept(objects, schema);
+    await compactAll(createOptions(objects, schema));
+    await recompressColdChunks(createOptions(objects, schema));
+    await sweepNow(objects, schema);
     assert.deepEqual(await allLines(objects, schema), lines, `after a kill at call ${nth}`);
-    assert.equal(await sizeOf(objects), size, `after a kill at call ${nth}`);
+    assert.equal(await totalChunkBytes(objects), size, `after a kill at call ${nth}`);
     if (!wasKilled) break;
     kills++;
   }

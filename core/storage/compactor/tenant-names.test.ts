@@ -1,4 +1,4 @@
-/** One tenant's name costs nobody else anything: what can be stored is merged, what cannot stays as it was. */
+/** An unusual tenant name must not prevent the compaction of other tenants. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -31,15 +31,15 @@ async function putCommon(store: MemoryObjectStore, seconds: number, tenants: rea
   await store.put(key, await portableCodecs.compress(ENCODINGS.gzip, writer.finish()));
 }
 
-async function compacted(store: MemoryObjectStore) {
-  const told: string[] = [];
+async function compact(store: MemoryObjectStore) {
+  const logs: string[] = [];
   const journal: Journal = {
     log: (level, message, fields) => {
-      if (level !== "info") told.push(`${message}: ${fields?.["tenants"]}`);
+      if (level !== "info") logs.push(`${message}: ${fields?.["tenants"]}`);
     },
   };
-  const parts = { store, codecs: portableCodecs, prefix: "index/", schema: SIM_SCHEMA, journal };
-  const { failures } = await compactAll({ ...parts, clock: new SimClock(msToNs(DAY * DAY_MS)) });
+  const deps = { store, codecs: portableCodecs, prefix: "index/", schema: SIM_SCHEMA, journal };
+  const { failures } = await compactAll({ ...deps, clock: new SimClock(msToNs(DAY * DAY_MS)) });
   const files: Record<string, string[]> = {};
   for await (const { key } of store.list("index/")) {
     const bytes = await portableCodecs.decompress(ENCODINGS.gzip, (await store.get(key))!, {
@@ -49,31 +49,31 @@ async function compacted(store: MemoryObjectStore) {
     const folder = key.split("/").slice(2, -1).join("/");
     files[folder] = [...reader.labelValues("app"), ...reader.labelValues(TENANT_LABEL)];
   }
-  return { failures, told, files, keys: [...Object.keys(files)] };
+  return { failures, logs, files, keys: [...Object.keys(files)] };
 }
 
-test("compactAll() merges every tenant that a push takes", async () => {
+test("compactAll() merges every tenant name that a push accepts", async () => {
   const tenants = ["jo@example.org", "team a|b", "team:b", "victim"];
   const store = new MemoryObjectStore();
   for (const seconds of [11, 12]) await putCommon(store, seconds, tenants);
-  const { failures, told, files } = await compacted(store);
-  assert.deepEqual([failures, told], [[], []]);
+  const { failures, logs, files } = await compact(store);
+  assert.deepEqual([failures, logs], [[], []]);
   assert.deepEqual(files, Object.fromEntries(tenants.map((tenant) => [tenant, ["11", "12"]])));
 });
 
-test("compactAll() keeps series whose tenant no folder can be named after, and merges the others", async () => {
+test("compactAll() keeps series whose tenant is not a valid folder name, and merges the others", async () => {
   const store = new MemoryObjectStore();
   const long = "x".repeat(300);
   for (const seconds of [11, 12]) await putCommon(store, seconds, ["victim", "a/b", long]);
-  const first = await compacted(store);
+  const first = await compact(store);
   assert.deepEqual(first.failures, []);
-  assert.equal(first.told.length, 1);
-  assert.match(first.told[0]!, /^left alone series whose tenant .*: a\/b, x+$/);
+  assert.equal(first.logs.length, 1);
+  assert.match(first.logs[0]!, /^left alone series whose tenant .*: a\/b, x+$/);
   assert.deepEqual(first.files, { victim: ["11", "12"], "": ["11", "12", "a/b", long] });
-  // What comes later is merged too, and what stays is not written again and again.
-  const again = await compacted(store);
+  // Later files are merged too, and the skipped series are not rewritten on every run.
+  const again = await compact(store);
   assert.deepEqual(again, first);
   await putCommon(store, 13, ["victim"]);
-  const third = await compacted(store);
+  const third = await compact(store);
   assert.deepEqual(third.files, { victim: ["11", "12", "13"], "": ["11", "12", "a/b", long] });
 });

@@ -1,4 +1,4 @@
-/** Random rules of retention and random delete requests over 10,000 lines, against their definitions. */
+/** Compares random retention rules and delete requests over 10,000 lines with a reference model. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RetentionRule } from "../../model/limits.ts";
@@ -20,7 +20,7 @@ interface TestLine {
   readonly env: string;
   readonly timeMs: number;
   readonly line: string;
-  /** Last moment of the chunk that it is in. */
+  /** The end time of the line's chunk. */
   readonly throughMs: number;
 }
 
@@ -28,55 +28,56 @@ interface TestDelete {
   readonly tenant: string;
   readonly id: string;
   readonly app: string;
-  /** Lines that hold it; all when it is "". */
+  /** The substring to match; "" matches every line. */
   readonly needle: string;
   readonly startMs: number;
   readonly endMs: number;
 }
 
 for (const seed of [20261123, 7]) {
-  test(`what rules and requests match is gone and all else is there, seed ${seed}`, () =>
-    given(seed));
+  test(`a pass removes exactly the expired and deleted lines, seed ${seed}`, () => checkSeed(seed));
 }
 
-async function given(seed: number): Promise<void> {
+async function checkSeed(seed: number): Promise<void> {
   const random = new Random(seed);
-  const world = new World({ nowMs: NOW - 25 * HOUR_MS });
-  const all = await fill(world, random);
-  const rules = new Map(TENANTS.map((tenant) => [tenant, rulesFor(random)]));
+  const env = new World({ nowMs: NOW - 25 * HOUR_MS });
+  const all = await fill(env, random);
+  const rules = new Map(TENANTS.map((tenant) => [tenant, randomRules(random)]));
   for (const [tenant, { periodMs, streams }] of rules) {
-    world.limit(tenant, { retentionPeriodMs: periodMs, retentionStream: streams });
+    env.limit(tenant, { retentionPeriodMs: periodMs, retentionStream: streams });
   }
-  const deletes = Array.from({ length: 6 }, (_, index) => deleteOf(random, index));
+  const deletes = Array.from({ length: 6 }, (_, index) => randomDelete(random, index));
   for (const { tenant, id, app, needle, startMs, endMs } of deletes) {
     const query = `{app="${app}"}${needle === "" ? "" : ` |= "${needle}"`}`;
-    await world.delete({ tenant, id, query, startMs, endMs });
+    await env.delete({ tenant, id, query, startMs, endMs });
   }
-  await world.clock.advance(25 * HOUR_MS);
-  assert.equal((await world.lines()).length, LINES);
-  const report = await runPass(world.options());
+  await env.clock.advance(25 * HOUR_MS);
+  assert.equal((await env.lines()).length, LINES);
+  const report = await runPass(env.options());
   assert.deepEqual([...report.compaction.failures, ...report.retention!.failures], []);
 
-  const unexpired = all.filter((each) => !isExpired(each, rules.get(each.tenant)!));
-  const kept = unexpired.filter((each) => !deletes.some((request) => matches(request, each)));
-  assert.deepEqual(await world.lines(), kept.map(textOf).sort());
+  const unexpired = all.filter((entry) => !isExpired(entry, rules.get(entry.tenant)!));
+  const kept = unexpired.filter((entry) => !deletes.some((request) => matches(request, entry)));
+  assert.deepEqual(await env.lines(), kept.map(formatLine).sort());
   const receipts = report.retention!.finished.map(({ request, receipt }) => ({ request, receipt }));
   assert.equal(receipts.length, deletes.length);
   const removed = receipts.reduce((sum, { receipt }) => sum + receipt.linesRemoved, 0);
   assert.equal(removed, unexpired.length - kept.length);
   for (const { request, receipt } of receipts) {
     // A line that several requests match counts for one of them.
-    const own = deletes.find(({ id, tenant }) => id === request.id && tenant === request.tenant)!;
-    const matched = unexpired.filter((each) => matches(own, each));
+    const source = deletes.find(
+      ({ id, tenant }) => id === request.id && tenant === request.tenant,
+    )!;
+    const matched = unexpired.filter((entry) => matches(source, entry));
     const alone = matched.filter(
-      (each) => !deletes.some((other) => other !== own && matches(other, each)),
+      (entry) => !deletes.some((other) => other !== source && matches(other, entry)),
     );
     assert.ok(receipt.linesMatched >= alone.length && receipt.linesMatched <= matched.length);
     assert.equal(receipt.linesMatched, receipt.linesRemoved);
   }
-  // The sweep came after, with no delay: what is not named is not there.
-  await runPass(world.options());
-  assert.equal((await world.chunkKeys()).length, (await world.named()).length);
+  // With no sweep delay, only indexed chunks remain.
+  await runPass(env.options());
+  assert.equal((await env.chunkKeys()).length, (await env.named()).length);
 }
 
 async function fill(world: World, random: Random): Promise<TestLine[]> {
@@ -104,7 +105,7 @@ async function fill(world: World, random: Random): Promise<TestLine[]> {
   return all;
 }
 
-function rulesFor(random: Random): { periodMs: number; streams: RetentionRule[] } {
+function randomRules(random: Random): { periodMs: number; streams: RetentionRule[] } {
   const periods = [0, 1, 5, 12, 20, 40].map((days) => days * DAY_MS);
   const streams = Array.from({ length: random.int(0, 5) }, () => ({
     selector: [
@@ -122,24 +123,26 @@ function rulesFor(random: Random): { periodMs: number; streams: RetentionRule[] 
   return { periodMs: random.pick(periods), streams };
 }
 
-function isExpired(line: TestLine, rules: ReturnType<typeof rulesFor>): boolean {
-  const fits = rules.streams.filter(({ selector }) =>
-    selector.every((each) => fitsLabel(each, line)),
+function isExpired(line: TestLine, rules: ReturnType<typeof randomRules>): boolean {
+  const matching = rules.streams.filter(({ selector }) =>
+    selector.every((matcher) => matchesLabel(matcher, line)),
   );
-  const highest = Math.max(...fits.map(({ priority }) => priority));
-  const periods = fits.filter(({ priority }) => priority === highest).map((rule) => rule.periodMs);
-  const periodMs = fits.length === 0 ? rules.periodMs : Math.min(...periods);
+  const highest = Math.max(...matching.map(({ priority }) => priority));
+  const periods = matching
+    .filter(({ priority }) => priority === highest)
+    .map((rule) => rule.periodMs);
+  const periodMs = matching.length === 0 ? rules.periodMs : Math.min(...periods);
   return periodMs > 0 && NOW - line.throughMs > periodMs;
 }
 
-function fitsLabel({ name, op, value }: Matcher, line: TestLine): boolean {
-  const own = name === "app" ? line.app : line.env;
-  if (op === "=") return own === value;
-  if (op === "!=") return own !== value;
-  return new RegExp(`^(?:${value})$`).test(own);
+function matchesLabel({ name, op, value }: Matcher, line: TestLine): boolean {
+  const actual = name === "app" ? line.app : line.env;
+  if (op === "=") return actual === value;
+  if (op === "!=") return actual !== value;
+  return new RegExp(`^(?:${value})$`).test(actual);
 }
 
-function deleteOf(random: Random, index: number): TestDelete {
+function randomDelete(random: Random, index: number): TestDelete {
   const startMs = DAY_0 + random.int(0, 28 * DAY_MS);
   return {
     tenant: random.pick(TENANTS),
@@ -161,6 +164,6 @@ function matches(request: TestDelete, line: TestLine): boolean {
   );
 }
 
-function textOf({ tenant, app, env, timeMs, line }: TestLine): string {
+function formatLine({ tenant, app, env, timeMs, line }: TestLine): string {
   return `${tenant} {app="${app}", env="${env}"} ${timeMs} ${line}`;
 }

@@ -1,0 +1,105 @@
+/**
+ * If the compactor's state is corrupt or from a later release, nothing is wrongly deleted and other
+ * work continues.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import { DAY_MS } from "../../model/schema.ts";
+import type { Journal } from "../../ports/logger.ts";
+import { DELETE_BATCH_KEY, DELETE_PROGRESS_PREFIX, RETENTION_POLICY_KEY } from "./keys.ts";
+import { runPass } from "./pass.ts";
+import { DAY_0, HOUR_MS, World } from "./testing/world.ts";
+
+const NOW = DAY_0 + 41 * DAY_MS;
+
+async function pass(env: World, retention: { enabled?: boolean; confirmed?: boolean } = {}) {
+  const errors: string[] = [];
+  const journal: Journal = {
+    log: (level, message, fields) => {
+      if (level === "error") errors.push(`${message}: ${fields?.["err"] ?? fields?.["change"]}`);
+    },
+  };
+  const report = await runPass(env.options(retention, { journal }));
+  return { errors, retention: report.retention! };
+}
+
+const line = (day: number, text: string) => ({
+  tenant: "t",
+  labels: { app: "x" },
+  lines: [{ timeMs: DAY_0 + day * DAY_MS + HOUR_MS, line: text }],
+});
+
+/** Applies 30 days of retention, then configures 10 days. */
+async function setUpReducedRetention(): Promise<World> {
+  const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 30 * DAY_MS });
+  await env.store([line(20, "old"), line(39, "secret"), line(40, "new")]);
+  await pass(env);
+  return env.limit("t", { retentionPeriodMs: 10 * DAY_MS });
+}
+
+const NEWER_VERSION = /it is of version 2, this release knows 1: it is left alone/;
+
+test("an unreadable policy record suspends retention until confirmed, while deletes continue", async () => {
+  const valid = fromUtf8(
+    (await (await setUpReducedRetention()).objects.get(RETENTION_POLICY_KEY))!,
+  );
+  for (const [text, reason] of [
+    ["", /no JSON/],
+    [valid.slice(0, valid.length / 2), /no JSON/],
+    ["null", /no object/],
+    ['{"tenants":[],"sizeBytes":0}', /tenants: \[\] is no object/],
+    ['{"tenants":{"t":{"period":5,"streams":[]}},"sizeBytes":0}', /periodMs is undefined/],
+    [valid.replace("2592", "1592"), /its checksum is/],
+    ['{"version":2,"rules":[{"tenant":"*","keep":"744h"}]}', NEWER_VERSION],
+  ] as const) {
+    assert.notEqual(text, valid);
+    const env = await setUpReducedRetention();
+    await env.objects.put(RETENTION_POLICY_KEY, utf8(text));
+    await env.delete({
+      tenant: "t",
+      id: "1",
+      query: '{app="x"} |= "secret"',
+      startMs: 0,
+      endMs: NOW,
+    });
+    await env.clock.advance(25 * HOUR_MS);
+    const { errors, retention } = await pass(env);
+    assert.equal(errors.length, 1, text);
+    assert.match(errors[0]!, reason);
+    assert.equal(retention.withheld.total.lines, 1);
+    assert.equal(retention.finished.length, 1);
+    assert.equal((await env.lines()).length, 2);
+    assert.equal(fromUtf8((await env.objects.get(RETENTION_POLICY_KEY))!), text);
+
+    const { errors: still } = await pass(env, { confirmed: true });
+    assert.equal(still.length, reason === NEWER_VERSION ? 1 : 0);
+    assert.equal((await env.lines()).length, reason === NEWER_VERSION ? 2 : 1);
+  }
+});
+
+test("deletes continue if their progress is corrupt, and wait if a later release wrote it", async () => {
+  for (const [key, text, done] of [
+    [DELETE_BATCH_KEY, "", 1],
+    [DELETE_BATCH_KEY, '{"requests":"t/1/0"}', 1],
+    [`${DELETE_PROGRESS_PREFIX}1700000000000-0123456789abcdef`, '{"chunk":7}\n\0\n', 1],
+    [DELETE_BATCH_KEY, '{"version":2,"runs":[]}', 0],
+  ] as const) {
+    const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 30 * DAY_MS });
+    await env.store([line(1, "old"), line(39, "secret"), line(40, "new")]);
+    await env.delete({
+      tenant: "t",
+      id: "1",
+      query: '{app="x"} |= "secret"',
+      startMs: 0,
+      endMs: NOW,
+    });
+    await env.clock.advance(25 * HOUR_MS);
+    await env.objects.put(key, utf8(text));
+    const { errors, retention } = await pass(env);
+    assert.ok(errors.length > 0);
+    assert.equal(retention.finished.length, done, text);
+    // Retention is not blocked.
+    assert.equal((await env.lines()).length, done === 1 ? 1 : 2);
+  }
+});

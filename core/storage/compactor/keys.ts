@@ -1,0 +1,43 @@
+/**
+ * The object keys of the compactor's state; FORMAT.md describes the contents. They cannot collide
+ * with Loki's keys: its chunks start with a tenant and a hex fingerprint, and its tables are under
+ * the index prefix.
+ */
+import type { Random } from "../../ports/clock.ts";
+
+export const STATE_PREFIX = "lokits/";
+
+/** Lists of chunks to delete after a delay. */
+export const MARKS_PREFIX = `${STATE_PREFIX}marks/`;
+
+export const LEASE_PREFIX = `${STATE_PREFIX}lease/`;
+
+/** The last applied retention policy. */
+export const RETENTION_POLICY_KEY = `${STATE_PREFIX}retention.json`;
+
+/** The delete requests of the current run, and their progress. */
+export const DELETE_BATCH_KEY = `${STATE_PREFIX}delete-run/batch.json`;
+export const DELETE_PROGRESS_PREFIX = `${STATE_PREFIX}delete-run/progress/`;
+
+/** Records, per table, the index files whose chunks have been recompressed. */
+export const RECOMPRESSED_PREFIX = `${STATE_PREFIX}packed/`;
+
+/** Records, per table, the index files whose chunks have been merged. */
+export const MERGED_PREFIX = `${STATE_PREFIX}joined/`;
+
+/** When a large store was last scanned for orphaned chunks. */
+export const ORPHAN_SCANS_PREFIX = `${STATE_PREFIX}orphan-scans/`;
+
+const STAMP = /^(\d{13})-[0-9a-f]{16}$/;
+
+/** Returns a unique key that sorts by time, such as `<folder>1795418191500-5f3a9c0e77d1b2c4`. */
+export function createTimestampedKey(folder: string, nowMs: number, random: Random): string {
+  const tail = [...random.bytes(8)].map((byte) => byte.toString(16).padStart(2, "0")).join("");
+  return `${folder}${Math.floor(nowMs).toString().padStart(13, "0")}-${tail}`;
+}
+
+/** Returns undefined if the key is not a timestamped key in `folder`. */
+export function parseKeyTimestamp(folder: string, key: string): number | undefined {
+  const match = key.startsWith(folder) ? STAMP.exec(key.slice(folder.length)) : null;
+  return match === null ? undefined : Number(match[1]);
+}

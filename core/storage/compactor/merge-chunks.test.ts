@@ -1,0 +1,231 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { portableSearch } from "../../lib/bytes/search.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import { Unavailable } from "../../model/errors.ts";
+import { DAY_MS } from "../../model/schema.ts";
+import { literalTenant } from "../../model/tenant.ts";
+import { msToNs } from "../../model/time.ts";
+import type { Codecs } from "../../ports/codecs.ts";
+import type { QueryService } from "../../ports/query-service.ts";
+import { Querier } from "../../query/engine/service.ts";
+import { Random } from "../../sim/random.ts";
+import { planChunkMerges } from "./merge-chunks-plan.ts";
+import type { PassOptions } from "./pass.ts";
+import { runChunkMerge, runCompaction, runPass } from "./pass.ts";
+import { DAY_0, HOUR_MS, type Line, World } from "./testing/world.ts";
+
+const NOW = DAY_0 + 3 * DAY_MS;
+const DELAY_MS = 2 * HOUR_MS;
+const MERGE_SETTINGS = { afterMs: HOUR_MS, blockSize: 200, targetSize: 1 << 20 };
+
+function options(env: World, overrides: Partial<PassOptions> = {}): PassOptions {
+  return env.options(
+    { enabled: false },
+    { joining: MERGE_SETTINGS, sweeping: { delayMs: DELAY_MS, workers: 1 }, ...overrides },
+  );
+}
+
+/**
+ * Stores three mergeable chunks (one from a replica), one that crosses midnight, and one of another
+ * stream.
+ */
+async function setUp(): Promise<World> {
+  const env = new World({ nowMs: NOW });
+  const chunk = (app: string, ...seconds: number[]) => ({
+    tenant: "t",
+    labels: { app },
+    lines: seconds.map((second) => ({ timeMs: DAY_0 + 1000 * second, line: `line ${second}` })),
+  });
+  await env.store([
+    chunk("x", 1, 2, 3),
+    chunk("x", 2, 3, 4),
+    chunk("x", 70, 71),
+    chunk("x", 86_399, 86_401),
+    chunk("y", 1),
+  ]);
+  await runCompaction(options(env));
+  return env;
+}
+
+function newQuerier(env: World): Querier {
+  const limits = { of: () => DEFAULT_LIMITS };
+  return new Querier({
+    sources: [env.source()],
+    limits,
+    clock: env.clock,
+    search: portableSearch,
+  });
+}
+
+/** Every line in order, and their count. */
+async function runQueries(querier: QueryService): Promise<unknown[]> {
+  const results: unknown[] = [];
+  for (const query of ['{app=~".+"}', 'sum(count_over_time({app=~".+"}[1d]))']) {
+    const { result, warnings } = await querier
+      .prepare([literalTenant("t")], {
+        kind: "range",
+        query,
+        start: msToNs(DAY_0),
+        end: msToNs(DAY_0 + 2 * DAY_MS),
+        stepMs: DAY_MS,
+        interval: 0n,
+        limit: 5000,
+        direction: "forward",
+      })
+      .run(new AbortController().signal);
+    assert.deepEqual(warnings, []);
+    results.push(result);
+  }
+  return results;
+}
+
+test("small chunks are merged once if enabled, and the originals are deleted after the delay", async () => {
+  const env = await setUp();
+  const run = async (overrides: Partial<PassOptions> = {}) =>
+    (await runPass(options(env, overrides))).joined;
+  assert.equal(await run({ joining: { ...MERGE_SETTINGS, afterMs: 0 } }), undefined);
+  assert.equal(
+    (await run({ joining: { ...MERGE_SETTINGS, afterMs: 3 * DAY_MS } }))?.chunksBefore,
+    0,
+  );
+  assert.equal((await run({ dryRun: true }))?.chunksBefore, 3);
+  assert.equal((await env.chunkKeys()).length, 5);
+  assert.deepEqual(await run(), { chunksBefore: 3, chunksAfter: 1, duplicates: 2, failures: [] });
+  assert.equal((await env.chunkKeys()).length, 6);
+  await env.clock.advance(DELAY_MS);
+  assert.equal((await run())?.chunksBefore, 0);
+  assert.equal((await env.chunkKeys()).length, 3);
+});
+
+test("merging generated replicas with equal timestamps and metadata preserves query results", async () => {
+  for (let seed = 1; seed <= 12; seed++) {
+    const random = new Random(seed);
+    let timeMs = DAY_0 + 1;
+    const lines = Array.from({ length: 150 }, (_, at): Line => {
+      timeMs += 1000 * random.int(0, 2);
+      // Some neighbours differ in their metadata alone.
+      return {
+        timeMs,
+        line: `ünï ${at >> 1}`,
+        metadata: at % 2 ? [["id", `${random.int(0, 5)}`]] : [],
+      };
+    });
+    const env = new World({ nowMs: NOW });
+    for (let replica = 0; replica <= seed % 3; replica++) {
+      const left = lines.filter(() => replica === 0 || random.int(0, 10) > 0);
+      const chunks = [];
+      while (left.length > 0)
+        chunks.push({
+          tenant: "t",
+          labels: { app: "x" },
+          lines: left.splice(0, random.int(1, 20)),
+        });
+      await env.store(chunks);
+    }
+    await runCompaction(options(env));
+    const before = await runQueries(newQuerier(env));
+    const joining = { ...MERGE_SETTINGS, targetSize: seed % 2 ? 1500 : MERGE_SETTINGS.targetSize };
+    const { joined } = await runPass(options(env, { joining }));
+    assert.equal(joined!.chunksAfter > 1, seed % 2 === 1, `seed ${seed}`);
+    assert.equal((await env.named()).length, joined!.chunksAfter, `seed ${seed}`);
+    assert.deepEqual(await runQueries(newQuerier(env)), before, `seed ${seed}`);
+  }
+});
+
+test("a crash at any store call of a merge loses and duplicates nothing, for new and running readers", async () => {
+  let kills = 0;
+  for (; ; kills++) {
+    const env = await setUp();
+    const running = newQuerier(env);
+    const before = await runQueries(running);
+    // A put that is cut off arrives in one run and not in the next.
+    env.objects.faults.add({ op: "*", nth: 1 + (kills >> 1), part: kills % 2, stop: true });
+    const report = await runChunkMerge(options(env)).catch((error) =>
+      assert.ok(error instanceof Unavailable),
+    );
+    if (report?.failures.length === 0) break;
+    env.objects.faults.clear();
+    env.objects.restart();
+    assert.deepEqual(await env.orphans(), [], `kill ${kills}`);
+    assert.deepEqual(await runQueries(newQuerier(env)), before, `kill ${kills}`);
+    // The marks of the killed run are due in the pass that repeats it.
+    for (let pass = 0; pass < 2; pass++) {
+      await env.clock.advance(DELAY_MS);
+      assert.deepEqual(await runQueries(running), before, `kill ${kills}`);
+      await runPass(options(env));
+      assert.deepEqual(await runQueries(running), before, `kill ${kills}`);
+    }
+    assert.equal((await env.chunkKeys()).length, 3, `kill ${kills}`);
+  }
+  assert.ok(kills > 30, `only ${kills} kills`);
+});
+
+test("a delete request pending during a merge removes its lines from the merged chunk", async () => {
+  const env = await setUp();
+  const kept = (await env.lines()).filter((line) => !line.endsWith("line 2"));
+  await env.delete({
+    tenant: "t",
+    id: "00000001",
+    query: '{app="x"} |= "2"',
+    startMs: 0,
+    endMs: NOW,
+  });
+  assert.equal((await runPass(options(env))).joined?.chunksAfter, 1);
+  await env.clock.advance(25 * HOUR_MS);
+  env.objects.faults.add({ op: "put", nth: 4 });
+  assert.equal((await runPass(options(env))).retention?.failures.length, 1);
+  const { retention } = await runPass(options(env));
+  assert.equal(retention?.finished[0]?.receipt.linesRemoved, 1);
+  assert.deepEqual(await env.lines(), kept);
+});
+
+test("a corrupt chunk is kept and the others are merged", async () => {
+  const env = await setUp();
+  const { key } = (await env.named()).find(({ name }) => name.fromMs === DAY_0 + 70_000)!;
+  await env.objects.put(key, (await env.objects.get(key))!.slice(0, -9));
+  assert.equal((await runChunkMerge(options(env)))?.chunksBefore, 2);
+  assert.ok((await env.named()).some((chunk) => chunk.key === key));
+});
+
+test("a result that is encoded or stored wrongly replaces nothing", async () => {
+  const env = await setUp();
+  const before = await env.named();
+  const codecs: Codecs = {
+    ...options(env).codecs,
+    compress: (_, bytes) => bytes.map((byte) => (byte === 0x6e ? 0x6d : byte)),
+  };
+  assert.match(
+    String((await runChunkMerge(options(env, { codecs })))?.failures[0]?.error),
+    /lacks an entry/,
+  );
+  const put = env.objects.put.bind(env.objects);
+  env.objects.put = (key, bytes) => put(key, key.startsWith("t/") ? bytes.slice(1) : bytes);
+  assert.match(
+    String((await runChunkMerge(options(env)))?.failures[0]?.error),
+    /does not read back/,
+  );
+  assert.deepEqual(await env.named(), before);
+});
+
+test("groups end at a large chunk unless it overlaps, and are bounded", () => {
+  const sizes = (...chunks: (readonly [fromMs: number, kb: number])[]) => {
+    const refs = chunks.map(([fromMs, kb]) => ({
+      fromMs,
+      throughMs: fromMs + 10,
+      kb,
+      entries: 1,
+      checksum: 0,
+    }));
+    return planChunkMerges(refs, { fromMs: 0, throughMs: DAY_MS }, 1 << 20).map(
+      ({ length }) => length,
+    );
+  };
+  assert.deepEqual(sizes([0, 1], [10, 1], [20, 5000], [30, 1], [40, 1]), [2, 2]);
+  assert.deepEqual(sizes([0, 5000], [9, 5000]), []);
+  assert.deepEqual(sizes([0, 5000], [5, 5000], [12, 5000]), [3]);
+  assert.deepEqual(
+    sizes(...Array.from({ length: 30 }, (_, at) => [10 * at, 1000] as const)),
+    [12, 12, 6],
+  );
+});

@@ -1,0 +1,118 @@
+/** Tests when a delete request stays pending, and that it does not block other requests. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { DAY_MS } from "../../model/schema.ts";
+import type { Journal } from "../../ports/logger.ts";
+import { runPass, runSweep } from "./pass.ts";
+import { DAY_0, HOUR_MS, World } from "./testing/world.ts";
+
+const NOW = DAY_0 + 3 * DAY_MS;
+
+/**
+ * Stores two chunks, one spanning two tables, and a due request that matches some lines of each.
+ */
+async function setUp() {
+  const env = new World({ nowMs: NOW });
+  const lines = (fromMs: number) =>
+    ["secret a", "plain b", "secret c"].map((line, index) => ({ timeMs: fromMs + index, line }));
+  const whole = lines(DAY_0 + HOUR_MS);
+  const crossing = lines(DAY_0 + DAY_MS - 1);
+  await env.store([
+    { tenant: "t", labels: { app: "x" }, lines: whole },
+    { tenant: "t", labels: { app: "y" }, lines: crossing },
+  ]);
+  const named = await env.named();
+  const { key } = named.find(({ name }) => name.fromMs === crossing[0]!.timeMs)!;
+  await requestDelete(env, "00000001", '{app=~"x|y"} |= "secret"');
+  await env.clock.advance(25 * HOUR_MS);
+  return { world: env, key, object: (await env.objects.get(key))! };
+}
+
+function requestDelete(env: World, id: string, query: string): Promise<void> {
+  return env.delete({ tenant: "t", id, query, startMs: 0, endMs: NOW });
+}
+
+async function pass(env: World) {
+  const logs: string[] = [];
+  const journal: Journal = {
+    log: (level, message, fields) => {
+      if (level === "error") logs.push(`${message} ${String(fields?.chunk)}`);
+    },
+  };
+  const report = await runPass(env.options({ enabled: false }, { journal }));
+  return { logs, finished: report.retention!.finished };
+}
+
+async function statuses(env: World): Promise<Record<string, string>> {
+  return Object.fromEntries((await env.requests.list()).map(({ id, status }) => [id, status]));
+}
+
+test("a request stays received while a selected chunk is corrupt, and its final receipt is exact", async () => {
+  const { world: env, key, object } = await setUp();
+  await env.objects.put(key, object.slice(0, object.length - 9));
+  for (let run = 0; run < 3; run++) {
+    const { logs, finished } = await pass(env);
+    // The error is logged once per run, although two tables reference the chunk.
+    assert.deepEqual(logs, [`chunk not searched for deletes ${key}`]);
+    assert.deepEqual(finished, []);
+    assert.deepEqual(await statuses(env), { "00000001": "received" });
+  }
+
+  await requestDelete(env, "00000002", '{app="x"} |= "plain"');
+  await env.clock.advance(25 * HOUR_MS);
+  const other = await pass(env);
+  assert.deepEqual(
+    other.finished.map(({ request, receipt }) => [request.id, receipt.linesRemoved]),
+    [["00000002", 1]],
+  );
+  assert.deepEqual(await statuses(env), { "00000001": "received", "00000002": "processed" });
+
+  await env.objects.put(key, object);
+  const last = await pass(env);
+  assert.deepEqual(last.logs, []);
+  const [done] = last.finished;
+  const { linesRemoved, chunksRewritten } = done!.receipt;
+  assert.deepEqual([done!.request.id, linesRemoved, chunksRewritten], ["00000001", 4, 2]);
+  assert.deepEqual(await env.lines(), [`t {app="y"} ${DAY_0 + DAY_MS} plain b`]);
+  assert.equal((await pass(env)).finished.length, 0);
+});
+
+test("a missing chunk does not block a request", async () => {
+  const { world: env, key } = await setUp();
+  await env.objects.delete(key);
+  const { logs, finished } = await pass(env);
+  assert.deepEqual(logs, []);
+  assert.deepEqual(
+    finished.map(({ receipt }) => receipt.linesRemoved),
+    [2],
+  );
+});
+
+test("a request stays received until the replaced chunks have left the store", async () => {
+  const { world: env, key } = await setUp();
+  const options = env.options(
+    { enabled: false },
+    { sweeping: { delayMs: 2 * HOUR_MS, workers: 1 } },
+  );
+  for (const runs of [1, 0]) {
+    assert.equal((await runPass(options)).retention!.finished.length, runs);
+    assert.deepEqual(await statuses(env), { "00000001": "received" });
+    assert.ok(await env.objects.get(key), "a reader with the old index still finds it");
+    await env.clock.advance(HOUR_MS);
+  }
+  await runSweep(options);
+  assert.equal(await env.objects.get(key), undefined);
+  const [request] = await env.requests.list();
+  assert.deepEqual([request!.status, request!.receipt!.linesRemoved], ["processed", 4]);
+});
+
+test("a request also waits for chunks that retention dropped before its run", async () => {
+  const { world: env } = await setUp();
+  env.limit("t", { retentionPeriodMs: DAY_MS });
+  const options = env.options({}, { sweeping: { delayMs: HOUR_MS, workers: 1 } });
+  assert.equal((await runPass(options)).retention!.finished[0]!.receipt.linesRemoved, 0);
+  assert.deepEqual(await statuses(env), { "00000001": "received" });
+  await env.clock.advance(HOUR_MS);
+  await runSweep(options);
+  assert.deepEqual([await statuses(env), await env.chunkKeys()], [{ "00000001": "processed" }, []]);
+});

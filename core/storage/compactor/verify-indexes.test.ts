@@ -1,0 +1,92 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { DAY_MS } from "../../model/schema.ts";
+import type { Journal } from "../../ports/logger.ts";
+import { runPass } from "./pass.ts";
+import { Compactor } from "./service.ts";
+import { DAY_0, World } from "./testing/world.ts";
+
+const MINUTE_MS = 60_000;
+
+/** Creates a table with one file for each of two tenants, and corrupts the file of `t`. */
+async function setUp(damage: (bytes: Uint8Array) => Uint8Array) {
+  const env = new World({ nowMs: DAY_0 + DAY_MS });
+  const chunk = (tenant: string) => ({
+    tenant,
+    labels: { app: "x" },
+    lines: [{ timeMs: DAY_0, line: "a line" }],
+  });
+  await env.store([chunk("t"), chunk("u")]);
+  await runPass(env.options());
+  const key = (await Array.fromAsync(env.objects.list("index/index_19658/t/")))[0]!.key;
+  await env.objects.put(key, damage((await env.objects.get(key))!));
+  return { env, key };
+}
+
+const damages: Record<string, (bytes: Uint8Array) => Uint8Array> = {
+  truncated: (bytes) => bytes.slice(0, 200),
+  empty: () => new Uint8Array(0),
+  "with a flipped bit": (bytes) => bytes.map((byte, at) => (at === 40 ? byte ^ 4 : byte)),
+};
+
+for (const [name, damage] of Object.entries(damages)) {
+  test(`real and dry passes report a tenant's only index file when it is ${name}`, async () => {
+    const { env, key } = await setUp(damage);
+    for (const dryRun of [true, false]) {
+      const options = env.options({ enabled: false }, { dryRun, provesAll: true });
+      const { failures, tables } = (await runPass(options)).compaction;
+      assert.equal(tables, 0);
+      assert.deepEqual(
+        failures.map(({ table }) => table),
+        ["index_19658"],
+      );
+      const { message } = failures[0]!.error as Error;
+      assert.ok(message.startsWith(`index file ${key}: `), message);
+    }
+  });
+}
+
+test("a table outside the schema is skipped, and reported if corrupt", async () => {
+  const { env, key } = await setUp((bytes) => bytes);
+  const bytes = (await env.objects.get(key))!;
+  const foreign = key.replace("index_", "other_");
+  await env.objects.put(foreign, bytes);
+  const options = env.options({ enabled: false }, { provesAll: true });
+  assert.deepEqual((await runPass(options)).compaction.failures, []);
+  await env.objects.put(foreign, bytes.slice(1));
+  const { failures } = (await runPass(options)).compaction;
+  assert.deepEqual(
+    failures.map(({ table, error }) => [table, (error as Error).message.includes(foreign)]),
+    [["other_19658", true]],
+  );
+});
+
+test("a corrupt file does not block compaction for other tenants", async () => {
+  const { env } = await setUp(() => new Uint8Array(3));
+  const later = { timeMs: DAY_0 + 1, line: "later" };
+  await env.store([{ tenant: "u", labels: { app: "x" }, lines: [later] }]);
+  const report = await runPass(env.options({ enabled: false }, { provesAll: true }));
+  assert.equal(report.compaction.failures.length, 1);
+  const { objects, folders } = await env.objects.folders("index/index_19658/");
+  assert.deepEqual([objects, folders], [[], ["t", "u"]]);
+});
+
+test("the compactor service verifies compacted files only once", async () => {
+  const { env, key } = await setUp((bytes) => bytes.slice(0, 200));
+  const logs: string[] = [];
+  const journal: Journal = {
+    log: (_, message, fields) => void logs.push(`${message} ${String(fields?.err)}`),
+  };
+  const compactor = new Compactor({
+    ...env.options({ enabled: false }, { journal }),
+    holder: "a",
+    compactionIntervalMs: 10 * MINUTE_MS,
+    retentionIntervalMs: 0,
+  });
+  compactor.start();
+  await env.clock.advance(35 * MINUTE_MS);
+  await compactor.stop();
+  const failures = logs.filter((text) => text.startsWith("failed to compact table"));
+  assert.equal(failures.length, 1);
+  assert.ok(failures[0]!.includes(key));
+});
