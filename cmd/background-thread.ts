@@ -1,7 +1,7 @@
 /** The main file of the threads that build index segments and compress cold chunks. */
 import { bunCodecs } from "../adapters/runtime/bun/codecs.ts";
-import { collectGarbage } from "../adapters/runtime/bun/garbage.ts";
-import { serveTasks } from "../adapters/runtime/bun/threads.ts";
+import { collectGarbage } from "../adapters/runtime/bun/gc.ts";
+import { serveTasks } from "../adapters/runtime/bun/thread-pool.ts";
 import { Unavailable } from "../core/model/errors.ts";
 import type { Encoding } from "../core/ports/codecs.ts";
 import type { SegmentInput } from "../core/storage/segment/builder.ts";

@@ -1,4 +1,4 @@
-/** What `npm start` starts: one file where an install made one, the sources where it did not or they have changed. */
+/** The launcher runs the bundle if it is up to date, and the sources otherwise. */
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -22,18 +22,18 @@ const SOURCES = "cmd/lokits.ts";
 const BUNDLE = "dist/bundle/lokits.js";
 
 test("the sources start where no bundle was made", () => {
-  using tree = given([]);
+  using tree = createTree([]);
   assert.equal(tree.program(), SOURCES);
 });
 
 test("a bundle younger than its sources starts", () => {
-  using tree = given([BUNDLE]);
+  using tree = createTree([BUNDLE]);
   assert.equal(tree.program(), BUNDLE);
 });
 
 test("a query starts the small bundle, unless it names a bucket or a source has changed", () => {
   const small = "dist/bundle/query/lokits.js";
-  using tree = given([BUNDLE, small]);
+  using tree = createTree([BUNDLE, small]);
   writeFileSync(join(tree.root, dirname(small), "sources.txt"), "core/deep/part.ts");
   assert.equal(tree.program("query", "x", "a.log"), small);
   assert.equal(tree.program("query", "{}", "--store-config=loki.yaml"), BUNDLE);
@@ -42,23 +42,23 @@ test("a query starts the small bundle, unless it names a bucket or a source has 
 });
 
 test("a changed test makes no bundle stale", () => {
-  using tree = given([BUNDLE, "core/deep/part.test.ts"]);
+  using tree = createTree([BUNDLE, "core/deep/part.test.ts"]);
   assert.equal(tree.program(), BUNDLE);
 });
 
 for (const changed of ["core/deep/part.ts", "adapters/disk.ts", SOURCES, "package-lock.json"])
   test(`a bundle is stale once ${changed} has changed`, () => {
-    using tree = given([BUNDLE, changed]);
+    using tree = createTree([BUNDLE, changed]);
     assert.equal(tree.program(), SOURCES);
   });
 
 test("a bundle is stale once a source has gone", () => {
-  using tree = given([BUNDLE]);
+  using tree = createTree([BUNDLE]);
   rmSync(join(tree.root, "core/deep/part.ts"));
   assert.equal(tree.program(), SOURCES);
 });
 
-test("the service and the image start the engine as the launcher does, and Bun knows all of it", () => {
+test("the systemd unit and the image set the launcher's engine variables, and Bun accepts them", () => {
   for (const file of ["debian/lokits.service", "container/Dockerfile"]) {
     const text = readFileSync(join(here, "../scripts/build/package", file), "utf8");
     const lines = text.matchAll(/^(?:Environment=|ENV )(\w+)=(.*)$/gm);
@@ -74,15 +74,15 @@ test("the service and the image start the engine as the launcher does, and Bun k
   assert.match(stderr, /heapGrowthMaxIncrease=0\.4/);
 });
 
-test("one look at a heap that has just been collected does not make a server idle", () => {
+test("the idle GC delay exceeds two GC timer intervals", () => {
   const idleMs = 1000 * Number.parseInt(SERVER_ENGINE["BUN_IDLE_GC_SECONDS"] ?? "10", 10);
   assert.ok(idleMs > 2 * Number(SERVER_ENGINE["BUN_GC_TIMER_INTERVAL"]));
 });
 
 test("the launcher hands on arguments, output and exit code", () => {
   const launch = join(here, "launch.mjs");
-  const said = execFileSync("node", [launch, "--version"], { encoding: "utf8" });
-  assert.match(said, /^lokits, version \d/);
+  const output = execFileSync("node", [launch, "--version"], { encoding: "utf8" });
+  assert.match(output, /^lokits, version \d/);
   assert.throws(
     () => execFileSync("node", [launch, "nope"], { stdio: "pipe" }),
     (error: { status?: number }) => error.status === 2,
@@ -90,13 +90,13 @@ test("the launcher hands on arguments, output and exit code", () => {
 });
 
 test("npm link, which changes the mode of the launcher, leaves the bundle in use", () => {
-  using tree = given([BUNDLE]);
+  using tree = createTree([BUNDLE]);
   chmodSync(join(tree.root, "cmd/launch.mjs"), 0o755);
   assert.equal(tree.program(), BUNDLE);
 });
 
 test("npx and npm link build only a stale bundle, npm pack always builds", () => {
-  using tree = given([BUNDLE]);
+  using tree = createTree([BUNDLE]);
   installBun(tree.root, "1.0.0", "echo building >&2; exit 1");
   const builds = (command: string) =>
     spawnSync("node", [join(tree.root, "scripts/build/bundle.mjs")], {
@@ -108,7 +108,7 @@ test("npx and npm link build only a stale bundle, npm pack always builds", () =>
 });
 
 test("only the pinned release of Bun gets the engine variables", () => {
-  using tree = given([]);
+  using tree = createTree([]);
   writeFileSync(join(tree.root, "package.json"), '{"dependencies":{"bun":"1.0.0"}}');
   writeFileSync(join(tree.root, "bun"), "#!/bin/sh\nenv\n", { mode: 0o755 });
   const env = { PATH: `${tree.root}:${process.env["PATH"]}` };
@@ -128,8 +128,8 @@ function installBun(root: string, version: string, script: string): void {
   writeFileSync(join(folder, "bin/bun.exe"), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
 }
 
-/** A tree of sources, then these files written over them, each a moment later than what came before. */
-function given(later: readonly string[]) {
+/** Creates a source tree, then writes the given files with increasing modification times. */
+function createTree(newerFiles: readonly string[]) {
   const root = realpathSync(mkdtempSync(join(tmpdir(), "lokits-launch-")));
   const write = (name: string) => {
     mkdirSync(dirname(join(root, name)), { recursive: true });
@@ -144,13 +144,15 @@ function given(later: readonly string[]) {
   for (const name of ["cmd/program.mjs", "cmd/launch.mjs", "scripts/build/bundle.mjs"])
     copyFileSync(join(here, "..", name), join(root, name));
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
-  for (const name of later) write(name);
-  const ask = `import(${JSON.stringify(join(root, "cmd/program.mjs"))}).then((m) => console.log(m.program(process.argv.slice(1))))`;
+  for (const name of newerFiles) write(name);
+  const probeScript = `import(${JSON.stringify(join(root, "cmd/program.mjs"))}).then((m) => console.log(m.program(process.argv.slice(1))))`;
   return {
     root,
     program: (...args: string[]) => {
-      const said = execFileSync("node", ["-e", ask, "--", ...args], { encoding: "utf8" }).trim();
-      return said.slice(root.length + 1);
+      const output = execFileSync("node", ["-e", probeScript, "--", ...args], {
+        encoding: "utf8",
+      }).trim();
+      return output.slice(root.length + 1);
     },
     [Symbol.dispose]: () => rmSync(root, { recursive: true }),
   };

@@ -1,4 +1,4 @@
-/** The binary: names the subcommands and loads the one that is asked for. */
+/** The entry point: dispatches to a subcommand, or to a worker thread's main module. */
 import { isMainThread, workerData } from "node:worker_threads";
 import type { ArgsDef, CommandDef, ParsedArgs } from "citty";
 import { ACTIONS, COMMANDS, describeCommands } from "./cli/commands.ts";
@@ -9,7 +9,7 @@ import { threadStartBytes } from "./platform/thread-start.ts";
 import { VERSION } from "./platform/version.ts";
 import { UsageError } from "./terminal/flags.ts";
 
-/** Commands parse their line themselves. */
+/** Commands parse their own arguments. */
 const NO_ARGS = { _: [] } as unknown as ParsedArgs<ArgsDef>;
 
 programState.isProgram = true;
@@ -26,7 +26,7 @@ if (isMainThread) {
 }
 
 async function run(args: string[]): Promise<number> {
-  const [name = "--help", ...rest] = await inOrder(args);
+  const [name = "--help", ...rest] = await normalizeArgs(args);
   if (name === "--version" || name === "-version") {
     console.log(`lokits, version ${VERSION}`);
     return 0;
@@ -41,7 +41,7 @@ async function run(args: string[]): Promise<number> {
   if (name === "help" && rest.length > 0)
     return await (await import("./cli/help/help.ts")).help(rest, run);
   if (name === "--help" || name === "-h" || name === "help") {
-    console.log(await overview());
+    console.log(await formatOverview());
     return 0;
   }
   const load = COMMANDS[name];
@@ -54,21 +54,21 @@ async function run(args: string[]): Promise<number> {
     return 2;
   }
   const command = await load(rest);
-  const called = ACTIONS[name]?.includes(rest[0] ?? "") ? `${name} ${rest[0]}` : name;
+  const fullName = ACTIONS[name]?.includes(rest[0] ?? "") ? `${name} ${rest[0]}` : name;
   if (rest.includes("--help") || rest.includes("-h")) {
-    console.log(await usageOf(called, command));
+    console.log(await formatUsage(fullName, command));
     return 0;
   }
   try {
-    // Not runCommand: citty would parse the line too, and refuse it in other words than we do.
+    // citty's runCommand would parse the arguments too, with different error messages.
     const result = await command.run?.({ rawArgs: rest, args: NO_ARGS, cmd: command });
     return typeof result === "number" ? result : 0;
   } catch (error) {
     if (error instanceof UsageError) {
-      console.error(`lokits ${called}: ${error.message}, try --help`);
+      console.error(`lokits ${fullName}: ${error.message}, try --help`);
       return 2;
     }
-    console.error(`lokits ${called}: ${error instanceof Error ? error.message : String(error)}`);
+    console.error(`lokits ${fullName}: ${error instanceof Error ? error.message : String(error)}`);
     if (process.env["LOKITS_DEBUG"] !== undefined && error instanceof Error)
       console.error(error.stack);
     return error instanceof ExitError ? error.code : 1;
@@ -79,20 +79,20 @@ async function unknownCommand(name: string, rest: readonly string[]): Promise<st
   const { nearest } = await import("../core/lib/text/nearest.ts");
   const { existsSync } = await import("node:fs");
   const names = Object.keys(COMMANDS);
-  const meant = nearest(name, names);
-  const front = `lokits: expected command but got "${name}"`;
-  if (meant !== undefined) return `${front}, did you mean ${meant}? try --help`;
+  const suggestion = nearest(name, names);
+  const prefix = `lokits: expected command but got "${name}"`;
+  if (suggestion !== undefined) return `${prefix}, did you mean ${suggestion}? try --help`;
   const isSearch = rest.some((word) => !word.startsWith("-") && existsSync(word));
-  if (isSearch) return `${front}: to search files write lokits query ${name} ${rest.join(" ")}`;
-  return `${front}, one of ${names.join(", ")}; try --help`;
+  if (isSearch) return `${prefix}: to search files write lokits query ${name} ${rest.join(" ")}`;
+  return `${prefix}, one of ${names.join(", ")}; try --help`;
 }
 
-async function inOrder(args: readonly string[]): Promise<readonly string[]> {
+async function normalizeArgs(args: readonly string[]): Promise<readonly string[]> {
   if (args[0]?.startsWith("-") !== true) return args;
   return (await import("./cli/command-first.ts")).commandFirst(args);
 }
 
-async function overview(): Promise<string> {
+async function formatOverview(): Promise<string> {
   const commands = (await describeCommands()).filter(({ name }) => COMMANDS[name] !== undefined);
   const width = Math.max(...commands.map(({ name }) => name.length));
   const lines = commands.map(({ name, summary }) => `  ${name.padEnd(width)}  ${summary}`);
@@ -106,11 +106,11 @@ lokits COMMAND --help shows options and examples.
 Server options (--addr, --org-id, …) may come before the command.`;
 }
 
-async function usageOf(called: string, command: CommandDef): Promise<string> {
+async function formatUsage(fullName: string, command: CommandDef): Promise<string> {
   const { describeCommand } = await import("./cli/help/command-descriptions.ts");
   const { printUsage } = await import("./cli/help/usage.ts");
   const { columns = Number(process.env["COLUMNS"]) || 80, isTTY = false } = process.stdout;
   const bold = isTTY && process.env["NO_COLOR"] === undefined;
-  const description = await describeCommand(called, command, ACTIONS[called] ?? []);
+  const description = await describeCommand(fullName, command, ACTIONS[fullName] ?? []);
   return printUsage(description, { width: columns, bold });
 }

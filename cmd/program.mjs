@@ -21,7 +21,7 @@ export const BUN_FLAGS = ["--no-env-file", `--config=${join(root, "bunfig.toml")
 
 /**
  * How a server's engine compiles and collects garbage; it takes this from the environment alone, before the program runs. By itself it lets a
- * heap grow to four times what is in use, and a collection that the program asks for stops it (adapters/runtime/bun/garbage.ts).
+ * heap grow to four times what is in use, and a collection that the program asks for stops it (adapters/runtime/bun/gc.ts).
  */
 export const SERVER_ENGINE = {
   // A collection at 1.4 times what is in use: on machines of 16 GB and more, and on smaller ones.

@@ -1,6 +1,6 @@
 /** The main file of worker threads: they run parts of queries, one after the other. */
-import { collectGarbage } from "../adapters/runtime/bun/garbage.ts";
-import { serveTasks } from "../adapters/runtime/bun/threads.ts";
+import { collectGarbage } from "../adapters/runtime/bun/gc.ts";
+import { serveTasks } from "../adapters/runtime/bun/thread-pool.ts";
 import { runTask } from "../core/query/engine/exchange/run-task.ts";
 import type { QueryTask, TaskResult } from "../core/query/engine/exchange/tasks.ts";
 import { runtime } from "./platform/runtime.ts";

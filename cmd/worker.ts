@@ -3,8 +3,8 @@
  * deploy it.
  */
 import { workerClock } from "../adapters/runtime/web/clock.ts";
-import { bindingsOf, textOf } from "./edge/bindings.ts";
-import { asRequest, type Context, InFlight } from "./edge/in-flight.ts";
+import { getTextBinding, resolveBindings } from "./edge/bindings.ts";
+import { type Context, InFlight, runInRequest } from "./edge/in-flight.ts";
 import { type Edge, openEdge } from "./edge/service.ts";
 
 /** The trigger at which the bucket is compacted; at every other one pushes are stored. */
@@ -22,7 +22,7 @@ let opened: Opened | undefined;
 function open(given: unknown): Opened {
   if (opened === undefined || opened.inFlight.mayBeDropped) {
     const inFlight = new InFlight(workerClock);
-    const edge = inFlight.keep(openEdge(bindingsOf(given), inFlight));
+    const edge = inFlight.keep(openEdge(resolveBindings(given), inFlight));
     opened = { edge, inFlight };
     edge.catch(() => {
       if (opened?.edge === edge) opened = undefined;
@@ -37,7 +37,7 @@ function withEdge<T>(
   context: Context | undefined,
   use: (edge: Edge) => Promise<T>,
 ): Promise<T> {
-  return asRequest(context, () => {
+  return runInRequest(context, () => {
     const { edge, inFlight } = open(given);
     const done = edge.then(use);
     const settled = () => inFlight.settled();
@@ -69,8 +69,8 @@ export default {
     given?: unknown,
     context?: Context,
   ): Promise<void> {
-    const cron = textOf(bindingsOf(given), "LOKITS_COMPACT_CRON") ?? COMPACT_CRON;
+    const cron = getTextBinding(resolveBindings(given), "LOKITS_COMPACT_CRON") ?? COMPACT_CRON;
     const compacts = event.cron === undefined || event.cron === cron;
-    await withEdge(given, context, (edge) => edge.round({ compacts }));
+    await withEdge(given, context, (edge) => edge.runJobs({ compacts }));
   },
 };

@@ -1,6 +1,6 @@
 /**
- * Files of archives, put into a folder of their own while the process lives: logs are read in order of time, which
- * no archive promises, and a member may be packed once more.
+ * Extracts archives to a temporary directory, because logs are read in time order rather than
+ * archive order, and a member may itself be compressed.
  */
 import { createWriteStream, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,18 +15,18 @@ import tar from "tar-stream";
 export interface Member {
   /** As the archive has it: `var/log/app.log`. */
   readonly name: string;
-  /** Where it lies now. */
+  /** The path of the extracted file. */
   readonly path: string;
   /** Unix milliseconds. */
   readonly modifiedMs: number;
 }
 
 /** Folders, links and empty files are no logs. */
-export async function membersOf(source: Readable, kind: "tar" | "zip"): Promise<Member[]> {
-  return kind === "tar" ? await membersOfTar(source) : await membersOfZip(source);
+export async function extractArchive(source: Readable, kind: "tar" | "zip"): Promise<Member[]> {
+  return kind === "tar" ? await extractTar(source) : await extractZip(source);
 }
 
-async function membersOfTar(source: Readable): Promise<Member[]> {
+async function extractTar(source: Readable): Promise<Member[]> {
   const members: Member[] = [];
   const extract = tar.extract();
   source.on("error", (error) => extract.destroy(error));
@@ -37,20 +37,20 @@ async function membersOfTar(source: Readable): Promise<Member[]> {
       entry.resume();
       continue;
     }
-    const path = pathFor(members.length);
+    const path = createTempPath(members.length);
     await pipeline(entry, createWriteStream(path));
     members.push({ name: name.replace(/^\.\//, ""), path, modifiedMs: mtime.getTime() });
   }
   return members;
 }
 
-async function membersOfZip(source: Readable): Promise<Member[]> {
+async function extractZip(source: Readable): Promise<Member[]> {
   const members: Member[] = [];
   const written: Promise<void>[] = [];
   let failure: unknown;
   const unzip = new Unzip((file) => {
     if (file.name.endsWith("/")) return;
-    const path = pathFor(members.length);
+    const path = createTempPath(members.length);
     members.push({ name: file.name, path, modifiedMs: Date.now() });
     const target = createWriteStream(path);
     const done = Promise.withResolvers<void>();
@@ -74,17 +74,17 @@ async function membersOfZip(source: Readable): Promise<Member[]> {
   return members;
 }
 
-/** Puts bytes into a file that goes with the process. */
-export async function keepBytes(pieces: AsyncIterable<Uint8Array>): Promise<string> {
-  const path = pathFor(0);
+/** Writes a file that is deleted when the process exits. */
+export async function writeTempFile(pieces: AsyncIterable<Uint8Array>): Promise<string> {
+  const path = createTempPath(0);
   await pipeline(pieces, createWriteStream(path));
   return path;
 }
 
 let folder: string | undefined;
 
-/** A name of our own for each: those of an archive may lead anywhere. */
-function pathFor(index: number): string {
+/** Generates a name, since member names could escape the directory. */
+function createTempPath(index: number): string {
   if (folder === undefined) {
     folder = mkdtempSync(join(tmpdir(), "lokits-archive-"));
     process.on("exit", () => rmSync(folder!, { recursive: true, force: true }));

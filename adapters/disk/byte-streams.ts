@@ -1,11 +1,11 @@
-/** Streams of bytes as core reads them: a file where it lies, and whatever Node gives in pieces. */
+/** ByteStream implementations over files and Node streams. */
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import type { Readable } from "node:stream";
 import type { ByteStream } from "../../core/ports/log-file.ts";
 
 /**
- * A file from an offset on, as long as it is now: what is written meanwhile is for the next run. Reads wait for the
- * disk here and now, which for files in memory is several times as quick as asking for an answer later.
+ * Reads from an offset to the file's current size, ignoring later appends. Reads are synchronous,
+ * which is several times faster for cached files.
  */
 export function fileStream(path: string, offset = 0): ByteStream {
   return descriptorStream(openSync(path, "r"), { offset, isOwn: true });
@@ -24,9 +24,9 @@ export function descriptorStream(
     read(into) {
       const count = Math.min(into.length, end - at);
       if (count <= 0) return 0;
-      const got = readSync(file, into, 0, count, at);
-      at += got;
-      return got;
+      const bytesRead = readSync(file, into, 0, count, at);
+      at += bytesRead;
+      return bytesRead;
     },
     close() {
       if (isOpen && isOwn) closeSync(file);
@@ -35,8 +35,8 @@ export function descriptorStream(
   };
 }
 
-/** What a Node stream gives. When it fails, what came before is there, and the fault is told at the end. */
-export class PieceStream implements ByteStream {
+/** Wraps a Node stream. An error ends the stream and is recorded in `fault`. */
+export class NodeByteStream implements ByteStream {
   fault: string | undefined;
   readonly #source: Readable;
   readonly #pieces: AsyncIterator<Uint8Array>;

@@ -1,19 +1,16 @@
-/** What both adapters of this folder need of a file system: errors in our words, names that last. */
+/** File system helpers: directory syncs, range reads and error mapping. */
 import { type FileHandle, open, readFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { Unavailable } from "../../core/model/errors.ts";
 
-/** Folders that are being synced, and the sync after that one, which whoever came meanwhile shares. */
+/** Per directory, the running sync and the next one, which later callers share. */
 const syncing = new Map<string, { running: Promise<void>; next: Promise<void> | undefined }>();
 
-/**
- * Makes names last through a crash: on most systems a name belongs to its folder. Of very many names that
- * are made at once few wait for a sync of their own.
- */
+/** Syncs a directory so that its entries survive a crash. Concurrent calls are coalesced. */
 export function syncFolder(path: string): Promise<void> {
   const current = syncing.get(path);
   if (current === undefined) return beginSync(path);
-  // The one that runs may have passed the name already.
+  // The running sync may have missed the new entry.
   current.next ??= current.running.then(
     () => beginSync(path),
     () => beginSync(path),
@@ -35,8 +32,7 @@ async function syncNow(path: string): Promise<void> {
 }
 
 /**
- * Makes the names of new folders last. `first` is what mkdir gives back: the uppermost folder that it
- * made on the way to `folder`, or undefined when all were there.
+ * Makes new directories durable. `first` is mkdir's result: the topmost directory created, if any.
  */
 export async function syncNewFolders(folder: string, first: string | undefined): Promise<void> {
   if (first === undefined) return;
@@ -80,7 +76,7 @@ async function readFrom(
   size: number,
   shared: boolean,
 ): Promise<Uint8Array> {
-  // A range may be asked for that passes the end: no memory is taken for that.
+  // Allocate nothing for the part of a range beyond the end of the file.
   const left = Math.max(0, (await file.stat()).size - offset);
   const length = Math.min(size, left);
   const bytes = shared ? new Uint8Array(new SharedArrayBuffer(length)) : new Uint8Array(length);
@@ -93,23 +89,23 @@ async function readFrom(
   return bytes.subarray(0, at);
 }
 
-/** Turns the errors that are ordinary answers into undefined; any other goes on. */
+/** Turns errors with the given codes into undefined. */
 export function undefinedOn<T>(
   codes: readonly string[],
   result: Promise<T>,
 ): Promise<T | undefined> {
   return result.catch((error: unknown) => {
-    if (codes.includes(codeOf(error) ?? "")) return undefined;
+    if (codes.includes(getErrnoCode(error) ?? "")) return undefined;
     throw error;
   });
 }
 
-/** Passes a result on; what the system refuses becomes Unavailable, with the path it was about. */
-export async function available<T>(path: string, result: Promise<T>): Promise<T> {
+/** Converts system errors to Unavailable errors that name the path. */
+export async function wrapDiskErrors<T>(path: string, result: Promise<T>): Promise<T> {
   try {
     return await result;
   } catch (error) {
-    const code = codeOf(error);
+    const code = getErrnoCode(error);
     if (code === undefined) throw error;
     const text = error instanceof Error ? error.message : String(error);
     throw new Unavailable(`disk says ${code} for ${path}: ${text}`, { cause: error });
@@ -117,7 +113,7 @@ export async function available<T>(path: string, result: Promise<T>): Promise<T>
 }
 
 /** The system's name of an error, such as ENOSPC; undefined for errors of other kinds. */
-export function codeOf(error: unknown): string | undefined {
+export function getErrnoCode(error: unknown): string | undefined {
   if (!(error instanceof Error && "code" in error)) return undefined;
   return typeof error.code === "string" && /^E[A-Z0-9]+$/.test(error.code) ? error.code : undefined;
 }

@@ -1,19 +1,19 @@
 /**
- * A file that others write to: what it has so far, and what comes. When it is rotated, what was still written to the
- * old one is read before the new one is begun; one that was emptied is read from its start.
+ * Follows a file like `tail -F`. A rotated file is read to its end before the new one; a truncated
+ * file is read from its start.
  */
 import { closeSync, fstatSync, openSync, readSync, type Stats, statSync } from "node:fs";
 import type { ByteStream, LogFile } from "../../core/ports/log-file.ts";
 
-/** How often a look is taken. Notices of the system miss network disks and containers' volumes. */
-const LOOK_MS = 200;
+/** The file is polled because OS notifications miss network disks and container volumes. */
+const POLL_MS = 200;
 const NEWLINE = 10;
 const PIECE_BYTES = 1 << 16;
 
 export interface FollowedFile {
-  /** The lines that are whole by now. */
+  /** The complete lines written so far. */
   readonly past: LogFile;
-  /** The lines that come; they end when the signal is aborted. */
+  /** Lines appended later, until the signal aborts. */
   readonly coming: LogFile;
 }
 
@@ -32,14 +32,14 @@ export function followedFile(path: string, signal: AbortSignal): FollowedFile {
     };
     return { read, close: () => {} };
   };
-  const coming = async () => new Following(path, { file, at: end, signal });
+  const coming = async () => new FollowStream(path, { file, at: end, signal });
   return {
     past: { name: path, modifiedMs, size: end, open: past },
     coming: { name: path, modifiedMs: Date.now(), size: undefined, open: coming },
   };
 }
 
-/** Behind the last newline. */
+/** Returns the offset after the last newline. */
 function endOfLines(file: number): number {
   const piece = new Uint8Array(PIECE_BYTES);
   for (let end = fstatSync(file).size; end > 0; end -= PIECE_BYTES) {
@@ -51,7 +51,7 @@ function endOfLines(file: number): number {
   return 0;
 }
 
-class Following implements ByteStream {
+class FollowStream implements ByteStream {
   readonly #path: string;
   readonly #signal: AbortSignal;
   #file: number;
@@ -72,7 +72,7 @@ class Following implements ByteStream {
       const size = readSync(this.#file, into, 0, into.length, this.#at);
       this.#at += size;
       if (size > 0) return size;
-      if (!this.#moveOn()) await this.#wait();
+      if (!this.#handleRotation()) await this.#wait();
     }
     return 0;
   }
@@ -81,15 +81,15 @@ class Following implements ByteStream {
     closeSync(this.#file);
   }
 
-  /** True when there is another file of that name, or the same begins anew. */
-  #moveOn(): boolean {
-    const own = fstatSync(this.#file);
-    if (own.size < this.#at) {
+  /** Returns true if the file was replaced or truncated. */
+  #handleRotation(): boolean {
+    const opened = fstatSync(this.#file);
+    if (opened.size < this.#at) {
       this.#at = 0;
       return true;
     }
-    const there = statSync(this.#path, { throwIfNoEntry: false });
-    if (there === undefined || isSame(there, own)) return false;
+    const atPath = statSync(this.#path, { throwIfNoEntry: false });
+    if (atPath === undefined || isSame(atPath, opened)) return false;
     const next = openSync(this.#path, "r");
     closeSync(this.#file);
     this.#file = next;
@@ -104,7 +104,7 @@ class Following implements ByteStream {
         this.#signal.removeEventListener("abort", done);
         resolve();
       };
-      const timer = setTimeout(done, LOOK_MS);
+      const timer = setTimeout(done, POLL_MS);
       this.#signal.addEventListener("abort", done, { once: true });
     });
   }

@@ -26,7 +26,7 @@ test("paths that lead out of the log are refused", async () => {
   }
 });
 
-test("what the system refuses is Unavailable, with the system's word and the path", async () => {
+test("a system error becomes Unavailable with its code and path", async () => {
   const root = await folder();
   const disk = new DiskLogDisk(root);
   await (await disk.append("file")).close();

@@ -6,7 +6,7 @@ import { type FileHandle, mkdir, open, readdir, rename, rm, stat, statfs } from 
 import { dirname, join } from "node:path";
 import { assert } from "../../core/model/errors.ts";
 import type { WalDisk, WalFile } from "../../core/ports/wal-disk.ts";
-import { available, readRange, syncFolder, syncNewFolders, undefinedOn } from "./files.ts";
+import { readRange, syncFolder, syncNewFolders, undefinedOn, wrapDiskErrors } from "./files.ts";
 
 export class DiskLogDisk implements WalDisk {
   readonly #root: string;
@@ -17,40 +17,40 @@ export class DiskLogDisk implements WalDisk {
 
   async list(folder: string): Promise<string[]> {
     const path = this.#path(folder);
-    return (await available(path, undefinedOn(["ENOENT"], readdir(path)))) ?? [];
+    return (await wrapDiskErrors(path, undefinedOn(["ENOENT"], readdir(path)))) ?? [];
   }
 
   async size(path: string): Promise<number> {
     const full = this.#path(path);
-    return (await available(full, undefinedOn(["ENOENT"], stat(full))))?.size ?? 0;
+    return (await wrapDiskErrors(full, undefinedOn(["ENOENT"], stat(full))))?.size ?? 0;
   }
 
   async read(path: string, offset: number, size: number): Promise<Uint8Array> {
     const full = this.#path(path);
-    return available(full, readRange(full, offset, size));
+    return wrapDiskErrors(full, readRange(full, offset, size));
   }
 
   async space(): Promise<{ total: number; free: number }> {
-    const { blocks, bavail, bsize } = await available(this.#root, statfs(this.#root));
+    const { blocks, bavail, bsize } = await wrapDiskErrors(this.#root, statfs(this.#root));
     return { total: blocks * bsize, free: bavail * bsize };
   }
 
   async append(path: string): Promise<WalFile> {
     const full = this.#path(path);
-    return available(full, openToAppend(full));
+    return wrapDiskErrors(full, openToAppend(full));
   }
 
   async rename(source: string, target: string): Promise<void> {
     const from = this.#path(source);
     const to = this.#path(target);
-    await available(from, rename(from, to));
-    await available(to, syncFolder(dirname(to)));
-    if (dirname(from) !== dirname(to)) await available(from, syncFolder(dirname(from)));
+    await wrapDiskErrors(from, rename(from, to));
+    await wrapDiskErrors(to, syncFolder(dirname(to)));
+    if (dirname(from) !== dirname(to)) await wrapDiskErrors(from, syncFolder(dirname(from)));
   }
 
   async remove(path: string): Promise<void> {
     const full = this.#path(path);
-    await available(full, rm(full, { recursive: true, force: true }));
+    await wrapDiskErrors(full, rm(full, { recursive: true, force: true }));
   }
 
   #path(path: string): string {
@@ -75,10 +75,10 @@ async function openToAppend(path: string): Promise<WalFile> {
 
 function logFile(path: string, file: FileHandle): WalFile {
   return {
-    write: (bytes) => available(path, writeAll(file, bytes)),
-    // The size of the file is part of what datasync makes last; its times, which nobody needs, are not.
-    sync: () => available(path, file.datasync()),
-    close: () => available(path, file.close()),
+    write: (bytes) => wrapDiskErrors(path, writeAll(file, bytes)),
+    // datasync persists the file size, and skips only the timestamps.
+    sync: () => wrapDiskErrors(path, file.datasync()),
+    close: () => wrapDiskErrors(path, file.close()),
   };
 }
 

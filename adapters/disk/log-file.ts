@@ -1,4 +1,6 @@
-/** Log files of a disk and of standard input: plain, packed or in archives. Decompressors load when a file needs them. */
+/**
+ * Opens log files and standard input: plain, compressed or archived. Decompressors load on demand.
+ */
 import {
   closeSync,
   createReadStream,
@@ -10,30 +12,31 @@ import {
 } from "node:fs";
 import { Readable } from "node:stream";
 import type { LogFile } from "../../core/ports/log-file.ts";
-import { descriptorStream, fileStream, PieceStream } from "./byte-streams.ts";
-import { HEAD_BYTES, packingOf } from "./packing.ts";
+import { descriptorStream, fileStream, NodeByteStream } from "./byte-streams.ts";
+import { detectContainerFormat, HEAD_BYTES } from "./detect-format.ts";
 
 /** The logs at a path: one, or those of an archive. Throws when it cannot be read. */
 export async function logFilesAt(path: string, name = path): Promise<LogFile[]> {
   const stat = statSync(path);
   // Such as `<(kubectl logs web-1)`.
   if (stat.isFIFO() || stat.isCharacterDevice())
-    return await streamed(createReadStream(path), name);
+    return await openStream(createReadStream(path), name);
   const { size, mtimeMs: modifiedMs } = stat;
-  const packing = packingOf(headOf(path));
-  if (packing === undefined) {
+  const format = detectContainerFormat(readHead(path));
+  if (format === undefined) {
     const openAt = async (offset: number) => fileStream(path, offset);
     const open = () => openAt(0);
     // Files of /proc have no size.
     return [{ name, modifiedMs, size, open, openAt: size === 0 ? undefined : openAt }];
   }
   const source = () => createReadStream(path, { highWaterMark: PIECE_BYTES });
-  if (packing === "zip" || packing === "tar") return await inArchive(name, source(), packing);
-  const { unpacked } = await import("./packed.ts");
-  const begin = await peeked(unpacked(source(), packing));
-  if (packingOf(begin.head) === "tar") return await inArchive(name, begin.rest(), "tar");
+  if (format === "zip" || format === "tar") return await openArchive(name, source(), format);
+  const { decompressStream } = await import("./decompress.ts");
+  const begin = await peek(decompressStream(source(), format));
+  if (detectContainerFormat(begin.head) === "tar")
+    return await openArchive(name, begin.rest(), "tar");
   begin.rest().destroy();
-  const open = async () => new PieceStream(unpacked(source(), packing));
+  const open = async () => new NodeByteStream(decompressStream(source(), format));
   return [{ name, modifiedMs, size, open }];
 }
 
@@ -47,56 +50,62 @@ export async function standardInput(): Promise<LogFile[]> {
     const head = new Uint8Array(HEAD_BYTES);
     readSync(0, head, 0, HEAD_BYTES, start);
     const openAt = async (offset: number) => descriptorStream(0, { offset });
-    if (packingOf(head) === undefined)
+    if (detectContainerFormat(head) === undefined)
       return [{ name, modifiedMs, size, open: () => openAt(start), openAt }];
   }
-  return await streamed(process.stdin, name);
+  return await openStream(process.stdin, name);
 }
 
-async function streamed(source: Readable, name: string): Promise<LogFile[]> {
-  let { head, rest } = await peeked(source);
-  const packing = packingOf(head);
-  if (packing !== undefined && packing !== "zip" && packing !== "tar")
-    ({ head, rest } = await peeked((await import("./packed.ts")).unpacked(rest(), packing)));
-  const archive = packingOf(head);
-  if (archive === "zip" || archive === "tar") return await inArchive(name, rest(), archive);
-  const open = async () => new PieceStream(rest());
+async function openStream(source: Readable, name: string): Promise<LogFile[]> {
+  let { head, rest } = await peek(source);
+  const format = detectContainerFormat(head);
+  if (format !== undefined && format !== "zip" && format !== "tar")
+    ({ head, rest } = await peek(
+      (await import("./decompress.ts")).decompressStream(rest(), format),
+    ));
+  const archive = detectContainerFormat(head);
+  if (archive === "zip" || archive === "tar") return await openArchive(name, rest(), archive);
+  const open = async () => new NodeByteStream(rest());
   return [{ name, modifiedMs: Date.now(), size: undefined, open }];
 }
 
-/** A file of our own with the bytes of one that can be read but once. They may be those of one buffer each time. */
-export async function kept(
+/** Copies a read-once stream to a temporary file. The source may reuse its buffer. */
+export async function spoolToTempFile(
   { name, modifiedMs }: LogFile,
   pieces: AsyncIterable<Uint8Array>,
 ): Promise<LogFile> {
-  async function* own(): AsyncGenerator<Uint8Array> {
+  async function* copies(): AsyncGenerator<Uint8Array> {
     for await (const piece of pieces) yield piece.slice();
   }
-  const { keepBytes } = await import("./archive.ts");
-  const path = await keepBytes(own());
+  const { writeTempFile } = await import("./archive.ts");
+  const path = await writeTempFile(copies());
   const openAt = async (offset: number) => fileStream(path, offset);
   return { name, modifiedMs, size: statSync(path).size, open: () => openAt(0), openAt };
 }
 
 /** A log in memory. */
-export function heldFile({ name, modifiedMs }: LogFile, bytes: Uint8Array): LogFile {
-  const open = async () => new PieceStream(Readable.from([bytes]));
+export function createMemoryFile({ name, modifiedMs }: LogFile, bytes: Uint8Array): LogFile {
+  const open = async () => new NodeByteStream(Readable.from([bytes]));
   return { name, modifiedMs, size: bytes.length, open };
 }
 
 const PIECE_BYTES = 1 << 18;
 
-async function inArchive(name: string, source: Readable, kind: "tar" | "zip"): Promise<LogFile[]> {
-  const { membersOf } = await import("./archive.ts");
+async function openArchive(
+  name: string,
+  source: Readable,
+  kind: "tar" | "zip",
+): Promise<LogFile[]> {
+  const { extractArchive } = await import("./archive.ts");
   const files: LogFile[] = [];
-  for (const member of await membersOf(source, kind)) {
+  for (const member of await extractArchive(source, kind)) {
     const inside = await logFilesAt(member.path, `${name}/${member.name}`);
     files.push(...inside.map((file) => ({ ...file, modifiedMs: member.modifiedMs })));
   }
   return files;
 }
 
-function headOf(path: string): Uint8Array {
+function readHead(path: string): Uint8Array {
   const file = openSync(path, "r");
   try {
     const head = new Uint8Array(HEAD_BYTES);
@@ -111,13 +120,13 @@ function offsetOfInput(): number {
   try {
     return Number(/^pos:\s*(\d+)/m.exec(readFileSync("/proc/self/fdinfo/0", "utf8"))?.[1] ?? 0);
   } catch {
-    // Only Linux tells.
+    // Only Linux exposes the offset.
     return 0;
   }
 }
 
 /** The first bytes of a stream, and the stream from its start. */
-async function peeked(source: Readable): Promise<{ head: Uint8Array; rest: () => Readable }> {
+async function peek(source: Readable): Promise<{ head: Uint8Array; rest: () => Readable }> {
   const pieces: Uint8Array[] = [];
   const iterator = source[Symbol.asyncIterator]() as AsyncIterator<Uint8Array>;
   let size = 0;
@@ -128,8 +137,9 @@ async function peeked(source: Readable): Promise<{ head: Uint8Array; rest: () =>
       if (done === true) break;
       pieces.push(value);
       size += value.length;
-      // Text that comes line by line is not to wait for more: no packing begins with letters and a newline.
-      if (value.includes(10) && packingOf(value) === undefined) break;
+      // Do not wait for more of a line-by-line stream: no compressed format starts with a line of
+      // text.
+      if (value.includes(10) && detectContainerFormat(value) === undefined) break;
     } catch (error) {
       failure = error;
       break;

@@ -16,9 +16,12 @@ import type {
   ObjectStore,
   PutOptions,
 } from "../../core/ports/object-store.ts";
-import { available, readRange, syncFolder, syncNewFolders, undefinedOn } from "./files.ts";
+import { readRange, syncFolder, syncNewFolders, undefinedOn, wrapDiskErrors } from "./files.ts";
 
-/** Ends every partial name. No key may end so, and listings leave such files out; a folder may be called so. */
+/**
+ * The suffix of temporary files. Keys may not end in it, though directories may, and listings skip
+ * such files.
+ */
 const PARTIAL = ".partial";
 
 /** A partial file this old belongs to no write any more: its writer crashed. */
@@ -27,7 +30,7 @@ const PARTIAL_AGE_MS = 3_600_000;
 /** How many files of a folder are asked for their size at once. */
 const STATS_AT_ONCE = 64;
 
-/** There is no such object: no file, a folder, a file where the key has a folder, or no name that a file can have. */
+/** Error codes that mean the object does not exist. */
 const ABSENT = ["ENOENT", "EISDIR", "ENOTDIR", "ENAMETOOLONG"];
 
 export class DiskObjectStore implements ObjectStore {
@@ -41,13 +44,13 @@ export class DiskObjectStore implements ObjectStore {
     options.signal?.throwIfAborted();
     const path = this.#path(key);
     const { offset, size } = options.range ?? {};
-    return available(path, undefinedOn(ABSENT, readRange(path, offset, size, options.shared)));
+    return wrapDiskErrors(path, undefinedOn(ABSENT, readRange(path, offset, size, options.shared)));
   }
 
   async put(key: string, bytes: Uint8Array, options: PutOptions = {}): Promise<boolean> {
     options.signal?.throwIfAborted();
     const target = this.#path(key);
-    return available(target, writeObject(target, bytes, options.ifAbsent === true));
+    return wrapDiskErrors(target, writeObject(target, bytes, options.ifAbsent === true));
   }
 
   async *list(prefix: string, options: ListOptions = {}): AsyncGenerator<ObjectInfo> {
@@ -59,11 +62,11 @@ export class DiskObjectStore implements ObjectStore {
   async folders(prefix: string, options?: CallOptions): Promise<Folders> {
     assert(prefix === "" || prefix.endsWith("/"), `prefix ${prefix} does not end in /`);
     options?.signal?.throwIfAborted();
-    const names = await this.#names(prefix);
+    const names = await this.#listNames(prefix);
     const isFolder = (name: string) => name.endsWith("/");
     return {
       folders: names.filter(isFolder).map((name) => name.slice(0, -1)),
-      objects: await this.#infos(
+      objects: await this.#statObjects(
         names.filter((name) => !isFolder(name)).map((name) => prefix + name),
       ),
     };
@@ -72,8 +75,8 @@ export class DiskObjectStore implements ObjectStore {
   async delete(key: string, options?: CallOptions): Promise<void> {
     options?.signal?.throwIfAborted();
     const path = this.#path(key);
-    await available(path, undefinedOn(["ENOENT", "ENOTDIR", "ENAMETOOLONG"], rm(path)));
-    // Folders are no objects: one without any is not to be found by a listing.
+    await wrapDiskErrors(path, undefinedOn(["ENOENT", "ENOTDIR", "ENAMETOOLONG"], rm(path)));
+    // Prune empty directories so that listings do not show them.
     for (let folder = dirname(key); folder !== "."; folder = dirname(folder)) {
       const removed = await rmdir(join(this.#root, folder)).then(
         () => true,
@@ -87,7 +90,7 @@ export class DiskObjectStore implements ObjectStore {
   async *#walk(folder: string, prefix: string, options: ListOptions): AsyncGenerator<ObjectInfo> {
     const after = options.startAfter ?? "";
     let files: string[] = [];
-    for (const name of await this.#names(folder)) {
+    for (const name of await this.#listNames(folder)) {
       const key = folder + name;
       // A folder also holds what is after `startAfter` when `startAfter` is within it.
       if (compareText(key, after) <= 0 && !(name.endsWith("/") && after.startsWith(key))) continue;
@@ -97,17 +100,17 @@ export class DiskObjectStore implements ObjectStore {
         if (files.length < STATS_AT_ONCE) continue;
       }
       options.signal?.throwIfAborted();
-      yield* await this.#infos(files);
+      yield* await this.#statObjects(files);
       files = [];
       if (name.endsWith("/")) yield* this.#walk(key, prefix, options);
     }
-    yield* await this.#infos(files);
+    yield* await this.#statObjects(files);
   }
 
   /** Names in a folder in the order of the keys that they lead to: those of folders end in "/". */
-  async #names(folder: string): Promise<string[]> {
-    const path = folder === "" ? this.#root : this.#within(folder.slice(0, -1));
-    const items = await available(
+  async #listNames(folder: string): Promise<string[]> {
+    const path = folder === "" ? this.#root : this.#resolve(folder.slice(0, -1));
+    const items = await wrapDiskErrors(
       path,
       undefinedOn(["ENOENT", "ENOTDIR"], readdir(path, { withFileTypes: true })),
     );
@@ -120,11 +123,11 @@ export class DiskObjectStore implements ObjectStore {
     return names.sort(compareText);
   }
 
-  /** What is known of objects; one that has gone meanwhile is left out. */
-  async #infos(keys: readonly string[]): Promise<ObjectInfo[]> {
+  /** Stats the objects, skipping those deleted meanwhile. */
+  async #statObjects(keys: readonly string[]): Promise<ObjectInfo[]> {
     const infos = await mapConcurrent(keys, STATS_AT_ONCE, async (key) => {
       const path = join(this.#root, key);
-      const found = await available(key, undefinedOn(["ENOENT"], stat(path)));
+      const found = await wrapDiskErrors(key, undefinedOn(["ENOENT"], stat(path)));
       return found && { key, size: found.size, modifiedMs: Math.floor(found.mtimeMs) };
     });
     return infos.filter((info) => info !== undefined);
@@ -132,11 +135,11 @@ export class DiskObjectStore implements ObjectStore {
 
   #path(key: string): string {
     assert(!key.endsWith(PARTIAL), `key ${key} ends as partial writes do`);
-    return this.#within(key);
+    return this.#resolve(key);
   }
 
-  /** Core makes keys of checked tenants. This is the second look, before a path leaves the root. */
-  #within(key: string): string {
+  /** Guards against path traversal, although core already validates tenants. */
+  #resolve(key: string): string {
     const parts = key.split("/");
     const leaves = parts.some((part) => part === "" || part === "." || part === "..");
     assert(!leaves && !key.includes("\0"), `key ${key} is no path within the store`);

@@ -1,17 +1,20 @@
 /**
- * A log file that is written to while it is read, from an offset on. It is known by its inode and by the bytes before the
- * offset, so that a file that was renamed, emptied or replaced is noticed whatever its size is now.
+ * Tails a log file from an offset. The inode and the bytes before the offset reveal a rename,
+ * truncation or replacement, whatever the new size.
  */
 import { closeSync, fstatSync, openSync, readSync, type Stats } from "node:fs";
 import { crc32c } from "../../core/lib/bytes/crc32c.ts";
-import { type FileMark, identityOf, statOf } from "./file-mark.ts";
+import { type FileFingerprint, formatFileId, tryStat } from "./file-identity.ts";
 
-/** Bytes before the offset that are looked at again with what comes, and those at the start that tell a copy. */
+/**
+ * Checksummed bytes: those before the offset are verified on each read, and those at the start
+ * identify a copy.
+ */
 export const TRAIL_BYTES = 64;
 export const HEAD_BYTES = 256;
-/** A line that is longer is given in pieces. */
+/** Longer lines are split. */
 const LINE_BYTES_MAX = 4 << 20;
-/** Such pieces are as long as servers let a line be. */
+/** The size of each part, which fits servers' line limit. */
 const CUT_BYTES = 250_000;
 /** The end of the data is looked for behind at most this many zeros. */
 const PADDING_BYTES_MAX = 1 << 30;
@@ -20,7 +23,7 @@ const PADDING_BYTES_MAX = 1 << 30;
 const BUFFER = new Uint8Array(1 << 18);
 
 export interface Piece {
-  /** Whole lines, the last with its newline unless it is a piece of a long one. Void at the next read of any file. */
+  /** Complete lines, or part of a long line. The next read of any file invalidates the bytes. */
   readonly text: Uint8Array;
   /** Offset of the text in the file. */
   readonly start: number;
@@ -32,24 +35,24 @@ export interface Piece {
 export type LineEnd = (text: Uint8Array) => number;
 
 /** The path leads to another file than the one that was found there. */
-export class Moved extends Error {}
+export class FileMoved extends Error {}
 
-export class TailedFile implements FileMark {
+export class TailedFile implements FileFingerprint {
   readonly path: string;
   readonly identity: string;
   readonly bornMs: number;
   copiedMs = 0;
   trail = 0;
   head = 0;
-  /** Behind the last whole line that was given. */
+  /** The offset after the last complete line returned. */
   offset = 0;
-  /** At the last look. */
+  /** The size at the last poll. */
   size: number;
-  /** What the path led to at the last look. One that was emptied gives no more. */
+  /** The state of the path at the last poll. A truncated file yields no more data. */
   change: "same" | "emptied" | "replaced" | "gone" = "same";
   /** Where lines end, for encodings in which a newline is not one byte. */
   lineEnd: LineEnd | undefined;
-  /** Undefined while it sleeps. */
+  /** Undefined while the file is closed. */
   #file: number | undefined;
   #changedMs = 0;
   #isRead = false;
@@ -60,56 +63,61 @@ export class TailedFile implements FileMark {
   /** It is opened when it is first read. */
   constructor(path: string, stat: Stats) {
     this.path = path;
-    this.identity = identityOf(stat);
+    this.identity = formatFileId(stat);
     this.bornMs = stat.birthtimeMs;
     this.size = stat.size;
   }
 
-  /** Fewer where the file ends. Throws when it cannot be read, as all that reads does. */
+  /** Returns fewer bytes at the end of the file. Like all read methods, it throws on I/O errors. */
   bytesAt(offset: number, size: number): Uint8Array {
     const bytes = new Uint8Array(size);
     return size === 0 ? bytes : bytes.subarray(0, readSync(this.open(), bytes, 0, size, offset));
   }
 
   /** The checksums that a reader has at an offset. */
-  sumsAt(offset: number): Pick<FileMark, "head" | "trail"> {
+  checksumsAt(offset: number): Pick<FileFingerprint, "head" | "trail"> {
     const size = Math.min(TRAIL_BYTES, offset);
     const head = crc32c(this.bytesAt(0, Math.min(HEAD_BYTES, offset)));
     return { head, trail: crc32c(this.bytesAt(offset - size, size)) };
   }
 
   /** Goes on from an offset. */
-  rewind(offset: number, { head, trail } = this.sumsAt(offset)): void {
+  rewind(offset: number, { head, trail } = this.checksumsAt(offset)): void {
     [this.offset, this.head, this.trail, this.#isRead] = [offset, head, trail, false];
   }
 
-  /** True when it has changed since it was read. One that sleeps is known by its path alone. */
-  look(): boolean {
+  /**
+   * Returns true if the file changed since the last read. A closed file is tracked only by its
+   * path.
+   */
+  poll(): boolean {
     if (this.change === "emptied") return false;
-    let stat = statOf(this.path);
+    let stat = tryStat(this.path);
     this.change =
-      stat === undefined ? "gone" : identityOf(stat) === this.identity ? "same" : "replaced";
+      stat === undefined ? "gone" : formatFileId(stat) === this.identity ? "same" : "replaced";
     if (this.change !== "same") stat = this.#file === undefined ? undefined : fstatSync(this.#file);
     if (stat === undefined) return false;
     if (stat.size !== this.size || stat.mtimeMs !== this.#changedMs) this.#isRead = false;
     this.size = stat.size;
     this.#changedMs = stat.mtimeMs;
-    const hasNews = !this.#isRead;
+    const hasChanged = !this.#isRead;
     this.#isRead ||= this.size === 0 && this.offset === 0;
-    return hasNews;
+    return hasChanged;
   }
 
-  /** The next lines, undefined when there is none that is whole; `isLast` when nobody will end the last one. */
+  /**
+   * Returns the next complete lines, if any. With `isLast`, an unterminated final line is included.
+   */
   read(isLast = false): Piece | undefined {
     const start = this.offset;
     const before = start < HEAD_BYTES ? start : TRAIL_BYTES;
     for (let buffer = BUFFER; ; buffer = new Uint8Array(4 * buffer.length)) {
-      const got = readSync(this.open(), buffer, 0, buffer.length, start - before);
-      if (got < before || trailOf(buffer, before) !== this.trail) {
+      const bytesRead = readSync(this.open(), buffer, 0, buffer.length, start - before);
+      if (bytesRead < before || checksumTrail(buffer, before) !== this.trail) {
         this.change = "emptied";
         return undefined;
       }
-      let text = buffer.subarray(before, got);
+      let text = buffer.subarray(before, bytesRead);
       let used = lengthWithoutZeros(text);
       if (this.lineEnd !== undefined) used += used & 1;
       if (used < text.length && this.#scanned.size !== this.size) {
@@ -119,7 +127,7 @@ export class TailedFile implements FileMark {
       }
       const isPadded = used < text.length && this.#scanned.dataEnd <= start + used;
       if (isPadded) text = text.subarray(0, used);
-      const isMore = got === buffer.length && !isPadded;
+      const isMore = bytesRead === buffer.length && !isPadded;
       let end =
         isLast && !isMore ? text.length : (this.lineEnd?.(text) ?? text.lastIndexOf(10) + 1);
       const isCut = end === 0 && isMore;
@@ -130,7 +138,7 @@ export class TailedFile implements FileMark {
       if (end === 0) return undefined;
       this.#isInLongLine = isCut;
       this.offset += end;
-      this.trail = trailOf(buffer, before + end);
+      this.trail = checksumTrail(buffer, before + end);
       if (start < HEAD_BYTES) this.head = crc32c(buffer, 0, Math.min(HEAD_BYTES, this.offset));
       return { text: text.subarray(0, end), start, isMore };
     }
@@ -161,21 +169,21 @@ export class TailedFile implements FileMark {
     return this.#file !== undefined && fstatSync(this.#file).nlink === 0;
   }
 
-  get isAsleep(): boolean {
+  get isClosed(): boolean {
     return this.#file === undefined;
   }
 
-  /** While it is open it is read whatever becomes of its name. Throws Moved. */
+  /** An open file stays readable after a rename or unlink. Throws FileMoved. */
   open(): number {
     if (this.#file !== undefined) return this.#file;
     try {
       this.#file = openSync(this.path, "r");
-      if (identityOf(fstatSync(this.#file)) === this.identity) return this.#file;
+      if (formatFileId(fstatSync(this.#file)) === this.identity) return this.#file;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
     }
     this.close();
-    throw new Moved(`${this.path} was moved`);
+    throw new FileMoved(`${this.path} was moved`);
   }
 
   /** Gives its descriptor back until there is more to read. */
@@ -191,7 +199,7 @@ function lengthWithoutZeros(bytes: Uint8Array): number {
   return end;
 }
 
-function trailOf(bytes: Uint8Array, end: number): number {
+function checksumTrail(bytes: Uint8Array, end: number): number {
   return crc32c(bytes, Math.max(0, end - TRAIL_BYTES), end);
 }
 

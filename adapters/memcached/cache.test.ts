@@ -41,7 +41,10 @@ async function startServer(): Promise<string> {
   }
 }
 
-function given(servers: readonly string[], more: Partial<MemcachedOptions> = {}): MemcachedCache {
+function createCache(
+  servers: readonly string[],
+  overrides: Partial<MemcachedOptions> = {},
+): MemcachedCache {
   return new MemcachedCache({
     servers: () => servers,
     timeoutMs: 5000,
@@ -51,16 +54,18 @@ function given(servers: readonly string[], more: Partial<MemcachedOptions> = {})
     failuresMax: 2,
     pauseMs: 60_000,
     waitingBytesMax: 64 << 20,
-    ...more,
+    ...overrides,
   });
 }
 
-cacheContract("memcached", async () => given([await startServer(), await startServer()]), { skip });
+cacheContract("memcached", async () => createCache([await startServer(), await startServer()]), {
+  skip,
+});
 
 test("large values come back whole, and those that are too large are not sent", {
   skip,
 }, async () => {
-  const cache = given([await startServer()], { itemBytesMax: 3 << 20 });
+  const cache = createCache([await startServer()], { itemBytesMax: 3 << 20 });
   const large = new Uint8Array(3 << 20).map((_, index) => index * 7);
   await cache.put("large", large);
   await cache.put("larger", new Uint8Array((3 << 20) + 1));
@@ -70,12 +75,12 @@ test("large values come back whole, and those that are too large are not sent", 
   cache.close();
 });
 
-test("a server that is gone or silent has nothing, and soon is not waited for", async () => {
+test("an unreachable or silent server gives misses and trips the circuit breaker", async () => {
   const silent = createServer(() => {}).listen(0, "127.0.0.1");
   await once(silent, "listening");
   const { port } = silent.address() as AddressInfo;
   for (const address of [`127.0.0.1:${port}`, `127.0.0.1:${await freePort()}`]) {
-    const cache = given([address], { timeoutMs: 50 });
+    const cache = createCache([address], { timeoutMs: 50 });
     const started = performance.now();
     for (let times = 0; times < 100; times++) assert.deepEqual(await cache.get(["a"]), [undefined]);
     await cache.put("a", Uint8Array.of(1));

@@ -1,6 +1,6 @@
 /**
- * memcached as a cache: keys are shared out among its servers, so that one that comes or goes takes few of them along. No
- * client in the registry is kept up, and the protocol is two commands.
+ * A memcached client that shards keys by rendezvous hashing, so that a server change moves few
+ * keys. It is hand-written because no npm client is maintained and only two commands are needed.
  */
 import { createHash } from "node:crypto";
 import { fnv1 } from "../../core/lib/bytes/fnv1.ts";
@@ -8,7 +8,7 @@ import type { Cache } from "../../core/ports/cache.ts";
 import { ServerConnection, type ServerOptions } from "./server-connection.ts";
 
 export interface MemcachedOptions extends Omit<ServerOptions, "host" | "port"> {
-  /** `host:port` of all servers as they are now. */
+  /** Returns the current `host:port` of each server. */
   readonly servers: () => readonly string[];
   readonly expirationSeconds: number;
   /** Larger values are not sent; 0 for no limit. */
@@ -26,10 +26,10 @@ export class MemcachedCache implements Cache {
   }
 
   async get(keys: readonly string[]): Promise<(Uint8Array | undefined)[]> {
-    const names = keys.map(nameOf);
+    const names = keys.map(encodeKey);
     const byServer = new Map<ServerConnection, Set<string>>();
     for (const name of names) {
-      const server = this.#serverOf(name);
+      const server = this.#pickServer(name);
       if (server === undefined) continue;
       const wanted = byServer.get(server);
       if (wanted === undefined) byServer.set(server, new Set([name]));
@@ -50,8 +50,8 @@ export class MemcachedCache implements Cache {
   async put(key: string, value: Uint8Array): Promise<void> {
     const { itemBytesMax, expirationSeconds } = this.#options;
     if (itemBytesMax > 0 && value.length > itemBytesMax) return;
-    const name = nameOf(key);
-    await this.#serverOf(name)?.set(name, value, expirationSeconds);
+    const name = encodeKey(key);
+    await this.#pickServer(name)?.set(name, value, expirationSeconds);
   }
 
   close(): void {
@@ -59,7 +59,7 @@ export class MemcachedCache implements Cache {
   }
 
   /** Each key has the server that scores highest for it. */
-  #serverOf(name: string): ServerConnection | undefined {
+  #pickServer(name: string): ServerConnection | undefined {
     let best: { readonly address: string; readonly score: number } | undefined;
     for (const address of this.#options.servers()) {
       const score = fnv1(Buffer.from(`${address} ${name}`));
@@ -79,8 +79,8 @@ export class MemcachedCache implements Cache {
   }
 }
 
-/** memcached takes 250 visible characters; other keys go by their hash. */
-function nameOf(key: string): string {
+/** memcached keys are at most 250 printable characters; other keys are hashed. */
+function encodeKey(key: string): string {
   if (/^[!-~]{1,250}$/.test(key)) return key;
   return createHash("sha256").update(key).digest("hex");
 }

@@ -1,6 +1,6 @@
 /**
- * One memcached server over one connection, by its text protocol: commands go out one after the other and answers come
- * in the same order. A server that is waited for and says nothing for its time loses the connection.
+ * A pipelined text protocol connection to one memcached server. It is closed if the server stays
+ * silent for the timeout while requests are pending.
  */
 import { connect, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
@@ -10,21 +10,21 @@ export interface ServerOptions {
   readonly port: number;
   readonly tls?: ConnectionOptions | undefined;
   readonly timeoutMs: number;
-  /** So many failures in a row, and the server is left alone for a while. */
+  /** After this many consecutive failures, the server is skipped for `pauseMs`. */
   readonly failuresMax: number;
   readonly pauseMs: number;
-  /** Bytes that may wait to be sent; what comes beyond is not. */
+  /** Requests are dropped while the send buffer exceeds this size. */
   readonly waitingBytesMax: number;
 }
 
-interface Waiting {
-  /** Takes what there is; gives how many bytes of it were its answer, or undefined when more must come. */
+interface PendingRequest {
+  /** Parses the response and returns its size, or undefined if it is incomplete. */
   read(bytes: Buffer): number | undefined;
   fail(): void;
 }
 
 const LINE_END = "\r\n";
-const STEPS = 4;
+const TIMEOUT_STEPS = 4;
 
 export function connectMemcached({
   host,
@@ -39,20 +39,20 @@ export function connectMemcached({
 export class ServerConnection {
   readonly #options: ServerOptions;
   #socket: Socket | undefined;
-  #waiting: Waiting[] = [];
+  #pending: PendingRequest[] = [];
   #received: Buffer[] = [];
   #receivedBytes = 0;
-  /** So many bytes must have come before the next look at them. */
+  /** Parsing resumes once this many bytes are buffered. */
   #wantedBytes = 0;
   #failures = 0;
   #pausedUntil = 0;
-  #late: ReturnType<typeof setTimeout> | undefined;
+  #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(options: ServerOptions) {
     this.#options = options;
   }
 
-  /** Values by key; those it does not have, or does not give in time, are left out. */
+  /** Returns values by key, omitting misses and timeouts. */
   async get(keys: readonly string[]): Promise<ReadonlyMap<string, Uint8Array>> {
     const found = new Map<string, Uint8Array>();
     const read = (bytes: Buffer) => this.#readValues(bytes, found);
@@ -71,7 +71,7 @@ export class ServerConnection {
 
   close(): void {
     this.#socket?.destroy();
-    this.#lose();
+    this.#onDisconnect();
   }
 
   /** `VALUE key flags size`, the bytes, and so on until `END`. */
@@ -94,13 +94,13 @@ export class ServerConnection {
     }
   }
 
-  #send(parts: readonly Buffer[], read: Waiting["read"]): Promise<void> {
+  #send(parts: readonly Buffer[], read: PendingRequest["read"]): Promise<void> {
     const { waitingBytesMax } = this.#options;
     if (performance.now() < this.#pausedUntil) return Promise.resolve();
     const socket = this.#open();
     if (socket.writableLength > waitingBytesMax) return Promise.resolve();
     return new Promise((done) => {
-      this.#waiting.push({
+      this.#pending.push({
         fail: done,
         read: (bytes) => {
           const size = read(bytes);
@@ -108,8 +108,8 @@ export class ServerConnection {
           return size;
         },
       });
-      if (this.#late === undefined) this.#watch();
-      // What is asked in one turn leaves in one packet.
+      if (this.#timer === undefined) this.#resetTimeout();
+      // Batch the requests of one event loop iteration into one packet.
       if (socket.writableCorked === 0) {
         socket.cork();
         setImmediate(() => socket.uncork());
@@ -118,13 +118,19 @@ export class ServerConnection {
     });
   }
 
-  /** The time begins anew. It is counted in steps, so that a moment in which this process was busy is not the server's fault. */
-  #watch(stepsLeft = STEPS): void {
-    clearTimeout(this.#late);
-    this.#late = undefined;
-    if (this.#waiting.length === 0) return;
+  /**
+   * The timeout is counted in steps, so that a stall of this process is not blamed on the server.
+   */
+  #resetTimeout(stepsLeft = TIMEOUT_STEPS): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    if (this.#pending.length === 0) return;
     if (stepsLeft === 0) this.close();
-    else this.#late = setTimeout(() => this.#watch(stepsLeft - 1), this.#options.timeoutMs / STEPS);
+    else
+      this.#timer = setTimeout(
+        () => this.#resetTimeout(stepsLeft - 1),
+        this.#options.timeoutMs / TIMEOUT_STEPS,
+      );
   }
 
   #open(): Socket {
@@ -132,27 +138,27 @@ export class ServerConnection {
     const socket = connectMemcached(this.#options);
     this.#socket = socket;
     socket.on("data", (bytes: Buffer) => {
-      this.#take(bytes);
-      this.#watch();
+      this.#onData(bytes);
+      this.#resetTimeout();
     });
     socket.on("error", () => {});
-    socket.on("close", () => this.#socket === socket && this.#lose());
+    socket.on("close", () => this.#socket === socket && this.#onDisconnect());
     // Nothing is lost with a cache, so it keeps no process alive.
     socket.unref();
     return socket;
   }
 
-  #take(bytes: Buffer): void {
+  #onData(bytes: Buffer): void {
     this.#received.push(bytes);
     this.#receivedBytes += bytes.length;
     if (this.#receivedBytes < this.#wantedBytes) return;
     let all = this.#received.length === 1 ? bytes : Buffer.concat(this.#received);
     this.#wantedBytes = 0;
     while (all.length > 0) {
-      const [next] = this.#waiting;
+      const [next] = this.#pending;
       const size = next?.read(all);
       if (size === undefined) break;
-      this.#waiting.shift();
+      this.#pending.shift();
       this.#failures = 0;
       all = all.subarray(size);
     }
@@ -160,13 +166,13 @@ export class ServerConnection {
     this.#receivedBytes = all.length;
   }
 
-  /** Whoever waits has waited for nothing. */
-  #lose(): void {
+  /** Resets the connection and completes pending requests as misses. */
+  #onDisconnect(): void {
     const { failuresMax, pauseMs } = this.#options;
-    const waiting = this.#waiting;
+    const waiting = this.#pending;
     this.#socket = undefined;
-    this.#waiting = [];
-    this.#watch();
+    this.#pending = [];
+    this.#resetTimeout();
     this.#received = [];
     this.#receivedBytes = 0;
     this.#wantedBytes = 0;

@@ -1,4 +1,4 @@
-/** One request by `fetch` for a store over the network: its whole answer, or a RemoteFailure. Nothing is tried twice. */
+/** Sends one request and buffers the response, or throws RemoteFailure. It never retries. */
 
 import type { Fetch } from "../../core/lib/net/transport.ts";
 import { readBody } from "../../core/storage/objstore/body.ts";
@@ -9,7 +9,7 @@ import {
 } from "../../core/storage/objstore/failure.ts";
 import type { Attempt } from "../../core/storage/objstore/wire.ts";
 
-export interface Answer {
+export interface BufferedResponse {
   readonly ok: boolean;
   readonly status: number;
   readonly headers: Headers;
@@ -23,24 +23,26 @@ export async function request(
   { signal, progress }: Pick<Attempt, "signal" | "progress">,
   init: RequestInit,
   send: Fetch = fetch,
-): Promise<Answer> {
+): Promise<BufferedResponse> {
   try {
-    const answer = await send(url.href, { redirect: "manual", ...init, signal });
-    const { ok, status, headers } = answer;
-    // A service that has trouble of its own shows no progress.
-    const heard = status < 500 ? progress : () => {};
-    heard();
+    const response = await send(url.href, { redirect: "manual", ...init, signal });
+    const { ok, status, headers } = response;
+    // A 5xx response does not count as progress.
+    const onProgress = status < 500 ? progress : () => {};
+    onProgress();
     const length = init.method === "HEAD" ? null : headers.get("content-length");
     const size = length === null ? undefined : Number(length);
-    const bytes = answer.body ? await readBody(chunksOf(answer.body), size, heard) : EMPTY;
+    const bytes = response.body
+      ? await readBody(iterateChunks(response.body), size, onProgress)
+      : EMPTY;
     return { ok, status, headers, bytes };
   } catch (error) {
     if (error instanceof RemoteFailure) throw error;
     throwIfSubrequestLimit(error);
-    // Only words: the error may hold the request.
-    // Node says "fetch failed", and why in the cause.
-    const told = error instanceof TypeError && error.cause instanceof Error ? error.cause : error;
-    const { code, message } = told as { code?: unknown; message?: string };
+    // Keep only the message, since the error may contain the request. Node puts the reason in
+    // `cause`.
+    const cause = error instanceof TypeError && error.cause instanceof Error ? error.cause : error;
+    const { code, message } = cause as { code?: unknown; message?: string };
     // Not every runtime names the host that it could not reach.
     const text = message?.includes(url.hostname) ? message : `${url.host}: ${message}`;
     throw new RemoteFailure(typeof code === "string" ? code : "NoAnswer", NO_ANSWER, text);
@@ -48,7 +50,7 @@ export async function request(
 }
 
 /** Not a generator, which costs several more promises for each chunk. */
-function chunksOf(stream: ReadableStream<Uint8Array>): AsyncIterable<Uint8Array> {
+function iterateChunks(stream: ReadableStream<Uint8Array>): AsyncIterable<Uint8Array> {
   const reader = stream.getReader();
   const iterator: AsyncIterator<Uint8Array> = {
     next: () => reader.read() as Promise<IteratorResult<Uint8Array>>,

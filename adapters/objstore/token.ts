@@ -7,28 +7,31 @@ import { Renewed } from "../../core/storage/objstore/renewed.ts";
 import { request } from "./request.ts";
 
 export interface TokenSource {
-  /** Undefined where nobody has to say who asks. */
+  /** Returns undefined for anonymous access. */
   token(signal: AbortSignal): Promise<string | undefined>;
-  /** The service does not take this token any more: the next one is new. */
+  /** Invalidates a rejected token, so that the next call fetches a new one. */
   expired(token: string): void;
 }
 
 export const NO_TOKEN: TokenSource = { token: async () => undefined, expired: () => {} };
 
-export interface NewToken {
+export interface IssuedToken {
   readonly token: string;
   readonly lifeMs: number;
 }
 
-export function renewedToken(clock: Clock, ask: () => Promise<NewToken>): TokenSource {
-  const renewed = new Renewed(clock, async () => {
-    const { token, lifeMs } = await ask().catch((error: Error) => {
+export function createRefreshingToken(
+  clock: Clock,
+  fetchToken: () => Promise<IssuedToken>,
+): TokenSource {
+  const credential = new Renewed(clock, async () => {
+    const { token, lifeMs } = await fetchToken().catch((error: Error) => {
       // Such as a token file that is missing.
       throw error instanceof RemoteFailure ? error : credentialFailure(error.message, false);
     });
     return { value: token, lifeMs };
   });
-  return { token: () => renewed.get(), expired: (token) => renewed.expired(token) };
+  return { token: () => credential.get(), expired: (token) => credential.expired(token) };
 }
 
 export interface MetadataAccess {
@@ -61,10 +64,10 @@ export async function isReachable(
 export const TOKEN_TIMEOUT_MS = 30_000;
 
 /**
- * Asks a token service. Throws a credential failure, which holds nothing of what was sent. `transient` has the statuses
- * that are worth a retry with this service, besides 408, 429 and 5xx.
+ * Calls a token service. A thrown credential failure contains nothing from the request. `transient`
+ * lists statuses to retry besides 408, 429 and 5xx.
  */
-export async function askText(
+export async function fetchText(
   { fetch }: { readonly fetch?: Fetch | undefined },
   address: string,
   init: RequestInit,
@@ -90,20 +93,20 @@ export async function askText(
   throw credentialFailure(`${url.host} gave no token: ${reasons.join(": ")}`, isTransient);
 }
 
-export async function askJson(
-  world: { readonly fetch?: Fetch | undefined },
+export async function fetchJson(
+  deps: { readonly fetch?: Fetch | undefined },
   url: string,
   init: RequestInit,
   transient?: readonly number[],
 ): Promise<Record<string, unknown>> {
-  const json = parse(await askText(world, url, init, transient));
+  const json = parse(await fetchText(deps, url, init, transient));
   if (json === undefined)
     throw credentialFailure(`${new URL(url).host} answered with no JSON`, true);
   return json;
 }
 
-/** The token of an answer after RFC 6749. */
-export function tokenOf(json: Record<string, unknown>): NewToken {
+/** Parses an RFC 6749 token response. */
+export function parseTokenResponse(json: Record<string, unknown>): IssuedToken {
   const { access_token: token, expires_in: seconds } = json;
   if (typeof token !== "string") {
     throw credentialFailure("an answer without access_token", true);

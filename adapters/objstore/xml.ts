@@ -1,9 +1,9 @@
 /**
- * As much XML as stores answer with: elements by name, nested in none of their own name, with text or
- * with others inside. Attributes, comments and CDATA do not occur there.
+ * A minimal XML reader for object store responses, which have no attributes, comments, CDATA or
+ * nested elements of the same name.
  */
 
-/** What stands inside each element of this name, in order. */
+/** Returns the content of each element with this name, in order. */
 export function elements(xml: string, name: string): string[] {
   const found: string[] = [];
   const open = `<${name}>`;
@@ -18,13 +18,13 @@ export function elements(xml: string, name: string): string[] {
 }
 
 /** The text of the first element of this name. */
-export function textOf(xml: string, name: string): string | undefined {
+export function elementText(xml: string, name: string): string | undefined {
   const start = xml.indexOf(`<${name}>`);
   const end = start < 0 ? -1 : xml.indexOf(`</${name}>`, start);
   return end < 0 ? undefined : unescapeXml(xml.slice(start + name.length + 2, end));
 }
 
-const NAMED: Readonly<Record<string, string>> = {
+const NAMED_ENTITIES: Readonly<Record<string, string>> = {
   amp: "&",
   lt: "<",
   gt: ">",
@@ -35,7 +35,7 @@ const NAMED: Readonly<Record<string, string>> = {
 function unescapeXml(text: string): string {
   if (!text.includes("&")) return text;
   return text.replace(/&(?:#x([0-9a-f]{1,6})|#(\d{1,7})|(\w+));/gi, (whole, hex, decimal, name) => {
-    if (name !== undefined) return NAMED[name] ?? whole;
+    if (name !== undefined) return NAMED_ENTITIES[name] ?? whole;
     const code = hex === undefined ? Number(decimal) : Number.parseInt(hex, 16);
     return code <= 0x10ffff ? String.fromCodePoint(code) : whole;
   });

@@ -1,6 +1,6 @@
 /**
- * Traces by OTLP over HTTP, with OpenTelemetry's own SDK, which batches, samples and reads the OTEL_* variables
- * that collectors' operators know. Loaded only when traces are asked for; only this folder imports it.
+ * Exports traces over OTLP/HTTP with the OpenTelemetry SDK, which batches, samples and reads the
+ * OTEL_* variables. The SDK is imported only here, and only when tracing is enabled.
  */
 import { type Context, ROOT_CONTEXT, SpanKind, SpanStatusCode, trace } from "@opentelemetry/api";
 import { OTLPTraceExporter } from "@opentelemetry/exporter-trace-otlp-http";
@@ -14,16 +14,16 @@ import {
 import type { Tracer } from "../../core/ports/tracer.ts";
 
 export interface OtelOptions {
-  /** Where traces go, `http://collector:4318/v1/traces`; undefined for what OTEL_EXPORTER_OTLP_* say. */
+  /** For example `http://collector:4318/v1/traces`. Defaults to OTEL_EXPORTER_OTLP_*. */
   readonly url?: string | undefined;
   readonly serviceName: string;
   readonly version: string;
-  /** Share of the traces that begin here and are kept; others keep to what their caller decided. */
+  /** The sampling ratio of root spans; other spans follow their parent's decision. */
   readonly ratio: number;
 }
 
 export interface OtelTracer extends Tracer {
-  /** Sends what is waiting, within a bound. Never rejects: a collector that is gone stops nothing. */
+  /** Flushes pending spans within a time limit. Never rejects. */
   close(): Promise<void>;
 }
 
@@ -44,7 +44,7 @@ export function otelTracer({ url, serviceName, version, ratio }: OtelOptions): O
   return {
     start(name, { parent, attributes = {} } = {}) {
       const options = { kind: SpanKind.SERVER, attributes };
-      const span = tracer.startSpan(name, options, contextOf(parent));
+      const span = tracer.startSpan(name, options, parseTraceparent(parent));
       return {
         traceId: span.isRecording() ? span.spanContext().traceId : undefined,
         set: (key, value) => void span.setAttribute(key, value),
@@ -55,21 +55,21 @@ export function otelTracer({ url, serviceName, version, ratio }: OtelOptions): O
       };
     },
     close: async () => {
-      const { promise: late, resolve } = Promise.withResolvers<void>();
+      const { promise: timeout, resolve } = Promise.withResolvers<void>();
       const timer = setTimeout(resolve, CLOSE_MS_MAX);
-      await Promise.race([provider.shutdown().catch(() => {}), late]);
+      await Promise.race([provider.shutdown().catch(() => {}), timeout]);
       clearTimeout(timer);
     },
   };
 }
 
-/** What a stop waits for a collector. */
+/** How long shutdown waits for the collector. */
 const CLOSE_MS_MAX = 3_000;
 
-/** W3C trace context: version, trace, parent, flags. What does not have this form is as if it were not there. */
+/** The W3C traceparent header: version, trace, parent and flags. A malformed one is ignored. */
 const TRACEPARENT = /^[\da-f]{2}-([\da-f]{32})-([\da-f]{16})-([\da-f]{2})(-|$)/;
 
-function contextOf(parent: string | undefined): Context {
+function parseTraceparent(parent: string | undefined): Context {
   const [, traceId, spanId, flags] = TRACEPARENT.exec(parent ?? "") ?? [];
   if (traceId === undefined || spanId === undefined || /^0+$/.test(traceId + spanId)) {
     return ROOT_CONTEXT;

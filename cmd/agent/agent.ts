@@ -4,7 +4,7 @@
  *
  * sources ─► processor (pipeline, limits, batching) ─► sink (disk queue and senders, or a bucket)
  */
-import { collectGarbage } from "../../adapters/runtime/bun/garbage.ts";
+import { collectGarbage } from "../../adapters/runtime/bun/gc.ts";
 import { checkClients } from "../../core/agent/config/client.ts";
 import type { AgentConfig } from "../../core/agent/config/config.ts";
 import type { Entry } from "../../core/agent/entry.ts";

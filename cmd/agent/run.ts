@@ -1,7 +1,7 @@
 /**
  * The agent's entry point: runs `lokits ingest` with promtail's configuration, flags and messages.
  */
-import { watchGarbage } from "../../adapters/runtime/bun/garbage.ts";
+import { watchGarbage } from "../../adapters/runtime/bun/gc.ts";
 import { ALLOY_ADVICE, isAlloyConfig } from "../../core/agent/config/alloy.ts";
 import {
   type AgentConfig,

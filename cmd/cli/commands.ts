@@ -1,8 +1,8 @@
-/** The subcommands, each loaded when it is asked for. */
+/** The table of lazily loaded subcommands. */
 import type { CommandDef } from "citty";
 import type { CommandDescription } from "./help/command-descriptions.ts";
 
-/** Each with the arguments after its name, of which the first may choose among commands of that name. */
+/** A loader receives the remaining arguments, of which the first may select an action. */
 export const COMMANDS: Record<string, (args?: readonly string[]) => Promise<CommandDef>> = {
   serve: async () => (await import("./serve/serve.ts")).command,
   query: async () => (await import("./query/query.ts")).command,
@@ -31,7 +31,7 @@ export const COMMANDS: Record<string, (args?: readonly string[]) => Promise<Comm
   fmt: async () => (await import("./logcli/fmt.ts")).command,
 };
 
-/** Words that some of them take first. */
+/** The actions that a command accepts as its first argument. */
 export const ACTIONS: Readonly<Record<string, readonly string[]>> = {
   compact: ["verify", "rebuild", "inspect", "migrate", "stats", "skip-files"],
   rules: ["check", "lint", "test", "diff", "sync", "backfill"],
@@ -39,7 +39,7 @@ export const ACTIONS: Readonly<Record<string, readonly string[]>> = {
   completion: ["bash", "zsh", "fish"],
 };
 
-/** Every command as its definition has it; after one with tools of their own these. */
+/** Describes every command, followed by those of its actions that have their own definition. */
 export async function describeCommands(): Promise<CommandDescription[]> {
   const { describeCommand } = await import("./help/command-descriptions.ts");
   const all: CommandDescription[] = [];

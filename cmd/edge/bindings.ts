@@ -1,36 +1,36 @@
 /**
- * What a platform binds to a worker: texts and secrets by their names, and perhaps a bucket. Cloudflare gives them with
- * each request; Bun and Deno have an environment instead.
+ * A worker's variables, secrets and optional bucket. Cloudflare passes them with each request; Bun
+ * and Deno use the environment.
  */
 import type { R2Bucket } from "../../adapters/objstore/r2/binding.ts";
 import { BadRequest } from "../../core/model/errors.ts";
 
 export type Bindings = Readonly<Record<string, unknown>>;
 
-/** What came with a request, or the environment where that is something else. */
-export function bindingsOf(given: unknown): Bindings {
-  const own = typeof given === "object" && given !== null ? (given as Bindings) : {};
-  const isOurs = Object.keys(own).some((name) => name.startsWith("LOKITS_"));
-  return isOurs ? own : process.env;
+/** Returns the request's bindings if they include a LOKITS_ name, and the environment otherwise. */
+export function resolveBindings(env: unknown): Bindings {
+  const bindings = typeof env === "object" && env !== null ? (env as Bindings) : {};
+  const isOurs = Object.keys(bindings).some((name) => name.startsWith("LOKITS_"));
+  return isOurs ? bindings : process.env;
 }
 
 /** Undefined for one that is not bound, or empty. */
-export function textOf(bindings: Bindings, name: string): string | undefined {
+export function getTextBinding(bindings: Bindings, name: string): string | undefined {
   const value = bindings[name];
   return typeof value === "string" && value !== "" ? value : undefined;
 }
 
-/** Files that a configuration names are bindings of that name. */
-export function readerOf(bindings: Bindings): (name: string) => Promise<string> {
+/** Resolves file names in the configuration to bindings of the same name. */
+export function createBindingReader(bindings: Bindings): (name: string) => Promise<string> {
   return async (name) => {
-    const text = textOf(bindings, name);
+    const text = getTextBinding(bindings, name);
     if (text === undefined)
       throw new BadRequest(`a worker has no files: bind a text named ${name}`);
     return text;
   };
 }
 
-export function bucketOf(bindings: Bindings): R2Bucket | undefined {
+export function getBucketBinding(bindings: Bindings): R2Bucket | undefined {
   const value = bindings["LOKITS_BUCKET"];
   return typeof value === "object" && value !== null ? (value as R2Bucket) : undefined;
 }

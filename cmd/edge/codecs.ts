@@ -1,22 +1,22 @@
-/** Codecs of a worker: the platform's own zlib where that has zstd, else what core brings along. */
+/** A worker uses the platform's zlib if it supports zstd, and the portable codecs otherwise. */
 import * as zlib from "node:zlib";
 import { bunCodecs } from "../../adapters/runtime/bun/codecs.ts";
 import { portableCodecs } from "../../core/lib/compress/codecs.ts";
 import type { Codecs, EncodingName } from "../../core/ports/codecs.ts";
 
 const hasZstd = typeof zlib.zstdDecompressSync === "function";
-const all = hasZstd ? bunCodecs : portableCodecs;
+const baseCodecs = hasZstd ? bunCodecs : portableCodecs;
 
-/** Cloudflare's zlib refuses to be allowed more, which is all the memory that there is. */
-const UNPACKED_MAX = 128 << 20;
+/** Cloudflare's zlib rejects a higher limit, since this is all the memory of a worker. */
+const DECOMPRESSED_BYTES_MAX = 128 << 20;
 
 export const codecs: Codecs = {
-  ...all,
+  ...baseCodecs,
   decompress: (encoding, bytes, options) => {
-    const sizeMax = Math.min(options.sizeMax, UNPACKED_MAX);
-    return all.decompress(encoding, bytes, { ...options, sizeMax });
+    const sizeMax = Math.min(options.sizeMax, DECOMPRESSED_BYTES_MAX);
+    return baseCodecs.decompress(encoding, bytes, { ...options, sizeMax });
   },
 };
 
-/** Of chunks: workerd's zstdCompressSync ends with "Unexpected end of file" where more than 64 kB come out. */
+/** Chunks use gzip because workerd's zstdCompressSync fails on outputs over 64 kB. */
 export const ENCODING: EncodingName = "gzip";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimClock } from "../../core/sim/clock.ts";
-import { asRequest, InFlight } from "./in-flight.ts";
+import { InFlight, runInRequest } from "./in-flight.ts";
 
 const never = () => new Promise(() => {});
 
@@ -16,17 +16,17 @@ function request() {
   };
 }
 
-test("work of several steps keeps the request that began it, and no other, also where a step fails", async () => {
+test("multi-step work keeps only its own request alive, even if a step fails", async () => {
   const clock = new SimClock();
   const inFlight = new InFlight(clock);
   const own = request();
   const other = request();
-  void asRequest(own, async () => {
+  void runInRequest(own, async () => {
     await inFlight.keep(clock.sleep(1000));
     await clock.sleep(100);
     await inFlight.keep(clock.sleep(1000).then(() => assert.fail("away"))).catch(() => {});
   });
-  void asRequest(other, () => inFlight.keep(clock.sleep(10)));
+  void runInRequest(other, () => inFlight.keep(clock.sleep(10)));
   await clock.advance(1050);
   assert.deepEqual([own.isKept(), other.isKept()], [true, false]);
   await clock.advance(1000);
@@ -35,11 +35,11 @@ test("work of several steps keeps the request that began it, and no other, also 
   assert.equal(own.isKept(), false);
 });
 
-test("who may have joined the work of others stays until that has come", async () => {
+test("settled() keeps a request alive until shared work completes", async () => {
   const clock = new SimClock();
   const inFlight = new InFlight(clock);
   const joined = request();
-  void asRequest(request(), () => inFlight.keep(clock.sleep(1000)));
+  void runInRequest(request(), () => inFlight.keep(clock.sleep(1000)));
   joined.waitUntil(inFlight.settled());
   await clock.advance(1050);
   assert.equal(joined.isKept(), true);
@@ -47,13 +47,13 @@ test("who may have joined the work of others stays until that has come", async (
   assert.equal(joined.isKept(), false);
 });
 
-test("only work that outlasts a platform's patience may have been dropped", async () => {
+test("mayBeDropped is true only for work older than the platform's limit", async () => {
   const clock = new SimClock();
   const inFlight = new InFlight(clock);
-  void asRequest(undefined, () => inFlight.keep(never()));
-  void asRequest(request(), () => inFlight.keep(clock.sleep(10)));
+  void runInRequest(undefined, () => inFlight.keep(never()));
+  void runInRequest(request(), () => inFlight.keep(clock.sleep(10)));
   await clock.advance(60_000);
-  void asRequest(request(), () => inFlight.keep(never()));
+  void runInRequest(request(), () => inFlight.keep(never()));
   await clock.advance(29_000);
   assert.equal(inFlight.mayBeDropped, false);
   await clock.advance(2000);

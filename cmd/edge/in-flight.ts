@@ -1,57 +1,66 @@
 /**
- * Work that requests share, while it is under way. A platform drops what a request began as soon as that is answered, or its
- * client gone; the work then neither ends nor fails, and whoever waits for the same bytes waits for ever. So each piece keeps the
- * request that began it.
+ * Tracks operations that requests share. The platform drops a request's work once it responds or
+ * its client disconnects; the promise then never settles, and other waiters hang. So each operation
+ * keeps its originating request alive.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { Clock } from "../../core/ports/clock.ts";
 
-/** What keeps a request's work alive after its answer. */
+/** The platform's hook for extending a request past its response. */
 export interface Context {
   waitUntil?(work: Promise<unknown>): void;
 }
 
-/** A request stays so long after a piece: work of several steps begins its next one within that time. */
+/**
+ * How long a request stays alive after an operation, so that multi-step work can start the next
+ * one.
+ */
 const LINGER_MS = 250;
 /** Cloudflare keeps a request no longer than this after its answer. */
-const KEPT_MS = 30_000;
+const WAIT_UNTIL_MS_MAX = 30_000;
 
 const contexts = new AsyncLocalStorage<Context | undefined>();
 
-/** All that `work` begins, at once or later, is of this request. */
-export function asRequest<T>(context: Context | undefined, work: () => T): T {
+/** Attributes everything that `work` starts, now or later, to this request. */
+export function runInRequest<T>(context: Context | undefined, work: () => T): T {
   return contexts.run(context, work);
 }
 
 export class InFlight {
   readonly #clock: Clock;
-  /** When each piece began that a platform may drop, the oldest first. */
-  readonly #began = new Map<Promise<unknown>, number>();
+  /** The start time of each operation that the platform could drop, oldest first. */
+  readonly #startTimes = new Map<Promise<unknown>, number>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Whether a piece is so old that it may have been dropped all the same. Nothing that could wait for it is of use then. */
+  /**
+   * Whether an operation is old enough to have been dropped anyway. Any state that may wait on it
+   * must then be discarded.
+   */
   get mayBeDropped(): boolean {
-    const [oldestMs] = this.#began.values();
-    return oldestMs !== undefined && this.#clock.nowMs() - oldestMs > KEPT_MS;
+    const [oldestMs] = this.#startTimes.values();
+    return oldestMs !== undefined && this.#clock.nowMs() - oldestMs > WAIT_UNTIL_MS_MAX;
   }
 
-  /** Resolves when what is on its way now has come. A request stays for that too: it may have joined the work of another. */
+  /**
+   * Resolves when the current operations settle. A request waits for this because it may share
+   * another's work.
+   */
   async settled(): Promise<void> {
-    if (this.#began.size === 0) return;
-    await Promise.allSettled([...this.#began.keys()]);
+    if (this.#startTimes.size === 0) return;
+    await Promise.allSettled([...this.#startTimes.keys()]);
     await this.#clock.sleep(LINGER_MS);
   }
 
   keep<T>(work: Promise<T>): Promise<T> {
     const context = contexts.getStore();
-    // Without it a process stays, and drops nothing.
+    // Without waitUntil, the process is long-lived and drops nothing.
     if (context?.waitUntil === undefined) return work;
-    this.#began.set(work, this.#clock.nowMs());
+    this.#startTimes.set(work, this.#clock.nowMs());
     const linger = () => {
-      this.#began.delete(work);
+      this.#startTimes.delete(work);
       return this.#clock.sleep(LINGER_MS);
     };
     context.waitUntil(work.then(linger, linger));

@@ -1,4 +1,4 @@
-/** What a request may cost where all of them share 128 MB and little time. A configuration may say less, and more. */
+/** Resource limits for a worker, whose requests share 128 MB and little CPU time. */
 import type { Limits, LimitsProvider } from "../../core/model/limits.ts";
 import type { Tenant } from "../../core/model/tenant.ts";
 
@@ -8,7 +8,7 @@ const MB = 2 ** 20;
 export const CACHE_BYTES = 16 * MB;
 /** Bytes of lines and chunks after which a page of a query ends, with a cursor. */
 export const PAGE_BYTES = 64 * MB;
-/** Bytes of a push; all that are being taken may have twice as many. */
+/** The maximum size of a push. Concurrent pushes may total twice as much. */
 export const PUSH_BYTES = 4 * MB;
 
 const QUERY_BYTES_READ = 512 * MB;
@@ -16,7 +16,7 @@ const QUERY_MEMORY = 32 * MB;
 
 export class EdgeLimits implements LimitsProvider {
   readonly #limits: LimitsProvider;
-  readonly #known = new WeakMap<Limits, Limits>();
+  readonly #cache = new WeakMap<Limits, Limits>();
 
   constructor(limits: LimitsProvider) {
     this.#limits = limits;
@@ -27,25 +27,31 @@ export class EdgeLimits implements LimitsProvider {
   }
 
   of(tenant: Tenant): Limits {
-    const given = this.#limits.of(tenant);
-    let own = this.#known.get(given);
-    if (own === undefined) {
-      own = {
-        ...given,
-        maxQueryBytesRead: given.maxQueryBytesRead || QUERY_BYTES_READ,
-        maxQueryMemoryBytes: Math.min(given.maxQueryMemoryBytes || Infinity, QUERY_MEMORY),
+    const configured = this.#limits.of(tenant);
+    let adjusted = this.#cache.get(configured);
+    if (adjusted === undefined) {
+      adjusted = {
+        ...configured,
+        maxQueryBytesRead: configured.maxQueryBytesRead || QUERY_BYTES_READ,
+        maxQueryMemoryBytes: Math.min(configured.maxQueryMemoryBytes || Infinity, QUERY_MEMORY),
       };
-      this.#known.set(given, own);
+      this.#cache.set(configured, adjusted);
     }
-    return own;
+    return adjusted;
   }
 }
 
-/** What a scan fetches ahead: a worker has six connections at once. */
+/** Scan prefetch limits; a worker has six concurrent connections. */
 export const FETCH = { spans: 6, bytes: 8 * MB };
-/** Of index files that stay open. */
+/** The memory budget for open index files. */
 export const INDEX_BYTES = 16 * MB;
-/** What one round stores at most: a trigger has 30 s of processor time and by default 10,000 requests, two for a push and one for a chunk. */
-export const ROUND = { pushes: 2000, bytes: 12 * MB, streams: 4000 };
-/** How long a list of index files is believed: another isolate makes them, and nobody else has their lines. */
+/**
+ * The budget of one scheduled run. A trigger has 30 s of CPU time and by default 10,000
+ * subrequests: two per push and one per chunk.
+ */
+export const RUN_BUDGET = { pushes: 2000, bytes: 12 * MB, streams: 4000 };
+/**
+ * How long an index listing is cached. It is short because another isolate writes the files, and no
+ * ingester holds their lines.
+ */
 export const LISTING_MS = 1000;

@@ -1,4 +1,4 @@
-/** The worker in workerd, over S3, held against what Loki wrote and answered. */
+/** Compares the worker, in workerd over S3, with buckets and responses recorded from Loki. */
 import assert from "node:assert/strict";
 import { readdir, readFile } from "node:fs/promises";
 import { join, relative } from "node:path";
@@ -10,56 +10,52 @@ import { MockS3 } from "../../scripts/integration/mock-s3.ts";
 import { startS3rver } from "../../scripts/integration/s3rver.ts";
 import { BUCKETS, corpusEntries, entryText, getCorpusOptions } from "../testing/corpus.ts";
 import { LISTING_MS } from "./limits.ts";
-import { bindingsFor, type Deployed, withWorker } from "./testing/deployed.ts";
+import { bindingsFor, type WorkerClient, withWorker } from "./testing/worker-harness.ts";
 
 const options = { skip: withoutWorkerd, timeout: 300_000 };
 const WINDOW = { start: "1698462000", end: "1698483600" };
 
-test(
-  "a bucket that Loki wrote gives its lines, takes a push, and is the same after a compaction",
-  options,
-  async () => {
-    const name = "s3-v12-snappy";
-    const s3 = await new MockS3("S3").listen();
-    await s3.makeBucket("loki");
-    for (const item of await readdir(join(BUCKETS, name), {
-      recursive: true,
-      withFileTypes: true,
-    })) {
-      if (!item.isFile()) continue;
-      const path = join(item.parentPath, item.name);
-      await fetch(`${s3.endpoint}/loki/${relative(join(BUCKETS, name), path)}`, {
-        method: "PUT",
-        body: await readFile(path),
-      });
-    }
-    const indexFiles = () =>
-      [...s3.buckets.get("loki")!.keys()].filter((key) => key.startsWith("index/"));
-    const bindings = bindingsFor(s3, "loki");
-    const recorded = corpusEntries(getCorpusOptions(name));
-    const stream = { app: "late" };
-    const time = "1698470000000000001";
-    const all = [...recorded, entryText(stream, time, "pushed")].sort();
-    // Requests and triggers come to different isolates, which share the bucket alone.
-    await withWorker({ bindings }, (asked) =>
-      withWorker({ bindings }, async (scheduled) => {
-        assert.deepEqual(await entriesOf(asked), recorded);
-        await asked.push([{ stream, values: [[time, "pushed"]] }]);
-        await scheduled.trigger("store");
-        await Bun.sleep(2 * LISTING_MS);
-        assert.deepEqual(await entriesOf(asked), all);
-        assert.equal(indexFiles().length, 2);
-        await scheduled.trigger("compact");
-        assert.match(indexFiles().join(" "), /^index\/\w+\/fake\/\S+compactor\S+$/);
-        assert.deepEqual(await entriesOf(asked), all);
-        assert.deepEqual(await entriesOf(scheduled), all);
-      }),
-    ).finally(() => s3.close());
-  },
-);
+test("the worker reads, extends and compacts a bucket that Loki wrote", options, async () => {
+  const name = "s3-v12-snappy";
+  const s3 = await new MockS3("S3").listen();
+  await s3.makeBucket("loki");
+  for (const item of await readdir(join(BUCKETS, name), {
+    recursive: true,
+    withFileTypes: true,
+  })) {
+    if (!item.isFile()) continue;
+    const path = join(item.parentPath, item.name);
+    await fetch(`${s3.endpoint}/loki/${relative(join(BUCKETS, name), path)}`, {
+      method: "PUT",
+      body: await readFile(path),
+    });
+  }
+  const indexFiles = () =>
+    [...s3.buckets.get("loki")!.keys()].filter((key) => key.startsWith("index/"));
+  const bindings = bindingsFor(s3, "loki");
+  const recorded = corpusEntries(getCorpusOptions(name));
+  const stream = { app: "late" };
+  const time = "1698470000000000001";
+  const all = [...recorded, entryText(stream, time, "pushed")].sort();
+  // Requests and triggers come to different isolates, which share the bucket alone.
+  await withWorker({ bindings }, (serving) =>
+    withWorker({ bindings }, async (scheduled) => {
+      assert.deepEqual(await queryEntries(serving), recorded);
+      await serving.push([{ stream, values: [[time, "pushed"]] }]);
+      await scheduled.trigger("store");
+      await Bun.sleep(2 * LISTING_MS);
+      assert.deepEqual(await queryEntries(serving), all);
+      assert.equal(indexFiles().length, 2);
+      await scheduled.trigger("compact");
+      assert.match(indexFiles().join(" "), /^index\/\w+\/fake\/\S+compactor\S+$/);
+      assert.deepEqual(await queryEntries(serving), all);
+      assert.deepEqual(await queryEntries(scheduled), all);
+    }),
+  ).finally(() => s3.close());
+});
 
 test(
-  "what is pushed gives Loki's answers after the next round, and after a compaction",
+  "pushed data gives Loki's responses after a scheduled run and after compaction",
   options,
   async () => {
     const requests = readRecorded("answers.json");
@@ -77,7 +73,7 @@ test(
         Array.from({ length: 20 }, () => worker.streams({ ...WINDOW, query: '{app=~".+"}' })),
       );
       assert.equal(together[0]!.flatMap(({ values }) => values).length, 100);
-      for (const each of together) assert.deepEqual(each, together[0]);
+      for (const result of together) assert.deepEqual(result, together[0]);
       assert.deepEqual(await differences(worker, requests), []);
       await worker.trigger("compact");
       assert.deepEqual(
@@ -91,14 +87,14 @@ test(
   },
 );
 
-async function entriesOf(worker: Deployed): Promise<string[]> {
+async function queryEntries(worker: WorkerClient): Promise<string[]> {
   const streams = await worker.streams({ ...WINDOW, query: '{app=~".+"}', limit: "5000" });
   return streams
     .flatMap(({ stream, values }) => values.map((value) => entryText(stream, ...value)))
     .sort();
 }
 
-async function differences(worker: Deployed, requests: readonly Recorded[]): Promise<string[]> {
-  const results = await replay(requests, (path) => worker.ask(path), diffWithRecording);
+async function differences(worker: WorkerClient, requests: readonly Recorded[]): Promise<string[]> {
+  const results = await replay(requests, (path) => worker.request(path), diffWithRecording);
   return results.flatMap(({ difference }) => difference ?? []);
 }

@@ -1,6 +1,6 @@
 /**
- * lokits where no process stays: LogQL over a bucket, pushes that wait there, and runs that make chunks of them. One of
- * these serves all requests of an isolate; nothing is asked of the network before the first request.
+ * Wires the serverless service: queries over a bucket, pushes staged in it, and scheduled runs that
+ * turn them into chunks. One instance serves an isolate, and does no I/O before the first request.
  */
 import { bunSearch } from "../../adapters/runtime/bun/byte-search.ts";
 import { systemRandom } from "../../adapters/runtime/bun/random.ts";
@@ -27,12 +27,12 @@ import { Bucket } from "../../core/storage/store/bucket.ts";
 import { discoverSchema } from "../../core/storage/store/index/discover.ts";
 import { BUILD } from "../platform/version.ts";
 import { createUiSource } from "../server/page-files.ts";
-import { type Bindings, readerOf } from "./bindings.ts";
+import { createEdgeAuth } from "./auth.ts";
+import { type Bindings, createBindingReader } from "./bindings.ts";
 import { codecs } from "./codecs.ts";
 import { loadEdgeConfig } from "./config.ts";
-import { openGate } from "./entrance.ts";
 import type { InFlight } from "./in-flight.ts";
-import { KeptStore } from "./kept-store.ts";
+import { KeepAliveStore } from "./keep-alive-store.ts";
 import {
   CACHE_BYTES,
   EdgeLimits,
@@ -42,19 +42,22 @@ import {
   PAGE_BYTES,
   PUSH_BYTES,
 } from "./limits.ts";
-import { Rounds } from "./rounds.ts";
+import { ScheduledJobs } from "./scheduled-jobs.ts";
 import { openStore } from "./store.ts";
 
 export interface Edge {
   fetch(request: Request): Promise<Response>;
-  /** Makes chunks of what was pushed; with `compacts` the bucket's index and retention are seen to as well. */
-  round(options: { readonly compacts: boolean }): Promise<void>;
+  /**
+   * Turns staged pushes into chunks. With `compacts`, it also compacts the index and applies
+   * retention.
+   */
+  runJobs(options: { readonly compacts: boolean }): Promise<void>;
 }
 
 export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<Edge> {
   const { loaded, schema } = await loadEdgeConfig(bindings);
   const { config } = loaded;
-  const tenantLimits = new TenantLimits(loaded, readerOf(bindings));
+  const tenantLimits = new TenantLimits(loaded, createBindingReader(bindings));
   await tenantLimits.reload();
   const limits = new EdgeLimits(tenantLimits);
   const metrics = new Metrics(FAMILIES);
@@ -64,17 +67,22 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
     format: config.text("server.log_format") as "logfmt",
     write: (line) => console.log(line),
   });
-  const store = new KeptStore(await openStore(bindings, journal), inFlight);
+  const store = new KeepAliveStore(await openStore(bindings, journal), inFlight);
   const settings = {
     ...httpSettings(loaded),
     pushBytesMax: PUSH_BYTES,
     pushDecompressedBytesMax: PUSH_BYTES,
     pushBytesInflightMax: 2 * PUSH_BYTES,
   };
-  const gate = await openGate(bindings, { config, tenants: settings, journal, meter: metrics });
+  const gate = await createEdgeAuth(bindings, {
+    config,
+    tenants: settings,
+    journal,
+    meter: metrics,
+  });
   const memory = new MemoryCache(CACHE_BYTES + INDEX_BYTES);
   metrics.onPrint((meter) => memory.report(meter));
-  const unread = new Bucket({
+  const schemaless = new Bucket({
     objects: store,
     codecs,
     clock,
@@ -89,7 +97,7 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
     cacheBytes: CACHE_BYTES,
     keeping: { readersBytes: INDEX_BYTES, listingMs: LISTING_MS },
   });
-  const bucket = unread.withSchema(schema ?? (await discoverSchema(unread)));
+  const bucket = schemaless.withSchema(schema ?? (await discoverSchema(schemaless)));
   const requests = new BucketDeleteRequests({ objects: store, clock, journal });
   const common = { limits, clock, journal, metrics };
   const active = new ActiveDeletes({ ...common, requests, meter: metrics, search: bunSearch });
@@ -102,16 +110,16 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
     taskBytes: FETCH.bytes / 2,
     workers: inlineExchange({ codecs, search: bunSearch, clock }),
   });
-  const rounds = new Rounds({ config, bucket, requests, limits, journal, meter: metrics });
+  const jobs = new ScheduledJobs({ config, bucket, requests, limits, journal, meter: metrics });
   const services: Services = {
     ...common,
     codecs,
     gate,
     pusher: new Inbox({ objects: store, clock, random: systemRandom }),
-    query: inPages(querier),
+    query: withPagination(querier),
     ingester: {
       flush: async () => {
-        await rounds.run({ compacts: false });
+        await jobs.run({ compacts: false });
         return "done";
       },
       shutdown: async () => false,
@@ -140,23 +148,24 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
   });
   const app = createHttpApp(services, settings, routes);
   return {
-    // A platform's own request has headers that cannot be set, as sign-in does with the tenant's.
+    // Copy the request: the platform's headers are immutable, and authentication sets the tenant
+    // header.
     fetch: async (request) => await app.fetch(new Request(request)),
-    round: (options) => rounds.run(options),
+    runJobs: (options) => jobs.run(options),
   };
 }
 
-function inPages(query: Querier): QueryService {
+function withPagination(query: Querier): QueryService {
   return {
     prepare: shortPages({ query, clock, bytesMax: PAGE_BYTES }),
-    lines: (...asked) => query.lines(...asked),
-    explain: (...asked) => query.explain(...asked),
-    context: (...asked) => query.context(...asked),
-    labelNames: (...asked) => query.labelNames(...asked),
-    labelValues: (...asked) => query.labelValues(...asked),
-    series: (...asked) => query.series(...asked),
-    indexStats: (...asked) => query.indexStats(...asked),
-    volume: (...asked) => query.volume(...asked),
-    tail: (...asked) => query.tail(...asked),
+    lines: (...args) => query.lines(...args),
+    explain: (...args) => query.explain(...args),
+    context: (...args) => query.context(...args),
+    labelNames: (...args) => query.labelNames(...args),
+    labelValues: (...args) => query.labelValues(...args),
+    series: (...args) => query.series(...args),
+    indexStats: (...args) => query.indexStats(...args),
+    volume: (...args) => query.volume(...args),
+    tail: (...args) => query.tail(...args),
   };
 }

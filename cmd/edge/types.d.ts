@@ -1,11 +1,11 @@
-/** What keeps work alive after its answer, on a platform that would drop it. */
+/** The platform's hook for extending a request past its response. */
 interface Context {
   waitUntil?(work: Promise<unknown>): void;
 }
 
-/** What `import worker from "lokits/worker"` offers. Without `bindings` the environment's variables are taken. */
+/** The default export of `lokits/worker`. `bindings` defaults to the environment. */
 declare const worker: {
-  /** Loki's HTTP API, and the page at `/`. */
+  /** Serves Loki's HTTP API, and the web UI at `/`. */
   fetch(request: Request, bindings?: unknown, context?: Context): Promise<Response>;
   /** Makes chunks of what was pushed. Without `cron`, or with that of `LOKITS_COMPACT_CRON`, it compacts as well. */
   scheduled(

@@ -1,5 +1,5 @@
 /** Threads for work that no query waits for. They start on first use. */
-import { Threads } from "../../adapters/runtime/bun/threads.ts";
+import { Threads } from "../../adapters/runtime/bun/thread-pool.ts";
 import type { Encoding } from "../../core/ports/codecs.ts";
 import type { BuiltSegment } from "../../core/storage/segment/builder.ts";
 import { type SegmentBuild, startInlineBuild } from "../../core/storage/store/segments/build.ts";

@@ -5,7 +5,7 @@
 
 import { readFileSync } from "node:fs";
 import { unescape as decoded } from "node:querystring";
-import { TOKEN_TIMEOUT_MS, tokenOf } from "../../adapters/objstore/token.ts";
+import { parseTokenResponse, TOKEN_TIMEOUT_MS } from "../../adapters/objstore/token.ts";
 import { systemClock } from "../../adapters/runtime/bun/clock.ts";
 import { asString } from "../../core/agent/config/values.ts";
 import { decodeTextFile } from "../../core/config/decode-text-file.ts";
@@ -130,7 +130,9 @@ export class HttpClient {
       throw new Error(
         `oauth2: cannot fetch token: ${response.status} from ${this.#text("oauth2.token_url")}`,
       );
-    const { token, lifeMs } = tokenOf((await response.json()) as Record<string, unknown>);
+    const { token, lifeMs } = parseTokenResponse(
+      (await response.json()) as Record<string, unknown>,
+    );
     return { value: `Bearer ${token}`, lifeMs };
   }
 

@@ -1,7 +1,7 @@
 /** The memory of this process, and its limit: its control group's, its address space's or the machine's memory. */
 
 import { totalmem } from "node:os";
-import { collectGarbage } from "../../adapters/runtime/bun/garbage.ts";
+import { collectGarbage } from "../../adapters/runtime/bun/gc.ts";
 import type { ProcessMemory } from "../../core/ports/process-memory.ts";
 import { cgroupMemory, readIfPresent } from "./cgroup.ts";
 

@@ -1,6 +1,6 @@
 /** Whether this process can start worker threads. */
 import { basename } from "node:path";
-import { mainFile } from "../../adapters/runtime/bun/threads.ts";
+import { mainFile } from "../../adapters/runtime/bun/thread-pool.ts";
 import { memoryLimit } from "./memory.ts";
 import { programState } from "./program-state.ts";
 

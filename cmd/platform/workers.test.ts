@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { Threads } from "../../adapters/runtime/bun/threads.ts";
+import { Threads } from "../../adapters/runtime/bun/thread-pool.ts";
 import { createLabels } from "../../core/lib/labels/labels.ts";
 import { inlineExchange } from "../../core/query/engine/exchange/run-task.ts";
 import { sharedTask } from "../../core/query/engine/exchange/shared-task.ts";

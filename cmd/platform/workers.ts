@@ -1,6 +1,6 @@
 /** Worker threads that run parts of queries on all cores of the machine. */
 
-import { Threads } from "../../adapters/runtime/bun/threads.ts";
+import { Threads } from "../../adapters/runtime/bun/thread-pool.ts";
 import type { TaskTools } from "../../core/query/engine/exchange/run-task.ts";
 import { runTask } from "../../core/query/engine/exchange/run-task.ts";
 import { sharedTask } from "../../core/query/engine/exchange/shared-task.ts";

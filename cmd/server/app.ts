@@ -1,5 +1,5 @@
 /** The server's composition root: builds and starts the modules that its roles need. */
-import { watchGarbage, watchLimit, watchSpares } from "../../adapters/runtime/bun/garbage.ts";
+import { watchBufferPool, watchGarbage, watchLimit } from "../../adapters/runtime/bun/gc.ts";
 import type { Role } from "../../core/config/targets.ts";
 import type { QueryMemory } from "../../core/query/engine/runtime/query-memory.ts";
 import { Querier } from "../../core/query/engine/service.ts";
@@ -154,7 +154,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
     ],
     open: (signal) => {
       watchGarbage(signal);
-      watchSpares(signal);
+      watchBufferPool(signal);
       watchLimit(signal, memoryLimit());
       const { rings, peers, routes } = cluster.instance;
       const forwardingDeps = { ingester: ingester?.ingester, rings, peers, meter: metrics };

@@ -1,7 +1,7 @@
 /** The checks of `-verify-config` beside the configuration itself: files, folders and stores that a start needs. */
 
 import { readFile } from "node:fs/promises";
-import { assertTls } from "../../adapters/runtime/bun/tls-front.ts";
+import { assertTls } from "../../adapters/runtime/bun/tls-proxy.ts";
 import type { Config } from "../../core/config/config.ts";
 import type { Role } from "../../core/config/targets.ts";
 import { enabledListeners, type ListenerBlock } from "../../core/config/tls.ts";

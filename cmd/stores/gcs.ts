@@ -48,7 +48,7 @@ async function openGcs(options: GcsOptions, env: Env, told: Told = {}): Promise<
     emulator ? { ...options, endpoint: withScheme(emulator) } : options,
   );
   const { makeGcsStore } = await import("../../adapters/objstore/gcs/object-store.ts");
-  const { tokensOf } = await import("../../adapters/objstore/gcs/credentials.ts");
+  const { createGoogleTokenSource } = await import("../../adapters/objstore/gcs/credentials.ts");
   const { NO_TOKEN } = await import("../../adapters/objstore/token.ts");
   const around = remoteWorld("gcs", told);
   const host = env["GCE_METADATA_HOST"] || "metadata.google.internal";
@@ -62,7 +62,7 @@ async function openGcs(options: GcsOptions, env: Env, told: Told = {}): Promise<
   };
   const tokens = emulator
     ? NO_TOKEN
-    : tokensOf(settings.credentials ?? (await foundCredentials(env)), world);
+    : createGoogleTokenSource(settings.credentials ?? (await foundCredentials(env)), world);
   return makeGcsStore(settings, { ...around, tokens });
 }
 

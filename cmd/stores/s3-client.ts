@@ -3,8 +3,8 @@
 import { readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { urlOf } from "../../adapters/objstore/s3/address.ts";
 import { makeFetchS3Store } from "../../adapters/objstore/s3/object-store.ts";
+import { buildUrl } from "../../adapters/objstore/s3/url.ts";
 import type { Transport } from "../../core/lib/net/transport.ts";
 import { BadRequest } from "../../core/model/errors.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
@@ -25,7 +25,7 @@ export async function connectS3(given: S3Settings, env: Env, told: Told): Promis
   const settings = { ...given, region };
   const { keys, stsEndpoint, http, buckets } = settings;
   const pathStyle = settings.pathStyle || !HOST_NAME.test(buckets[0]!);
-  const url = urlOf({ ...settings, pathStyle }, region, { bucket: buckets[0]!, key: "" }, {});
+  const url = buildUrl({ ...settings, pathStyle }, region, { bucket: buckets[0]!, key: "" }, {});
   const tls = readTls(http);
   const proxy = resolveProxy(url, env);
   const ca = tls.ca ?? (await trustSystemAuthorities(url.href));
@@ -78,7 +78,7 @@ export function needsSdk(
 async function findRegion({ endpoint }: S3Settings, env: Env): Promise<string | undefined> {
   const isAws = endpoint === undefined || endpoint.includes(".amazonaws.com");
   return isAws || readProfiles(env).includes("region")
-    ? await (await loadSdk()).ownRegion()
+    ? await (await loadSdk()).resolveSdkRegion()
     : undefined;
 }
 

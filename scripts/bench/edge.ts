@@ -5,7 +5,7 @@
  *   bun scripts/bench/edge.ts [--mb 200] [--push-mb 1]
  */
 import { parseArgs } from "node:util";
-import { bindingsFor, type JsonStream, withWorker } from "../../cmd/edge/testing/deployed.ts";
+import { bindingsFor, type JsonStream, withWorker } from "../../cmd/edge/testing/worker-harness.ts";
 import { freePort } from "../integration/free-port.ts";
 import { MockS3 } from "../integration/mock-s3.ts";
 
@@ -24,7 +24,7 @@ const inspectorPort = await freePort();
 await withWorker({ bindings: bindingsFor(s3, "logs"), inspectorPort }, async (worker) => {
   const inspector = new WebSocket(`ws://127.0.0.1:${inspectorPort}/core:user:`);
   await new Promise((opened) => inspector.addEventListener("open", opened));
-  await measure(inspector, "start", () => worker.ask("/ready"));
+  await measure(inspector, "start", () => worker.request("/ready"));
   await measure(inspector, "pushes", async () => {
     for (let first = 0; first < lines; first += linesAPush) await worker.push(streamsFrom(first));
   });

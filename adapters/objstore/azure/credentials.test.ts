@@ -1,4 +1,4 @@
-/** Who asks Azure where no key is configured, against a service of tokens on this machine. */
+/** Tests Azure credential sources against a local token server. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -19,8 +19,8 @@ const { signal } = new AbortController();
 
 type TokenIdentity = Exclude<AzureIdentity, { kind: "key" } | { kind: "sas" }>;
 
-/** What the service was asked, and the path of that. */
-async function asked(
+/** Fetches a token and returns the request that the server received. */
+async function captureRequest(
   identity: (url: string) => TokenIdentity,
   env: (url: string) => Record<string, string> = () => ({}),
 ) {
@@ -35,15 +35,15 @@ async function asked(
   return server.requests[0]!;
 }
 
-test("a machine asks its metadata server, by the identity that is assigned to it", async () => {
-  const { path, headers } = await asked(() => ({ kind: "managed", clientId: "id-1" }));
+test("a managed identity requests its token from the metadata server", async () => {
+  const { path, headers } = await captureRequest(() => ({ kind: "managed", clientId: "id-1" }));
   assert.match(path, /^\/metadata\/identity\/oauth2\/token\?api-version=2018-02-01&resource=/);
   assert.match(path, /&client_id=id-1$/);
   assert.equal(headers["metadata"], "true");
 });
 
-test("a workload and a principal ask the directory of their tenant", async () => {
-  const workload = await asked(
+test("workload identities and service principals use their tenant's token endpoint", async () => {
+  const workload = await captureRequest(
     () => ({ kind: "federated", authority: "http://127.0.0.1:1" }),
     (url) => ({
       AZURE_AUTHORITY_HOST: `${url}/`,
@@ -55,7 +55,7 @@ test("a workload and a principal ask the directory of their tenant", async () =>
   assert.equal(workload.path, "/t/oauth2/v2.0/token");
   assert.equal(workload.fields["client_assertion"], "content of /token");
   const who = { tenantId: "t2", clientId: "c2", clientSecret: "s" };
-  const principal = await asked((authority) => ({ kind: "principal", authority, ...who }));
+  const principal = await captureRequest((authority) => ({ kind: "principal", authority, ...who }));
   assert.equal(principal.path, "/t2/oauth2/v2.0/token");
   assert.equal(principal.fields["client_secret"], "s");
   assert.equal(principal.fields["scope"], "https://storage.azure.com/.default");
@@ -63,7 +63,7 @@ test("a workload and a principal ask the directory of their tenant", async () =>
 
 test("default credentials are a principal, then a workload, then the machine", async () => {
   const ask = (env: object) =>
-    asked(
+    captureRequest(
       (authority) => ({ kind: "default", authority }),
       () => ({ AZURE_CLIENT_ID: "c", AZURE_TENANT_ID: "t", ...env }),
     );
@@ -77,13 +77,13 @@ test("default credentials are a principal, then a workload, then the machine", a
 test("a failure of the identity service says nothing of an object, and is retried if transient", async () => {
   let status = 0;
   await using server = await startTokenServer(() => Response.json({ error: ABSENT }, { status }));
-  const world = {
+  const deps = {
     clock: new SimClock(),
     env: {},
     readFile: async () => "",
     metadataUrl: server.url,
   };
-  const tokens = azureTokens({ kind: "managed", clientId: undefined }, world);
+  const tokens = azureTokens({ kind: "managed", clientId: undefined }, deps);
   for (status of [404, 410, 429, 500, 400, 412, 416]) {
     await assert.rejects(tokens.token(signal), (error: RemoteFailure) => {
       assert.equal(cureOf(error), [400, 412, 416].includes(status) ? "none" : "retry");

@@ -1,4 +1,6 @@
-/** Who asks Azure, for whom no key is configured: the machine, a workload by the token of its platform, or a principal. */
+/**
+ * Azure access tokens from a managed identity, a workload identity, a service principal or the CLI.
+ */
 
 import type { Fetch } from "../../../core/lib/net/transport.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
@@ -9,16 +11,16 @@ import {
   RemoteFailure,
 } from "../../../core/storage/objstore/failure.ts";
 import {
-  askJson,
+  createRefreshingToken,
+  fetchJson,
+  type IssuedToken,
   isReachable,
   type MetadataAccess,
-  type NewToken,
-  renewedToken,
+  parseTokenResponse,
   type TokenSource,
-  tokenOf,
 } from "../token.ts";
 
-export interface IdentityWorld extends MetadataAccess {
+export interface IdentityDeps extends MetadataAccess {
   /** Runs `az` and returns its output. */
   readonly runCli?: (args: readonly string[]) => Promise<string>;
   readonly fetch?: Fetch;
@@ -41,29 +43,29 @@ const REMEDY =
 /** `resource` is what the tokens are for, and ends in a slash. Throws BadRequest. */
 export function azureTokens(
   configured: TokenIdentity,
-  world: IdentityWorld,
+  deps: IdentityDeps,
   resource = STORAGE,
 ): TokenSource {
   const identity =
-    configured.kind === "default" ? fromEnvironment(configured.authority, world.env) : configured;
+    configured.kind === "default" ? fromEnvironment(configured.authority, deps.env) : configured;
   if (
     configured.kind === "default" &&
     identity.kind === "managed" &&
-    !world.env["IDENTITY_ENDPOINT"]
+    !deps.env["IDENTITY_ENDPOINT"]
   )
-    return renewedToken(world.clock, machineOrCli(identity.clientId, world, resource));
-  return renewedToken(world.clock, () => {
-    if (identity.kind === "managed") return fromMachine(identity.clientId, world, resource);
-    if (identity.kind === "federated") return fromWorkload(identity.authority, world, resource);
+    return createRefreshingToken(deps.clock, machineOrCli(identity.clientId, deps, resource));
+  return createRefreshingToken(deps.clock, () => {
+    if (identity.kind === "managed") return fromManagedIdentity(identity.clientId, deps, resource);
+    if (identity.kind === "federated") return fromWorkload(identity.authority, deps, resource);
     const { authority, tenantId, clientId: id, clientSecret: secret } = identity;
-    return exchange(world, authority, tenantId, resource, { client_id: id, client_secret: secret });
+    return exchange(deps, authority, tenantId, resource, { client_id: id, client_secret: secret });
   });
 }
 
 /** The order of Azure's DefaultAzureCredential: a service principal, workload identity, the machine. */
 function fromEnvironment(
   cloud: string,
-  env: IdentityWorld["env"],
+  env: IdentityDeps["env"],
 ): Exclude<TokenIdentity, { kind: "default" }> {
   const {
     AZURE_TENANT_ID: tenantId,
@@ -85,18 +87,18 @@ function fromEnvironment(
 /** The first source that gives a token is kept, so that an outage never changes the principal. */
 function machineOrCli(
   clientId: string | undefined,
-  world: IdentityWorld,
+  deps: IdentityDeps,
   resource: string,
-): () => Promise<NewToken> {
+): () => Promise<IssuedToken> {
   let source: "machine" | "cli" | undefined;
   return async () => {
-    if (source === "machine") return await fromMachine(clientId, world, resource);
-    if (source === "cli") return await fromCli(world, resource);
-    let problem = `${world.metadataUrl} does not respond`;
+    if (source === "machine") return await fromManagedIdentity(clientId, deps, resource);
+    if (source === "cli") return await fromCli(deps, resource);
+    let problem = `${deps.metadataUrl} does not respond`;
     // Without its Metadata header, the service refuses the probe at once.
-    if (await isReachable(world, instanceTokenUrl(clientId, world, resource), PROBE_MS)) {
+    if (await isReachable(deps, instanceTokenUrl(clientId, deps, resource), PROBE_MS)) {
       try {
-        const token = await fromMachine(clientId, world, resource);
+        const token = await fromManagedIdentity(clientId, deps, resource);
         source = "machine";
         return token;
       } catch (error) {
@@ -104,7 +106,7 @@ function machineOrCli(
         problem = error.message;
       }
     }
-    const token = await fromCli(world, resource).catch((error: Error) => {
+    const token = await fromCli(deps, resource).catch((error: Error) => {
       throw credentialFailure(
         `found no Azure credentials (managed identity: ${problem}; az: ${error.message}). ${REMEDY}`,
         false,
@@ -115,14 +117,14 @@ function machineOrCli(
   };
 }
 
-async function fromCli({ runCli, clock }: IdentityWorld, resource: string): Promise<NewToken> {
+async function fromCli({ runCli, clock }: IdentityDeps, resource: string): Promise<IssuedToken> {
   if (runCli === undefined) throw new Error("not available");
   const json = JSON.parse(
     await runCli(["account", "get-access-token", "--output", "json", "--resource", resource]),
   );
   // Older releases print only expiresOn, in local time.
   const expiresMs = 1000 * json.expires_on || Date.parse(json.expiresOn);
-  return tokenOf({
+  return parseTokenResponse({
     access_token: json.accessToken,
     expires_in: (expiresMs - clock.nowMs()) / 1000,
   });
@@ -130,7 +132,7 @@ async function fromCli({ runCli, clock }: IdentityWorld, resource: string): Prom
 
 function instanceTokenUrl(
   clientId: string | undefined,
-  { metadataUrl }: IdentityWorld,
+  { metadataUrl }: IdentityDeps,
   resource: string,
 ): string {
   const query = new URLSearchParams({
@@ -141,38 +143,41 @@ function instanceTokenUrl(
   return `${metadataUrl}/metadata/identity/oauth2/token?${query}`;
 }
 
-async function fromMachine(
+async function fromManagedIdentity(
   clientId: string | undefined,
-  world: IdentityWorld,
+  deps: IdentityDeps,
   resource: string,
-): Promise<NewToken> {
-  const { env, metadataFetch: fetch, clock } = world;
+): Promise<IssuedToken> {
+  const { env, metadataFetch: fetch, clock } = deps;
   const { IDENTITY_ENDPOINT: endpoint, IDENTITY_HEADER: header } = env;
-  const own = { resource, ...(clientId && { client_id: clientId }) };
+  const params = { resource, ...(clientId && { client_id: clientId }) };
   if (endpoint && header) {
-    const query = new URLSearchParams({ "api-version": "2019-08-01", ...own });
+    const query = new URLSearchParams({ "api-version": "2019-08-01", ...params });
     const headers = { "x-identity-header": header };
-    const json = await askJson({ fetch }, `${endpoint}?${query}`, { headers });
+    const json = await fetchJson({ fetch }, `${endpoint}?${query}`, { headers });
     // It says when the token ends, in seconds since 1970.
-    return { ...tokenOf(json), lifeMs: Number(json["expires_on"]) * 1000 - clock.nowMs() };
+    return {
+      ...parseTokenResponse(json),
+      lifeMs: Number(json["expires_on"]) * 1000 - clock.nowMs(),
+    };
   }
-  const url = instanceTokenUrl(clientId, world, resource);
-  return tokenOf(
-    await askJson({ fetch }, url, { headers: { metadata: "true" } }, METADATA_TRANSIENT),
+  const url = instanceTokenUrl(clientId, deps, resource);
+  return parseTokenResponse(
+    await fetchJson({ fetch }, url, { headers: { metadata: "true" } }, METADATA_TRANSIENT),
   );
 }
 
 async function fromWorkload(
   configured: string,
-  world: IdentityWorld,
+  deps: IdentityDeps,
   resource: string,
-): Promise<NewToken> {
-  const { env, readFile } = world;
+): Promise<IssuedToken> {
+  const { env, readFile } = deps;
   const clientId = env["AZURE_CLIENT_ID"] ?? "";
   const tenant = env["AZURE_TENANT_ID"] ?? "";
   const authority = (env["AZURE_AUTHORITY_HOST"] || configured).replace(/\/$/, "");
   const token = await readFile(env["AZURE_FEDERATED_TOKEN_FILE"] ?? "");
-  return await exchange(world, authority, tenant, resource, {
+  return await exchange(deps, authority, tenant, resource, {
     client_id: clientId,
     client_assertion: token.trim(),
     client_assertion_type: "urn:ietf:params:oauth:client-assertion-type:jwt-bearer",
@@ -180,17 +185,17 @@ async function fromWorkload(
 }
 
 async function exchange(
-  world: IdentityWorld,
+  deps: IdentityDeps,
   authority: string,
   tenant: string,
   resource: string,
-  who: Record<string, string>,
-): Promise<NewToken> {
+  credentials: Record<string, string>,
+): Promise<IssuedToken> {
   const body = new URLSearchParams({
     grant_type: "client_credentials",
     scope: `${resource}.default`,
-    ...who,
+    ...credentials,
   });
   const url = `${authority}/${encodeURIComponent(tenant)}/oauth2/v2.0/token`;
-  return tokenOf(await askJson(world, url, { method: "POST", body }));
+  return parseTokenResponse(await fetchJson(deps, url, { method: "POST", body }));
 }

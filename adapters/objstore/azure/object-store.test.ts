@@ -30,10 +30,10 @@ if (server === undefined) {
 } else {
   const { endpoint } = server;
   after(() => server.close());
-  const settingsOf = (container: string, place: string, who = `AccountKey=${KEY}`) =>
+  const createSettings = (container: string, place: string, credential = `AccountKey=${KEY}`) =>
     readAzureSettings({
       container_name: container,
-      connection_string: `AccountName=${ACCOUNT};BlobEndpoint=${place}/${ACCOUNT};${who}`,
+      connection_string: `AccountName=${ACCOUNT};BlobEndpoint=${place}/${ACCOUNT};${credential}`,
     });
   let count = 0;
   const newBucket = async () => {
@@ -46,7 +46,7 @@ if (server === undefined) {
     endpoint,
     newBucket,
     open: (container, { endpoint: place = endpoint, patience, around = world } = {}) => {
-      const settings = { ...settingsOf(container, place), ...patience };
+      const settings = { ...createSettings(container, place), ...patience };
       return makeAzureStore(settings, { ...around, tokens: NO_TOKEN });
     },
     isObject: (path) => !path.includes("comp=list"),
@@ -70,7 +70,9 @@ if (server === undefined) {
         (await Array.fromAsync(store.list(""), ({ key }) => key)).sort(),
         keys.sort(),
       );
-      const xml = await (await ask(endpoint, "GET", `/${name}?restype=container&comp=list`)).text();
+      const xml = await (
+        await sendSigned(endpoint, "GET", `/${name}?restype=container&comp=list`)
+      ).text();
       assert.deepEqual(
         [...xml.matchAll(/<Name>([^<]*)</g)].map(([, blob]) => blob).sort(),
         [
@@ -95,11 +97,11 @@ test("azure: the directories of a hierarchical namespace are no objects", async 
 });
 
 async function makeContainer(endpoint: string, name: string): Promise<void> {
-  const made = await ask(endpoint, "PUT", `/${name}?restype=container`);
+  const made = await sendSigned(endpoint, "PUT", `/${name}?restype=container`);
   if (!made.ok) throw new Error(`no container: status ${made.status} ${await made.text()}`);
 }
 
-async function ask(endpoint: string, method: string, path: string): Promise<Response> {
+async function sendSigned(endpoint: string, method: string, path: string): Promise<Response> {
   const url = new URL(`${endpoint}/${ACCOUNT}${path}`);
   const headers = { "x-ms-version": "2021-08-06", "x-ms-date": new Date().toUTCString() };
   const key = new AccountKey(ACCOUNT, KEY);

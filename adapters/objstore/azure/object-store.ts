@@ -1,6 +1,6 @@
 /**
- * Azure Blob Storage by its REST API, with nothing but `fetch` and WebCrypto. A container is the bucket; an object in
- * parts is a list of blocks, of which those that are never joined end by themselves.
+ * The Azure Blob Storage driver, using only `fetch` and WebCrypto. A multipart upload is a block
+ * list; uncommitted blocks expire by themselves.
  */
 
 import { fromUtf8, toBase64, toHex, utf8 } from "../../../core/lib/bytes/text.ts";
@@ -30,18 +30,18 @@ import type {
   WriteHow,
   Written,
 } from "../../../core/storage/objstore/wire.ts";
-import { type Answer, request } from "../request.ts";
+import { type BufferedResponse, request } from "../request.ts";
 import type { TokenSource } from "../token.ts";
-import { elements, escapeXml, textOf } from "../xml.ts";
+import { elements, elementText, escapeXml } from "../xml.ts";
 import { AccountKey } from "./sign.ts";
 
-export interface AzureWorld extends RemoteWorld {
-  /** Asked where the settings have neither a key nor a signature. */
+export interface AzureDeps extends RemoteWorld {
+  /** Used when the settings have neither a key nor a SAS. */
   readonly tokens: TokenSource;
 }
 
-export function makeAzureStore(settings: AzureSettings, world: AzureWorld): ObjectStore {
-  return openRemote(new AzureWire(settings, world), settings, world);
+export function makeAzureStore(settings: AzureSettings, deps: AzureDeps): ObjectStore {
+  return openRemote(new AzureDriver(settings, deps), settings, deps);
 }
 
 /** Since this one a part may have 4000 MiB; every cloud and Azurite speak it. */
@@ -52,7 +52,7 @@ const BLOCKS_MAX = 50_000;
 type Headers = Record<string, string>;
 type Query = Readonly<Record<string, string>>;
 
-class AzureWire implements Wire {
+class AzureDriver implements Wire {
   readonly partsMax = BLOCKS_MAX;
   readonly #settings: AzureSettings;
   readonly #key: AccountKey | undefined;
@@ -60,7 +60,7 @@ class AzureWire implements Wire {
   readonly #fetch: Fetch | undefined;
   readonly #clock: Clock;
 
-  constructor(settings: AzureSettings, { tokens, clock, fetch }: AzureWorld) {
+  constructor(settings: AzureSettings, { tokens, clock, fetch }: AzureDeps) {
     const { identity, account } = settings;
     this.#settings = settings;
     this.#key = identity.kind === "key" ? new AccountKey(account, identity.key) : undefined;
@@ -69,28 +69,37 @@ class AzureWire implements Wire {
     this.#clock = clock;
   }
 
-  async get(place: ObjectPlace, { range }: ReadHow, attempt: Attempt): Promise<ReadObject> {
+  async get(location: ObjectPlace, { range }: ReadHow, attempt: Attempt): Promise<ReadObject> {
     const headers = range === undefined ? {} : { "x-ms-range": range };
-    return found(await this.#send("GET", place, attempt, { headers }));
+    return toReadObject(await this.#send("GET", location, attempt, { headers }));
   }
 
-  async head(place: ObjectPlace, attempt: Attempt): Promise<ReadObject> {
-    return found(await this.#send("HEAD", place, attempt));
+  async head(location: ObjectPlace, attempt: Attempt): Promise<ReadObject> {
+    return toReadObject(await this.#send("HEAD", location, attempt));
   }
 
-  async put(place: ObjectPlace, part: Payload, how: PutHow, attempt: Attempt): Promise<Written> {
-    const headers = { "x-ms-blob-type": "BlockBlob", "content-md5": part.md5, ...headersOf(how) };
-    await this.#send("PUT", place, attempt, { headers, body: part.bytes });
-    // Azure holds the bytes against the MD5 itself.
+  async put(
+    location: ObjectPlace,
+    part: Payload,
+    options: PutHow,
+    attempt: Attempt,
+  ): Promise<Written> {
+    const headers = {
+      "x-ms-blob-type": "BlockBlob",
+      "content-md5": part.md5,
+      ...buildHeaders(options),
+    };
+    await this.#send("PUT", location, attempt, { headers, body: part.bytes });
+    // Azure verifies the MD5 itself.
     return { opaqueEtag: true };
   }
 
-  async delete(place: ObjectPlace, attempt: Attempt): Promise<void> {
-    await this.#send("DELETE", place, attempt);
+  async delete(location: ObjectPlace, attempt: Attempt): Promise<void> {
+    await this.#send("DELETE", location, attempt);
   }
 
-  async list(bucket: string, asked: ListQuery, attempt: Attempt): Promise<ListPage> {
-    const { prefix, delimiter, token } = asked;
+  async list(bucket: string, listQuery: ListQuery, attempt: Attempt): Promise<ListPage> {
+    const { prefix, delimiter, token } = listQuery;
     const query = {
       restype: "container",
       comp: "list",
@@ -98,20 +107,20 @@ class AzureWire implements Wire {
       ...(delimiter !== undefined && { delimiter }),
       ...(token !== undefined && { marker: token }),
     };
-    const xml = wholeXml(await this.#send("GET", { bucket, key: "" }, attempt, { query }));
-    const next = textOf(xml, "NextMarker");
+    const xml = readCompleteXml(await this.#send("GET", { bucket, key: "" }, attempt, { query }));
+    const next = elementText(xml, "NextMarker");
     // An account with a hierarchical namespace lists its directories as blobs.
     const blobs = elements(xml, "Blob").filter(
-      (item) => textOf(item, "ResourceType") !== "directory",
+      (item) => elementText(item, "ResourceType") !== "directory",
     );
     const objects = blobs.map((item) => ({
-      key: textOf(item, "Name") ?? "",
-      size: Number(textOf(item, "Content-Length")),
-      ...timeOf(textOf(item, "Last-Modified")),
+      key: elementText(item, "Name") ?? "",
+      size: Number(elementText(item, "Content-Length")),
+      ...parseModified(elementText(item, "Last-Modified")),
     }));
     return {
       objects,
-      prefixes: elements(xml, "BlobPrefix").map((item) => textOf(item, "Name") ?? ""),
+      prefixes: elements(xml, "BlobPrefix").map((item) => elementText(item, "Name") ?? ""),
       ...(next && { token: next }),
     };
   }
@@ -120,26 +129,26 @@ class AzureWire implements Wire {
     return crypto.randomUUID();
   }
 
-  async putPart(place: PartPlace, part: Payload, attempt: Attempt): Promise<Written> {
+  async putPart(location: PartPlace, part: Payload, attempt: Attempt): Promise<Written> {
     // All names of an object's blocks have one length.
-    const id = toBase64(utf8(`${place.uploadId}-${String(place.number).padStart(5, "0")}`));
+    const id = toBase64(utf8(`${location.uploadId}-${String(location.number).padStart(5, "0")}`));
     const query = { comp: "block", blockid: id };
     const headers = { "content-md5": part.md5 };
-    await this.#send("PUT", place, attempt, { query, headers, body: part.bytes });
+    await this.#send("PUT", location, attempt, { query, headers, body: part.bytes });
     return { etag: id, opaqueEtag: true };
   }
 
   async joinParts(
-    place: UploadPlace,
+    location: UploadPlace,
     etags: readonly string[],
-    how: WriteHow,
+    options: WriteHow,
     attempt: Attempt,
   ): Promise<void> {
     const blocks = etags.map((id) => `<Latest>${escapeXml(id)}</Latest>`).join("");
     const body = utf8(`<?xml version="1.0" encoding="utf-8"?><BlockList>${blocks}</BlockList>`);
     const query = { comp: "blocklist" };
-    const headers = { "content-type": "application/xml", ...headersOf(how) };
-    await this.#send("PUT", place, attempt, { query, headers, body });
+    const headers = { "content-type": "application/xml", ...buildHeaders(options) };
+    await this.#send("PUT", location, attempt, { query, headers, body });
   }
 
   async dropParts(): Promise<void> {}
@@ -149,7 +158,7 @@ class AzureWire implements Wire {
     { bucket, key }: ObjectPlace,
     attempt: Attempt,
     more: { readonly query?: Query; readonly headers?: Headers; readonly body?: Uint8Array } = {},
-  ): Promise<Answer> {
+  ): Promise<BufferedResponse> {
     const { endpoint, identity } = this.#settings;
     const names = [bucket, ...(key === "" ? [] : key.split("/"))];
     const url = new URL(`${endpoint}/${names.map(encodeURIComponent).join("/")}`);
@@ -169,25 +178,25 @@ class AzureWire implements Wire {
       token = await this.#tokens.token(attempt.signal);
       if (token !== undefined) headers["authorization"] = `Bearer ${token}`;
     }
-    const answer = await request(
+    const response = await request(
       url,
       attempt,
       {
         method,
-        // Bytes are to come as they are stored.
+        // Request the bytes as stored.
         headers: { ...headers, "accept-encoding": "identity" },
         ...(more.body !== undefined && { body: more.body as Uint8Array<ArrayBuffer> }),
       },
       this.#fetch,
     );
-    if (answer.ok) return answer;
-    if (answer.status === 401 && token !== undefined) this.#tokens.expired(token);
-    throw failureOf(method, answer, token !== undefined);
+    if (response.ok) return response;
+    if (response.status === 401 && token !== undefined) this.#tokens.expired(token);
+    throw parseFailure(method, response, token !== undefined);
   }
 }
 
-/** Names of metadata are identifiers there. */
-function headersOf({ ifAbsent, metadata }: WriteHow): Headers {
+/** Azure requires metadata names to be identifiers. */
+function buildHeaders({ ifAbsent, metadata }: WriteHow): Headers {
   const headers: Headers = ifAbsent ? { "if-none-match": "*" } : {};
   for (const [name, value] of Object.entries(metadata)) {
     headers[META + name.replaceAll("-", "_")] = value;
@@ -195,29 +204,29 @@ function headersOf({ ifAbsent, metadata }: WriteHow): Headers {
   return headers;
 }
 
-/** Azure's words for what core/storage/objstore knows by its status. */
+/** Maps Azure error codes to the statuses that the shared client expects. */
 const STATUSES: Readonly<Record<string, number>> = {
   BlobAlreadyExists: 412,
-  // Another write of the same name has joined its blocks, which ends all others.
+  // A concurrent write committed its blocks, which discards ours.
   InvalidBlockList: 409,
 };
 
-function failureOf(
+function parseFailure(
   method: string,
-  { status, headers, bytes }: Answer,
+  { status, headers, bytes }: BufferedResponse,
   hasToken: boolean,
 ): RemoteFailure {
   const xml = fromUtf8(bytes);
   const code =
-    headers.get("x-ms-error-code") ?? textOf(xml, "Code") ?? codeForStatus(method, status);
-  const message = (textOf(xml, "Message") ?? "").split("\n")[0]!;
+    headers.get("x-ms-error-code") ?? elementText(xml, "Code") ?? codeForStatus(method, status);
+  const message = (elementText(xml, "Message") ?? "").split("\n")[0]!;
   if (status === 401 && hasToken) return new RemoteFailure("ExpiredToken", status, message);
   if (code === "BlobNotFound") return new RemoteFailure(ABSENT, status, message);
   if (code === "ContainerNotFound") return new RemoteFailure("NoSuchBucket", status, message);
   return new RemoteFailure(code, STATUSES[code] ?? status, message);
 }
 
-function found({ headers, bytes }: Answer): ReadObject {
+function toReadObject({ headers, bytes }: BufferedResponse): ReadObject {
   const length = headers.get("content-length");
   const metadata: Record<string, string> = {};
   headers.forEach((value, name) => {
@@ -234,14 +243,14 @@ function found({ headers, bytes }: Answer): ReadObject {
   };
 }
 
-/** An answer of no announced size may have been cut short: a listing without its end would be a shorter one. */
-function wholeXml({ bytes }: Answer): string {
+/** A response without a length may be truncated, and would then look like a shorter listing. */
+function readCompleteXml({ bytes }: BufferedResponse): string {
   const xml = fromUtf8(bytes);
   if (xml.trimEnd().endsWith("</EnumerationResults>")) return xml;
   throw new RemoteFailure("IncompleteBody", NO_ANSWER, `${bytes.length} bytes are no listing`);
 }
 
-function timeOf(text: string | undefined): { modifiedMs?: number } {
+function parseModified(text: string | undefined): { modifiedMs?: number } {
   const modifiedMs = Date.parse(text ?? "");
   return Number.isNaN(modifiedMs) ? {} : { modifiedMs };
 }

@@ -9,8 +9,8 @@ export interface SignedCall {
   readonly size: number;
 }
 
-/** Headers that are signed by their place; others only when Azure has a name for them. */
-const PLACED = [
+/** Standard headers, signed by position. Of the others, only `x-ms-*` headers are signed. */
+const POSITIONAL_HEADERS = [
   ...["content-encoding", "content-language", "content-length", "content-md5", "content-type"],
   ...["date", "if-modified-since", "if-match", "if-none-match", "if-unmodified-since", "range"],
 ];
@@ -41,16 +41,16 @@ async function importKey(base64: string): Promise<CryptoKey> {
 }
 
 function textToSign(account: string, { method, url, headers, size }: SignedCall): string {
-  const placed = PLACED.map((name) => {
+  const positional = POSITIONAL_HEADERS.map((name) => {
     if (name === "content-length") return size === 0 ? "" : String(size);
     return headers[name] ?? "";
   });
-  const own = Object.keys(headers)
+  const azureHeaders = Object.keys(headers)
     .filter((name) => name.startsWith("x-ms-"))
     .sort()
     .map((name) => `${name}:${headers[name]!.trim()}\n`);
   const query = [...url.searchParams]
     .map(([name, value]) => `\n${name.toLowerCase()}:${value}`)
     .sort();
-  return `${method}\n${placed.join("\n")}\n${own.join("")}/${account}${url.pathname}${query.join("")}`;
+  return `${method}\n${positional.join("\n")}\n${azureHeaders.join("")}/${account}${url.pathname}${query.join("")}`;
 }

@@ -1,16 +1,16 @@
-/** Who asks Google, in each way there is, against a service of tokens on this machine. */
+/** Tests Google credential sources against a local token server. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BadRequest } from "../../../core/model/errors.ts";
 import { SimClock } from "../../../core/sim/clock.ts";
 import { startTokenServer } from "../../../scripts/integration/token-server.ts";
-import { tokensOf } from "./credentials.ts";
+import { createGoogleTokenSource } from "./credentials.ts";
 
 const { signal } = new AbortController();
 const START = 1_700_000_000_000_000_000n;
 
-/** Every address that is asked is the test's own. */
-function worldOf(url: string, clock = new SimClock(START)) {
+/** All requests go to the test's own server. */
+function createDeps(url: string, clock = new SimClock(START)) {
   const readFile = async (path: string) => (path === "/token" ? "from-the-platform\n" : "");
   return { clock, readFile, metadataUrl: url };
 }
@@ -29,7 +29,7 @@ test("a service account signs for its token with its key", async () => {
     private_key_id: "k1",
     token_uri: `${server.url}/token`,
   };
-  const tokens = tokensOf(credentials, worldOf(server.url));
+  const tokens = createGoogleTokenSource(credentials, createDeps(server.url));
   assert.equal(await tokens.token(signal), "t1");
   const [head = "", claims = "", signature = ""] =
     server.requests[0]!.fields["assertion"]!.split(".");
@@ -45,14 +45,14 @@ test("a service account signs for its token with its key", async () => {
   });
 });
 
-test("a machine asks its metadata server, once for all who wait, and anew before the token ends", async () => {
+test("a metadata server token is shared by callers and refreshed before it expires", async () => {
   let count = 0;
   await using server = await startTokenServer(() => ({
     access_token: `t${++count}`,
     expires_in: 3600,
   }));
   const clock = new SimClock(START);
-  const tokens = tokensOf(undefined, worldOf(server.url, clock));
+  const tokens = createGoogleTokenSource(undefined, createDeps(server.url, clock));
   assert.deepEqual(await Promise.all([tokens.token(signal), tokens.token(signal)]), ["t1", "t1"]);
   assert.equal(server.requests[0]!.headers["metadata-flavor"], "Google");
   await clock.advance(54 * 60_000);
@@ -63,7 +63,7 @@ test("a machine asks its metadata server, once for all who wait, and anew before
   assert.equal(await tokens.token(signal), "t3");
 });
 
-test("a workload changes the token of its platform for one of Google's, and that for an account's", async () => {
+test("an external account exchanges its token, then impersonates a service account", async () => {
   await using server = await startTokenServer(({ path }) =>
     path === "/sts" ? { access_token: "federated", expires_in: 3600 } : { accessToken: "lent" },
   );
@@ -75,26 +75,29 @@ test("a workload changes the token of its platform for one of Google's, and that
     service_account_impersonation_url: `${server.url}/lend`,
     credential_source: { file: "/token" },
   };
-  assert.equal(await tokensOf(credentials, worldOf(server.url)).token(signal), "lent");
+  assert.equal(
+    await createGoogleTokenSource(credentials, createDeps(server.url)).token(signal),
+    "lent",
+  );
   assert.equal(server.requests[0]!.fields["subject_token"], "from-the-platform");
   assert.equal(server.requests[1]!.headers["authorization"], "Bearer federated");
 });
 
 test("credentials of another kind are refused by name", () => {
-  const f = (credentials: object, message: RegExp) =>
+  const assertRejected = (credentials: object, message: RegExp) =>
     assert.throws(
-      () => tokensOf({ ...credentials }, worldOf("http://127.0.0.1:1")),
+      () => createGoogleTokenSource({ ...credentials }, createDeps("http://127.0.0.1:1")),
       (error) => error instanceof BadRequest && message.test(error.message),
     );
-  f({ type: "gdch_service_account" }, /"gdch_service_account", want service_account/);
-  f(
+  assertRejected({ type: "gdch_service_account" }, /"gdch_service_account", want service_account/);
+  assertRejected(
     {
       type: "external_account",
       credential_source: { environment_id: "aws1", url: "http://127.0.0.1:1" },
     },
     /environment_id "aws1" is not supported/,
   );
-  f({ type: "external_account", credential_source: {} }, /neither file nor url/);
+  assertRejected({ type: "external_account", credential_source: {} }, /neither file nor url/);
 });
 
 test("an impersonated service account gets its token with that of its source", async () => {
@@ -107,7 +110,10 @@ test("an impersonated service account gets its token with that of its source", a
     delegates: ["between"],
     source_credentials: { type: "authorized_user", token_uri: `${server.url}/source` },
   };
-  assert.equal(await tokensOf(credentials, worldOf(server.url)).token(signal), "lent");
+  assert.equal(
+    await createGoogleTokenSource(credentials, createDeps(server.url)).token(signal),
+    "lent",
+  );
   assert.equal(server.requests[1]!.headers["authorization"], "Bearer source");
   assert.deepEqual(JSON.parse(server.requests[1]!.body).delegates, ["between"]);
 });

@@ -1,6 +1,6 @@
 /**
- * Who asks Google: a service account by its key, a person by a refresh token, a workload by the token that its platform
- * gives it, or whoever the machine is, which its metadata server knows.
+ * Google access tokens from a service account key, a user's refresh token, workload identity
+ * federation or the metadata server.
  */
 
 import { toBase64, utf8 } from "../../../core/lib/bytes/text.ts";
@@ -8,17 +8,17 @@ import type { Fetch } from "../../../core/lib/net/transport.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
 import { credentialFailure } from "../../../core/storage/objstore/failure.ts";
 import {
-  askJson,
-  askText,
+  createRefreshingToken,
+  fetchJson,
+  fetchText,
+  type IssuedToken,
   isReachable,
   type MetadataAccess,
-  type NewToken,
-  renewedToken,
+  parseTokenResponse,
   type TokenSource,
-  tokenOf,
 } from "../token.ts";
 
-export interface CredentialWorld extends MetadataAccess {
+export interface CredentialDeps extends MetadataAccess {
   /** The machine may not be Google's: fail without retries if the metadata server has never responded. */
   readonly probesMetadata?: boolean;
   readonly fetch?: Fetch;
@@ -38,24 +38,29 @@ const LIFE_SECONDS = 3600;
 /** Includes a DNS lookup. */
 const PROBE_MS = 3000;
 
-/** Takes the JSON of a file of credentials; without one the machine itself asks. Throws BadRequest. */
-export function tokensOf(credentials: Fields | undefined, world: CredentialWorld): TokenSource {
-  return renewedToken(world.clock, exchangeOf(credentials, world));
+/**
+ * Takes a parsed credentials file, or uses the metadata server if there is none. Throws BadRequest.
+ */
+export function createGoogleTokenSource(
+  credentials: Fields | undefined,
+  deps: CredentialDeps,
+): TokenSource {
+  return createRefreshingToken(deps.clock, createTokenFetcher(credentials, deps));
 }
 
-function exchangeOf(
+function createTokenFetcher(
   fields: Fields | undefined,
-  world: CredentialWorld,
+  deps: CredentialDeps,
   scope = SCOPE,
-): () => Promise<NewToken> {
-  if (fields === undefined) return fromMachine(world);
+): () => Promise<IssuedToken> {
+  if (fields === undefined) return fromMetadataServer(deps);
   const { type } = fields;
-  if (type === "service_account") return () => fromKey(fields, world, scope);
-  if (type === "authorized_user") return () => fromRefreshToken(world, fields);
+  if (type === "service_account") return () => fromKey(fields, deps, scope);
+  if (type === "authorized_user") return () => fromRefreshToken(deps, fields);
   if (type === "external_account") {
-    const source = sourceOf(fields);
+    const source = parseSubjectSource(fields);
     return async () =>
-      await impersonate(world, await fromWorkload(fields, source, world), fields, scope);
+      await impersonate(deps, await fromWorkload(fields, source, deps), fields, scope);
   }
   if (type === "impersonated_service_account") {
     const { source_credentials: source, service_account_impersonation_url: url } = fields;
@@ -63,31 +68,33 @@ function exchangeOf(
       throw new BadRequest(
         `${type} needs source_credentials and service_account_impersonation_url`,
       );
-    const ask = exchangeOf(source as Fields, world, PLATFORM_SCOPE);
-    return async () => await impersonate(world, await ask(), fields, scope);
+    const fetchSourceToken = createTokenFetcher(source as Fields, deps, PLATFORM_SCOPE);
+    return async () => await impersonate(deps, await fetchSourceToken(), fields, scope);
   }
   throw new BadRequest(
     `Google credentials have the type "${type}", want service_account, impersonated_service_account, external_account or authorized_user`,
   );
 }
 
-function fromMachine(world: CredentialWorld): () => Promise<NewToken> {
-  const { metadataUrl, metadataFetch: fetch } = world;
+function fromMetadataServer(deps: CredentialDeps): () => Promise<IssuedToken> {
+  const { metadataUrl, metadataFetch: fetch } = deps;
   const url = `${metadataUrl}/computeMetadata/v1/instance/service-accounts/default/token`;
-  let exists = !world.probesMetadata;
+  let exists = !deps.probesMetadata;
   return async () => {
-    exists ||= await isReachable(world, metadataUrl, PROBE_MS);
+    exists ||= await isReachable(deps, metadataUrl, PROBE_MS);
     if (!exists)
       throw credentialFailure(
         `found no Google credentials (${metadataUrl} does not respond). Run gcloud auth application-default login, or set GOOGLE_APPLICATION_CREDENTIALS`,
         false,
       );
-    return tokenOf(await askJson({ fetch }, url, { headers: { "metadata-flavor": "Google" } }));
+    return parseTokenResponse(
+      await fetchJson({ fetch }, url, { headers: { "metadata-flavor": "Google" } }),
+    );
   };
 }
 
-async function fromKey(fields: Fields, world: CredentialWorld, scope: string): Promise<NewToken> {
-  const { clock } = world;
+async function fromKey(fields: Fields, deps: CredentialDeps, scope: string): Promise<IssuedToken> {
+  const { clock } = deps;
   const url = String(fields["token_uri"] ?? TOKEN_URL);
   const nowSeconds = Math.floor(clock.nowMs() / 1000);
   const claims = {
@@ -97,22 +104,24 @@ async function fromKey(fields: Fields, world: CredentialWorld, scope: string): P
     iat: nowSeconds,
     exp: nowSeconds + LIFE_SECONDS,
   };
-  const assertion = await signed(
+  const assertion = await signJwt(
     { kid: fields["private_key_id"] },
     claims,
     String(fields["private_key"]),
   );
   const grant = "urn:ietf:params:oauth:grant-type:jwt-bearer";
-  return tokenOf(await askJson(world, url, form({ grant_type: grant, assertion })));
+  return parseTokenResponse(await fetchJson(deps, url, form({ grant_type: grant, assertion })));
 }
 
-async function fromRefreshToken(world: CredentialWorld, fields: Fields): Promise<NewToken> {
-  const own = ["client_id", "client_secret", "refresh_token"].map((name) => [
+async function fromRefreshToken(deps: CredentialDeps, fields: Fields): Promise<IssuedToken> {
+  const params = ["client_id", "client_secret", "refresh_token"].map((name) => [
     name,
     String(fields[name]),
   ]);
-  const query = { grant_type: "refresh_token", ...Object.fromEntries(own) };
-  return tokenOf(await askJson(world, String(fields["token_uri"] ?? TOKEN_URL), form(query)));
+  const query = { grant_type: "refresh_token", ...Object.fromEntries(params) };
+  return parseTokenResponse(
+    await fetchJson(deps, String(fields["token_uri"] ?? TOKEN_URL), form(query)),
+  );
 }
 
 /** Where a workload finds its own token. */
@@ -124,7 +133,7 @@ interface SubjectSource {
   readonly format?: { readonly type?: string; readonly subject_token_field_name?: string };
 }
 
-function sourceOf(fields: Fields): SubjectSource {
+function parseSubjectSource(fields: Fields): SubjectSource {
   const source = (fields["credential_source"] ?? {}) as SubjectSource;
   if (source.environment_id !== undefined) {
     throw new BadRequest(
@@ -138,10 +147,10 @@ function sourceOf(fields: Fields): SubjectSource {
 async function fromWorkload(
   fields: Fields,
   source: SubjectSource,
-  world: CredentialWorld,
-): Promise<NewToken> {
-  const token = await askJson(
-    world,
+  deps: CredentialDeps,
+): Promise<IssuedToken> {
+  const token = await fetchJson(
+    deps,
     String(fields["token_url"]),
     form({
       grant_type: "urn:ietf:params:oauth:grant-type:token-exchange",
@@ -149,25 +158,28 @@ async function fromWorkload(
       audience: String(fields["audience"]),
       scope: PLATFORM_SCOPE,
       subject_token_type: String(fields["subject_token_type"]),
-      subject_token: await subjectToken(source, world),
+      subject_token: await subjectToken(source, deps),
     }),
   );
-  return tokenOf(token);
+  return parseTokenResponse(token);
 }
 
-/** The token of the service account that the fields name, or `own` if they name none. */
+/**
+ * Returns the token of the service account that the fields name, or `sourceToken` if they name
+ * none.
+ */
 async function impersonate(
-  world: CredentialWorld,
-  own: NewToken,
+  deps: CredentialDeps,
+  sourceToken: IssuedToken,
   fields: Fields,
   scope: string,
-): Promise<NewToken> {
+): Promise<IssuedToken> {
   const account = fields["service_account_impersonation_url"];
-  if (typeof account !== "string") return own;
-  const lent = await askJson(world, account, {
+  if (typeof account !== "string") return sourceToken;
+  const response = await fetchJson(deps, account, {
     method: "POST",
     headers: {
-      authorization: `Bearer ${own.token}`,
+      authorization: `Bearer ${sourceToken.token}`,
       "content-type": "application/json",
     },
     body: JSON.stringify({
@@ -176,38 +188,38 @@ async function impersonate(
       lifetime: `${LIFE_SECONDS}s`,
     }),
   });
-  return tokenOf({ access_token: lent["accessToken"], expires_in: LIFE_SECONDS });
+  return parseTokenResponse({ access_token: response["accessToken"], expires_in: LIFE_SECONDS });
 }
 
 async function subjectToken(
   { file, url, headers = {}, format }: SubjectSource,
-  world: CredentialWorld,
+  deps: CredentialDeps,
 ): Promise<string> {
   const field = format?.type === "json" ? (format.subject_token_field_name ?? "") : undefined;
   if (file !== undefined) {
-    const text = await world.readFile(file);
+    const text = await deps.readFile(file);
     return field === undefined ? text.trim() : String((JSON.parse(text) as Fields)[field]);
   }
-  if (field !== undefined) return String((await askJson(world, url!, { headers }))[field]);
-  return (await askText(world, url!, { headers })).trim();
+  if (field !== undefined) return String((await fetchJson(deps, url!, { headers }))[field]);
+  return (await fetchText(deps, url!, { headers })).trim();
 }
 
 function form(fields: Record<string, string>): RequestInit {
   return { method: "POST", body: new URLSearchParams(fields) };
 }
 
-/** A JSON Web Token by RS256. */
-async function signed(header: object, claims: object, pem: string): Promise<string> {
+/** Signs with RS256. */
+async function signJwt(header: object, claims: object, pem: string): Promise<string> {
   const text = [{ alg: "RS256", typ: "JWT", ...header }, claims]
     .map((part) => urlBase64(utf8(JSON.stringify(part))))
     .join(".");
   const algorithm = { name: "RSASSA-PKCS1-v1_5", hash: "SHA-256" };
-  const key = await crypto.subtle.importKey("pkcs8", derOf(pem), algorithm, false, ["sign"]);
+  const key = await crypto.subtle.importKey("pkcs8", pemToDer(pem), algorithm, false, ["sign"]);
   const signature = await crypto.subtle.sign(algorithm, key, utf8(text));
   return `${text}.${urlBase64(new Uint8Array(signature))}`;
 }
 
-function derOf(pem: string): Uint8Array<ArrayBuffer> {
+function pemToDer(pem: string): Uint8Array<ArrayBuffer> {
   const text = pem.replaceAll(/-----[^-]+-----|\s/g, "");
   return Uint8Array.from(atob(text), (char) => char.charCodeAt(0));
 }

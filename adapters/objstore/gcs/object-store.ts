@@ -1,6 +1,6 @@
 /**
- * Google Cloud Storage by its JSON API, with nothing but `fetch`. An object in parts is what Google calls a composite:
- * parts are objects below `lokits/parts/`, joined by the service, and removed afterwards.
+ * The Google Cloud Storage driver, using the JSON API over `fetch`. A multipart upload writes
+ * temporary objects under `lokits/parts/`, composes them and deletes them.
  */
 
 import { utf8 } from "../../../core/lib/bytes/text.ts";
@@ -30,96 +30,117 @@ import type {
   WriteHow,
   Written,
 } from "../../../core/storage/objstore/wire.ts";
-import { type Answer, request } from "../request.ts";
+import { type BufferedResponse, request } from "../request.ts";
 import type { TokenSource } from "../token.ts";
-import { failureOf, jsonOf, type Resource, resourceOf, timeOf, writtenOf } from "./answers.ts";
+import {
+  parseFailure,
+  parseJsonBody,
+  parseModified,
+  parseResource,
+  parseWriteResult,
+  type Resource,
+} from "./responses.ts";
 
-export interface GcsWorld extends RemoteWorld {
+export interface GcsDeps extends RemoteWorld {
   readonly tokens: TokenSource;
 }
 
-export function makeGcsStore(settings: GcsSettings, world: GcsWorld): ObjectStore {
-  return openRemote(new GcsWire(settings.endpoint, world), settings, world);
+export function makeGcsStore(settings: GcsSettings, deps: GcsDeps): ObjectStore {
+  return openRemote(new GcsDriver(settings.endpoint, deps), settings, deps);
 }
 
-const PARTS = "lokits/parts/";
-/** What a request to join takes. */
+const PARTS_PREFIX = "lokits/parts/";
+/** The limit of one compose request. */
 const PARTS_MAX = 32;
 const JSON_TYPE = { "content-type": "application/json; charset=UTF-8" };
 
 type Query = Readonly<Record<string, string>>;
 
-class GcsWire implements Wire {
+class GcsDriver implements Wire {
   readonly partsMax = PARTS_MAX;
   readonly #endpoint: string;
   readonly #tokens: TokenSource;
   readonly #fetch: Fetch | undefined;
 
-  constructor(endpoint: string, { tokens, fetch }: GcsWorld) {
+  constructor(endpoint: string, { tokens, fetch }: GcsDeps) {
     this.#endpoint = endpoint;
     this.#tokens = tokens;
     this.#fetch = fetch;
   }
 
-  async get(place: ObjectPlace, { range }: ReadHow, attempt: Attempt): Promise<ReadObject> {
+  async get(location: ObjectPlace, { range }: ReadHow, attempt: Attempt): Promise<ReadObject> {
     const headers = range === undefined ? {} : { range };
-    const { headers: said, bytes } = await this.#sendFor(
+    const { headers: responseHeaders, bytes } = await this.#sendObjectRequest(
       "GET",
-      place,
+      location,
       "?alt=media",
       attempt,
       headers,
     );
-    const length = said.get("content-length");
+    const length = responseHeaders.get("content-length");
     return {
       bytes,
       size: length === null ? undefined : Number(length),
-      range: said.get("content-range") ?? undefined,
-      crc32c: /crc32c=([^,]+)/.exec(said.get("x-goog-hash") ?? "")?.[1],
+      range: responseHeaders.get("content-range") ?? undefined,
+      crc32c: /crc32c=([^,]+)/.exec(responseHeaders.get("x-goog-hash") ?? "")?.[1],
       metadata: {},
       opaqueEtag: true,
     };
   }
 
-  async head(place: ObjectPlace, attempt: Attempt): Promise<ObjectHeaders> {
-    const answer = await this.#sendFor("GET", place, "?fields=crc32c,metadata", attempt);
-    const { crc32c, metadata = {} } = resourceOf(answer);
+  async head(location: ObjectPlace, attempt: Attempt): Promise<ObjectHeaders> {
+    const response = await this.#sendObjectRequest(
+      "GET",
+      location,
+      "?fields=crc32c,metadata",
+      attempt,
+    );
+    const { crc32c, metadata = {} } = parseResource(response);
     return { crc32c, metadata, opaqueEtag: true };
   }
 
-  async put(place: ObjectPlace, part: Payload, how: PutHow, attempt: Attempt): Promise<Written> {
+  async put(
+    location: ObjectPlace,
+    part: Payload,
+    options: PutHow,
+    attempt: Attempt,
+  ): Promise<Written> {
     const { crc32c, bytes } = part;
-    const about = { name: place.key, crc32c, metadata: how.metadata };
-    const query = { uploadType: "multipart", fields: "crc32c", ...conditionOf(how) };
-    const path = `/upload/storage/v1/b/${encodeURIComponent(place.bucket)}/o?${textOf(query)}`;
-    const { headers, body } = related(about, bytes);
-    return writtenOf(await this.#send("POST", path, attempt, { headers, body }));
+    const resource = { name: location.key, crc32c, metadata: options.metadata };
+    const query = { uploadType: "multipart", fields: "crc32c", ...buildPrecondition(options) };
+    const path = `/upload/storage/v1/b/${encodeURIComponent(location.bucket)}/o?${formatQuery(query)}`;
+    const { headers, body } = buildMultipartBody(resource, bytes);
+    return parseWriteResult(await this.#send("POST", path, attempt, { headers, body }));
   }
 
-  async delete(place: ObjectPlace, attempt: Attempt): Promise<void> {
-    await this.#sendFor("DELETE", place, "", attempt);
+  async delete(location: ObjectPlace, attempt: Attempt): Promise<void> {
+    await this.#sendObjectRequest("DELETE", location, "", attempt);
   }
 
   async list(bucket: string, query: ListQuery, attempt: Attempt): Promise<ListPage> {
     const { prefix, delimiter, startAfter, token } = query;
-    const asked = {
+    const params = {
       fields: "items(name,size,updated),prefixes,nextPageToken",
       ...(prefix !== "" && { prefix }),
       ...(delimiter !== undefined && { delimiter }),
       ...(startAfter !== undefined && { startOffset: startAfter }),
       ...(token !== undefined && { pageToken: token }),
     };
-    const path = `/storage/v1/b/${encodeURIComponent(bucket)}/o?${textOf(asked)}`;
-    const json = jsonOf(await this.#send("GET", path, attempt)) as {
+    const path = `/storage/v1/b/${encodeURIComponent(bucket)}/o?${formatQuery(params)}`;
+    const json = parseJsonBody(await this.#send("GET", path, attempt)) as {
       items?: Resource[];
       prefixes?: string[];
       nextPageToken?: string;
     };
     return {
       objects: (json.items ?? [])
-        // Google begins with that name.
+        // `startOffset` is inclusive.
         .filter(({ name }) => name !== startAfter)
-        .map(({ name, size, updated }) => ({ key: name, size: Number(size), ...timeOf(updated) })),
+        .map(({ name, size, updated }) => ({
+          key: name,
+          size: Number(size),
+          ...parseModified(updated),
+        })),
       prefixes: json.prefixes ?? [],
       ...(json.nextPageToken && { token: json.nextPageToken }),
     };
@@ -129,34 +150,34 @@ class GcsWire implements Wire {
     return crypto.randomUUID();
   }
 
-  async putPart(place: PartPlace, part: Payload, attempt: Attempt): Promise<Written> {
-    const own = { bucket: place.bucket, key: partKey(place, place.number) };
-    const how = { ifAbsent: false, metadata: {}, checksum: true };
-    // Whoever joins them must know how many there are: the name stands for the part.
-    return { ...(await this.put(own, part, how, attempt)), etag: own.key };
+  async putPart(location: PartPlace, part: Payload, attempt: Attempt): Promise<Written> {
+    const partLocation = { bucket: location.bucket, key: partKey(location, location.number) };
+    const options = { ifAbsent: false, metadata: {}, checksum: true };
+    // Composing needs the parts' names, so the name serves as the ETag.
+    return { ...(await this.put(partLocation, part, options, attempt)), etag: partLocation.key };
   }
 
   async joinParts(
-    place: UploadPlace,
+    location: UploadPlace,
     etags: readonly string[],
-    how: WriteHow,
+    options: WriteHow,
     attempt: Attempt,
   ): Promise<void> {
     const body = utf8(
       JSON.stringify({
         sourceObjects: etags.map((name) => ({ name })),
-        destination: { contentType: "application/octet-stream", metadata: how.metadata },
+        destination: { contentType: "application/octet-stream", metadata: options.metadata },
       }),
     );
-    const path = `${objectPath(place)}/compose?${textOf({ fields: "crc32c", ...conditionOf(how) })}`;
+    const path = `${objectPath(location)}/compose?${formatQuery({ fields: "crc32c", ...buildPrecondition(options) })}`;
     await this.#send("POST", path, attempt, { headers: JSON_TYPE, body });
-    await this.dropParts(place, attempt);
+    await this.dropParts(location, attempt);
   }
 
-  /** What cannot be removed now is left: nobody reads it. */
-  async dropParts(place: UploadPlace, attempt: Attempt): Promise<void> {
-    const { bucket } = place;
-    const prefix = partKey(place, "");
+  /** Best effort: leftover parts are never read. */
+  async dropParts(location: UploadPlace, attempt: Attempt): Promise<void> {
+    const { bucket } = location;
+    const prefix = partKey(location, "");
     const page = await this.list(bucket, { prefix }, attempt).catch(() => undefined);
     const drops = (page?.objects ?? []).map(({ key }) => this.delete({ bucket, key }, attempt));
     await Promise.allSettled(drops);
@@ -167,15 +188,15 @@ class GcsWire implements Wire {
     path: string,
     attempt: Attempt,
     more: { readonly headers?: Record<string, string>; readonly body?: Uint8Array } = {},
-  ): Promise<Answer> {
+  ): Promise<BufferedResponse> {
     const token = await this.#tokens.token(attempt.signal);
-    const answer = await request(
+    const response = await request(
       new URL(this.#endpoint + path),
       attempt,
       {
         method,
         headers: {
-          // Bytes are to come as they are stored.
+          // Request the bytes as stored.
           "accept-encoding": "identity",
           ...more.headers,
           ...(token !== undefined && { authorization: `Bearer ${token}` }),
@@ -184,28 +205,31 @@ class GcsWire implements Wire {
       },
       this.#fetch,
     );
-    if (answer.ok) return answer;
-    if (answer.status === 401 && token !== undefined) this.#tokens.expired(token);
-    const failure = failureOf(answer, token !== undefined);
+    if (response.ok) return response;
+    if (response.status === 401 && token !== undefined) this.#tokens.expired(token);
+    const failure = parseFailure(response, token !== undefined);
     // A listing and an upload name no object that could be missing.
-    const isBucket = answer.status === 404 && /\/o\?/.test(path);
+    const isBucket = response.status === 404 && /\/o\?/.test(path);
     throw isBucket ? new RemoteFailure("NoSuchBucket", 404, failure.message) : failure;
   }
 
-  /** A 404 that is not in Google's words may be an emulator's or a proxy's, so a listing decides. */
-  async #sendFor(
+  /**
+   * A 404 without Google's error text may come from an emulator or a proxy, so a listing confirms
+   * it.
+   */
+  async #sendObjectRequest(
     method: string,
-    place: ObjectPlace,
+    location: ObjectPlace,
     query: string,
     attempt: Attempt,
     headers: Record<string, string> = {},
-  ): Promise<Answer> {
+  ): Promise<BufferedResponse> {
     try {
-      return await this.#send(method, objectPath(place) + query, attempt, { headers });
+      return await this.#send(method, objectPath(location) + query, attempt, { headers });
     } catch (error) {
       if (!(error instanceof RemoteFailure) || error.status !== 404 || isAbsent(error)) throw error;
-      const { objects } = await this.list(place.bucket, { prefix: place.key }, attempt);
-      if (!objects.some(({ key }) => key === place.key)) throw new RemoteFailure(ABSENT, 404);
+      const { objects } = await this.list(location.bucket, { prefix: location.key }, attempt);
+      if (!objects.some(({ key }) => key === location.key)) throw new RemoteFailure(ABSENT, 404);
       // It may have been written since, so the request is worth a retry.
       throw new RemoteFailure(error.code, NO_ANSWER, "status 404 for an object that is listed");
     }
@@ -217,22 +241,22 @@ function objectPath({ bucket, key }: ObjectPlace): string {
 }
 
 function partKey({ uploadId }: Pick<UploadPlace, "uploadId">, number: number | ""): string {
-  return `${PARTS}${uploadId}/${number}`;
+  return `${PARTS_PREFIX}${uploadId}/${number}`;
 }
 
-function conditionOf({ ifAbsent }: WriteHow): Query {
+function buildPrecondition({ ifAbsent }: WriteHow): Query {
   return ifAbsent ? { ifGenerationMatch: "0" } : {};
 }
 
-function textOf(query: Query): string {
+function formatQuery(query: Query): string {
   return new URLSearchParams(query).toString();
 }
 
-/** What is said of an object and its bytes, in one body. */
-function related(about: object, bytes: Uint8Array) {
+/** Builds a multipart/related body of the object's metadata and content. */
+function buildMultipartBody(resource: object, bytes: Uint8Array) {
   const boundary = crypto.randomUUID();
   const head = utf8(
-    `--${boundary}\r\nContent-Type: ${JSON_TYPE["content-type"]}\r\n\r\n${JSON.stringify(about)}\r\n` +
+    `--${boundary}\r\nContent-Type: ${JSON_TYPE["content-type"]}\r\n\r\n${JSON.stringify(resource)}\r\n` +
       `--${boundary}\r\nContent-Type: application/octet-stream\r\n\r\n`,
   );
   const tail = utf8(`\r\n--${boundary}--\r\n`);

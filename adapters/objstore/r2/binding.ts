@@ -1,4 +1,4 @@
-/** What of a bucket that Cloudflare binds to a worker is used here, as its documentation has it. */
+/** The subset of Cloudflare's R2 binding API that the store uses. */
 export interface R2Bucket {
   head(key: string): Promise<R2Object | null>;
   get(

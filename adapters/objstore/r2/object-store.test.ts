@@ -1,4 +1,4 @@
-/** On workerd's own R2, as a worker sees it. Its simulator speaks with Node alone, which scripts/check/ok.ts runs this on. */
+/** Tests against workerd's R2 simulator, which only works from Node. */
 
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
@@ -62,7 +62,7 @@ async function contract(): Promise<void> {
   });
 }
 
-/** Headers do not pass between the simulator's worker and us, what they stand for does. */
+/** Converts conditions to plain objects, since Headers cannot be passed to the simulator. */
 function withPlainConditions(bucket: R2Bucket): R2Bucket {
   const put = (key: string, value: Uint8Array, options: { onlyIf?: Headers } = {}) => {
     const onlyIf = { etagDoesNotMatch: options.onlyIf?.get("if-none-match") };
@@ -71,9 +71,9 @@ function withPlainConditions(bucket: R2Bucket): R2Bucket {
   };
   return {
     put,
-    get: (...asked) => bucket.get(...asked),
+    get: (...args) => bucket.get(...args),
     head: (key) => bucket.head(key),
-    list: (asked) => bucket.list(asked),
+    list: (args) => bucket.list(args),
     delete: (key) => bucket.delete(key),
   };
 }

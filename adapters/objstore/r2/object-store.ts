@@ -1,4 +1,4 @@
-/** A bucket of Cloudflare's R2 that is bound to a worker: no keys, no signatures, no way over the network. */
+/** An object store over a Cloudflare R2 binding, which needs no credentials or signing. */
 
 import { Unavailable } from "../../../core/model/errors.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
@@ -30,11 +30,13 @@ export class R2ObjectStore implements ObjectStore {
 
   async get(key: string, { range, signal }: GetOptions = {}): Promise<Uint8Array | undefined> {
     return await this.#call(signal, async () => {
-      if (range === undefined) return await bytesOf(this.#bucket.get(key));
-      // R2 refuses a range that is empty or begins behind the end: then what there is of it is nothing.
+      if (range === undefined) return await readBytes(this.#bucket.get(key));
+      // R2 rejects a range that is empty or starts past the end; the contract requires empty bytes.
       if (range.size > 0) {
-        const asked = { range: { offset: range.offset, length: range.size } };
-        const found = await bytesOf(this.#bucket.get(key, asked)).catch((error: Error) => error);
+        const request = { range: { offset: range.offset, length: range.size } };
+        const found = await readBytes(this.#bucket.get(key, request)).catch(
+          (error: Error) => error,
+        );
         if (!(found instanceof Error)) return found;
         const info = await this.#bucket.head(key);
         if (info !== null && range.offset < info.size) throw found;
@@ -45,15 +47,15 @@ export class R2ObjectStore implements ObjectStore {
 
   async put(key: string, bytes: Uint8Array, options: PutOptions = {}): Promise<boolean> {
     const onlyIf = new Headers({ "if-none-match": "*" });
-    const asked = options.ifAbsent === true ? { onlyIf } : {};
-    const written = await this.#call(options.signal, () => this.#bucket.put(key, bytes, asked));
+    const request = options.ifAbsent === true ? { onlyIf } : {};
+    const written = await this.#call(options.signal, () => this.#bucket.put(key, bytes, request));
     return written !== null;
   }
 
   async *list(prefix: string, options: ListOptions = {}): AsyncGenerator<ObjectInfo> {
     const { startAfter, signal } = options;
     const first = startAfter === undefined ? { prefix } : { prefix, startAfter };
-    for await (const { objects } of this.#pages(first, signal)) yield* objects.map(infoOf);
+    for await (const { objects } of this.#pages(first, signal)) yield* objects.map(toObjectInfo);
   }
 
   async folders(prefix: string, { signal }: CallOptions = {}): Promise<Folders> {
@@ -61,7 +63,7 @@ export class R2ObjectStore implements ObjectStore {
     const objects: ObjectInfo[] = [];
     for await (const page of this.#pages({ prefix, delimiter: "/" }, signal)) {
       for (const name of page.delimitedPrefixes) folders.push(name.slice(prefix.length, -1));
-      objects.push(...page.objects.map(infoOf));
+      objects.push(...page.objects.map(toObjectInfo));
     }
     return { folders, objects };
   }
@@ -71,11 +73,11 @@ export class R2ObjectStore implements ObjectStore {
   }
 
   async *#pages(
-    asked: Parameters<R2Bucket["list"]>[0],
+    request: Parameters<R2Bucket["list"]>[0],
     signal: AbortSignal | undefined,
   ): AsyncGenerator<R2Page> {
     for (let cursor: string | undefined; ; ) {
-      const from = cursor === undefined ? asked : { ...asked, cursor };
+      const from = cursor === undefined ? request : { ...request, cursor };
       const page = await this.#call(signal, () => this.#bucket.list(from));
       yield page;
       // A page may be short, or empty, and still not be the last.
@@ -84,7 +86,7 @@ export class R2ObjectStore implements ObjectStore {
     }
   }
 
-  async #retrying<T>(call: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  async #withRetries<T>(call: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     for (let tries = 1; ; tries++) {
       try {
         return await call();
@@ -98,28 +100,28 @@ export class R2ObjectStore implements ObjectStore {
 
   async #call<T>(signal: AbortSignal | undefined, call: () => Promise<T>): Promise<T> {
     signal?.throwIfAborted();
-    const answer = this.#retrying(call, signal).catch((error: unknown) => {
+    const result = this.#withRetries(call, signal).catch((error: unknown) => {
       throwIfSubrequestLimit(error);
-      const why = error instanceof Error ? error.message : String(error);
-      throw new Unavailable(`R2 does not answer: ${why}`, { cause: error });
+      const reason = error instanceof Error ? error.message : String(error);
+      throw new Unavailable(`R2 does not answer: ${reason}`, { cause: error });
     });
-    if (signal === undefined) return await answer;
+    if (signal === undefined) return await result;
     const { promise: aborted, reject } = Promise.withResolvers<never>();
     const abort = () => reject(signal.reason);
     signal.addEventListener("abort", abort, { once: true });
     try {
-      return await Promise.race([answer, aborted]);
+      return await Promise.race([result, aborted]);
     } finally {
       signal.removeEventListener("abort", abort);
     }
   }
 }
 
-async function bytesOf(asked: ReturnType<R2Bucket["get"]>): Promise<Uint8Array | undefined> {
-  const object = await asked;
+async function readBytes(request: ReturnType<R2Bucket["get"]>): Promise<Uint8Array | undefined> {
+  const object = await request;
   return object === null ? undefined : new Uint8Array(await object.arrayBuffer());
 }
 
-function infoOf({ key, size, uploaded }: R2Object): ObjectInfo {
+function toObjectInfo({ key, size, uploaded }: R2Object): ObjectInfo {
   return { key, size, modifiedMs: uploaded.getTime() };
 }

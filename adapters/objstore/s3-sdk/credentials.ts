@@ -10,7 +10,7 @@ import { credentialFailure, cureOf, NO_ANSWER } from "../../../core/storage/objs
 import { Renewed } from "../../../core/storage/objstore/renewed.ts";
 import type { AwsCredentials } from "../../../core/storage/objstore/s3-credentials.ts";
 import type { StaticKeys } from "../../../core/storage/objstore/s3-url.ts";
-import { failureOf } from "./failure.ts";
+import { toRemoteFailure } from "./failure.ts";
 import { handlerOptions } from "./handler.ts";
 
 export interface AwsIdentity {
@@ -29,16 +29,16 @@ const STS_TIMEOUT_MS = 30_000;
 /** STS answers these with status 400 when it cannot reach the identity provider for a moment. */
 const TRANSIENT = /^(InvalidIdentityToken|IDPCommunicationError)/;
 
-/** `transport` leads to STS. */
+/** `transport` is used for requests to STS. */
 export function chainCredentials(
   identity: AwsIdentity,
   transport: Transport,
   clock: Clock,
 ): AwsCredentials {
-  const renewed = new Renewed<StaticKeys>(clock, async () => {
+  const credential = new Renewed<StaticKeys>(clock, async () => {
     try {
       // A new provider each time, because a provider caches the keys that are to be replaced.
-      const { accessKeyId, secretAccessKey, sessionToken, expiration } = await provider(
+      const { accessKeyId, secretAccessKey, sessionToken, expiration } = await createProvider(
         identity,
         transport,
       )();
@@ -47,17 +47,17 @@ export function chainCredentials(
         lifeMs: (expiration?.getTime() ?? Infinity) - clock.nowMs(),
       };
     } catch (error) {
-      const failure = failureOf(error);
+      const failure = toRemoteFailure(error);
       const isFileError = failure.status === NO_ANSWER && /^(ENOENT|EACCES)$/.test(failure.code);
       const isTransient =
         TRANSIENT.test(failure.code) || (cureOf(failure) !== "none" && !isFileError);
       throw credentialFailure(failure.message, isTransient);
     }
   });
-  return { keys: () => renewed.get(), expired: (keys) => renewed.expired(keys) };
+  return { keys: () => credential.get(), expired: (keys) => credential.expired(keys) };
 }
 
-function provider(identity: AwsIdentity, transport: Transport) {
+function createProvider(identity: AwsIdentity, transport: Transport) {
   const { region, keys, profile, roleArn, externalId, stsEndpoint, stsFips } = identity;
   const requestHandler = {
     ...handlerOptions(transport),

@@ -1,4 +1,7 @@
-/** Errors of Amazon's client as failures of a request. The client's error itself stays here: it holds requests. */
+/**
+ * Converts AWS SDK errors to RemoteFailure. The original error is dropped because it contains the
+ * request.
+ */
 import { NO_ANSWER, RemoteFailure } from "../../../core/storage/objstore/failure.ts";
 
 interface ClientError {
@@ -9,21 +12,21 @@ interface ClientError {
   readonly $metadata?: { readonly httpStatusCode?: number };
 }
 
-/** The status of a failure that was none of the service's: there was nothing to sign with. */
+/** The status reported when no credentials were found. */
 const UNAUTHORIZED = 401;
 
-export function failureOf(error: unknown): RemoteFailure {
+export function toRemoteFailure(error: unknown): RemoteFailure {
   if (error instanceof RemoteFailure) return error;
   const { name, code, Code, message = "", $metadata }: ClientError = error as ClientError;
   if (name === "CredentialsProviderError") return new RemoteFailure(name, UNAUTHORIZED, message);
-  // A connection that broke within the body has delivered a status, but no answer.
+  // A connection that breaks during the body has a status, but counts as no response.
   const isBroken = Code === undefined && /^E[A-Z_]+$/.test(code ?? "");
   const status = isBroken ? NO_ANSWER : ($metadata?.httpStatusCode ?? NO_ANSWER);
-  return new RemoteFailure(wordOf(status, [Code, code, name]), status, message);
+  return new RemoteFailure(pickErrorCode(status, [Code, code, name]), status, message);
 }
 
-/** The service's code where the answer had one. An answer without a body has only its status. */
-function wordOf(status: number, words: readonly (string | undefined)[]): string {
-  const word = words.find((text) => text && !/^(Error|Unknown|UnknownError)$/.test(text));
-  return word ?? (status === NO_ANSWER ? "NoAnswer" : `HTTP${status}`);
+/** Returns the service's error code, or one derived from the status. */
+function pickErrorCode(status: number, candidates: readonly (string | undefined)[]): string {
+  const code = candidates.find((text) => text && !/^(Error|Unknown|UnknownError)$/.test(text));
+  return code ?? (status === NO_ANSWER ? "NoAnswer" : `HTTP${status}`);
 }

@@ -1,6 +1,7 @@
 /**
- * S3 through the AWS SDK: the portable path, which also knows every kind of endpoint. The SDK signs and speaks HTTP;
- * retries, pacing and checksums are in core/storage/objstore. It is slow to import, so cmd loads it on demand.
+ * S3 through the AWS SDK, which is portable and supports every kind of endpoint. The shared object
+ * store client adds retries, rate limiting and checksums. The SDK is slow to import, so it is
+ * loaded on demand.
  */
 
 import { S3Client, type S3ClientConfig } from "@aws-sdk/client-s3";
@@ -14,43 +15,43 @@ import {
   originOf,
   type S3Settings,
 } from "../../../core/storage/objstore/s3-settings.ts";
-import { ClientWire } from "./client-wire.ts";
-import { failureOf } from "./failure.ts";
+import { SdkS3Driver } from "./driver.ts";
+import { toRemoteFailure } from "./failure.ts";
 import { handlerOptions } from "./handler.ts";
 
 /** Where neither the settings nor the environment name a region. */
 const DEFAULT_REGION = "us-east-1";
 
-export interface SdkS3World extends RemoteWorld {
+export interface SdkS3Deps extends RemoteWorld {
   readonly credentials: AwsCredentials;
   readonly transport?: Transport;
 }
 
-export function makeS3Store(settings: S3Settings, world: SdkS3World): ObjectStore {
-  const client = new S3Client(configOf(settings, world));
+export function makeS3Store(settings: S3Settings, deps: SdkS3Deps): ObjectStore {
+  const client = new S3Client(buildClientConfig(settings, deps));
   client.middlewareStack.add(
     (next) => async (args) => {
-      const keys = await world.credentials.keys();
+      const keys = await deps.credentials.keys();
       try {
         return await next(args);
       } catch (error) {
-        if (hasExpiredKeys(failureOf(error))) world.credentials.expired(keys);
+        if (hasExpiredKeys(toRemoteFailure(error))) deps.credentials.expired(keys);
         throw error;
       }
     },
     { step: "initialize", name: "reportExpiredKeys" },
   );
-  return openRemote(new ClientWire(client, settings), settings, world);
+  return openRemote(new SdkS3Driver(client, settings), settings, deps);
 }
 
-/** Where the settings name none: Amazon's variables, then the profile in ~/.aws/config, as the client finds them. */
-export async function ownRegion(profile?: string): Promise<string | undefined> {
+/** Returns the region from the AWS variables or the profile in ~/.aws/config. */
+export async function resolveSdkRegion(profile?: string): Promise<string | undefined> {
   return await new S3Client(profile ? { profile } : {}).config.region().catch(() => undefined);
 }
 
-function configOf(settings: S3Settings, world: SdkS3World): S3ClientConfig {
+function buildClientConfig(settings: S3Settings, deps: SdkS3Deps): S3ClientConfig {
   const { region, http, pathStyle, insecure } = settings;
-  const { credentials, transport = {}, requestsMax = REQUESTS_MAX } = world;
+  const { credentials, transport = {}, requestsMax = REQUESTS_MAX } = deps;
   const pool = { keepAlive: true, keepAliveMsecs: http.idleMs, maxSockets: requestsMax };
   return {
     ...endpointConfig(settings),
@@ -60,8 +61,8 @@ function configOf(settings: S3Settings, world: SdkS3World): S3ClientConfig {
     tls: !insecure,
     forcePathStyle: pathStyle,
     followRegionRedirects: true,
-    maxAttempts: 1, // The Caller tries again, and knows the pace of the prefix.
-    // Bytes are proved in core/storage/objstore, alike for every adapter.
+    maxAttempts: 1, // The Retrier retries and limits the rate.
+    // The shared client verifies checksums for all drivers.
     requestChecksumCalculation: "WHEN_REQUIRED",
     responseChecksumValidation: "WHEN_REQUIRED",
     requestHandler: handlerOptions(transport, pool),

@@ -13,7 +13,7 @@ import { makeS3Store } from "./object-store.ts";
 
 after(isolateAwsEnvironment());
 
-/** The SDK finds its way by the environment of the process, as on EKS. */
+/** The SDK is configured through environment variables, as on EKS. */
 for (const [name, make] of [
   ["s3", makeS3Store],
   ["fetch-s3", makeFetchS3Store],
@@ -27,7 +27,7 @@ for (const [name, make] of [
   });
 }
 
-test("sts_endpoint is asked, again after InvalidIdentityToken, and not again after a refusal", async () => {
+test("sts_endpoint is used, and InvalidIdentityToken is retried but AccessDenied is not", async () => {
   const codes = ["AccessDenied", "InvalidIdentityToken"];
   await using sts = await startTokenServer(({ fields }) => {
     const code = codes.shift();

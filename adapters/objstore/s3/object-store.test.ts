@@ -1,4 +1,4 @@
-/** The contract of object stores with nothing but `fetch`, against servers that we did not write. */
+/** Runs the object store contract on the `fetch` driver, against third-party S3 servers. */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { openS3Options } from "../../../cmd/stores/s3.ts";
@@ -16,8 +16,8 @@ import {
 import { nativeDigests as digests } from "../../runtime/bun/digests.ts";
 import { makeFetchS3Store } from "./object-store.ts";
 
-const make: MakeStore = (settings, world) =>
-  makeFetchS3Store(settings, { ...world, digests, credentials: staticCredentials(settings.keys!) });
+const make: MakeStore = (settings, deps) =>
+  makeFetchS3Store(settings, { ...deps, digests, credentials: staticCredentials(settings.keys!) });
 
 await s3StoreTests("fetch-s3", make);
 await mannerTests("fetch-s3", make);
@@ -57,7 +57,7 @@ if (minio === undefined) {
       assert.deepEqual([found.whole, found.listed[0]?.key], [bytes, key]);
     }
     assert.deepEqual(await fast.folders(""), await sdk.folders(""));
-    const stranger = await openS3Options({ ...options, secret_access_key: "wrong" }, {});
-    await assert.rejects(stranger.get("a"), /SignatureDoesNotMatch/);
+    const unauthorized = await openS3Options({ ...options, secret_access_key: "wrong" }, {});
+    await assert.rejects(unauthorized.get("a"), /SignatureDoesNotMatch/);
   });
 }

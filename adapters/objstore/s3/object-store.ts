@@ -22,30 +22,30 @@ import type {
   WriteHow,
   Written,
 } from "../../../core/storage/objstore/wire.ts";
-import { elements, escapeXml, textOf } from "../xml.ts";
-import { failureOf, type Reply, SignedHttp, type SigningWorld } from "./http.ts";
+import { elements, elementText, escapeXml } from "../xml.ts";
+import { parseFailure, type Reply, SignedHttp, type SigningDeps } from "./http.ts";
 
 const META = "x-amz-meta-";
-/** The status of an answer whose body says that it is a failure after all. */
+/** The status assigned to a 200 response whose body reports an error. */
 const LATE_FAILURE = 500;
 
-export type FetchS3World = RemoteWorld & SigningWorld;
+export type FetchS3Deps = RemoteWorld & SigningDeps;
 
-export function makeFetchS3Store(settings: S3Settings, world: FetchS3World): ObjectStore {
-  return openRemote(new FetchWire(settings, world), settings, world);
+export function makeFetchS3Store(settings: S3Settings, deps: FetchS3Deps): ObjectStore {
+  return openRemote(new FetchS3Driver(settings, deps), settings, deps);
 }
 
-class FetchWire implements Wire {
+class FetchS3Driver implements Wire {
   readonly #settings: S3Settings;
   readonly #http: SignedHttp;
 
-  constructor(settings: S3Settings, world: FetchS3World) {
+  constructor(settings: S3Settings, deps: FetchS3Deps) {
     this.#settings = settings;
-    this.#http = new SignedHttp(settings, world);
+    this.#http = new SignedHttp(settings, deps);
   }
 
   async get(
-    place: ObjectPlace,
+    location: ObjectPlace,
     { range, checksum }: ReadHow,
     attempt: Attempt,
   ): Promise<ReadObject> {
@@ -53,29 +53,36 @@ class FetchWire implements Wire {
       ...(checksum && { "x-amz-checksum-mode": "ENABLED" }),
       ...(range !== undefined && { range }),
     };
-    return found(await this.#http.send("GET", place, attempt, { headers }));
+    return toReadObject(await this.#http.send("GET", location, attempt, { headers }));
   }
 
-  async head(place: ObjectPlace, attempt: Attempt): Promise<ReadObject> {
-    return found(await this.#http.send("HEAD", place, attempt));
+  async head(location: ObjectPlace, attempt: Attempt): Promise<ReadObject> {
+    return toReadObject(await this.#http.send("HEAD", location, attempt));
   }
 
-  async put(place: ObjectPlace, part: Payload, how: PutHow, attempt: Attempt): Promise<Written> {
+  async put(
+    location: ObjectPlace,
+    part: Payload,
+    options: PutHow,
+    attempt: Attempt,
+  ): Promise<Written> {
     const headers = {
       "content-md5": part.md5,
-      ...(how.checksum && { "x-amz-checksum-crc32c": part.crc32c }),
-      ...(how.ifAbsent && { "if-none-match": "*" }),
-      ...this.#objectHeaders(how),
+      ...(options.checksum && { "x-amz-checksum-crc32c": part.crc32c }),
+      ...(options.ifAbsent && { "if-none-match": "*" }),
+      ...this.#objectHeaders(options),
     };
-    return written(await this.#http.send("PUT", place, attempt, { headers, body: part.bytes }));
+    return toWriteResult(
+      await this.#http.send("PUT", location, attempt, { headers, body: part.bytes }),
+    );
   }
 
-  async delete(place: ObjectPlace, attempt: Attempt): Promise<void> {
-    await this.#http.send("DELETE", place, attempt);
+  async delete(location: ObjectPlace, attempt: Attempt): Promise<void> {
+    await this.#http.send("DELETE", location, attempt);
   }
 
-  async list(bucket: string, asked: ListQuery, attempt: Attempt): Promise<ListPage> {
-    const { prefix, delimiter, startAfter, token, marker } = asked;
+  async list(bucket: string, listQuery: ListQuery, attempt: Attempt): Promise<ListPage> {
+    const { prefix, delimiter, startAfter, token, marker } = listQuery;
     const query = {
       ...(marker === undefined ? { "list-type": "2" } : { marker }),
       ...(prefix !== "" && { prefix }),
@@ -84,23 +91,23 @@ class FetchWire implements Wire {
       ...(token !== undefined && { "continuation-token": token }),
     };
     const reply = await this.#http.send("GET", { bucket, key: "" }, attempt, { query });
-    return pageOf(wholeXml(reply, "ListBucketResult"));
+    return parseListPage(readCompleteXml(reply, "ListBucketResult"));
   }
 
-  async beginParts(place: ObjectPlace, how: WriteHow, attempt: Attempt): Promise<string> {
-    const more = { query: { uploads: "" }, headers: this.#objectHeaders(how) };
-    const reply = await this.#http.send("POST", place, attempt, more);
-    return textOf(wholeXml(reply, "InitiateMultipartUploadResult"), "UploadId") ?? "";
+  async beginParts(location: ObjectPlace, options: WriteHow, attempt: Attempt): Promise<string> {
+    const request = { query: { uploads: "" }, headers: this.#objectHeaders(options) };
+    const reply = await this.#http.send("POST", location, attempt, request);
+    return elementText(readCompleteXml(reply, "InitiateMultipartUploadResult"), "UploadId") ?? "";
   }
 
-  async putPart(place: PartPlace, part: Payload, attempt: Attempt): Promise<Written> {
-    const query = { partNumber: String(place.number), uploadId: place.uploadId };
-    const more = { query, headers: { "content-md5": part.md5 }, body: part.bytes };
-    return written(await this.#http.send("PUT", place, attempt, more));
+  async putPart(location: PartPlace, part: Payload, attempt: Attempt): Promise<Written> {
+    const query = { partNumber: String(location.number), uploadId: location.uploadId };
+    const request = { query, headers: { "content-md5": part.md5 }, body: part.bytes };
+    return toWriteResult(await this.#http.send("PUT", location, attempt, request));
   }
 
   async joinParts(
-    place: UploadPlace,
+    location: UploadPlace,
     etags: readonly string[],
     { ifAbsent }: WriteHow,
     attempt: Attempt,
@@ -111,23 +118,23 @@ class FetchWire implements Wire {
     });
     const name = "CompleteMultipartUpload";
     const xml = `<${name} xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${parts.join("")}</${name}>`;
-    const reply = await this.#http.send("POST", place, attempt, {
-      query: { uploadId: place.uploadId },
+    const reply = await this.#http.send("POST", location, attempt, {
+      query: { uploadId: location.uploadId },
       headers: ifAbsent ? { "if-none-match": "*" } : {},
       body: utf8(xml),
     });
     // S3 answers 200 before it starts, and may fail after that.
-    if (textOf(fromUtf8(reply.bytes), "Code") !== undefined) {
-      throw failureOf("POST", { ...reply, status: LATE_FAILURE });
+    if (elementText(fromUtf8(reply.bytes), "Code") !== undefined) {
+      throw parseFailure("POST", { ...reply, status: LATE_FAILURE });
     }
-    wholeXml(reply, "CompleteMultipartUploadResult");
+    readCompleteXml(reply, "CompleteMultipartUploadResult");
   }
 
-  async dropParts(place: UploadPlace, attempt: Attempt): Promise<void> {
-    await this.#http.send("DELETE", place, attempt, { query: { uploadId: place.uploadId } });
+  async dropParts(location: UploadPlace, attempt: Attempt): Promise<void> {
+    await this.#http.send("DELETE", location, attempt, { query: { uploadId: location.uploadId } });
   }
 
-  /** What is said of an object as it is begun. */
+  /** Returns the headers that create an object: metadata, storage class and encryption. */
   #objectHeaders({ metadata }: WriteHow): Record<string, string> {
     const { encryption, storageClass } = this.#settings;
     const headers: Record<string, string> = { "content-type": "application/octet-stream" };
@@ -144,7 +151,7 @@ class FetchWire implements Wire {
   }
 }
 
-function found({ headers, bytes }: Reply): ReadObject {
+function toReadObject({ headers, bytes }: Reply): ReadObject {
   const length = headers.get("content-length");
   const metadata: Record<string, string> = {};
   headers.forEach((value, name) => {
@@ -154,12 +161,12 @@ function found({ headers, bytes }: Reply): ReadObject {
     bytes,
     size: length === null ? undefined : Number(length),
     range: headers.get("content-range") ?? undefined,
-    ...written({ headers }),
+    ...toWriteResult({ headers }),
     metadata,
   };
 }
 
-function written({ headers }: Pick<Reply, "headers">): Written {
+function toWriteResult({ headers }: Pick<Reply, "headers">): Written {
   const crc = headers.get("x-amz-checksum-crc32c");
   return {
     etag: headers.get("etag")?.replaceAll('"', ""),
@@ -170,29 +177,29 @@ function written({ headers }: Pick<Reply, "headers">): Written {
   };
 }
 
-/** An answer of no announced size may have been cut short: a listing without its end would be a shorter one. */
-function wholeXml({ bytes }: Reply, name: string): string {
+/** A response without a length may be truncated, and would then look like a shorter listing. */
+function readCompleteXml({ bytes }: Reply, name: string): string {
   const xml = fromUtf8(bytes);
   if (xml.trimEnd().endsWith(`</${name}>`)) return xml;
   throw new RemoteFailure("IncompleteBody", NO_ANSWER, `${bytes.length} bytes are no ${name}`);
 }
 
-function pageOf(xml: string): ListPage {
-  const truncated = textOf(xml, "IsTruncated") === "true";
-  const token = truncated ? textOf(xml, "NextContinuationToken") : undefined;
+function parseListPage(xml: string): ListPage {
+  const truncated = elementText(xml, "IsTruncated") === "true";
+  const token = truncated ? elementText(xml, "NextContinuationToken") : undefined;
   return {
     truncated,
     objects: elements(xml, "Contents").map((item) => ({
-      key: textOf(item, "Key") ?? "",
-      size: Number(textOf(item, "Size")),
-      ...timeOf(textOf(item, "LastModified")),
+      key: elementText(item, "Key") ?? "",
+      size: Number(elementText(item, "Size")),
+      ...parseModified(elementText(item, "LastModified")),
     })),
-    prefixes: elements(xml, "CommonPrefixes").map((item) => textOf(item, "Prefix") ?? ""),
+    prefixes: elements(xml, "CommonPrefixes").map((item) => elementText(item, "Prefix") ?? ""),
     ...(token !== undefined && { token }),
   };
 }
 
-function timeOf(text: string | undefined): { modifiedMs?: number } {
+function parseModified(text: string | undefined): { modifiedMs?: number } {
   const modifiedMs = Date.parse(text ?? "");
   return Number.isNaN(modifiedMs) ? {} : { modifiedMs };
 }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableDigests } from "../../../core/storage/objstore/digests.ts";
-import { Signer, type Unsigned } from "./sign.ts";
+import { Signer, type UnsignedRequest } from "./sign.ts";
 
 const KEYS = {
   accessKeyId: "AKIAIOSFODNN7EXAMPLE",
@@ -10,7 +10,7 @@ const KEYS = {
 };
 const EMPTY = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
-async function signatureOf(request: Partial<Unsigned> & { path: string }): Promise<string> {
+async function signatureOf(request: Partial<UnsignedRequest> & { path: string }): Promise<string> {
   const { path, ...rest } = request;
   const headers = new Signer("s3", portableDigests).sign(
     {

@@ -10,7 +10,7 @@ import { toHex, utf8 } from "../../../core/lib/bytes/text.ts";
 import type { Digests } from "../../../core/ports/digests.ts";
 import type { StaticKeys } from "../../../core/storage/objstore/s3-url.ts";
 
-export interface Unsigned {
+export interface UnsignedRequest {
   readonly method: string;
   /** Path and query escaped as they will be sent. */
   readonly url: URL;
@@ -20,14 +20,14 @@ export interface Unsigned {
   readonly bodyHash: string;
 }
 
-export interface SignWith {
+export interface SigningOptions {
   readonly keys: StaticKeys;
   readonly region: string;
   /** Unix milliseconds. */
   readonly timeMs: number;
 }
 
-/** Over TLS the body needs no proof of its own. */
+/** TLS already protects the body, so it need not be hashed. */
 export const UNSIGNED_PAYLOAD = "UNSIGNED-PAYLOAD";
 
 export class Signer {
@@ -43,13 +43,13 @@ export class Signer {
 
   /** All headers to send, the signature among them. `host` is signed and left to `fetch` to send. */
   sign(
-    { method, url, headers: given, bodyHash }: Unsigned,
-    { keys, region, timeMs }: SignWith,
+    { method, url, headers: requestHeaders, bodyHash }: UnsignedRequest,
+    { keys, region, timeMs }: SigningOptions,
   ): Record<string, string> {
     const { sha256Hex, hmacSha256 } = this.#digests;
     const time = new Date(timeMs).toISOString().replace(/[-:]|\.\d{3}/g, "");
     const headers: Record<string, string> = {
-      ...given,
+      ...requestHeaders,
       "x-amz-content-sha256": bodyHash,
       "x-amz-date": time,
     };

@@ -1,9 +1,8 @@
-/** Names beside a certificate's subject: each is one, whatever characters it has. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { altNamesOf } from "./client-certificate.ts";
+import { parseAltNames } from "./client-certificate.ts";
 
-test("altNamesOf() splits names, and leaves out what could be taken for several", () => {
+test("parseAltNames() splits names and omits ambiguous ones", () => {
   const cases: [string, string[]][] = [
     ["", []],
     ["DNS:a.example", ["DNS:a.example"]],
@@ -16,5 +15,5 @@ test("altNamesOf() splits names, and leaves out what could be taken for several"
     ['DNS:a"b, DNS:c', []],
     ["DNS:a,DNS:b", []],
   ];
-  for (const [printed, names] of cases) assert.deepEqual(altNamesOf(printed), names, printed);
+  for (const [printed, names] of cases) assert.deepEqual(parseAltNames(printed), names, printed);
 });

@@ -1,23 +1,23 @@
-/** What `node:tls` tells of a client's certificate, as sign-in wants it. */
+/** Converts a `node:tls` peer certificate to the form used for authentication. */
 import type { PeerCertificate } from "node:tls";
 import type { ClientCertificate } from "../../../core/ports/authentication.ts";
 
-export function certificateOf(shown: PeerCertificate): ClientCertificate {
+export function toClientCertificate(peer: PeerCertificate): ClientCertificate {
   // With several common names Node gives a list, whatever its types say.
-  const names = shown.subject?.CN as string | string[] | undefined;
+  const names = peer.subject?.CN as string | string[] | undefined;
   return {
     commonNames: names === undefined ? [] : [names].flat(),
-    altNames: altNamesOf(shown.subjectaltname ?? ""),
-    sha256: shown.fingerprint256.replaceAll(":", "").toLowerCase(),
-    expiresMs: Date.parse(shown.valid_to),
+    altNames: parseAltNames(peer.subjectaltname ?? ""),
+    sha256: peer.fingerprint256.replaceAll(":", "").toLowerCase(),
+    expiresMs: Date.parse(peer.valid_to),
   };
 }
 
 /**
- * `DNS:a, IP Address:10.0.0.1` as a list. A name with characters that would read as several stands in quotes
- * and is left out: nobody has such a name for good. Empty when the text is not of this form throughout.
+ * Parses `DNS:a, IP Address:10.0.0.1`. Quoted names contain separators, have no legitimate use and
+ * are omitted. Malformed input gives an empty list.
  */
-export function altNamesOf(text: string): string[] {
+export function parseAltNames(text: string): string[] {
   const names: string[] = [];
   const next = /([A-Za-z ]+):("(?:[^"\\]|\\.)*"|[^",]*)(?:, |$)/y;
   while (next.lastIndex < text.length) {

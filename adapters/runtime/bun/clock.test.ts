@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { systemClock } from "./clock.ts";
 
-test("short work has its turns before long work that has asked for many at once", async () => {
+test("a short job is scheduled before the queued steps of a long job", async () => {
   const long = new AbortController().signal;
   const short = new AbortController().signal;
   for (let turn = 0; turn < 20; turn++) await systemClock.sleep(0, long);

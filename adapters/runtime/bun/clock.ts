@@ -2,7 +2,7 @@
 import { LoopScheduler, queryJob } from "../../../core/lib/concurrency/scheduler.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 
-/** Read anew when the two clocks part by more: the wall clock was set. */
+/** A larger drift means that the wall clock was adjusted, so the base time is reset. */
 const DRIFT_MS_MAX = 100;
 
 let wallMs = Date.now();
@@ -22,7 +22,10 @@ export const systemClock: Clock = {
   scheduler,
 };
 
-/** Ever rising while the wall clock is not set back, so that entries stamped here keep their order. */
+/**
+ * Strictly increases unless the wall clock is set back, so that timestamped entries keep their
+ * order.
+ */
 function now(): bigint {
   const sinceMs = performance.now() - ticksMs;
   const currentMs = Date.now();
@@ -39,11 +42,11 @@ function now(): bigint {
   return lastNs;
 }
 
-/** What a timer of the runtime can wait; a longer one would fire at once. */
+/** The longest delay that setTimeout supports; a longer one fires immediately. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 async function sleep(ms: number, signal?: AbortSignal): Promise<void> {
-  // A promise that is resolved already would let nobody but other promises have their turn.
+  // A resolved promise would yield only to microtasks, not to timers and I/O.
   if (ms <= 0) return scheduler.yield(queryJob(signal));
   for (let left = ms; left > 0 && !signal?.aborted; left -= TIMER_MS_MAX) {
     await wait(Math.min(left, TIMER_MS_MAX), signal);

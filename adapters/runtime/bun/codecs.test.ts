@@ -11,7 +11,7 @@ import { bunCodecs } from "./codecs.ts";
 
 codecsContract("bun", bunCodecs);
 
-test("what one side wrote the other reads", async () => {
+test("native and portable codecs decompress each other's output", async () => {
   const text = utf8(`${"a line of log, ".repeat(9000)}the end`);
   const options = { sizeMax: text.length };
   for (const [name, encoding] of Object.entries(ENCODINGS)) {
@@ -24,32 +24,32 @@ test("what one side wrote the other reads", async () => {
 });
 
 test("gzip has Loki's header, and several members in a row are read", () => {
-  const packed = bunCodecs.compress(ENCODINGS.gzip, utf8("abc")) as Uint8Array;
-  assert.deepEqual(packed.subarray(0, 10), fromHex("1f8b080000096e8800ff"));
-  const twice = Uint8Array.of(...packed, ...packed);
+  const compressed = bunCodecs.compress(ENCODINGS.gzip, utf8("abc")) as Uint8Array;
+  assert.deepEqual(compressed.subarray(0, 10), fromHex("1f8b080000096e8800ff"));
+  const twice = Uint8Array.of(...compressed, ...compressed);
   assert.deepEqual(bunCodecs.decompress(ENCODINGS.gzip, twice, { sizeMax: 6 }), utf8("abcabc"));
 });
 
-test("the limit holds over all members, whatever the last of them tells of its size", () => {
+test("the gzip size limit covers all members, whatever the last trailer declares", () => {
   const noise = Uint8Array.from({ length: 200_000 }, (_, index) => (index * index) >>> 3);
   for (const [first, last] of [
     [noise, utf8("abc")],
     [utf8("abc"), noise],
     [noise, noise],
   ] as const) {
-    const packed = inRow(
+    const compressed = concat(
       bunCodecs.compress(ENCODINGS.gzip, first) as Uint8Array,
       bunCodecs.compress(ENCODINGS.gzip, last) as Uint8Array,
     );
     const size = first.length + last.length;
-    const text = bunCodecs.decompress(ENCODINGS.gzip, packed, { sizeMax: size });
-    assert.deepEqual(text, inRow(first, last));
-    const over = () => bunCodecs.decompress(ENCODINGS.gzip, packed, { sizeMax: size - 1 });
+    const text = bunCodecs.decompress(ENCODINGS.gzip, compressed, { sizeMax: size });
+    assert.deepEqual(text, concat(first, last));
+    const over = () => bunCodecs.decompress(ENCODINGS.gzip, compressed, { sizeMax: size - 1 });
     assert.throws(over, TooLarge);
   }
 });
 
-function inRow(...parts: Uint8Array[]): Uint8Array {
+function concat(...parts: Uint8Array[]): Uint8Array {
   return concatBytes(
     parts,
     parts.reduce((size, part) => size + part.length, 0),

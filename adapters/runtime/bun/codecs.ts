@@ -19,15 +19,15 @@ import {
 } from "../../../core/ports/codecs.ts";
 
 const IS_BUN = "Bun" in globalThis;
-/** Node before 22.15 has none: it reads by core's decoder. */
+/** Node before 22.15 has no zstd and falls back to the portable decoder. */
 const HAS_ZSTD = typeof zlib.zstdDecompressSync === "function";
 
-/** Of the benchmark's blocks Loki's level, 3, makes 1.2 % less and takes over a third longer. */
+/** On benchmark blocks, Loki's level 3 is 1.2 % smaller but over a third slower. */
 const LEVEL = 1;
-/** Blocks of chunks lose 12 % by it at 30 MB/s; level 19 takes 17 % at 2 MB/s. */
-const LEVEL_HARD = 12;
+/** Shrinks chunk blocks by 12 % at 30 MB/s; level 19 saves 17 % at 2 MB/s. */
+const LEVEL_HIGH = 12;
 const ZSTD = zstdParams(LEVEL);
-const ZSTD_HARD = zstdParams(LEVEL_HARD);
+const ZSTD_HIGH = zstdParams(LEVEL_HIGH);
 
 function zstdParams(level: number): Record<number, number> {
   return {
@@ -40,12 +40,12 @@ export const bunCodecs: Codecs = createCodecs(
   {
     ...BUILTIN_CODECS,
     gzip: {
-      compress: (bytes) => withLokiHeader(plain(zlib.gzipSync(bytes))),
+      compress: (bytes) => withLokiHeader(asUint8Array(zlib.gzipSync(bytes))),
       decompress: (bytes, sizeMax, sizeHint) =>
-        gunzip(bytes, sizeMax, sizeHint, sizeToldBy(bytes, sizeMax)),
+        gunzip(bytes, sizeMax, sizeHint, bufferSizeFromTrailer(bytes, sizeMax)),
     },
     flate: {
-      compress: (bytes) => plain(zlib.deflateRawSync(bytes)),
+      compress: (bytes) => asUint8Array(zlib.deflateRawSync(bytes)),
       decompress: decompressor("flate", zlib.inflateRawSync),
     },
     zstd: {
@@ -53,24 +53,27 @@ export const bunCodecs: Codecs = createCodecs(
         if (bytes.length === 0) return bytes;
         if (!HAS_ZSTD)
           throw new Unavailable("this runtime writes no zstd: it takes Bun, Deno or Node 22.15");
-        return plain(zlib.zstdCompressSync(bytes, { params: hard ? ZSTD_HARD : ZSTD }));
+        return asUint8Array(zlib.zstdCompressSync(bytes, { params: hard ? ZSTD_HIGH : ZSTD }));
       },
       decompress: (bytes, sizeMax, sizeHint) => {
         if (!HAS_ZSTD) return zstdDecode(bytes, sizeMax);
-        // Bun gives what there is of a frame that is cut short, without an error.
+        // Bun returns partial output for a truncated frame without an error, so check the frames
+        // first.
         const frames = readZstdFrames(bytes, sizeMax);
         const isSized = IS_BUN && frames.length === 1 && isBlock(frames[0]!);
         return isSized ? unzstdSized(bytes) : unzstd(bytes, sizeMax, sizeHint);
       },
     },
   },
-  gzipPieces,
+  createGzipStream,
 );
 
 const gunzip = decompressor("gzip", zlib.gunzipSync);
 const unzstd = decompressor("zstd", zlib.zstdDecompressSync);
 
-/** Whether a frame says its size, and that is a block's: the decoder then takes so much and no more. */
+/**
+ * Whether the frame declares a block-sized content length, which bounds the decoder's allocation.
+ */
 function isBlock({ start, declared = 0 }: ZstdFrame): boolean {
   return start === 0 && declared > 0 && declared <= 4 << 20;
 }
@@ -78,43 +81,43 @@ function isBlock({ start, declared = 0 }: ZstdFrame): boolean {
 /** In one call, a third quicker than a stream, into a buffer of just that size, which its reader may release. */
 function unzstdSized(bytes: Uint8Array): Uint8Array {
   try {
-    return plain(Bun.zstdDecompressSync(bytes));
+    return asUint8Array(Bun.zstdDecompressSync(bytes));
   } catch (cause) {
     throw new Corrupt(`zstd data of ${bytes.length} bytes is damaged`, { cause });
   }
 }
 
-/** The same bytes as `compressBeside`, on this thread. Bun's own call saves setting up a stream. */
+/** Synchronous version of `compressAsync`. Bun's own call avoids setting up a stream. */
 export function compressBlock(encoding: Encoding, bytes: Uint8Array): Uint8Array | undefined {
   if (!IS_BUN || encoding !== ENCODINGS.zstd || bytes.length === 0) return undefined;
-  return plain(Bun.zstdCompressSync(bytes, { level: LEVEL }));
+  return asUint8Array(Bun.zstdCompressSync(bytes, { level: LEVEL }));
 }
 
 /**
- * Compresses a block of a chunk on one of the runtime's own threads, which need neither a copy of it nor an engine of
- * their own. Undefined for an encoding that the runtime has not. The bytes must stay as they are meanwhile. Bun's frames
- * have no checksum: the chunk has one of each block.
+ * Compresses a block on the runtime's thread pool, without a copy or a worker. Returns undefined
+ * for an unsupported encoding. The caller must not modify `bytes` meanwhile. Bun's frames have no
+ * checksum; the chunk stores one per block.
  */
-export function compressBeside(
+export function compressAsync(
   encoding: Encoding,
   bytes: Uint8Array,
 ): Promise<Uint8Array> | undefined {
   switch (encoding) {
     case ENCODINGS.zstd:
       if (!HAS_ZSTD) return undefined;
-      if (IS_BUN) return Bun.zstdCompress(bytes, { level: LEVEL }).then(plain);
-      return promisify(zlib.zstdCompress)(bytes, { params: ZSTD }).then(plain);
+      if (IS_BUN) return Bun.zstdCompress(bytes, { level: LEVEL }).then(asUint8Array);
+      return promisify(zlib.zstdCompress)(bytes, { params: ZSTD }).then(asUint8Array);
     case ENCODINGS.gzip:
-      return promisify(zlib.gzip)(bytes).then(plain).then(withLokiHeader);
+      return promisify(zlib.gzip)(bytes).then(asUint8Array).then(withLokiHeader);
     case ENCODINGS.flate:
-      return promisify(zlib.deflateRaw)(bytes).then(plain);
+      return promisify(zlib.deflateRaw)(bytes).then(asUint8Array);
     default:
       return undefined;
   }
 }
 
-/** Not synchronous either: files are large, and other work goes on meanwhile. */
-function gzipPieces(): StreamingCompressor {
+/** Asynchronous, because large files would block the event loop. */
+function createGzipStream(): StreamingCompressor {
   const gzip = zlib.createGzip({ chunkSize: 64 * 1024 });
   // Kept as they come: a buffer that grows would be copied over and over.
   const pieces: Uint8Array[] = [];
@@ -127,7 +130,7 @@ function gzipPieces(): StreamingCompressor {
     gzip.on("end", resolve);
     gzip.on("error", reject);
   });
-  // Whoever writes sees the same failure.
+  // The failure is reported through write() or finish().
   done.catch(() => {});
   return {
     write: (piece) =>
@@ -137,7 +140,7 @@ function gzipPieces(): StreamingCompressor {
     finish: async () => {
       gzip.end();
       await done;
-      return withLokiHeader(plain(concatBytes(pieces, size)));
+      return withLokiHeader(asUint8Array(concatBytes(pieces, size)));
     },
   };
 }
@@ -155,7 +158,7 @@ function decompressor(name: string, decompress: Decompress): Decompressor {
   return (bytes, sizeMax, sizeHint, chunkSize = bufferSize(bytes.length, sizeHint)) => {
     try {
       // zlib stops at maxOutputLength with an error; a limit of 0 it refuses to take.
-      return plain(decompress(bytes, { maxOutputLength: Math.max(1, sizeMax), chunkSize }));
+      return asUint8Array(decompress(bytes, { maxOutputLength: Math.max(1, sizeMax), chunkSize }));
     } catch (error) {
       const over = error instanceof Error && "code" in error && error.code === TOO_LARGE;
       const what = `${name} data of ${bytes.length} bytes`;
@@ -167,29 +170,28 @@ function decompressor(name: string, decompress: Decompress): Decompressor {
 
 const TOO_LARGE = "ERR_BUFFER_TOO_LARGE";
 
-/** A buffer that takes the text in one go, most times: that is half again as fast as many small ones. */
-function bufferSize(packed: number, hint = 6 * packed): number {
+/** Estimates a buffer that holds the whole output, which is 50 % faster than many small buffers. */
+function bufferSize(compressedSize: number, hint = 6 * compressedSize): number {
   return Math.min(Math.max(Math.ceil(1.25 * hint), 4096), 1 << 20);
 }
 
-/** Deflate never makes more of a byte. */
+/** Deflate's maximum expansion ratio. */
 const INFLATED_MAX = 1032;
-const TOLD_MAX = 64 << 20;
+const DECLARED_SIZE_MAX = 64 << 20;
 
 /**
- * A buffer for what a gzip member tells of its size in its last bytes, when that can be: an index file
- * then takes the memory of its text once, not twice and in pieces. Some bytes are to spare, for zlib
- * asks for more when a buffer is full.
+ * Returns a buffer size from the gzip trailer, if plausible, so that the output is allocated only
+ * once. It includes some slack, because zlib allocates again when a buffer is full.
  */
-function sizeToldBy(bytes: Uint8Array, sizeMax: number): number | undefined {
+function bufferSizeFromTrailer(bytes: Uint8Array, sizeMax: number): number | undefined {
   if (bytes.length < 20) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const size = view.getUint32(bytes.length - 4, true);
-  const possible = size <= Math.min(sizeMax, TOLD_MAX, INFLATED_MAX * bytes.length);
+  const possible = size <= Math.min(sizeMax, DECLARED_SIZE_MAX, INFLATED_MAX * bytes.length);
   return possible && size > 1 << 16 ? size + 64 : undefined;
 }
 
 /** The same bytes without Buffer's own `slice` and `subarray`. */
-function plain(bytes: Uint8Array): Uint8Array {
+function asUint8Array(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

@@ -1,13 +1,12 @@
-/** Bun's own profiler: that it sees what runs, and what is there. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Unavailable } from "../../../core/model/errors.ts";
 import { systemClock } from "./clock.ts";
-import { bunProfiler, stacksOf } from "./profiler.ts";
+import { bunProfiler, collectStacks } from "./profiler.ts";
 
 const NEVER = new AbortController().signal;
 
-/** Holds the thread until told to let go. */
+/** Burns CPU until `done` resolves. */
 async function burnUntil(done: Promise<unknown>): Promise<number> {
   let ended = false;
   void done.then(() => {
@@ -33,7 +32,7 @@ test("cpu() sees the function that runs, with its file and line", async () => {
   assert.ok(own.line > 0 && own.line < 40, String(own.line));
 });
 
-test("cpu() ends with its caller, and is one at a time", async () => {
+test("cpu() stops on abort and rejects concurrent calls", async () => {
   const profiler = bunProfiler(systemClock);
   const leaving = new AbortController();
   const first = profiler.cpu(3_600_000, leaving.signal);
@@ -51,7 +50,7 @@ test("heap() counts objects by kind", async () => {
   assert.ok(maps >= kept.length, String(maps));
 });
 
-test("stacksOf() gives each place where something was seen, the innermost frame first", () => {
+test("collectStacks() returns each sampled stack, innermost frame first", () => {
   const node = (id: number, functionName: string, hitCount: number, children: number[]) => ({
     id,
     hitCount,
@@ -70,9 +69,9 @@ test("stacksOf() gives each place where something was seen, the innermost frame 
     file: `/x/${name}.ts`,
   });
   const tree = [node(1, "(root)", 4, [2]), node(2, "a", 1, [3, 4]), node(3, "", 2, [])];
-  assert.deepEqual(stacksOf([...tree, node(4, "c", 0, [])]), [
+  assert.deepEqual(collectStacks([...tree, node(4, "c", 0, [])]), [
     { frames: [frame("a", 2)], count: 1 },
     { frames: [frame("", 3), frame("a", 2)], count: 2 },
   ]);
-  assert.deepEqual(stacksOf([]), []);
+  assert.deepEqual(collectStacks([]), []);
 });

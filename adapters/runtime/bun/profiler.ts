@@ -1,13 +1,13 @@
 /**
- * Profiles by the sampling profiler and the heap statistics that Bun's engine, JavaScriptCore, has of its own.
- * Both are loaded when they are asked for: most processes never are.
+ * CPU and heap profiles from the JavaScript engine. Its modules load lazily, since most processes
+ * are never profiled.
  */
 import type { Profiler as Inspected } from "node:inspector";
 import { Unavailable } from "../../../core/model/errors.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Frame, HeapProfile, Profiler, SampledStack } from "../../../core/ports/profiler.ts";
 
-/** A hundred looks a second, as Go has it. */
+/** 100 samples per second, as in Go. */
 const PERIOD_US = 10_000;
 
 export function bunProfiler(clock: Clock): Profiler {
@@ -26,7 +26,7 @@ export function bunProfiler(clock: Clock): Profiler {
           await session.post("Profiler.start");
           await clock.sleep(ms, signal);
           const { profile } = await session.post("Profiler.stop");
-          return { periodUs: PERIOD_US, stacks: stacksOf(profile.nodes) };
+          return { periodUs: PERIOD_US, stacks: collectStacks(profile.nodes) };
         } finally {
           session.disconnect();
         }
@@ -48,14 +48,14 @@ export function bunProfiler(clock: Clock): Profiler {
   };
 }
 
-/** Node and Deno tell sizes, and count no objects. */
+/** Node and Deno report sizes but no object counts. */
 async function heapOfV8(): Promise<HeapProfile> {
   const { getHeapStatistics } = await import("node:v8");
   return { sizes: { ...getHeapStatistics() }, objects: [] };
 }
 
-/** The tree of calls as the stacks in which something was seen. */
-export function stacksOf(nodes: readonly Inspected.ProfileNode[]): SampledStack[] {
+/** Flattens the call tree into the stacks that have samples. */
+export function collectStacks(nodes: readonly Inspected.ProfileNode[]): SampledStack[] {
   const byId = new Map(nodes.map((node) => [node.id, node]));
   const stacks: SampledStack[] = [];
   const [root] = nodes;
@@ -67,14 +67,14 @@ export function stacksOf(nodes: readonly Inspected.ProfileNode[]): SampledStack[
   for (let next = open.pop(); next !== undefined; next = open.pop()) {
     const node = byId.get(next.id);
     if (node === undefined) continue;
-    const frames = [frameOf(node), ...next.callers];
+    const frames = [toFrame(node), ...next.callers];
     if (node.hitCount) stacks.push({ frames, count: node.hitCount });
     descend(node.children, frames);
   }
   return stacks;
 }
 
-function frameOf({ callFrame }: Inspected.ProfileNode): Frame {
+function toFrame({ callFrame }: Inspected.ProfileNode): Frame {
   const { functionName, url, lineNumber } = callFrame;
   return {
     name: functionName || "(anonymous)",

@@ -1,4 +1,4 @@
-/** Chance from the system. */
+/** The system's source of randomness. */
 import type { Random } from "../../../core/ports/clock.ts";
 
 export const systemRandom: Random = {

@@ -1,4 +1,4 @@
-/** Byte search, clock and chance of the runtime. */
+/** Tests the runtime's byte search, clock and random source. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
@@ -63,7 +63,7 @@ test("systemClock.sleep(0) gives timers and sockets their turn", async () => {
   connect(port, "127.0.0.1").on("data", (part) => {
     text += part;
   });
-  // Work without an end in promises only: were there no turn, this would not come to one.
+  // This loop only ends if sleep(0) yields to the event loop.
   for (let turns = 0; !timer || text === ""; turns++) {
     assert.ok(turns < 1_000_000, `${turns} turns`);
     await systemClock.sleep(0);
@@ -71,7 +71,7 @@ test("systemClock.sleep(0) gives timers and sockets their turn", async () => {
   server.close();
 });
 
-test("sockets and timers have their turn after each of those who sleep for nothing", async () => {
+test("timers run between the continuations of concurrent sleep(0) calls", async () => {
   let stretches = 0;
   let most = 0;
   const look = setInterval(() => {

@@ -1,4 +1,6 @@
-/** The same listener behind TLS: a front on the address that was asked for, the HTTP server on loopback. */
+/**
+ * The HTTPS listener: a TLS proxy on the requested address, in front of an HTTP server on loopback.
+ */
 
 import type { ClientCertificate } from "../../../core/ports/authentication.ts";
 import {
@@ -9,71 +11,88 @@ import {
   type ListenOptions,
 } from "../../../core/ports/http-server.ts";
 import { listen as listenOnBun } from "./serve.ts";
-import { type Front, type FrontTls, openFront, type Refused, type Visitor } from "./tls-front.ts";
+import {
+  type HandshakeErrorHandler,
+  startTlsProxy,
+  type TlsPeer,
+  type TlsProxy,
+  type TlsProxyConfig,
+} from "./tls-proxy.ts";
 
 export interface ListeningTls extends HttpListener {
-  /** For connections to come. Throws, and changes nothing, when the texts make no certificate with its key. */
-  renew(tls: FrontTls): void;
+  /**
+   * Replaces the certificate for new connections. Throws and changes nothing if it or its key is
+   * invalid.
+   */
+  renew(tls: TlsProxyConfig): void;
 }
 
-/** Of each HTTP server that stands behind TLS. */
-const fronts = new WeakMap<object, Front>();
+/** The proxy of each HTTP server. */
+const proxies = new WeakMap<object, TlsProxy>();
 
-/** How long what was answered last may take to its client once the server has stopped. */
-const LAST_BYTES_MS = 1_000;
+/** How long the last responses may take to reach clients at shutdown. */
+const DRAIN_MS = 1_000;
 
 export async function listenTls(
-  options: ListenOptions & { readonly tls: FrontTls; readonly refused?: Refused },
+  options: ListenOptions & {
+    readonly tls: TlsProxyConfig;
+    readonly refused?: HandshakeErrorHandler;
+  },
   listen: Listen = listenOnBun,
 ): Promise<ListeningTls> {
   const { tls, hostname, port, refused, ...rest } = options;
-  let front: Front | undefined;
-  const inside = await listen({
+  let proxy: TlsProxy | undefined;
+  const backend = await listen({
     ...rest,
     hostname: "127.0.0.1",
     port: 0,
     fetch: (request, env) => {
-      if (front !== undefined) fronts.set(env, front);
-      const isOurs = front !== undefined && visitorOf(request, env) !== undefined;
-      return isOurs ? rest.fetch(request, env) : new Response(NO_ENTRANCE, { status: 403 });
+      if (proxy !== undefined) proxies.set(env, proxy);
+      const isOurs = proxy !== undefined && findPeer(request, env) !== undefined;
+      return isOurs
+        ? rest.fetch(request, env)
+        : new Response(DIRECT_ACCESS_MESSAGE, { status: 403 });
     },
   });
-  const insidePort = Number(new URL(inside.url).port);
+  const insidePort = Number(new URL(backend.url).port);
   try {
-    front = await openFront({ hostname, port, tls, insidePort, refused });
+    proxy = await startTlsProxy({ hostname, port, tls, backendPort: insidePort, refused });
   } catch (error) {
-    await inside.stop(0);
+    await backend.stop(0);
     throw error;
   }
-  const { port: openPort, renew, close, cut } = front;
+  const { port: openPort, renew, close, drain } = proxy;
   return {
     url: `https://${formatAuthority(hostname, openPort)}`,
     renew,
-    connections: inside.connections,
+    connections: backend.connections,
     stop: async (waitMs) => {
       close();
-      await inside.stop(waitMs);
-      // What it said last may still be on the way.
-      await cut(LAST_BYTES_MS);
+      await backend.stop(waitMs);
+      // The last responses may still be in transit.
+      await drain(DRAIN_MS);
     },
   };
 }
 
-const NO_ENTRANCE = "this port is for the TLS listener of the same process\n";
+const DIRECT_ACCESS_MESSAGE = "this port is for the TLS listener of the same process\n";
 
-/** The address at the other end of a request's connection, which is not the front's. */
-export function peerOf(request: Request, env: unknown): string | undefined {
-  return fronts.has(env as object)
-    ? visitorOf(request, env)?.address
+/** Returns the client's address rather than the proxy's. */
+export function getPeerAddress(request: Request, env: unknown): string | undefined {
+  return proxies.has(env as object)
+    ? findPeer(request, env)?.address
     : (env as Connections).peerOf(request)?.address;
 }
 
 /** The verified certificate that the client showed when the connection was made. */
-export function certificateOf(request: Request, env: unknown): ClientCertificate | undefined {
-  return visitorOf(request, env)?.certificate;
+export function getClientCertificate(
+  request: Request,
+  env: unknown,
+): ClientCertificate | undefined {
+  return findPeer(request, env)?.certificate;
 }
 
-function visitorOf(request: Request, env: unknown): Visitor | undefined {
+function findPeer(request: Request, env: unknown): TlsPeer | undefined {
   const from = (env as Connections).peerOf(request)?.port;
-  return from === undefined ? undefined : fronts.get(env as object)?.visitorAt(from);
+  return from === undefined ? undefined : proxies.get(env as object)?.peerAt(from);
 }

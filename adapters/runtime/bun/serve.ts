@@ -17,7 +17,7 @@ import {
 } from "../../../core/ports/http-server.ts";
 import { systemClock } from "./clock.ts";
 
-interface Attached {
+interface SocketState {
   readonly run: SocketHandler;
   readonly gone: AbortController;
   /** Called when the client has taken what was sent. */
@@ -26,22 +26,22 @@ interface Attached {
 
 export function listen(options: ListenOptions): HttpListener {
   const { hostname, port, fetch, bodyBytesMax } = options;
-  const idleSeconds = secondsOf(options.idleMs);
-  const writeSeconds = secondsOf(options.writeMs);
-  // Bun's own bound is 16 KiB and this is its only switch inside of a process. Past it Bun says 431 without
-  // a word, so it gets twice of what we take, and we have the word. It counts for every server of the process.
+  const idleSeconds = toTimeoutSeconds(options.idleMs);
+  const writeSeconds = toTimeoutSeconds(options.writeMs);
+  // This process-wide setting is the only way to raise Bun's 16 KiB header limit. Bun's 431 has no
+  // message, so it gets twice our limit and we reject the request ourselves.
   (http as { maxHeaderSize: number }).maxHeaderSize = 2 * HEAD_BYTES_MAX;
-  const sockets = new Set<ServerWebSocket<Attached>>();
+  const sockets = new Set<ServerWebSocket<SocketState>>();
   const connections: Connections = {
     peerOf: (request) => server.requestIP(request) ?? undefined,
     upgrade: (request, run) => upgrade(server, request, run),
   };
-  const server: Server<Attached> = Bun.serve<Attached>({
+  const server: Server<SocketState> = Bun.serve<SocketState>({
     hostname,
     port,
-    // Otherwise Bun answers what fails with a page that shows our sources.
+    // Otherwise Bun's error page exposes source code.
     development: false,
-    // Which without a word lets a second process listen on the same port, and take half of the requests.
+    // Otherwise a second process could silently bind the port and receive half of the requests.
     reusePort: false,
     error: (error) => {
       options.failed?.(error);
@@ -49,23 +49,23 @@ export function listen(options: ListenOptions): HttpListener {
     },
     idleTimeout: idleSeconds,
     maxRequestBodySize: bodyBytesMax,
-    fetch: async (request, own) => {
-      const refusal = rejectInvalidRequest(request);
-      if (refusal !== undefined) return refusal;
-      // A query may think for long before its first byte, and a push has its own time-out.
-      own.timeout(request, 0);
+    fetch: async (request, bunServer) => {
+      const rejection = rejectInvalidRequest(request);
+      if (rejection !== undefined) return rejection;
+      // A query may run long before its first byte, and a push has its own timeout.
+      bunServer.timeout(request, 0);
       const response = await fetch(request, connections);
       // From then on it is a WebSocket, which has pings.
       if (request.headers.has("upgrade")) return response;
       if (request.method === "HEAD") {
-        // Nobody takes the pieces of a body that is not sent.
-        own.timeout(request, idleSeconds);
+        // The body of a HEAD response is never read.
+        bunServer.timeout(request, idleSeconds);
         return response;
       }
-      return timed(response, {
-        waiting: () => own.timeout(request, writeSeconds),
-        working: () => own.timeout(request, 0),
-        ended: () => own.timeout(request, idleSeconds),
+      return withWriteTimeout(response, {
+        waiting: () => bunServer.timeout(request, writeSeconds),
+        working: () => bunServer.timeout(request, 0),
+        ended: () => bunServer.timeout(request, idleSeconds),
       });
     },
     websocket: {
@@ -92,9 +92,9 @@ export function listen(options: ListenOptions): HttpListener {
     connections: () => server.pendingRequests + server.pendingWebSockets,
     stop: async (waitMs) => {
       for (const socket of sockets) socket.close(GOING_AWAY, "the server is stopping");
-      const late = setTimeout(() => void server.stop(true), waitMs);
+      const forceTimer = setTimeout(() => void server.stop(true), waitMs);
       await server.stop(false);
-      clearTimeout(late);
+      clearTimeout(forceTimer);
     },
   };
 }
@@ -102,27 +102,27 @@ export function listen(options: ListenOptions): HttpListener {
 /** Bun counts up to 255 seconds, in steps of four. */
 const SECONDS_MAX = 255;
 
-function secondsOf(ms = 0): number {
+function toTimeoutSeconds(ms = 0): number {
   return Math.min(SECONDS_MAX, Math.ceil(ms / 1000));
 }
 
-/** Bytes of an answer that a socket has room for. */
-const TAKEN_AT_ONCE = 1 << 16;
+/** A response of this size fits in the socket buffer. */
+const SOCKET_BUFFER_BYTES = 1 << 16;
 
-/** Who waits for whom: the client for us while we are working, or we for the client. */
-interface Patience {
+/** Switch the timeout between waiting for the client, producing data and being idle. */
+interface TimeoutHooks {
   readonly waiting: () => void;
   readonly working: () => void;
   readonly ended: () => void;
 }
 
-/** The same answer, whose client is cut off when it does not take it. */
-function timed(response: Response, { waiting, working, ended }: Patience): Response {
+/** Wraps a response so that a client that stops reading is disconnected. */
+function withWriteTimeout(response: Response, { waiting, working, ended }: TimeoutHooks): Response {
   const { body, status, statusText, headers } = response;
-  // All of it is there. What the network takes at once leaves only the next request to wait for.
+  // The body is complete. If it fits in the socket buffer, only the idle timeout applies.
   const size = body === null ? "0" : headers.get("content-length");
   if (body === null || size !== null) {
-    (Number(size) <= TAKEN_AT_ONCE ? ended : waiting)();
+    (Number(size) <= SOCKET_BUFFER_BYTES ? ended : waiting)();
     return response;
   }
   const reader = body.getReader();
@@ -130,7 +130,7 @@ function timed(response: Response, { waiting, working, ended }: Patience): Respo
   const pieces = new ReadableStream<Uint8Array>({
     async pull(controller) {
       working();
-      // Pieces that are made from memory for a quick client would follow each other with no turn for anybody else.
+      // Yield, or an in-memory body sent to a fast client would starve other work.
       await pacer.step();
       const { done, value } = await reader.read();
       if (done) {
@@ -147,16 +147,16 @@ function timed(response: Response, { waiting, working, ended }: Patience): Respo
 }
 
 function upgrade(
-  server: Server<Attached>,
+  server: Server<SocketState>,
   request: Request,
   run: SocketHandler,
 ): Response | undefined {
-  const data: Attached = { run, gone: new AbortController(), drained: undefined };
+  const data: SocketState = { run, gone: new AbortController(), drained: undefined };
   // Bun answers an upgraded request by itself; what we return then is not sent.
   return server.upgrade(request, { data }) ? new Response(null) : undefined;
 }
 
-async function run(socket: ServerWebSocket<Attached>): Promise<void> {
+async function run(socket: ServerWebSocket<SocketState>): Promise<void> {
   const { data } = socket;
   await data.run({
     gone: data.gone.signal,

@@ -1,4 +1,4 @@
-/** A configuration's hashes hold on every runtime. */
+/** Password hashes must verify on every runtime. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { verifyArgon2 } from "./argon2.ts";
@@ -10,7 +10,7 @@ const HASHES = [
   "$argon2d$v=19$m=64,t=2,p=1$ROZPzjJWTNydBpM5cKjc7xgT/7oPmE+TO6efiz2Zx5U$yemrcAtWFQNgajb8fCednEmNn0At3ji97yquzFVoo5U",
 ];
 
-test("verifyArgon2() takes the password of Bun's hashes, no other, and none for a hash that is cut", async () => {
+test("verifyArgon2() accepts Bun's hashes, and rejects wrong passwords and truncated hashes", async () => {
   for (const hash of HASHES) {
     assert.equal(await verifyArgon2("pässword", hash), true);
     assert.equal(await verifyArgon2("password", hash), false);

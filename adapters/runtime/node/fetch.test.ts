@@ -1,4 +1,6 @@
-/** Redirects and packed answers; certificates and proxies are tested by the commands that have flags for them. */
+/**
+ * Tests redirects and compression. Certificates and proxies are tested through the commands' flags.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -8,7 +10,7 @@ import { test } from "node:test";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { nodeFetch } from "./fetch.ts";
 
-/** `/307?URL` redirects there, `/307` to itself; `/` says what it got, packed. */
+/** `/307?URL` redirects to the URL and `/307` to itself; `/` echoes the request, gzipped. */
 async function withEcho(run: (url: string) => Promise<void>): Promise<void> {
   const server = createServer(async (request, response) => {
     const [status, location = request.url] = request.url!.slice(1).split("?");
@@ -35,13 +37,13 @@ test("nodeFetch() follows redirects, and credentials stay with their origin", as
   });
 });
 
-test("nodeFetch() hands streams on, and leaves an answer packed when told to", async () => {
+test("nodeFetch() sends stream bodies and can leave the response compressed", async () => {
   await withEcho(async (url) => {
-    const answer = await nodeFetch(url, {
+    const response = await nodeFetch(url, {
       ...POST,
       body: new Blob(["a", "b"]).stream(),
       decompress: false,
     });
-    assert.equal(gunzipSync(await answer.arrayBuffer()).toString(), "POST secret ab");
+    assert.equal(gunzipSync(await response.arrayBuffer()).toString(), "POST secret ab");
   });
 });

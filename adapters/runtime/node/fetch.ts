@@ -1,7 +1,7 @@
 /**
- * `fetch` over `node:http`, for Node and Deno, and past Bun's limit on requests in flight.
- * The `fetch` of Node and Deno takes neither certificates nor a proxy in a way that both know,
- * always unpacks, and hides the code by which a caller knows a broken connection.
+ * `fetch` over `node:http`, for Node and Deno, and to avoid Bun's limit on concurrent requests. The
+ * built-in `fetch` of Node and Deno has no common certificate or proxy options, always
+ * decompresses, and hides connection error codes.
  */
 
 import http, { type IncomingMessage } from "node:http";
@@ -9,7 +9,7 @@ import https from "node:https";
 import { pipeline, Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
 import type { Transport } from "../../../core/lib/net/transport.ts";
-import { headersOf } from "./messages.ts";
+import { toHeaders } from "./messages.ts";
 import { connectionOptions } from "./transport.ts";
 
 export interface FetchOptions extends RequestInit, Transport {
@@ -21,28 +21,31 @@ const REDIRECTS = new Set([301, 302, 303, 307, 308]);
 const REDIRECTS_MAX = 20;
 const WITHOUT_BODY = new Set([204, 205, 304]);
 
-export async function nodeFetch(address: string, given: FetchOptions): Promise<Response> {
+export async function nodeFetch(address: string, initial: FetchOptions): Promise<Response> {
   let url = new URL(address);
-  let options = given;
+  let options = initial;
   for (let count = 0; count <= REDIRECTS_MAX; count++) {
-    const answer = await send(url, options);
+    const incoming = await send(url, options);
     const {
       statusCode = 0,
       headers: { location },
-    } = answer;
+    } = incoming;
     if (options.redirect === "manual" || location === undefined || !REDIRECTS.has(statusCode))
-      return responseOf(answer, options);
-    answer.destroy();
+      return toResponse(incoming, options);
+    incoming.destroy();
     if (options.redirect === "error") throw new Error(`${url.origin} redirects the request`);
     const next = new URL(location, url);
-    options = redirected(options, statusCode, next.origin === url.origin);
+    options = applyRedirect(options, statusCode, next.origin === url.origin);
     url = next;
   }
   throw new Error(`${url.origin} redirects more than ${REDIRECTS_MAX} times`);
 }
 
-/** As the Fetch standard has it: credentials stay with their origin, and some statuses make a GET of a POST. */
-function redirected(options: FetchOptions, status: number, isSameOrigin: boolean): FetchOptions {
+/**
+ * Follows the Fetch standard: credentials do not cross origins, and some statuses turn a POST into
+ * a GET.
+ */
+function applyRedirect(options: FetchOptions, status: number, isSameOrigin: boolean): FetchOptions {
   const headers = new Headers(options.headers);
   if (!isSameOrigin)
     for (const name of ["authorization", "proxy-authorization", "cookie", "host"])
@@ -56,10 +59,10 @@ function redirected(options: FetchOptions, status: number, isSameOrigin: boolean
 
 async function send(url: URL, options: FetchOptions): Promise<IncomingMessage> {
   const { method = "GET", body = null, signal } = options;
-  // A Response makes bytes of every kind of body, and says their type.
+  // Response serializes any kind of body and sets its content type.
   const message = new Response(body, { headers: new Headers(options.headers) });
-  const isWhole = body !== null && !(body instanceof ReadableStream);
-  const bytes = isWhole ? new Uint8Array(await message.arrayBuffer()) : undefined;
+  const isBuffered = body !== null && !(body instanceof ReadableStream);
+  const bytes = isBuffered ? new Uint8Array(await message.arrayBuffer()) : undefined;
   const headers = {
     "accept-encoding": "gzip",
     ...Object.fromEntries(message.headers),
@@ -68,16 +71,20 @@ async function send(url: URL, options: FetchOptions): Promise<IncomingMessage> {
     ...(body instanceof ReadableStream &&
       !message.headers.has("content-length") && { "transfer-encoding": "chunked" }),
   };
-  const how = {
+  const requestOptions = {
     ...(await connectionOptions(url, options)),
     method,
     headers,
     ...(signal && { signal }),
   };
   return await new Promise((resolve, reject) => {
-    const request = (url.protocol === "https:" ? https : http).request(url, how, resolve);
+    const request = (url.protocol === "https:" ? https : http).request(
+      url,
+      requestOptions,
+      resolve,
+    );
     request.on("error", (error) => {
-      // A name of several addresses fails with an error for each, and with no words of its own.
+      // A host with several addresses fails with an AggregateError that has no message.
       const first: unknown = error instanceof AggregateError ? error.errors[0] : error;
       reject(signal?.aborted ? signal.reason : first);
     });
@@ -86,16 +93,16 @@ async function send(url: URL, options: FetchOptions): Promise<IncomingMessage> {
   });
 }
 
-function responseOf(answer: IncomingMessage, { decompress = true }: FetchOptions): Response {
-  const { statusCode: status = 0, statusMessage: statusText = "" } = answer;
-  const headers = headersOf(answer);
+function toResponse(incoming: IncomingMessage, { decompress = true }: FetchOptions): Response {
+  const { statusCode: status = 0, statusMessage: statusText = "" } = incoming;
+  const headers = toHeaders(incoming);
   if (WITHOUT_BODY.has(status)) {
-    answer.resume();
+    incoming.resume();
     return new Response(null, { status, statusText, headers });
   }
-  const isPacked = decompress && headers.get("content-encoding") === "gzip";
-  // Whoever reads the body is told of a failure.
-  const body = isPacked ? pipeline(answer, createGunzip(), () => {}) : answer;
+  const isGzipped = decompress && headers.get("content-encoding") === "gzip";
+  // Errors surface when the body is read.
+  const body = isGzipped ? pipeline(incoming, createGunzip(), () => {}) : incoming;
   return new Response(Readable.toWeb(body) as unknown as ReadableStream, {
     status,
     statusText,

@@ -1,11 +1,12 @@
 /**
- * Between the messages of `node:http` and the standard's Request and Response. Hono's own bridge does not tell who waits
- * for whom, and a client that takes no more of an answer is to be cut off while one that waits for a query is not.
+ * Converts between `node:http` messages and the standard Request and Response. Hono's bridge cannot
+ * distinguish a client that stopped reading, which must be disconnected, from one that waits for a
+ * query.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { setImmediate } from "node:timers/promises";
 
-interface Reading {
+interface ReadOptions {
   readonly bodyBytesMax: number;
   /** Aborted when the client has gone. */
   readonly signal: AbortSignal;
@@ -13,13 +14,13 @@ interface Reading {
 
 const HOST = /^(\[[\da-f:.]+\]|[\w.~-]+)(:\d*)?$/i;
 
-/** The request, or the answer to one that the standard has no form for. */
-export function requestOf(
+/** Returns the request, or an error response if it is invalid or unsupported. */
+export function toRequest(
   incoming: IncomingMessage,
-  { bodyBytesMax, signal }: Reading,
+  { bodyBytesMax, signal }: ReadOptions,
 ): Request | Response {
   const { method = "GET", url: target = "/" } = incoming;
-  const headers = headersOf(incoming);
+  const headers = toHeaders(incoming);
   const host = headers.get("host") || "localhost";
   const url = target.startsWith("/") ? `http://${host}${target}` : target;
   if (!HOST.test(host) || !URL.canParse(url))
@@ -31,7 +32,7 @@ export function requestOf(
   if (size > bodyBytesMax) return new Response(null, { status: 413 });
   const hasBody =
     method !== "GET" && method !== "HEAD" && (size > 0 || headers.has("transfer-encoding"));
-  const body = hasBody ? bodyOf(incoming) : null;
+  const body = hasBody ? toBodyStream(incoming) : null;
   return new Request(url, { method, headers, signal, body, duplex: "half" } as RequestInit);
 }
 
@@ -42,16 +43,16 @@ export function plainResponse(status: number, text: string): Response {
   });
 }
 
-/** With all values of a header that came twice: Node's own table drops some. */
-export function headersOf({ rawHeaders }: IncomingMessage): Headers {
+/** Keeps all values of repeated headers, some of which Node's `headers` drops. */
+export function toHeaders({ rawHeaders }: IncomingMessage): Headers {
   const headers = new Headers();
   for (let at = 0; at < rawHeaders.length; at += 2)
     headers.append(rawHeaders[at]!, rawHeaders[at + 1]!);
   return headers;
 }
 
-/** Read only when it is asked for. Who stops reading leaves the connection open, for the answer that says why. */
-function bodyOf(incoming: IncomingMessage): ReadableStream<Uint8Array> {
+/** Reads lazily. Cancelling leaves the connection open for the error response. */
+function toBodyStream(incoming: IncomingMessage): ReadableStream<Uint8Array> {
   const pieces = incoming.iterator({ destroyOnReturn: false });
   return new ReadableStream(
     {
@@ -65,35 +66,38 @@ function bodyOf(incoming: IncomingMessage): ReadableStream<Uint8Array> {
   );
 }
 
-interface Writing {
-  /** How long a client may take for a piece; 0 for ever. */
+interface WriteOptions {
+  /** The timeout of each write; 0 disables it. */
   readonly writeMs: number;
   readonly signal: AbortSignal;
 }
 
-/** A slow client shows by each piece of this size that it is still there. */
+/** A slow client must read this much within each write timeout. */
 const PIECE_BYTES = 1 << 18;
 
-/** Never rejects: a body that fails cuts the connection, so that no client takes a part for the whole. */
+/**
+ * Never rejects. A failing body destroys the connection, so that the client cannot mistake it for a
+ * complete one.
+ */
 export async function sendResponse(
   { status, headers, body }: Response,
   outgoing: ServerResponse,
-  writing: Writing,
+  options: WriteOptions,
 ): Promise<void> {
   const { req: incoming } = outgoing;
   const write = async (bytes: Uint8Array) => {
     for (let at = 0; at < bytes.length; at += PIECE_BYTES)
-      await writePiece(bytes.subarray(at, at + PIECE_BYTES), outgoing, writing);
-    // To a quick client a piece is written at once, with no turn for anybody else.
+      await writePiece(bytes.subarray(at, at + PIECE_BYTES), outgoing, options);
+    // Yield, since writes to a fast client complete without returning to the event loop.
     await setImmediate();
   };
   try {
     outgoing.statusCode = status;
     for (const [name, value] of headers) outgoing.appendHeader(name, value);
     if (incoming.method === "HEAD") await body?.cancel();
-    else await body?.pipeTo(new WritableStream({ write }), { signal: writing.signal });
+    else await body?.pipeTo(new WritableStream({ write }), { signal: options.signal });
     outgoing.end();
-    // What nobody read stands before the connection's next request.
+    // Discard the unread request body, which would block the connection's next request.
     incoming.removeAllListeners("readable").resume();
   } catch {
     outgoing.destroy();
@@ -103,17 +107,17 @@ export async function sendResponse(
 function writePiece(
   piece: Uint8Array,
   outgoing: ServerResponse,
-  { writeMs, signal }: Writing,
+  { writeMs, signal }: WriteOptions,
 ): Promise<void> {
   return new Promise((resolve) => {
     signal.throwIfAborted();
-    const late = writeMs > 0 ? setTimeout(() => outgoing.destroy(), writeMs) : undefined;
-    const over = () => {
-      clearTimeout(late);
-      signal.removeEventListener("abort", over);
+    const timer = writeMs > 0 ? setTimeout(() => outgoing.destroy(), writeMs) : undefined;
+    const finish = () => {
+      clearTimeout(timer);
+      signal.removeEventListener("abort", finish);
       resolve();
     };
-    signal.addEventListener("abort", over);
-    outgoing.write(piece, over);
+    signal.addEventListener("abort", finish);
+    outgoing.write(piece, finish);
   });
 }

@@ -11,12 +11,12 @@ import {
   rejectInvalidRequest,
   type SocketHandler,
 } from "../../../core/ports/http-server.ts";
-import { plainResponse, requestOf, sendResponse } from "./messages.ts";
+import { plainResponse, sendResponse, toRequest } from "./messages.ts";
 import { ServedSockets } from "./web-socket.ts";
 
 interface Exchange {
   readonly incoming: IncomingMessage;
-  /** Whether the server has let go of the connection, as it does for a request to upgrade. */
+  /** Whether the server has handed over the socket, as it does for an upgrade request. */
   readonly mayUpgrade: boolean;
   run?: SocketHandler;
 }
@@ -24,11 +24,11 @@ interface Exchange {
 export async function listen(options: ListenOptions): Promise<HttpListener> {
   const { hostname, port, idleMs = 0, writeMs = 0 } = options;
   const exchanges = new WeakMap<Request, Exchange>();
-  const connections = connectionsOf(exchanges);
+  const connections = createConnections(exchanges);
   const sockets = new ServedSockets();
   const busy = new Set<Socket>();
   const server = createServer({
-    // Twice of what we take, so that the refusal has our words.
+    // Twice our limit, so that the rejection carries our own message.
     maxHeaderSize: 2 * HEAD_BYTES_MAX,
     // A push has its own time-out.
     requestTimeout: 0,
@@ -38,26 +38,26 @@ export async function listen(options: ListenOptions): Promise<HttpListener> {
   });
   server.timeout = idleMs;
 
-  async function answer(exchange: Exchange, outgoing: ServerResponse): Promise<void> {
+  async function handle(exchange: Exchange, outgoing: ServerResponse): Promise<void> {
     const { incoming } = exchange;
     const { socket } = incoming;
-    const gone = new AbortController();
-    // A query may think for long before its first byte.
+    const disconnect = new AbortController();
+    // A query may run long before its first byte.
     socket.setTimeout(0);
     busy.add(socket);
     outgoing.once("close", () => {
       busy.delete(socket);
-      if (!outgoing.writableFinished) gone.abort();
+      if (!outgoing.writableFinished) disconnect.abort();
       if (!server.listening) socket.destroySoon();
     });
-    const response = await responseTo(exchange, gone.signal);
+    const response = await runHandler(exchange, disconnect.signal);
     if (exchange.run !== undefined) sockets.accept(incoming, exchange.run);
-    else await sendResponse(response, outgoing, { writeMs, signal: gone.signal });
+    else await sendResponse(response, outgoing, { writeMs, signal: disconnect.signal });
   }
 
-  async function responseTo(exchange: Exchange, signal: AbortSignal): Promise<Response> {
+  async function runHandler(exchange: Exchange, signal: AbortSignal): Promise<Response> {
     try {
-      const request = requestOf(exchange.incoming, { ...options, signal });
+      const request = toRequest(exchange.incoming, { ...options, signal });
       if (request instanceof Response) return request;
       exchanges.set(request, exchange);
       return rejectInvalidRequest(request) ?? (await options.fetch(request, connections));
@@ -69,11 +69,11 @@ export async function listen(options: ListenOptions): Promise<HttpListener> {
 
   server.on(
     "request",
-    (incoming, outgoing) => void answer({ incoming, mayUpgrade: false }, outgoing),
+    (incoming, outgoing) => void handle({ incoming, mayUpgrade: false }, outgoing),
   );
   server.on(
     "upgrade",
-    (incoming) => void answer({ incoming, mayUpgrade: true }, lastResponseTo(incoming)),
+    (incoming) => void handle({ incoming, mayUpgrade: true }, createFinalResponse(incoming)),
   );
   await once(server.listen({ port, ...(hostname !== "" && { host: hostname }) }), "listening");
   return {
@@ -81,20 +81,20 @@ export async function listen(options: ListenOptions): Promise<HttpListener> {
     connections: () => busy.size,
     stop: async (waitMs) => {
       sockets.close();
-      const late = setTimeout(() => {
+      const forceTimer = setTimeout(() => {
         for (const socket of busy) socket.destroy();
       }, waitMs);
       server.close();
       await Promise.all(
         [...busy].map((socket) => new Promise((done) => socket.once("close", done))),
       );
-      clearTimeout(late);
+      clearTimeout(forceTimer);
       server.closeAllConnections();
     },
   };
 }
 
-function connectionsOf(exchanges: WeakMap<Request, Exchange>): Connections {
+function createConnections(exchanges: WeakMap<Request, Exchange>): Connections {
   return {
     peerOf: (request) => {
       const { remoteAddress: address, remotePort: port } =
@@ -110,8 +110,11 @@ function connectionsOf(exchanges: WeakMap<Request, Exchange>): Connections {
   };
 }
 
-/** For an upgrade that may be refused: nobody reads further requests from its connection. */
-function lastResponseTo(incoming: IncomingMessage): ServerResponse {
+/**
+ * Creates the response for an upgrade that may be rejected. Its connection serves no further
+ * requests.
+ */
+function createFinalResponse(incoming: IncomingMessage): ServerResponse {
   const { socket } = incoming;
   const outgoing = new ServerResponse(incoming);
   outgoing.shouldKeepAlive = false;

@@ -1,4 +1,7 @@
-/** Both ends of WebSockets on Node and Deno, by `ws`: Node has no server of them, and its client takes no certificates. */
+/**
+ * WebSocket client and server for Node and Deno, using `ws`: Node has no server, and its client
+ * accepts no certificates.
+ */
 
 import type { IncomingMessage } from "node:http";
 import { WebSocketServer, WebSocket as Ws } from "ws";
@@ -35,7 +38,7 @@ export class ServedSockets {
       request,
       request.socket,
       Buffer.alloc(0),
-      (socket) => void run(served(socket)),
+      (socket) => void run(wrapSocket(socket)),
     );
   }
 
@@ -46,7 +49,7 @@ export class ServedSockets {
 
 const REASON_BYTES_MAX = 123;
 
-function served(socket: Ws): ServerSocket {
+function wrapSocket(socket: Ws): ServerSocket {
   const gone = new AbortController();
   socket.on("close", () => gone.abort());
   socket.on("error", () => gone.abort());

@@ -1,6 +1,6 @@
 /**
- * The clock of workers. Their requests may end at any moment with all that they began, so nobody waits in a queue that
- * another request would have to empty. Some platforms let time stand still between two answers of the network.
+ * The clock for edge workers. It has no shared scheduler queue, because a request may be terminated
+ * with all its work at any time. Some platforms freeze time between I/O operations.
  */
 import type { Clock } from "../../../core/ports/clock.ts";
 

@@ -1,6 +1,6 @@
 /**
- * bcrypt where a runtime has none: bcryptjs is the kept one in plain JavaScript. argon2 would take seconds so, and more
- * memory than a worker has: nobody signs in by such a hash here.
+ * bcrypt in plain JavaScript, for runtimes without it. argon2 is unsupported: it would take seconds
+ * and more memory than a worker has.
  */
 import { compare, hash } from "bcryptjs";
 import type { PasswordCheck } from "../../../core/ports/authentication.ts";

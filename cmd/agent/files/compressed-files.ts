@@ -2,8 +2,8 @@
 import { createReadStream, type Stats } from "node:fs";
 import { pipeline } from "node:stream";
 import { createInflate } from "node:zlib";
-import { PieceStream } from "../../../adapters/disk/byte-streams.ts";
-import { statOf } from "../../../adapters/disk/file-mark.ts";
+import { NodeByteStream } from "../../../adapters/disk/byte-streams.ts";
+import { tryStat } from "../../../adapters/disk/file-identity.ts";
 import { logFilesAt } from "../../../adapters/disk/log-file.ts";
 import { TailedFile } from "../../../adapters/disk/tailed-file.ts";
 import { crc32c } from "../../../core/lib/bytes/crc32c.ts";
@@ -38,7 +38,7 @@ export class CompressedFiles {
 
   /** Queues a file, unless it has been read and has not changed since. */
   add(name: string, targets: readonly FileTarget[]): void {
-    const stat = statOf(name);
+    const stat = tryStat(name);
     const previous = this.files.get(name);
     if (stat?.size === previous?.size && stat?.mtimeMs === previous?.changedMs) return;
     const dueMs = this.#deps.clock.ticksMs() + (targets[0]?.decompressDelayMs ?? 0);
@@ -74,7 +74,7 @@ export class CompressedFiles {
 
   async #read(name: string, targets: readonly FileTarget[], signal: AbortSignal): Promise<void> {
     const { processor } = this.#deps;
-    const stat = statOf(name);
+    const stat = tryStat(name);
     if (stat === undefined) return;
     const file = { name, offset: 0, size: stat.size, lines: 0, changedMs: stat.mtimeMs };
     this.files.set(name, file);
@@ -116,5 +116,5 @@ function identifyFile(name: string, stat: Stats): string {
 async function openLogs(name: string): Promise<Pick<LogFile, "open">[]> {
   if (!/\.z$/i.test(name)) return await logFilesAt(name);
   const inflate = () => pipeline(createReadStream(name), createInflate(), () => {});
-  return [{ open: async () => new PieceStream(inflate()) }];
+  return [{ open: async () => new NodeByteStream(inflate()) }];
 }

@@ -1,5 +1,5 @@
 /** Detects from a file's first bytes whether it is text, and in which encoding. */
-import { packingOf } from "../../../adapters/disk/packing.ts";
+import { detectContainerFormat } from "../../../adapters/disk/detect-format.ts";
 import type { TailedFile } from "../../../adapters/disk/tailed-file.ts";
 import { detectEncoding } from "../../../core/analysis/logfile/encoding.ts";
 
@@ -25,7 +25,7 @@ export function isCompressedName(path: string): boolean {
 
 /** The name of the encoding, "" for UTF-8. Throws NotText. */
 export function detectTextEncoding(head: Uint8Array, configured: string): string {
-  const compression = packingOf(head);
+  const compression = detectContainerFormat(head);
   if (compression !== undefined) throw new NotText(`it is compressed (${compression})`, true);
   const { encoding } = detectEncoding(head);
   if (encoding !== "utf-8") return encoding;

@@ -1,7 +1,7 @@
 /** Expands the targets' glob patterns into files, and decides when to expand them again. */
 import { resolve } from "node:path";
-import { FolderNews } from "../../../adapters/disk/folder-news.ts";
-import { FileRound, matchesPattern } from "../../../adapters/disk/matching-files.ts";
+import { DirectoryWatcher } from "../../../adapters/disk/directory-watcher.ts";
+import { GlobScan, matchesPattern } from "../../../adapters/disk/glob.ts";
 import { isActive, type TargetTable } from "../../../core/agent/target-table.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { FileTarget } from "./tailer.ts";
@@ -25,7 +25,7 @@ export interface FileMatcherOptions {
 
 export class FileMatcher {
   readonly #options: FileMatcherOptions;
-  readonly #watcher = new FolderNews();
+  readonly #watcher = new DirectoryWatcher();
   #nextSyncMs = 0;
   #nextPollMs = 0;
   #valid: FileTarget[] = [];
@@ -46,7 +46,7 @@ export class FileMatcher {
     const { table, clock, syncMs, pollMs } = this.#options;
     const now = clock.ticksMs();
     if (now < this.#nextPollMs) return false;
-    const isDue = table.refresh() || now >= this.#nextSyncMs || this.#watcher.look();
+    const isDue = table.refresh() || now >= this.#nextSyncMs || this.#watcher.poll();
     if (isDue) {
       this.#match();
       this.#nextSyncMs = now + syncMs;
@@ -64,7 +64,7 @@ export class FileMatcher {
   }
 
   #match(): void {
-    const round = new FileRound({ includesPipes: true });
+    const round = new GlobScan({ includesPipes: true });
     const matching = (path: string) => (path === "" ? [] : round.matching(resolve(path)));
     const files = new Map<string, readonly FileTarget[]>();
     const excluded = new Map<string, ReadonlySet<string>>();

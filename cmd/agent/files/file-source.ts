@@ -3,7 +3,7 @@
  * cannot starve the others.
  */
 import { existsSync, readFileSync } from "node:fs";
-import { Moved } from "../../../adapters/disk/tailed-file.ts";
+import { FileMoved } from "../../../adapters/disk/tailed-file.ts";
 import { asMillis } from "../../../core/agent/config/values.ts";
 import type { TargetStatus } from "../../../core/agent/status-pages.ts";
 import type { TargetTable } from "../../../core/agent/target-table.ts";
@@ -187,7 +187,7 @@ export class FileSource implements Source {
     const { clock, isOnce } = this.#deps;
     try {
       const isActive = tailer.drainUntilMs === undefined;
-      if (isActive && file.offset === 0 && file.copiedMs > 0 && file.look())
+      if (isActive && file.offset === 0 && file.copiedMs > 0 && file.poll())
         tailers.adoptCopies(tailer);
       if (tailer.after !== undefined) return "more";
       const block = tailer.read(isOnce);
@@ -238,7 +238,7 @@ export class FileSource implements Source {
     const decompressing = targets.filter(
       ({ decompressDelayMs }) => decompressDelayMs !== undefined,
     );
-    if (error instanceof Moved && !this.#deps.isOnce) this.#matcher.expire();
+    if (error instanceof FileMoved && !this.#deps.isOnce) this.#matcher.expire();
     else if (isCompressed && decompressing.length > 0)
       this.#compressedFiles.add(name, decompressing);
     else if (!this.#failed.has(name)) {

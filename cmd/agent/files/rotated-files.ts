@@ -8,9 +8,9 @@
 
 import { readdirSync, realpathSync, type Stats } from "node:fs";
 import { basename, dirname, extname, join, resolve } from "node:path";
-import { identityOf, isFileOf, statOf } from "../../../adapters/disk/file-mark.ts";
-import { FileRound, matchesPattern } from "../../../adapters/disk/matching-files.ts";
-import { Moved, TailedFile } from "../../../adapters/disk/tailed-file.ts";
+import { formatFileId, matchesFileId, tryStat } from "../../../adapters/disk/file-identity.ts";
+import { GlobScan, matchesPattern } from "../../../adapters/disk/glob.ts";
+import { FileMoved, TailedFile } from "../../../adapters/disk/tailed-file.ts";
 import { HEAD_BYTES, isCompressedName } from "./detect-encoding.ts";
 import type { FilePosition, SavedOffsets } from "./saved-offsets.ts";
 
@@ -69,7 +69,7 @@ export class RotatedFiles {
     const now = this.#list((name) => isRotationOf(this.#name, name));
     const text = (all: readonly Candidate[]) =>
       all.map(({ file }) => file.path + file.identity).join();
-    if (text(now) !== text(this.#siblings)) throw new Moved(`names in ${this.#folder} change`);
+    if (text(now) !== text(this.#siblings)) throw new FileMoved(`names in ${this.#folder} change`);
     return [...this.#adopted.values()].sort((a, b) => a.bornMs - b.bornMs);
   }
 
@@ -77,7 +77,7 @@ export class RotatedFiles {
   compressed(): CompressedFile[] {
     const plain = (path: string) => path.slice(0, -extname(path).length);
     return this.#list((name) => isRotationOf(this.#name, plain(name)), true)
-      .filter(({ file }) => statOf(plain(file.path)) === undefined)
+      .filter(({ file }) => tryStat(plain(file.path)) === undefined)
       .map(({ file: { path, identity }, stat }) => {
         const isExcluded =
           this.#isExcluded(identity) ||
@@ -99,7 +99,7 @@ export class RotatedFiles {
   /** Adopts the renamed file for a position. Returns false if it is not found. */
   addRenamed(position: FilePosition): boolean {
     if (this.#isTailed(position.identity) || this.#adopted.has(position.identity)) return true;
-    const isMatch = ({ stat }: Candidate) => isFileOf(position, stat);
+    const isMatch = ({ stat }: Candidate) => matchesFileId(position, stat);
     const candidate = this.#siblings.find(isMatch) ?? this.#list(() => true).find(isMatch);
     if (candidate === undefined || compareContent(candidate.file, position) !== "whole")
       return false;
@@ -111,7 +111,7 @@ export class RotatedFiles {
   addBetween(position: FilePosition): void {
     const { bornMs } = position;
     if (bornMs === 0) return;
-    const known = this.#siblings.find(({ stat }) => isFileOf(position, stat));
+    const known = this.#siblings.find(({ stat }) => matchesFileId(position, stat));
     // File timestamps are coarse, so both bounds are inclusive.
     for (const candidate of this.#siblings)
       if (
@@ -168,9 +168,9 @@ export class RotatedFiles {
   #isExcluded(identity: string): boolean {
     this.#excluded ??= new Set(
       this.#excludes
-        .flatMap((glob) => new FileRound().matching(resolve(glob)))
-        .flatMap((path) => statOf(path) ?? [])
-        .map(identityOf),
+        .flatMap((glob) => new GlobScan().matching(resolve(glob)))
+        .flatMap((path) => tryStat(path) ?? [])
+        .map(formatFileId),
     );
     return this.#excluded.has(identity);
   }
@@ -180,7 +180,7 @@ export class RotatedFiles {
     try {
       file.open();
     } catch (error) {
-      if (error instanceof Moved) throw error;
+      if (error instanceof FileMoved) throw error;
       // An unreadable rotated file must not prevent reading the log itself.
       return;
     }
@@ -193,8 +193,8 @@ export class RotatedFiles {
     const candidates = names.flatMap((name) => {
       if (!isWanted(name) || isCompressedName(name) !== isCompressed) return [];
       const path = join(this.#folder, name);
-      const stat = statOf(path);
-      const isOther = stat?.isFile() && identityOf(stat) !== this.#log?.identity;
+      const stat = tryStat(path);
+      const isOther = stat?.isFile() && formatFileId(stat) !== this.#log?.identity;
       return isOther ? [{ file: new TailedFile(path, stat!), stat: stat! }] : [];
     });
     return candidates.sort((a, b) => a.file.bornMs - b.file.bornMs);
@@ -252,18 +252,18 @@ export function compareContent(
   file: TailedFile,
   position: FilePosition,
 ): "whole" | "shorter" | "none" {
-  const sums = peek(file, () => file.sumsAt(position.offset));
+  const sums = peek(file, () => file.checksumsAt(position.offset));
   if (sums?.head !== position.head) return "none";
   return file.size < position.offset ? "shorter" : sums.trail === position.trail ? "whole" : "none";
 }
 
 /** Leaves the file open or closed as it was. Returns undefined if it is unreadable. */
 function peek<T>(file: TailedFile, read: () => T): T | undefined {
-  const { isAsleep } = file;
+  const { isClosed } = file;
   try {
     return orElse(read, undefined);
   } finally {
-    if (isAsleep) file.close();
+    if (isClosed) file.close();
   }
 }
 
@@ -271,7 +271,7 @@ function orElse<T>(read: () => T, fallback: T): T {
   try {
     return read();
   } catch (error) {
-    if (error instanceof Moved) throw error;
+    if (error instanceof FileMoved) throw error;
     return fallback;
   }
 }

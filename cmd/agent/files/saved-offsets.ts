@@ -1,15 +1,20 @@
 /** Tracks where to resume each file, by its identity and content as well as by its name. */
 import type { Stats } from "node:fs";
-import { type FileMark, isFileOf, parseMark, printMark } from "../../../adapters/disk/file-mark.ts";
+import {
+  type FileFingerprint,
+  formatFileFingerprint,
+  matchesFileId,
+  parseFileFingerprint,
+} from "../../../adapters/disk/file-identity.ts";
 import type { TailedFile } from "../../../adapters/disk/tailed-file.ts";
 import { type Position, rotatedFrom } from "../../../core/agent/positions.ts";
 
-export interface FilePosition extends FileMark {
+export interface FilePosition extends FileFingerprint {
   readonly offset: number;
 }
 
 export function toPosition(position: FilePosition): Position {
-  return { offset: `${position.offset}`, mark: printMark(position) };
+  return { offset: `${position.offset}`, mark: formatFileFingerprint(position) };
 }
 
 /** How many files are tracked in addition to those loaded at startup. */
@@ -30,7 +35,7 @@ export class SavedOffsets {
   constructor(saved: ReadonlyMap<string, Position>) {
     this.#sizeMax = saved.size + EXTRA_FILES_MAX;
     for (const [source, { offset, mark: text }] of saved) {
-      const mark = parseMark(text);
+      const mark = parseFileFingerprint(text);
       if (mark === undefined) {
         this.#promtailOffsets.set(source, offset);
         continue;
@@ -74,9 +79,9 @@ export class SavedOffsets {
     ...candidates: (FilePosition | undefined)[]
   ): FilePosition | undefined {
     for (const position of new Set([...candidates, this.#byIdentity.get(file.identity)])) {
-      if (position === undefined || !isFileOf(position, stat) || position.offset > stat.size)
+      if (position === undefined || !matchesFileId(position, stat) || position.offset > stat.size)
         continue;
-      const { head, trail } = file.sumsAt(position.offset);
+      const { head, trail } = file.checksumsAt(position.offset);
       if (head !== position.head || trail !== position.trail) continue;
       file.rewind(position.offset, position);
       file.copiedMs = position.copiedMs;

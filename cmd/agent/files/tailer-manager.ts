@@ -6,7 +6,7 @@
  * once.
  */
 import { lstatSync, type Stats } from "node:fs";
-import { isFileOf, statOf } from "../../../adapters/disk/file-mark.ts";
+import { matchesFileId, tryStat } from "../../../adapters/disk/file-identity.ts";
 import { TailedFile } from "../../../adapters/disk/tailed-file.ts";
 import { FINISHED } from "../../../core/agent/positions.ts";
 import type { EntryProcessor } from "../../../core/agent/processor.ts";
@@ -61,7 +61,7 @@ export class TailerManager {
    * state has changed.
    */
   start(name: string, targets: readonly FileTarget[]): FileTailer | undefined {
-    const stat = statOf(name);
+    const stat = tryStat(name);
     if (stat?.isFIFO()) throw new NotText("it is a named pipe; read it with -stdin", false);
     if (stat === undefined || !stat.isFile()) return undefined;
     const file = new TailedFile(name, stat);
@@ -75,7 +75,7 @@ export class TailerManager {
       if (position === undefined) savedOffsets.resumeFromPromtail(name, file);
       const before = position === last ? undefined : last;
       if (before !== undefined || savedOffsets.getRotated(name).length > 0) {
-        const truncated = before && isFileOf(before, stat) ? file : undefined;
+        const truncated = before && matchesFileId(before, stat) ? file : undefined;
         this.#adopt(tailer, (rotated) => this.#findEarlier(rotated, name, before, truncated));
       }
     } catch (error) {
@@ -113,7 +113,7 @@ export class TailerManager {
     const { file, name } = tailer;
     this.active.delete(name);
     this.#savedOffsets.record(file, name);
-    if (!file.isAsleep && (file.change === "gone" || file.change === "replaced"))
+    if (!file.isClosed && (file.change === "gone" || file.change === "replaced"))
       this.#startDraining(tailer);
     else this.#remove(tailer);
   }
@@ -240,7 +240,7 @@ export class TailerManager {
       .map((name) => this.active.get(name))
       .findLast(Boolean)?.file;
     if (log === undefined) return false;
-    const wasTruncated = log.offset > 0 && log.sumsAt(log.offset).trail !== log.trail;
+    const wasTruncated = log.offset > 0 && log.checksumsAt(log.offset).trail !== log.trail;
     // `worker-1.log` may be another log that begins like `worker.log`, and must not wait for ever.
     if (isNumbered(log.path, file.path) || !isRotationOf(log.path, file.path)) return wasTruncated;
     return (

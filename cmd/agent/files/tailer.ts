@@ -1,5 +1,5 @@
 /** Tails one file. Each line is read once and passed to every target that matches the file. */
-import { printMark } from "../../../adapters/disk/file-mark.ts";
+import { formatFileFingerprint } from "../../../adapters/disk/file-identity.ts";
 import type { Piece, TailedFile } from "../../../adapters/disk/tailed-file.ts";
 import type { Reader } from "../../../core/agent/entry.ts";
 import { LabelSet } from "../../../core/agent/label-set.ts";
@@ -71,27 +71,30 @@ export class FileTailer implements Reader {
   }
 
   get position(): Position {
-    return { offset: String(this.file.offset), mark: printMark(this.file) };
+    return { offset: String(this.file.offset), mark: formatFileFingerprint(this.file) };
   }
 
   /** Whether a large part of the initial content is unread and can safely stay in the file. */
   hasBacklog(): boolean {
     const { file } = this;
     const isLong = !this.hasCaughtUp && file.offset > 0 && file.size - file.offset > BACKLOG_BYTES;
-    return isLong && this.drainUntilMs === undefined && file.look() && file.change === "same";
+    return isLong && this.drainUntilMs === undefined && file.poll() && file.change === "same";
   }
 
   positionAt(start: number): Position | undefined {
     const { file } = this;
-    const { isAsleep } = file;
+    const { isClosed } = file;
     if (file.change === "emptied") return undefined;
     try {
-      return { offset: String(start), mark: printMark({ ...file, ...file.sumsAt(start) }) };
+      return {
+        offset: String(start),
+        mark: formatFileFingerprint({ ...file, ...file.checksumsAt(start) }),
+      };
     } catch {
       // The file is gone, so the line cannot be read again.
       return undefined;
     } finally {
-      if (isAsleep) file.close();
+      if (isClosed) file.close();
     }
   }
 
@@ -107,7 +110,7 @@ export class FileTailer implements Reader {
    */
   read(isLast = false): Piece | undefined {
     const { file } = this;
-    const hasNewData = file.look() || (isLast && file.size > file.offset);
+    const hasNewData = file.poll() || (isLast && file.size > file.offset);
     let block = hasNewData && this.#detectEncoding() ? file.read(isLast) : undefined;
     if (block !== undefined) block = this.#processBlock(block);
     // An empty file gets a position too, because it may be filled and rotated while the agent is

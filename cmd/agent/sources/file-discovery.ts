@@ -1,6 +1,6 @@
 /** `file_sd_configs`: targets that other programs write into files of YAML or JSON, `[{targets: […], labels: {…}}]`. */
-import { statOf } from "../../../adapters/disk/file-mark.ts";
-import { FileRound } from "../../../adapters/disk/matching-files.ts";
+import { tryStat } from "../../../adapters/disk/file-identity.ts";
+import { GlobScan } from "../../../adapters/disk/glob.ts";
 import { expandTargetGroup } from "../../../core/agent/config/config.ts";
 import { asMillis, asStrings, nodeAt, readLabels } from "../../../core/agent/config/values.ts";
 import type { Discovery } from "../../../core/agent/target-table.ts";
@@ -40,14 +40,14 @@ export class FileDiscovery implements Discovery {
   }
 
   async #refresh(): Promise<void> {
-    const round = new FileRound();
+    const round = new GlobScan();
     const paths = new Set(
       asStrings(this.#settings["files"]).flatMap((pattern) => round.matching(pattern)),
     );
     for (const path of this.#files.keys())
       if (!paths.has(path) && this.#files.delete(path)) this.version++;
     for (const path of paths) {
-      const stat = statOf(path);
+      const stat = tryStat(path);
       const cached = this.#files.get(path);
       const state = `${stat?.ino} ${stat?.size} ${stat?.mtimeMs}`;
       if (state === cached?.state) continue;

@@ -16,7 +16,7 @@ import { runtime } from "../../platform/runtime.ts";
 import { INTERRUPTED, onStop } from "../../platform/stop-signals.ts";
 import { DistinctEntries } from "../../stores/import/distinct.ts";
 import { type Batch, LineReader, type TimeField } from "../../stores/import/lines.ts";
-import { deliverWhileWaiting, piecesOf } from "../../stores/import/pieces.ts";
+import { deliverWhileWaiting, readLineBatches } from "../../stores/import/pieces.ts";
 import { type Sink, StoreSink } from "../../stores/import/sinks.ts";
 import { timeFormat } from "../../stores/import/timestamps.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
@@ -104,12 +104,12 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
     repeatable: ["label", ...CLIENT_REPEATABLE],
     environment: CLIENT_ENVIRONMENT,
   });
-  const own = createLabels(new Map(flags.list("label").map(parseLabelFlag)));
+  const userLabels = createLabels(new Map(flags.list("label").map(parseLabelFlag)));
   const fromJson = flags.on("from-json");
-  const isInput = flags.positionals.length === 0;
-  if (own.length === 0 && isInput && !fromJson)
+  const isStdin = flags.positionals.length === 0;
+  if (userLabels.length === 0 && isStdin && !fromJson)
     throw new UsageError("standard input needs a --label");
-  timeOf(flags, { modifiedMs: 0 });
+  parseTimestampFlags(flags, { modifiedMs: 0 });
   const isMultiline = flags.on("multiline");
   const { inputs, unread } = await openFiles(flags.positionals, {
     labels: [],
@@ -120,12 +120,12 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
     onRemark: warn,
   });
   const store = flags.text("store");
-  const unused = (where: string, names: readonly string[]) => {
+  const warnUnused = (where: string, names: readonly string[]) => {
     for (const name of names.filter(flags.given)) warn(`--${name} has no effect ${where}`);
   };
-  if (store === undefined) unused("without --store", ["store-config", "config.file"]);
-  else unused("with --store", ["addr"]);
-  if (fromJson) unused("with --from-json", ["detect-level"]);
+  if (store === undefined) warnUnused("without --store", ["store-config", "config.file"]);
+  else warnUnused("with --store", ["addr"]);
+  if (fromJson) warnUnused("with --from-json", ["detect-level"]);
   const distinct = new DistinctEntries({ comparesMetadata: fromJson });
   const sink: Sink =
     store === undefined
@@ -139,7 +139,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
         });
   const progress = new Progress("ingest", { quiet: flags.on("quiet") });
   const untimed = { lines: 0, ahead: 0, first: "" };
-  const proof = new TimeProof(sink, flags);
+  const guard = new TimestampFieldGuard(sink, flags);
   let lines = 0;
   let span: { first: bigint; last: bigint } | undefined;
   /** An open pipe would keep the process alive after a failure. */
@@ -147,19 +147,23 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
   // Ctrl-C ends the reading: what came before is stored.
   const reading = new AbortController();
   const { signal } = reading;
-  const free = onStop(["SIGINT", "SIGTERM"], () => reading.abort());
+  const removeStopHandler = onStop(["SIGINT", "SIGTERM"], () => reading.abort());
   try {
     for (const text of inputs) {
       if (signal.aborted) break;
-      const labels = isInput ? own : withFile(own, text.name);
+      const labels = isStdin ? userLabels : withFilenameLabel(userLabels, text.name);
       const reader = new LineReader({
-        labels: fromJson ? own : labels,
+        labels: fromJson ? userLabels : labels,
         defaultLabels: labels,
         fromJson,
-        ...timeOf(flags, text),
+        ...parseTimestampFlags(flags, text),
       });
       log = await text.open();
-      const pieces = piecesOf(log, { isMultiline, signal, detectsLevel: flags.on("detect-level") });
+      const pieces = readLineBatches(log, {
+        isMultiline,
+        signal,
+        detectsLevel: flags.on("detect-level"),
+      });
       const isPipe = log.file.size === undefined;
       for await (const piece of isPipe
         ? deliverWhileWaiting(pieces, () => sink.flush?.())
@@ -172,7 +176,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
             if (time > span.last) span.last = time;
           }
         }
-        await proof.send(batch, { lines: piece.lines.length, reader });
+        await guard.send(batch, { lines: piece.lines.length, reader });
         for (const { entries } of batch.streams) lines += entries.length;
         progress.add({ bytes: piece.bytes, lines: piece.lines.length, total: text.bytes });
       }
@@ -183,7 +187,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
       untimed.lines += reader.untimed;
       untimed.ahead += reader.untimedAhead;
     }
-    await proof.end();
+    await guard.end();
     await sink.close();
   } catch (error) {
     progress.done();
@@ -192,7 +196,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
     throw error;
   } finally {
     distinct.close();
-    free();
+    removeStopHandler();
   }
   // A read that waits on an idle pipe would keep the process alive.
   if (signal.aborted) process.stdin.destroy();
@@ -220,48 +224,52 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
   return signal.aborted ? INTERRUPTED : unread > 0 ? 1 : 0;
 }
 
-/** Lines that may be without a time before it is clear that the field was mistyped. */
-const UNPROVEN_LINES = 1000;
+/** After this many lines without a timestamp, the field name is assumed to be wrong. */
+const UNTIMED_LINES_MAX = 1000;
 
-/** Holds what comes until a line had its time in the field: with a name mistyped nothing is written. */
-class TimeProof {
+/**
+ * Buffers batches until a line has a timestamp in the field, so that a mistyped name writes
+ * nothing.
+ */
+class TimestampFieldGuard {
   readonly #sink: Sink;
   readonly #field: string | undefined;
-  #held: Batch[] | undefined;
+  #buffered: Batch[] | undefined;
   #lines = 0;
   #first = "";
 
   constructor(sink: Sink, flags: Flags) {
     this.#sink = sink;
     this.#field = flags.text("timestamp-field");
-    this.#held = timeOf(flags, { modifiedMs: 0 }).time === undefined ? undefined : [];
+    this.#buffered =
+      parseTimestampFlags(flags, { modifiedMs: 0 }).time === undefined ? undefined : [];
   }
 
   async send(batch: Batch, { lines, reader }: { lines: number; reader: LineReader }) {
     this.#lines += lines;
     this.#first ||= reader.firstUntimed;
-    if (this.#held !== undefined && !reader.hasTimed) {
-      this.#held.push(batch);
-      if (this.#lines >= UNPROVEN_LINES) this.#refuse();
+    if (this.#buffered !== undefined && !reader.hasTimed) {
+      this.#buffered.push(batch);
+      if (this.#lines >= UNTIMED_LINES_MAX) this.#reject();
       return;
     }
     await this.#release();
     if (batch.streams.length > 0) await this.#sink.send(batch);
   }
 
-  /** Blank lines alone prove nothing and lack nothing. */
+  /** Input of only blank lines is not an error. */
   async end(): Promise<void> {
-    if (this.#held !== undefined && this.#first !== "") this.#refuse();
+    if (this.#buffered !== undefined && this.#first !== "") this.#reject();
     await this.#release();
   }
 
   async #release(): Promise<void> {
-    const held = this.#held ?? [];
-    this.#held = undefined;
-    for (const batch of held) if (batch.streams.length > 0) await this.#sink.send(batch);
+    const buffered = this.#buffered ?? [];
+    this.#buffered = undefined;
+    for (const batch of buffered) if (batch.streams.length > 0) await this.#sink.send(batch);
   }
 
-  #refuse(): never {
+  #reject(): never {
     const field = this.#field === undefined ? "" : ` in --timestamp-field ${this.#field}`;
     throw new Error(
       `none of the first ${this.#lines} lines has a time that can be read${field}, nothing was written; the first: ${this.#first.slice(0, 120)}`,
@@ -269,8 +277,8 @@ class TimeProof {
   }
 }
 
-/** Where lines have their time. A format is checked before anything is read. */
-function timeOf(
+/** Reads and validates the timestamp flags. */
+function parseTimestampFlags(
   flags: Flags,
   { modifiedMs }: { readonly modifiedMs: number },
 ): { modifiedMs: number; time?: TimeField } {
@@ -287,9 +295,9 @@ function timeOf(
   };
 }
 
-/** Streams of files say which file, unless the user's labels do. */
-function withFile(own: Labels, filename: string): Labels {
-  return own.some(([name]) => name === "filename")
-    ? own
-    : createLabels([...own, ["filename", filename]]);
+/** Adds the `filename` label unless the user has set it. */
+function withFilenameLabel(userLabels: Labels, filename: string): Labels {
+  return userLabels.some(([name]) => name === "filename")
+    ? userLabels
+    : createLabels([...userLabels, ["filename", filename]]);
 }

@@ -57,7 +57,7 @@ class PushWriter implements SortedWriter {
   #bytes = 0;
   #lines = 0;
   #acknowledged = 0;
-  #refusal = "";
+  #lastError = "";
 
   constructor(flags: Flags) {
     this.#fallback = new MetadataFallback({ isExport: flags.on("from-json") });
@@ -89,7 +89,7 @@ class PushWriter implements SortedWriter {
     try {
       await this.#push(this.#fallback.isUsed ? this.#fallback.apply(batch) : batch);
     } catch (error) {
-      if (this.#fallback.isUsed || !/structured metadata.*disallowed/s.test(this.#refusal))
+      if (this.#fallback.isUsed || !/structured metadata.*disallowed/s.test(this.#lastError))
         throw error;
       await this.#push(this.#fallback.apply(batch));
     }
@@ -107,7 +107,7 @@ class PushWriter implements SortedWriter {
 
   report(): string {
     const failed = this.#lines === 0 ? "" : ` and may have stored part of the next ${this.#lines}`;
-    const remedy = /too far behind|out of order|too old/.test(this.#refusal)
+    const remedy = /too far behind|out of order|too old/.test(this.#lastError)
       ? ". Lines older than their stream need another --label; --store takes lines of any age"
       : "";
     return `the server acknowledged ${this.#acknowledged}${failed}${remedy}`;
@@ -130,8 +130,8 @@ class PushWriter implements SortedWriter {
         await this.#client.send("/loki/api/v1/push", request);
         return;
       } catch (error) {
-        this.#refusal = String(error);
-        if (tries >= this.#rateTries || !/rate limit exceeded/i.test(this.#refusal)) throw error;
+        this.#lastError = String(error);
+        if (tries >= this.#rateTries || !/rate limit exceeded/i.test(this.#lastError)) throw error;
         await sleep(RATE_WAIT_MS);
       }
     }

@@ -1,3 +1,4 @@
+/** The MCP source for local log files. */
 import { logFilesAt } from "../../../adapters/disk/log-file.ts";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { LineBounds } from "../../../core/analysis/logfile/line-splitter.ts";
@@ -54,8 +55,11 @@ export async function fileSource(flags: Flags): Promise<Source> {
     async open(note, signal) {
       const pacer = new Pacer(systemClock, signal);
       const streams = new Set<ByteStream>();
-      const own = logs.map(({ file, path }) => ({ path, file: tracked(file, streams, pacer) }));
-      const files = await openLogs(own, { ...reading, onTrouble: note, onRemark: note });
+      const trackedLogs = logs.map(({ file, path }) => ({
+        path,
+        file: trackStreams(file, streams, pacer),
+      }));
+      const files = await openLogs(trackedLogs, { ...reading, onTrouble: note, onRemark: note });
       const { inputs } = files;
       return {
         ask(query) {
@@ -79,7 +83,7 @@ export async function fileSource(flags: Flags): Promise<Source> {
             note("labels are of the whole files, not of the time range");
           return name === "filename"
             ? inputs.map((text) => text.name)
-            : await lineLabels(inputs, name, limit);
+            : await collectLineLabels(inputs, name, limit);
         },
         lines(name, window) {
           const chosen = inputs.filter((text) => name === undefined || text.name === name);
@@ -99,7 +103,7 @@ export async function fileSource(flags: Flags): Promise<Source> {
  * A query that ends early leaves files open, which a long-lived process cannot afford. Files are read synchronously, so
  * without the pacer a cancellation would arrive only after the last byte.
  */
-function tracked(file: LogFile, streams: Set<ByteStream>, pacer: Pacer): LogFile {
+function trackStreams(file: LogFile, streams: Set<ByteStream>, pacer: Pacer): LogFile {
   const track = (inner: ByteStream) => {
     const stream: ByteStream = {
       get fault() {
@@ -124,7 +128,7 @@ function tracked(file: LogFile, streams: Set<ByteStream>, pacer: Pacer): LogFile
   };
 }
 
-async function lineLabels(
+async function collectLineLabels(
   texts: readonly InputFile[],
   name: string | undefined,
   limit: number,

@@ -28,7 +28,7 @@ const LOG = [
 
 type CallTool = (name: string, input?: Record<string, unknown>) => Promise<string>;
 
-async function connected(
+async function withClient(
   cwd: string,
   args: readonly string[],
   use: (call: CallTool) => Promise<void>,
@@ -58,7 +58,7 @@ test("files: answers are bounded, and only the named files are read", () =>
   inFolder(async (cwd) => {
     writeFileSync(join(cwd, "ci.log"), LOG);
     writeFileSync(join(cwd, "other.log"), "private\n");
-    await connected(cwd, ["ci.log"], async (call) => {
+    await withClient(cwd, ["ci.log"], async (call) => {
       assert.equal(await call("labels"), '"detected_level"\n"filename"\n"job"\n"step"');
       assert.equal(await call("labels", { name: "step" }), '"Test"');
       assert.equal(JSON.parse(await call("query", { query: "disk is" })).number, 2);
@@ -86,7 +86,7 @@ test("files: answers are bounded, and only the named files are read", () =>
 test("a bucket has the same tools", () =>
   inFolder(async (cwd) => {
     await lokits(["ingest", "--label", "app=ci", "--store", "bucket"], { cwd, stdin: LOG });
-    await connected(cwd, ["--store", "bucket"], async (call) => {
+    await withClient(cwd, ["--store", "bucket"], async (call) => {
       const query = '{app="ci"}';
       assert.equal(await call("labels", { name: "app" }), '"ci"');
       const { timestamp: time, metadata } = JSON.parse(

@@ -1,3 +1,4 @@
+/** The MCP source for a server or a bucket. */
 import { getListField } from "../../client/response.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import type { Flags } from "../../terminal/flags.ts";

@@ -4,7 +4,7 @@ import type { Batches, QueryRunner } from "../summary/read-lines.ts";
 
 export interface Source {
   readonly kind: "files" | "bucket" | "server";
-  /** For one call of a tool. `note` is told what is missing or guessed; `signal` cancels the call. */
+  /** Opens a session for one tool call. `note` receives warnings, and `signal` cancels the call. */
   open(note: (text: string) => void, signal: AbortSignal): Promise<Session>;
 }
 

@@ -2,7 +2,7 @@
 import { lstatSync, readdirSync, realpathSync, statSync } from "node:fs";
 import fs from "node:fs/promises";
 import { join } from "node:path";
-import { FileRound } from "../../../adapters/disk/matching-files.ts";
+import { GlobScan } from "../../../adapters/disk/glob.ts";
 import { UsageError } from "../../terminal/flags.ts";
 
 export interface ExpandedPaths {
@@ -43,7 +43,7 @@ async function expandPattern(pattern: string): Promise<readonly string[]> {
 
 /** Node 20 has no glob. The fallback, the agent's matcher, finds files but not folders. */
 async function matchGlob(pattern: string): Promise<string[]> {
-  if (typeof fs.glob !== "function") return new FileRound().matching(pattern);
+  if (typeof fs.glob !== "function") return new GlobScan().matching(pattern);
   return await Array.fromAsync(fs.glob(pattern));
 }
 

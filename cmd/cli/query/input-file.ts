@@ -1,6 +1,6 @@
 /** One input of a file query. It can be reopened, and tracks what is known about its timestamps. */
 
-import { heldFile, kept } from "../../../adapters/disk/log-file.ts";
+import { createMemoryFile, spoolToTempFile } from "../../../adapters/disk/log-file.ts";
 import { sampleWrapping, type Wrapping } from "../../../core/analysis/logfile/line-labels.ts";
 import type {
   LineTimestamper,
@@ -125,7 +125,7 @@ export class InputFile implements FileStream {
    */
   async tail(): Promise<InputFile | undefined> {
     if (this.#tail === undefined) return undefined;
-    return await InputFile.open(heldFile(this.#file, this.#tail), this.#options);
+    return await InputFile.open(createMemoryFile(this.#file, this.#tail), this.#options);
   }
 
   /**
@@ -139,7 +139,7 @@ export class InputFile implements FileStream {
       for (let piece = await reader.next(); piece !== undefined; piece = await reader.next())
         yield piece;
     }
-    this.#file = await kept(this.#file, pieces());
+    this.#file = await spoolToTempFile(this.#file, pieces());
     this.done(reader);
     reader.close();
   }

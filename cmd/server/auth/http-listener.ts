@@ -5,12 +5,12 @@
 import { readFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import {
-  certificateOf,
+  getClientCertificate,
+  getPeerAddress,
   type ListeningTls,
   listenTls,
-  peerOf,
 } from "../../../adapters/runtime/bun/serve-tls.ts";
-import { assertTls, type Refused } from "../../../adapters/runtime/bun/tls-front.ts";
+import { assertTls, type HandshakeErrorHandler } from "../../../adapters/runtime/bun/tls-proxy.ts";
 import { MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { ListenerBlock } from "../../../core/config/tls.ts";
@@ -83,9 +83,9 @@ export async function createHttpListener(
     adminRoutes: config.text("server.admin_routes") as AdminRoutes,
     trustedProxies: config.list("server.trusted_proxies").map((text) => parseNetwork(text)!),
     hostNames: isPrivate ? [hostname().toLowerCase(), ...CONTAINER_HOSTS] : undefined,
-    peerOf: (request, env) => (env instanceof RpcCaller ? env.peer : peerOf(request, env)),
+    peerOf: (request, env) => (env instanceof RpcCaller ? env.peer : getPeerAddress(request, env)),
     certificateOf: (request, env) =>
-      env instanceof RpcCaller ? undefined : certificateOf(request, env),
+      env instanceof RpcCaller ? undefined : getClientCertificate(request, env),
     isMember: (request, env) =>
       env instanceof RpcCaller ? env.isMember : members.verify(request.headers.get(MEMBER_HEADER)),
     closed: logOncePerPath(journal),
@@ -231,7 +231,7 @@ async function openTls(
 const HANDSHAKE_LOG_INTERVAL_MS = 60_000;
 
 /** Ignores connection resets, which TCP health checks cause. */
-function reportHandshakeFailures({ clock, journal, meter }: ReloadDeps): Refused {
+function reportHandshakeFailures({ clock, journal, meter }: ReloadDeps): HandshakeErrorHandler {
   const peers = new Throttle({ failuresMax: 1, windowMs: HANDSHAKE_LOG_INTERVAL_MS }, clock);
   return ({ code, why }, peer) => {
     if (code === "ECONNRESET") return;

@@ -1,5 +1,5 @@
 /** The TLS settings of an HTTP listener. */
-import type { FrontTls } from "../../../adapters/runtime/bun/tls-front.ts";
+import type { TlsProxyConfig } from "../../../adapters/runtime/bun/tls-proxy.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { type ListenerBlock, tlsCiphers, tlsVersionMin } from "../../../core/config/tls.ts";
 import type { ReadText } from "../../../core/server/auth/reload.ts";
@@ -28,7 +28,7 @@ export async function readTls(
   config: Pick<Config, "text">,
   read: ReadText,
   block: ListenerBlock = "server",
-): Promise<FrontTls> {
+): Promise<TlsProxyConfig> {
   const text = async (name: string) => {
     const file = config.text(`${block}.http_tls_config.${name}_file`);
     return file === "" ? config.text(`${block}.http_tls_config.${name}`) : await read(file);

@@ -3,7 +3,7 @@
  * work.
  */
 
-import { compressBeside, compressBlock } from "../../../adapters/runtime/bun/codecs.ts";
+import { compressAsync, compressBlock } from "../../../adapters/runtime/bun/codecs.ts";
 import { takeSharedCopy } from "../../../core/lib/bytes/buffer-pool.ts";
 import { release } from "../../../core/lib/bytes/release.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../../../core/ports/codecs.ts";
@@ -35,7 +35,7 @@ export function createIngesterCodecs(codecs: Codecs): Codecs {
     (options?.hard ? undefined : compressBlock(encoding, bytes)) ??
     codecs.compress(encoding, bytes, options);
   return withOffload({ ...codecs, compress }, (encoding, bytes, hard) =>
-    hard ? undefined : compressBeside(encoding, bytes)?.then(moveToShared),
+    hard ? undefined : compressAsync(encoding, bytes)?.then(moveToShared),
   );
 }
 

@@ -5,10 +5,10 @@
 import { mkdir, open, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import {
-  available,
   syncFolder,
   syncNewFolders,
   undefinedOn,
+  wrapDiskErrors,
 } from "../../../adapters/disk/files.ts";
 import type { IngesterLifecycle } from "../../../core/ingest/ingester/lifecycle.ts";
 import type { Journal } from "../../../core/ports/logger.ts";
@@ -27,7 +27,7 @@ export function openShutdownMarker(folder: string, meter: Meter): ShutdownMarker
   const gauge = (set: boolean) => meter.gauge("loki_ingester_shutdown_marker", set ? 1 : 0);
 
   async function isSet(): Promise<boolean> {
-    const found = await available(path, undefinedOn(["ENOENT"], stat(path)));
+    const found = await wrapDiskErrors(path, undefinedOn(["ENOENT"], stat(path)));
     gauge(found !== undefined);
     return found !== undefined;
   }
@@ -48,8 +48,8 @@ export function openShutdownMarker(folder: string, meter: Meter): ShutdownMarker
 
   return {
     isSet,
-    set: () => available(path, write()).then(() => gauge(true)),
-    clear: () => available(path, remove()).then(() => gauge(false)),
+    set: () => wrapDiskErrors(path, write()).then(() => gauge(true)),
+    clear: () => wrapDiskErrors(path, remove()).then(() => gauge(false)),
   };
 }
 

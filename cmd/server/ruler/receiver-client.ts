@@ -83,7 +83,9 @@ async function awsSigning(http: Item, env = process.env): Promise<AwsSigning> {
     text("region") ||
     env["AWS_REGION"] ||
     env["AWS_DEFAULT_REGION"] ||
-    (await (await import("../../../adapters/objstore/s3-sdk/object-store.ts")).ownRegion(profile));
+    (await (
+      await import("../../../adapters/objstore/s3-sdk/object-store.ts")
+    ).resolveSdkRegion(profile));
   if (!region) throw new Error("sigv4 has no region: set sigv4.region or AWS_REGION");
   const keys = { accessKeyId: text("access_key"), secretAccessKey: text("secret_key") };
   const identity = {

@@ -1,4 +1,4 @@
-/** What is left of a run that failed: chunks that an index names, or a word on those that none does. */
+/** After a failed import, stored chunks are either indexed or reported as unindexed. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bunCodecs } from "../../../adapters/runtime/bun/codecs.ts";
@@ -10,10 +10,10 @@ import { MemoryObjectStore } from "../../../core/sim/store.ts";
 import { NEW_SCHEMA } from "../../../core/storage/store/index/discover.ts";
 import { bucketOver, linesOf } from "../../../fixtures/repair/small-bucket.ts";
 import { ChunkWriter } from "./chunks.ts";
-import { rowsOf } from "./rows.ts";
+import { entriesToBlock } from "./rows.ts";
 
 /** Writes two streams, of which the second fails, and salvages. */
-async function given(fail: (objects: MemoryObjectStore) => void) {
+async function failAndSalvage(fail: (objects: MemoryObjectStore) => void) {
   const objects = new MemoryObjectStore();
   const sink = bucketOver(objects, { schema: NEW_SCHEMA });
   const writer = new ChunkWriter({
@@ -24,7 +24,7 @@ async function given(fail: (objects: MemoryObjectStore) => void) {
   });
   const write = async (app: string) => {
     const labels = createLabels({ app });
-    const rows = rowsOf([{ time: msToNs(1_698_462_000_000), line: app, metadata: [] }]);
+    const rows = entriesToBlock([{ time: msToNs(1_698_462_000_000), line: app, metadata: [] }]);
     await writer.write({ labels, fingerprint: fingerprint(labels) }, rows);
     await writer.flush();
   };
@@ -37,13 +37,15 @@ async function given(fail: (objects: MemoryObjectStore) => void) {
 }
 
 test("salvage() indexes what is stored", async () => {
-  const { salvaged, lines } = await given((objects) => objects.faults.add({ op: "put", nth: 1 }));
+  const { salvaged, lines } = await failAndSalvage((objects) =>
+    objects.faults.add({ op: "put", nth: 1 }),
+  );
   assert.deepEqual(salvaged, { chunks: 1, isIndexed: true });
   assert.equal(lines.length, 1);
 });
 
-test("salvage() says that it could not", async () => {
-  const { salvaged, lines } = await given((objects) => {
+test("salvage() reports a failed index upload", async () => {
+  const { salvaged, lines } = await failAndSalvage((objects) => {
     for (let nth = 1; nth <= 4; nth++) objects.faults.add({ op: "put", nth });
   });
   assert.deepEqual(salvaged, { chunks: 1, isIndexed: false });

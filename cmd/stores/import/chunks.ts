@@ -1,6 +1,6 @@
 /**
- * Writes sorted rows as chunks of a bucket. A chunk is as full as those of an ingester and lies within one
- * table, so an old log in one day costs nothing when another day is asked for.
+ * Writes sorted rows as chunks of the ingester's target size. A chunk never spans two index tables,
+ * so queries for other days do not read it.
  */
 
 import { DEFAULT_INGESTER } from "../../../core/ingest/ingester/settings.ts";
@@ -16,63 +16,63 @@ import { encodeObject } from "../../../core/storage/chunk/object.ts";
 import { kbOf } from "../../../core/storage/store/index/weigh.ts";
 import type { ChunkSink } from "../../../core/storage/store/sink.ts";
 
-export interface ChunkWriterParts {
+export interface ChunkWriterDeps {
   readonly sink: ChunkSink;
   readonly schema: Schema;
   readonly codecs: Codecs;
   readonly tenant: Tenant;
 }
 
-/** Bytes that open chunks may take together; past it the largest are written as they are. */
+/** Above this total size of open chunks, the largest are flushed early. */
 const OPEN_BYTES_MAX = 64 << 20;
-/** Chunks that are put at a time. */
+/** The limit of concurrent uploads. */
 const PUTS_MAX = 4;
-/** Chunks of which the index is held before it is uploaded. */
+/** The index is uploaded after this many chunks. */
 const UNINDEXED_MAX = 50_000;
 
-interface Open {
+interface OpenChunk {
   readonly stream: StreamId;
   readonly builder: ChunkBuilder;
-  /** First moment of the next table, Unix nanoseconds. */
+  /** The start of the next table, in Unix nanoseconds. */
   readonly end: bigint;
 }
 
 export class ChunkWriter {
-  readonly #parts: ChunkWriterParts;
-  readonly #open = new Map<StreamId, Open>();
+  readonly #deps: ChunkWriterDeps;
+  readonly #open = new Map<StreamId, OpenChunk>();
   readonly #puts = new Set<Promise<void>>();
-  /** Memory that open chunks take, roughly: what is compressed beside them makes it less. */
+  /** An estimate of open chunks' memory; background compression may reduce the real figure. */
   #openBytes = 0;
   #failure: unknown;
   #unindexed = 0;
   /** Chunks that are in the bucket and in no index yet. */
   #stored = 0;
 
-  constructor(parts: ChunkWriterParts) {
-    this.#parts = parts;
+  constructor(deps: ChunkWriterDeps) {
+    this.#deps = deps;
   }
 
-  /** Takes rows of a stream that come after those before, or in the same moment. */
+  /** Appends rows, which must not be older than the stream's previous rows. */
   async write(stream: StreamId, block: Block): Promise<void> {
     for (let row = 0; row < block.rows; ) {
       const open = this.#openFor(stream, block.times[row]!);
       const { builder } = open;
       const end = rowsWithin(block, block.times[row]!, open.end).end;
       const before = builder.memoryBytes;
-      // A line that no chunk has space for has one for itself.
+      // An oversized line gets its own chunk.
       if (builder.rows === 0) builder.append(block, row++);
       while (row < end && builder.hasSpaceFor(block, row)) builder.append(block, row++);
       this.#openBytes += builder.memoryBytes - before;
       if (row < block.rows) await this.#finish(open);
     }
-    if (this.#openBytes > OPEN_BYTES_MAX) await this.#shrink();
+    if (this.#openBytes > OPEN_BYTES_MAX) await this.#flushLargest();
   }
 
-  /** Writes what is open, and waits: rows that come later may be earlier. */
+  /** Uploads all open chunks. Rows written afterwards may be older. */
   async flush(): Promise<void> {
     for (const open of [...this.#open.values()]) await this.#finish(open);
     await Promise.all(this.#puts);
-    this.#check();
+    this.#throwIfFailed();
   }
 
   /** An interrupted run leaves whole chunks that no index names; running it again is safe. */
@@ -82,8 +82,8 @@ export class ChunkWriter {
   }
 
   /**
-   * After a failure: the index of what is stored, so that it is found. Gives the chunks that are in the
-   * bucket, and whether that index could be written; open chunks are let go of.
+   * After a failure, discards open chunks and tries to index the stored ones. Returns their count
+   * and whether indexing succeeded.
    */
   async salvage(): Promise<{ chunks: number; isIndexed: boolean }> {
     this.#open.clear();
@@ -98,17 +98,17 @@ export class ChunkWriter {
   }
 
   async #uploadIndex(): Promise<void> {
-    await this.#parts.sink.uploadIndex();
+    await this.#deps.sink.uploadIndex();
     this.#unindexed = 0;
     this.#stored = 0;
   }
 
-  #openFor(stream: StreamId, time: bigint): Open {
-    const known = this.#open.get(stream);
-    if (known !== undefined) return known;
+  #openFor(stream: StreamId, time: bigint): OpenChunk {
+    const existing = this.#open.get(stream);
+    if (existing !== undefined) return existing;
     const repeated = stream.labels.find(([name], index) => name === stream.labels[index - 1]?.[0]);
     if (repeated !== undefined) throw new Error(`a stream has the label ${repeated[0]} twice`);
-    const { schema, codecs } = this.#parts;
+    const { schema, codecs } = this.#deps;
     const { chunkBlockSize: blockSize, chunkTargetSize: targetSize } = DEFAULT_INGESTER;
     const period = periodAt(schema, nsToMs(time));
     const tableMs = period?.tableMs ?? DAY_MS;
@@ -125,7 +125,7 @@ export class ChunkWriter {
     return open;
   }
 
-  async #shrink(): Promise<void> {
+  async #flushLargest(): Promise<void> {
     const sizes = Array.from(this.#open.values(), (open) => ({
       open,
       bytes: open.builder.memoryBytes,
@@ -137,12 +137,12 @@ export class ChunkWriter {
     }
   }
 
-  async #finish(open: Open): Promise<void> {
+  async #finish(open: OpenChunk): Promise<void> {
     this.#open.delete(open.stream);
     this.#openBytes -= open.builder.memoryBytes;
     if (open.builder.rows === 0) return;
     while (this.#puts.size >= PUTS_MAX) await Promise.race(this.#puts);
-    this.#check();
+    this.#throwIfFailed();
     const put: Promise<void> = this.#put(open)
       .catch((error) => {
         this.#failure ??= error;
@@ -151,12 +151,12 @@ export class ChunkWriter {
     this.#puts.add(put);
     if (++this.#unindexed < UNINDEXED_MAX) return;
     await Promise.all(this.#puts);
-    this.#check();
+    this.#throwIfFailed();
     await this.#uploadIndex();
   }
 
-  async #put({ stream, builder }: Open): Promise<void> {
-    const { sink, tenant } = this.#parts;
+  async #put({ stream, builder }: OpenChunk): Promise<void> {
+    const { sink, tenant } = this.#deps;
     const { labels, fingerprint } = stream;
     const chunk = await builder.close();
     const { minTime, maxTime } = builder.bounds();
@@ -170,7 +170,7 @@ export class ChunkWriter {
     this.#stored++;
   }
 
-  #check(): void {
+  #throwIfFailed(): void {
     if (this.#failure !== undefined) throw this.#failure;
   }
 }

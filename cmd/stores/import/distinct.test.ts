@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import type { Entry } from "../../../core/model/block.ts";
 import { DistinctEntries } from "./distinct.ts";
-import { entryAt, rowsOf } from "./rows.ts";
+import { entriesToBlock, entryAt } from "./rows.ts";
 import { LineSorter, type SortedWriter } from "./sort.ts";
 
 const START = 1_700_000_000_000_000_000n;
@@ -45,7 +45,7 @@ test("every line becomes an entry of its own, in any order and however little is
         for (const [stream, tick, line] of rows.slice(first, first + partRows)) {
           const entry = { time: START + BigInt(tick) * precision, line, metadata: [] };
           expected.push(describe(stream, entry));
-          await sorter.add([["app", String(stream)]], rowsOf([entry]));
+          await sorter.add([["app", String(stream)]], entriesToBlock([entry]));
         }
         await sorter.close();
       }
@@ -56,7 +56,7 @@ test("every line becomes an entry of its own, in any order and however little is
   ));
 
 test("entries keep their timestamp unless they repeat", () => {
-  const rows = rowsOf([
+  const rows = entriesToBlock([
     { time: 5n, line: "a", metadata: [] },
     { time: 5n, line: "b", metadata: [] },
     { time: 5n, line: "b", metadata: [["pod", "1"]] },

@@ -1,4 +1,4 @@
-/** Makes entries of the lines of a log: what time they carry, which stream they belong to. */
+/** Converts log lines to entries, assigning each a timestamp and a stream. */
 
 import { readLineField } from "../../../core/analysis/logfile/read-field.ts";
 import { unwrap } from "../../../core/analysis/logfile/unwrap.ts";
@@ -21,7 +21,7 @@ export interface TimedLines {
   readonly times: BigInt64Array;
   /** 1 for a line with a time of its own. */
   readonly own: Uint8Array;
-  /** What the wrappers of each line say: job, step, container. */
+  /** Labels from each line's wrapper, such as job, step or container. */
   readonly metadata: readonly Labels[];
 }
 
@@ -31,14 +31,14 @@ export interface LineReaderOptions {
   readonly defaultLabels?: Labels;
   /** Lines are JSON objects that bring labels and time themselves. */
   readonly fromJson: boolean;
-  /** When the text was last changed: the time of lines that show none. */
+  /** The file's modification time, used for lines without a timestamp. */
   readonly modifiedMs: number;
   /** The field that has the time, and how it is read. */
   readonly time?: TimeField;
 }
 
 export interface TimeField {
-  /** Undefined for the one that JSON lines have anyway. */
+  /** Undefined selects the default field of JSON lines. */
   readonly field: string | undefined;
   readonly read: ReadTime;
 }
@@ -54,13 +54,13 @@ interface JsonLine {
 
 export class LineReader {
   readonly #options: LineReaderOptions;
-  readonly #repeats = new Repeats();
+  readonly #duplicates = new DuplicateSeparator();
   #last: bigint;
   #isFirst = true;
   /** Lines whose time could not be read, and the first of them. */
   untimed = 0;
   firstUntimed = "";
-  /** Those of them that come before the first line with a time, so that there was only the text's own. */
+  /** The number of untimed lines before the first timestamp. */
   untimedAhead = 0;
   /** Whether any line had its time in the field. */
   hasTimed = false;
@@ -75,8 +75,8 @@ export class LineReader {
     for (const [row, line] of lines.entries()) {
       if (line === "" && this.#options.fromJson) continue;
       const { labels, entry } = this.#options.fromJson
-        ? this.#jsonLine(line)
-        : this.#plainLine(line, times[row]!, own[row] === 1, metadata[row]!);
+        ? this.#parseJsonLine(line)
+        : this.#parsePlainLine(line, times[row]!, own[row] === 1, metadata[row]!);
       const key = printLabels(labels);
       let stream = streams.get(key);
       if (stream === undefined) streams.set(key, (stream = { labels, entries: [] }));
@@ -85,13 +85,13 @@ export class LineReader {
     return { streams: [...streams.values()] };
   }
 
-  #plainLine(
+  #parsePlainLine(
     line: string,
     time: bigint,
-    isOwn: boolean,
+    hasTimestamp: boolean,
     found: Labels,
   ): { labels: Labels; entry: Entry } {
-    this.#last = this.#timeOf(line, time, isOwn);
+    this.#last = this.#resolveTimestamp(line, time, hasTimestamp);
     this.#isFirst = false;
     const { labels } = this.#options;
     const metadata =
@@ -101,31 +101,32 @@ export class LineReader {
     return { labels, entry: { time: this.#last, line, metadata } };
   }
 
-  #timeOf(line: string, time: bigint, isOwn: boolean): bigint {
+  #resolveTimestamp(line: string, time: bigint, hasTimestamp: boolean): bigint {
     const { time: wanted } = this.#options;
     if (wanted?.field === undefined) {
-      this.hasTimed ||= isOwn;
-      if (isOwn) return this.#repeats.apart(time, line);
-      // A title stands ahead of the first time; whoever goes on from a line stays right behind it.
-      const before = this.#isFirst ? time - AHEAD_NS : this.#last;
-      return GOES_ON.test(line) ? before + 1n : this.#untimed(line, before);
+      this.hasTimed ||= hasTimestamp;
+      if (hasTimestamp) return this.#duplicates.separate(time, line);
+      // Header lines are placed before the first timestamp, and a continuation right after its
+      // predecessor.
+      const before = this.#isFirst ? time - HEADER_OFFSET_NS : this.#last;
+      return CONTINUATION.test(line) ? before + 1n : this.#untimed(line, before);
     }
     const text =
       readLineField(line, wanted.field) ?? readLineField(unwrap(line).message, wanted.field);
     const found = text === undefined ? undefined : wanted.read(text);
     if (found !== undefined) this.hasTimed = true;
-    // A blank line has nothing to say.
+    // Blank lines are not counted as untimed.
     return found ?? (line.trim() === "" ? this.#last + 1n : this.#untimed(line, this.#last));
   }
 
-  /** As promtail has it: a nanosecond after the line before. */
+  /** Like promtail, uses one nanosecond after the previous line. */
   #untimed(line: string, before: bigint): bigint {
     if (this.untimed++ === 0) this.firstUntimed = line;
     if (!this.hasTimed) this.untimedAhead++;
     return before + 1n;
   }
 
-  #jsonLine(text: string): { labels: Labels; entry: Entry } {
+  #parseJsonLine(text: string): { labels: Labels; entry: Entry } {
     let json: JsonLine;
     try {
       json = (JSON.parse(text) ?? {}) as JsonLine;
@@ -140,7 +141,9 @@ export class LineReader {
       throw new Error(`an object with "line" and "${wanted}" is wanted, not ${text.slice(0, 80)}`);
     }
     const found =
-      time === undefined ? parseTime("timestamp", String(stamp), NEAR) : time.read(String(stamp));
+      time === undefined
+        ? parseTime("timestamp", String(stamp), PARSE_CONTEXT)
+        : time.read(String(stamp));
     if (found !== undefined) this.hasTimed = true;
     this.#last = found ?? this.#untimed(text, this.#last);
     const { labels: overrides, defaultLabels = overrides } = this.#options;
@@ -167,29 +170,29 @@ function labelMap(object: unknown, line: string): Map<string, string> {
   return new Map(pairs as [string, string][]);
 }
 
-/** What query prints names its zone. */
-const NEAR = { zone: UTC, now: 0n, isPast: false };
+/** Exported timestamps include their zone. */
+const PARSE_CONTEXT = { zone: UTC, now: 0n, isPast: false };
 
 /** Blank, or indented as a stack trace is. */
-const GOES_ON = /^(\s|\}|$)/;
-/** Room for what stands ahead of the first time. */
-const AHEAD_NS = 1_000_000n;
-/** Lines of one moment that are remembered. */
+const CONTINUATION = /^(\s|\}|$)/;
+/** The time reserved for header lines before the first timestamp. */
+const HEADER_OFFSET_NS = 1_000_000n;
+/** The most lines remembered for one timestamp. */
 const REPEATS_MAX = 10_000;
 
 /**
  * Moves a repeat within a run of equal timestamps one nanosecond later. Doing so before the sort lets its continuation
  * lines move with it. All other repeats are separated after the sort, by DistinctEntries.
  */
-class Repeats {
-  #moment: bigint | undefined;
+class DuplicateSeparator {
+  #timestamp: bigint | undefined;
   #time = 0n;
   #lines = new Set<string>();
 
-  apart(moment: bigint, line: string): bigint {
-    if (moment !== this.#moment) {
-      this.#moment = moment;
-      this.#time = moment;
+  separate(timestamp: bigint, line: string): bigint {
+    if (timestamp !== this.#timestamp) {
+      this.#timestamp = timestamp;
+      this.#time = timestamp;
       this.#lines = new Set();
     } else if (this.#lines.has(line) || this.#lines.size >= REPEATS_MAX) {
       this.#time += 1n;

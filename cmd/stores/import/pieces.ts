@@ -1,4 +1,4 @@
-/** The lines of a log as texts with their times, a megabyte or so at a time. */
+/** Reads a log in batches of about a megabyte of decoded, timestamped lines. */
 
 import { LineBounds } from "../../../core/analysis/logfile/line-splitter.ts";
 import type { LogReader } from "../../../core/analysis/logfile/log-reader.ts";
@@ -9,19 +9,19 @@ import type { Labels } from "../../../core/model/labels.ts";
 import { DETECTED_LEVEL } from "../../../core/model/levels.ts";
 import type { TimedLines } from "./lines.ts";
 
-export interface Piece extends TimedLines {
+export interface LineBatch extends TimedLines {
   readonly bytes: number;
 }
 
-/** Until the log or the signal ends them; what has come until then was whole lines. */
-export async function* piecesOf(
+/** Yields complete lines until the log ends or the signal aborts. */
+export async function* readLineBatches(
   reader: LogReader,
   {
     isMultiline,
     detectsLevel,
     signal,
   }: { isMultiline: boolean; detectsLevel: boolean; signal: AbortSignal },
-): AsyncGenerator<Piece> {
+): AsyncGenerator<LineBatch> {
   const bounds = new LineBounds();
   const stopped = new Promise<undefined>((resolve) => {
     signal.addEventListener("abort", () => resolve(undefined), { once: true });
@@ -52,12 +52,12 @@ const LIVE_WAIT_MS = 1000;
 
 /** Calls `deliver` whenever the input has kept us waiting: `tail -f` is sent as it comes, `cat` is sorted whole. */
 export async function* deliverWhileWaiting(
-  pieces: AsyncIterator<Piece>,
+  batches: AsyncIterator<LineBatch>,
   deliver: () => Promise<void> | undefined,
-): AsyncGenerator<Piece> {
+): AsyncGenerator<LineBatch> {
   let waitedMs = 0;
   for (;;) {
-    const next = pieces.next();
+    const next = batches.next();
     const beganMs = performance.now();
     const timeout = Promise.withResolvers<undefined>();
     const timer = setTimeout(timeout.resolve, Math.max(0, LIVE_WAIT_MS - waitedMs));

@@ -1,4 +1,4 @@
-/** Blocks of entries cut into parts, and made from entries. */
+/** Builds, slices and sorts columnar blocks of entries. */
 
 import { fromUtf8, utf8 } from "../../../core/lib/bytes/text.ts";
 import { ByteWriter } from "../../../core/lib/bytes/writer.ts";
@@ -8,8 +8,7 @@ import { MetadataBuilder } from "../../../core/model/metadata-builder.ts";
 import { concatenate } from "../../../core/storage/chunk/merge.ts";
 import { copyRows, sortedByTime } from "../../../core/storage/chunk/sort.ts";
 
-/** Entries as columns. */
-export function rowsOf(entries: readonly Entry[]): Block {
+export function entriesToBlock(entries: readonly Entry[]): Block {
   const text = new ByteWriter(entries.reduce((size, { line }) => size + line.length, 1));
   const times = new BigInt64Array(entries.length);
   const starts = new Uint32Array(entries.length);
@@ -44,7 +43,7 @@ export function entryAt({ times, text, starts, ends, metadata }: Block, row: num
   };
 }
 
-/** The rows of [first, end), in bytes of their own: what is left of the block can go. */
+/** Copies rows [first, end), so that the original block can be freed. */
 export function sliceRows(block: Block, first: number, end: number): Block {
   if (first === 0 && end === block.rows) return block;
   const rows = end - first;

@@ -1,4 +1,4 @@
-/** Where `ingest` puts entries: a server's push API, or chunks of a bucket written here and now. */
+/** The destination interface of `ingest`, and the sink that writes chunks directly to a bucket. */
 
 import { createLabels, labelsKey } from "../../../core/lib/labels/labels.ts";
 import type { Block, Entry } from "../../../core/model/block.ts";
@@ -9,18 +9,18 @@ import { nsToMs } from "../../../core/model/time.ts";
 import { stderrJournal } from "../../platform/journal.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { writableBuckets } from "../bucket.ts";
-import { ChunkWriter, type ChunkWriterParts } from "./chunks.ts";
+import { ChunkWriter, type ChunkWriterDeps } from "./chunks.ts";
 import type { DistinctEntries } from "./distinct.ts";
 import type { Batch } from "./lines.ts";
 import { LineSorter } from "./sort.ts";
 
 export interface Sink {
-  /** Resolves when the entries are acknowledged, or held by whoever `close` makes write them. */
+  /** Resolves when the entries are acknowledged or buffered; `close` writes the buffer. */
   send(batch: Batch): Promise<void>;
-  /** Delivers what is held, where lines are expected to show up while the input is still open. */
+  /** Delivers buffered entries while the input is still open. */
   flush?(): Promise<void>;
   close(): Promise<void>;
-  /** After a failure saves what can be saved, and says what became of the lines that were taken. */
+  /** Salvages what it can after a failure, and returns a message about what was stored. */
   abandon(): Promise<string>;
 }
 
@@ -29,7 +29,7 @@ export class MetadataFallback {
   isUsed = false;
   readonly #keeps: boolean;
 
-  /** That of an export is kept; what was derived from the lines is still in their text. */
+  /** Only an export's metadata is kept; derived metadata is still in the line text. */
   constructor({ isExport }: { isExport: boolean }) {
     this.#keeps = isExport;
   }
@@ -62,11 +62,11 @@ export class MetadataFallback {
 export class StoreSink implements Sink {
   readonly #sorter: LineSorter;
   readonly #chunks: ChunkWriter;
-  readonly #parts: ChunkWriterParts;
+  readonly #deps: ChunkWriterDeps;
   readonly #store: string;
   readonly #fallback: MetadataFallback;
 
-  static async open(place: {
+  static async open(options: {
     store: string;
     config: string | undefined;
     tenant: string | undefined;
@@ -74,43 +74,43 @@ export class StoreSink implements Sink {
     distinct?: DistinctEntries;
   }): Promise<StoreSink> {
     const journal = stderrJournal("warn");
-    const { buckets, schema } = await writableBuckets({ ...place, journal });
-    const tenant = place.tenant === undefined ? SINGLE_TENANT : literalTenant(place.tenant);
+    const { buckets, schema } = await writableBuckets({ ...options, journal });
+    const tenant = options.tenant === undefined ? SINGLE_TENANT : literalTenant(options.tenant);
     const { codecs } = runtime;
     return new StoreSink(
       { sink: buckets, schema, codecs, tenant },
-      place.store,
-      place.isExport,
-      place.distinct,
+      options.store,
+      options.isExport,
+      options.distinct,
     );
   }
 
   private constructor(
-    parts: ChunkWriterParts,
+    deps: ChunkWriterDeps,
     store: string,
     isExport = false,
     distinct?: DistinctEntries,
   ) {
     this.#fallback = new MetadataFallback({ isExport });
-    this.#parts = parts;
-    this.#chunks = new ChunkWriter(parts);
+    this.#deps = deps;
+    this.#chunks = new ChunkWriter(deps);
     this.#sorter = new LineSorter(this.#chunks, { distinct });
     this.#store = store;
   }
 
-  /** For another tenant of the same bucket. */
+  /** Returns a sink for another tenant of the same bucket. */
   of(tenant: string): StoreSink {
-    return new StoreSink({ ...this.#parts, tenant: literalTenant(tenant) }, this.#store);
+    return new StoreSink({ ...this.#deps, tenant: literalTenant(tenant) }, this.#store);
   }
 
-  /** The rows are the sink's from now on. */
+  /** Takes ownership of `rows`. */
   add(labels: Labels, rows: Block): Promise<void> {
     return this.#sorter.add(labels, rows);
   }
 
   send(batch: Batch): Promise<void> {
     const lacksMetadata = ({ time }: Entry) =>
-      getChunkFormat(periodAt(this.#parts.schema, nsToMs(time))) < 4;
+      getChunkFormat(periodAt(this.#deps.schema, nsToMs(time))) < 4;
     return this.#sorter.send(this.#fallback.apply(batch, lacksMetadata));
   }
 

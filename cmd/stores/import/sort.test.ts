@@ -1,4 +1,4 @@
-/** Lines of any order into chunks: all of them, in order, each chunk within one day. */
+/** Tests that unordered lines end up complete and sorted, in chunks that stay within one day. */
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,7 +15,7 @@ import { getRowPairs, pairsToStrings } from "../../../core/storage/chunk/entry-e
 import { openObject } from "../../../core/storage/chunk/object.ts";
 import type { StoredChunk } from "../../../core/storage/store/sink.ts";
 import { ChunkWriter } from "./chunks.ts";
-import { rowsOf } from "./rows.ts";
+import { entriesToBlock } from "./rows.ts";
 import { LineSorter } from "./sort.ts";
 import { RunFile } from "./sorted-runs.ts";
 
@@ -32,14 +32,14 @@ const SCHEMA: Schema = [
 const HOUR_NS = 3_600_000_000_000n;
 const START = 1_577_836_800_000_000_000n;
 
-interface Given {
+interface InputLine {
   readonly stream: string;
   readonly hour: number;
 }
 
-/** The chunks that come of lines that are sent in batches. */
-async function given(
-  lines: readonly Given[],
+/** Sends the lines in batches and returns the resulting chunks. */
+async function importLines(
+  lines: readonly InputLine[],
   { heldBytes, batch, fails = false }: { heldBytes: number; batch: number; fails?: boolean },
 ): Promise<StoredChunk[]> {
   const chunks: StoredChunk[] = [];
@@ -50,8 +50,8 @@ async function given(
     },
     uploadIndex: async () => {},
   };
-  const parts = { sink, schema: SCHEMA, codecs: bunCodecs, tenant: SINGLE_TENANT };
-  const sorter = new LineSorter(new ChunkWriter(parts), { heldBytes });
+  const deps = { sink, schema: SCHEMA, codecs: bunCodecs, tenant: SINGLE_TENANT };
+  const sorter = new LineSorter(new ChunkWriter(deps), { heldBytes });
   const entries = lines.map(({ stream, hour }, index) => ({
     stream,
     entry: {
@@ -72,7 +72,7 @@ async function given(
   return chunks;
 }
 
-async function linesOf({ object }: StoredChunk): Promise<{ time: bigint; line: string }[]> {
+async function readChunkLines({ object }: StoredChunk): Promise<{ time: bigint; line: string }[]> {
   const { chunk } = openObject(object);
   const table = readTable(chunk);
   const symbols = await readSymbols(chunk, table, bunCodecs);
@@ -86,7 +86,7 @@ async function linesOf({ object }: StoredChunk): Promise<{ time: bigint; line: s
   return lines;
 }
 
-function leftovers(): number {
+function countTempDirs(): number {
   return readdirSync(tmpdir()).filter((name) => name.startsWith("lokits-ingest-")).length;
 }
 
@@ -101,11 +101,11 @@ test("all lines are in chunks, sorted, each within one day, however little is he
       fc.constantFrom(50, 400, 1 << 20),
       fc.integer({ min: 1, max: 30 }),
       async (all, heldBytes, batch) => {
-        const before = leftovers();
-        const chunks = await given(all, { heldBytes, batch });
+        const before = countTempDirs();
+        const chunks = await importLines(all, { heldBytes, batch });
         const found: string[] = [];
         for (const chunk of chunks) {
-          const own = await linesOf(chunk);
+          const own = await readChunkLines(chunk);
           assert.equal(own.length, chunk.ref.entries);
           const times = own.map(({ time }) => time);
           assert.deepEqual(
@@ -119,7 +119,7 @@ test("all lines are in chunks, sorted, each within one day, however little is he
         }
         const want = all.map(({ stream, hour }, index) => `${stream} ${hour} ${index}`);
         assert.deepEqual(found.sort(), want.sort());
-        assert.equal(leftovers(), before);
+        assert.equal(countTempDirs(), before);
       },
     ),
     { seed: 7, numRuns: 60 },
@@ -127,7 +127,7 @@ test("all lines are in chunks, sorted, each within one day, however little is he
 
 test("a log in order makes one chunk a day and stream, and no file", async () => {
   const all = Array.from({ length: 240 }, (_, index) => ({ stream: "a", hour: index }));
-  const chunks = await given(all, { heldBytes: 400, batch: 7 });
+  const chunks = await importLines(all, { heldBytes: 400, batch: 7 });
   assert.equal(chunks.length, 10);
 });
 
@@ -137,24 +137,24 @@ test("lines without any order make at most two chunks a day and stream", async (
     stream: "a",
     hour: (index * 97) % 240,
   }));
-  const chunks = await given(all, { heldBytes: 800, batch: 5 });
+  const chunks = await importLines(all, { heldBytes: 800, batch: 5 });
   assert.ok(chunks.length <= 20, `${chunks.length} chunks`);
 });
 
-test("a bucket that refuses ends the run, and nothing stays behind", async () => {
-  const before = leftovers();
+test("a failing bucket aborts the import and leaves no temporary files", async () => {
+  const before = countTempDirs();
   const all = Array.from({ length: 240 }, (_, index) => ({
     stream: "a",
     hour: (index * 97) % 240,
   }));
-  await assert.rejects(given(all, { heldBytes: 400, batch: 5, fails: true }), {
+  await assert.rejects(importLines(all, { heldBytes: 400, batch: 5, fails: true }), {
     name: "Unavailable",
   });
-  assert.equal(leftovers(), before);
+  assert.equal(countTempDirs(), before);
 });
 
 test("late rows come back from their file with their structured metadata", async () => {
-  const rows = rowsOf(
+  const rows = entriesToBlock(
     [1n, 2n, 3n].map((time) => ({ time, line: "x".repeat(60_000), metadata: [] })),
   );
   const metadata = {

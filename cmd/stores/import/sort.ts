@@ -1,8 +1,7 @@
 /**
- * Sorts lines by time into chunks, in bounded memory. Lines are held; when there
- * are too many, the older half goes into chunks. A line that is older than what went already waits in
- * a file with others like it, and at the end those become chunks of their own. So a log in order is
- * written as it comes and needs no disk, and one without any order is sorted.
+ * Sorts lines by time in bounded memory. When the buffer is full, its older half is written. Lines
+ * older than those already written are spilled to a file and become separate chunks at the end. An
+ * ordered log therefore needs no disk.
  */
 import { firstRowAt, toLanes } from "../../../core/lib/bytes/timestamp-lanes.ts";
 import { fingerprint } from "../../../core/lib/labels/fingerprint.ts";
@@ -14,20 +13,20 @@ import { pickRows } from "../../../core/storage/chunk/sort.ts";
 import type { ChunkWriter } from "./chunks.ts";
 import type { DistinctEntries } from "./distinct.ts";
 import type { Batch } from "./lines.ts";
-import { rowsOf, sliceRows, sortRows } from "./rows.ts";
+import { entriesToBlock, sliceRows, sortRows } from "./rows.ts";
 import { RunFile } from "./sorted-runs.ts";
 
-/** Bytes of lines held in order, and of late ones. */
-const HELD_BYTES = 16 << 20;
-/** What a row takes beside its line. */
+/** The size limit of the main buffer, and separately of the buffer of late lines. */
+const BUFFER_BYTES = 16 << 20;
+/** The overhead per row. */
 const ROW_BYTES = 16;
 
-interface Held {
+interface StreamBuffer {
   readonly id: StreamId;
   readonly number: number;
   blocks: Block[];
   late: Block[];
-  /** The newest line that went into chunks. */
+  /** The timestamp of the newest line written. */
   written: bigint | undefined;
 }
 
@@ -45,41 +44,41 @@ export class LineSorter {
   readonly #chunks: SortedWriter;
   readonly #distinct: DistinctEntries | undefined;
   readonly #isStrict: boolean;
-  readonly #heldBytesMax: number;
-  readonly #streams = new Map<string, Held>();
+  readonly #bufferBytesMax: number;
+  readonly #streams = new Map<string, StreamBuffer>();
   #runs: RunFile | undefined;
-  #heldBytes = 0;
+  #bufferedBytes = 0;
   #lateBytes = 0;
 
   constructor(chunks: SortedWriter, options: SorterOptions = {}) {
     this.#isStrict = options.isStrict ?? false;
     this.#chunks = chunks;
     this.#distinct = options.distinct;
-    this.#heldBytesMax = options.heldBytes ?? HELD_BYTES;
+    this.#bufferBytesMax = options.heldBytes ?? BUFFER_BYTES;
   }
 
   async send({ streams }: Batch): Promise<void> {
-    for (const { labels, entries } of streams) await this.add(labels, rowsOf(entries));
+    for (const { labels, entries } of streams) await this.add(labels, entriesToBlock(entries));
   }
 
   /** Rows in any order. */
   async add(labels: Labels, rows: Block): Promise<void> {
     const key = printLabels(labels);
-    let held = this.#streams.get(key);
-    if (held === undefined) {
+    let buffer = this.#streams.get(key);
+    if (buffer === undefined) {
       const id = { labels, fingerprint: fingerprint(labels) };
       const number = this.#streams.size;
-      held = { id, number, blocks: [], late: [], written: undefined };
-      this.#streams.set(key, held);
+      buffer = { id, number, blocks: [], late: [], written: undefined };
+      this.#streams.set(key, buffer);
     }
-    held.blocks.push(rows);
-    this.#heldBytes += bytesOf(rows);
-    if (this.#heldBytes >= this.#heldBytesMax) await this.#relieve(0.5);
+    buffer.blocks.push(rows);
+    this.#bufferedBytes += estimateBytes(rows);
+    if (this.#bufferedBytes >= this.#bufferBytesMax) await this.#writeOldest(0.5);
   }
 
   async close(): Promise<void> {
     try {
-      await this.#relieve(1);
+      await this.#writeOldest(1);
       // Late lines come before those that are in open chunks.
       await this.#chunks.flush();
       if (this.#runs === undefined) await this.#writeLate();
@@ -90,34 +89,34 @@ export class LineSorter {
     }
   }
 
-  /** Writes this share of each stream's lines, the oldest. */
-  async #relieve(share: number): Promise<void> {
-    this.#heldBytes = 0;
-    for (const held of this.#streams.values()) {
-      if (held.blocks.length === 0) continue;
-      const block = sortRows(held.blocks);
-      held.blocks = [];
+  /** Writes the oldest `fraction` of each stream's buffered lines. */
+  async #writeOldest(fraction: number): Promise<void> {
+    this.#bufferedBytes = 0;
+    for (const buffer of this.#streams.values()) {
+      if (buffer.blocks.length === 0) continue;
+      const block = sortRows(buffer.blocks);
+      buffer.blocks = [];
       const first = this.#isStrict
         ? block.rows
-        : held.written === undefined
+        : buffer.written === undefined
           ? 0
-          : firstRow(block, held.written);
+          : firstRow(block, buffer.written);
       if (first > 0) {
         const late = sliceRows(block, 0, first);
-        held.late.push(late);
-        this.#lateBytes += bytesOf(late);
+        buffer.late.push(late);
+        this.#lateBytes += estimateBytes(late);
       }
-      const end = first + Math.ceil((block.rows - first) * share);
+      const end = first + Math.ceil((block.rows - first) * fraction);
       if (end > first) {
-        await this.#write(held.id, sliceRows(block, first, end));
-        held.written = block.times[end - 1]!;
+        await this.#write(buffer.id, sliceRows(block, first, end));
+        buffer.written = block.times[end - 1]!;
       }
       if (end === block.rows) continue;
       const rest = sliceRows(block, end, block.rows);
-      held.blocks.push(rest);
-      this.#heldBytes += bytesOf(rest);
+      buffer.blocks.push(rest);
+      this.#bufferedBytes += estimateBytes(rest);
     }
-    if (this.#lateBytes >= this.#heldBytesMax) await this.#spill();
+    if (this.#lateBytes >= this.#bufferBytesMax) await this.#spill();
   }
 
   #write(stream: StreamId, block: Block): Promise<void> {
@@ -132,11 +131,11 @@ export class LineSorter {
   }
 
   *#takeLate(): Generator<readonly [number, Block]> {
-    for (const held of this.#streams.values()) {
-      if (held.late.length === 0) continue;
-      const block = sortRows(held.late);
-      held.late = [];
-      yield [held.number, block];
+    for (const buffer of this.#streams.values()) {
+      if (buffer.late.length === 0) continue;
+      const block = sortRows(buffer.late);
+      buffer.late = [];
+      yield [buffer.number, block];
     }
   }
 
@@ -167,7 +166,7 @@ function firstRow({ times, rows }: Block, time: bigint): number {
   return firstRowAt(toLanes(times), rows, time);
 }
 
-function bytesOf({ text, rows, metadata }: Block): number {
+function estimateBytes({ text, rows, metadata }: Block): number {
   const symbols = metadata?.symbols.reduce((size, { length }) => size + length + ROW_BYTES, 0) ?? 0;
   return text.length + ROW_BYTES * rows + symbols + (metadata?.pairs.byteLength ?? 0);
 }

@@ -23,7 +23,7 @@ interface Page {
   readonly size: number;
 }
 
-/** By stream, its pages in the order of time. */
+/** Maps a stream number to its pages, in time order. */
 type Run = ReadonlyMap<number, readonly Page[]>;
 
 export class RunFile {
@@ -50,7 +50,7 @@ export class RunFile {
     return this.#size;
   }
 
-  /** Adds a run: by number of the stream its rows, sorted. */
+  /** Adds a run of sorted rows, keyed by stream number. */
   async add(streams: Iterable<readonly [number, Block]>): Promise<void> {
     const run = new Map<number, Page[]>();
     for (const [stream, block] of streams) {
@@ -85,7 +85,7 @@ export class RunFile {
       }
       const open = cursors.filter(({ block }) => block !== undefined);
       if (open.length === 0) return;
-      // Up to here every run has shown what it has.
+      // No unread page holds a row older than this bound.
       let bound: bigint | undefined;
       for (const { block, pages, next } of open) {
         if (next === pages.length) continue;
@@ -113,12 +113,12 @@ export class RunFile {
     let size = ROW_BYTES * (end - first);
     for (let row = first; row < end; row++) size += ends[row]! - starts[row]!;
     const column = block.metadata && sliceRows(block, first, end).metadata;
-    const more = utf8(
+    const metadataJson = utf8(
       column ? JSON.stringify([column.symbols, [...column.firsts], [...column.pairs]]) : "",
     );
-    size += more.length;
+    size += metadataJson.length;
     const bytes = new Uint8Array(size);
-    bytes.set(more, size - more.length);
+    bytes.set(metadataJson, size - metadataJson.length);
     const view = new DataView(bytes.buffer);
     let at = ROW_BYTES * (end - first);
     for (let row = first; row < end; row++) {

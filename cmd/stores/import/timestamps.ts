@@ -14,7 +14,7 @@ import { parseRfc3339 } from "../../../core/lib/go/rfc3339.ts";
 import { UTC } from "../../../core/lib/go/zone.ts";
 import { UsageError } from "../../terminal/flags.ts";
 
-/** Reads a text as a moment in Unix nanoseconds; undefined when it is none. */
+/** Parses a timestamp to Unix nanoseconds, or returns undefined. */
 export type ReadTime = (text: string) => bigint | undefined;
 
 /** Without a format: RFC 3339, or a number whose digits tell the unit. */
@@ -26,17 +26,17 @@ export function timeFormat(name: string | undefined, nearMs: number, zone = UTC)
       `--timestamp-format is "${name}", want a layout such as 2006-01-02 15:04:05 or one of ${FORMAT_NAMES.join(", ")}`,
     );
   }
-  return (text) => whole(read(text));
+  return (text) => requireFullMatch(read(text));
 }
 
-function whole(found: ReturnType<TimePrefixParser>): bigint | undefined {
+function requireFullMatch(found: ReturnType<TimePrefixParser>): bigint | undefined {
   return found?.rest === "" ? found.ns : undefined;
 }
 
 function guessTime(text: string): bigint | undefined {
   const digits = /^-?(\d+)(\.\d+)?$/.exec(text)?.[1]?.length;
   if (digits === undefined) return parseRfc3339(text.replace(/^(\S+) (?=\S)/, "$1T"));
-  if (digits <= 11) return whole(parseUnixPrefix(text, 9));
-  if (digits <= 14) return whole(parseUnixPrefix(text, 6));
-  return whole(parseUnixPrefix(text, digits <= 17 ? 3 : 0));
+  if (digits <= 11) return requireFullMatch(parseUnixPrefix(text, 9));
+  if (digits <= 14) return requireFullMatch(parseUnixPrefix(text, 6));
+  return requireFullMatch(parseUnixPrefix(text, digits <= 17 ? 3 : 0));
 }

@@ -1,6 +1,6 @@
-/** A thread for threads.test.ts: adds numbers, and fails as told. */
+/** A thread for thread-pool.test.ts: adds numbers, and fails as told. */
 import { LimitExceeded } from "../../../../core/model/errors.ts";
-import { serveTasks } from "../threads.ts";
+import { serveTasks } from "../thread-pool.ts";
 
 export type Sum = { readonly numbers: Uint8Array; readonly how?: "fail" | "exit" | "wait" };
 

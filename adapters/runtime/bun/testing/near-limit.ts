@@ -1,5 +1,5 @@
 /** Holds 200 MB and makes garbage beside it, under a limit if one is given; prints how many MB the process had at most. */
-import { watchLimit } from "../garbage.ts";
+import { watchLimit } from "../gc.ts";
 
 const MB = 1 << 20;
 const limit = Number(process.argv[2] ?? 0);

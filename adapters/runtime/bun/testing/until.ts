@@ -1,8 +1,13 @@
-/** Waits until something holds, as when another process or the network needs a moment. The end is no measure: it comes before the test's own. */
-export async function until(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
-  const end = performance.now() + 100_000;
-  while (!(await holds())) {
-    if (performance.now() > end) throw new Error(`waited 100 s until ${what}`);
+/**
+ * Polls until a condition holds. The deadline only serves to fail before the test's own timeout.
+ */
+export async function until(
+  description: string,
+  condition: () => Promise<boolean> | boolean,
+): Promise<void> {
+  const deadline = performance.now() + 100_000;
+  while (!(await condition())) {
+    if (performance.now() > deadline) throw new Error(`waited 100 s until ${description}`);
     await Bun.sleep(20);
   }
 }

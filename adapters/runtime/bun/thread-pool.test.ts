@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { LimitExceeded, Unavailable } from "../../../core/model/errors.ts";
 import type { Sum } from "./testing/adding-thread.ts";
-import { Threads } from "./threads.ts";
+import { Threads } from "./thread-pool.ts";
 
 const program = join(import.meta.dirname, "testing/adding-thread.ts");
 const threads = new Threads<Sum, number>({ program, width: 2 });
@@ -19,7 +19,7 @@ test("more tasks than threads are all done, on bytes that are shared", async () 
   assert.deepEqual(await Promise.all(sums), [6, 5, 3, 6, 5, 3, 6, 5, 3]);
 });
 
-test("what a task throws comes back with its class and its words", async () => {
+test("a task's error keeps its class and fields", async () => {
   await assert.rejects(threads.run({ numbers: shared, how: "fail" }), (error) => {
     assert.ok(error instanceof LimitExceeded);
     assert.equal(error.limit, "max_sum");
@@ -27,12 +27,12 @@ test("what a task throws comes back with its class and its words", async () => {
   });
 });
 
-test("a thread that ends costs its own task; others take its place", async () => {
+test("a thread that exits fails its task and is replaced", async () => {
   await assert.rejects(threads.run({ numbers: shared, how: "exit" }), Unavailable);
   assert.equal(await threads.run({ numbers: shared }), 6);
 });
 
-test("a task that was called off lets the next ones have its thread", async () => {
+test("a cancelled task frees its thread", async () => {
   const controller = new AbortController();
   const waiting = Array.from({ length: 4 }, () =>
     threads.run({ numbers: shared, how: "wait" }, controller.signal),
@@ -43,7 +43,7 @@ test("a task that was called off lets the next ones have its thread", async () =
   assert.equal(await after, 6);
 });
 
-test("the task of a new query goes before those of one that has had the thread", async () => {
+test("a new query's task runs before those of a query that has already used the thread", async () => {
   const one = new Threads<Sum, number>({ program, width: 1 });
   after(() => one.stop());
   const long = new AbortController().signal;

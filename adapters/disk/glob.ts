@@ -1,15 +1,15 @@
 /**
- * The files that promtail's patterns stand for: `*`, `?`, `[a-z]`, `{a,b}`, and `**` for folders at any depth. Folders
- * are listed once a round, however many patterns lead through them.
+ * Expands promtail's globs: `*`, `?`, `[a-z]`, `{a,b}` and `**`. Each directory is listed once per
+ * scan, however many patterns cover it.
  */
 import { type Dirent, readdirSync } from "node:fs";
-import { statOf } from "./file-mark.ts";
+import { tryStat } from "./file-identity.ts";
 
 const MAGIC = /[*?[{]/;
-/** Folders inside each other that `**` goes down. */
+/** The maximum depth of `**`. */
 const DEPTH_MAX = 64;
 
-export class FileRound {
+export class GlobScan {
   readonly #listed = new Map<string, readonly Dirent[]>();
   readonly #includesPipes: boolean;
 
@@ -22,7 +22,7 @@ export class FileRound {
     return this.#listed.keys();
   }
 
-  /** Paths of files, each once. A path that is there is taken by its letters. */
+  /** Returns distinct file paths. A pattern that names an existing file is taken literally. */
   matching(pattern: string): string[] {
     if (pattern === "") return [];
     if (!MAGIC.test(pattern) || this.#isFile(pattern)) {
@@ -30,7 +30,7 @@ export class FileRound {
       return this.#isFile(pattern) ? [pattern] : [];
     }
     const found = new Set<string>();
-    for (const plain of withoutBraces(pattern)) {
+    for (const plain of expandBraces(pattern)) {
       const parts = plain.split("/");
       this.#walk(parts[0] === "" ? "/" : ".", parts[0] === "" ? parts.slice(1) : parts, found, 0);
     }
@@ -46,20 +46,20 @@ export class FileRound {
       if (depth >= DEPTH_MAX) return;
       for (const item of this.#list(folder)) {
         // Links may lead in circles.
-        if (item.isDirectory()) this.#walk(joined(folder, item.name), parts, found, depth + 1);
+        if (item.isDirectory()) this.#walk(joinPath(folder, item.name), parts, found, depth + 1);
       }
       return;
     }
     if (!MAGIC.test(part)) {
-      const path = joined(folder, part);
+      const path = joinPath(folder, part);
       if (!isLast) this.#walk(path, rest, found, depth);
       else if (this.#isFile(path)) found.add(path);
       return;
     }
-    const name = nameTest(part);
+    const name = compileSegment(part);
     for (const item of this.#list(folder)) {
       if (!name.test(item.name)) continue;
-      const path = joined(folder, item.name);
+      const path = joinPath(folder, item.name);
       if (!isLast) {
         if (!item.isFile()) this.#walk(path, rest, found, depth);
       } else if (item.isFile() || (!item.isDirectory() && this.#isFile(path))) found.add(path);
@@ -67,7 +67,7 @@ export class FileRound {
   }
 
   #isFile(path: string): boolean {
-    const stat = statOf(path);
+    const stat = tryStat(path);
     return stat !== undefined && (stat.isFile() || (this.#includesPipes && stat.isFIFO()));
   }
 
@@ -77,7 +77,7 @@ export class FileRound {
       try {
         items = readdirSync(folder, { withFileTypes: true });
       } catch {
-        // A pattern may lead to where nobody may look, or where nothing is yet.
+        // The directory may be inaccessible or not exist yet.
         items = [];
       }
       this.#listed.set(folder, items);
@@ -86,7 +86,7 @@ export class FileRound {
   }
 }
 
-function joined(folder: string, name: string): string {
+function joinPath(folder: string, name: string): string {
   if (folder === ".") return name;
   return folder.endsWith("/") ? folder + name : `${folder}/${name}`;
 }
@@ -97,16 +97,16 @@ export function matchesPattern(pattern: string, path: string): boolean {
     if (part === undefined || names.length === 0) return part === undefined && names.length === 0;
     if (part === "**")
       return rest.length === 0 || names.some((_, at) => matches(rest, names.slice(at)));
-    return nameTest(part).test(names[0]!) && matches(rest, names.slice(1));
+    return compileSegment(part).test(names[0]!) && matches(rest, names.slice(1));
   };
   return (
     pattern === path ||
-    withoutBraces(pattern).some((plain) => matches(plain.split("/"), path.split("/")))
+    expandBraces(pattern).some((plain) => matches(plain.split("/"), path.split("/")))
   );
 }
 
 /** `a{b,c}d` → `abd`, `acd`. */
-function withoutBraces(pattern: string): string[] {
+function expandBraces(pattern: string): string[] {
   const open = pattern.indexOf("{");
   if (open < 0) return [pattern];
   let depth = 0;
@@ -121,36 +121,36 @@ function withoutBraces(pattern: string): string[] {
       return cuts
         .slice(1)
         .flatMap((cut, index) =>
-          withoutBraces(before + pattern.slice(cuts[index]! + 1, cut) + after),
+          expandBraces(before + pattern.slice(cuts[index]! + 1, cut) + after),
         );
     }
   }
   return [pattern];
 }
 
-const TESTS = new Map<string, RegExp>();
-const TESTS_MAX = 10_000;
+const REGEX_CACHE = new Map<string, RegExp>();
+const REGEX_CACHE_MAX = 10_000;
 
-function nameTest(part: string): RegExp {
-  let test = TESTS.get(part);
+function compileSegment(part: string): RegExp {
+  let test = REGEX_CACHE.get(part);
   if (test === undefined) {
     // Stars side by side mean one, and would make the search slow.
-    const source = part.replace(/\*+/g, "*").replace(/\\?[\s\S]/g, translated);
-    const classes = source.replace(/\\\[(!|\\\^)?((?:[^\\\]]|\\[^\]])+)\\\]/g, classOf);
+    const source = part.replace(/\*+/g, "*").replace(/\\?[\s\S]/g, translateChar);
+    const classes = source.replace(/\\\[(!|\\\^)?((?:[^\\\]]|\\[^\]])+)\\\]/g, formatCharClass);
     test = new RegExp(`^${classes}$`, "su");
-    if (TESTS.size >= TESTS_MAX) TESTS.clear();
-    TESTS.set(part, test);
+    if (REGEX_CACHE.size >= REGEX_CACHE_MAX) REGEX_CACHE.clear();
+    REGEX_CACHE.set(part, test);
   }
   return test;
 }
 
-function translated(char: string): string {
+function translateChar(char: string): string {
   if (char === "*") return "[^/]*";
   if (char === "?") return "[^/]";
   if (char.length === 2) return `\\u{${char.charCodeAt(1).toString(16)}}`;
   return char.replace(/[\\^$.+()[\]{}|/]/, "\\$&");
 }
 
-function classOf(_: string, not: string | undefined, inside: string): string {
+function formatCharClass(_: string, not: string | undefined, inside: string): string {
   return `[${not === undefined ? "" : "^"}${inside}]`;
 }

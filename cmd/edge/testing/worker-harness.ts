@@ -1,4 +1,4 @@
-/** The worker as it is deployed, in workerd, the runtime of Cloudflare's. */
+/** Runs the bundled worker in workerd, Cloudflare's runtime. */
 import assert from "node:assert/strict";
 import { bundleWorker } from "../../../scripts/build/bundles.ts";
 import { startWorkerd, type WorkerdOptions } from "../../../scripts/integration/miniflare.ts";
@@ -6,7 +6,7 @@ import { type S3Service, TEST_KEYS } from "../../../scripts/integration/s3-servi
 
 export const TOKEN = "a-token-of-more-than-twenty-characters";
 
-/** All but the bucket. */
+/** All bindings except the bucket. */
 export const SETTINGS = {
   LOKITS_TOKEN: TOKEN,
   LOKITS_CONFIG: `
@@ -33,7 +33,7 @@ export function workerScript(): Promise<string> {
 
 export async function withWorker(
   options: Partial<WorkerdOptions>,
-  run: (worker: Deployed) => Promise<void>,
+  run: (worker: WorkerClient) => Promise<void>,
 ): Promise<void> {
   const workerd = await startWorkerd({
     modules: [{ type: "ESModule", path: "worker.mjs", contents: await workerScript() }],
@@ -43,7 +43,7 @@ export async function withWorker(
     ...options,
   });
   try {
-    await run(new Deployed((await workerd.ready).origin));
+    await run(new WorkerClient((await workerd.ready).origin));
   } finally {
     await workerd.dispose();
   }
@@ -54,15 +54,15 @@ export interface JsonStream {
   readonly values: readonly (readonly [time: string, line: string])[];
 }
 
-/** A worker as its signed-in client sees it. */
-export class Deployed {
+/** An authenticated client of a running worker. */
+export class WorkerClient {
   readonly url: string;
 
   constructor(url: string) {
     this.url = url;
   }
 
-  ask(path: string, init: RequestInit = {}): Promise<Response> {
+  request(path: string, init: RequestInit = {}): Promise<Response> {
     return fetch(this.url + path, {
       ...init,
       headers: { authorization: `Bearer ${TOKEN}`, ...init.headers },
@@ -72,21 +72,21 @@ export class Deployed {
   async push(streams: readonly JsonStream[]): Promise<void> {
     const body = JSON.stringify({ streams });
     const headers = { "content-type": "application/json" };
-    const pushed = await this.ask("/loki/api/v1/push", { method: "POST", headers, body });
+    const pushed = await this.request("/loki/api/v1/push", { method: "POST", headers, body });
     assert.equal(pushed.status, 204, await pushed.text());
   }
 
   async streams(params: Record<string, string>): Promise<JsonStream[]> {
-    const answer = await this.ask(`/loki/api/v1/query_range?${new URLSearchParams(params)}`);
-    const text = await answer.text();
-    assert.equal(answer.status, 200, text);
+    const response = await this.request(`/loki/api/v1/query_range?${new URLSearchParams(params)}`);
+    const text = await response.text();
+    assert.equal(response.status, 200, text);
     return JSON.parse(text).data.result;
   }
 
   /** Calls the scheduled handler, as Cloudflare's cron does. */
   async trigger(work: "store" | "compact"): Promise<void> {
     const minutes = work === "compact" ? "17" : "0-16,18-59";
-    const answer = await this.ask(`/cdn-cgi/handler/scheduled?cron=${minutes}+*+*+*+*`);
-    assert.equal(await answer.text(), "ok");
+    const response = await this.request(`/cdn-cgi/handler/scheduled?cron=${minutes}+*+*+*+*`);
+    assert.equal(await response.text(), "ok");
   }
 }

@@ -1,4 +1,7 @@
-/** What a worker does at intervals: chunks of what was pushed, and the compactor's work, under the compactor's lease. */
+/**
+ * The worker's scheduled jobs, run under the compactor's lease: turning pushes into chunks, and
+ * compaction.
+ */
 
 import { bunSearch } from "../../adapters/runtime/bun/byte-search.ts";
 import { systemRandom as random } from "../../adapters/runtime/bun/random.ts";
@@ -17,9 +20,9 @@ import type { Site } from "../../core/storage/compactor/run.ts";
 import { leaveLeases, underLease } from "../../core/storage/compactor/service.ts";
 import type { Bucket } from "../../core/storage/store/bucket.ts";
 import { codecs, ENCODING } from "./codecs.ts";
-import { ROUND } from "./limits.ts";
+import { RUN_BUDGET } from "./limits.ts";
 
-export interface RoundParts {
+export interface ScheduledJobsDeps {
   readonly config: Config;
   readonly bucket: Bucket;
   readonly requests: DeleteRequests;
@@ -28,30 +31,31 @@ export interface RoundParts {
   readonly meter: Meter;
 }
 
-export class Rounds {
-  readonly #parts: RoundParts;
+export class ScheduledJobs {
+  readonly #deps: ScheduledJobsDeps;
 
-  constructor(parts: RoundParts) {
-    this.#parts = parts;
+  constructor(deps: ScheduledJobsDeps) {
+    this.#deps = deps;
   }
 
   async run({ compacts }: { readonly compacts: boolean }): Promise<void> {
-    const { bucket, journal, meter } = this.#parts;
+    const { bucket, journal, meter } = this.#deps;
     const holder = `worker-${clock.now()}`;
-    const options = { ...this.#pass(bucket), holder };
-    const held = await underLease(options, async (guarded) => {
+    const options = { ...this.#buildPassOptions(bucket), holder };
+    const otherLease = await underLease(options, async (guarded) => {
       const [site] = guarded.sites as [Site];
       const schema = bucket.schema!;
-      const parts = { objects: site.objects, sink: bucket, schema, codecs, clock, journal, meter };
-      const stored = await storePushes({ ...parts, encoding: ENCODING, budget: ROUND });
+      const deps = { objects: site.objects, sink: bucket, schema, codecs, clock, journal, meter };
+      const stored = await storePushes({ ...deps, encoding: ENCODING, budget: RUN_BUDGET });
       if (stored.lines > 0) journal.log("info", "stored what was pushed", { ...stored });
       if (compacts) await runPass(guarded);
     }).finally(() => leaveLeases(options));
-    if (held !== undefined) journal.log("info", "another is at work", { holder: held.holder });
+    if (otherLease !== undefined)
+      journal.log("info", "another is at work", { holder: otherLease.holder });
   }
 
-  #pass(bucket: Bucket): PassOptions {
-    const { config, requests, limits: tenantLimits, journal, meter } = this.#parts;
+  #buildPassOptions(bucket: Bucket): PassOptions {
+    const { config, requests, limits: tenantLimits, journal, meter } = this.#deps;
     const { deletes: settings, ...rest } = compactorSettings(config);
     const { objects, indexObjects: store, indexPrefix: prefix, chunks, segments } = bucket;
     return {

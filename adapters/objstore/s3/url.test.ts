@@ -1,39 +1,39 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readS3Settings, type S3Options } from "../../../core/storage/objstore/s3-settings.ts";
-import { urlOf } from "./address.ts";
+import { buildUrl } from "./url.ts";
 
-function given(options: S3Options, key: string, query = {}, region = "eu-west-1"): string {
+function urlFor(options: S3Options, key: string, query = {}, region = "eu-west-1"): string {
   const settings = readS3Settings({ bucketnames: "logs", ...options });
-  return urlOf(settings, region, { bucket: "logs", key }, query).href;
+  return buildUrl(settings, region, { bucket: "logs", key }, query).href;
 }
 
-test("urlOf() has the bucket in the host's name, or in the path", () => {
-  assert.equal(given({}, "fake/a"), "https://logs.s3.eu-west-1.amazonaws.com/fake/a");
-  assert.equal(given({ insecure: true }, ""), "http://logs.s3.eu-west-1.amazonaws.com/");
+test("buildUrl() puts the bucket in the host name or in the path", () => {
+  assert.equal(urlFor({}, "fake/a"), "https://logs.s3.eu-west-1.amazonaws.com/fake/a");
+  assert.equal(urlFor({ insecure: true }, ""), "http://logs.s3.eu-west-1.amazonaws.com/");
   assert.equal(
-    given({ s3forcepathstyle: true }, "fake/a"),
+    urlFor({ s3forcepathstyle: true }, "fake/a"),
     "https://s3.eu-west-1.amazonaws.com/logs/fake/a",
   );
-  assert.equal(given({ endpoint: "s3.example.org" }, "a"), "https://logs.s3.example.org/a");
-  assert.equal(given({ endpoint: "http://127.0.0.1:9000/" }, "a"), "http://127.0.0.1:9000/logs/a");
-  assert.equal(given({}, "a", {}, "cn-north-1"), "https://logs.s3.cn-north-1.amazonaws.com.cn/a");
+  assert.equal(urlFor({ endpoint: "s3.example.org" }, "a"), "https://logs.s3.example.org/a");
+  assert.equal(urlFor({ endpoint: "http://127.0.0.1:9000/" }, "a"), "http://127.0.0.1:9000/logs/a");
+  assert.equal(urlFor({}, "a", {}, "cn-north-1"), "https://logs.s3.cn-north-1.amazonaws.com.cn/a");
 });
 
-test("urlOf() escapes keys and queries as signatures want them", () => {
+test("buildUrl() escapes keys and queries as signing requires", () => {
   const key = "fake/1f:2a:3b/it's (a) ü+%20?#";
   assert.equal(
-    given({ endpoint: "http://localhost:1" }, key),
+    urlFor({ endpoint: "http://localhost:1" }, key),
     "http://localhost:1/logs/fake/1f%3A2a%3A3b/it%27s%20%28a%29%20%C3%BC%2B%2520%3F%23",
   );
   assert.equal(
-    given({ endpoint: "http://localhost:1" }, "", { prefix: "a/b c", uploads: "" }),
+    urlFor({ endpoint: "http://localhost:1" }, "", { prefix: "a/b c", uploads: "" }),
     "http://localhost:1/logs/?prefix=a%2Fb%20c&uploads=",
   );
 });
 
 test("an Amazon endpoint follows the bucket's region, unless it is a special one", () => {
-  const host = (endpoint: string) => new URL(given({ endpoint }, "a")).host;
+  const host = (endpoint: string) => new URL(urlFor({ endpoint }, "a")).host;
   for (const name of ["s3", "s3.us-east-2", "s3-us-west-2", "s3-external-1"])
     assert.equal(host(`${name}.amazonaws.com`), "logs.s3.eu-west-1.amazonaws.com");
   assert.equal(

@@ -1,6 +1,6 @@
 /**
- * What happens on a disk without room: a small file system of its own, filled to the last byte. Nothing
- * that was answered is lost, nothing half written stays, and all goes on when there is room again.
+ * Tests on a full tmpfs: no acknowledged write is lost, no partial file remains, and writes resume
+ * when space is freed.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -72,7 +72,7 @@ class SmallDisk {
     return Number(bavail) * Number(bsize);
   }
 
-  /** Leaves no byte, or so many. */
+  /** Fills the disk until `left` bytes remain. */
   fill(left = 0): void {
     rmSync(this.#ballast, { force: true });
     writeFileSync(this.#ballast, new Uint8Array(this.left - left));
@@ -92,25 +92,32 @@ function isFull(error: unknown): boolean {
   return error instanceof Unavailable && error.message.includes("ENOSPC");
 }
 
-test("a put on a full disk says so, leaves the old object and nothing else", options, async () => {
-  const disk = new SmallDisk();
-  const store = new DiskObjectStore(disk.folder);
-  const old = random.bytes(1000);
-  await store.put("chunks/a", old);
-  for (const left of [0, 4096, 100_000]) {
-    disk.fill(left);
-    await assert.rejects(store.put("chunks/a", random.bytes(200_000)), isFull);
-    await assert.rejects(store.put("chunks/b", random.bytes(200_000)), isFull);
-    await assert.rejects(store.put("chunks/c", random.bytes(200_000), { ifAbsent: true }), isFull);
-    assert.deepEqual(await store.get("chunks/a"), old);
-    assert.equal(await store.get("chunks/b"), undefined);
-    assert.deepEqual(disk.files(), ["a"]);
-    assert.equal(disk.left, left - (left % 4096));
-  }
-  disk.free();
-  assert.equal(await store.put("chunks/b", random.bytes(200_000)), true);
-  assert.deepEqual(disk.files().sort(), ["a", "b"]);
-});
+test(
+  "a put on a full disk fails, keeps the old object and leaves no partial file",
+  options,
+  async () => {
+    const disk = new SmallDisk();
+    const store = new DiskObjectStore(disk.folder);
+    const old = random.bytes(1000);
+    await store.put("chunks/a", old);
+    for (const left of [0, 4096, 100_000]) {
+      disk.fill(left);
+      await assert.rejects(store.put("chunks/a", random.bytes(200_000)), isFull);
+      await assert.rejects(store.put("chunks/b", random.bytes(200_000)), isFull);
+      await assert.rejects(
+        store.put("chunks/c", random.bytes(200_000), { ifAbsent: true }),
+        isFull,
+      );
+      assert.deepEqual(await store.get("chunks/a"), old);
+      assert.equal(await store.get("chunks/b"), undefined);
+      assert.deepEqual(disk.files(), ["a"]);
+      assert.equal(disk.left, left - (left % 4096));
+    }
+    disk.free();
+    assert.equal(await store.put("chunks/b", random.bytes(200_000)), true);
+    assert.deepEqual(disk.files().sort(), ["a", "b"]);
+  },
+);
 
 test("objects can be read and removed on a full disk", options, async () => {
   const disk = new SmallDisk();
@@ -155,10 +162,10 @@ class Process {
   #isDead = false;
 
   constructor(disk: SmallDisk, acknowledged: string[] = []) {
-    const parts = { codecs: portableCodecs, clock: this.#clock, limits, journal: NOOP_LOGGER };
+    const deps = { codecs: portableCodecs, clock: this.#clock, limits, journal: NOOP_LOGGER };
     const objects = new DiskObjectStore(join(disk.folder, "bucket"));
     const bucket = new Bucket({
-      ...parts,
+      ...deps,
       objects,
       schema: SCHEMA,
       form: "filesystem",
@@ -167,7 +174,7 @@ class Process {
     });
     this.acknowledged = acknowledged;
     const settings = { ...DEFAULT_INGESTER, chunkTargetSize: 1 << 30 };
-    this.ingester = new Ingester({ ...parts, settings, schema: SCHEMA, meter: NOOP_METER });
+    this.ingester = new Ingester({ ...deps, settings, schema: SCHEMA, meter: NOOP_METER });
     const wal = new DiskLogDisk(join(disk.folder, "wal"));
     const { append } = wal;
     wal.append = async (path) => {
@@ -180,7 +187,7 @@ class Process {
     this.life = new IngesterLifecycle(this.ingester, bucket, wal);
   }
 
-  /** What the system does for a process that is gone: its files are closed, and nothing else. */
+  /** Simulates a crash by only closing the open files. */
   async die(): Promise<void> {
     this.#isDead = true;
     for (const file of this.#open) await file.close().catch(() => {});
@@ -231,44 +238,40 @@ class Process {
     return found;
   }
 
-  async assertWhole(): Promise<void> {
+  async assertNoLoss(): Promise<void> {
     const found = await this.lines();
     const lost = this.acknowledged.filter((line) => !found.has(line));
     assert.equal(lost.length, 0, `${lost.length} of ${this.acknowledged.length} lines lost`);
   }
 }
 
-test(
-  "a full disk under the WAL refuses pushes and loses nothing that was answered",
-  options,
-  async () => {
-    const disk = new SmallDisk();
-    const first = new Process(disk);
-    await first.life.start();
-    disk.fill(500_000);
-    let next = await first.pushAll(0);
-    assert.ok(next > 10);
-    await assert.rejects(first.push(next++), isFull);
-    // The process is gone; the next one starts with no room at all, and can be asked.
-    await first.die();
-    disk.fill();
-    const second = new Process(disk, first.acknowledged);
-    await second.life.start();
-    assert.equal(second.life.phase.name, "running");
-    await second.assertWhole();
-    await assert.rejects(second.push(next++), isFull);
-    await second.assertWhole();
-    // There is room again: pushes go on without a start.
-    disk.free();
-    await second.push(next++);
-    await second.push(next++);
-    await second.die();
-    const third = new Process(disk, second.acknowledged);
-    await third.life.start();
-    await third.assertWhole();
-    await third.life.stop({ flush: false });
-  },
-);
+test("a full WAL disk rejects pushes and loses no acknowledged line", options, async () => {
+  const disk = new SmallDisk();
+  const first = new Process(disk);
+  await first.life.start();
+  disk.fill(500_000);
+  let next = await first.pushAll(0);
+  assert.ok(next > 10);
+  await assert.rejects(first.push(next++), isFull);
+  // After a crash, the next process starts on the full disk and serves reads.
+  await first.die();
+  disk.fill();
+  const second = new Process(disk, first.acknowledged);
+  await second.life.start();
+  assert.equal(second.life.phase.name, "running");
+  await second.assertNoLoss();
+  await assert.rejects(second.push(next++), isFull);
+  await second.assertNoLoss();
+  // Once space is freed, pushes resume without a restart.
+  disk.free();
+  await second.push(next++);
+  await second.push(next++);
+  await second.die();
+  const third = new Process(disk, second.acknowledged);
+  await third.life.start();
+  await third.assertNoLoss();
+  await third.life.stop({ flush: false });
+});
 
 test(
   "a full disk under the bucket keeps lines in memory until they can be stored",
@@ -280,7 +283,7 @@ test(
     for (let number = 0; number < 20; number++) await process.push(number);
     disk.fill();
     await assert.rejects(process.life.flusher.sweep({ force: true }), isFull);
-    await process.assertWhole();
+    await process.assertNoLoss();
     assert.deepEqual(
       disk.files().filter((name) => name.endsWith(".partial")),
       [],

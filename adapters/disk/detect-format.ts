@@ -1,8 +1,8 @@
 /** Recognises compressed files and archives by their first bytes, whatever their names. */
 
-export type Packing = "gzip" | "zstd" | "bzip2" | "xz" | "zip" | "tar";
+export type ContainerFormat = "gzip" | "zstd" | "bzip2" | "xz" | "zip" | "tar";
 
-const MAGIC: readonly (readonly [Packing, at: number, bytes: string])[] = [
+const MAGIC: readonly (readonly [ContainerFormat, at: number, bytes: string])[] = [
   ["gzip", 0, "\x1f\x8b\x08"],
   ["zstd", 0, "\x28\xb5\x2f\xfd"],
   ["bzip2", 0, "BZh"],
@@ -11,10 +11,10 @@ const MAGIC: readonly (readonly [Packing, at: number, bytes: string])[] = [
   ["tar", 257, "ustar"],
 ];
 
-/** Bytes that tell. */
+/** The number of leading bytes needed for detection. */
 export const HEAD_BYTES = 512;
 
-export function packingOf(head: Uint8Array): Packing | undefined {
+export function detectContainerFormat(head: Uint8Array): ContainerFormat | undefined {
   const found = MAGIC.find(([, at, bytes]) =>
     [...bytes].every((char, index) => head[at + index] === char.charCodeAt(0)),
   );

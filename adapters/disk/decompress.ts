@@ -3,22 +3,26 @@
 import { spawn } from "node:child_process";
 import { PassThrough, type Readable } from "node:stream";
 import * as zlib from "node:zlib";
-import type { Packing } from "./packing.ts";
+import type { ContainerFormat } from "./detect-format.ts";
 
 const PIECE_BYTES = 1 << 18;
 
-/** The text that was packed. Archives are for archive.ts. */
-export function unpacked(source: Readable, packing: Exclude<Packing, "zip" | "tar">): Readable {
-  switch (packing) {
+/** Archives are handled by archive.ts. */
+export function decompressStream(
+  source: Readable,
+  format: Exclude<ContainerFormat, "zip" | "tar">,
+): Readable {
+  switch (format) {
     case "gzip":
       return piped(source, zlib.createGunzip({ chunkSize: PIECE_BYTES }));
     case "zstd":
       // Node before 22.15.
-      if (typeof zlib.createZstdDecompress !== "function") return byTool(source, packing);
+      if (typeof zlib.createZstdDecompress !== "function")
+        return decompressWithTool(source, format);
       return piped(source, zlib.createZstdDecompress({ chunkSize: PIECE_BYTES }));
     case "bzip2":
     case "xz":
-      return byTool(source, packing);
+      return decompressWithTool(source, format);
   }
 }
 
@@ -29,15 +33,15 @@ function piped(source: Readable, target: NodeJS.ReadWriteStream & Readable): Rea
 }
 
 /**
- * No kept library reads bzip2 and xz as a stream without a build for each machine, and the machine's own tools do it ten
- * times as fast as JavaScript.
+ * Uses the system's tool: no maintained library streams bzip2 or xz without a native build, and the
+ * tools are ten times faster than JavaScript.
  */
-function byTool(source: Readable, tool: "bzip2" | "xz" | "zstd"): Readable {
+function decompressWithTool(source: Readable, tool: "bzip2" | "xz" | "zstd"): Readable {
   const child = spawn(tool, ["-dc"], { stdio: ["pipe", "pipe", "pipe"] });
   const output = new PassThrough({ highWaterMark: PIECE_BYTES });
-  let said = "";
+  let stderr = "";
   child.stderr.on("data", (piece: Buffer) => {
-    said = (said + piece.toString()).slice(0, 1000);
+    stderr = (stderr + piece.toString()).slice(0, 1000);
   });
   // A tool that has seen enough closes its end.
   child.stdin.on("error", () => {});
@@ -53,7 +57,7 @@ function byTool(source: Readable, tool: "bzip2" | "xz" | "zstd"): Readable {
     else
       output.destroy(
         new Error(
-          said
+          stderr
             .trim()
             .split("\n")[0]
             ?.replace(/^.*?: /, "") || `${tool} left with ${code}`,

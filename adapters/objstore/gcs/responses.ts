@@ -1,8 +1,8 @@
-/** What Google Cloud Storage answers, as objects, writes and failures of ours. */
+/** Parses Google Cloud Storage responses. */
 import { fromUtf8 } from "../../../core/lib/bytes/text.ts";
 import { ABSENT, RemoteFailure } from "../../../core/storage/objstore/failure.ts";
 import type { Written } from "../../../core/storage/objstore/wire.ts";
-import type { Answer } from "../request.ts";
+import type { BufferedResponse } from "../request.ts";
 
 export interface Resource {
   readonly name: string;
@@ -12,8 +12,11 @@ export interface Resource {
   readonly metadata?: Readonly<Record<string, string>>;
 }
 
-/** A token that has ended is renewed by the next try. */
-export function failureOf({ status, bytes }: Answer, hasToken: boolean): RemoteFailure {
+/** An expired token is refreshed by the next attempt. */
+export function parseFailure(
+  { status, bytes }: BufferedResponse,
+  hasToken: boolean,
+): RemoteFailure {
   const text = fromUtf8(bytes);
   let message = text.slice(0, 200);
   let code = `HTTP${status}`;
@@ -24,7 +27,7 @@ export function failureOf({ status, bytes }: Answer, hasToken: boolean): RemoteF
     message = error.message ?? message;
     code = error.errors?.[0]?.reason ?? code;
   } catch {
-    // An answer of something between us and Google.
+    // The response came from an intermediary.
   }
   if (status === 401 && hasToken) return new RemoteFailure("ExpiredToken", status, message);
   if (status === 404 && /bucket does not exist/i.test(message)) code = "NoSuchBucket";
@@ -32,25 +35,25 @@ export function failureOf({ status, bytes }: Answer, hasToken: boolean): RemoteF
   return new RemoteFailure(code, status, message);
 }
 
-export function writtenOf(answer: Answer): Written {
-  return { crc32c: resourceOf(answer).crc32c, opaqueEtag: true };
+export function parseWriteResult(response: BufferedResponse): Written {
+  return { crc32c: parseResource(response).crc32c, opaqueEtag: true };
 }
 
-export function resourceOf(answer: Answer): Partial<Resource> {
-  return jsonOf(answer) as Partial<Resource>;
+export function parseResource(response: BufferedResponse): Partial<Resource> {
+  return parseJsonBody(response) as Partial<Resource>;
 }
 
-export function jsonOf({ bytes }: Answer): object {
+export function parseJsonBody({ bytes }: BufferedResponse): object {
   try {
     const json: unknown = JSON.parse(fromUtf8(bytes));
     if (typeof json === "object" && json !== null) return json;
   } catch {
-    // Said below.
+    // Reported below.
   }
   throw new RemoteFailure("IncompleteBody", 0, `${bytes.length} bytes are no JSON`);
 }
 
-export function timeOf(text: string | undefined): { modifiedMs?: number } {
+export function parseModified(text: string | undefined): { modifiedMs?: number } {
   const modifiedMs = Date.parse(text ?? "");
   return Number.isNaN(modifiedMs) ? {} : { modifiedMs };
 }

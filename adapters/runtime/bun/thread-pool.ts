@@ -1,6 +1,6 @@
 /**
- * Workers on threads of this process. Each is the program's own file started again, so that sources, bundle
- * and executable need nothing beside them; cmd/lokits.ts tells by `isMainThread` which of the two it is.
+ * A worker thread pool. Each thread runs the program's own file, so no separate worker script is
+ * shipped; cmd/lokits.ts branches on `isMainThread`.
  */
 import { availableParallelism, getPriority, platform, setPriority } from "node:os";
 import { parentPort, Worker, workerData } from "node:worker_threads";
@@ -35,8 +35,7 @@ interface Thread<Task, Result> {
   sinceMs: number;
 }
 
-/** What a thread is told of itself. */
-interface Manner {
+interface ThreadData {
   readonly niceness: number;
   readonly role: WorkClass;
 }
@@ -47,11 +46,16 @@ export interface ThreadsOptions<Task = unknown> {
   /** Tells the program which tasks the thread serves. */
   readonly role?: WorkClass;
   readonly width?: number;
-  /** Memory that goes over to the thread with a task, instead of a copy: whoever gives the task has no more use for it. */
+  /**
+   * Buffers to transfer with a task instead of copying. The caller must not use them afterwards.
+   */
   readonly movesWith?: (task: Task) => readonly ArrayBuffer[];
-  /** A task as it is sent, made when a thread is free for it: many tasks may be given in one turn. */
+  /**
+   * Prepares a task for sending. It runs only once a thread is free, since many tasks may be queued
+   * at once.
+   */
   readonly sentAs?: (task: Task) => Task;
-  /** On Linux, by how much they give way to other threads, as nice(1) has it. */
+  /** The nice(1) increment of the threads, on Linux. */
   readonly niceness?: number;
 }
 
@@ -92,57 +96,57 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
       signal?.throwIfAborted();
       const id = ++this.#lastId;
       const job = this.#role === "query" ? queryJob(signal) : newJob(this.#role);
-      const leave = () => {
+      const onAbort = () => {
         this.#waiting.remove(job, call);
         const thread = this.#threads.find((each) => each.call === call);
         thread?.worker.postMessage({ gone: id } satisfies Request<Task>);
         reject(signal!.reason);
       };
-      const over = () => signal?.removeEventListener("abort", leave);
+      const cleanup = () => signal?.removeEventListener("abort", onAbort);
       const call: Call<Task, Result> = {
         id,
         task,
         job,
         done: (result) => {
-          over();
+          cleanup();
           resolve(result);
         },
         failed: (error) => {
-          over();
+          cleanup();
           reject(error);
         },
       };
-      signal?.addEventListener("abort", leave, { once: true });
+      signal?.addEventListener("abort", onAbort, { once: true });
       this.#waiting.add(job, call);
-      this.#give();
+      this.#dispatch();
     });
   }
 
-  /** Ends the threads. What they were at rejects. */
+  /** Terminates the threads and rejects their running tasks. */
   stop(): void {
     for (const thread of [...this.#threads]) {
       thread.worker.terminate();
-      this.#lost(thread, "the process ends");
+      this.#removeThread(thread, "the process ends");
     }
   }
 
-  #give(): void {
+  #dispatch(): void {
     while (!this.#waiting.isEmpty) {
-      const thread = this.#threads.find(({ call }) => call === undefined) ?? this.#started();
+      const thread = this.#threads.find(({ call }) => call === undefined) ?? this.#spawn();
       if (thread === undefined) return;
       const call = this.#waiting.take()!;
       thread.call = call;
       thread.sinceMs = performance.now();
-      // A process may end while its threads have nothing to do, and not before.
+      // Only busy threads keep the process alive.
       thread.worker.ref();
       const request: Request<Task> = { id: call.id, task: this.#sentAs(call.task) };
       thread.worker.postMessage(request, [...this.#movesWith(call.task)]);
     }
   }
 
-  #started(): Thread<Task, Result> | undefined {
+  #spawn(): Thread<Task, Result> | undefined {
     if (this.#threads.length >= this.width) return undefined;
-    const workerData = { niceness: this.#niceness, role: this.#role } satisfies Manner;
+    const workerData = { niceness: this.#niceness, role: this.#role } satisfies ThreadData;
     const started = new Worker(this.#program, { workerData });
     const thread: Thread<Task, Result> = { worker: started, call: undefined, sinceMs: 0 };
     const { worker } = thread;
@@ -155,37 +159,37 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
         if ("error" in reply) call.failed(deserializeError(reply.error));
         else call.done(reply.result);
       }
-      this.#give();
+      this.#dispatch();
     });
-    worker.on("error", ({ message }) => this.#lost(thread, message));
-    worker.on("exit", (code) => this.#lost(thread, `exit code ${code}`));
+    worker.on("error", ({ message }) => this.#removeThread(thread, message));
+    worker.on("exit", (code) => this.#removeThread(thread, `exit code ${code}`));
     this.#threads.push(thread);
     return thread;
   }
 
-  /** Forgets a thread that is no more; the next task starts another. */
-  #lost(thread: Thread<Task, Result>, why: string): void {
+  /** Removes a dead thread; the next task starts a new one. */
+  #removeThread(thread: Thread<Task, Result>, reason: string): void {
     const at = this.#threads.indexOf(thread);
     if (at < 0) return;
     this.#threads.splice(at, 1);
-    thread.call?.failed(new Unavailable(`a thread ended before its work was done: ${why}`));
+    thread.call?.failed(new Unavailable(`a thread ended before its work was done: ${reason}`));
     thread.call = undefined;
-    this.#give();
+    this.#dispatch();
   }
 }
 
 const NICEST = 19;
 
-/** What a thread does for as long as it lives: one task after the other. */
+/** The worker's main loop, which runs one task at a time. */
 export function serveTasks<Task, Result>(doTask: TaskHandler<Task, Result>): void {
-  const { niceness = 0 } = (workerData ?? {}) as Partial<Manner>;
-  // 0 is the thread that asks on Linux, and the whole process elsewhere.
+  const { niceness = 0 } = (workerData ?? {}) as Partial<ThreadData>;
+  // ID 0 means the calling thread on Linux, but the whole process elsewhere.
   if (niceness > 0 && platform() === "linux")
     setPriority(0, Math.min(NICEST, getPriority(0) + niceness));
   let current: { id: number; controller: AbortController } | undefined;
   parentPort!.on("message", async (request: Request<Task>) => {
     if ("gone" in request) {
-      // Nobody waits for it any more.
+      // The caller cancelled the task.
       if (current?.id === request.gone) current.controller.abort(new Error("called off"));
       return;
     }

@@ -6,7 +6,7 @@ import { escapePath, escapeText } from "./sign.ts";
 export type Query = Readonly<Record<string, string>>;
 
 /** `key` is "" for the bucket itself. */
-export function urlOf(
+export function buildUrl(
   settings: S3Settings,
   region: string,
   { bucket, key }: { bucket: string; key: string },

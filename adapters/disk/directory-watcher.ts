@@ -1,10 +1,13 @@
-/** Tells when a name came or went in one of many folders. Notices of the system miss network disks and containers' volumes. */
-import { statOf } from "./file-mark.ts";
+/**
+ * Polls directories for added or removed entries. OS notifications miss network disks and container
+ * volumes.
+ */
+import { tryStat } from "./file-identity.ts";
 
-export class FolderNews {
+export class DirectoryWatcher {
   #changed = new Map<string, number>();
 
-  /** Looks at these folders from now on. */
+  /** Replaces the set of watched directories. */
   watch(folders: Iterable<string>): void {
     this.#changed = new Map([...folders].map((folder) => [folder, changedMs(folder)]));
   }
@@ -14,18 +17,18 @@ export class FolderNews {
   }
 
   /** True once for each change. */
-  look(): boolean {
-    let hasNews = false;
+  poll(): boolean {
+    let hasChanged = false;
     for (const [folder, before] of this.#changed) {
       const now = changedMs(folder);
       if (now === before) continue;
       this.#changed.set(folder, now);
-      hasNews = true;
+      hasChanged = true;
     }
-    return hasNews;
+    return hasChanged;
   }
 }
 
 function changedMs(folder: string): number {
-  return statOf(folder)?.mtimeMs ?? 0;
+  return tryStat(folder)?.mtimeMs ?? 0;
 }

@@ -1,63 +1,60 @@
 /**
- * TLS before the HTTP server. Bun's own server neither tells its handler the client's certificate nor takes
- * a new certificate of its own while it runs; Bun's `node:tls` does both. So connections end their TLS here
- * and go on as plain bytes to the HTTP server, over this machine's loopback:
+ * Terminates TLS and forwards plain bytes to the HTTP server over loopback. Bun's HTTP server can
+ * neither expose client certificates nor reload its own; `node:tls` does both.
  *
- *     client ──TLS── front ──127.0.0.1:p──> HTTP server
- *
- * The port `p` of our end says which connection a request came over, and so who is at its other end: nothing
- * is written into the bytes, so nothing there can be forged. Another program of this machine may connect to
- * the HTTP server's loopback port, but not from `p` while we hold it; it is nobody's visitor and is refused.
+ * The proxy's source port identifies the client of a request. Nothing is added to the byte stream,
+ * so nothing can be forged. Another local process can reach the loopback port, but not from a
+ * source port that the proxy holds, so it is rejected.
  */
 import { constants, createPrivateKey, X509Certificate } from "node:crypto";
 import { type AddressInfo, connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createServer, type TLSSocket, type TlsOptions } from "node:tls";
 import type { ClientCertificate } from "../../../core/ports/authentication.ts";
-import { certificateOf } from "./client-certificate.ts";
+import { toClientCertificate } from "./client-certificate.ts";
 
-/** Texts in PEM. */
-export interface FrontTls {
+/** Certificates and keys are PEM text. */
+export interface TlsProxyConfig {
   readonly cert: string;
   readonly key: string;
-  /** Whose certificates clients may show. */
+  /** The CA that client certificates must come from. */
   readonly clients?: { readonly authority: string; readonly areRequired: boolean } | undefined;
   readonly versionMin?: "TLSv1.2" | "TLSv1.3";
   /** OpenSSL's names with colons between; those of TLS 1.3 are always the same. */
   readonly ciphers?: string | undefined;
 }
 
-/** Who is at the other end of a connection. */
-export interface Visitor {
+export interface TlsPeer {
   readonly address: string;
   readonly certificate: ClientCertificate | undefined;
 }
 
-export interface Front {
+export interface TlsProxy {
   readonly port: number;
-  /** Of the connection that comes to the HTTP server from this port; undefined when it is none of ours. */
-  visitorAt(port: number): Visitor | undefined;
+  /**
+   * Returns the client behind this source port, or undefined if the connection is not the proxy's.
+   */
+  peerAt(port: number): TlsPeer | undefined;
   /** For connections to come. Throws, and changes nothing, when the texts make no certificate with its key. */
-  renew(tls: FrontTls): void;
+  renew(tls: TlsProxyConfig): void;
   /** Takes no more connections. */
   close(): void;
-  /** Cuts those that are left, once nothing moves on them any more or `waitMs` have passed. */
-  cut(waitMs: number): Promise<void>;
+  /** Destroys remaining connections once they are idle, or after `waitMs`. */
+  drain(waitMs: number): Promise<void>;
 }
 
-export interface FrontOptions {
+export interface TlsProxyOptions {
   readonly hostname: string;
   readonly port: number;
-  readonly tls: FrontTls;
-  /** Of the HTTP server. */
-  readonly insidePort: number;
-  /** How long a client may take to agree on a key. */
+  readonly tls: TlsProxyConfig;
+  /** The HTTP server's loopback port. */
+  readonly backendPort: number;
   readonly handshakeMs?: number;
-  readonly refused?: Refused | undefined;
+  readonly refused?: HandshakeErrorHandler | undefined;
 }
 
-/** Told of a handshake that failed: OpenSSL's or Node's code, and the reason in words. */
-export type Refused = (
+/** Receives the error code and reason of a failed handshake. */
+export type HandshakeErrorHandler = (
   failure: { readonly code: string; readonly why: string },
   address: string,
 ) => void;
@@ -65,72 +62,72 @@ export type Refused = (
 const LOOPBACK = "127.0.0.1";
 const HANDSHAKE_MS = 10_000;
 
-/** When nothing has moved for so long after the HTTP server's end, nothing is on its way. */
+/** At shutdown, connections count as drained after being idle this long. */
 const STILL_MS = 20;
 
-/** How long a client may leave the end of its last answer lying. */
+/** How long a client may take to read its last response. */
 const LAST_BYTES_MS = 30_000;
 
-/** Rejects when the address is taken, and when the texts make no certificate with its key. */
-export async function openFront({
+/** Rejects if the address is in use or the certificate or key is invalid. */
+export async function startTlsProxy({
   hostname,
   port,
   tls,
-  insidePort,
+  backendPort,
   handshakeMs = HANDSHAKE_MS,
   refused = () => {},
-}: FrontOptions): Promise<Front> {
-  const visitors = new Map<number, Visitor>();
+}: TlsProxyOptions): Promise<TlsProxy> {
+  const peers = new Map<number, TlsPeer>();
   const open = new Set<Socket>();
   let current = tls;
   const server = createServer({
-    ...optionsOf(tls),
+    ...toTlsOptions(tls),
     handshakeTimeout: handshakeMs,
-    // A client may end its half once it has asked.
+    // A client may half-close after sending its request.
     allowHalfOpen: true,
     noDelay: true,
   });
   server.on("tlsClientError", (error, socket) => {
-    refused(failureOf(error), socket.remoteAddress ?? "");
+    refused(describeFailure(error), socket.remoteAddress ?? "");
     socket.destroy();
   });
   server.on("secureConnection", (socket) => {
     const shown = socket.getPeerCertificate();
-    // One that is shown unasked is verified by us: the handshake went on without it.
+    // The handshake does not enforce optional certificates, so they are checked here.
     const isShown = current.clients !== undefined && Object.keys(shown ?? {}).length > 0;
     if (isShown ? !socket.authorized : current.clients?.areRequired) {
       const why = isShown ? socket.authorizationError : "PEER_DID_NOT_RETURN_A_CERTIFICATE";
-      refused(failureOf(why), socket.remoteAddress ?? "");
+      refused(describeFailure(why), socket.remoteAddress ?? "");
       socket.destroy();
       return;
     }
-    const certificate = isShown ? certificateOf(shown) : undefined;
-    pass(socket, { address: socket.remoteAddress ?? "", certificate });
+    const certificate = isShown ? toClientCertificate(shown) : undefined;
+    forward(socket, { address: socket.remoteAddress ?? "", certificate });
   });
 
-  function pass(outside: TLSSocket, visitor: Visitor): void {
-    const inside = connect({ host: LOOPBACK, port: insidePort, noDelay: true });
-    let insidePortOfOurs = -1;
-    open.add(outside);
-    inside.once("connect", () => {
-      // Before the first byte goes over, so that no request is seen without its visitor.
-      insidePortOfOurs = inside.localPort ?? -1;
-      visitors.set(insidePortOfOurs, visitor);
-      outside.pipe(inside);
-      inside.pipe(outside);
+  function forward(client: TLSSocket, peer: TlsPeer): void {
+    const backend = connect({ host: LOOPBACK, port: backendPort, noDelay: true });
+    let sourcePort = -1;
+    open.add(client);
+    backend.once("connect", () => {
+      // Register the peer before forwarding, so that every request has one.
+      sourcePort = backend.localPort ?? -1;
+      peers.set(sourcePort, peer);
+      client.pipe(backend);
+      backend.pipe(client);
     });
-    inside.once("close", () => {
+    backend.once("close", () => {
       // The port may be another connection's by now.
-      if (visitors.get(insidePortOfOurs) === visitor) visitors.delete(insidePortOfOurs);
-      outside.setTimeout(LAST_BYTES_MS, () => outside.destroy());
-      outside.destroySoon();
+      if (peers.get(sourcePort) === peer) peers.delete(sourcePort);
+      client.setTimeout(LAST_BYTES_MS, () => client.destroy());
+      client.destroySoon();
     });
-    outside.once("close", () => {
-      open.delete(outside);
-      inside.destroy();
+    client.once("close", () => {
+      open.delete(client);
+      backend.destroy();
     });
-    inside.on("error", () => outside.destroy());
-    outside.on("error", () => inside.destroy());
+    backend.on("error", () => client.destroy());
+    client.on("error", () => backend.destroy());
   }
 
   await new Promise<void>((resolve, reject) => {
@@ -142,16 +139,20 @@ export async function openFront({
   });
   return {
     port: (server.address() as AddressInfo).port,
-    visitorAt: (from) => visitors.get(from),
+    peerAt: (from) => peers.get(from),
     renew: (next) => {
-      server.setSecureContext(optionsOf(next));
+      server.setSecureContext(toTlsOptions(next));
       current = next;
     },
     close: () => void server.close(),
-    cut: async (waitMs) => {
+    drain: async (waitMs) => {
       const end = performance.now() + waitMs;
       let before = -1;
-      for (let now = moved(open); now !== before && performance.now() < end; now = moved(open)) {
+      for (
+        let now = countBytesSent(open);
+        now !== before && performance.now() < end;
+        now = countBytesSent(open)
+      ) {
         before = now;
         await sleep(STILL_MS);
       }
@@ -161,23 +162,23 @@ export async function openFront({
 }
 
 /** `authorizationError` is a code and no error, whatever its types say. */
-function failureOf(error: Error | string): { code: string; why: string } {
-  if (typeof error === "string") return { code: error, why: wordsOf(error) };
+function describeFailure(error: Error | string): { code: string; why: string } {
+  if (typeof error === "string") return { code: error, why: describeCode(error) };
   const { code = "" } = error as NodeJS.ErrnoException;
   const isOpenssl = code.startsWith(OPENSSL);
-  return { code, why: isOpenssl ? wordsOf(code.slice(OPENSSL.length)) : error.message };
+  return { code, why: isOpenssl ? describeCode(code.slice(OPENSSL.length)) : error.message };
 }
 
 const OPENSSL = "ERR_SSL_";
 
-function wordsOf(code: string): string {
-  // OpenSSL's own words for a stranger's certificate, so that the log says one thing wherever it was refused.
+function describeCode(code: string): string {
+  // Use OpenSSL's wording, so that the log is the same wherever the certificate was rejected.
   if (code === "UNABLE_TO_VERIFY_LEAF_SIGNATURE") return "unable to verify the first certificate";
   return code.replaceAll("_", " ").toLowerCase();
 }
 
-/** Bytes that went to clients; what has not gone yet makes it another number each time. */
-function moved(sockets: ReadonlySet<Socket>): number {
+/** Returns NaN while writes are pending, so that the total never compares as unchanged. */
+function countBytesSent(sockets: ReadonlySet<Socket>): number {
   let bytes = 0;
   for (const { bytesWritten, writableLength } of sockets) {
     bytes += writableLength === 0 ? bytesWritten : Number.NaN;
@@ -185,17 +186,17 @@ function moved(sockets: ReadonlySet<Socket>): number {
   return bytes;
 }
 
-/** Throws when the texts make no certificate with its key. */
-export function assertTls(tls: FrontTls): void {
-  optionsOf(tls);
+/** Throws if the certificate or key is invalid. */
+export function assertTls(tls: TlsProxyConfig): void {
+  toTlsOptions(tls);
 }
 
-function optionsOf({ cert, key, clients, versionMin, ciphers }: FrontTls): TlsOptions {
+function toTlsOptions({ cert, key, clients, versionMin, ciphers }: TlsProxyConfig): TlsOptions {
   assertCertificates(cert, "the certificate");
   if (!new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) {
     throw new Error("the key is not the certificate's");
   }
-  // Without one every authority of this machine would do.
+  // An empty CA would fall back to all system CAs.
   if (clients !== undefined) assertCertificates(clients.authority, "the clients' authority");
   return {
     cert,
@@ -208,7 +209,8 @@ function optionsOf({ cert, key, clients, versionMin, ciphers }: FrontTls): TlsOp
       : {
           ca: clients.authority,
           requestCert: true,
-          // Node and Deno would drop a stranger without a word; there it is refused once it is connected.
+          // Node and Deno would drop the client silently, so there it is rejected after the
+          // handshake.
           rejectUnauthorized: clients.areRequired && "Bun" in globalThis,
           // A resumed session would skip the check of a certificate that has expired or whose authority is gone.
           secureOptions: constants.SSL_OP_NO_TICKET,

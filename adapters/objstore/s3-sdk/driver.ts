@@ -1,4 +1,4 @@
-/** Requests to S3 as commands of Amazon's client. */
+/** The S3 driver that uses the AWS SDK. */
 
 import {
   AbortMultipartUploadCommand,
@@ -33,15 +33,15 @@ import type {
   WriteHow,
   Written,
 } from "../../../core/storage/objstore/wire.ts";
-import { failureOf } from "./failure.ts";
+import { toRemoteFailure } from "./failure.ts";
 
-export class ClientWire implements Wire {
+export class SdkS3Driver implements Wire {
   readonly #client: S3Client;
-  readonly #extras: ReturnType<typeof extrasOf>;
+  readonly #writeOptions: ReturnType<typeof buildWriteOptions>;
 
   constructor(client: S3Client, { encryption, storageClass }: S3Settings) {
     this.#client = client;
-    this.#extras = extrasOf(encryption, storageClass);
+    this.#writeOptions = buildWriteOptions(encryption, storageClass);
   }
 
   async get(
@@ -51,22 +51,22 @@ export class ClientWire implements Wire {
   ): Promise<ReadObject> {
     const input = { Bucket: bucket, Key: key, ...(range !== undefined && { Range: range }) };
     const command = new GetObjectCommand(input);
-    if (checksum) askForChecksum(command);
-    return caught(async () => {
-      const answer = await this.#client.send(command, signalOf(attempt));
+    if (checksum) requestChecksum(command);
+    return mapErrors(async () => {
+      const response = await this.#client.send(command, toSendOptions(attempt));
       attempt.progress();
-      const chunks = answer.Body as AsyncIterable<Uint8Array> | undefined;
-      const bytes = await readBody(chunks ?? noChunks(), answer.ContentLength, attempt.progress);
-      return { ...headersOf(answer), range: answer.ContentRange, bytes };
+      const chunks = response.Body as AsyncIterable<Uint8Array> | undefined;
+      const bytes = await readBody(chunks ?? noChunks(), response.ContentLength, attempt.progress);
+      return { ...toObjectHeaders(response), range: response.ContentRange, bytes };
     });
   }
 
   async head({ bucket, key }: ObjectPlace, attempt: Attempt): Promise<ObjectHeaders> {
     const command = new HeadObjectCommand({ Bucket: bucket, Key: key });
     try {
-      return headersOf(await this.#client.send(command, signalOf(attempt)));
+      return toObjectHeaders(await this.#client.send(command, toSendOptions(attempt)));
     } catch (error) {
-      const failure = failureOf(error);
+      const failure = toRemoteFailure(error);
       // A response to HEAD has no body, so its status has to do.
       throw failure.status === 404 ? new RemoteFailure(ABSENT, 404) : failure;
     }
@@ -75,7 +75,7 @@ export class ClientWire implements Wire {
   async put(
     { bucket, key }: ObjectPlace,
     part: Payload,
-    how: PutHow,
+    options: PutHow,
     attempt: Attempt,
   ): Promise<Written> {
     const command = new PutObjectCommand({
@@ -84,17 +84,17 @@ export class ClientWire implements Wire {
       Body: part.bytes,
       ContentLength: part.bytes.length,
       ContentMD5: part.md5,
-      ...(how.checksum && { ChecksumCRC32C: part.crc32c }),
-      Metadata: how.metadata,
-      ...(how.ifAbsent && { IfNoneMatch: "*" }),
-      ...this.#extras,
+      ...(options.checksum && { ChecksumCRC32C: part.crc32c }),
+      Metadata: options.metadata,
+      ...(options.ifAbsent && { IfNoneMatch: "*" }),
+      ...this.#writeOptions,
     });
-    return writtenOf(await caught(() => this.#client.send(command, signalOf(attempt))));
+    return toWriteResult(await mapErrors(() => this.#client.send(command, toSendOptions(attempt))));
   }
 
   async delete({ bucket, key }: ObjectPlace, attempt: Attempt): Promise<void> {
     const command = new DeleteObjectCommand({ Bucket: bucket, Key: key });
-    await caught(() => this.#client.send(command, signalOf(attempt)));
+    await mapErrors(() => this.#client.send(command, toSendOptions(attempt)));
   }
 
   async list(bucket: string, query: ListQuery, attempt: Attempt): Promise<ListPage> {
@@ -105,52 +105,56 @@ export class ClientWire implements Wire {
       ...(prefix !== "" && { Prefix: prefix }),
     };
     const v2 = { ...input, StartAfter: startAfter, ContinuationToken: query.token };
-    const answer = await caught<ListObjectsV2Output>(() =>
+    const response = await mapErrors<ListObjectsV2Output>(() =>
       marker === undefined
-        ? this.#client.send(new ListObjectsV2Command(v2), signalOf(attempt))
+        ? this.#client.send(new ListObjectsV2Command(v2), toSendOptions(attempt))
         : this.#client.send(
             new ListObjectsCommand({ ...input, Marker: marker }),
-            signalOf(attempt),
+            toSendOptions(attempt),
           ),
     );
     // The SDK reads any page with status 200 as an empty listing.
-    if ((answer.IsTruncated ?? answer.Name ?? answer.Contents) === undefined)
+    if ((response.IsTruncated ?? response.Name ?? response.Contents) === undefined)
       throw new RemoteFailure("IncompleteBody", NO_ANSWER, "the response is no ListBucketResult");
-    const token = answer.IsTruncated ? answer.NextContinuationToken : undefined;
+    const token = response.IsTruncated ? response.NextContinuationToken : undefined;
     return {
-      truncated: answer.IsTruncated === true,
-      objects: (answer.Contents ?? []).map(({ Key = "", Size = 0, LastModified: time }) => ({
+      truncated: response.IsTruncated === true,
+      objects: (response.Contents ?? []).map(({ Key = "", Size = 0, LastModified: time }) => ({
         key: Key,
         size: Size,
         ...(time !== undefined && { modifiedMs: time.getTime() }),
       })),
-      prefixes: (answer.CommonPrefixes ?? []).map(({ Prefix = "" }) => Prefix),
+      prefixes: (response.CommonPrefixes ?? []).map(({ Prefix = "" }) => Prefix),
       ...(token !== undefined && { token }),
     };
   }
 
-  async beginParts({ bucket, key }: ObjectPlace, how: WriteHow, attempt: Attempt): Promise<string> {
+  async beginParts(
+    { bucket, key }: ObjectPlace,
+    options: WriteHow,
+    attempt: Attempt,
+  ): Promise<string> {
     const command = new CreateMultipartUploadCommand({
       Bucket: bucket,
       Key: key,
-      Metadata: how.metadata,
-      ...this.#extras,
+      Metadata: options.metadata,
+      ...this.#writeOptions,
     });
-    const answer = await caught(() => this.#client.send(command, signalOf(attempt)));
-    return answer.UploadId ?? "";
+    const response = await mapErrors(() => this.#client.send(command, toSendOptions(attempt)));
+    return response.UploadId ?? "";
   }
 
-  async putPart(place: PartPlace, part: Payload, attempt: Attempt): Promise<Written> {
+  async putPart(location: PartPlace, part: Payload, attempt: Attempt): Promise<Written> {
     const command = new UploadPartCommand({
-      Bucket: place.bucket,
-      Key: place.key,
-      UploadId: place.uploadId,
-      PartNumber: place.number,
+      Bucket: location.bucket,
+      Key: location.key,
+      UploadId: location.uploadId,
+      PartNumber: location.number,
       Body: part.bytes,
       ContentLength: part.bytes.length,
       ContentMD5: part.md5,
     });
-    return writtenOf(await caught(() => this.#client.send(command, signalOf(attempt))));
+    return toWriteResult(await mapErrors(() => this.#client.send(command, toSendOptions(attempt))));
   }
 
   async joinParts(
@@ -167,18 +171,18 @@ export class ClientWire implements Wire {
       MultipartUpload: { Parts: parts },
       ...(ifAbsent && { IfNoneMatch: "*" }),
     });
-    await caught(() => this.#client.send(command, signalOf(attempt)));
+    await mapErrors(() => this.#client.send(command, toSendOptions(attempt)));
   }
 
   async dropParts({ bucket, key, uploadId }: UploadPlace, attempt: Attempt): Promise<void> {
     const input = { Bucket: bucket, Key: key, UploadId: uploadId };
-    await caught(() =>
-      this.#client.send(new AbortMultipartUploadCommand(input), signalOf(attempt)),
+    await mapErrors(() =>
+      this.#client.send(new AbortMultipartUploadCommand(input), toSendOptions(attempt)),
     );
   }
 }
 
-function extrasOf(encryption: Encryption | undefined, storageClass: string | undefined) {
+function buildWriteOptions(encryption: Encryption | undefined, storageClass: string | undefined) {
   return {
     ...(storageClass !== undefined && { StorageClass: storageClass as "STANDARD" }),
     ...(encryption?.kind === "s3" && { ServerSideEncryption: "AES256" as const }),
@@ -190,7 +194,7 @@ function extrasOf(encryption: Encryption | undefined, storageClass: string | und
   };
 }
 
-interface Answer {
+interface SdkResponse {
   readonly ContentLength?: number | undefined;
   readonly ETag?: string | undefined;
   readonly ChecksumCRC32C?: string | undefined;
@@ -199,8 +203,11 @@ interface Answer {
   readonly Metadata?: Record<string, string> | undefined;
 }
 
-/** By the command's own option the client would check it as well. */
-function askForChecksum(command: GetObjectCommand): void {
+/**
+ * Sets the header directly, since the command's own option would make the SDK verify the checksum
+ * too.
+ */
+function requestChecksum(command: GetObjectCommand): void {
   command.middlewareStack.add(
     (next) => async (args) => {
       const { request } = args as { request?: { headers: Record<string, string> } };
@@ -211,31 +218,31 @@ function askForChecksum(command: GetObjectCommand): void {
   );
 }
 
-function headersOf(answer: Answer): ObjectHeaders {
-  const { ContentLength: size, Metadata: metadata = {} } = answer;
-  return { ...writtenOf(answer), size, metadata };
+function toObjectHeaders(response: SdkResponse): ObjectHeaders {
+  const { ContentLength: size, Metadata: metadata = {} } = response;
+  return { ...toWriteResult(response), size, metadata };
 }
 
-function writtenOf(answer: Answer): Written {
-  const crc = answer.ChecksumCRC32C;
+function toWriteResult(response: SdkResponse): Written {
+  const crc = response.ChecksumCRC32C;
   return {
-    etag: answer.ETag?.replaceAll('"', ""),
+    etag: response.ETag?.replaceAll('"', ""),
     crc32c: crc?.includes("-") ? undefined : crc,
     opaqueEtag:
-      (answer.ServerSideEncryption ?? "AES256") !== "AES256" ||
-      answer.SSECustomerAlgorithm !== undefined,
+      (response.ServerSideEncryption ?? "AES256") !== "AES256" ||
+      response.SSECustomerAlgorithm !== undefined,
   };
 }
 
-async function caught<T>(request: () => Promise<T>): Promise<T> {
+async function mapErrors<T>(request: () => Promise<T>): Promise<T> {
   try {
     return await request();
   } catch (error) {
-    throw failureOf(error);
+    throw toRemoteFailure(error);
   }
 }
 
-function signalOf({ signal }: Attempt): { abortSignal: AbortSignal } {
+function toSendOptions({ signal }: Attempt): { abortSignal: AbortSignal } {
   return { abortSignal: signal };
 }
 

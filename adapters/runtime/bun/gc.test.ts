@@ -4,15 +4,15 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 test("watchGarbage() keeps a process that makes much garbage near what it uses", () => {
-  // In a process of its own: what other tests left is not its garbage. It holds 20 MB, and without anybody who
-  // looks grows by 100.
-  const program = join(import.meta.dirname, "testing/growing.ts");
+  // A separate process excludes other tests' garbage. It retains 20 MB, and grows by 100 MB without
+  // the watcher.
+  const program = join(import.meta.dirname, "testing/gc-growth.ts");
   const { stdout } = spawnSync(process.execPath, [program], { encoding: "utf8" });
   assert.ok(Number(stdout) > 0 && Number(stdout) < 85, `grew by ${stdout} MB`);
 });
 
 test("watchLimit() keeps garbage from taking a process over its limit", () => {
-  // Without anybody who looks it takes 375 MB.
+  // Without the watcher, the process reaches 375 MB.
   const program = join(import.meta.dirname, "testing/near-limit.ts");
   const { stdout } = spawnSync(process.execPath, [program, "340"], { encoding: "utf8" });
   assert.ok(Number(stdout) > 200 && Number(stdout) < 340, `took ${stdout} MB`);

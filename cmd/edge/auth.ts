@@ -1,4 +1,7 @@
-/** Who may ask a worker: the daemon's sign-in, and LOKITS_TOKEN for a start without a configuration. */
+/**
+ * Worker authentication: the server's auth settings, plus LOKITS_TOKEN for use without a
+ * configuration.
+ */
 
 import { systemRandom } from "../../adapters/runtime/bun/random.ts";
 import { workerClock as clock } from "../../adapters/runtime/web/clock.ts";
@@ -20,47 +23,58 @@ import {
 } from "../../core/server/http/auth-middleware.ts";
 import type { TenantSettings } from "../../core/server/http/tenant.ts";
 import { CredentialLoader } from "../server/auth/credentials.ts";
-import { type Bindings, readerOf, textOf } from "./bindings.ts";
+import { type Bindings, createBindingReader, getTextBinding } from "./bindings.ts";
 
-const OPEN =
+const NO_AUTH_MESSAGE =
   "requests would not be authenticated: bind a secret LOKITS_TOKEN, or give LOKITS_CONFIG an auth block; LOKITS_OPEN=true opens it all the same";
 
-const ARGON2 =
+const ARGON2_MESSAGE =
   "auth.users has a hash of argon2, which takes more memory than a worker has: make it with lokits hash-password --algorithm bcrypt";
 
-/** Characters that cannot be guessed. */
+/** Long enough not to be guessed. */
 const TOKEN_LENGTH_MIN = 20;
 
-export interface EntranceParts {
+export interface EdgeAuthDeps {
   readonly config: Config;
   readonly tenants: TenantSettings;
   readonly journal: Journal;
   readonly meter: Meter;
 }
 
-/** Throws BadRequest where nobody would be asked who they are and nobody said that this is wanted. */
-export async function openGate(bindings: Bindings, parts: EntranceParts): Promise<AuthMiddleware> {
-  const { config, tenants, journal } = parts;
-  const token = textOf(bindings, "LOKITS_TOKEN");
+/** Throws BadRequest if no authentication is configured and LOKITS_OPEN is not set. */
+export async function createEdgeAuth(
+  bindings: Bindings,
+  deps: EdgeAuthDeps,
+): Promise<AuthMiddleware> {
+  const { config, tenants, journal } = deps;
+  const token = getTextBinding(bindings, "LOKITS_TOKEN");
   const isOpen = token === undefined && !hasAuthentication(config);
-  if (isOpen && textOf(bindings, "LOKITS_OPEN") !== "true") throw new BadRequest(OPEN);
+  if (isOpen && getTextBinding(bindings, "LOKITS_OPEN") !== "true")
+    throw new BadRequest(NO_AUTH_MESSAGE);
   if (token !== undefined && token.length < TOKEN_LENGTH_MIN) {
     throw new BadRequest(`LOKITS_TOKEN has ${token.length} characters, want ${TOKEN_LENGTH_MIN}`);
   }
-  const read = readerOf(bindings);
+  const read = createBindingReader(bindings);
   const settings = await new CredentialLoader(config, { clock, journal }).settings(read);
   if (settings.users.some(({ passwordHash }) => passwordHash.startsWith("$argon2")))
-    throw new BadRequest(ARGON2);
-  const own = token === undefined ? [] : [await everything(token)];
+    throw new BadRequest(ARGON2_MESSAGE);
+  const adminTokens = token === undefined ? [] : [await createAdminToken(token)];
   const salt = toHex(systemRandom.bytes(16));
-  const known = { ...settings, tokens: [...settings.tokens, ...own] };
+  const authSettings = { ...settings, tokens: [...settings.tokens, ...adminTokens] };
   return createAuthMiddleware({
     ...(isOpen
       ? {}
-      : { signIn: new Authenticator(known, { ...parts, clock, passwords: webPasswords, salt }) }),
+      : {
+          signIn: new Authenticator(authSettings, {
+            ...deps,
+            clock,
+            passwords: webPasswords,
+            salt,
+          }),
+        }),
     tenants,
     openPaths: config.list("auth.open_paths"),
-    // No peer is on a worker's own machine.
+    // A worker has no loopback clients.
     adminRoutes: isOpen ? (config.text("server.admin_routes") as AdminRoutes) : "signed-in",
     trustedProxies: [],
     peerOf,
@@ -73,8 +87,8 @@ function peerOf({ headers }: Request): string | undefined {
   return headers.get("cf-connecting-ip") ?? undefined;
 }
 
-/** May do everything, and means the single tenant where a request names none. */
-async function everything(token: string) {
+/** The token has all permissions and defaults to the single tenant. */
+async function createAdminToken(token: string) {
   const all = ["*"];
   const grants = createGrants({ read: all, write: all, admin: all, defaultTenant: SINGLE_TENANT });
   return { name: "LOKITS_TOKEN", digest: await sha256(token), grants };

@@ -1,0 +1,128 @@
+/**
+ * Triggers Bun's garbage collector, which by default lets garbage reach three times the live heap.
+ * Does nothing on Node and Deno.
+ */
+
+import { releaseIdleBuffers } from "../../../core/lib/bytes/buffer-pool.ts";
+
+/** The first pass only frees young, unreferenced objects, so a second follows. */
+const SECOND_PASS_MS = 100;
+
+const CAN_COLLECT = "Bun" in globalThis;
+/**
+ * With the `SERVER_ENGINE` variables of cmd/program.mjs, the collector already runs early and
+ * concurrently.
+ */
+const IS_EAGER = CAN_COLLECT && "BUN_JSC_heapGrowthMaxIncrease" in process.env;
+let isPending = false;
+
+/**
+ * Collects concurrently, with short pauses. A `blocking` collection can take a second on a large
+ * heap.
+ */
+export function collectGarbage(blocking: boolean): void {
+  if (!CAN_COLLECT) return;
+  if (blocking) {
+    Bun.gc(true);
+    return;
+  }
+  if (isPending) return;
+  isPending = true;
+  Bun.gc(false);
+  setTimeout(() => {
+    isPending = false;
+    Bun.gc(false);
+  }, SECOND_PASS_MS).unref();
+}
+
+/** The growth that triggers a collection, in bytes and as a fraction of the resident size. */
+const GROWN_BYTES = 32 << 20;
+const GROWTH_RATIO = 1 / 8;
+const POLL_MS = 50;
+/** The pause budget of a blocking collection. */
+const PAUSE_MS = 30;
+/**
+ * Bounds of the cooldown after a pause over budget, in multiples of that pause. A near miss gets a
+ * short cooldown.
+ */
+const COOLDOWN_MIN = 10;
+const COOLDOWN_MAX = 200;
+
+/** For a process without the engine variables: collects whenever it has grown much, until the signal is aborted. */
+export function watchGarbage(
+  signal: AbortSignal,
+  { grownBytes = GROWN_BYTES, pauseMs = PAUSE_MS } = {},
+): void {
+  if (!CAN_COLLECT || IS_EAGER) return;
+  let baseline = process.memoryUsage.rss();
+  let cooldownMs = 0;
+  every(POLL_MS, signal, () => {
+    const rss = process.memoryUsage.rss();
+    baseline = Math.min(baseline, rss);
+    cooldownMs -= POLL_MS;
+    if (rss - baseline < Math.max(grownBytes, GROWTH_RATIO * baseline)) return;
+    const tookMs = cooldownMs > 0 ? collectConcurrently() : collectNow();
+    if (tookMs > pauseMs)
+      cooldownMs = tookMs * Math.min(COOLDOWN_MAX, COOLDOWN_MIN * (tookMs / pauseMs) ** 5);
+    // What remains becomes the new baseline.
+    baseline = process.memoryUsage.rss();
+  });
+}
+
+const POOL_POLL_MS = 30_000;
+
+/** Periodically releases idle pooled buffers, which the collector sees as live. */
+export function watchBufferPool(signal: AbortSignal): void {
+  every(POOL_POLL_MS, signal, releaseIdleBuffers);
+}
+
+/**
+ * Fractions of the memory limit: above the first, growth by the second triggers a blocking
+ * collection.
+ */
+const NEAR_RATIO = 3 / 4;
+const NEAR_GROWTH_RATIO = 1 / 32;
+/**
+ * The interval below half of the limit. Fast polling would be a fifth of an idle process's CPU use.
+ */
+const SLOW_POLL_MS = 400;
+
+/**
+ * The engine ignores the memory limit, at which the process is killed. Near it, this runs blocking
+ * collections for at most half of the time.
+ */
+export function watchLimit(signal: AbortSignal, limit: number): void {
+  if (!CAN_COLLECT) return;
+  let baseline = 0;
+  const poll = () => {
+    if (signal.aborted) return;
+    const rss = process.memoryUsage.rss();
+    baseline = Math.min(baseline, rss);
+    let waitMs = rss < limit / 2 ? SLOW_POLL_MS : POLL_MS;
+    if (rss >= Math.max(NEAR_RATIO * limit, baseline + NEAR_GROWTH_RATIO * limit)) {
+      waitMs = Math.max(POLL_MS, collectNow());
+      baseline = process.memoryUsage.rss();
+    }
+    setTimeout(poll, waitMs).unref();
+  };
+  poll();
+}
+
+/** Repeats until the signal aborts, without keeping the process alive. */
+function every(ms: number, signal: AbortSignal, poll: () => void): void {
+  const timer = setInterval(poll, ms).unref();
+  signal.addEventListener("abort", () => clearInterval(timer), { once: true });
+}
+
+function collectConcurrently(): number {
+  collectGarbage(false);
+  return 0;
+}
+
+/** Returns the thread's CPU time in milliseconds; wall time would mislead on a busy machine. */
+function collectNow(): number {
+  const before = process.threadCpuUsage();
+  collectGarbage(true);
+  const { user, system } = process.threadCpuUsage(before);
+  return (user + system) / 1000;
+}

@@ -1,0 +1,41 @@
+/**
+ * Keeps the calling request alive during each store call, since other requests may wait for the
+ * same result.
+ */
+import type { ObjectInfo, ObjectStore } from "../../core/ports/object-store.ts";
+import type { InFlight } from "./in-flight.ts";
+
+export class KeepAliveStore implements ObjectStore {
+  readonly #store: ObjectStore;
+  readonly #inFlight: InFlight;
+
+  constructor(store: ObjectStore, inFlight: InFlight) {
+    this.#store = store;
+    this.#inFlight = inFlight;
+  }
+
+  get(...args: Parameters<ObjectStore["get"]>) {
+    return this.#inFlight.keep(this.#store.get(...args));
+  }
+
+  put(...args: Parameters<ObjectStore["put"]>) {
+    return this.#inFlight.keep(this.#store.put(...args));
+  }
+
+  async *list(...args: Parameters<ObjectStore["list"]>): AsyncGenerator<ObjectInfo> {
+    const pages = this.#store.list(...args)[Symbol.asyncIterator]();
+    for (;;) {
+      const next = await this.#inFlight.keep(pages.next());
+      if (next.done) return;
+      yield next.value;
+    }
+  }
+
+  folders(...args: Parameters<ObjectStore["folders"]>) {
+    return this.#inFlight.keep(this.#store.folders(...args));
+  }
+
+  delete(...args: Parameters<ObjectStore["delete"]>) {
+    return this.#inFlight.keep(this.#store.delete(...args));
+  }
+}
