@@ -70,7 +70,7 @@ test("prefixes and chunk_delimiter give Loki's names, in the bucket that the nam
   for (let index = 0; index < 10; index++) {
     const key = `fake/c3a8d9ab${"/:"[index % 2]}18b:18c:${index}`;
     await store.put(key, new Uint8Array(1));
-    const { bucket, key: stored } = service.asked.at(-1)!;
+    const { bucket, key: stored } = service.requests.at(-1)!;
     assert.deepEqual(
       [bucket, stored],
       [bucketOf(`loki/${key}`, buckets), `loki/${key.replaceAll(":", "-")}`],
@@ -88,7 +88,7 @@ test("prefixes and chunk_delimiter give Loki's names, in the bucket that the nam
     object_store: { s3, storage_prefix: "loki-prod" },
   });
   await thanos.get("a");
-  assert.equal(service.asked.at(-1)!.key, "loki-prod/a");
+  assert.equal(service.requests.at(-1)!.key, "loki-prod/a");
 });
 
 test("both clients honour private authorities and client certificates", {

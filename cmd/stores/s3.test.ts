@@ -131,7 +131,7 @@ test("region and keys are those that Amazon's variables and files name, in Amazo
     await withEnv({ ...files, ...env }, async () => {
       const { objects } = await openS3(`s3://logs?endpoint=${mock.endpoint}${query}`);
       await objects.get("a");
-      const { authorization } = mock.asked.at(-1)!.headers;
+      const { authorization } = mock.requests.at(-1)!.headers;
       scope = authorization?.replace(/^.*Credential=(\w+)\/\d+\/([\w-]+)\/.*$/, "$1 $2") ?? "";
     });
     return scope;
@@ -160,12 +160,12 @@ test("a bucket is reached through the proxy of the environment, unless NO_PROXY 
     const { objects } = await openS3(far, { ...keys, HTTP_PROXY: proxy.endpoint });
     await objects.put("fake/a", new Uint8Array(3));
     assert.equal((await objects.get("fake/a"))?.length, 3);
-    assert.equal(proxy.asked.at(-1)!.headers.host, "s3.invalid:9000");
-    const { length } = proxy.asked;
+    assert.equal(proxy.requests.at(-1)!.headers.host, "s3.invalid:9000");
+    const { length } = proxy.requests;
     const env = { ...keys, http_proxy: "http://127.0.0.1:1", no_proxy: "s3.invalid,10.0.0.0/8" };
     const near = await openS3(`s3://logs?endpoint=${service.endpoint}&region=us-east-1`, env);
     assert.equal(await near.objects.get("fake/none"), undefined);
-    assert.equal(proxy.asked.length, length);
+    assert.equal(proxy.requests.length, length);
   } finally {
     await proxy.close();
   }

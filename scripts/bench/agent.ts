@@ -1,10 +1,10 @@
 /**
- * What the agent costs, in processor time of all its threads and in memory. Its server counts lines and keeps none. Linux only.
+ * Measures the agent's CPU time and memory against a server that only counts lines. Linux only.
  *
- *     bun scripts/bench/agent.ts follow --files 1000 --rate 50000 --seconds 30 --stages 'cri: {}'
- *     bun scripts/bench/agent.ts backfill --mb 1000
- *     bun scripts/bench/agent.ts find --files 50000
- *     bun scripts/bench/agent.ts line --mb 100
+ * bun scripts/bench/agent.ts follow --files 1000 --rate 50000 --seconds 30 --stages 'cri: {}'
+ * bun scripts/bench/agent.ts backfill --mb 1000
+ * bun scripts/bench/agent.ts find --files 50000
+ * bun scripts/bench/agent.ts line --mb 100
  */
 import { once } from "node:events";
 import {
@@ -25,7 +25,7 @@ import { Random } from "../../core/sim/random.ts";
 const number = (value: number) => ({ type: "string", default: String(value) }) as const;
 const {
   values,
-  positionals: [work = "follow"],
+  positionals: [scenario = "follow"],
 } = parseArgs({
   allowPositionals: true,
   options: {
@@ -44,7 +44,7 @@ const LINES = Array.from(
     `2026-12-18T10:00:00.${random.int(1e8, 1e9)}Z stdout F level=info caller=orders.go:${random.int(1, 400)} msg="order updated" user=user${random.int(0, 500)} took=${random.int(1, 900)}ms trace_id=${hex(16)}\n`,
 );
 const written = { lines: 0, bytes: 0 };
-const came = { lines: 0, bytes: 0 };
+const received = { lines: 0, bytes: 0 };
 
 function nextLines(count: number): string {
   let text = "";
@@ -58,8 +58,8 @@ const server = Bun.serve({
   port: 0,
   fetch: async (request) => {
     for (const { rows } of decodeProto(snappyDecodeBlock(await request.bytes(), 1 << 28))) {
-      came.lines += rows.rows;
-      came.bytes += lineBytes(rows) + rows.rows;
+      received.lines += rows.rows;
+      received.bytes += lineBytes(rows) + rows.rows;
     }
     return new Response(null, { status: 204 });
   },
@@ -69,8 +69,8 @@ await inFolder(async (folder) => {
   const paths = prepare(folder);
   const startMs = performance.now();
   const agent = spawnLokits(["ingest", `-config.file=${folder}/promtail.yaml`], 2);
-  const wait = async (what: string, holds: () => boolean) => {
-    while (!holds() && agent.exitCode === null) await Bun.sleep(20);
+  const wait = async (what: string, condition: () => boolean) => {
+    while (!condition() && agent.exitCode === null) await Bun.sleep(20);
     const [user, system] = readFileSync(`/proc/${agent.pid}/stat`, "utf8").split(" ").slice(13);
     const kb = /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${agent.pid}/status`, "utf8"))![1];
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
@@ -80,13 +80,13 @@ await inFolder(async (folder) => {
   };
   try {
     // Every file is found before the first is read.
-    await wait(`first lines of ${paths.length} files`, () => came.lines > 0);
-    if (work === "follow") await write(paths);
+    await wait(`first lines of ${paths.length} files`, () => received.lines > 0);
+    if (scenario === "follow") await write(paths);
     const all = `${written.lines} lines, ${Math.round(written.bytes / 1e6)} MB`;
     await wait(all, () =>
-      work === "line" ? came.bytes >= written.bytes : came.lines >= written.lines,
+      scenario === "line" ? received.bytes >= written.bytes : received.lines >= written.lines,
     );
-    if (work === "find")
+    if (scenario === "find")
       await Bun.sleep(30_000).then(() => wait("after 30 idle seconds", () => true));
   } finally {
     if (agent.kill()) await once(agent, "exit");
@@ -95,16 +95,16 @@ await inFolder(async (folder) => {
 });
 
 function prepare(folder: string): string[] {
-  const isOne = work === "backfill" || work === "line";
-  const paths = Array.from({ length: isOne ? 1 : Number(values.files) }, (_, index) => {
-    const own = `${folder}/logs/${Math.floor(index / 100)}`;
-    if (index % 100 === 0) mkdirSync(own, { recursive: true });
-    writeFileSync(`${own}/${index}.log`, nextLines(1));
-    return `${own}/${index}.log`;
+  const isSingleFile = scenario === "backfill" || scenario === "line";
+  const paths = Array.from({ length: isSingleFile ? 1 : Number(values.files) }, (_, index) => {
+    const directory = `${folder}/logs/${Math.floor(index / 100)}`;
+    if (index % 100 === 0) mkdirSync(directory, { recursive: true });
+    writeFileSync(`${directory}/${index}.log`, nextLines(1));
+    return `${directory}/${index}.log`;
   });
-  while (isOne && written.bytes < 1e6 * Number(values.mb)) {
+  while (isSingleFile && written.bytes < 1e6 * Number(values.mb)) {
     const text = nextLines(10_000);
-    appendFileSync(paths[0]!, work === "line" ? text.replaceAll("\n", " ") : text);
+    appendFileSync(paths[0]!, scenario === "line" ? text.replaceAll("\n", " ") : text);
   }
   appendFileSync(paths[0]!, nextLines(1));
   writeFileSync(
@@ -119,12 +119,12 @@ scrape_configs:
   return paths;
 }
 
-/** Into each file five times a second. */
+/** Appends to each file five times a second. */
 async function write(paths: readonly string[]): Promise<void> {
   const files = paths.map((path) => openSync(path, "a"));
   const startMs = performance.now();
-  for (let turn = 1; turn <= 5 * Number(values.seconds); turn++) {
+  for (let tick = 1; tick <= 5 * Number(values.seconds); tick++) {
     for (const file of files) writeSync(file, nextLines(Number(values.rate) / 5 / files.length));
-    await Bun.sleep(Math.max(0, startMs + 200 * turn - performance.now()));
+    await Bun.sleep(Math.max(0, startMs + 200 * tick - performance.now()));
   }
 }

@@ -1,8 +1,9 @@
 /**
- * Measures the compactor: `npx bun scripts/bench/compactor.ts [compact|retention] [--files 1000] [--keep DIR] [--watch]`.
- * `compact` merges ingester index files of 10,000 series each, the same series in all of them, as one
- * ingester uploads them; `retention` goes through a million chunk references of which half have expired,
- * and sweeps. Each is done by a process of its own, whose largest memory is told.
+ * Measures the time and peak memory of the compactor, with one process per scenario. `compact`
+ * merges ingester index files that all have the same 10,000 series. `retention` processes a million
+ * chunk references, half of them expired, and sweeps.
+ *
+ * bun scripts/bench/compactor.ts [compact|retention] [--files 1000] [--keep DIR] [--watch]
  */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -32,9 +33,9 @@ import { IndexWriter } from "../../core/storage/tsdb/writer.ts";
 
 const SERIES = 10_000;
 const TENANT = "bench";
-/** Of `retention`: days, and chunks of a series each day. */
+/** The size of the `retention` scenario. */
 const DAYS = 20;
-const CHUNKS_A_DAY = 5;
+const CHUNKS_PER_DAY = 5;
 
 const SCHEMA: Schema = [
   {
@@ -52,14 +53,14 @@ const { values, positionals } = parseArgs({
   options: {
     files: { type: "string", default: "1000" },
     keep: { type: "string" },
-    // Tells the memory every few seconds.
+    // Prints memory usage every few seconds.
     watch: { type: "boolean", default: false },
-    // Of the process that is measured.
+    // Internal: the bucket folder, passed to the measured child process.
     work: { type: "string" },
   },
 });
 
-if (values.work !== undefined) await work(positionals[0]!, values.work);
+if (values.work !== undefined) await runScenario(positionals[0]!, values.work);
 else await main();
 
 async function main(): Promise<void> {
@@ -82,7 +83,7 @@ async function main(): Promise<void> {
   }
 }
 
-async function work(kind: string, folder: string): Promise<void> {
+async function runScenario(kind: string, folder: string): Promise<void> {
   const store = new DiskObjectStore(folder);
   const nowMs = Date.now();
   const options: PassOptions = {
@@ -105,54 +106,57 @@ async function work(kind: string, folder: string): Promise<void> {
     retention: { enabled: true, sizeBytes: 0, confirmed: true, tableTimeoutMs: 0 },
     sweeping: { delayMs: 0, workers: 150 },
   };
-  const before = memory();
-  const { live, watch } = watching();
+  const before = readMemory();
+  const { live, watch } = sampleHeap();
   if (kind === "compact") {
     const { filesIn, filesOut, bytes, failures } = await runCompaction(options);
     if (failures.length > 0) throw failures[0]!.error;
-    tell(`compact: ${filesIn} files of ${SERIES} series to ${filesOut} of ${mb(bytes)}`, nowMs);
+    printTiming(
+      `compact: ${filesIn} files of ${SERIES} series to ${filesOut} of ${mb(bytes)}`,
+      nowMs,
+    );
   } else {
     const report = await runRetention(options);
     if (report!.failures.length > 0) throw report!.failures[0]!.error;
-    tell(
-      `retention: ${SERIES * CHUNKS_A_DAY * DAYS} references, ${report!.losses.total.chunks} expired`,
+    printTiming(
+      `retention: ${SERIES * CHUNKS_PER_DAY * DAYS} references, ${report!.losses.total.chunks} expired`,
       nowMs,
     );
     const sweepMs = Date.now();
     const { chunksDeleted } = await runSweep(options);
-    tell(`sweep: ${chunksDeleted} chunks`, sweepMs);
+    printTiming(`sweep: ${chunksDeleted} chunks`, sweepMs);
   }
   clearInterval(watch);
-  const { peak } = memory();
+  const { peak } = readMemory();
   console.log(
     `memory: ${mb(peak)} at most, ${mb(before.now)} of it before the work, ${mb(live.bytes)} of it live at most`,
   );
 }
 
-/** Looks at the live heap while the work goes on; the process's own count of its peak is exact. */
-function watching() {
+/** Samples the live heap during the run. Peak resident memory needs no sampling. */
+function sampleHeap() {
   const live = { bytes: 0 };
   let count = 0;
   const watch = setInterval(() => {
     const { heapUsed, external } = process.memoryUsage();
     live.bytes = Math.max(live.bytes, heapUsed + external);
     if (!values.watch || count++ % 10 > 0) return;
-    console.log(`  ${mb(memory().now)}, of it live ${mb(heapUsed)} + ${mb(external)}`);
+    console.log(`  ${mb(readMemory().now)}, of it live ${mb(heapUsed)} + ${mb(external)}`);
   }, 200);
   return { live, watch };
 }
 
-function tell(what: string, startMs: number): void {
+function printTiming(what: string, startMs: number): void {
   const { userCPUTime, systemCPUTime } = process.resourceUsage();
   const cpu = ((userCPUTime + systemCPUTime) / 1e6).toFixed(1);
-  // On a machine that has other work too, the processor's time is what can be compared.
+  // On a shared machine, only CPU time is comparable between runs.
   console.log(
     `${what} in ${((Date.now() - startMs) / 1000).toFixed(1)} s, ${cpu} s of processor so far`,
   );
 }
 
 /** Resident bytes of this process, now and at most, as Linux counts them. */
-function memory(): { now: number; peak: number } {
+function readMemory(): { now: number; peak: number } {
   const status = readFileSync("/proc/self/status", "utf8");
   const of = (name: string) =>
     1024 * Number(new RegExp(`^${name}:\\s+(\\d+) kB`, "m").exec(status)?.[1]);
@@ -163,7 +167,7 @@ function mb(bytes: number): string {
   return `${(bytes / 2 ** 20).toFixed(0)} MiB`;
 }
 
-function seriesOf(number: number) {
+function createSeries(number: number) {
   const labels = createLabels({
     app: `app-${number % 200}`,
     cluster: "prod-eu",
@@ -181,8 +185,10 @@ async function fillCompact(folder: string): Promise<void> {
   const random = new Random(1);
   const writer = new IndexWriter({ version: 2 });
   for (let number = 0; number < SERIES; number++) {
-    const { labels, fingerprint } = seriesOf(number);
-    writer.add(labels, fingerprint, [chunkAt(19_658 * DAY_MS + random.int(0, 50_000), random)]);
+    const { labels, fingerprint } = createSeries(number);
+    writer.add(labels, fingerprint, [
+      createChunkRef(19_658 * DAY_MS + random.int(0, 50_000), random),
+    ]);
   }
   const file = writer.finish();
   const files = Number(values.files);
@@ -206,11 +212,12 @@ function moveChunks(file: Uint8Array, byMs: number, random: Random): void {
     for (let left = 2 * cursor.uvarint(); left > 0; left--) cursor.uvarint();
     cursor.uvarint();
     const at = cursor.at;
-    // Zigzag doubles; a moment of these years takes six bytes before and after.
-    let moment = cursor.uvarint() + 2 * byMs;
+    // Zigzag encoding doubles the value. Current timestamps take six bytes both before and after
+    // the shift.
+    let timestamp = cursor.uvarint() + 2 * byMs;
     for (let byte = at; byte < cursor.at; byte++) {
-      file[byte] = (moment % 128) + (byte < cursor.at - 1 ? 128 : 0);
-      moment = Math.floor(moment / 128);
+      file[byte] = (timestamp % 128) + (byte < cursor.at - 1 ? 128 : 0);
+      timestamp = Math.floor(timestamp / 128);
     }
     view.setUint32(start + size - 4, random.int(0, 2 ** 32));
     view.setUint32(start + size, crc32c(file, start, start + size));
@@ -225,9 +232,9 @@ async function fillRetention(folder: string): Promise<void> {
   for (let day = today - DAYS + 1; day <= today; day++) {
     const writer = new IndexWriter({ version: 2 });
     for (let number = 0; number < SERIES; number++) {
-      const { own, fingerprint } = seriesOf(number);
-      const chunks = Array.from({ length: CHUNKS_A_DAY }, (_, chunk) =>
-        chunkAt(day * DAY_MS + chunk * 4 * 3_600_000 + random.int(0, 50_000), random),
+      const { own, fingerprint } = createSeries(number);
+      const chunks = Array.from({ length: CHUNKS_PER_DAY }, (_, chunk) =>
+        createChunkRef(day * DAY_MS + chunk * 4 * 3_600_000 + random.int(0, 50_000), random),
       );
       writer.add(own, fingerprint, chunks);
     }
@@ -239,7 +246,7 @@ async function fillRetention(folder: string): Promise<void> {
   }
 }
 
-function chunkAt(fromMs: number, random: Random) {
+function createChunkRef(fromMs: number, random: Random) {
   return {
     fromMs,
     throughMs: fromMs + random.int(1000, 80_000),

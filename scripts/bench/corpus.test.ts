@@ -1,10 +1,10 @@
-/** Figures of the benchmark can only be compared while its load is the same. */
+/** Benchmark results are comparable only while the corpus stays the same. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { corpus } from "./corpus.ts";
 
-test("corpus() gives the same lines for ever", () => {
+test("the generated corpus matches its pinned hash", () => {
   const hash = createHash("sha256");
   for (const { labels, time, line } of corpus({ seed: 7, lines: 5000, pods: 8, span: 21_600 }))
     hash.update(`${JSON.stringify(labels)} ${time} ${line}\n`);

@@ -1,8 +1,9 @@
 /**
- * The worker's memory in workerd, under pushes, rounds and queries: heap and buffers of its isolate, as V8's inspector tells
- * them whenever the worker waits. Garbage counts. Outside Cloudflare workerd has no limit that would make it collect sooner.
+ * Measures the edge worker's heap and buffers in workerd during pushes, scheduled jobs and queries.
+ * V8's inspector samples them whenever the worker waits. Garbage is included, and outside
+ * Cloudflare no memory limit forces an earlier collection.
  *
- *   bun scripts/bench/edge.ts [--mb 200] [--push-mb 1]
+ * bun scripts/bench/edge.ts [--mb 200] [--push-mb 1]
  */
 import { parseArgs } from "node:util";
 import { bindingsFor, type JsonStream, withWorker } from "../../cmd/edge/testing/worker-harness.ts";
@@ -13,9 +14,9 @@ const { values } = parseArgs({
   options: { mb: { type: "string", default: "200" }, "push-mb": { type: "string", default: "1" } },
 });
 const LINE_BYTES = 160;
-const linesOf = (mb: string) => Math.floor((Number(mb) * 1e6) / LINE_BYTES);
-const lines = linesOf(values.mb);
-const linesAPush = linesOf(values["push-mb"]);
+const toLineCount = (mb: string) => Math.floor((Number(mb) * 1e6) / LINE_BYTES);
+const lines = toLineCount(values.mb);
+const linesPerPush = toLineCount(values["push-mb"]);
 const startMs = Date.now() - 3_000_000;
 
 const s3 = await new MockS3("S3").listen();
@@ -26,7 +27,8 @@ await withWorker({ bindings: bindingsFor(s3, "logs"), inspectorPort }, async (wo
   await new Promise((opened) => inspector.addEventListener("open", opened));
   await measure(inspector, "start", () => worker.request("/ready"));
   await measure(inspector, "pushes", async () => {
-    for (let first = 0; first < lines; first += linesAPush) await worker.push(streamsFrom(first));
+    for (let first = 0; first < lines; first += linesPerPush)
+      await worker.push(generateStreams(first));
   });
   while ([...s3.buckets.get("logs")!.keys()].some((key) => key.startsWith("lokits/pushes/")))
     await measure(inspector, "a round", () => worker.trigger("store"));
@@ -40,11 +42,11 @@ await withWorker({ bindings: bindingsFor(s3, "logs"), inspectorPort }, async (wo
   inspector.close();
 }).finally(() => s3.close());
 
-function streamsFrom(first: number): JsonStream[] {
+function generateStreams(first: number): JsonStream[] {
   const apps = 20;
   return Array.from({ length: apps }, (_, app) => ({
     stream: { app: `app-${app}` },
-    values: Array.from({ length: linesAPush / apps }, (_, row) => {
+    values: Array.from({ length: linesPerPush / apps }, (_, row) => {
       const count = first + row * apps + app;
       const line = `level=info status=${200 + (count % 7)} trace=${Bun.hash(`${count}`).toString(16)} path=/orders/${count} msg=`;
       return [
@@ -60,21 +62,19 @@ async function measure(
   name: string,
   work: () => Promise<unknown>,
 ): Promise<void> {
-  let least = Infinity;
-  let most = 0;
+  let min = Infinity;
+  let max = 0;
   let isDone = false;
   const started = performance.now();
   const watch = async () => {
     while (!isDone) {
       await Bun.sleep(20);
       const mb = await usedMb(inspector);
-      [least, most] = [Math.min(least, mb), Math.max(most, mb)];
+      [min, max] = [Math.min(min, mb), Math.max(max, mb)];
     }
   };
   await Promise.all([watch(), work().finally(() => (isDone = true))]);
-  console.log(
-    `${least}-${most} MB  ${((performance.now() - started) / 1000).toFixed(1)} s  ${name}`,
-  );
+  console.log(`${min}-${max} MB  ${((performance.now() - started) / 1000).toFixed(1)} s  ${name}`);
 }
 
 function usedMb(inspector: WebSocket): Promise<number> {

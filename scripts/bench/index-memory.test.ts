@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
 
-test("an open index file is counted as what it takes of memory, whatever it was asked", () => {
+test("the estimated size of an open index file tracks its heap usage after each kind of lookup", () => {
   const script = join(import.meta.dirname, "index-memory.ts");
   const { stdout } = spawnSync(process.execPath, [script], { encoding: "utf8" });
   const steps = [...stdout.matchAll(/^(.+): (\d+) bytes held, (\d+) counted$/gm)];

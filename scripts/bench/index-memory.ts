@@ -1,6 +1,6 @@
 /**
- * What an open index file takes of memory beside what it is counted as, at each step that makes it grow:
- * `bun scripts/bench/index-memory.ts [series]`. The count is what `open_files_bytes` bounds.
+ * Compares the heap usage of an open index file with its estimated size, which `open_files_bytes`
+ * limits, after each step that grows it: `bun scripts/index-memory.ts [series]`.
  */
 import { heapStats } from "bun:jsc";
 import { fingerprint } from "../../core/lib/labels/fingerprint.ts";
@@ -19,17 +19,17 @@ const STEPS: Readonly<Record<string, (file: OpenIndex) => void>> = {
   "asked again": find,
 };
 
-// Once before anything is measured: code that is compiled on the way is no file's.
-const other = open(fileOf(1000));
+// Warm up first, so that compiled code is not attributed to the file.
+const other = open(buildIndexFile(1000));
 for (const step of Object.values(STEPS)) step(other);
 
-const bytes = fileOf(series);
-const before = held();
+const bytes = buildIndexFile(series);
+const before = measureHeap();
 const file = open(bytes);
 for (const [name, step] of Object.entries(STEPS)) {
   step(file);
-  const taken = held() - before + bytes.length;
-  console.log(`${name}: ${taken} bytes held, ${file.bytes} counted`);
+  const usedBytes = measureHeap() - before + bytes.length;
+  console.log(`${name}: ${usedBytes} bytes held, ${file.bytes} counted`);
 }
 
 function find(one: OpenIndex): void {
@@ -41,7 +41,7 @@ function open(content: Uint8Array): OpenIndex {
   return new OpenIndex(IndexReader.open(content), options);
 }
 
-function fileOf(count: number): Uint8Array {
+function buildIndexFile(count: number): Uint8Array {
   const writer = new IndexWriter({ version: 3 });
   for (let at = 0; at < count; at++) {
     const app = `app-${at % 500}`;
@@ -52,7 +52,7 @@ function fileOf(count: number): Uint8Array {
   return writer.finish().slice();
 }
 
-function held(): number {
+function measureHeap(): number {
   Bun.gc(true);
   return heapStats().heapSize;
 }

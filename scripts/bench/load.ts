@@ -8,12 +8,12 @@ import { type CorpusEntry, type CorpusOptions, corpus } from "./corpus.ts";
 export const LOAD: CorpusOptions = { seed: 7, lines: 1_500_000, pods: 8, span: 21_600 };
 
 const BODY_BYTES = 1 << 20;
-/** How often a push is sent again that the server has no room for now. */
-const TRIES = 50;
+/** The maximum number of attempts for a push that gets a 429 or 5xx response. */
+const ATTEMPTS_MAX = 50;
 
 export async function postCorpus(url: string): Promise<void> {
   for (const batch of batches(corpus(LOAD)))
-    await post(url, snappyEncodeBlock(pushBody(batch)).slice());
+    await post(url, snappyEncodeBlock(encodePush(batch)).slice());
 }
 
 function* batches(entries: Iterable<CorpusEntry>): Generator<readonly CorpusEntry[]> {
@@ -29,7 +29,7 @@ function* batches(entries: Iterable<CorpusEntry>): Generator<readonly CorpusEntr
   if (batch.length > 0) yield batch;
 }
 
-function pushBody(entries: readonly CorpusEntry[]): Uint8Array {
+function encodePush(entries: readonly CorpusEntry[]): Uint8Array {
   const streams = new Map<string, ProtoWriter>();
   for (const { labels, time, line } of entries) {
     const text = printLabels(createLabels(labels));
@@ -46,11 +46,12 @@ function pushBody(entries: readonly CorpusEntry[]): Uint8Array {
 export async function post(url: string, body: Uint8Array<ArrayBuffer>): Promise<void> {
   const headers = { "Content-Type": "application/x-protobuf" };
   for (let tries = 1; ; tries++) {
-    const answer = await fetch(url, { method: "POST", headers, body });
-    const text = await answer.text();
-    if (answer.ok) return;
-    const isBusy = answer.status === 429 || answer.status >= 500;
-    if (!isBusy || tries === TRIES) throw new Error(`push: ${answer.status} ${text.slice(0, 200)}`);
+    const response = await fetch(url, { method: "POST", headers, body });
+    const text = await response.text();
+    if (response.ok) return;
+    const isBusy = response.status === 429 || response.status >= 500;
+    if (!isBusy || tries === ATTEMPTS_MAX)
+      throw new Error(`push: ${response.status} ${text.slice(0, 200)}`);
     await new Promise((resolve) => setTimeout(resolve, 50 * tries));
   }
 }

@@ -1,8 +1,8 @@
 /**
- * Lines with much structured metadata (bench/traced-records.ts), to a server without a configuration: pushed, read back from the WAL
- * after a kill, stored, and asked. A wrong number of lines ends it.
+ * Benchmarks lines with much structured metadata: push, WAL replay after a kill, and queries after
+ * a flush. A wrong line count fails the run.
  *
- *   bun scripts/bench/metadata.ts [--records 400000]
+ * bun scripts/bench/metadata.ts [--records 400000]
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -10,11 +10,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { NO_RATE_LIMITS, startMonitoredServer } from "./monitored-server.ts";
+import { encodeOtlpRequest, getTraceId } from "./otlp-records.ts";
 import { cpuMs, idle, peakBytes } from "./processes.ts";
-import { NO_RATE_LIMITS, startSoaked } from "./soaked-server.ts";
 import { median } from "./statistics.ts";
-import { stolenMeter, stolenText } from "./stolen.ts";
-import { tracedBody, traceIdOf } from "./traced-records.ts";
+import { createStealMeter, formatStealTime } from "./steal-time.ts";
 
 const { values } = parseArgs({ options: { records: { type: "string", default: "400000" } } });
 const BODY_RECORDS = 4000;
@@ -25,38 +25,38 @@ const ALL = '{service_name=~"shop-.+"}';
 
 const fromMs = Date.now() - 300_000;
 const bodies = Array.from({ length: Math.ceil(Number(values.records) / BODY_RECORDS) }, (_, at) =>
-  tracedBody(at * BODY_RECORDS, BODY_RECORDS, fromMs),
+  encodeOtlpRequest(at * BODY_RECORDS, BODY_RECORDS, fromMs),
 );
 const records = bodies.length * BODY_RECORDS;
-/** Each with the lines that it gives or counts. */
-const QUESTIONS = [
-  ["one trace", `${ALL} | trace_id="${traceIdOf(records >> 1)}"`, 4],
+/** Each row has a name, a query and the expected line count. */
+const QUERIES = [
+  ["one trace", `${ALL} | trace_id="${getTraceId(records >> 1)}"`, 4],
   ["the newest 1,000", ALL, 1000],
   ["counts by route", `sum by (http_route) (count_over_time(${ALL} [1h]))`, records],
 ] as const;
 
 process.env["SOAK_NO_HEAP"] = "1";
 const folder = mkdtempSync(join(tmpdir(), "lokits-metadata-"));
-const stolen = stolenMeter();
-let server = await startSoaked(folder, FLAGS);
+const stolen = createStealMeter();
+let server = await startMonitoredServer(folder, FLAGS);
 try {
   const { pid } = server.child;
-  const pushMs = await timed(() => Promise.all(Array.from({ length: CONNECTIONS }, push)));
+  const pushMs = await measureMs(() => Promise.all(Array.from({ length: CONNECTIONS }, push)));
   const used = `${cpuMs(pid!)} of processor time, ${(peakBytes(pid!) / 1e6).toFixed(0)} MB`;
   console.log(`${records} records pushed: ${pushMs.toFixed(0)} ms, ${used}`);
-  console.log(`read back after a kill: ${(await timed(restart)).toFixed(0)} ms`);
+  console.log(`read back after a kill: ${(await measureMs(restart)).toFixed(0)} ms`);
   await fetch(`${server.url}/flush`, { method: "POST" });
   await idle(server.child.pid!);
   await restart("SIGTERM");
-  for (const [name, query, lines] of QUESTIONS) {
+  for (const [name, query, lines] of QUERIES) {
     const times: number[] = [];
     for (let run = 0; run <= RUNS; run++)
-      times.push(await timed(async () => assert.equal(await linesOf(query), lines, name)));
+      times.push(await measureMs(async () => assert.equal(await countLines(query), lines, name)));
     console.log(
       `${name}: ${median(times.slice(1)).toFixed(0)} ms, at first ${times[0]!.toFixed(0)}`,
     );
   }
-  console.log(stolenText(stolen()));
+  console.log(formatStealTime(stolen()));
 } finally {
   server.child.kill("SIGKILL");
   await once(server.child, "exit");
@@ -66,32 +66,32 @@ try {
 async function push(): Promise<void> {
   for (let body = bodies.shift(); body !== undefined; body = bodies.shift()) {
     const headers = { "Content-Type": "application/x-protobuf" };
-    const answer = await fetch(`${server.url}/otlp/v1/logs`, { method: "POST", headers, body });
-    assert.equal(answer.status, 204, await answer.text());
+    const response = await fetch(`${server.url}/otlp/v1/logs`, { method: "POST", headers, body });
+    assert.equal(response.status, 204, await response.text());
   }
 }
 
 async function restart(signal: NodeJS.Signals = "SIGKILL"): Promise<void> {
   server.child.kill(signal);
   await once(server.child, "exit");
-  server = await startSoaked(folder, FLAGS);
+  server = await startMonitoredServer(folder, FLAGS);
   while (!(await fetch(`${server.url}/ready`)).ok) await Bun.sleep(20);
 }
 
-interface Answer {
+interface QueryResponse {
   readonly data: {
     readonly resultType: string;
     readonly result: readonly { readonly values: readonly [unknown, string][] }[];
   };
 }
 
-/** Those of the answer, or what its last step counts. */
-async function linesOf(query: string): Promise<number> {
+/** Returns the number of result lines or, for a metric query, the count at the last step. */
+async function countLines(query: string): Promise<number> {
   const times = { start: `${fromMs / 1000 - 1}`, end: `${fromMs / 1000 + 240}`, step: "10" };
-  const asked = new URLSearchParams({ query, limit: "1000", ...times });
+  const params = new URLSearchParams({ query, limit: "1000", ...times });
   const { data } = (await (
-    await fetch(`${server.url}/loki/api/v1/query_range?${asked}`)
-  ).json()) as Answer;
+    await fetch(`${server.url}/loki/api/v1/query_range?${params}`)
+  ).json()) as QueryResponse;
   const isLines = data.resultType === "streams";
   return data.result.reduce(
     (sum, { values }) => sum + (isLines ? values.length : Number(values.at(-1)![1])),
@@ -99,7 +99,7 @@ async function linesOf(query: string): Promise<number> {
   );
 }
 
-async function timed(work: () => Promise<unknown>): Promise<number> {
+async function measureMs(work: () => Promise<unknown>): Promise<number> {
   const began = performance.now();
   await work();
   return performance.now() - began;

@@ -1,6 +1,9 @@
-/** Stopwatches that run inside the browser, where the way to it and back does not count. Each is sent there alone, as text. */
+/**
+ * Timing functions that run inside the browser, to exclude round trips. Each is serialized alone,
+ * so it must be self-contained.
+ */
 
-export function yardstickMs(): number {
+export function measureBaselineMs(): number {
   const numbers = Float64Array.from({ length: 1e6 }, (_, at) => Math.sin(at));
   const started = performance.now();
   numbers.sort();
@@ -16,7 +19,7 @@ export function firstPaintMs(): Promise<number> {
   });
 }
 
-/** Until the frame in which the list has so many rows. */
+/** Measures the time from a click to the frame in which the list has `rows` rows. */
 export async function rowsAfterClickMs({
   button,
   rows,
@@ -34,7 +37,10 @@ export async function rowsAfterClickMs({
   return performance.now() - started;
 }
 
-/** Milliseconds of each frame, at a notch of the wheel a frame, from the middle on. */
+/**
+ * Returns frame durations in milliseconds while scrolling one wheel notch per frame from the
+ * middle.
+ */
 export async function scrollFrames(): Promise<number[]> {
   const list = document.getElementById("lines")!;
   list.scrollTop = list.scrollHeight / 2;
@@ -48,7 +54,7 @@ export async function scrollFrames(): Promise<number[]> {
   return frames;
 }
 
-/** Until the page has taken in a field's new text and is laid out. */
+/** Measures the time from an input event to the end of layout. */
 export async function inputMs({ id, text }: { id: string; text: string }): Promise<number> {
   const field = document.getElementById(id) as HTMLInputElement;
   await new Promise((resolve) => setTimeout(resolve, 100));
@@ -60,7 +66,7 @@ export async function inputMs({ id, text }: { id: string; text: string }): Promi
   return performance.now() - started;
 }
 
-/** Until the frame after a key in the list is painted. */
+/** Measures the time from a key press in the list to the next painted frame. */
 export async function keyMs(key: string): Promise<number> {
   const started = performance.now();
   document

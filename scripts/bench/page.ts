@@ -1,8 +1,9 @@
 /**
- * Holds the page to its budgets, in Chromium against a server on this machine; exit code 1 when one is passed. Times are
- * by the clock, so they want a quiet machine. An hour of a tail at 500 lines a second is `--live 1800000`, sent faster.
+ * Checks the web UI's performance budgets in Chromium against a local server, and exits with 1 if
+ * one is exceeded. It measures wall time, so use an idle machine. `--live 1800000` equals an hour
+ * of tailing at 500 lines a second.
  *
- *   bun scripts/bench/page.ts [--live 200000]
+ * bun scripts/bench/page.ts [--live 200000]
  */
 import { cpus, loadavg } from "node:os";
 import { parseArgs } from "node:util";
@@ -14,9 +15,9 @@ import {
   firstPaintMs,
   inputMs,
   keyMs,
+  measureBaselineMs,
   rowsAfterClickMs,
   scrollFrames,
-  yardstickMs,
 } from "./page-probes.ts";
 import { median } from "./statistics.ts";
 
@@ -41,21 +42,22 @@ const tools = await page.context().newCDPSession(page);
 const user = new User(page, false);
 let sent = 0;
 try {
-  const yardstick = Math.round(await page.evaluate(yardstickMs));
+  const baselineMs = Math.round(await page.evaluate(measureBaselineMs));
   console.log(
-    `${cpus().length} × ${cpus()[0]?.model}, load ${loadavg()[0]!.toFixed(1)}; Chromium ${browser.version()} sorts a million numbers in ${yardstick} ms\n`,
+    `${cpus().length} × ${cpus()[0]?.model}, load ${loadavg()[0]!.toFixed(1)}; Chromium ${browser.version()} sorts a million numbers in ${baselineMs} ms\n`,
   );
   console.log("| | budget | measured | |\n|---|---|---|---|");
-  for (const part of [loading, manyLines, longLine, live]) await part();
+  for (const part of [measureLoading, measureManyLines, measureLongLine, measureLiveTail])
+    await part();
   if (violations.length > 0) throw new Error(violations.join("\n"));
 } finally {
   await Promise.all([browser.close(), server.stop()]);
 }
 
-async function loading(): Promise<void> {
+async function measureLoading(): Promise<void> {
   const { first, later } = await measureBundleSizes();
-  tell("first load, gzipped", first, 60, "kB");
-  tell("largest later file: charts, other screens", later, 30, "kB");
+  checkBudget("first load, gzipped", first, 60, "kB");
+  checkBudget("largest later file: charts, other screens", later, 30, "kB");
   await send("few", 100);
   await tools.send("Network.enable");
   await tools.send("Network.setCacheDisabled", { cacheDisabled: true });
@@ -63,40 +65,40 @@ async function loading(): Promise<void> {
     await open("few", "100 lines");
     return await page.evaluate(firstPaintMs);
   };
-  tell("first paint, nothing cached", await middleOf(7, paint), 300, "ms");
+  checkBudget("first paint, nothing cached", await measureMedian(7, paint), 300, "ms");
   await tools.send("Network.emulateNetworkConditions", PHONE);
-  tell("the same over slow 4G", await middleOf(3, paint), 1000, "ms");
+  checkBudget("the same over slow 4G", await measureMedian(3, paint), 1000, "ms");
   await tools.send("Network.disable");
 }
 
-async function manyLines(): Promise<void> {
+async function measureManyLines(): Promise<void> {
   while (sent < LINES) await send("many", 10_000);
   const firsts: number[] = [];
   await open("many", "of 100,000 lines");
-  const all = await middleOf(5, async () => {
+  const all = await measureMedian(5, async () => {
     firsts.push(await page.evaluate(rowsAfterClickMs, { button: "Run", rows: 1 }));
     await user.waitForText("1,000 of 100,000 lines");
     return await page.evaluate(rowsAfterClickMs, { button: "Load all", rows: LINES });
   });
-  tell("100,000 lines of 280 bytes: the first", median(firsts), 200, "ms");
-  tell("all of them ready to scroll", all, 1500, "ms");
-  tell("memory with them", await memoryMb(), 100, "MB");
+  checkBudget("100,000 lines of 280 bytes: the first", median(firsts), 200, "ms");
+  checkBudget("all of them ready to scroll", all, 1500, "ms");
+  checkBudget("memory with them", await memoryMb(), 100, "MB");
   const frames = (await page.evaluate(scrollFrames)).sort((a, b) => a - b);
-  tell("scrolling them: median frame", median(frames), 17, "ms");
-  tell("95 % of frames", frames[Math.floor(0.95 * frames.length)]!, 50, "ms");
-  tell("elements in the document", await page.locator("*").count(), 500, "");
-  const typed = (id: string, begun: string) =>
-    middleOf(9, (round) => page.evaluate(inputMs, { id, text: begun + round }));
-  tell(
+  checkBudget("scrolling them: median frame", median(frames), 17, "ms");
+  checkBudget("95 % of frames", frames[Math.floor(0.95 * frames.length)]!, 50, "ms");
+  checkBudget("elements in the document", await page.locator("*").count(), 500, "");
+  const typed = (id: string, prefix: string) =>
+    measureMedian(9, (round) => page.evaluate(inputMs, { id, text: prefix + round }));
+  checkBudget(
     "a key in the query",
     await typed("query", '{app="many"} |= "order" | json | took_ms > '),
     16,
     "ms",
   );
-  tell("find in them", await typed("find", "order 4711"), 150, "ms");
+  checkBudget("find in them", await typed("find", "order 4711"), 150, "ms");
 }
 
-async function longLine(): Promise<void> {
+async function measureLongLine(): Promise<void> {
   await push(server.url, [
     createStream({ app: "long" }, [JSON.stringify({ words: "word ".repeat(4e6) })]),
   ]);
@@ -104,10 +106,10 @@ async function longLine(): Promise<void> {
   const times: number[] = [];
   for (const key of ["j", "Enter", "Enter", "Enter", "k"])
     times.push(await page.evaluate(keyMs, key));
-  tell("a line of 20 MB: slowest key", Math.max(...times), 300, "ms");
+  checkBudget("a line of 20 MB: slowest key", Math.max(...times), 300, "ms");
 }
 
-async function live(): Promise<void> {
+async function measureLiveTail(): Promise<void> {
   await open("few", "100 lines");
   await user.activate("Live");
   await user.waitForText("Following");
@@ -117,7 +119,12 @@ async function live(): Promise<void> {
       await send("few", 1000);
       await user.waitForText(`order ${sent - 1} `, ".line:last-child");
     }
-    tell(`memory after ${count.toLocaleString("en-US")} live lines`, await memoryMb(), 150, "MB");
+    checkBudget(
+      `memory after ${count.toLocaleString("en-US")} live lines`,
+      await memoryMb(),
+      150,
+      "MB",
+    );
   }
 }
 
@@ -137,12 +144,12 @@ async function send(app: string, length: number): Promise<void> {
   ]);
 }
 
-async function open(app: string, told: string): Promise<void> {
+async function open(app: string, expectedText: string): Promise<void> {
   await user.visit(`${server.url}/#q={app="${app}"}`);
-  await user.waitForText(told, ".result-bar");
+  await user.waitForText(expectedText, ".result-bar");
 }
 
-/** What the page holds: scripts' objects, their buffers, and the document. */
+/** Returns the memory of the JavaScript heap, its buffers and the DOM. */
 async function memoryMb(): Promise<number> {
   await tools.send("HeapProfiler.collectGarbage");
   const { usedSize, embedderHeapUsedSize, backingStorageSize } =
@@ -150,7 +157,7 @@ async function memoryMb(): Promise<number> {
   return (usedSize + embedderHeapUsedSize + backingStorageSize) / 1e6;
 }
 
-async function middleOf(
+async function measureMedian(
   rounds: number,
   measure: (round: number) => Promise<number>,
 ): Promise<number> {
@@ -159,7 +166,7 @@ async function middleOf(
   return median(all);
 }
 
-function tell(what: string, measured: number, budget: number, unit: string): void {
+function checkBudget(what: string, measured: number, budget: number, unit: string): void {
   const rounded = Math.round(measured);
   if (rounded > budget) process.exitCode = 1;
   console.log(

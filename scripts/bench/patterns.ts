@@ -1,6 +1,6 @@
 /**
- * What looking for patterns costs a push: lines of three kinds through the pattern store alone, in time of
- * the processor: `bun scripts/bench/patterns.ts [lines]`.
+ * Measures the CPU cost of pattern detection for several line formats: `bun
+ * scripts/bench/patterns.ts [lines]`.
  */
 
 import { DEFAULT_PATTERNS, PatternStore } from "../../core/analysis/patterns/pattern-store.ts";
@@ -12,21 +12,21 @@ import { SimClock } from "../../core/sim/clock.ts";
 
 const START = 1_700_000_000_000_000_000n;
 const LINES = Number(process.argv[2] ?? 400_000);
-const AT_ONCE = 1000;
+const BLOCK_LINES = 1000;
 
-const number = (low: number, high: number) => low + Math.floor(Math.random() * (high - low));
-const one = (...words: readonly string[]) => words[number(0, words.length)]!;
+const randomInt = (low: number, high: number) => low + Math.floor(Math.random() * (high - low));
+const pick = (...words: readonly string[]) => words[randomInt(0, words.length)]!;
 
 const KINDS: Readonly<Record<string, () => string>> = {
   logfmt: () =>
-    `level=${one("info", "warn", "error")} ts=2023-10-28T06:00:${number(10, 59)}Z caller=main.go:${number(1, 900)} msg="request ${one("served", "refused", "queued")}" user=${one("ann", "bob", "eve")} took=${number(1, 900)}ms status=${number(200, 504)}`,
+    `level=${pick("info", "warn", "error")} ts=2023-10-28T06:00:${randomInt(10, 59)}Z caller=main.go:${randomInt(1, 900)} msg="request ${pick("served", "refused", "queued")}" user=${pick("ann", "bob", "eve")} took=${randomInt(1, 900)}ms status=${randomInt(200, 504)}`,
   json: () =>
-    `{"level":"${one("info", "error")}","ts":${number(1, 1e9)},"http":{"method":"${one("GET", "POST")}","path":"/api/v1/${one("cart", "users", "orders")}/${number(1, 9999)}","status":${number(200, 504)}},"took":0.${number(1, 999)}}`,
+    `{"level":"${pick("info", "error")}","ts":${randomInt(1, 1e9)},"http":{"method":"${pick("GET", "POST")}","path":"/api/v1/${pick("cart", "users", "orders")}/${randomInt(1, 9999)}","status":${randomInt(200, 504)}},"took":0.${randomInt(1, 999)}}`,
   access: () =>
-    `10.0.${number(0, 255)}.${number(0, 255)} - - [28/Oct/2023:06:${number(10, 59)}:${number(10, 59)} +0000] "${one("GET", "POST")} /api/v1/${one("cart", "users")}/${number(1, 9999)} HTTP/1.1" ${number(200, 504)} ${number(1, 99999)} "-" "${one("curl/8.4.0", "kube-probe/1.27", "Go-http-client/2.0")}" 0.${number(1, 999)}`,
+    `10.0.${randomInt(0, 255)}.${randomInt(0, 255)} - - [28/Oct/2023:06:${randomInt(10, 59)}:${randomInt(10, 59)} +0000] "${pick("GET", "POST")} /api/v1/${pick("cart", "users")}/${randomInt(1, 9999)} HTTP/1.1" ${randomInt(200, 504)} ${randomInt(1, 99999)} "-" "${pick("curl/8.4.0", "kube-probe/1.27", "Go-http-client/2.0")}" 0.${randomInt(1, 999)}`,
   "words at random": () =>
     Array.from({ length: 10 }, () =>
-      number(0, 36 ** 6)
+      randomInt(0, 36 ** 6)
         .toString(36)
         .replace(/\d/g, "q"),
     ).join(" "),
@@ -34,8 +34,10 @@ const KINDS: Readonly<Record<string, () => string>> = {
 
 for (const [kind, line] of Object.entries(KINDS)) {
   const blocks: Block[] = [];
-  for (let done = 0; done < LINES; done += AT_ONCE) {
-    blocks.push(blockOf(Array.from({ length: AT_ONCE }, line), START + BigInt(done) * 1_000_000n));
+  for (let done = 0; done < LINES; done += BLOCK_LINES) {
+    blocks.push(
+      createBlock(Array.from({ length: BLOCK_LINES }, line), START + BigInt(done) * 1_000_000n),
+    );
   }
   const bytes = blocks.reduce((sum, { text }) => sum + text.length, 0);
   const store = new PatternStore(DEFAULT_PATTERNS, new SimClock(START));
@@ -57,7 +59,7 @@ for (const [kind, line] of Object.entries(KINDS)) {
   for (const { pattern } of found.slice(0, 3)) console.log(`    ${pattern.slice(0, 150)}`);
 }
 
-function blockOf(lines: readonly string[], time: bigint): Block {
+function createBlock(lines: readonly string[], time: bigint): Block {
   const texts = lines.map((text) => utf8(text));
   const ends = new Uint32Array(texts.length);
   texts.reduce((end, { length }, row) => (ends[row] = end + length), 0);

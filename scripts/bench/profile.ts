@@ -33,8 +33,8 @@ const [query] = positionals;
 if (query === undefined || values.store === undefined)
   throw new Error("a query and --store are required");
 
-const place = { store: values.store, config: undefined, journal: NOOP_LOGGER, mustExist: true };
-const buckets = await openBuckets(place);
+const location = { store: values.store, config: undefined, journal: NOOP_LOGGER, mustExist: true };
+const buckets = await openBuckets(location);
 const [tenant = "fake"] = await buckets.tenants();
 const owner = literalTenant(tenant);
 const { fromMs, throughMs } = await buckets.bounds(owner);
@@ -48,7 +48,7 @@ const request = {
   limit: 1000,
   direction: "backward",
 } as const;
-// In parts, as a server does it: only those go by skip files.
+// The query runs as tasks, as on a server, because only that path uses the index segments.
 const workers: TaskWorkers = inlineWorkers((task, signal) => runTask(task, runtime, signal));
 const querier = new Querier({
   sources: [buckets.source],
@@ -57,22 +57,22 @@ const querier = new Querier({
   workers,
 });
 const never = new AbortController().signal;
-const ask = () => querier.prepare([owner], request).run(never);
+const runQuery = () => querier.prepare([owner], request).run(never);
 
-// What is compiled and read once is no part of it.
-await ask();
+// A warm-up run keeps compilation and first reads out of the profile.
+await runQuery();
 const ms = 1000 * Number(values.seconds);
 const time = runtime.clock.now();
 const profiled = bunProfiler(runtime.clock).cpu(ms, never);
 const started = performance.now();
 let runs = 0;
 while (performance.now() - started < ms) {
-  await ask();
+  await runQuery();
   runs++;
-  // The profiler's end is an event too.
+  // Yield, so that the timer that stops the profiler can fire.
   await new Promise((resolve) => setTimeout(resolve, 0));
 }
-const each = (performance.now() - started) / runs;
+const msPerRun = (performance.now() - started) / runs;
 const { stacks, periodUs } = await profiled;
 const period = 1000 * periodUs;
 const profile = encodePprof({
@@ -84,7 +84,7 @@ const profile = encodePprof({
 });
 writeFileSync(values.out, gzipSync(profile));
 for (const line of hottest(stacks, 15)) console.log(line);
-console.log(`${runs} runs of ${each.toFixed(1)} ms; written to ${values.out}`);
+console.log(`${runs} runs of ${msPerRun.toFixed(1)} ms; written to ${values.out}`);
 
 /** The functions in which most of the time was spent, callees not counted. */
 function* hottest(all: readonly SampledStack[], count: number): Generator<string> {

@@ -1,10 +1,11 @@
 /**
- * Groups of five rules over the stored corpus: what they cost idle, and for each round of a minute.
+ * Measures the cost of groups of five rules over the stored corpus, when idle and per one-minute
+ * evaluation round.
  *
- *   bun scripts/bench/ruler.ts [--groups 1000] [--rounds 2] [--distinct]
+ * bun scripts/bench/ruler.ts [--groups 1000] [--rounds 2] [--distinct]
  *
- * Groups are spread over the 48 pods, each with thresholds of its own. With --distinct every rule also has a filter of its
- * own, so that no two need the same number.
+ * Groups are spread over 48 pods and have different thresholds. With --distinct each also has its
+ * own filter, so that groups cannot share results.
  */
 import { readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
@@ -49,22 +50,22 @@ await inFolder((cwd) =>
       );
       await watch(server).finally(() => server.stop());
     };
-    await run("1m", (server) => idle("without rules", server));
+    await run("1m", (server) => measureIdle("without rules", server));
     for (let first = 0; first < GROUPS; first += 50) {
       const groups = Array.from({ length: Math.min(50, GROUPS - first) }, (_, at) =>
-        groupOf(first + at),
+        createGroup(first + at),
       );
       writeJson(join(cwd, "rules/fake", `${first}.yaml`), { groups });
     }
     await run("8000h", (server) =>
-      loaded(server).then(() => idle(`${GROUPS} groups, idle`, server)),
+      waitForRules(server).then(() => measureIdle(`${GROUPS} groups, idle`, server)),
     );
-    if (ROUNDS > 0) await run("1m", rounds);
+    if (ROUNDS > 0) await run("1m", measureRounds);
     console.log(`${requests.length} requests with alerts and samples`);
   }),
 );
 
-function groupOf(index: number): object {
+function createGroup(index: number): object {
   const lines = `{pod="${PODS[index % PODS.length]}"}${values.distinct ? ` != "id=${index}"` : ""}`;
   const alert = (name: string, expr: string) => ({
     alert: `${name}${index}`,
@@ -87,20 +88,20 @@ function groupOf(index: number): object {
   return { name: `group ${index}`, rules };
 }
 
-async function loaded(server: RunningServer): Promise<void> {
+async function waitForRules(server: RunningServer): Promise<void> {
   while (!server.log().includes("rule groups at work")) await sleep(200);
 }
 
-async function idle(name: string, { child }: RunningServer): Promise<void> {
+async function measureIdle(name: string, { child }: RunningServer): Promise<void> {
   await sleep(15_000);
   console.log(
-    `${name}: ${cpuMs(child.pid!)} ms of processor since the start, ${memoryOf(child.pid!)}`,
+    `${name}: ${cpuMs(child.pid!)} ms of processor since the start, ${formatMemory(child.pid!)}`,
   );
 }
 
-async function rounds(server: RunningServer): Promise<void> {
+async function measureRounds(server: RunningServer): Promise<void> {
   const pid = server.child.pid!;
-  await loaded(server);
+  await waitForRules(server);
   for (let round = 1; round <= ROUNDS; round++) {
     const beforeMs = cpuMs(pid);
     await sleep(60_000);
@@ -112,12 +113,12 @@ async function rounds(server: RunningServer): Promise<void> {
       );
     const counts = `${sum("rule_evaluations")} evaluations, ${sum("evaluation_failures")} failed, ${sum("iterations_missed")} missed`;
     console.log(
-      `minute ${round}: ${cpuMs(pid) - beforeMs} ms of processor, ${memoryOf(pid)}; so far ${counts}`,
+      `minute ${round}: ${cpuMs(pid) - beforeMs} ms of processor, ${formatMemory(pid)}; so far ${counts}`,
     );
   }
 }
 
-function memoryOf(pid: number): string {
+function formatMemory(pid: number): string {
   const kib = Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))![1]);
   return `${Math.round((kib * 1024) / 1e6)} MB (${Math.round(peakBytes(pid) / 1e6)} at most)`;
 }

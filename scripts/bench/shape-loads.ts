@@ -1,18 +1,21 @@
-/** Loads that are large in one way each, as pushes in JSON. `size` times a shape has `size` times its bytes. */
+/**
+ * JSON push workloads ("shapes") that are each large in one dimension. Their bytes are proportional
+ * to `size`.
+ */
 
-type Texts = Readonly<Record<string, string>>;
+type StringMap = Readonly<Record<string, string>>;
 
 export interface ShapedLine {
   /** Nanoseconds after the first. */
   readonly at?: number;
-  /** Beside `app`. */
-  readonly labels?: Texts;
+  /** Labels in addition to `app`. */
+  readonly labels?: StringMap;
   readonly line?: string;
-  readonly metadata?: Texts;
+  readonly metadata?: StringMap;
 }
 
 export interface Shape {
-  /** So many for each of `size`; or so many at any size, where each line grows. */
+  /** Lines per unit of `size`, or a fixed count if the lines themselves grow. */
   readonly lines: number | { readonly fixed: number };
   /** A stream comes in the push once for each of its lines. */
   readonly isScattered?: boolean;
@@ -20,17 +23,17 @@ export interface Shape {
 }
 
 const LINES = 5000;
-const APART_NS = 1_000_000;
+const INTERVAL_NS = 1_000_000;
 
-/** Looks like chance, and is another for each number. */
+/** Returns a unique, random-looking hex string. */
 const id = (index: number) => (Math.imul(index + 1, 0x9e3779b1) >>> 0).toString(16);
-/** The same without digits. */
+/** Like `id`, but with letters only. */
 const word = (index: number) => id(index).replace(/\d/g, (digit) => "ghijklmnop"[Number(digit)]!);
 const many = <T>(count: number, of: (index: number) => T) =>
   Array.from({ length: count }, (_, index) => of(index));
-const keyed = (count: number, from = 0): Texts =>
+const generateFields = (count: number, from = 0): StringMap =>
   Object.fromEntries(many(count, (key) => [`k${from + key}`, id(key)]));
-const logfmt = (fields: Texts) =>
+const logfmt = (fields: StringMap) =>
   Object.entries(fields)
     .map((pair) => pair.join("="))
     .join(" ");
@@ -45,18 +48,27 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
     lines: LINES,
     line: (index, size) => ({ labels: stream(index % (250 * size)), metadata: trace(index) }),
   },
-  "label-names": { lines: LINES / 10, line: (index) => ({ labels: keyed(1, index) }) },
-  "metadata-names": { lines: LINES, line: (index) => ({ metadata: keyed(1, index) }) },
-  "wide-metadata": { lines: { fixed: 500 }, line: (_, size) => ({ metadata: keyed(12 * size) }) },
-  "json-keys": { lines: LINES, line: (index) => ({ line: JSON.stringify(keyed(2, 2 * index)) }) },
-  "logfmt-keys": { lines: LINES, line: (index) => ({ line: logfmt(keyed(2, 2 * index)) }) },
+  "label-names": { lines: LINES / 10, line: (index) => ({ labels: generateFields(1, index) }) },
+  "metadata-names": { lines: LINES, line: (index) => ({ metadata: generateFields(1, index) }) },
+  "wide-metadata": {
+    lines: { fixed: 500 },
+    line: (_, size) => ({ metadata: generateFields(12 * size) }),
+  },
+  "json-keys": {
+    lines: LINES,
+    line: (index) => ({ line: JSON.stringify(generateFields(2, 2 * index)) }),
+  },
+  "logfmt-keys": {
+    lines: LINES,
+    line: (index) => ({ line: logfmt(generateFields(2, 2 * index)) }),
+  },
   "wide-json": {
     lines: { fixed: 20 },
-    line: (_, size) => ({ line: JSON.stringify(keyed(1000 * size)) }),
+    line: (_, size) => ({ line: JSON.stringify(generateFields(1000 * size)) }),
   },
   "wide-logfmt": {
     lines: { fixed: 20 },
-    line: (_, size) => ({ line: logfmt(keyed(1000 * size)) }),
+    line: (_, size) => ({ line: logfmt(generateFields(1000 * size)) }),
   },
   "deep-json": {
     lines: { fixed: 20 },
@@ -78,11 +90,11 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
   },
   "one-moment-streams": { lines: LINES / 10, line: (index) => ({ at: 0, labels: stream(index) }) },
   repeats: { lines: LINES, line: (index) => ({ at: index % 2, line: "same" }) },
-  backward: { lines: LINES, line: (index, size) => ({ at: (LINES * size - index) * APART_NS }) },
+  backward: { lines: LINES, line: (index, size) => ({ at: (LINES * size - index) * INTERVAL_NS }) },
   shuffled: {
     lines: LINES,
     line: (index, size) => ({
-      at: ((index * 7919) % (LINES * size)) * APART_NS,
+      at: ((index * 7919) % (LINES * size)) * INTERVAL_NS,
       metadata: trace(index),
     }),
   },
@@ -90,12 +102,17 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
 };
 
 /** The body of one push, with its first line at `fromMs`. */
-export function bodyOf(shape: Shape, size: number, fromMs: number): string {
+export function buildPushBody(shape: Shape, size: number, fromMs: number): string {
   const count = typeof shape.lines === "number" ? size * shape.lines : shape.lines.fixed;
-  const streams = new Map<string, { stream: Texts; values: unknown[] }>();
+  const streams = new Map<string, { stream: StringMap; values: unknown[] }>();
   for (let index = 0; index < count; index++) {
-    const usual = `level=info msg="order shipped" took=${index % 977}ms user=${id(index)}`;
-    const { at = index * APART_NS, labels, line = usual, metadata } = shape.line(index, size);
+    const defaultLine = `level=info msg="order shipped" took=${index % 977}ms user=${id(index)}`;
+    const {
+      at = index * INTERVAL_NS,
+      labels,
+      line = defaultLine,
+      metadata,
+    } = shape.line(index, size);
     const key = shape.isScattered ? `${index}` : JSON.stringify(labels ?? {});
     if (!streams.has(key)) streams.set(key, { stream: { app: "a", ...labels }, values: [] });
     const time = `${BigInt(fromMs) * 1_000_000n + BigInt(at)}`;

@@ -1,12 +1,12 @@
 /**
- * Asks a soaked server, as a thread of soak-load.ts. An answer that waited for the thread that pushes would count against the
- * server.
+ * The query thread of soak-load.ts. It is separate so that time spent pushing is not counted as
+ * server latency.
  */
 import { parentPort, workerData } from "node:worker_threads";
 
-export interface Asked {
+export interface RequestTiming {
   readonly name: string;
-  /** Unix milliseconds at which it was asked. */
+  /** The start of the request in Unix milliseconds. */
   readonly atMs: number;
   readonly tookMs: number;
   readonly status: number;
@@ -26,26 +26,31 @@ const QUERIES: Readonly<Record<string, string>> = {
 
 const { url, idleUrl } = workerData as { url: string; idleUrl: string };
 await Promise.all([
-  ask("/ready", () => `${url}/ready`, READY_PAUSE_MS),
-  ask("idle server", () => idleUrl, READY_PAUSE_MS),
+  poll("/ready", () => `${url}/ready`, READY_PAUSE_MS),
+  poll("idle server", () => idleUrl, READY_PAUSE_MS),
   ...Object.entries(QUERIES).map(([name, query]) =>
-    ask(name, () => url + pathOf(query), QUERY_PAUSE_MS),
+    poll(name, () => url + buildQueryPath(query), QUERY_PAUSE_MS),
   ),
 ]);
 
-async function ask(name: string, urlOf: () => string, pauseMs: number): Promise<never> {
+async function poll(name: string, getUrl: () => string, pauseMs: number): Promise<never> {
   for (;;) {
     const atMs = Date.now();
     const began = performance.now();
-    const response = await fetch(urlOf());
+    const response = await fetch(getUrl());
     await response.arrayBuffer();
     const tookMs = performance.now() - began;
-    parentPort!.postMessage({ name, atMs, tookMs, status: response.status } satisfies Asked);
+    parentPort!.postMessage({
+      name,
+      atMs,
+      tookMs,
+      status: response.status,
+    } satisfies RequestTiming);
     await Bun.sleep(pauseMs);
   }
 }
 
-function pathOf(query: string): string {
+function buildQueryPath(query: string): string {
   const now = Date.now() / 1000;
   const times = { start: `${now - WINDOW_SECONDS}`, end: `${now}`, step: "10" };
   return `/loki/api/v1/query_range?${new URLSearchParams({ query, limit: "1000", ...times })}`;

@@ -5,15 +5,15 @@ import { fromUtf8 } from "../../core/lib/bytes/text.ts";
 import { snappyDecodeBlock, snappyEncodeBlock } from "../../core/lib/compress/snappy.ts";
 import { corpus } from "./corpus.ts";
 import { LOAD } from "./load.ts";
-import { bodyAt, makeBodies } from "./soak-bodies.ts";
+import { makeBodies, restampBody } from "./soak-bodies.ts";
 
 const LINES = 2000;
 
-test("a body has the corpus' lines at any time, and about the size that a sender's would have", () => {
+test("a restamped push body keeps its lines and a realistic compressed size", () => {
   const body = makeBodies(1, LINES)[0]!;
   const wanted = [...corpus({ ...LOAD, lines: LINES })].map(({ line }) => line).sort();
   for (const nowMs of [1_700_000_000_000, 1_800_000_123_999]) {
-    const bytes = snappyDecodeBlock(bodyAt(body, nowMs), body.size);
+    const bytes = snappyDecodeBlock(restampBody(body, nowMs), body.size);
     const blocks = decodeProto(bytes).map(({ rows }) => rows);
     const lines = blocks.flatMap(({ text, starts, ends }) =>
       Array.from(starts, (start, row) => fromUtf8(text, start, ends[row]!)),
@@ -23,6 +23,6 @@ test("a body has the corpus' lines at any time, and about the size that a sender
       blocks.flatMap(({ times }) => [...times]),
       wanted.map((_, row) => BigInt(nowMs) * 1_000_000n + BigInt(row)),
     );
-    assert.ok(body.packed.length < 1.3 * snappyEncodeBlock(bytes).length);
+    assert.ok(body.compressed.length < 1.3 * snappyEncodeBlock(bytes).length);
   }
 });

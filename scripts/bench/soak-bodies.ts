@@ -11,19 +11,24 @@ import { corpus } from "./corpus.ts";
 import { LOAD } from "./load.ts";
 
 const VARINT_SIZE = 5;
-/** Seconds and nanoseconds, fields 1 and 2, to be written over. */
-const NO_TIME = Uint8Array.of(0x08, ...[255, 255, 255, 255, 15], 0x10, ...[255, 255, 255, 255, 15]);
+/** A placeholder for seconds and nanoseconds (protobuf fields 1 and 2). */
+const TIME_PLACEHOLDER = Uint8Array.of(
+  0x08,
+  ...[255, 255, 255, 255, 15],
+  0x10,
+  ...[255, 255, 255, 255, 15],
+);
 
 export interface Body {
   /** Protobuf in a block of snappy. */
-  readonly packed: Uint8Array<ArrayBuffer>;
+  readonly compressed: Uint8Array<ArrayBuffer>;
   /** Bytes of the protobuf. */
   readonly size: number;
-  /** Where in `packed` the times of its entries lie. */
+  /** The offsets of the entries' timestamps in `compressed`. */
   readonly times: readonly number[];
 }
 
-/** Pieces of the benchmark's corpus, for one push after the other. */
+/** Splits the corpus into consecutive push bodies. */
 export function makeBodies(count: number, lines: number): Body[] {
   const all: Body[] = [];
   let streams = new Map<string, ProtoWriter>();
@@ -32,28 +37,31 @@ export function makeBodies(count: number, lines: number): Body[] {
     const text = printLabels(createLabels(labels));
     const stream = streams.get(text) ?? new ProtoWriter().string(1, text);
     streams.set(text, stream);
-    stream.message(2, new ProtoWriter().bytes(1, NO_TIME).string(2, line));
+    stream.message(2, new ProtoWriter().bytes(1, TIME_PLACEHOLDER).string(2, line));
     if (++taken % lines > 0) continue;
     const body = new ProtoWriter();
     for (const each of streams.values()) body.message(1, each);
-    all.push(withOpenTimes(body.take()));
+    all.push(compressWithLiteralTimes(body.take()));
     streams = new Map();
   }
   return all;
 }
 
-/** The same lines at this time, no two alike. The bytes are void after the next call for this body. */
-export function bodyAt({ packed, times }: Body, nowMs: number): Uint8Array<ArrayBuffer> {
+/**
+ * Writes distinct timestamps from `nowMs` on, in place. The result is valid until the next call for
+ * this body.
+ */
+export function restampBody({ compressed, times }: Body, nowMs: number): Uint8Array<ArrayBuffer> {
   const seconds = Math.floor(nowMs / 1000);
   let nanos = (nowMs % 1000) * 1_000_000;
   for (const at of times) {
-    writeVarint(packed, at + 1, seconds);
-    writeVarint(packed, at + 1 + VARINT_SIZE + 1, nanos++);
+    writeVarint(compressed, at + 1, seconds);
+    writeVarint(compressed, at + 1 + VARINT_SIZE + 1, nanos++);
   }
-  return packed;
+  return compressed;
 }
 
-/** In five bytes, whatever it is. */
+/** Always writes five bytes. */
 function writeVarint(bytes: Uint8Array, at: number, value: number): void {
   for (let index = 0; index < VARINT_SIZE; index++) {
     bytes[at + index] = (value % 128) | (index + 1 < VARINT_SIZE ? 0x80 : 0);
@@ -61,19 +69,23 @@ function writeVarint(bytes: Uint8Array, at: number, value: number): void {
   }
 }
 
-/** The most bytes that an element of snappy has here: each needs one byte for its tag. */
+/** The maximum length of a snappy element here, so that every tag fits in one byte. */
 const ELEMENT_MAX = 60;
 const COPY_OF_TWO_BYTES = 2;
 
-/** Compressed so that each time stands there as it is, and nothing is copied from one. */
-function withOpenTimes(bytes: Uint8Array): Body {
-  const offsets = offsetsOf(snappyEncodeBlock(bytes));
+/** Compresses so that every timestamp is a literal to which no copy refers. */
+function compressWithLiteralTimes(bytes: Uint8Array): Body {
+  const offsets = readCopyOffsets(snappyEncodeBlock(bytes));
   const isTime = new Uint8Array(bytes.length);
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const firsts = new Set<number>();
-  for (let at = text.indexOf(NO_TIME); at >= 0; at = text.indexOf(NO_TIME, at + NO_TIME.length)) {
+  for (
+    let at = text.indexOf(TIME_PLACEHOLDER);
+    at >= 0;
+    at = text.indexOf(TIME_PLACEHOLDER, at + TIME_PLACEHOLDER.length)
+  ) {
     firsts.add(at);
-    isTime.fill(1, at, at + NO_TIME.length);
+    isTime.fill(1, at, at + TIME_PLACEHOLDER.length);
   }
   const offsetAt = (at: number) => (isTime[at] || isTime[at - offsets[at]!] ? 0 : offsets[at]!);
   const out = new ByteWriter(bytes.length);
@@ -87,11 +99,11 @@ function withOpenTimes(bytes: Uint8Array): Body {
     if (firsts.has(at)) times.push(out.size);
     out.raw(offset === 0 ? bytes.subarray(at, end) : Uint8Array.of(offset, offset >> 8));
   }
-  return { packed: new Uint8Array(out.view()), size: bytes.length, times };
+  return { compressed: new Uint8Array(out.view()), size: bytes.length, times };
 }
 
 /** For each byte of a block that `snappyEncodeBlock` made, from how far back it is copied; 0 in a literal. */
-function offsetsOf(packed: Uint8Array): Uint16Array {
+function readCopyOffsets(packed: Uint8Array): Uint16Array {
   const cursor = new ByteCursor(packed);
   const offsets = new Uint16Array(cursor.uvarint());
   const little = (size: number) =>

@@ -1,15 +1,15 @@
 /**
- * Half of what the server takes at most, for a long time, beside a mix of queries over the last minutes: is its
- * memory flat, and does it answer soon?
+ * A soak test that pushes at half the server's peak rate while querying recent data, and checks
+ * memory and latency.
  *
- *   bun scripts/bench/soak-load.ts --seconds 1800
+ * bun scripts/bench/soak-load.ts --seconds 1800
  *
- * A server that does nothing is asked as often as `/ready`: what that takes is the machine's doing.
+ * An idle server is polled as often as `/ready`, to show the machine's own latency. Stored data
+ * takes about a third of the bytes sent, in the temporary folder. The first fifth of the run, at
+ * most five minutes, is warm-up.
  *
- * The load is the benchmark's with the times of now. What is stored takes about a third of what
- * is sent, below the folder for temporary files. The first fifth of the time, five minutes at most, does not count. Exit
- * code 1 when resident memory grows by over 5 %, `/ready` takes over 50 ms once, the needle's p99 is over three times its median,
- * or a push or query fails.
+ * Exits with 1 if resident memory grows by over 5 %, `/ready` ever takes over 50 ms, the needle
+ * query's p99 is over three times its median, or a request fails.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";
@@ -17,10 +17,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Worker } from "node:worker_threads";
-import type { Asked } from "./soak-asker.ts";
-import { bodyAt, makeBodies } from "./soak-bodies.ts";
-import { judgeGrowth, mean, quantile, spread, startIdle, startSoaked } from "./soaked-server.ts";
-import { stolenMeter, stolenText } from "./stolen.ts";
+import {
+  formatPercentiles,
+  mean,
+  quantile,
+  reportMemoryGrowth,
+  startIdle,
+  startMonitoredServer,
+} from "./monitored-server.ts";
+import type { RequestTiming } from "./soak-asker.ts";
+import { makeBodies, restampBody } from "./soak-bodies.ts";
+import { createStealMeter, formatStealTime } from "./steal-time.ts";
 
 const { values } = parseArgs({ options: { seconds: { type: "string", default: "1800" } } });
 const seconds = Number(values.seconds);
@@ -28,18 +35,18 @@ const GROWTH_MAX = 1.05;
 const READY_MS = 50;
 const NEEDLE_RATIO_MAX = 3;
 const WARM_SECONDS = Math.min(300, seconds / 5);
-/** As fast as the server takes them without queries, to know how much that is. */
-const TOP_SECONDS = 20;
+/** The initial phase pushes at full speed without queries, to find the peak rate. */
+const CALIBRATION_SECONDS = 20;
 const CONNECTIONS = 4;
 const BODY_LINES = 5000;
-/** So many that no block has a line twice, which would compress as real ones do not. */
+/** Enough bodies that no block repeats a line, which would compress unrealistically well. */
 const BODIES = 100;
 
 const bodies = makeBodies(BODIES, BODY_LINES);
 const folder = mkdtempSync(join(tmpdir(), "lokits-soak-"));
 // Counting the heap would hold up `/ready`.
 process.env["SOAK_NO_HEAP"] = "1";
-const server = await startSoaked(folder, [
+const server = await startMonitoredServer(folder, [
   "-server.http-listen-port=0",
   "-distributor.ingestion-rate-limit-mb=10000",
   "-distributor.ingestion-burst-size-mb=10000",
@@ -51,7 +58,7 @@ const idle = await startIdle();
 const stop = new AbortController();
 const failures = new Map<string, number>();
 const ready: number[] = [];
-const waits: Record<string, number[]> = { "/ready": ready };
+const latencies: Record<string, number[]> = { "/ready": ready };
 const pushed = { bytes: 0, bodies: 0 };
 /** Bytes a second; infinite at first. */
 let rate = Number.POSITIVE_INFINITY;
@@ -59,17 +66,17 @@ let began = performance.now();
 let sent = 0;
 
 const work = Array.from({ length: CONNECTIONS }, push);
-await Bun.sleep(1000 * TOP_SECONDS);
+await Bun.sleep(1000 * CALIBRATION_SECONDS);
 const workerData = { url, idleUrl: idle.url };
-const asker = new Worker(new URL("./soak-asker.ts", import.meta.url), { workerData });
-asker.on("message", note).on("error", ({ message }) => fail(message));
-const top = pushed.bytes / TOP_SECONDS;
-rate = top / 2;
+const queryThread = new Worker(new URL("./soak-asker.ts", import.meta.url), { workerData });
+queryThread.on("message", recordTiming).on("error", ({ message }) => fail(message));
+const peakRate = pushed.bytes / CALIBRATION_SECONDS;
+rate = peakRate / 2;
 server.begin();
 [began, sent] = [performance.now(), 0];
-console.log(`takes ${megabytes(top)} a second at most, gets half of that from now on`);
-const stolenLately = stolenMeter();
-const stolenInAll = stolenMeter();
+console.log(`takes ${megabytes(peakRate)} a second at most, gets half of that from now on`);
+const stolenLately = createStealMeter();
+const stolenInAll = createStealMeter();
 for (let passed = 0; passed < seconds; ) {
   const pause = Math.min(30, seconds - passed);
   await Bun.sleep(1000 * pause);
@@ -78,20 +85,21 @@ for (let passed = 0; passed < seconds; ) {
   const rss = mean(recent.map(({ rss }) => rss));
   const late = recent.map(({ busyMs }) => busyMs);
   console.log(
-    `${passed} s: resident ${rss.toFixed(0)} MB, loop kept ${Math.max(...late).toFixed(0)} ms at most, ${megabytes(pushed.bytes)} pushed; /ready ${spread(ready)}; ${(100 * stolenLately()).toFixed(0)} % stolen`,
+    `${passed} s: resident ${rss.toFixed(0)} MB, loop kept ${Math.max(...late).toFixed(0)} ms at most, ${megabytes(pushed.bytes)} pushed; /ready ${formatPercentiles(ready)}; ${(100 * stolenLately()).toFixed(0)} % stolen`,
   );
 }
 stop.abort();
-await Promise.all([...work, asker.terminate()]);
-const growth = judgeGrowth(samples, WARM_SECONDS);
-for (const [name, times] of Object.entries(waits)) console.log(`${name}: ${spread(times)}`);
+await Promise.all([...work, queryThread.terminate()]);
+const growth = reportMemoryGrowth(samples, WARM_SECONDS);
+for (const [name, times] of Object.entries(latencies))
+  console.log(`${name}: ${formatPercentiles(times)}`);
 for (const name of ["/ready", "idle server"]) {
-  const times = waits[name] ?? [];
+  const times = latencies[name] ?? [];
   const late = times.filter((ms) => ms > READY_MS).length;
   console.log(`${name}: ${late} of ${times.length} over ${READY_MS} ms`);
 }
-console.log(stolenText(stolenInAll()));
-const needle = waits.needle ?? [];
+console.log(formatStealTime(stolenInAll()));
+const needle = latencies.needle ?? [];
 const ratio = quantile(needle, 0.99) / quantile(needle, 0.5);
 console.log(`needle: p99 is ${ratio.toFixed(1)} times the median`);
 for (const [text, count] of failures) console.log(`${count} times ${text}`);
@@ -110,16 +118,16 @@ async function push(): Promise<void> {
     const response = await fetch(`${url}/loki/api/v1/push`, {
       method: "POST",
       headers: { "Content-Type": "application/x-protobuf" },
-      body: bodyAt(next, Date.now()),
+      body: restampBody(next, Date.now()),
     });
     if (response.status !== 204) fail(`push: ${response.status} ${await response.text()}`);
     pushed.bytes += next.size;
   }
 }
 
-function note({ name, atMs, tookMs, status }: Asked): void {
+function recordTiming({ name, atMs, tookMs, status }: RequestTiming): void {
   const isWarm = atMs - performance.timeOrigin - began > 1000 * WARM_SECONDS;
-  if (isWarm) (waits[name] ??= []).push(tookMs);
+  if (isWarm) (latencies[name] ??= []).push(tookMs);
   if (status !== 200) fail(`${name}: ${status}`);
 }
 

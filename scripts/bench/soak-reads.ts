@@ -1,10 +1,9 @@
 /**
- * Pushes as fast as the server takes them, beside queries of the same lines. Buffers of heads are used again while queries run:
- * is every line that comes back one that was pushed at its time, and does every count have all that was acknowledged?
+ * Queries while pushing at full speed, so that head buffers are reused during queries. Checks that
+ * every returned line matches what was pushed at its timestamp, and that counts include all
+ * acknowledged lines. Exits with 1 on a wrong result.
  *
- *   bun scripts/bench/soak-reads.ts --seconds 60
- *
- * Exit code 1 when an answer was wrong.
+ * bun scripts/bench/soak-reads.ts --seconds 60
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,14 +14,14 @@ import { Lokits, stopServer } from "./fleet/subjects.ts";
 
 const { values: flags } = parseArgs({ options: { seconds: { type: "string", default: "60" } } });
 const PODS = 16;
-/** Of each pod. */
+/** Lines per pod in each push. */
 const PUSH_LINES = 300;
 const RARE_EVERY = 97;
 /** Lines of a pod are a millisecond apart, and end before now. */
 const LINES_MAX = 3_000_000;
 const FIRST_MS = 1000 * Math.floor(Date.now() / 1000) - LINES_MAX;
 
-interface Found {
+interface ResultStream {
   readonly stream: { readonly pod: string };
   readonly values: readonly (readonly [time: string, text: string])[];
 }
@@ -34,11 +33,11 @@ const seen = { queries: 0, lines: 0, wrong: 0 };
 /** Lines of each pod. */
 let acknowledged = 0;
 
-const rareOf = (lines: number) => Math.ceil(lines / RARE_EVERY);
+const countRare = (lines: number) => Math.ceil(lines / RARE_EVERY);
 const COUNTS: Readonly<Record<string, (lines: number) => number>> = {
   "": (lines) => lines,
-  '|= "kind=rare"': rareOf,
-  '| logfmt | kind="plain"': (lines) => lines - rareOf(lines),
+  '|= "kind=rare"': countRare,
+  '| logfmt | kind="plain"': (lines) => lines - countRare(lines),
 };
 const FILTERS = ["", '|= "kind=rare"', '|~ "n=[0-9]+ kind=rare h="'];
 
@@ -65,13 +64,13 @@ async function repeat(work: () => Promise<void>, pauseMs = 0): Promise<void> {
   }
 }
 
-function lineOf(pod: number, number: number): string {
+function formatLine(pod: number, number: number): string {
   const kind = number % RARE_EVERY === 0 ? "rare" : "plain";
   const hash = Bun.hash(`${pod}:${number}`).toString(16);
   return `pod=${pod} n=${number} kind=${kind} h=${hash} ${"z".repeat(number % 200)}`;
 }
 
-function timeOf(number: number): string {
+function formatTimestamp(number: number): string {
   return `${BigInt(FIRST_MS + number) * NS_PER_MS}`;
 }
 
@@ -79,7 +78,7 @@ async function push(): Promise<void> {
   const numbers = Array.from({ length: PUSH_LINES }, (_, at) => acknowledged + at);
   const streams = Array.from({ length: PODS }, (_, pod) => ({
     stream: { app: "a", pod: `${pod}` },
-    values: numbers.map((number) => [timeOf(number), lineOf(pod, number)]),
+    values: numbers.map((number) => [formatTimestamp(number), formatLine(pod, number)]),
   }));
   const response = await fetch(server.pushUrl, {
     method: "POST",
@@ -90,36 +89,41 @@ async function push(): Promise<void> {
   acknowledged += PUSH_LINES;
 }
 
-async function ask(parameters: Record<string, string>): Promise<readonly Found[]> {
-  const asked = new URLSearchParams({ end: timeOf(LINES_MAX), ...parameters });
-  const response = await fetch(server.pushUrl.replace(/push$/, `query_range?${asked}`));
+async function runQuery(parameters: Record<string, string>): Promise<readonly ResultStream[]> {
+  const search = new URLSearchParams({ end: formatTimestamp(LINES_MAX), ...parameters });
+  const response = await fetch(server.pushUrl.replace(/push$/, `query_range?${search}`));
   if (!response.ok) throw new Error(`${parameters["query"]}: ${await response.text()}`);
   seen.queries++;
-  return ((await response.json()) as { data: { result: Found[] } }).data.result;
+  return ((await response.json()) as { data: { result: ResultStream[] } }).data.result;
 }
 
 async function checkLines(stages: string): Promise<void> {
-  const found = await ask({ query: `{app="a"} ${stages}`, start: timeOf(0), limit: "5000" });
+  const found = await runQuery({
+    query: `{app="a"} ${stages}`,
+    start: formatTimestamp(0),
+    limit: "5000",
+  });
   for (const { stream, values } of found) {
     for (const [time, line] of values) {
       seen.lines++;
       const number = Number(BigInt(time) / NS_PER_MS) - FIRST_MS;
-      if (line !== lineOf(Number(stream.pod), number)) wrong(`${time}: ${JSON.stringify(line)}`);
+      if (line !== formatLine(Number(stream.pod), number))
+        reportMismatch(`${time}: ${JSON.stringify(line)}`);
     }
   }
 }
 
 /** A push that is under way may be counted already. */
-async function checkCount(stages: string, underWay = PUSH_LINES): Promise<void> {
+async function checkCount(stages: string, inFlight = PUSH_LINES): Promise<void> {
   const expected = (lines: number) => PODS * COUNTS[stages]!(lines);
   const least = expected(acknowledged);
   const query = `sum(count_over_time({app="a"} ${stages} [1h]))`;
-  const [series] = await ask({ query, start: timeOf(LINES_MAX), step: "1" });
+  const [series] = await runQuery({ query, start: formatTimestamp(LINES_MAX), step: "1" });
   const count = Number(series?.values[0]?.[1] ?? 0);
-  const most = expected(acknowledged + underWay);
-  if (count < least || count > most) wrong(`${query}: ${count}, not ${least} to ${most}`);
+  const most = expected(acknowledged + inFlight);
+  if (count < least || count > most) reportMismatch(`${query}: ${count}, not ${least} to ${most}`);
 }
 
-function wrong(text: string): void {
+function reportMismatch(text: string): void {
   if (seen.wrong++ < 10) console.log(text);
 }

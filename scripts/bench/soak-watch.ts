@@ -1,23 +1,23 @@
 /**
- * Loaded into a server before it starts: each second it tells its parent how much is on the heap and how
- * late a timer came at worst, which is how long something kept the loop.
+ * Preloaded into a server under test. Every second it sends the heap size and the worst event loop
+ * lag to the parent process.
  */
 import { heapStats } from "bun:jsc";
 
-export interface Watched {
+export interface RuntimeSample {
   /** Bytes of the heap and of the buffers that it owns. */
   readonly heap: number;
   /** Bytes of buffers among them. */
   readonly extra: number;
   readonly objects: number;
   readonly lateMs: number;
-  /** As much of that as the loop's thread had a processor: others may be using it. */
+  /** The part of the lag during which the event loop's thread was on a CPU. */
   readonly busyMs: number;
 }
 
 const TICK_MS = 10;
-const TELL_MS = 1000;
-/** Counting what is on the heap stops the loop itself for a while: not often. */
+const REPORT_INTERVAL_MS = 1000;
+/** Heap statistics block the event loop, so they are collected only for every fifth report. */
 const COUNT_EVERY = 5;
 
 let late = 0;
@@ -42,10 +42,10 @@ setInterval(() => {
     before = performance.now();
     used = usedMs();
   }
-  process.send?.({ ...counted, lateMs: late, busyMs: busy } satisfies Watched);
+  process.send?.({ ...counted, lateMs: late, busyMs: busy } satisfies RuntimeSample);
   late = 0;
   busy = 0;
-}, TELL_MS).unref();
+}, REPORT_INTERVAL_MS).unref();
 
 function usedMs(): number {
   const { user, system } = process.threadCpuUsage();

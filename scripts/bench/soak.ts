@@ -1,21 +1,25 @@
 /**
- * Many clients for a long time: does memory go on growing? Starts a server, lets pushers push and tails
- * read, and samples the resident memory of the process, its heap, and how late its timers come
- * (soak-watch.ts, loaded into the server).
+ * A soak test with many pushing and tailing clients. It samples the server's resident memory, heap
+ * and event loop lag.
  *
- *   bun scripts/bench/soak.ts --pushers 200 --tails 50 --seconds 600
+ * bun scripts/bench/soak.ts --pushers 200 --tails 50 --seconds 600
  *
- * Everything is flushed every 20 seconds, so that what the server holds by design (the newest lines, and
- * stored chunks until their index is uploaded, by itself after 15 minutes or 16 MB) has reached its size
- * within the first minute. Exit code 1 when the
- * end of the time after that minute needs over 10 % more than its begin, when a line pushed is not found, or
- * when a line of a followed stream reached its tail neither as a line nor as a drop.
+ * A flush every 20 seconds lets intended memory use (recent lines, and stored chunks until their
+ * index is uploaded, otherwise after 15 minutes or 16 MB) level off within the first minute. Exits
+ * with 1 if memory then grows by over 10 %, a pushed line is missing, or a tailed line is neither
+ * delivered nor reported as dropped.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { judgeGrowth, MB, mean, spread, startSoaked } from "./soaked-server.ts";
+import {
+  formatPercentiles,
+  MB,
+  mean,
+  reportMemoryGrowth,
+  startMonitoredServer,
+} from "./monitored-server.ts";
 
 const { values } = parseArgs({
   options: {
@@ -32,16 +36,16 @@ const [pushers, tails, seconds] = [values.pushers, values.tails, values.seconds]
 const LINES_PER_PUSH = 10;
 const FLUSH_EVERY_MS = 20_000;
 const GROWTH_MAX = 1.1;
-/** The begin, in which caches fill and code is compiled. */
+/** The warm-up period, in which caches fill and code is compiled. */
 const WARM_SECONDS = Math.min(60, seconds / 5);
 
 const folder = mkdtempSync(join(tmpdir(), "lokits-soak-"));
 const stop = new AbortController();
 const counts = { pushed: 0, refused: 0, tailed: 0, dropped: 0, followed: 0 };
-const waits: { ready: number[]; query: number[] } = { ready: [], query: [] };
+const latencies: { ready: number[]; query: number[] } = { ready: [], query: [] };
 let began = performance.now();
 let shown = 0;
-const server = await startSoaked(folder, [
+const server = await startMonitoredServer(folder, [
   "-server.http-listen-port=0",
   "-ingester.checkpoint-duration=30s",
   "-distributor.ingestion-rate-limit-mb=1000",
@@ -55,9 +59,9 @@ const readers = await Promise.all(
 server.begin();
 began = performance.now();
 const writers = Array.from({ length: pushers }, (_, index) => push(server.url, index));
-const askers = [
-  ask(`${server.url}/ready`, waits.ready),
-  ask(smallQuery(server.url), waits.query),
+const pollers = [
+  poll(`${server.url}/ready`, latencies.ready),
+  poll(smallQuery(server.url), latencies.query),
   flush(server.url),
 ];
 while (performance.now() - began < seconds * 1000) {
@@ -65,26 +69,26 @@ while (performance.now() - began < seconds * 1000) {
   if (samples.length - shown >= 30) report();
 }
 stop.abort();
-await Promise.all([...writers, ...askers]);
+await Promise.all([...writers, ...pollers]);
 for (let waited = 0; counts.tailed + counts.dropped < counts.followed && waited < 50; waited++) {
   await Bun.sleep(100);
 }
 for (const socket of readers) socket.close();
 report();
-const kept = await countLines(server.url);
+const storedLines = await countLines(server.url);
 server.child.kill();
 await new Promise((done) => server.child.once("exit", done));
 rmSync(folder, { recursive: true, force: true });
 
-const growth = judgeGrowth(samples, WARM_SECONDS);
+const growth = reportMemoryGrowth(samples, WARM_SECONDS);
 const unseen = counts.followed - counts.tailed - counts.dropped;
 console.log(
-  `${counts.pushed} lines pushed, ${kept} found, ${counts.refused} pushes refused; of ${counts.followed} followed lines ${counts.tailed} tailed, ${counts.dropped} dropped, ${unseen} unseen`,
+  `${counts.pushed} lines pushed, ${storedLines} found, ${counts.refused} pushes refused; of ${counts.followed} followed lines ${counts.tailed} tailed, ${counts.dropped} dropped, ${unseen} unseen`,
 );
 console.log(
-  `/ready ${spread(waits.ready)}; a small query ${spread(waits.query)} (clients share the processors)`,
+  `/ready ${formatPercentiles(latencies.ready)}; a small query ${formatPercentiles(latencies.query)} (clients share the processors)`,
 );
-process.exit(growth > GROWTH_MAX || kept !== counts.pushed || unseen > 0 ? 1 : 0);
+process.exit(growth > GROWTH_MAX || storedLines !== counts.pushed || unseen > 0 ? 1 : 0);
 
 function report(): void {
   const recent = samples.slice(shown);
@@ -97,7 +101,7 @@ function report(): void {
 }
 
 async function push(url: string, index: number): Promise<void> {
-  // Clients do not start at one moment.
+  // Stagger the clients.
   await Bun.sleep((1000 * index) / pushers);
   while (!stop.signal.aborted) {
     const now = BigInt(Date.now()) * 1_000_000n;
@@ -120,7 +124,7 @@ async function push(url: string, index: number): Promise<void> {
   }
 }
 
-/** A follower of the stream of one pusher; those beyond the pushers follow nothing. */
+/** Tails the stream of the pusher with this index, if there is one. */
 async function tail(url: string, index: number): Promise<WebSocket> {
   const params = new URLSearchParams({ query: `{app="soak", pusher="${index}"}` });
   const socket = new WebSocket(`${url.replace("http", "ws")}/loki/api/v1/tail?${params}`);
@@ -142,12 +146,12 @@ async function tail(url: string, index: number): Promise<WebSocket> {
   return socket;
 }
 
-/** Asks for the same four times a second. */
-async function ask(url: string, times: number[]): Promise<void> {
+/** Requests the URL four times a second and records the latencies. */
+async function poll(url: string, times: number[]): Promise<void> {
   while (!stop.signal.aborted) {
-    const asked = performance.now();
+    const startMs = performance.now();
     await (await fetch(url)).arrayBuffer();
-    times.push(performance.now() - asked);
+    times.push(performance.now() - startMs);
     await Bun.sleep(250);
   }
 }
@@ -169,7 +173,7 @@ function smallQuery(url: string): string {
 
 async function countLines(url: string): Promise<number> {
   const query = `sum(count_over_time({app="soak"}[${seconds + 120}s]))`;
-  const answer = await fetch(`${url}/loki/api/v1/query?${new URLSearchParams({ query })}`);
-  const { data } = (await answer.json()) as { data: { result: { value: [number, string] }[] } };
+  const response = await fetch(`${url}/loki/api/v1/query?${new URLSearchParams({ query })}`);
+  const { data } = (await response.json()) as { data: { result: { value: [number, string] }[] } };
   return Number(data.result[0]?.value[1] ?? 0);
 }

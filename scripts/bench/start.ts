@@ -13,7 +13,7 @@ import { freePort } from "../integration/free-port.ts";
 const { values } = parseArgs({ options: { rounds: { type: "string", default: "10" } } });
 const root = join(import.meta.dirname, "../..");
 
-const WAYS: readonly (readonly [string, readonly string[]])[] = [
+const LAUNCH_COMMANDS: readonly (readonly [string, readonly string[]])[] = [
   ["npm start", ["npm", "--prefix", root, "start", "--"]],
   ["launcher", ["node", join(root, "cmd/launch.mjs"), "serve"]],
   ["bundle on Bun", [process.execPath, join(root, "dist/bundle/lokits.js"), "serve"]],
@@ -21,18 +21,18 @@ const WAYS: readonly (readonly [string, readonly string[]])[] = [
 ];
 
 console.log("started as      wall ms: least, median   processor ms: median");
-for (const [name, command] of WAYS) {
+for (const [name, command] of LAUNCH_COMMANDS) {
   const rounds: { wall: number; processor: number }[] = [];
-  for (let i = 0; i < Number(values.rounds); i++) rounds.push(await untilReady(command));
+  for (let i = 0; i < Number(values.rounds); i++) rounds.push(await measureStartup(command));
   const walls = rounds.map(({ wall }) => wall).sort((a, b) => a - b);
   const processors = rounds.map(({ processor }) => processor).sort((a, b) => a - b);
   const least = walls[0]!.toFixed().padStart(14);
   console.log(
-    `${name.padEnd(16)}${least}${middle(walls).padStart(8)}${middle(processors).padStart(24)}`,
+    `${name.padEnd(16)}${least}${formatMedian(walls).padStart(8)}${formatMedian(processors).padStart(24)}`,
   );
 }
 
-async function untilReady([command, ...args]: readonly string[]) {
+async function measureStartup([command, ...args]: readonly string[]) {
   const home = mkdtempSync(join(tmpdir(), "lokits-start-"));
   const url = `http://127.0.0.1:${await freePort()}`;
   const flags = [`-server.http-listen-port=${new URL(url).port}`];
@@ -44,7 +44,7 @@ async function untilReady([command, ...args]: readonly string[]) {
       if (performance.now() - started > 30_000) throw new Error(`${command} was never ready`);
       await Bun.sleep(2);
     }
-    return { wall: performance.now() - started, processor: processorMs(child.pid!) };
+    return { wall: performance.now() - started, processor: readGroupCpuMs(child.pid!) };
   } finally {
     process.kill(-child.pid!, "SIGKILL");
     rmSync(home, { recursive: true, force: true });
@@ -58,8 +58,8 @@ async function isReady(url: string): Promise<boolean> {
   );
 }
 
-/** Of all processes of a group, from /proc: ticks of 10 ms. Zero where there is none. */
-function processorMs(group: number): number {
+/** Returns the CPU time of a process group. /proc counts in ticks of 10 ms. */
+function readGroupCpuMs(group: number): number {
   let ticks = 0;
   for (const pid of readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {
     try {
@@ -72,6 +72,6 @@ function processorMs(group: number): number {
   return ticks * 10;
 }
 
-function middle(sorted: readonly number[]): string {
+function formatMedian(sorted: readonly number[]): string {
   return sorted[Math.floor(sorted.length / 2)]!.toFixed();
 }

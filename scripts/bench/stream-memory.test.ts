@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 test("a stream with a line costs less than 3 kB of memory, its labels and indexes included", () => {
-  // In a process of its own: what other tests left is no stream's.
+  // A separate process keeps other tests' garbage out of the measurement.
   const script = join(import.meta.dirname, "stream-memory.ts");
   const { stdout } = spawnSync(process.execPath, [script, "50000", "1"], { encoding: "utf8" });
   const bytes = Number(/^(\d+) bytes/.exec(stdout)?.[1]);

@@ -1,6 +1,6 @@
 /**
- * What a stream with a line or two costs in memory, its labels and all indexes included. Pushed as clients
- * do, so that a text that keeps a whole request alive shows. `bun scripts/bench/stream-memory.ts [streams] [lines]`
+ * Measures the memory of a small stream, including labels and indexes. It uses the real push path,
+ * to expose strings that retain a whole request: `bun scripts/stream-memory.ts [streams] [lines]`.
  */
 import { heapStats } from "bun:jsc";
 import { Distributor } from "../../core/ingest/distributor/distributor.ts";
@@ -17,8 +17,8 @@ import { SimClock } from "../../core/sim/clock.ts";
 
 const [streams = 50_000, lines = 1] = process.argv.slice(2).map(Number);
 const START = 1_700_000_000_000_000_000n;
-const STREAMS_A_PUSH = 500;
-/** Pushed before anything is measured: code that is compiled on the way is no stream's. */
+const STREAMS_PER_PUSH = 500;
+/** Streams pushed before measuring, so that compiled code is not counted. */
 const WARM_UP = 10_000;
 const COLLECTIONS = 5;
 const COLLECTION_MS = 30;
@@ -26,11 +26,14 @@ const COLLECTION_MS = 30;
 const bytes = await streamMemory();
 console.log(`${bytes.toFixed(0)} bytes a stream of ${lines} lines, over ${streams} streams`);
 
-/** Bytes a stream, as the allocator counts them: what the collector could not give back is in it. */
+/**
+ * Returns the allocator's bytes per stream, including memory that garbage collection could not
+ * release.
+ */
 async function streamMemory(): Promise<number> {
   const clock = new SimClock(START);
   const limits = { of: () => ({ ...DEFAULT_LIMITS, maxGlobalStreamsPerUser: 0 }) };
-  const parts = { limits, codecs: portableCodecs, clock, journal: NOOP_LOGGER, meter: NOOP_METER };
+  const deps = { limits, codecs: portableCodecs, clock, journal: NOOP_LOGGER, meter: NOOP_METER };
   const schema = [
     {
       fromMs: 0,
@@ -41,13 +44,15 @@ async function streamMemory(): Promise<number> {
       tableMs: DAY_MS,
     },
   ];
-  const ingester = new Ingester({ ...parts, schema, settings: DEFAULT_INGESTER });
-  const distributor = new Distributor({ ...parts, pusher: ingester, bodyBytesMax: 1 << 30 });
+  const ingester = new Ingester({ ...deps, schema, settings: DEFAULT_INGESTER });
+  const distributor = new Distributor({ ...deps, pusher: ingester, bodyBytesMax: 1 << 30 });
 
   async function push(first: number, end: number): Promise<void> {
     for (let line = 0; line < lines; line++) {
-      for (let from = first; from < end; from += STREAMS_A_PUSH) {
-        const bodies = Array.from({ length: STREAMS_A_PUSH }, (_, at) => streamAt(from + at, line));
+      for (let from = first; from < end; from += STREAMS_PER_PUSH) {
+        const bodies = Array.from({ length: STREAMS_PER_PUSH }, (_, at) =>
+          streamAt(from + at, line),
+        );
         const bytes = utf8(JSON.stringify({ streams: bodies }));
         const type = { contentType: "application/json", contentEncoding: "" };
         await distributor.push(SINGLE_TENANT, { bytes, ...type });
@@ -58,9 +63,9 @@ async function streamMemory(): Promise<number> {
   }
 
   await push(0, WARM_UP);
-  const before = await allocated();
+  const before = await measureAllocated();
   await push(WARM_UP, WARM_UP + streams);
-  const bytes = (await allocated()) - before;
+  const bytes = (await measureAllocated()) - before;
   const { streamCount } = ingester.instance(SINGLE_TENANT);
   if (streamCount !== WARM_UP + streams) throw new Error(`${streamCount} streams are there`);
   return bytes / streams;
@@ -77,8 +82,8 @@ interface AllocatorStats {
   >;
 }
 
-/** Code that is compiled, or thrown away, on other threads meanwhile counts as well: so there is time for it. */
-async function allocated(): Promise<number> {
+/** Waits between collections, because background compilation also affects the count. */
+async function measureAllocated(): Promise<number> {
   for (let run = 0; run < COLLECTIONS; run++) {
     Bun.gc(true);
     await Bun.sleep(COLLECTION_MS);

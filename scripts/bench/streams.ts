@@ -1,8 +1,9 @@
 /**
- * How long labels, values, series, stats and volumes take over very many streams, warm: from the memory of
- * an ingester, from a bucket with an index file as an ingester leaves it, from one with that of a compactor,
- * and from several of them that know the same streams. `bun scripts/bench/streams.ts [streams]`. The
- * requests go through the HTTP API without a socket.
+ * Measures warm label, series, stats and volume requests over many streams: from ingester memory,
+ * uncompacted and compacted index files, and combinations of them. Requests use the HTTP API
+ * without a socket.
+ *
+ * bun scripts/bench/streams.ts [streams]
  */
 
 import { Ingester } from "../../core/ingest/ingester/ingester.ts";
@@ -29,12 +30,12 @@ import { withoutTenant } from "../../core/storage/tsdb/table.ts";
 import { IndexWriter } from "../../core/storage/tsdb/writer.ts";
 import { testServices } from "../../fixtures/http/fakes.ts";
 
-/** `bun scripts/bench/streams.ts 100000 memory` measures the first alone. */
+/** An optional second argument, such as `memory`, filters the scenarios by name. */
 const ONLY = process.argv[3] ?? "";
 
 const START = 1_700_000_000_000_000_000n;
 const STREAMS = Number(process.argv[2] ?? 100_000);
-const AT_ONCE = 1000;
+const STREAMS_PER_PUSH = 1000;
 const ROUNDS = 7;
 
 const schema: Schema = [
@@ -56,7 +57,7 @@ const limits = {
     volumeMaxSeries: 1_000_000,
   }),
 };
-const parts = { schema, limits, codecs: portableCodecs, clock, journal: NOOP_LOGGER };
+const deps = { schema, limits, codecs: portableCodecs, clock, journal: NOOP_LOGGER };
 
 /** Labels as Kubernetes gives them: a pod has a name of its own, the rest is shared. */
 function labelsAt(index: number) {
@@ -71,20 +72,20 @@ function labelsAt(index: number) {
 }
 
 const ingester = new Ingester({
-  ...parts,
+  ...deps,
   meter: NOOP_METER,
   settings: { ...DEFAULT_INGESTER, chunkEncoding: "none" },
 });
 const objects = new MemoryObjectStore();
 const bucket = new Bucket({
-  ...parts,
+  ...deps,
   objects,
   form: "plain",
   indexPrefix: "index/",
   uploader: "u",
 });
-const life = new IngesterLifecycle(ingester, bucket, undefined);
-await life.start();
+const lifecycle = new IngesterLifecycle(ingester, bucket, undefined);
+await lifecycle.start();
 const memory = new IngesterSource(ingester);
 
 await pushAll(0);
@@ -109,8 +110,8 @@ process.exit(0);
 
 /** A line for each stream, each round in another second. */
 async function pushAll(round: number): Promise<void> {
-  for (let done = 0; done < STREAMS; done += AT_ONCE) {
-    const streams = Array.from({ length: Math.min(AT_ONCE, STREAMS - done) }, (_, at) => {
+  for (let done = 0; done < STREAMS; done += STREAMS_PER_PUSH) {
+    const streams = Array.from({ length: Math.min(STREAMS_PER_PUSH, STREAMS - done) }, (_, at) => {
       const labels = labelsAt(done + at);
       const text = utf8(`line of stream ${done + at}`);
       const time = START + BigInt(round) * 1_000_000_000n + BigInt(done + at);
@@ -128,14 +129,14 @@ async function pushAll(round: number): Promise<void> {
 }
 
 async function flush(): Promise<void> {
-  await life.flusher.sweep({ force: true });
+  await lifecycle.flusher.sweep({ force: true });
   await bucket.uploadIndex();
-  // Chunks that were stored a moment ago are kept for those who asked for them before.
+  // Recently flushed chunks are retained for queries that started earlier.
   await clock.advance(1000);
-  await life.flusher.sweep();
+  await lifecycle.flusher.sweep();
 }
 
-/** Puts a file of the tenant in the place of the common ones. */
+/** Replaces the multi-tenant index files with a per-tenant file. */
 async function compact(): Promise<void> {
   const { files } = bucket;
   for (const table of await files.tables()) {

@@ -15,11 +15,11 @@ if (["exec", "link"].includes(process.env.npm_command) && program().startsWith(B
 let made;
 try {
   mkdirSync(dirname(BUNDLES), { recursive: true });
-  // Whole or not at all: a program may be starting from it right now.
+  // Build in a staging folder, because a process may be starting from the current bundle.
   made = mkdtempSync(`${BUNDLES}-`);
   const { status, stderr, error } = spawnSync(bun(), [script, made], { encoding: "utf8" });
   if (status !== 0) throw error ?? new Error(stderr.trim());
-  chmodSync(made, 0o755); // Whoever may start the program may read it.
+  chmodSync(made, 0o755); // Every user must be able to read the bundle.
   rmSync(BUNDLES, { recursive: true, force: true });
   renameSync(made, BUNDLES);
 } catch (error) {

@@ -1,4 +1,7 @@
-/** Every form in which the sources are shipped, each with the page inside. `bun scripts/build/bundles.ts FOLDER` writes npm's. */
+/**
+ * Builds every distributed bundle, with the web UI embedded. `bun scripts/bundles.ts FOLDER` writes
+ * those of the npm package.
+ */
 import { join, relative, resolve } from "node:path";
 import type { BuildConfig, BuildOutput, BunPlugin, CompileBuildOptions } from "bun";
 import { buildPage } from "../../cmd/ui/build.ts";
@@ -8,7 +11,7 @@ const PROGRAM = join(cmd, "lokits.ts");
 /** With its bytecode the program starts in half the time. */
 const FOR_BUN = { target: "bun", format: "cjs", bytecode: true } as const;
 
-/** The one function of the language that we use and Node 20 lacks. */
+/** A polyfill for the only built-in in use that Node 20 lacks. */
 const FOR_NODE_20 =
   "Promise.withResolvers??=function(){const all={};all.promise=new this((resolve,reject)=>Object.assign(all,{resolve,reject}));return all};";
 
@@ -73,7 +76,7 @@ export async function writePortable(outdir: string): Promise<void> {
   await Bun.write(join(outdir, "package.json"), '{"type":"module"}\n');
 }
 
-/** The edge worker as one text. What a platform brings is left to it. */
+/** Returns the edge worker as one module. Platform modules stay external. */
 export async function bundleWorker(): Promise<string> {
   const entrypoints = [join(cmd, "worker.ts")];
   const { outputs } = await build({
@@ -85,7 +88,7 @@ export async function bundleWorker(): Promise<string> {
   return await outputs[0]!.text();
 }
 
-/** One executable. It takes no settings of Bun's from the folder that it is run in. */
+/** Builds a standalone executable that ignores bunfig.toml and .env in its working directory. */
 export async function compile(options: CompileBuildOptions): Promise<void> {
   const compile = { ...options, autoloadBunfig: false, autoloadDotenv: false };
   // Bytecode is made by the Bun of this machine, and is trusted on its platform alone.
@@ -95,7 +98,7 @@ export async function compile(options: CompileBuildOptions): Promise<void> {
 
 async function build(config: BuildConfig): Promise<BuildOutput> {
   page ??= pagePlugin();
-  // Whitespace goes, but not names: they stand in errors.
+  // Identifiers are not minified, because they appear in errors.
   const minify = { syntax: true, whitespace: true };
   return await Bun.build({ ...config, minify, plugins: [await page, ...(config.plugins ?? [])] });
 }

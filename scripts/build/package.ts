@@ -3,18 +3,18 @@ import { mkdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { compile } from "./bundles.ts";
-import { containerFolder } from "./package/container.ts";
-import { debianPackage } from "./package/debian.ts";
+import { buildContainerContext } from "./package/container.ts";
+import { buildDebianPackage } from "./package/debian.ts";
 import {
-  archive,
-  executable,
+  buildArchive,
+  buildExecutable,
   HOST,
   isGlibcLinux,
   PLATFORMS,
   type Platform,
 } from "./package/executable.ts";
 import { ROOT, writeChecksums } from "./package/files.ts";
-import { npmPackage } from "./package/npm.ts";
+import { buildNpmPackage } from "./package/npm.ts";
 
 const USAGE = `Usage: npm run package -- [KIND …] [--platform NAME|all] [--out FOLDER]
 
@@ -29,25 +29,25 @@ ${PLATFORMS.map((name) => `  ${name}`).join("\n")}`;
 
 const KINDS = ["npm", "archive", "deb", "container"];
 
-interface Order {
+interface PackageOptions {
   readonly kinds: readonly string[];
   readonly platforms: readonly Platform[];
   readonly out: string;
 }
 
-let order: Order | undefined;
+let options: PackageOptions | undefined;
 try {
-  order = readOrder();
-  if (order === undefined) console.log(USAGE);
-  else await make(order);
+  options = parseOptions();
+  if (options === undefined) console.log(USAGE);
+  else await buildPackages(options);
 } catch (error) {
   console.error(error instanceof AggregateError ? error : (error as Error).message);
-  if (order === undefined) console.error(`\n${USAGE}`);
-  process.exitCode = order === undefined ? 2 : 1;
+  if (options === undefined) console.error(`\n${USAGE}`);
+  process.exitCode = options === undefined ? 2 : 1;
 }
 
 /** Undefined when help is asked for. */
-function readOrder(): Order | undefined {
+function parseOptions(): PackageOptions | undefined {
   const { values, positionals } = parseArgs({
     options: {
       platform: { type: "string", multiple: true, default: [HOST] },
@@ -72,7 +72,7 @@ function readOrder(): Order | undefined {
   };
 }
 
-async function make({ kinds, platforms, out }: Order): Promise<void> {
+async function buildPackages({ kinds, platforms, out }: PackageOptions): Promise<void> {
   if (kinds.includes("local")) {
     const outfile = join(ROOT, "dist/lokits");
     await compile({ outfile });
@@ -80,16 +80,16 @@ async function make({ kinds, platforms, out }: Order): Promise<void> {
     if (kinds.length === 1) return;
   }
   await mkdir(out, { recursive: true });
-  if (kinds.includes("npm")) console.log(await npmPackage(out));
+  if (kinds.includes("npm")) console.log(await buildNpmPackage(out));
   for (const platform of platforms) {
-    const makers = {
-      archive,
-      ...(isGlibcLinux(platform) && { deb: debianPackage, container: containerFolder }),
+    const builders = {
+      archive: buildArchive,
+      ...(isGlibcLinux(platform) && { deb: buildDebianPackage, container: buildContainerContext }),
     };
-    const wanted = Object.entries(makers).filter(([kind]) => kinds.includes(kind));
+    const wanted = Object.entries(builders).filter(([kind]) => kinds.includes(kind));
     if (wanted.length === 0) continue;
-    using program = await executable(platform);
-    for (const [, maker] of wanted) console.log(await maker(program, out));
+    using program = await buildExecutable(platform);
+    for (const [, builder] of wanted) console.log(await builder(program, out));
   }
   await writeChecksums(out);
 }

@@ -1,4 +1,7 @@
-/** What package.json promises of Node, the locked packages keep: npm warns of each that does not. */
+/**
+ * Checks package-lock.json. npm warns about each package that does not support the running Node
+ * version.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -15,19 +18,19 @@ function read<T>(name: string): T {
   return JSON.parse(readFileSync(join(root, name), "utf8")) as T;
 }
 
-test("every locked package takes the oldest Node that package.json promises, and the later ones", () => {
+test("every locked package supports the Node versions that package.json declares", () => {
   const { engines } = read<{ engines: { node: string } }>("package.json");
   const oldest = /^>=(\d+)\.(\d+)$/.exec(engines.node);
   assert.ok(oldest, `engines.node is ${engines.node}, and this test knows >=20.6 only`);
   const versions = [`${oldest[1]}.${oldest[2]}.0`, "22.0.0", "24.0.0", "26.0.0"];
   const { packages } = read<{ packages: Record<string, Locked> }>("package-lock.json");
-  const refused = Object.entries(packages).flatMap(([path, { version, engines = {} }]) => {
+  const unsupported = Object.entries(packages).flatMap(([path, { version, engines = {} }]) => {
     const range = "node" in engines ? engines.node : undefined;
     if (range === undefined) return [];
     const without = versions.filter((node) => !Bun.semver.satisfies(node, range));
     return without.map((node) => `${path} ${version} wants ${range}, not ${node}`);
   });
-  assert.deepEqual(refused, []);
+  assert.deepEqual(unsupported, []);
 });
 
 test("the lock file names no host: packages come from the registry that npm is set to", () => {

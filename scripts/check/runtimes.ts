@@ -61,17 +61,17 @@ async function testOn(runtime: string): Promise<void> {
     await run(`adapters/runtime/node on ${runtime}`, [runtime, ...ADAPTER_TESTS[runtime]!]);
 }
 
-/** Prints at the end, so that the runtimes do not speak at once. */
-async function run(title: string, [name, ...args]: string[], more = {}): Promise<void> {
-  const env = { ...process.env, NO_COLOR: "1", ...more };
+/** Buffers the output, so that concurrent runs do not interleave. */
+async function run(title: string, [name, ...args]: string[], extraEnv = {}): Promise<void> {
+  const env = { ...process.env, NO_COLOR: "1", ...extraEnv };
   const child = Bun.spawn([join(cwd, "node_modules/.bin", name!), ...args], {
     cwd,
     env,
     stderr: "pipe",
   });
-  const said = await Promise.all(
-    [child.stdout, child.stderr].map((each) => new Response(each).text()),
+  const output = await Promise.all(
+    [child.stdout, child.stderr].map((stream) => new Response(stream).text()),
   );
-  console.log(`== ${title}\n${said.join("")}`);
+  console.log(`== ${title}\n${output.join("")}`);
   if ((await child.exited) !== 0) process.exitCode = 1;
 }

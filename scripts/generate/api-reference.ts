@@ -1,4 +1,4 @@
-/** Writes docs/reference/api.md. A test says when it has to be run again. */
+/** Writes docs/reference/api.md. A test fails when it is out of date. */
 import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { renderApiReference } from "../../core/server/http/api-reference.ts";

@@ -1,7 +1,8 @@
 /**
- * Writes the state that Go's older generator of chance begins with, core/cluster/ring/random-state.gen.ts. It is that of an
- * additive generator, s(n) = s(n-607) + s(n-273), after 7.8e12 steps from the seed 1: too many to take, but s(n) is a sum of
- * the first terms with the coefficients of z^n modulo z^607 - z^334 - 1.
+ * Generates random-state.gen.ts, the initial state of Go's math/rand. It is the state of the
+ * additive generator s(n) = s(n-607) + s(n-273) after 7.8e12 steps from seed 1. Instead of
+ * stepping, s(n) is computed as a sum of the first terms with the coefficients of z^n modulo z^607
+ * - z^334 - 1.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,7 +15,7 @@ const STEPS = 7_800_000_000_000n;
 const wrap = (value: bigint) => BigInt.asUintN(64, value);
 
 /** Two polynomials below z^607, multiplied. */
-function product(a: readonly bigint[], b: readonly bigint[]): bigint[] {
+function multiply(a: readonly bigint[], b: readonly bigint[]): bigint[] {
   const out = new Array<bigint>(2 * LENGTH - 1).fill(0n);
   for (const [i, x] of a.entries()) {
     if (x !== 0n) for (const [j, y] of b.entries()) out[i + j] = out[i + j]! + x * y;
@@ -32,13 +33,13 @@ function powerOfZ(exponent: bigint): bigint[] {
   let result = one.with(0, 1n);
   let square = one.with(1, 1n);
   for (let left = exponent; left > 0n; left >>= 1n) {
-    if (left & 1n) result = product(result, square);
-    square = product(square, square);
+    if (left & 1n) result = multiply(result, square);
+    square = multiply(square, square);
   }
   return result;
 }
 
-function seeded(): bigint[] {
+function createSeededState(): bigint[] {
   const state: bigint[] = [];
   let x = 1;
   for (let at = -20; at < LENGTH; at++) {
@@ -53,12 +54,12 @@ function seeded(): bigint[] {
   return state;
 }
 
-/** Where the generator keeps its term of this number: it goes backwards. */
-const placeOf = (term: bigint) =>
+/** Returns a term's index in the state array, which the generator walks backwards. */
+const getStateIndex = (term: bigint) =>
   Number((((BigInt(LENGTH - TAP - 1) - term) % BigInt(LENGTH)) + BigInt(LENGTH)) % BigInt(LENGTH));
 
-const first = seeded();
-const terms = Array.from({ length: 2 * LENGTH }, (_, term) => first[placeOf(BigInt(term))]!);
+const first = createSeededState();
+const terms = Array.from({ length: 2 * LENGTH }, (_, term) => first[getStateIndex(BigInt(term))]!);
 for (let term = LENGTH; term < terms.length; term++)
   terms[term] = wrap(terms[term - LENGTH]! + terms[term - TAP]!);
 
@@ -67,7 +68,7 @@ const state = new BigUint64Array(LENGTH);
 for (let term = 0; term < LENGTH; term++) {
   let sum = 0n;
   for (const [power, factor] of coefficients.entries()) sum += factor * terms[term + power]!;
-  state[placeOf(STEPS + BigInt(term))] = wrap(sum);
+  state[getStateIndex(STEPS + BigInt(term))] = wrap(sum);
 }
 
 const text = toBase64(new Uint8Array(state.buffer));

@@ -10,7 +10,7 @@ import { lex } from "../../core/logql/syntax/lexer.ts";
 import { MessageTable } from "../../core/logql/syntax/message-table.ts";
 import { LOKI_TABLE, OUR_TABLE } from "../../core/logql/syntax/messages.gen.ts";
 import { parseQuery } from "../../core/logql/syntax/parse.ts";
-import { outdated } from "./grammar.ts";
+import { findOutdatedFiles } from "./grammar.ts";
 import { makeStates } from "./lalr.ts";
 import { type Grammar, readGrammar } from "./lalr-grammar.ts";
 
@@ -19,7 +19,7 @@ const SOURCE = readFileSync(
   "utf8",
 );
 
-/** Texts of the tokens that are not their own; of the others it is the name in lower case. */
+/** Sample texts for tokens. Any other token is written as its name in lower case. */
 const TEXTS: Readonly<Record<string, string>> = {
   STRING: '"<x> (?P<y>.)"',
   NUMBER: "5",
@@ -34,7 +34,7 @@ const TEXTS: Readonly<Record<string, string>> = {
 };
 
 test("the generated files are up to date", () => {
-  assert.deepEqual(outdated(), [], "run: bun scripts/generate/grammar.ts");
+  assert.deepEqual(findOutdatedFiles(), [], "run: bun scripts/generate/grammar.ts");
 });
 
 test("makeStates() gives the table of a textbook grammar", () => {
@@ -52,30 +52,30 @@ test("makeStates() gives the table of a textbook grammar", () => {
   );
 });
 
-test("parseQuery() takes every sentence that the tables take", () => {
+test("parseQuery() accepts the syntax of every sentence that the LALR tables accept", () => {
   const grammar = readGrammar(SOURCE, true);
-  let taken = 0;
+  let accepted = 0;
   const property = fc.property(
     fc.array(fc.nat(1000), { minLength: 60, maxLength: 60 }),
     (choices) => {
-      const text = sentence(grammar, choices);
+      const text = generateSentence(grammar, choices);
       const { tokens, error } = lex(text, { approxTopk: true });
       if (error !== undefined || new MessageTable(OUR_TABLE).run(tokens) !== undefined) return;
-      taken++;
-      // Most are refused for what they mean: a parameter too many, an unwrap too few.
-      assert.ok(!messageOf(text).includes("syntax error"), text);
+      accepted++;
+      // Most are rejected for semantic reasons, such as an extra parameter or a missing unwrap.
+      assert.ok(!getParseError(text).includes("syntax error"), text);
     },
   );
   fc.assert(property, { numRuns: 2000, seed: 1 });
-  assert.ok(taken > 1000, `${taken} sentences could be used`);
+  assert.ok(accepted > 1000, `${accepted} sentences could be used`);
 });
 
-test("what Loki's table takes, ours takes", () => {
+test("the lokits table accepts every sentence that Loki's table accepts", () => {
   const grammar = readGrammar(SOURCE, false);
   const property = fc.property(
     fc.array(fc.nat(1000), { minLength: 60, maxLength: 60 }),
     (choices) => {
-      const text = sentence(grammar, choices);
+      const text = generateSentence(grammar, choices);
       const plain = lex(text, { plain: true }).tokens;
       if (new MessageTable(LOKI_TABLE).run(plain) !== undefined) return;
       assert.equal(new MessageTable(OUR_TABLE).run(lex(text).tokens), undefined, text);
@@ -84,8 +84,8 @@ test("what Loki's table takes, ours takes", () => {
   fc.assert(property, { numRuns: 2000, seed: 2 });
 });
 
-/** Derives from the root by choices; when they are used up, by what ends soonest. */
-function sentence({ productions }: Grammar, choices: readonly number[]): string {
+/** Derives a sentence by following `choices`, and then the productions that terminate soonest. */
+function generateSentence({ productions }: Grammar, choices: readonly number[]): string {
   const nonterminals = new Set(productions.map(({ left }) => left));
   const words: string[] = [];
   const waiting: string[] = [productions[1]!.left];
@@ -95,15 +95,18 @@ function sentence({ productions }: Grammar, choices: readonly number[]): string 
       words.push(TEXTS[symbol] ?? (symbol === "IDENTIFIER" ? "a" : symbol.toLowerCase()));
       continue;
     }
-    const ways = productions.filter(({ left }) => left === symbol);
-    // The productions that are written first do not come back to themselves.
-    const way = used < choices.length ? ways[choices[used++]! % ways.length]! : ways[0]!;
-    waiting.push(...way.right.toReversed());
+    const alternatives = productions.filter(({ left }) => left === symbol);
+    // The first production of a nonterminal is not recursive.
+    const production =
+      used < choices.length
+        ? alternatives[choices[used++]! % alternatives.length]!
+        : alternatives[0]!;
+    waiting.push(...production.right.toReversed());
   }
   return words.join(" ");
 }
 
-function messageOf(text: string): string {
+function getParseError(text: string): string {
   try {
     parseQuery(text, { approxTopk: true });
     return "";

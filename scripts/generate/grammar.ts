@@ -1,6 +1,6 @@
 /**
- * Makes of core/logql/syntax's grammars what is loaded at run time: `bun scripts/generate/grammar.ts` writes the
- * files again, `--check` says whether they are up to date.
+ * Compiles the LogQL grammars into the modules loaded at run time. `bun scripts/grammar.ts`
+ * regenerates them, and `--check` reports whether they are up to date.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -11,8 +11,8 @@ import { type Grammar, readGrammar } from "./lalr-grammar.ts";
 
 const FOLDER = resolve(import.meta.dirname, "../../core/logql/syntax");
 
-/** The generated files: their names in core/logql/syntax and what must stand in them. */
-export function generated(): Map<string, string> {
+/** Returns the content of each generated file by name. */
+export function generateFiles(): Map<string, string> {
   const read = (name: string) => readFileSync(join(FOLDER, name), "utf8");
   return new Map([
     ["grammar.gen.ts", recipeModule(read("grammar.ohm"))],
@@ -20,9 +20,8 @@ export function generated(): Map<string, string> {
   ]);
 }
 
-/** Names of those that are not what they must be. */
-export function outdated(): string[] {
-  return [...generated()]
+export function findOutdatedFiles(): string[] {
+  return [...generateFiles()]
     .filter(([name, text]) => readFileSync(join(FOLDER, name), "utf8") !== text)
     .map(([name]) => name);
 }
@@ -34,7 +33,7 @@ function recipeModule(source: string): string {
     .map((line) => line.replace(/\/\/.*/, ""))
     .filter((line) => line.trim() !== "")
     .join("\n")
-    .replace(/"([^"]+)"/g, (_all, name: string) => `"${escapeOf(name)}"`);
+    .replace(/"([^"]+)"/g, (_all, name: string) => `"${escapeToken(name)}"`);
   // Ohm's types leave this one method out.
   const compiled = grammar(overChars) as unknown as { toRecipe(): string };
   return [
@@ -79,16 +78,16 @@ function printTable(grammar: Grammar): string {
   return [productions.join(" "), ...states, ""].join("\n");
 }
 
-function escapeOf(name: string): string {
+function escapeToken(name: string): string {
   return `\\u${encodeTokenKind(tokenKind(name)).charCodeAt(0).toString(16)}`;
 }
 
 if (import.meta.main) {
   if (process.argv.includes("--check")) {
-    const old = outdated();
+    const old = findOutdatedFiles();
     if (old.length > 0) console.error(`out of date: ${old.join(", ")}`);
     process.exitCode = old.length > 0 ? 1 : 0;
   } else {
-    for (const [name, text] of generated()) writeFileSync(join(FOLDER, name), text);
+    for (const [name, text] of generateFiles()) writeFileSync(join(FOLDER, name), text);
   }
 }

@@ -19,18 +19,19 @@ interface Precedence {
 export const END = "$end";
 const ACCEPT = "$accept";
 
-/** Lines that start with + are read only when `beyond`. */
-export function readGrammar(text: string, beyond: boolean): Grammar {
+/** Lines that start with + are extensions to Loki's grammar. */
+export function readGrammar(text: string, withExtensions: boolean): Grammar {
   const precedence = new Map<string, Precedence>();
   const productions: Production[] = [];
   for (const line of text.split("\n")) {
-    if (line === "" || line.startsWith("#") || (line.startsWith("+") && !beyond)) continue;
+    if (line === "" || line.startsWith("#") || (line.startsWith("+") && !withExtensions)) continue;
     const [first, ...words] = line.replace(/^\+ /, "").split(" ");
     if (first!.startsWith("%")) {
       const level = new Set([...precedence.values()].map((known) => known.level)).size;
       for (const token of words) precedence.set(token, { level, side: first!.slice(1) });
     } else {
-      for (const right of spelledOut(words.slice(1))) productions.push({ left: first!, right });
+      for (const right of expandOptionals(words.slice(1)))
+        productions.push({ left: first!, right });
     }
   }
   const root = { left: ACCEPT, right: [productions[0]!.left, END] };
@@ -38,14 +39,14 @@ export function readGrammar(text: string, beyond: boolean): Grammar {
   return { productions: [root, ...productions], nonterminals, precedence };
 }
 
-/** `a b?` as `a` and `a b`. */
-function spelledOut(words: readonly string[]): string[][] {
+/** Expands `a b?` into `a` and `a b`. */
+function expandOptionals(words: readonly string[]): string[][] {
   const index = words.findIndex((word) => word.length > 1 && word.endsWith("?"));
   if (index < 0) return [[...words]];
   const before = words.slice(0, index);
   const after = words.slice(index + 1);
   return [
-    ...spelledOut([...before, ...after]),
-    ...spelledOut([...before, words[index]!.slice(0, -1), ...after]),
+    ...expandOptionals([...before, ...after]),
+    ...expandOptionals([...before, words[index]!.slice(0, -1), ...after]),
   ];
 }

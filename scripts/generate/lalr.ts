@@ -1,7 +1,7 @@
 /**
- * LALR(1) tables as yacc makes them: lookaheads by propagation (Aho, Sethi, Ullman: algorithm 4.63), a
- * conflict settled by precedence and else by reading on, and in each state the reduction that most tokens
- * ask for done whatever comes. A grammar is written as in core/logql/syntax/messages.bnf.
+ * Builds LALR(1) tables as yacc does. Lookaheads are propagated (Aho, Sethi, Ullman: algorithm
+ * 4.63), conflicts are resolved by precedence or else by shifting, and each state's most frequent
+ * reduction becomes its default. See messages.bnf for the grammar format.
  */
 import { END, type Grammar } from "./lalr-grammar.ts";
 
@@ -68,7 +68,7 @@ class Tables {
       for (const { left, right } of this.#grammar.productions) {
         const first = this.#first.get(left)!;
         const before = first.size + this.#nullable.size;
-        const { tokens, isNullable } = this.#firstOf(right);
+        const { tokens, isNullable } = this.#computeFirstSet(right);
         for (const token of tokens) first.add(token);
         if (isNullable) this.#nullable.add(left);
         changed ||= first.size + this.#nullable.size > before;
@@ -76,7 +76,7 @@ class Tables {
     }
   }
 
-  #firstOf(symbols: readonly string[]): { tokens: Set<string>; isNullable: boolean } {
+  #computeFirstSet(symbols: readonly string[]): { tokens: Set<string>; isNullable: boolean } {
     const tokens = new Set<string>();
     for (const symbol of symbols) {
       const first = this.#first.get(symbol);
@@ -90,7 +90,7 @@ class Tables {
   #makeCores(): void {
     const known = new Map<string, number>();
     const add = (kernel: readonly Item[]): number => {
-      const key = kernel.map(keyOf).sort().join(" ");
+      const key = kernel.map(getItemKey).sort().join(" ");
       let index = known.get(key);
       if (index === undefined) {
         index = this.#cores.length;
@@ -107,7 +107,7 @@ class Tables {
         [...closure.values()].map(({ item }) => item).filter((item) => this.#symbolAt(item)),
         (item) => this.#symbolAt(item)!,
       );
-      for (const [symbol, moved] of after) core.next.set(symbol, add(moved.map(advanced)));
+      for (const [symbol, moved] of after) core.next.set(symbol, add(moved.map(advanceDot)));
     }
   }
 
@@ -122,7 +122,7 @@ class Tables {
     const found = new Map<string, { item: Item; lookaheads: Set<string> }>();
     const waiting: string[] = [];
     const add = (item: Item, lookaheads: Iterable<string>) => {
-      const key = keyOf(item);
+      const key = getItemKey(item);
       const entry = found.get(key) ?? { item, lookaheads: new Set<string>() };
       const before = entry.lookaheads.size;
       for (const token of lookaheads) entry.lookaheads.add(token);
@@ -136,7 +136,7 @@ class Tables {
       const symbol = this.#symbolAt(item);
       const productions = this.#byLeft.get(symbol ?? "") ?? [];
       if (productions.length === 0) continue;
-      const rest = this.#firstOf(this.#right(item.production).slice(item.dot + 1));
+      const rest = this.#computeFirstSet(this.#right(item.production).slice(item.dot + 1));
       const following = rest.isNullable ? [...rest.tokens, ...lookaheads] : rest.tokens;
       for (const production of productions) add({ production, dot: 0 }, following);
     }
@@ -151,8 +151,9 @@ class Tables {
           const symbol = this.#symbolAt(entry.item);
           if (symbol === undefined || symbol === END) continue;
           const target = this.#cores[core.next.get(symbol)!]!;
-          const key = keyOf(advanced(entry.item));
-          const to = target.lookaheads[target.kernel.findIndex((other) => keyOf(other) === key)]!;
+          const key = getItemKey(advanceDot(entry.item));
+          const to =
+            target.lookaheads[target.kernel.findIndex((other) => getItemKey(other) === key)]!;
           for (const token of entry.lookaheads) {
             if (token === ANY) links.push({ from: core.lookaheads[index]!, to });
             else to.add(token);
@@ -184,7 +185,7 @@ class Tables {
       .sort((a, b) => a.item.production - b.item.production);
     for (const { item, lookaheads } of complete) {
       for (const token of lookaheads) {
-        if (reductions.has(token)) continue; // Of two reductions the one that is written first.
+        if (reductions.has(token)) continue; // The earlier production wins a reduce/reduce conflict.
         if (shifts.has(token) && !this.#isReductionFirst(item.production, token)) continue;
         shifts.delete(token);
         reductions.set(token, item.production);
@@ -197,7 +198,7 @@ class Tables {
     return { shifts, gotos, reductions, always };
   }
 
-  /** Without precedence on either side the token is read. */
+  /** The parser shifts unless both sides have a precedence. */
   #isReductionFirst(production: number, token: string): boolean {
     const tokens = this.#right(production).filter((symbol) => !this.#first.has(symbol));
     const rule = this.#grammar.precedence.get(tokens.at(-1) ?? "");
@@ -207,11 +208,11 @@ class Tables {
   }
 }
 
-function keyOf({ production, dot }: Item): string {
+function getItemKey({ production, dot }: Item): string {
   return `${production}.${dot}`;
 }
 
-function advanced({ production, dot }: Item): Item {
+function advanceDot({ production, dot }: Item): Item {
   return { production, dot: dot + 1 };
 }
 

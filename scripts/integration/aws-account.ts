@@ -1,4 +1,7 @@
-/** An account in moto: a role with a minimal policy, and STS behind a listener that tells what it was asked. */
+/**
+ * Sets up an AWS account in moto: a role with a minimal policy, and an STS proxy that records
+ * requests.
+ */
 import { createServer, type IncomingMessage } from "node:http";
 import type { S3Service } from "./s3-service.ts";
 
@@ -36,40 +39,40 @@ export async function makeRole(moto: S3Service, bucket: string): Promise<void> {
 }
 
 async function iam({ endpoint }: S3Service, call: Record<string, string>): Promise<void> {
-  const answer = await fetch(endpoint, {
+  const response = await fetch(endpoint, {
     method: "POST",
     headers: { authorization: IAM },
     body: new URLSearchParams({ Version: "2010-05-08", ...call }),
   });
-  if (!answer.ok) throw new Error(`moto: ${call["Action"]}: ${await answer.text()}`);
+  if (!response.ok) throw new Error(`moto: ${call["Action"]}: ${await response.text()}`);
 }
 
-/** From now on moto checks signatures and rights. */
-export async function enforceRights({ endpoint }: S3Service): Promise<void> {
-  const answer = await fetch(`${endpoint}/moto-api/reset-auth`, { method: "POST", body: "0" });
-  if (!answer.ok) throw new Error(`moto: reset-auth: status ${answer.status}`);
+/** Makes moto check signatures and permissions. */
+export async function enforcePermissions({ endpoint }: S3Service): Promise<void> {
+  const response = await fetch(`${endpoint}/moto-api/reset-auth`, { method: "POST", body: "0" });
+  if (!response.ok) throw new Error(`moto: reset-auth: status ${response.status}`);
 }
 
-export interface StsListener {
+export interface StsProxy {
   readonly endpoint: string;
   /** The web identity tokens that were exchanged, in order. */
   readonly tokens: readonly string[];
-  /** How long keys live from now on, in milliseconds; undefined for as long as moto says. */
+  /** The lifetime of new credentials. Undefined keeps moto's default. */
   lifeMs: number | undefined;
   close(): Promise<void>;
 }
 
-export async function listenToSts(moto: S3Service): Promise<StsListener> {
+export async function startStsProxy(moto: S3Service): Promise<StsProxy> {
   const tokens: string[] = [];
   const server = createServer(async (request, response) => {
-    const body = await textOf(request);
+    const body = await readBody(request);
     tokens.push(new URLSearchParams(body).get("WebIdentityToken") ?? "");
     // moto knows the service by the host's name.
     const headers = { "content-type": "application/x-www-form-urlencoded", authorization: STS };
-    const answer = await fetch(moto.endpoint, { method: "POST", headers, body });
-    const xml = await answer.text();
+    const upstream = await fetch(moto.endpoint, { method: "POST", headers, body });
+    const xml = await upstream.text();
     const end = new Date(Date.now() + (listener.lifeMs ?? 0)).toISOString();
-    response.writeHead(answer.status, { "content-type": "text/xml" });
+    response.writeHead(upstream.status, { "content-type": "text/xml" });
     response.end(
       listener.lifeMs === undefined
         ? xml
@@ -78,7 +81,7 @@ export async function listenToSts(moto: S3Service): Promise<StsListener> {
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const address = server.address();
-  const listener: StsListener = {
+  const listener: StsProxy = {
     endpoint: `http://127.0.0.1:${typeof address === "object" ? address?.port : 0}`,
     tokens,
     lifeMs: undefined,
@@ -92,7 +95,7 @@ export async function listenToSts(moto: S3Service): Promise<StsListener> {
 
 const STS = IAM.replace("/iam/", "/sts/");
 
-async function textOf(message: IncomingMessage): Promise<string> {
+async function readBody(message: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];
   for await (const chunk of message) chunks.push(chunk as Buffer);
   return Buffer.concat(chunks).toString();

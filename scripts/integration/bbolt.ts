@@ -1,4 +1,4 @@
-/** bbolt's own program, which says whether a bolt file is sound. `.ci/run` installs it. */
+/** Runs the bbolt CLI, which validates BoltDB files. `.ci/run` installs it. */
 import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";

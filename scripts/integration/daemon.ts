@@ -1,4 +1,4 @@
-/** A server of the machine's for tests, which ends with this process at the latest. */
+/** Starts a locally installed server for tests, and kills it when this process exits. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { connect } from "node:net";
@@ -17,7 +17,7 @@ export async function startDaemon(
   path?: string,
 ): Promise<Daemon> {
   const child = spawn(program!, args, { stdio: "ignore" });
-  const gone = once(child, "exit");
+  const exited = once(child, "exit");
   const kill = () => void child.kill("SIGKILL");
   process.once("exit", kill);
   const [host, port] = address.split(":");
@@ -30,17 +30,34 @@ export async function startDaemon(
   const stop = async () => {
     process.off("exit", kill);
     kill();
-    await gone;
+    await exited;
   };
   return { address, stop };
 }
 
-/** With items as large as the chart allows them. */
-export function startMemcached(address: string, more: readonly string[] = []): Promise<Daemon> {
+/** Uses the Helm chart's maximum item size. */
+export function startMemcached(
+  address: string,
+  extraArgs: readonly string[] = [],
+): Promise<Daemon> {
   const [host, port] = address.split(":") as [string, string];
   const user = process.getuid?.() === 0 ? ["-u", "root"] : [];
   return startDaemon(
-    ["memcached", "-l", host, "-p", port, "-U", "0", "-m", "256", "-I", "32m", ...user, ...more],
+    [
+      "memcached",
+      "-l",
+      host,
+      "-p",
+      port,
+      "-U",
+      "0",
+      "-m",
+      "256",
+      "-I",
+      "32m",
+      ...user,
+      ...extraArgs,
+    ],
     address,
   );
 }

@@ -1,4 +1,4 @@
-/** A server of somebody else's for tests, in a process that ends with ours. */
+/** Starts a third-party service emulator for tests, and kills it when this process exits. */
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
@@ -17,7 +17,7 @@ export interface Emulator {
   close(): Promise<void>;
 }
 
-/** Undefined where the program, a path below what is installed, is not there. */
+/** `program` is relative to `INSTALLED`. Returns undefined if it is not installed. */
 export async function startEmulator(
   program: string,
   args: readonly string[],
@@ -33,12 +33,12 @@ export async function startEmulator(
   const kill = () => void child.kill("SIGKILL");
   process.once("exit", kill);
   const startMs = Date.now();
-  const answers = () =>
+  const isResponding = () =>
     fetch(endpoint).then(
       () => true,
       () => false,
     );
-  while (!(await answers())) {
+  while (!(await isResponding())) {
     if (Date.now() - startMs > START_MS_MAX || child.exitCode !== null) {
       kill();
       throw new Error(`${program} does not answer at ${endpoint}`);

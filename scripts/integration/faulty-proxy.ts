@@ -1,16 +1,16 @@
-/** Stands before the server of a store and spoils some of its answers, as a bad network and a busy service would. */
+/** An HTTP proxy that injects network faults and throttling in front of an object store. */
 import { createServer, type IncomingMessage, request, type ServerResponse } from "node:http";
 import { Random } from "../../core/sim/random.ts";
 
-/** Shares of requests, of 1. */
+/** The probability of each fault per request. */
 export interface Faults {
-  /** Refused with SlowDown. */
+  /** The request is rejected with SlowDown. */
   readonly slowDown: number;
-  /** Never answered; every other one has taken effect. */
+  /** No response is sent. Half of these requests still take effect. */
   readonly silence: number;
   /** The connection breaks: before the request takes effect, or within the answer's body. */
   readonly reset: number;
-  /** One bit of an object that is read is another one. */
+  /** One bit of a downloaded object is flipped. */
   readonly flip: number;
 }
 
@@ -18,15 +18,15 @@ export interface FaultyProxy {
   readonly endpoint: string;
   /** `PUT /bucket/key` of each request, in order. */
   readonly requests: readonly string[];
-  readonly spoilt: Readonly<Record<keyof Faults, number>>;
+  readonly injected: Readonly<Record<keyof Faults, number>>;
   /** Requests for which this is true get the 404 of an ingress that has lost its route. */
   isUnrouted: (path: string) => boolean;
-  /** Whether the server behind it has a request to answer, however long it takes for that. */
-  isAtWork(): boolean;
+  /** Whether a request to the upstream server is in flight. */
+  isBusy(): boolean;
   close(): Promise<void>;
 }
 
-interface Answer {
+interface UpstreamResponse {
   readonly status: number;
   readonly headers: IncomingMessage["headers"];
   readonly body: Buffer;
@@ -43,19 +43,19 @@ export async function startFaultyProxy(
   isObjectPath: (path: string) => boolean = (path) => !path.includes("list-type"),
 ): Promise<FaultyProxy> {
   const random = new Random(seed);
-  const spoilt = { slowDown: 0, silence: 0, reset: 0, flip: 0 };
+  const injected = { slowDown: 0, silence: 0, reset: 0, flip: 0 };
   const requests: string[] = [];
-  let working = 0;
+  let inFlight = 0;
 
   async function handle(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
     requests.push(`${incoming.method} ${incoming.url}`);
-    const body = await bodyOf(incoming);
+    const body = await readBody(incoming);
     if (proxy.isUnrouted(incoming.url ?? "")) {
       outgoing.writeHead(404, { "content-type": "text/plain" }).end("404 page not found\n");
       return;
     }
-    const fault = choose(faults, random.fraction());
-    if (fault !== undefined && fault !== "flip") spoilt[fault]++;
+    const fault = chooseFault(faults, random.fraction());
+    if (fault !== undefined && fault !== "flip") injected[fault]++;
     if (fault === "slowDown") {
       outgoing.writeHead(503, { "content-type": "application/xml" });
       outgoing.end(SLOW_DOWN);
@@ -63,27 +63,27 @@ export async function startFaultyProxy(
     }
     const isLost = fault === "silence" || fault === "reset";
     const takesEffect = !isLost || random.fraction() < 0.5;
-    const answer = takesEffect ? await forward(target, incoming, body) : undefined;
+    const response = takesEffect ? await forward(target, incoming, body) : undefined;
     if (fault === "silence") return;
     if (fault === "reset") {
-      breakOff(outgoing, answer);
+      resetConnection(outgoing, response);
       return;
     }
-    const { status, headers, body: bytes } = answer!;
+    const { status, headers, body: bytes } = response!;
     const isObject = incoming.method === "GET" && isObjectPath(incoming.url ?? "");
     if (fault === "flip" && isObject && status === 200 && bytes.length > 0) {
       bytes[random.int(0, bytes.length)]! ^= 1 << random.int(0, 8);
-      spoilt.flip++;
+      injected.flip++;
     }
     outgoing.writeHead(status, headers);
     outgoing.end(bytes);
   }
 
   const server = createServer((incoming, outgoing) => {
-    working++;
+    inFlight++;
     handle(incoming, outgoing)
       .catch(() => outgoing.destroy())
-      .finally(() => working--);
+      .finally(() => inFlight--);
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const address = server.address();
@@ -91,8 +91,8 @@ export async function startFaultyProxy(
     isUnrouted: () => false,
     endpoint: `http://127.0.0.1:${typeof address === "object" ? address?.port : 0}`,
     requests,
-    spoilt,
-    isAtWork: () => working > 0,
+    injected,
+    isBusy: () => inFlight > 0,
     close: async () => {
       server.closeAllConnections();
       await new Promise((resolve) => server.close(resolve));
@@ -101,31 +101,35 @@ export async function startFaultyProxy(
   return proxy;
 }
 
-function choose(faults: Faults, chance: number): keyof Faults | undefined {
+function chooseFault(faults: Faults, draw: number): keyof Faults | undefined {
   for (const name of ["slowDown", "silence", "reset", "flip"] as const) {
-    chance -= faults[name];
-    if (chance < 0) return name;
+    draw -= faults[name];
+    if (draw < 0) return name;
   }
   return undefined;
 }
 
-function breakOff(outgoing: ServerResponse, answer: Answer | undefined): void {
-  if (answer === undefined) {
+function resetConnection(outgoing: ServerResponse, response: UpstreamResponse | undefined): void {
+  if (response === undefined) {
     outgoing.destroy();
     return;
   }
-  outgoing.writeHead(answer.status, answer.headers);
-  outgoing.write(answer.body.subarray(0, answer.body.length >> 1), () => outgoing.destroy());
+  outgoing.writeHead(response.status, response.headers);
+  outgoing.write(response.body.subarray(0, response.body.length >> 1), () => outgoing.destroy());
 }
 
 /** Sends the request on as it came, its Host included: that is signed. */
-function forward(target: string, incoming: IncomingMessage, body: Buffer): Promise<Answer> {
+function forward(
+  target: string,
+  incoming: IncomingMessage,
+  body: Buffer,
+): Promise<UpstreamResponse> {
   const { method = "GET", headers, url } = incoming;
   return new Promise((resolve, reject) => {
-    const outgoing = request(target + url, { method, headers, agent: false }, (answer) => {
-      bodyOf(answer).then(
+    const outgoing = request(target + url, { method, headers, agent: false }, (response) => {
+      readBody(response).then(
         (bytes) =>
-          resolve({ status: answer.statusCode ?? 500, headers: answer.headers, body: bytes }),
+          resolve({ status: response.statusCode ?? 500, headers: response.headers, body: bytes }),
         reject,
       );
     });
@@ -134,7 +138,7 @@ function forward(target: string, incoming: IncomingMessage, body: Buffer): Promi
   });
 }
 
-async function bodyOf(message: IncomingMessage): Promise<Buffer> {
+async function readBody(message: IncomingMessage): Promise<Buffer> {
   const chunks: Buffer[] = [];
   for await (const chunk of message) chunks.push(chunk as Buffer);
   return Buffer.concat(chunks);

@@ -1,4 +1,4 @@
-/** A port of this machine that nobody listens on, for a program that is to. */
+/** Finds unused local ports for test servers. */
 import { createServer } from "node:net";
 
 export function freePort(): Promise<number> {
@@ -12,8 +12,8 @@ export function freePort(): Promise<number> {
 }
 
 /**
- * The first of several in a row. They lie below those that the system gives to connections, of which gossip opens many:
- * so they are still free when a program starts late, or again.
+ * Returns the first of `count` consecutive free ports. They are below the ephemeral range, which
+ * gossip connections use heavily, so they stay free for a late start or a restart.
  */
 export async function freePorts(count: number): Promise<number> {
   for (;;) {

@@ -1,4 +1,4 @@
-/** Every listener as clients meet it: good ones, and those that talk nonsense, too much, or too slowly. */
+/** Contract tests for HTTP listeners, with valid, malformed, oversized and slow requests. */
 import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { test } from "node:test";
@@ -11,13 +11,13 @@ import {
   upgrade,
 } from "../../core/ports/http-server.ts";
 
-interface Asked {
+interface RequestSizes {
   readonly query: number;
   readonly header: number;
 }
 
 export function testListener(listen: Listen): void {
-  async function ask({ query, header }: Asked): Promise<[number, string]> {
+  async function sendRequest({ query, header }: RequestSizes): Promise<[number, string]> {
     const server = await listen({
       hostname: "127.0.0.1",
       port: 0,
@@ -26,33 +26,36 @@ export function testListener(listen: Listen): void {
         new Response(`${new URL(url).search.length} ${headers.get("x-test")?.length}`),
     });
     const headers = { "X-Test": "h".repeat(header) };
-    // Deno's own fetch takes no address so long.
+    // Deno's fetch rejects such a long URL.
     const response = await fetchWithTransport(`${server.url}/?${"q".repeat(query - 1)}`, {
       headers,
     });
-    const answer: [number, string] = [response.status, await response.text()];
+    const reply: [number, string] = [response.status, await response.text()];
     await server.stop(0);
-    return answer;
+    return reply;
   }
 
-  const given = (name: string, asked: Asked) =>
-    test(`listen() takes ${name}`, async () => {
-      assert.deepEqual(await ask(asked), [200, `${asked.query} ${asked.header}`]);
+  const testAccepted = (name: string, asked: RequestSizes) =>
+    test(`listen() accepts ${name}`, async () => {
+      assert.deepEqual(await sendRequest(asked), [200, `${asked.query} ${asked.header}`]);
     });
 
-  const refused = (name: string, asked: Asked) =>
-    test(`listen() refuses ${name}, and says what it would take`, async () => {
-      const [status, text] = await ask(asked);
+  const testRejected = (name: string, asked: RequestSizes) =>
+    test(`listen() rejects ${name} and states the limit`, async () => {
+      const [status, text] = await sendRequest(asked);
       assert.equal(status, 431);
       assert.match(text, new RegExp(`have \\d+ bytes, want at most ${HEAD_BYTES_MAX};`));
     });
 
-  given("a query of the length that the querier's bound allows", { query: 131_072, header: 1 });
-  given("a query past Bun's own bound", { query: 17_000, header: 1 });
-  given("a long header", { query: 2, header: 900_000 });
-  refused("an address over the bound", { query: HEAD_BYTES_MAX, header: 1 });
-  refused("a header over the bound", { query: 2, header: HEAD_BYTES_MAX });
-  refused("both together", { query: 600_000, header: 600_000 });
+  testAccepted("a query of the length that the querier's bound allows", {
+    query: 131_072,
+    header: 1,
+  });
+  testAccepted("a query past Bun's own bound", { query: 17_000, header: 1 });
+  testAccepted("a long header", { query: 2, header: 900_000 });
+  testRejected("an address over the bound", { query: HEAD_BYTES_MAX, header: 1 });
+  testRejected("a header over the bound", { query: 2, header: HEAD_BYTES_MAX });
+  testRejected("both together", { query: 600_000, header: 600_000 });
 
   async function serve(options: Partial<ListenOptions>) {
     const server = await listen({
@@ -65,37 +68,37 @@ export function testListener(listen: Listen): void {
     return { port: Number(new URL(server.url).port), stop: () => server.stop(0) };
   }
 
-  test("what no handler answers is a plain 500 that shows nothing, and is told", async () => {
-    const told: string[] = [];
+  test("a handler error is reported and returns a 500 without details", async () => {
+    const errors: string[] = [];
     const server = await serve({
       fetch: () => {
         throw new Error("hunter2");
       },
-      failed: ({ message }) => told.push(message),
+      failed: ({ message }) => errors.push(message),
     });
-    const answer = await raw(server.port, "GET / HTTP/1.1\r\nHost: x\r\n\r\n", {
+    const reply = await sendRaw(server.port, "GET / HTTP/1.1\r\nHost: x\r\n\r\n", {
       until: /error\n/,
     });
-    assert.match(answer, /^HTTP\/1.1 500 /);
-    assert.match(answer, /\r\n\r\ninternal error\n$/);
-    assert.deepEqual(told, ["hunter2"]);
+    assert.match(reply, /^HTTP\/1.1 500 /);
+    assert.match(reply, /\r\n\r\ninternal error\n$/);
+    assert.deepEqual(errors, ["hunter2"]);
     await server.stop();
   });
 
-  test("a request of HTTP/1.0 needs no host; one that is none, or two, is 400", async () => {
+  test("HTTP/1.0 needs no Host header, and a malformed or repeated one returns 400", async () => {
     const server = await serve({ fetch: ({ url }) => new Response(url) });
-    const ask = async (head: string) =>
-      await raw(server.port, `${head}\r\n\r\n`, { until: /\r\n\r\n\S/ });
-    assert.match(await ask("GET /ready HTTP/1.0"), /^HTTP\/1.1 200 [\s\S]*\/ready$/);
-    assert.match(await ask("GET / HTTP/1.1\r\nHost: [::1]:3100"), /^HTTP\/1.1 200 /);
+    const sendRequest = async (head: string) =>
+      await sendRaw(server.port, `${head}\r\n\r\n`, { until: /\r\n\r\n\S/ });
+    assert.match(await sendRequest("GET /ready HTTP/1.0"), /^HTTP\/1.1 200 [\s\S]*\/ready$/);
+    assert.match(await sendRequest("GET / HTTP/1.1\r\nHost: [::1]:3100"), /^HTTP\/1.1 200 /);
     for (const host of ["a b", "u:p@h", '"><script>', "x/../y", "x?y", "h:99999", "x\r\nHost: y"]) {
-      const answer = await ask(`GET / HTTP/1.1\r\nHost: ${host}`);
-      assert.match(answer, /^HTTP\/1.1 400 [\s\S]*400 Bad Request: malformed Host header\n$/, host);
+      const reply = await sendRequest(`GET / HTTP/1.1\r\nHost: ${host}`);
+      assert.match(reply, /^HTTP\/1.1 400 [\s\S]*400 Bad Request: malformed Host header\n$/, host);
     }
     await server.stop();
   });
 
-  test("what is no HTTP, or two lengths at once, never comes to a handler", async () => {
+  test("malformed HTTP and conflicting lengths never reach the handler", async () => {
     let asked = 0;
     const server = await serve({
       fetch: async (request) => {
@@ -119,15 +122,15 @@ export function testListener(listen: Listen): void {
       `${head}X-A: b\r\n folded\r\n\r\n`,
       `${head}Transfer-Encoding: chunked\r\n\r\nzz\r\nabc\r\n0\r\n\r\n`,
     ]) {
-      const answer = await raw(server.port, text);
-      assert.match(answer, /^(HTTP\/1.1 (400|505) |$)/, JSON.stringify(text));
+      const reply = await sendRaw(server.port, text);
+      assert.match(reply, /^(HTTP\/1.1 (400|505) |$)/, JSON.stringify(text));
     }
-    // The last of them had a head that is right.
+    // Only the last request has valid headers.
     assert.ok(asked <= 1, `${asked} came through`);
     await server.stop();
   });
 
-  test("a client of a WebSocket may not say much", async () => {
+  test("an oversized WebSocket message closes the connection", async () => {
     const server = await serve({
       fetch: (request, env) =>
         upgrade(request, env, async ({ send, gone }) => {
@@ -144,7 +147,7 @@ export function testListener(listen: Listen): void {
     await server.stop();
   });
 
-  test("timers have their turn while a long answer goes to a client that takes it at once", async () => {
+  test("timers run while a long response streams to a fast client", async () => {
     let hasTimerRun = false;
     let pieces = 0;
     const pull = (controller: ReadableStreamDefaultController<Uint8Array>) => {
@@ -155,12 +158,12 @@ export function testListener(listen: Listen): void {
       if (++pieces === 1000 || hasTimerRun) controller.close();
     };
     const server = await serve({ fetch: async () => new Response(new ReadableStream({ pull })) });
-    await raw(server.port, "GET / HTTP/1.1\r\nHost: x\r\n\r\n", { until: /0\r\n\r\n$/ });
+    await sendRaw(server.port, "GET / HTTP/1.1\r\nHost: x\r\n\r\n", { until: /0\r\n\r\n$/ });
     await server.stop();
     assert.ok(pieces < 1000, `${pieces} pieces`);
   });
 
-  test("connections that wait too long are closed; those that we think for are not", {
+  test("idle and stalled connections time out, but those with a slow handler do not", {
     timeout: 120_000,
   }, async () => {
     const server = await serve({
@@ -168,9 +171,9 @@ export function testListener(listen: Listen): void {
       writeMs: 1000,
       fetch: async ({ url }) => {
         const { pathname } = new URL(url);
-        if (pathname === "/large") return sized("x".repeat(64 << 20));
+        if (pathname === "/large") return createSizedResponse("x".repeat(64 << 20));
         await sleep(pathname === "/think" ? 5000 : 0);
-        if (pathname !== "/stream") return sized("thought");
+        if (pathname !== "/stream") return createSizedResponse("thought");
         let piece = 0;
         const pull = async (controller: ReadableStreamDefaultController<string>) => {
           if (piece++ === 1) await sleep(5000);
@@ -182,47 +185,53 @@ export function testListener(listen: Listen): void {
     });
     const start = (path: string) => `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`;
     // Each ends since the server closes the connection; the pieces of the last are drained meanwhile.
-    const [idle, second, think, stream, deaf] = await Promise.all([
-      raw(server.port, start("/")),
-      raw(server.port, `${start("/")}GET / HTTP/1.1\r\nX-A: `),
-      raw(server.port, start("/think")),
-      raw(server.port, start("/stream")),
-      deafClient(server.port, start("/large")),
+    const [idle, second, think, stream, stalledBytes] = await Promise.all([
+      sendRaw(server.port, start("/")),
+      sendRaw(server.port, `${start("/")}GET / HTTP/1.1\r\nX-A: `),
+      sendRaw(server.port, start("/think")),
+      sendRaw(server.port, start("/stream")),
+      runStalledClient(server.port, start("/large")),
     ]);
     assert.match(idle, /thought$/);
     assert.match(second, /thought$/);
     assert.match(think, /thought$/);
     assert.match(stream, /piece 1[\s\S]*piece 2[\s\S]*0\r\n\r\n$/);
-    assert.ok(deaf < 64 << 20, `${deaf} bytes`);
+    assert.ok(stalledBytes < 64 << 20, `${stalledBytes} bytes`);
     await server.stop();
   });
 }
 
-/** Sends bytes as they stand; gives what came back until the server closed the connection, or said `until`. */
-async function raw(
+/**
+ * Sends raw bytes, and reads until the server closes the connection or the response matches
+ * `until`.
+ */
+async function sendRaw(
   port: number,
   text: string,
   options: { until?: RegExp; read?: boolean } = {},
 ): Promise<string> {
   return await new Promise((resolve, reject) => {
-    let answer = "";
+    let reply = "";
     const socket = connect(port, "127.0.0.1", () => socket.write(text, "latin1"));
     if (options.read === false) socket.pause();
     socket.on("data", (bytes) => {
-      answer += bytes.toString("latin1");
-      if (options.until?.test(answer)) socket.destroy();
+      reply += bytes.toString("latin1");
+      if (options.until?.test(reply)) socket.destroy();
     });
-    socket.on("close", () => resolve(answer));
+    socket.on("close", () => resolve(reply));
     socket.on("error", reject);
   });
 }
 
-function sized(text: string): Response {
+function createSizedResponse(text: string): Response {
   return new Response(text, { headers: { "Content-Length": String(text.length) } });
 }
 
-/** Asks and does not read for as long as the server waits; gives the bytes that came at all. */
-async function deafClient(port: number, text: string): Promise<number> {
+/**
+ * Sends a request and reads nothing until the server has timed out. Returns the number of bytes
+ * received.
+ */
+async function runStalledClient(port: number, text: string): Promise<number> {
   return await new Promise((resolve) => {
     let bytes = 0;
     const socket = connect(port, "127.0.0.1", () => socket.write(text));

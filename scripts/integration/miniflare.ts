@@ -1,6 +1,6 @@
 /**
- * Cloudflare's runtime, workerd, with its simulator of R2. It wants a later Node than lokits does, so it is no package of
- * ours: `.ci/run` installs it.
+ * Starts Cloudflare's workerd with its R2 simulator. Miniflare needs a newer Node than lokits does,
+ * so it is not a dependency; `.ci/run` installs it.
  */
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";

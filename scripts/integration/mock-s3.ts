@@ -1,6 +1,6 @@
 /**
- * A small S3 in memory that behaves like this or that service, and can be told to fail. It keeps to what S3's
- * documentation says of its requests; signatures it does not check.
+ * An in-memory S3 server with configurable provider capabilities and fault injection. It follows
+ * the S3 documentation but does not check signatures.
  */
 import { createHash } from "node:crypto";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
@@ -8,18 +8,24 @@ import { compareText } from "../../core/lib/bytes/text.ts";
 import type { S3Service } from "./s3-service.ts";
 
 /** How a service differs from S3. */
-export interface Manner {
-  /** If-None-Match on a write: S3 keeps it, B2, OVH and StorageGRID refuse it, MinIO of 2023 ignores it. */
+export interface MockCapabilities {
+  /**
+   * If-None-Match on a write: S3 honours it; B2, OVH and StorageGRID reject it; MinIO of 2023
+   * ignores it.
+   */
   readonly conditions?: "kept" | "refused" | "ignored";
   /** x-amz-checksum-…: S3 keeps them, B2 refuses them, older services ignore them. */
   readonly checksums?: "kept" | "refused" | "ignored";
-  /** ETags: the MD5, or another one each time; with `kms` the answer says why. */
+  /**
+   * ETags are MD5 hashes or random. With `kms` they are random and the response has the encryption
+   * header.
+   */
   readonly etags?: "md5" | "random" | "kms";
   /** An old service has only the first version of listings, which goes on by `marker`. */
   readonly listings?: 1 | 2;
 }
 
-export interface Asked {
+export interface MockS3Request {
   readonly method: string;
   readonly bucket: string;
   readonly key: string;
@@ -27,15 +33,15 @@ export interface Asked {
   readonly headers: IncomingMessage["headers"];
 }
 
-export interface Answer {
+export interface MockS3Response {
   readonly status: number;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string | Uint8Array;
 }
 
-type Fault = Answer | "silence" | undefined;
+type Fault = MockS3Response | "silence" | undefined;
 
-interface Stored {
+interface StoredObject {
   readonly bytes: Buffer;
   readonly headers: Readonly<Record<string, string>>;
 }
@@ -45,25 +51,30 @@ const PAGE = 50;
 export class MockS3 implements S3Service {
   readonly name: string;
   endpoint = "";
-  manner: Manner;
+  capabilities: MockCapabilities;
   /** Every request, in order. */
-  readonly asked: Asked[] = [];
-  /** Answers in the service's place: "silence" for never, undefined to let it do its work. */
-  fault: (asked: Asked) => Fault | Promise<Fault> = () => undefined;
-  /** Keys that listings do not show yet, or still show. */
+  readonly requests: MockS3Request[] = [];
+  /**
+   * Overrides the response. "silence" never responds, and undefined handles the request normally.
+   */
+  fault: (s3Request: MockS3Request) => Fault | Promise<Fault> = () => undefined;
+  /** Transforms the listed keys, to simulate stale listings. */
   listed: (keys: string[]) => string[] = (keys) => keys;
-  readonly buckets = new Map<string, Map<string, Stored>>();
-  readonly #uploads = new Map<string, { parts: Map<number, Stored>; headers: Stored["headers"] }>();
+  readonly buckets = new Map<string, Map<string, StoredObject>>();
+  readonly #uploads = new Map<
+    string,
+    { parts: Map<number, StoredObject>; headers: StoredObject["headers"] }
+  >();
   readonly #server = createServer((request, response) => {
     this.#serve(request, response).catch(() => response.destroy());
   });
 
-  constructor(name: string, manner: Manner = {}) {
+  constructor(name: string, capabilities: MockCapabilities = {}) {
     this.name = name;
-    this.manner = manner;
+    this.capabilities = capabilities;
   }
 
-  /** On a port of its own, or again on the one that it had. */
+  /** Listens on a free port, or on the previous port after a restart. */
   async listen(port = Number(new URL(this.endpoint || "http://x:0").port)): Promise<this> {
     await new Promise<void>((resolve) => this.#server.listen(port, "127.0.0.1", resolve));
     const address = this.#server.address();
@@ -85,33 +96,33 @@ export class MockS3 implements S3Service {
     const { method = "GET", headers } = request;
     const url = new URL(request.url ?? "/", "http://localhost");
     const [bucket = "", ...names] = url.pathname.slice(1).split("/").map(decodeURIComponent);
-    const asked = { method, bucket, key: names.join("/"), query: url.searchParams, headers };
+    const s3Request = { method, bucket, key: names.join("/"), query: url.searchParams, headers };
     const chunks: Buffer[] = [];
     for await (const chunk of request) chunks.push(chunk as Buffer);
-    this.asked.push(asked);
-    const answer = (await this.fault(asked)) ?? this.#answer(asked, Buffer.concat(chunks));
-    if (answer === "silence") return;
-    const body = Buffer.from(answer.body ?? "");
-    response.writeHead(answer.status, { "content-length": body.length, ...answer.headers });
+    this.requests.push(s3Request);
+    const reply = (await this.fault(s3Request)) ?? this.#handle(s3Request, Buffer.concat(chunks));
+    if (reply === "silence") return;
+    const body = Buffer.from(reply.body ?? "");
+    response.writeHead(reply.status, { "content-length": body.length, ...reply.headers });
     response.end(method === "HEAD" ? undefined : body);
   }
 
-  #answer(asked: Asked, body: Buffer): Answer {
-    const { method, key, query, headers } = asked;
-    const objects = this.buckets.get(asked.bucket);
+  #handle(s3Request: MockS3Request, body: Buffer): MockS3Response {
+    const { method, key, query, headers } = s3Request;
+    const objects = this.buckets.get(s3Request.bucket);
     if (objects === undefined) return failure(404, "NoSuchBucket");
     const checksum = Object.keys(headers).find((name) => name.startsWith("x-amz-checksum-"));
-    if (checksum !== undefined && this.manner.checksums === "refused") {
+    if (checksum !== undefined && this.capabilities.checksums === "refused") {
       const text = `Unsupported header '${checksum}' received for this API call.`;
       return failure(400, "InvalidArgument", text);
     }
     const upload = query.get("uploadId");
     if (key === "") return this.#list(objects, query);
-    if (method === "POST" && query.has("uploads")) return this.#begin(headers);
-    if (upload !== null) return this.#uploadRequest(upload, asked, body, objects);
+    if (method === "POST" && query.has("uploads")) return this.#startUpload(headers);
+    if (upload !== null) return this.#uploadRequest(upload, s3Request, body, objects);
     if (method === "PUT") {
-      const stored = this.#stored(body, headers);
-      return this.#refused(asked, objects) ?? this.#put(objects, key, stored);
+      const stored = this.#createObject(body, headers);
+      return this.#checkCondition(s3Request, objects) ?? this.#put(objects, key, stored);
     }
     if (method === "DELETE") {
       objects.delete(key);
@@ -120,9 +131,12 @@ export class MockS3 implements S3Service {
     return read(objects.get(key), headers.range);
   }
 
-  #refused({ key, headers }: Asked, objects: Map<string, Stored>): Answer | undefined {
+  #checkCondition(
+    { key, headers }: MockS3Request,
+    objects: Map<string, StoredObject>,
+  ): MockS3Response | undefined {
     if (headers["if-none-match"] === undefined) return undefined;
-    const { conditions = "kept" } = this.manner;
+    const { conditions = "kept" } = this.capabilities;
     if (conditions === "refused") {
       return failure(501, "NotImplemented", "Conditional object PUTs are not supported.");
     }
@@ -130,8 +144,8 @@ export class MockS3 implements S3Service {
     return isTaken ? failure(412, "PreconditionFailed") : undefined;
   }
 
-  #stored(bytes: Buffer, headers: IncomingMessage["headers"]): Stored {
-    const { etags = "md5", checksums = "kept" } = this.manner;
+  #createObject(bytes: Buffer, headers: IncomingMessage["headers"]): StoredObject {
+    const { etags = "md5", checksums = "kept" } = this.capabilities;
     const md5 = createHash("md5").update(bytes).digest("hex");
     const kept = Object.entries(headers).filter(
       ([name]) =>
@@ -148,44 +162,50 @@ export class MockS3 implements S3Service {
     };
   }
 
-  #put(objects: Map<string, Stored>, key: string, stored: Stored): Answer {
+  #put(objects: Map<string, StoredObject>, key: string, stored: StoredObject): MockS3Response {
     objects.set(key, stored);
     return { status: 200, headers: stored.headers };
   }
 
-  #begin(headers: IncomingMessage["headers"]): Answer {
+  #startUpload(headers: IncomingMessage["headers"]): MockS3Response {
     const id = crypto.randomUUID();
     this.#uploads.set(id, {
       parts: new Map(),
-      headers: this.#stored(Buffer.of(), headers).headers,
+      headers: this.#createObject(Buffer.of(), headers).headers,
     });
     return xml("InitiateMultipartUploadResult", `<UploadId>${id}</UploadId>`);
   }
 
-  #uploadRequest(id: string, asked: Asked, body: Buffer, objects: Map<string, Stored>): Answer {
+  #uploadRequest(
+    id: string,
+    s3Request: MockS3Request,
+    body: Buffer,
+    objects: Map<string, StoredObject>,
+  ): MockS3Response {
     const upload = this.#uploads.get(id);
     if (upload === undefined) return failure(404, "NoSuchUpload");
-    if (asked.method === "PUT") {
-      const stored = this.#stored(body, {});
-      upload.parts.set(Number(asked.query.get("partNumber")), stored);
+    if (s3Request.method === "PUT") {
+      const stored = this.#createObject(body, {});
+      upload.parts.set(Number(s3Request.query.get("partNumber")), stored);
       return { status: 200, headers: stored.headers };
     }
-    const refused = asked.method === "POST" ? this.#refused(asked, objects) : undefined;
-    if (refused !== undefined) return refused;
+    const rejection =
+      s3Request.method === "POST" ? this.#checkCondition(s3Request, objects) : undefined;
+    if (rejection !== undefined) return rejection;
     this.#uploads.delete(id);
-    if (asked.method === "DELETE") return { status: 204 };
+    if (s3Request.method === "DELETE") return { status: 204 };
     const parts = [...upload.parts].sort(([a], [b]) => a - b).map(([, { bytes }]) => bytes);
     const etag = `"${crypto.randomUUID().replaceAll("-", "")}-${parts.length}"`;
-    objects.set(asked.key, {
+    objects.set(s3Request.key, {
       bytes: Buffer.concat(parts),
       headers: { ...upload.headers, etag },
     });
     return xml("CompleteMultipartUploadResult", `<ETag>${etag}</ETag>`);
   }
 
-  #list(objects: Map<string, Stored>, query: URLSearchParams): Answer {
+  #list(objects: Map<string, StoredObject>, query: URLSearchParams): MockS3Response {
     const prefix = query.get("prefix") ?? "";
-    const isV1 = this.manner.listings === 1;
+    const isV1 = this.capabilities.listings === 1;
     const after =
       (isV1
         ? query.get("marker")
@@ -218,27 +238,27 @@ export class MockS3 implements S3Service {
   }
 }
 
-function read(stored: Stored | undefined, range: string | undefined): Answer {
+function read(stored: StoredObject | undefined, range: string | undefined): MockS3Response {
   if (stored === undefined) return failure(404, "NoSuchKey");
   const { bytes, headers } = stored;
   const [, first, last] = range?.match(/^bytes=(\d+)-(\d+)$/) ?? [];
   if (first === undefined) return { status: 200, headers, body: bytes };
   if (Number(first) >= bytes.length) return failure(416, "InvalidRange");
   const end = Math.min(Number(last) + 1, bytes.length);
-  const given = { "content-range": `bytes ${first}-${end - 1}/${bytes.length}` };
+  const rangeHeader = { "content-range": `bytes ${first}-${end - 1}/${bytes.length}` };
   return {
     status: 206,
-    headers: { ...headers, ...given },
+    headers: { ...headers, ...rangeHeader },
     body: bytes.subarray(Number(first), end),
   };
 }
 
-export function failure(status: number, code: string, message = ""): Answer {
+export function failure(status: number, code: string, message = ""): MockS3Response {
   const body = `<Error><Code>${code}</Code><Message>${message}</Message></Error>`;
   return { status, headers: { "content-type": "application/xml" }, body };
 }
 
-function xml(name: string, inside: string): Answer {
+function xml(name: string, inside: string): MockS3Response {
   const headers = { "content-type": "application/xml" };
   return { status: 200, headers, body: `<${name}>${inside}</${name}>` };
 }

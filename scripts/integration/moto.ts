@@ -10,8 +10,8 @@ const START_MS_MAX = 100_000;
 const POLL_MS = 50;
 
 /**
- * moto looks whether a key is there and writes it later, on a thread for each request: now and then two puts with
- * `If-None-Match` both win, which S3 rules out. So they go one at a time.
+ * moto checks for a key and writes it non-atomically, so two puts with `If-None-Match` can both
+ * succeed, unlike on S3. This patch serializes puts.
  */
 const SERVER = `
 import threading
@@ -43,7 +43,7 @@ export async function startMoto(): Promise<S3Service | undefined> {
 
   const endpoint = `http://127.0.0.1:${port}`;
   const startMs = Date.now();
-  while (!(await answers(endpoint))) {
+  while (!(await isResponding(endpoint))) {
     if (ended) return undefined;
     if (Date.now() - startMs > START_MS_MAX) {
       kill();
@@ -66,7 +66,7 @@ export async function startMoto(): Promise<S3Service | undefined> {
   };
 }
 
-function answers(endpoint: string): Promise<boolean> {
+function isResponding(endpoint: string): Promise<boolean> {
   return fetch(`${endpoint}/moto-api/data.json`).then(
     ({ ok }) => ok,
     () => false,

@@ -1,4 +1,4 @@
-/** What every store over the network is put to, on a server that we did not write: the port's contract, and faults. */
+/** Contract and fault tests for every object store client, run against third-party servers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
@@ -10,34 +10,34 @@ import type { ObjectStore } from "../../core/ports/object-store.ts";
 import { Random } from "../../core/sim/random.ts";
 import type { RemoteSettings, RemoteWorld } from "../../core/storage/objstore/open.ts";
 import { startFaultyProxy } from "./faulty-proxy.ts";
-import { restingClock } from "./resting-clock.ts";
+import { createIdleClock } from "./idle-clock.ts";
 
-export const world: RemoteWorld = { clock: systemClock, random: systemRandom };
+export const systemDeps: RemoteWorld = { clock: systemClock, random: systemRandom };
 
-/** How long a store is patient; the rest of its settings are the service's. */
-export type Patience = Pick<RemoteSettings, "http" | "backoff">;
+/** Timeouts and backoff. The service supplies the other settings. */
+export type RetrySettings = Pick<RemoteSettings, "http" | "backoff">;
 
 export interface RemoteService {
   readonly title: string;
   /** `http://127.0.0.1:41234` */
   readonly endpoint: string;
-  /** The name of a bucket that is there and empty. */
+  /** Creates an empty bucket and returns its name. */
   newBucket(): Promise<string>;
-  open(bucket: string, how?: OpenHow): ObjectStore;
+  open(bucket: string, options?: OpenStoreOptions): ObjectStore;
   /** Whether a GET of this path asks for the bytes of an object. */
   isObject?(path: string): boolean;
 }
 
-export interface OpenHow {
-  /** Another way to the same service. */
+export interface OpenStoreOptions {
+  /** An alternative endpoint for the same service, such as a proxy. */
   readonly endpoint?: string;
-  readonly patience?: Patience;
+  readonly patience?: RetrySettings;
   readonly around?: RemoteWorld;
 }
 
 const MIB = 1024 * 1024;
 const NO_LIMIT = { timeoutMs: Number.POSITIVE_INFINITY, silenceMs: 30_000 };
-const QUICK: Patience = { http: NO_LIMIT, backoff: { minMs: 5, maxMs: 50, triesMax: 3 } };
+const QUICK: RetrySettings = { http: NO_LIMIT, backoff: { minMs: 5, maxMs: 50, triesMax: 3 } };
 
 export function remoteStoreTests(service: RemoteService): void {
   const { title, newBucket, open } = service;
@@ -48,14 +48,14 @@ export function remoteStoreTests(service: RemoteService): void {
     const store = open(await newBucket());
     const bytes = new Random(1).bytes(17 * MIB + 5);
     assert.equal(await store.put("big", bytes), true);
-    assert.deepEqual(await Array.fromAsync(store.list(""), sizeOf), [["big", bytes.length]]);
+    assert.deepEqual(await Array.fromAsync(store.list(""), toKeyAndSize), [["big", bytes.length]]);
     assertSame(await store.get("big"), bytes);
     const range = { offset: 8 * MIB - 3, size: 10 };
     assertSame(await store.get("big", { range }), bytes.subarray(8 * MIB - 3, 8 * MIB + 7));
     assert.equal(await store.put("big", bytes, { ifAbsent: true }), false);
   });
 
-  test(`${title}: a bucket that is not there is Unavailable, and no secret is told`, async () => {
+  test(`${title}: a missing bucket throws Unavailable with its name and status`, async () => {
     const store = open("nobody-made-this", { patience: QUICK });
     for (const work of [
       () => store.get("fake/a"),
@@ -93,16 +93,16 @@ export function remoteStoreTests(service: RemoteService): void {
     }
   });
 
-  test(`${title}: whoever calls an operation off does not wait for a store that hangs`, async () => {
+  test(`${title}: an aborted operation does not wait for a hanging store`, async () => {
     const faults = { slowDown: 0, silence: 1, reset: 0, flip: 0 };
     const proxy = await startFaultyProxy(service.endpoint, faults, 1);
     try {
-      // One request at a time: the others wait in line, and leave it too.
-      const around = { ...world, requestsMax: 1 };
+      // With one request at a time, the others are aborted while queued.
+      const around = { ...systemDeps, requestsMax: 1 };
       const store = open(await newBucket(), { endpoint: proxy.endpoint, around });
       const stop = new AbortController();
       const { signal } = stop;
-      const works = [
+      const operations = [
         store.get("a", { signal }),
         store.put("a", new Uint8Array(1), { signal }),
         store.put("b", new Uint8Array(9 * MIB), { signal, ifAbsent: true }),
@@ -112,7 +112,7 @@ export function remoteStoreTests(service: RemoteService): void {
       ].map((work) => assert.rejects(work, /that is enough/));
       while (proxy.requests.length === 0) await setTimeout(1);
       stop.abort(new Error("that is enough"));
-      await Promise.all(works);
+      await Promise.all(operations);
     } finally {
       await proxy.close();
     }
@@ -121,8 +121,8 @@ export function remoteStoreTests(service: RemoteService): void {
   test(`${title}: under SlowDown, silence, broken connections and flipped bits nothing is lost`, async () => {
     const faults = { slowDown: 0.3, silence: 0.1, reset: 0.05, flip: 0.1 };
     const proxy = await startFaultyProxy(service.endpoint, faults, 11, service.isObject);
-    // A server that a busy machine makes slow is not a silent one.
-    using clock = restingClock(() => proxy.isAtWork());
+    // A server that is slow because the machine is busy must not count as stalled.
+    using clock = createIdleClock(() => proxy.isBusy());
     try {
       const bucket = await newBucket();
       const store = open(bucket, {
@@ -131,14 +131,14 @@ export function remoteStoreTests(service: RemoteService): void {
           http: { ...NO_LIMIT, silenceMs: 8000 },
           backoff: { minMs: 100, maxMs: 3000, triesMax: 20 },
         },
-        around: { ...world, clock, requestsMax: 16 },
+        around: { ...systemDeps, clock, requestsMax: 16 },
       });
       await exercise(store);
       const listed = await Array.fromAsync(open(bucket).list(""), ({ key }) => key);
       const own = listed.filter((key) => !key.startsWith("lokits/"));
       assert.deepEqual(own, ["big", ...KEPT]);
-      const { slowDown, silence, reset, flip } = proxy.spoilt;
-      const counts = JSON.stringify(proxy.spoilt);
+      const { slowDown, silence, reset, flip } = proxy.injected;
+      const counts = JSON.stringify(proxy.injected);
       assert.ok(slowDown > 20 && silence > 5 && reset > 2 && flip > 1, counts);
     } finally {
       await proxy.close();
@@ -151,20 +151,21 @@ const GONE = Array.from({ length: 20 }, (_, index) => `gone/${index}`);
 
 /** Writes, reads, lists and deletes, each answer checked. */
 async function exercise(store: ObjectStore): Promise<void> {
-  const bytesOf = (key: string) => new Random(key.length + Number(key.slice(5))).bytes(3000);
+  const generateBytes = (key: string) => new Random(key.length + Number(key.slice(5))).bytes(3000);
   const big = new Random(2).bytes(9 * MIB);
   await Promise.all([
     store.put("big", big),
     ...KEPT.map(async (key, index) => {
-      // Every third is ours to create: a lost answer must not make us think it another's.
+      // Every third put is conditional. A lost response must not make the object look like another
+      // writer's.
       const ifAbsent = index % 3 === 0;
-      assert.equal(await store.put(key, bytesOf(key), { ifAbsent }), true, key);
+      assert.equal(await store.put(key, generateBytes(key), { ifAbsent }), true, key);
     }),
-    ...GONE.map((key) => store.put(key, bytesOf(key))),
+    ...GONE.map((key) => store.put(key, generateBytes(key))),
   ]);
   assert.equal(await store.put("kept/00", new Uint8Array(1), { ifAbsent: true }), false);
   await Promise.all([
-    ...KEPT.map(async (key) => assertSame(await store.get(key), bytesOf(key))),
+    ...KEPT.map(async (key) => assertSame(await store.get(key), generateBytes(key))),
     ...GONE.map((key) => store.delete(key)),
   ]);
   assertSame(await store.get("big"), big);
@@ -176,6 +177,6 @@ export function assertSame(actual: Uint8Array | undefined, expected: Uint8Array)
   assert.ok(actual !== undefined && Buffer.compare(actual, expected) === 0, "other bytes");
 }
 
-function sizeOf({ key, size }: { key: string; size: number }): [string, number] {
+function toKeyAndSize({ key, size }: { key: string; size: number }): [string, number] {
   return [key, size];
 }

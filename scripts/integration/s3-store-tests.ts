@@ -1,4 +1,4 @@
-/** What both S3 adapters are put to, on every server there is: the port's contract, and more. */
+/** Contract and S3-specific tests for both S3 adapters, run against every available server. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
@@ -12,11 +12,11 @@ import {
   type S3Settings,
 } from "../../core/storage/objstore/s3-settings.ts";
 import { startMoto } from "./moto.ts";
-import { assertSame, remoteStoreTests, world } from "./remote-store-tests.ts";
+import { assertSame, remoteStoreTests, systemDeps } from "./remote-store-tests.ts";
 import { type S3Service, TEST_KEYS } from "./s3-service.ts";
 import { startS3rver } from "./s3rver.ts";
 
-export type MakeStore = (settings: S3Settings, around: RemoteWorld) => ObjectStore;
+export type MakeStore = (settings: S3Settings, deps: RemoteWorld) => ObjectStore;
 
 const MIB = 1024 * 1024;
 
@@ -28,7 +28,7 @@ export async function s3StoreTests(
 ): Promise<void> {
   for (const service of services ?? (await startServices())) {
     const newBucket = bucketMaker(service);
-    const open = (options: S3Options, around = world) => make(readS3Settings(options), around);
+    const open = (options: S3Options, deps = systemDeps) => make(readS3Settings(options), deps);
     const title = `${name} on ${service.name}`;
     if (service.name === "moto") testObjectHeaders(title, service, open);
 
@@ -36,11 +36,11 @@ export async function s3StoreTests(
       title,
       endpoint: service.endpoint,
       newBucket,
-      open: (bucket, { endpoint = service.endpoint, patience, around = world } = {}) => {
+      open: (bucket, { endpoint = service.endpoint, patience, around: deps = systemDeps } = {}) => {
         const read = readS3Settings(optionsFor(service, bucket));
         const http = { ...read.http, ...patience?.http };
         const backoff = patience?.backoff ?? read.backoff;
-        return make({ ...read, endpoint, http, backoff }, around);
+        return make({ ...read, endpoint, http, backoff }, deps);
       },
     });
 
@@ -70,7 +70,7 @@ export async function s3StoreTests(
       assert.deepEqual((await store.folders("index/")).folders, ["loki_index_19658"]);
     });
 
-    test(`${title}: a store that does not answer is Unavailable with key and code`, async () => {
+    test(`${title}: an unreachable store throws Unavailable with the key and error code`, async () => {
       const options = { ...optionsFor(service, "bucket"), endpoint: "http://127.0.0.1:1" };
       const store = open({ ...options, backoff_config: { ...FAST_BACKOFF, max_retries: 2 } });
       await assert.rejects(store.get("fake/a"), (error: unknown) => {
@@ -82,7 +82,7 @@ export async function s3StoreTests(
     });
 
     // Of the two only s3rver looks at the time of a request.
-    test(`${title}: a clock an hour off is set right by the service's`, async () => {
+    test(`${title}: an hour of clock skew is corrected from the server's time`, async () => {
       const store = open(optionsFor(service, await newBucket()));
       const { now } = Date;
       Date.now = () => now() + 3_600_000;
@@ -102,14 +102,14 @@ function testObjectHeaders(
   service: S3Service,
   open: (options: S3Options) => ObjectStore,
 ): void {
-  test(`${title}: encryption and storage class are asked for, in parts and whole`, async () => {
+  test(`${title}: single and multipart uploads set encryption and storage class`, async () => {
     const bucket = await bucketMaker(service)();
     const sse = { type: "SSE-KMS", kms_key_id: "our-key", kms_encryption_context: '{"a":"b"}' };
     const store = open({ ...optionsFor(service, bucket), sse, storage_class: "STANDARD_IA" });
-    // moto wants to know who asks, and believes it.
+    // moto requires an Authorization header but does not verify it.
     const authorization =
       "AWS4-HMAC-SHA256 Credential=x/20231101/us-east-1/s3/aws4_request, SignedHeaders=host, Signature=x";
-    const ask = (path: string, method: string) =>
+    const sendRequest = (path: string, method: string) =>
       fetch(`${service.endpoint}/${bucket}${path}`, { method, headers: { authorization } });
     for (const [key, size] of [
       ["whole", 10],
@@ -117,11 +117,11 @@ function testObjectHeaders(
     ] as const) {
       await store.put(key, new Uint8Array(size));
       assert.equal((await store.get(key))?.length, size);
-      const { headers } = await ask(`/${key}`, "HEAD");
+      const { headers } = await sendRequest(`/${key}`, "HEAD");
       assert.equal(headers.get("x-amz-server-side-encryption"), "aws:kms", key);
       assert.match(headers.get("x-amz-server-side-encryption-aws-kms-key-id") ?? "", /our-key/);
     }
-    const xml = await (await ask("?list-type=2", "GET")).text();
+    const xml = await (await sendRequest("?list-type=2", "GET")).text();
     assert.equal(xml.match(/<StorageClass>STANDARD_IA</g)?.length, 2);
   });
 }

@@ -1,8 +1,8 @@
 /**
- * s3rver (npm): an S3 server over a folder, in this process. It checks signatures and clocks. Three things
- * are mended. It is from before conditional writes, so If-None-Match on a PUT is answered here, as AWS
- * does: one write of a key after the other, and 412 for a key that is there. It answers a PUT
- * before the file is written. And its listings leave out a folder that has only folders.
+ * Runs s3rver, a folder-backed S3 server that checks signatures and clock skew, in this process.
+ * Three defects are patched: it lacks conditional writes (here serialized per key, with 412 for an
+ * existing key), it acknowledges a PUT before the file is written, and its listings omit folders
+ * that contain only folders.
  */
 import { mkdtemp, readdir, rm, stat } from "node:fs/promises";
 import { createServer, type IncomingMessage, type RequestListener, type Server } from "node:http";
@@ -35,7 +35,7 @@ export async function startS3rver(host = "127.0.0.1"): Promise<S3Service> {
   waitForFiles(s3rver.store);
   listAllFolders(s3rver.store);
   const handle = s3rver.callback();
-  const conditional = oneByOne();
+  const conditional = createKeyedQueue();
 
   const server = createServer((request, response) => {
     if (request.method !== "PUT" || request.headers["if-none-match"] !== "*") {
@@ -46,19 +46,19 @@ export async function startS3rver(host = "127.0.0.1"): Promise<S3Service> {
     void conditional(path, async () => {
       const [bucket, key] = splitPath(path);
       if (await s3rver.store.existsObject(bucket, key)) {
-        await drained(request);
+        await drain(request);
         response.writeHead(412, { "content-type": "application/xml" });
         response.end("<Error><Code>PreconditionFailed</Code></Error>");
         return;
       }
-      const answered = new Promise((resolve) => response.once("close", resolve));
+      const responded = new Promise((resolve) => response.once("close", resolve));
       handle(request, response);
-      await answered;
+      await responded;
     });
   });
   return {
     name: "s3rver",
-    endpoint: await listening(server, host),
+    endpoint: await listen(server, host),
     makeBucket: async (name) => void (await s3rver.store.putBucket(name)),
     close: async () => {
       server.closeAllConnections();
@@ -72,15 +72,15 @@ function waitForFiles(store: S3rver["store"]): void {
   const putObject = store.putObject.bind(store);
   store.putObject = async (object) => {
     const file = store.getResourcePath(object.bucket, object.key, "object");
-    // Of what is replaced nothing may pass for the new file.
+    // The old file must not be mistaken for the new one.
     await rm(file, { force: true });
     const written = await putObject(object);
-    const sizeOf = () =>
+    const readSize = () =>
       stat(file).then(
         ({ size }) => size,
         () => -1,
       );
-    while ((await sizeOf()) < written.size) await setTimeout(1);
+    while ((await readSize()) < written.size) await setTimeout(1);
     return written;
   };
 }
@@ -105,7 +105,7 @@ function listAllFolders(store: S3rver["store"]): void {
   };
 }
 
-function listening(server: Server, host: string): Promise<string> {
+function listen(server: Server, host: string): Promise<string> {
   return new Promise((resolve) => {
     server.listen(0, host, () => {
       const address = server.address();
@@ -120,12 +120,12 @@ function splitPath(path: string): [bucket: string, key: string] {
   return [bucket, names.join("/")];
 }
 
-async function drained(request: IncomingMessage): Promise<void> {
+async function drain(request: IncomingMessage): Promise<void> {
   for await (const _ of request);
 }
 
-/** Runs works of one name one after the other. */
-function oneByOne(): (name: string, work: () => Promise<void>) => Promise<void> {
+/** Serializes tasks that have the same name. */
+function createKeyedQueue(): (name: string, work: () => Promise<void>) => Promise<void> {
   const last = new Map<string, Promise<void>>();
   return (name, work) => {
     const next = (last.get(name) ?? Promise.resolve()).then(work);

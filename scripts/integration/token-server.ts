@@ -1,4 +1,4 @@
-/** A service of tokens for tests: it notes what it is asked and answers as told. */
+/** A mock token endpoint that records requests and returns the test's responses. */
 import { createServer } from "node:http";
 
 export interface TokenRequest {
@@ -13,9 +13,9 @@ export interface TokenServer extends AsyncDisposable {
   readonly requests: TokenRequest[];
 }
 
-/** `answer` gives JSON, or a Response for another status or format. */
+/** `respond` returns JSON, or a Response for another status or format. */
 export async function startTokenServer(
-  answer: (request: TokenRequest) => object,
+  respond: (request: TokenRequest) => object,
 ): Promise<TokenServer> {
   const requests: TokenRequest[] = [];
   const server = createServer(async (incoming, outgoing) => {
@@ -25,8 +25,8 @@ export async function startTokenServer(
     const { url: path = "", headers } = incoming;
     const request = { path, headers, body, fields: Object.fromEntries(new URLSearchParams(body)) };
     requests.push(request);
-    const given = answer(request);
-    const response = given instanceof Response ? given : Response.json(given);
+    const result = respond(request);
+    const response = result instanceof Response ? result : Response.json(result);
     outgoing.writeHead(response.status, Object.fromEntries(response.headers));
     outgoing.end(await response.text());
   });
@@ -40,7 +40,10 @@ export async function startTokenServer(
   };
 }
 
-/** What AWS STS answers to an action such as `AssumeRole`: keys for an hour. */
+/**
+ * Builds the AWS STS response to an action such as `AssumeRole`, with credentials valid for an
+ * hour.
+ */
 export function stsResponse(action: string, accessKeyId: string): Response {
   const end = new Date(Date.now() + 3_600_000).toISOString();
   const keys = `<AccessKeyId>${accessKeyId}</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>`;

@@ -1,4 +1,6 @@
-/** Access as on EKS, for both adapters: a role and a token file (IRSA), and the four rights of its policy. */
+/**
+ * Tests both S3 adapters with EKS web identity credentials (IRSA) and a policy of four permissions.
+ */
 
 import assert from "node:assert/strict";
 import { mkdtemp, writeFile } from "node:fs/promises";
@@ -11,10 +13,10 @@ import type { ObjectStore } from "../../core/ports/object-store.ts";
 import { SimClock } from "../../core/sim/clock.ts";
 import { Random } from "../../core/sim/random.ts";
 import { readS3Settings, type S3Settings } from "../../core/storage/objstore/s3-settings.ts";
-import { enforceRights, listenToSts, makeRole, ROLE_ARN } from "./aws-account.ts";
+import { enforcePermissions, makeRole, ROLE_ARN, startStsProxy } from "./aws-account.ts";
 import { startMoto } from "./moto.ts";
 
-export interface WebIdentityPlace {
+export interface WebIdentityTestOptions {
   readonly roleArn: string;
   readonly tokenFile: string;
   readonly stsEndpoint: string;
@@ -24,12 +26,12 @@ export interface WebIdentityPlace {
 
 export function webIdentityTests(
   name: string,
-  make: (settings: S3Settings, place: WebIdentityPlace) => ObjectStore,
+  make: (settings: S3Settings, identity: WebIdentityTestOptions) => ObjectStore,
 ): void {
-  test(`${name}: with a role, a token file and four rights all works`, async (t) => {
+  test(`${name}: all operations work with a role, a token file and four permissions`, async (t) => {
     const moto = await startMoto();
     if (moto === undefined) return t.skip("moto is not installed (.ci/run does it)");
-    const sts = await listenToSts(moto);
+    const sts = await startStsProxy(moto);
     try {
       await moto.makeBucket("my-logs");
       await moto.makeBucket("not-mine");
@@ -37,33 +39,34 @@ export function webIdentityTests(
       const tokenFile = join(await mkdtemp(join(tmpdir(), "lokits-irsa-")), "token");
       await writeFile(tokenFile, "token-1");
       const clock = new SimClock(BigInt(Date.now()) * 1_000_000n);
-      const place = { roleArn: ROLE_ARN, tokenFile, stsEndpoint: sts.endpoint, clock };
+      const identity = { roleArn: ROLE_ARN, tokenFile, stsEndpoint: sts.endpoint, clock };
       const open = (bucketnames: string) => {
         const options = { endpoint: moto.endpoint, region: "us-east-1", bucketnames };
         const backoff_config = { min_period: 5, max_period: 50, max_retries: 3 };
-        return make(readS3Settings({ ...options, backoff_config }), place);
+        return make(readS3Settings({ ...options, backoff_config }), identity);
       };
       const store = open("my-logs");
       const other = open("not-mine");
 
-      // Keys that are about to end are due: who renews in time asks STS again, with the token of the day.
+      // Credentials are refreshed shortly before they expire, with the current token from the file.
       sts.lifeMs = 10 * 60_000;
       assert.equal(await store.get("fake/a"), undefined);
       assert.deepEqual([...new Set(sts.tokens)], ["token-1"]);
       sts.lifeMs = undefined;
       await writeFile(tokenFile, "token-2\n");
       await clock.advance(9 * 60_000);
-      const asked = sts.tokens.length;
+      const requestCount = sts.tokens.length;
       assert.equal(await store.get("fake/a"), undefined);
       assert.deepEqual(
-        sts.tokens.slice(asked).map((token) => token.trim()),
+        sts.tokens.slice(requestCount).map((token) => token.trim()),
         ["token-2"],
       );
       assert.deepEqual(await other.folders(""), { folders: [], objects: [] });
       assert.deepEqual(await Array.fromAsync(store.list("")), []);
 
-      // moto 5.2 takes a listing's query for its body, so that no signature of one fits: none below.
-      await enforceRights(moto);
+      // moto 5.2 mistakes a listing's query for its body and rejects the signature, so nothing
+      // below lists.
+      await enforcePermissions(moto);
       const big = new Random(1).bytes(9 * 1024 * 1024);
       assert.equal(await store.put("fake/a", new Uint8Array(3)), true);
       assert.equal(await store.put("lease", new Uint8Array(1), { ifAbsent: true }), true);
@@ -75,7 +78,7 @@ export function webIdentityTests(
       await store.delete("fake/a");
       assert.equal(await store.get("fake/a"), undefined);
 
-      // The rights are those of the policy, and are looked at.
+      // The policy is enforced.
       await assert.rejects(other.put("fake/a", big.subarray(0, 9)), (error: unknown) => {
         assert.ok(error instanceof Unavailable, String(error));
         assert.match(

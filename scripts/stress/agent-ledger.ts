@@ -1,7 +1,8 @@
 /**
- * Whether the agent loses lines, or sends some twice: logs that rotate, and kills of agent and server, for so long.
+ * Checks that the agent neither loses nor duplicates lines while files rotate and the agent and
+ * server are killed.
  *
- *     bun scripts/stress/agent-ledger.ts --seconds 600 --seed 7
+ * bun scripts/agent-ledger.ts --seconds 600 --seed 7
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,10 +1,12 @@
 /**
- * The chart's cluster as processes, each in a network namespace of its own, behind nginx. Lines are pushed and counted while
- * members are killed, paused and cut off; then every acknowledged line is looked for, and Loki's recorded questions are asked:
+ * Runs the Helm chart's cluster behind nginx, with a network namespace per process. Lines are
+ * pushed and counted while members are killed, paused and partitioned. It then verifies every
+ * acknowledged line and replays the requests recorded from Loki.
  *
- *   bun scripts/stress/cluster-faults.ts --minutes 10 [--cut-seconds 90] [--without query-scheduler]
+ * bun scripts/cluster-faults.ts --minutes 10 [--cut-seconds 90] [--without query-scheduler]
  *
- * Needs Linux with ip, unshare, nginx and memcached. Leaves with 1 when a line is lost or there twice, or an answer is wrong.
+ * Needs Linux with ip, unshare, nginx and memcached. Exits with 1 on a lost or duplicate line or a
+ * wrong response.
  */
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,12 +15,12 @@ import { parseArgs } from "node:util";
 import { ALL_ROLES } from "../../cmd/testing/cluster.ts";
 import { readRecorded, recordedLines, replay } from "../../fixtures/golden/recordings.ts";
 import { diffWithRecording } from "../../fixtures/logql/recorded.ts";
-import { faultsOf } from "./cluster/faults.ts";
+import { createFaults } from "./cluster/faults.ts";
 import { Ledger } from "./cluster/ledger.ts";
 import { Network } from "./cluster/network.ts";
 import { startTopology } from "./cluster/topology.ts";
 
-const CALM_MS = 10_000;
+const RECOVERY_MS = 10_000;
 /** In line 0 Loki names a column that is left over from the query before. */
 const STALE_COLUMN = /text "parse error[^:]*(:.*)", want "parse error at line 0, col \d+\1"/;
 
@@ -50,7 +52,7 @@ async function pushCorpus(): Promise<boolean> {
   return response.ok;
 }
 
-async function hasRecordedAnswers(): Promise<boolean> {
+async function matchesRecordings(): Promise<boolean> {
   const results = await replay(
     readRecorded("answers.json"),
     (path) => fetch(topology.url + path),
@@ -64,22 +66,27 @@ async function hasRecordedAnswers(): Promise<boolean> {
 }
 
 const ledger = new Ledger(topology.url);
-const over = new AbortController();
-const work = [ledger.write(over.signal), ledger.read(over.signal)];
+const stop = new AbortController();
+const work = [ledger.write(stop.signal), ledger.read(stop.signal)];
 while (ledger.acknowledged < 300) await Bun.sleep(100);
 const isPushed = await pushCorpus();
-const [once, ...again] = faultsOf(topology, network, Number(values["cut-seconds"]));
+const [initialFault, ...repeatedFaults] = createFaults(
+  topology,
+  network,
+  Number(values["cut-seconds"]),
+);
 const startMs = Date.now();
-for (let turn = 0; Date.now() - startMs < 60_000 * Number(values.minutes); turn++) {
-  const [what, happens] = turn === 0 ? once! : again[(turn - 1) % again.length]!;
+for (let round = 0; Date.now() - startMs < 60_000 * Number(values.minutes); round++) {
+  const [description, inject] =
+    round === 0 ? initialFault! : repeatedFaults[(round - 1) % repeatedFaults.length]!;
   console.log(
-    `${Math.round((Date.now() - startMs) / 1000)} s, ${ledger.acknowledged} lines: ${what}`,
+    `${Math.round((Date.now() - startMs) / 1000)} s, ${ledger.acknowledged} lines: ${description}`,
   );
-  await happens();
-  await Bun.sleep(CALM_MS);
-  for (const line of ledger.takeAnswers()) console.log(`    ${line}`);
+  await inject();
+  await Bun.sleep(RECOVERY_MS);
+  for (const line of ledger.takeResponseSummary()) console.log(`    ${line}`);
 }
-over.abort();
+stop.abort();
 await Promise.all(work);
 const { lost, twice } = await ledger.audit();
 const { acknowledged, wrong } = ledger;
@@ -87,6 +94,6 @@ console.log(
   `${acknowledged} acknowledged, ${lost} lost, ${twice} twice, ${wrong.length} wrong counts`,
   ...wrong,
 );
-const isRight = await hasRecordedAnswers();
+const isRight = await matchesRecordings();
 await topology.stop();
 process.exit(isPushed && isRight && lost + twice + wrong.length === 0 ? 0 : 1);

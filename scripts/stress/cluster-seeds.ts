@@ -1,14 +1,15 @@
 /**
- * Lets simulated clusters live through faults, one a seed, and prints what went wrong:
+ * Runs the cluster fault simulation once per seed and prints the failures. `--mistakes` checks that
+ * it detects deliberately injected bugs.
  *
- *   bun scripts/stress/cluster-seeds.ts --from 1 --count 2000
- *   bun scripts/stress/cluster-seeds.ts --mistakes      # that each of these mistakes would be found
+ * bun scripts/cluster-seeds.ts --from 1 --count 2000
+ * bun scripts/cluster-seeds.ts --mistakes
  */
 import { parseArgs } from "node:util";
 import { runCluster } from "../../core/server/grpc/testing/cluster-run.ts";
 import { INJECTED_BUGS, type InjectedBug } from "../../core/server/grpc/testing/injected-bugs.ts";
 
-const SEEDS_A_MISTAKE = 400;
+const SEEDS_PER_BUG = 400;
 
 const { values } = parseArgs({
   options: {
@@ -20,7 +21,7 @@ const { values } = parseArgs({
 });
 const from = Number(values.from);
 const count = Number(values.count);
-if (values.mistakes) process.exit((await findsAll()) ? 0 : 1);
+if (values.mistakes) process.exit((await detectsAllBugs()) ? 0 : 1);
 const totals = { acknowledged: 0, refused: 0, queries: 0, queriesFailed: 0, faults: 0 };
 let failed = 0;
 for (let seed = from; seed < from + count; seed++) {
@@ -38,19 +39,19 @@ for (let seed = from; seed < from + count; seed++) {
 console.log(`${count - failed} of ${count} seeds passed: ${JSON.stringify(totals)}`);
 process.exit(failed > 0 ? 1 : 0);
 
-/** Whether each mistake is found, and by which seed. */
-async function findsAll(): Promise<boolean> {
+/** Prints the first seed that detects each injected bug, and returns whether all were detected. */
+async function detectsAllBugs(): Promise<boolean> {
   let all = true;
   for (const mistake of INJECTED_BUGS) {
-    const found = await seedThatFinds(mistake);
+    const found = await findDetectingSeed(mistake);
     all &&= found !== undefined;
     console.log(`${mistake}: ${found === undefined ? "NOT FOUND" : `found by seed ${found}`}`);
   }
   return all;
 }
 
-async function seedThatFinds(mistake: InjectedBug): Promise<number | undefined> {
-  for (let seed = from; seed < from + Math.min(count, SEEDS_A_MISTAKE); seed++) {
+async function findDetectingSeed(mistake: InjectedBug): Promise<number | undefined> {
+  for (let seed = from; seed < from + Math.min(count, SEEDS_PER_BUG); seed++) {
     const isFound = await runCluster(seed, { mistake }).then(
       () => false,
       () => true,

@@ -1,7 +1,7 @@
 /**
- * Puts random queries over damaged lines to the engine and to the reference that the tests keep:
- * `bun scripts/stress/compare-answers.ts --count 100000 --seed 1`. Each question follows from the seed and its number, so
- * `--first 4711 --count 1` asks one again.
+ * Compares the engine with the reference implementation on random queries over malformed lines:
+ * `bun scripts/compare-answers.ts --count 100000 --seed 1`. The seed and index determine each
+ * query, so `--first 4711 --count 1` reproduces one.
  */
 import { parseArgs } from "node:util";
 import { compareOne } from "../../core/query/engine/testing/compare.ts";

@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../fixtures/rounds.ts";
-import { type Answer, difference } from "./differential/answers.ts";
+import { findDifference, type QueryOutcome } from "./differential/results.ts";
 import { runDifferential } from "./differential/run.ts";
 
 /** Those that need a bucket of their own take longer to prepare; `.ci/run` runs them. */
 const SETUPS = ["indexed", "threads", "unflushed", "damaged", "cluster", "frontend", "library"];
 
-test("every read path gives the answers of a plain scan", { timeout: 900_000 }, async () => {
+test("every read path returns the same results as a plain scan", { timeout: 900_000 }, async () => {
   const count = rounds(400);
   const { failures, outcomes } = await runDifferential({
     seed: 1,
@@ -25,31 +25,43 @@ test("every read path gives the answers of a plain scan", { timeout: 900_000 }, 
   );
 });
 
-function answer(...rows: [time: number, value: string | number, labels?: string][]): Answer {
+function createResult(
+  ...rows: [time: number, value: string | number, labels?: string][]
+): QueryOutcome {
   return { rows: rows.map(([time, value, labels = "{}"]) => ({ time: `${time}`, value, labels })) };
 }
 
 test("samples may differ by rounding, and by nothing else", () => {
-  const compare = (actual: Answer) => difference({ query: "" }, answer([1, 0.3]), actual);
-  assert.equal(compare(answer([1, 0.1 + 0.2])), undefined);
+  const compare = (actual: QueryOutcome) =>
+    findDifference({ query: "" }, createResult([1, 0.3]), actual);
+  assert.equal(compare(createResult([1, 0.1 + 0.2])), undefined);
   for (const wrong of [
-    answer(),
-    answer([1, 0.30001]),
-    answer([1, Infinity]),
-    answer([1, NaN]),
-    answer([2, 0.3]),
-    answer([1, 0.3, '{a="b"}']),
-    answer([1, 0.3], [1, 0.3]),
+    createResult(),
+    createResult([1, 0.30001]),
+    createResult([1, Infinity]),
+    createResult([1, NaN]),
+    createResult([2, 0.3]),
+    createResult([1, 0.3, '{a="b"}']),
+    createResult([1, 0.3], [1, 0.3]),
   ])
     assert.ok(compare(wrong), JSON.stringify(wrong));
-  assert.ok(difference({ query: "" }, answer(), { rows: [], error: { status: 500, message: "" } }));
+  assert.ok(
+    findDifference({ query: "" }, createResult(), {
+      rows: [],
+      error: { status: 500, message: "" },
+    }),
+  );
 });
 
 test("lines must be the same and in order, except for a tie at the limit", () => {
-  const compare = (limit: number, actual: Answer) =>
-    difference({ query: "", limit, direction: "forward" }, answer([1, "a"], [2, "b"]), actual);
-  assert.equal(compare(2, answer([1, "a"], [2, "c"])), undefined);
-  assert.ok(compare(3, answer([1, "a"], [2, "c"])));
-  assert.ok(compare(2, answer([1, "c"], [2, "b"])));
-  assert.ok(compare(2, answer([2, "b"], [1, "a"])));
+  const compare = (limit: number, actual: QueryOutcome) =>
+    findDifference(
+      { query: "", limit, direction: "forward" },
+      createResult([1, "a"], [2, "b"]),
+      actual,
+    );
+  assert.equal(compare(2, createResult([1, "a"], [2, "c"])), undefined);
+  assert.ok(compare(3, createResult([1, "a"], [2, "c"])));
+  assert.ok(compare(2, createResult([1, "c"], [2, "b"])));
+  assert.ok(compare(2, createResult([2, "b"], [1, "a"])));
 });

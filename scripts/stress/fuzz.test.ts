@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fuzz } from "./fuzz.ts";
 
-test("4,000 queries and other texts are answered or refused", { timeout: 300_000 }, async () => {
+test("4,000 fuzzed inputs cause no crash or hang", { timeout: 300_000 }, async () => {
   const seed = Math.floor(Date.now() / 86_400_000);
   const { outcomes, crashes, hangs } = await fuzz({ seed, count: 4_000 });
   const inputs = Object.values(outcomes).reduce((sum, count) => sum + count, 0);

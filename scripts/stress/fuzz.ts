@@ -1,10 +1,10 @@
 /**
- * Looks for texts that crash or hang the query language: `bun scripts/stress/fuzz.ts --count 1000000 --seed 1`.
- * Each input follows from the seed and its number, so `--first 4711 --count 1` does one again. The work
- * is done by a thread. An input that takes more than a second of the processor counts as hanging; one
- * that does not come back at all is ended, and the run goes on behind it. What counts is the time of the
- * processor (process.cpuUsage), not that of the clock on the wall: on a machine that others use too, any
- * input may wait.
+ * Fuzzes the query language for crashes and hangs: `bun scripts/fuzz.ts --count 1000000 --seed 1`.
+ * The seed and index determine each input, so `--first 4711 --count 1` reproduces one.
+ *
+ * An input that takes over a second of CPU time counts as a hang; wall time is unreliable on a
+ * shared machine. If an input never returns, its worker thread is terminated and the run continues
+ * with the next.
  */
 import { parseArgs } from "node:util";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
@@ -19,17 +19,17 @@ export interface FuzzOptions {
 }
 
 export interface FuzzReport {
-  /** Inputs by what became of them. */
+  /** Input counts by outcome. */
   readonly outcomes: Readonly<Record<string, number>>;
   readonly crashes: readonly string[];
   readonly hangs: readonly string[];
 }
 
 const HANG_MS = 1000;
-/** Of the processor: after this long nobody waits any more. */
+/** The CPU time after which the worker is terminated. */
 const STUCK_MS = 60_000;
-/** On the wall: an input that waits for what never comes takes no time of the processor. */
-const SILENT_MS = 30 * 60_000;
+/** A wall-clock limit, because a deadlocked input uses no CPU time. */
+const WALL_TIMEOUT_MS = 30 * 60_000;
 /** Inputs between two reports of the thread. */
 const BATCH = 500;
 
@@ -37,7 +37,7 @@ interface Task {
   readonly seed: number;
   readonly first: number;
   readonly end: number;
-  /** The number of the input at work, less `first`. */
+  /** The index of the current input, relative to `first`. */
   readonly progress: SharedArrayBuffer;
 }
 
@@ -46,7 +46,7 @@ type Report =
   | { readonly kind: "crash" | "hang"; readonly index: number; readonly words: string }
   | { readonly kind: "end" };
 
-if (!isMainThread && isTask(workerData)) await work(workerData);
+if (!isMainThread && isTask(workerData)) await runWorker(workerData);
 else if (import.meta.main) await main();
 
 export async function fuzz({
@@ -58,7 +58,7 @@ export async function fuzz({
   const outcomes: Record<string, number> = {};
   const found = { crash: [] as string[], hang: [] as string[] };
   const end = first + count;
-  const tell = (kind: "crash" | "hang", index: number, words: string) => {
+  const recordFailure = (kind: "crash" | "hang", index: number, words: string) => {
     const text = `${kind} at --seed ${seed} --first ${index} --count 1: ${words}\n  ${JSON.stringify(fuzzText(seed, index))}`;
     found[kind].push(text);
     say(text);
@@ -69,10 +69,10 @@ export async function fuzz({
         for (const [kind, inputs] of Object.entries(report.outcomes)) {
           outcomes[kind] = (outcomes[kind] ?? 0) + inputs;
         }
-      } else if (report.kind !== "end") tell(report.kind, report.index, report.words);
+      } else if (report.kind !== "end") recordFailure(report.kind, report.index, report.words);
     });
     if (stuck === undefined) break;
-    tell("hang", stuck, "did not come back and was ended");
+    recordFailure("hang", stuck, "did not come back and was ended");
     next = stuck + 1;
   }
   return { outcomes, crashes: found.crash, hangs: found.hang };
@@ -81,7 +81,7 @@ export async function fuzz({
 /** Resolves with the number of the input that the thread is stuck in, undefined when it is through. */
 function runThread(
   { seed, first, end }: Omit<Task, "progress">,
-  take: (report: Report) => void,
+  onReport: (report: Report) => void,
 ): Promise<number | undefined> {
   const progress = new SharedArrayBuffer(4);
   const done = new Int32Array(progress);
@@ -94,7 +94,8 @@ function runThread(
     const watch = setInterval(() => {
       const now = Atomics.load(done, 0);
       if (now !== seen) [seen, sinceMs, sinceCpuMs] = [now, performance.now(), cpuMs()];
-      const isStuck = cpuMs() - sinceCpuMs > STUCK_MS || performance.now() - sinceMs > SILENT_MS;
+      const isStuck =
+        cpuMs() - sinceCpuMs > STUCK_MS || performance.now() - sinceMs > WALL_TIMEOUT_MS;
       if (isStuck) finish(first + now);
     }, 500);
     const finish = (stuck?: number) => {
@@ -103,7 +104,7 @@ function runThread(
       resolve(stuck);
     };
     thread.on("message", (report: Report) => {
-      take(report);
+      onReport(report);
       if (report.kind === "end") finish();
     });
     thread.on("error", (error) => {
@@ -113,7 +114,7 @@ function runThread(
   });
 }
 
-async function work({ seed, first, end, progress }: Task): Promise<void> {
+async function runWorker({ seed, first, end, progress }: Task): Promise<void> {
   const done = new Int32Array(progress);
   const send = (report: Report) => parentPort!.postMessage(report);
   let outcomes: Record<string, number> = {};
@@ -123,7 +124,7 @@ async function work({ seed, first, end, progress }: Task): Promise<void> {
     const { kind, error } = await fuzzOne(seed, index);
     const ms = cpuMs() - startMs;
     outcomes[kind] = (outcomes[kind] ?? 0) + 1;
-    if (kind === "crashed") send({ kind: "crash", index, words: wordsOf(error) });
+    if (kind === "crashed") send({ kind: "crash", index, words: describeError(error) });
     if (ms > HANG_MS) send({ kind: "hang", index, words: `${Math.round(ms)} ms` });
     if ((index - first) % BATCH === BATCH - 1 || index === end - 1) {
       send({ kind: "outcomes", outcomes });
@@ -133,13 +134,13 @@ async function work({ seed, first, end, progress }: Task): Promise<void> {
   send({ kind: "end" });
 }
 
-/** Of the processor, by all threads of this process: the one at work and those of the runtime. */
+/** Returns the CPU time of all threads of this process. */
 function cpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;
 }
 
-function wordsOf(error: unknown): string {
+function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const cause = error.cause instanceof Error ? `, because ${error.cause.message}` : "";
   return `${error.message}${cause} ${error.stack?.split("\n")[1]?.trim() ?? ""}`;

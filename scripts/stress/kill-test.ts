@@ -1,7 +1,7 @@
 /**
- * Kills the server at random moments while lines are pushed, starts it again, and holds what queries
- * find against a ledger of what was acknowledged: nothing of that may be missing, nothing may be there
- * twice or that nobody sent. `bun scripts/stress/kill-test.ts --rounds 100 --seed 1`
+ * Kills and restarts the server at random times during pushes. It then checks that every
+ * acknowledged line is present and that none is duplicated or was never sent: `bun
+ * scripts/kill-test.ts --rounds 100 --seed 1`.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -24,16 +24,16 @@ export interface KillReport {
 }
 
 const WORKERS = 4;
-const LINES_A_PUSH = 20;
-/** Of these so many come each in a stream of its own, so that a flush has more than it stores at once. */
+const LINES_PER_PUSH = 20;
+/** This many lines of each push get their own stream, so that a flush needs several batches. */
 const SMALL_STREAMS = 5;
-/** A flush by hand comes about so often. */
+/** The approximate interval between manual flushes. */
 const FLUSH_MS = 100;
 /** How long a round lives before it is killed, milliseconds. */
 const LIFE_MS = { least: 30, most: 700 };
 
 export async function killTest({ rounds, seed, port, say }: KillOptions): Promise<KillReport> {
-  const random = generator(seed);
+  const random = createRandom(seed);
   const data = mkdtempSync(join(tmpdir(), "lokits-kill-"));
   const ledger: Ledger = { sent: new Set(), acknowledged: new Set(), times: 0n };
   const url = `http://127.0.0.1:${port}`;
@@ -55,7 +55,7 @@ export async function killTest({ rounds, seed, port, say }: KillOptions): Promis
     const server = await start(config, url);
     const found = await readAll(url, rounds);
     await kill(server);
-    return judge(ledger, found);
+    return compareWithLedger(ledger, found);
   } finally {
     rmSync(data, { recursive: true, force: true });
   }
@@ -79,7 +79,7 @@ async function push(options: {
   const { url, round, worker, ledger, signal } = options;
   for (let number = 0; !signal.aborted; number++) {
     const lines = Array.from(
-      { length: LINES_A_PUSH },
+      { length: LINES_PER_PUSH },
       (_, index) => `line ${round}-${worker}-${number}-${index}`,
     );
     for (const line of lines) ledger.sent.add(line);
@@ -130,7 +130,10 @@ async function readAll(url: string, rounds: number): Promise<Map<string, number>
   return found;
 }
 
-function judge({ sent, acknowledged }: Ledger, found: ReadonlyMap<string, number>): KillReport {
+function compareWithLedger(
+  { sent, acknowledged }: Ledger,
+  found: ReadonlyMap<string, number>,
+): KillReport {
   let lost = 0;
   let invented = 0;
   for (const line of acknowledged) if (!found.has(line)) lost++;
@@ -192,17 +195,17 @@ async function start(config: string, url: string): Promise<ChildProcess> {
 }
 
 async function kill(server: ChildProcess): Promise<void> {
-  const gone = new Promise((resolve) => server.once("exit", resolve));
+  const exited = new Promise((resolve) => server.once("exit", resolve));
   server.kill("SIGKILL");
-  await gone;
+  await exited;
 }
 
 function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** Numbers in [0, 1) that a seed brings back. */
-function generator(seed: number): () => number {
+/** Returns a seeded generator of numbers in [0, 1). */
+function createRandom(seed: number): () => number {
   let state = seed >>> 0;
   return () => {
     state = (state + 0x6d2b79f5) >>> 0;

@@ -6,7 +6,7 @@
  *   bun scripts/stress/storage-seeds.ts --mistakes                    # checks that known faults would be found
  */
 import { parseArgs } from "node:util";
-import { findsMistake, MISTAKES } from "./storage/mistakes.ts";
+import { detectsBug, INJECTED_BUGS } from "./storage/injected-bugs.ts";
 import { runStorage } from "./storage/run.ts";
 
 const SEEDS_PER_MISTAKE = 200;
@@ -48,9 +48,9 @@ async function runSeeds(): Promise<boolean> {
 async function findMistakes(): Promise<boolean> {
   const end = from + Math.min(count, SEEDS_PER_MISTAKE);
   let foundAll = true;
-  for (const mistake of MISTAKES) {
+  for (const mistake of INJECTED_BUGS) {
     let seed = from;
-    while (seed < end && !(await findsMistake(seed, mistake))) seed++;
+    while (seed < end && !(await detectsBug(seed, mistake))) seed++;
     foundAll &&= seed < end;
     console.log(
       `${mistake.name}: ${seed < end ? `${mistake.violates} in seed ${seed}` : "NOT FOUND"}`,

@@ -6,7 +6,7 @@ import { readAzureSettings } from "../../../core/storage/objstore/azure-settings
 import { openConfigured } from "../../../scripts/integration/configured-store.ts";
 import { startEmulator } from "../../../scripts/integration/emulator.ts";
 import { freePort } from "../../../scripts/integration/free-port.ts";
-import { remoteStoreTests, world } from "../../../scripts/integration/remote-store-tests.ts";
+import { remoteStoreTests, systemDeps } from "../../../scripts/integration/remote-store-tests.ts";
 import { startTokenServer } from "../../../scripts/integration/token-server.ts";
 import { NO_TOKEN } from "../token.ts";
 import { makeAzureStore } from "./object-store.ts";
@@ -45,7 +45,7 @@ if (server === undefined) {
     title: "azure on Azurite",
     endpoint,
     newBucket,
-    open: (container, { endpoint: place = endpoint, patience, around = world } = {}) => {
+    open: (container, { endpoint: place = endpoint, patience, around = systemDeps } = {}) => {
       const settings = { ...createSettings(container, place), ...patience };
       return makeAzureStore(settings, { ...around, tokens: NO_TOKEN });
     },

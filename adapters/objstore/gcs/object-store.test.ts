@@ -3,7 +3,7 @@ import { after, test } from "node:test";
 import { readGcsSettings } from "../../../core/storage/objstore/gcs-settings.ts";
 import { startEmulator } from "../../../scripts/integration/emulator.ts";
 import { freePort } from "../../../scripts/integration/free-port.ts";
-import { remoteStoreTests, world } from "../../../scripts/integration/remote-store-tests.ts";
+import { remoteStoreTests, systemDeps } from "../../../scripts/integration/remote-store-tests.ts";
 import { NO_TOKEN } from "../token.ts";
 import { makeGcsStore } from "./object-store.ts";
 
@@ -31,7 +31,7 @@ if (server === undefined) {
       if (!made.ok) throw new Error(`no bucket: status ${made.status}`);
       return name;
     },
-    open: (bucket, { endpoint: other = endpoint, patience, around = world } = {}) => {
+    open: (bucket, { endpoint: other = endpoint, patience, around = systemDeps } = {}) => {
       const settings = readGcsSettings({ bucket_name: bucket, endpoint: other });
       return makeGcsStore({ ...settings, ...patience }, { ...around, tokens: NO_TOKEN });
     },

@@ -1,7 +1,7 @@
 /** Runs the object store contract on the SDK driver, against third-party S3 servers. */
 
 import { staticCredentials } from "../../../core/storage/objstore/s3-credentials.ts";
-import { mannerTests } from "../../../scripts/integration/manner-tests.ts";
+import { testS3Compatibility } from "../../../scripts/integration/s3-compatibility-tests.ts";
 import { type MakeStore, s3StoreTests } from "../../../scripts/integration/s3-store-tests.ts";
 import { makeS3Store } from "./object-store.ts";
 
@@ -9,4 +9,4 @@ const make: MakeStore = (settings, deps) =>
   makeS3Store(settings, { ...deps, credentials: staticCredentials(settings.keys!) });
 
 await s3StoreTests("s3", make);
-await mannerTests("s3", make);
+await testS3Compatibility("s3", make);

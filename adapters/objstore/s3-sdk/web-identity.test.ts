@@ -3,7 +3,7 @@ import { after, test } from "node:test";
 import { isolateAwsEnvironment } from "../../../scripts/integration/aws-environment.ts";
 import { openConfigured } from "../../../scripts/integration/configured-store.ts";
 import { MockS3 } from "../../../scripts/integration/mock-s3.ts";
-import { world } from "../../../scripts/integration/remote-store-tests.ts";
+import { systemDeps } from "../../../scripts/integration/remote-store-tests.ts";
 import { startTokenServer, stsResponse } from "../../../scripts/integration/token-server.ts";
 import { webIdentityTests } from "../../../scripts/integration/web-identity-tests.ts";
 import { nativeDigests as digests } from "../../runtime/bun/digests.ts";
@@ -23,7 +23,7 @@ for (const [name, make] of [
     process.env["AWS_WEB_IDENTITY_TOKEN_FILE"] = tokenFile;
     process.env["AWS_ENDPOINT_URL_STS"] = stsEndpoint;
     const credentials = chainCredentials({ region: "us-east-1" }, {}, clock);
-    return make(settings, { ...world, digests, credentials });
+    return make(settings, { ...systemDeps, digests, credentials });
   });
 }
 
@@ -50,7 +50,7 @@ test("sts_endpoint is used, and InvalidIdentityToken is retried but AccessDenied
     const store = await openConfigured("s3", { use_thanos_objstore: true, object_store: { s3 } });
     await assert.rejects(store.get("a"), /NoCredentials: AccessDenied/);
     assert.equal(await store.get("a"), undefined);
-    assert.match(service.asked[0]!.headers.authorization!, /Credential=ROLE/);
+    assert.match(service.requests[0]!.headers.authorization!, /Credential=ROLE/);
   } finally {
     await service.close();
   }

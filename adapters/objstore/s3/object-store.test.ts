@@ -5,8 +5,8 @@ import { openS3Options } from "../../../cmd/stores/s3.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { Random } from "../../../core/sim/random.ts";
 import { staticCredentials } from "../../../core/storage/objstore/s3-credentials.ts";
-import { mannerTests } from "../../../scripts/integration/manner-tests.ts";
 import { startMinio, WITHOUT_MINIO } from "../../../scripts/integration/minio.ts";
+import { testS3Compatibility } from "../../../scripts/integration/s3-compatibility-tests.ts";
 import {
   bucketMaker,
   type MakeStore,
@@ -20,7 +20,7 @@ const make: MakeStore = (settings, deps) =>
   makeFetchS3Store(settings, { ...deps, digests, credentials: staticCredentials(settings.keys!) });
 
 await s3StoreTests("fetch-s3", make);
-await mannerTests("fetch-s3", make);
+await testS3Compatibility("fetch-s3", make);
 
 const minio = await startMinio();
 if (minio === undefined) {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Machine, numbered, textOf } from "../../../fixtures/machine.ts";
+import { createNumberedLines, getSortedLines, Machine } from "../../../fixtures/machine.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { measureWalSize } from "../../storage/wal/disk-usage.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
@@ -26,13 +26,13 @@ async function advance({ clock }: Machine, ms: number): Promise<void> {
   }
 }
 
-type Lines = ReturnType<typeof numbered>;
+type Lines = ReturnType<typeof createNumberedLines>;
 
 /** Pushes until a push fails, and returns the acknowledged lines. */
 async function fill(machine: Machine, from = 0): Promise<{ lines: Lines; next: number }> {
   const lines: Lines = [];
   for (let next = from; ; next += LINES_PER_PUSH) {
-    const more = numbered(next, next + LINES_PER_PUSH);
+    const more = createNumberedLines(next, next + LINES_PER_PUSH);
     try {
       await machine.push({ app: "a" }, more);
     } catch (error) {
@@ -50,9 +50,9 @@ test("a full disk triggers a flush that empties the WAL, and pushes succeed agai
   // The recovery needs no further push.
   await advance(machine, 1000);
   assert.ok((await measureWalSize(machine.disk)) < CAPACITY / 4, "the log is still there");
-  const retried = numbered(next, next + LINES_PER_PUSH);
+  const retried = createNumberedLines(next, next + LINES_PER_PUSH);
   await machine.push({ app: "a" }, retried);
-  const all = textOf([...lines, ...retried]);
+  const all = getSortedLines([...lines, ...retried]);
   assert.deepEqual(await machine.lines('{app="a"}'), all);
   await machine.crash("power");
   assert.deepEqual(await machine.lines('{app="a"}'), all);
@@ -60,19 +60,19 @@ test("a full disk triggers a flush that empties the WAL, and pushes succeed agai
 
 test("space is freed at the threshold before any push fails", async () => {
   const machine = await boot(0.5);
-  const lines = numbered(0, 8000);
+  const lines = createNumberedLines(0, 8000);
   for (let at = 0; at < lines.length; at += 200) {
     await machine.push({ app: "a" }, lines.slice(at, at + 200));
     await advance(machine, DISK_CHECK_MS);
   }
-  assert.deepEqual(await machine.lines('{app="a"}'), textOf(lines));
+  assert.deepEqual(await machine.lines('{app="a"}'), getSortedLines(lines));
 });
 
 test("a disk filled by other files does not trigger a flush of a small WAL", async () => {
   const machine = await boot(0.5);
   const other = await machine.disk.append("other");
   await other.write(new Uint8Array(CAPACITY * 0.6));
-  await machine.push({ app: "a" }, numbered(0, 10));
+  await machine.push({ app: "a" }, createNumberedLines(0, 10));
   await advance(machine, DISK_CHECK_MS);
   assert.equal(machine.process.ingester.instance("fake" as never).streamCount, 1);
 });
@@ -88,12 +88,12 @@ test("a crash while freeing space loses and duplicates no acknowledged line", as
         machine.disk.faults.clear();
         await machine.crash(kind);
         await advance(machine, 1000);
-        const retried = numbered(next, next + LINES_PER_PUSH);
+        const retried = createNumberedLines(next, next + LINES_PER_PUSH);
         // If the disk is still full, this push triggers the recovery.
         await machine.push({ app: "a" }, retried).catch(() => {});
         await advance(machine, 1000);
         await machine.push({ app: "a" }, retried);
-        const all = textOf([...lines, ...retried]);
+        const all = getSortedLines([...lines, ...retried]);
         assert.deepEqual(await machine.lines('{app="a"}'), all, `${kind}, ${op} ${nth}`);
       }
     }

@@ -4,20 +4,20 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Machine, numbered, textOf } from "../../../fixtures/machine.ts";
+import { createNumberedLines, getSortedLines, Machine } from "../../../fixtures/machine.ts";
 import { DEFAULT_INGESTER } from "../../ingest/ingester/settings.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
 import { settle } from "../../sim/clock.ts";
 
 test("a line is found from the moment it is answered, before and after it is flushed", async () => {
   const machine = await new Machine().boot();
-  const lines = numbered(0, 100);
+  const lines = createNumberedLines(0, 100);
   await machine.push({ app: "a" }, lines);
   await machine.push({ app: "b" }, [[5, "other"]]);
-  assert.deepEqual(await machine.lines('{app="a"}'), textOf(lines));
+  assert.deepEqual(await machine.lines('{app="a"}'), getSortedLines(lines));
   await machine.process.life.flusher.sweep({ force: true });
   assert.equal([...machine.process.ingester.instances()][0]!.streamCount, 0);
-  assert.deepEqual(await machine.lines('{app="a"}'), textOf(lines));
+  assert.deepEqual(await machine.lines('{app="a"}'), getSortedLines(lines));
   assert.deepEqual(await machine.lines('{app=~".+"} |= "other"'), ["other"]);
 });
 
@@ -25,7 +25,7 @@ test("what was answered is there after a crash, whatever had been flushed", asyn
   for (const kind of ["process", "power"] as const) {
     for (const flush of ["nothing", "all", "some"]) {
       const machine = await new Machine().boot();
-      const lines = numbered(0, 120);
+      const lines = createNumberedLines(0, 120);
       await machine.push({ app: "a" }, lines.slice(0, 60));
       if (flush === "all") await machine.process.life.flusher.sweep({ force: true });
       if (flush === "some") await machine.process.life.flusher.sweep();
@@ -33,14 +33,14 @@ test("what was answered is there after a crash, whatever had been flushed", asyn
       await machine.crash(kind);
       assert.deepEqual(
         await machine.lines('{app="a"}'),
-        textOf(lines),
+        getSortedLines(lines),
         `${kind}, flushed ${flush}`,
       );
       await machine.crash(kind);
       await machine.process.life.flusher.sweep({ force: true });
       assert.deepEqual(
         await machine.lines('{app="a"}'),
-        textOf(lines),
+        getSortedLines(lines),
         `${kind} twice, flushed ${flush}`,
       );
     }
@@ -49,18 +49,18 @@ test("what was answered is there after a crash, whatever had been flushed", asyn
 
 test("a stream that leaves memory and comes back survives a crash", async () => {
   const machine = await new Machine().boot();
-  const lines = numbered(0, 40);
+  const lines = createNumberedLines(0, 40);
   await machine.push({ app: "a" }, lines.slice(0, 30));
   await machine.process.life.flusher.sweep({ force: true });
   // Its entry counter must not begin anew: replay would take these for lines that it has seen.
   await machine.push({ app: "a" }, lines.slice(30));
   await machine.crash("power");
-  assert.deepEqual(await machine.lines('{app="a"}'), textOf(lines));
+  assert.deepEqual(await machine.lines('{app="a"}'), getSortedLines(lines));
 });
 
 test("a checkpoint takes the place of the segments before it", async () => {
   const machine = await new Machine().boot();
-  const lines = numbered(0, 90);
+  const lines = createNumberedLines(0, 90);
   await machine.push({ app: "a" }, lines.slice(0, 50));
   await machine.clock.advance(DEFAULT_INGESTER.wal.checkpointDurationMs);
   await settle();
@@ -70,18 +70,18 @@ test("a checkpoint takes the place of the segments before it", async () => {
   );
   await machine.push({ app: "a" }, lines.slice(50));
   await machine.crash("power");
-  assert.deepEqual(await machine.lines('{app="a"}'), textOf(lines));
+  assert.deepEqual(await machine.lines('{app="a"}'), getSortedLines(lines));
 });
 
 test("a store that fails keeps the lines in memory, and they go at the next sweep", async () => {
   const machine = await new Machine().boot();
-  const lines = numbered(0, 100);
+  const lines = createNumberedLines(0, 100);
   await machine.push({ app: "a" }, lines);
   machine.objects.faults.add({ op: "put", path: "index/*", nth: 1 });
   await assert.rejects(machine.process.life.flusher.sweep({ force: true }), Unavailable);
-  assert.deepEqual(await machine.lines('{app="a"}'), textOf(lines));
+  assert.deepEqual(await machine.lines('{app="a"}'), getSortedLines(lines));
   await machine.process.life.flusher.sweep({ force: true });
-  assert.deepEqual(await machine.lines('{app="a"}'), textOf(lines));
+  assert.deepEqual(await machine.lines('{app="a"}'), getSortedLines(lines));
   assert.equal([...machine.process.ingester.instances()][0]!.streamCount, 0);
 });
 
@@ -130,15 +130,19 @@ test("a repeated line counts once, in one push, in two, and after a flush betwee
 });
 
 test("a push that was sent twice counts once, wherever blocks end", async () => {
-  const lines = numbered(0, 500);
+  const lines = createNumberedLines(0, 500);
   for (const first of [500, 499, 496, 333]) {
     const machine = await new Machine({}, 1, { chunkTargetSize: 1 << 20 }).boot();
     // The end of each block of the repetition lies elsewhere.
     await machine.push({ app: "a" }, lines.slice(0, first));
     await machine.push({ app: "a" }, lines);
-    assert.deepEqual(await machine.lines('{app="a"}'), textOf(lines), `${first}, in memory`);
+    assert.deepEqual(
+      await machine.lines('{app="a"}'),
+      getSortedLines(lines),
+      `${first}, in memory`,
+    );
     await machine.process.life.flusher.sweep({ force: true });
-    assert.deepEqual(await machine.lines('{app="a"}'), textOf(lines), `${first}, stored`);
+    assert.deepEqual(await machine.lines('{app="a"}'), getSortedLines(lines), `${first}, stored`);
   }
 });
 

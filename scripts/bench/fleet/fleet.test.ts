@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { drawQueries } from "./queries.ts";
-import { type Column, digestAnswer, findProblems, formatTable } from "./report.ts";
+import { type Column, digestResponse, findProblems, formatTable } from "./report.ts";
 import { Workload } from "./workload.ts";
 
 function generate(seed: number) {
@@ -31,14 +31,14 @@ test("searched ids occur once, and absent ones never", () => {
   ]);
 });
 
-test("the report has ratios and names the column whose answer differs", () => {
+test("the report shows ratios and names the column whose result differs", () => {
   const query = generate(1).queries[0]!;
   const column = (name: string, ms: number, sample: string): Column => {
     const body = JSON.stringify({ data: { result: [{ metric: {}, values: [[1, sample]] }] } });
     return {
       name,
       rows: { ms },
-      answers: [{ query, ms, requests: 0, digest: digestAnswer(body) }],
+      answers: [{ query, ms, requests: 0, digest: digestResponse(body) }],
     };
   };
   const columns = [column("a", 300, "1"), column("b", 200, "1.00000001"), column("c", 600, "2")];

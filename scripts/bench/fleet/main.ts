@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { stolenMeter, stolenText } from "../stolen.ts";
+import { createStealMeter, formatStealTime } from "../steal-time.ts";
 import { Measurement, type Plan } from "./measure.ts";
 import { encodePushes } from "./pushes.ts";
 import { drawQueries } from "./queries.ts";
@@ -74,7 +74,7 @@ const lokits = await Lokits.open();
 const baseline = flags.baseline && (await Lokits.open(resolve(flags.baseline)));
 const plan = makePlan();
 const folder = mkdtempSync(join(tmpdir(), "lokits-bench-"));
-const stolen = stolenMeter();
+const stolen = createStealMeter();
 const columns: Column[] = [];
 
 await measure("lokits", lokits, plan);
@@ -82,7 +82,7 @@ if (baseline)
   await measure("baseline", baseline, { ...plan, compaction: undefined, cluster: false });
 if (peer) await measure("VictoriaLogs", peer, plan);
 
-console.log(`Seed ${seed}, ${lines} lines, ${days} d; ${stolenText(stolen())}.`);
+console.log(`Seed ${seed}, ${lines} lines, ${days} d; ${formatStealTime(stolen())}.`);
 console.log(`In parentheses: the first column divided by this one.\n\n${formatTable(columns)}`);
 for (const problem of findProblems(columns)) {
   console.log(problem);
@@ -106,7 +106,7 @@ function makePlan(): Plan {
   for (const push of encodePushes(workload.entries()))
     if (pushes.push(push) % 200 === 0) console.error(`${pushes.length} MiB generated`);
   const matching = drawQueries(workload).filter(({ family }) => only.test(family));
-  if (matching.length === 0) refuse(`no family matches ${only}`);
+  if (matching.length === 0) exitWithUsageError(`no family matches ${only}`);
   return {
     pushes,
     days,
@@ -122,7 +122,7 @@ function findPeer(): VictoriaLogs | undefined {
   if (flags["no-peer"]) return undefined;
   const program = Bun.which(flags.peer ?? "victoria-logs");
   if (program !== null) return new VictoriaLogs(program);
-  if (flags.peer !== undefined) refuse(`${flags.peer} is not an executable`);
+  if (flags.peer !== undefined) exitWithUsageError(`${flags.peer} is not an executable`);
   console.error(
     `Running without a peer. To get one, put this on the PATH:\ngo install ${PEER_MODULE}`,
   );
@@ -133,7 +133,7 @@ function parseFlags() {
   try {
     return parseArgs({ options }).values;
   } catch (error) {
-    return refuse((error as Error).message);
+    return exitWithUsageError((error as Error).message);
   }
 }
 
@@ -144,11 +144,11 @@ function integerFlag(
 ): number {
   const value = Number(flags[name] ?? fallback);
   if (!Number.isInteger(value) || value < 1 || value > max)
-    refuse(`--${name} must be an integer from 1 to ${max}`);
+    exitWithUsageError(`--${name} must be an integer from 1 to ${max}`);
   return value;
 }
 
-function refuse(message: string): never {
+function exitWithUsageError(message: string): never {
   console.error(`bench: ${message} (see --help)`);
   process.exit(2);
 }

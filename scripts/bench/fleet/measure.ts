@@ -5,7 +5,7 @@ import { post } from "../load.ts";
 import { cpuMs, idle, peakBytes } from "../processes.ts";
 import { geometricMean, quantile } from "../statistics.ts";
 import type { Query } from "./queries.ts";
-import { type Answer, type Column, digestAnswer, type Rows } from "./report.ts";
+import { type Column, digestResponse, type QueryMeasurement, type Rows } from "./report.ts";
 import { SlowS3 } from "./slow-s3.ts";
 import {
   type Compaction,
@@ -138,7 +138,7 @@ export class Measurement {
   async #read(name: string, start: () => Promise<Server>, rows: Rows): Promise<Column> {
     const { queries } = this.#plan;
     const bucket = this.#bucket;
-    const answers: Answer[] = [];
+    const answers: QueryMeasurement[] = [];
     let server = await start();
     const pids = [...server.processes.values()].map(({ pid }) => pid);
     await Promise.all(pids.map(idle));
@@ -159,7 +159,7 @@ export class Measurement {
     }
     if (bucket) bucket.latencyMs = 0;
     await stopServer(server);
-    const summarize = (title: string, some: readonly Answer[]) => {
+    const summarize = (title: string, some: readonly QueryMeasurement[]) => {
       rows[`${title} ms`] = geometricMean(some.map(({ ms }) => ms));
       if (bucket) rows[`${title} requests`] = geometricMean(some.map(({ requests }) => requests));
     };
@@ -172,7 +172,7 @@ export class Measurement {
     return { name, rows, answers };
   }
 
-  async #query(server: Server, query: Query): Promise<Answer> {
+  async #query(server: Server, query: Query): Promise<QueryMeasurement> {
     const readsBefore = this.#bucket?.reads ?? 0;
     const startMs = performance.now();
     const response = await fetch(server.queryUrl(query), {
@@ -185,7 +185,7 @@ export class Measurement {
       requests: (this.#bucket?.reads ?? 0) - readsBefore,
     };
     if (!response.ok) return { ...answer, error: `${response.status} ${body.slice(0, 200)}` };
-    return this.#subject instanceof Lokits ? { ...answer, digest: digestAnswer(body) } : answer;
+    return this.#subject instanceof Lokits ? { ...answer, digest: digestResponse(body) } : answer;
   }
 
   #storedMb(): number {

@@ -4,7 +4,7 @@ import type { Query } from "./queries.ts";
 
 export type Rows = Record<string, number>;
 
-export interface Answer {
+export interface QueryMeasurement {
   readonly query: Query;
   readonly ms: number;
   readonly requests: number;
@@ -16,7 +16,7 @@ export interface Answer {
 export interface Column {
   readonly name: string;
   readonly rows: Rows;
-  readonly answers: readonly Answer[];
+  readonly answers: readonly QueryMeasurement[];
 }
 
 interface Series {
@@ -26,7 +26,7 @@ interface Series {
 }
 
 /** Ignores order, digits after the sixth, and the labels of a vector, since `topk` breaks ties freely. */
-export function digestAnswer(body: string): string {
+export function digestResponse(body: string): string {
   const result: Series[] = JSON.parse(body).data.result;
   const round = (value: string) => Number(value).toPrecision(6);
   const rows = result.flatMap(({ metric, value, values = [] }) => {

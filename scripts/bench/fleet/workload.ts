@@ -2,7 +2,7 @@
  * A cluster's logs: 40 services of very different volume, pods that come and go, and OpenTelemetry
  * metadata on half of them. Words, field names and message templates all follow from the seed.
  */
-import { Chance } from "../chance.ts";
+import { CorpusRandom } from "../corpus-random.ts";
 
 export const START_SECONDS = Date.UTC(2024, 0, 1) / 1000;
 /** Queries in each family. */
@@ -44,7 +44,7 @@ interface Pod {
 }
 
 export class Workload {
-  readonly chance: Chance;
+  readonly chance: CorpusRandom;
   readonly spanSeconds: number;
   readonly namespaces: readonly string[];
   readonly services: readonly Service[];
@@ -56,7 +56,7 @@ export class Workload {
   readonly #vocabulary: readonly string[];
 
   constructor({ seed, lines, days }: WorkloadOptions) {
-    this.chance = new Chance(seed);
+    this.chance = new CorpusRandom(seed);
     this.#lines = lines;
     this.spanSeconds = days * 86_400;
     this.#vocabulary = times(600, () => this.#word());
@@ -126,7 +126,7 @@ export class Workload {
       case "access":
         return [
           `${this.#ip()} - - [${time}]`,
-          `"${this.chance.of(["GET", "GET", "POST"])} /${kind()}/${this.#zipf(9000)} HTTP/1.1"`,
+          `"${this.chance.pick(["GET", "GET", "POST"])} /${kind()}/${this.#zipf(9000)} HTTP/1.1"`,
           [200, 200, 200, 204, 304, 404, 499, 502][this.#zipf(8)],
           `${this.#zipf(90_000)} "-" "${kind()}/1.${this.#zipf(9)} (X11; Linux x86_64)"`,
           `${this.#millis()} ${id ?? "-"}`,
@@ -166,7 +166,7 @@ export class Workload {
 
   #template(): () => string {
     const words = times(3 + this.#int(6), () => this.#vocabulary[this.#zipf(600)]!);
-    const variable = this.chance.of([
+    const variable = this.chance.pick([
       () => "",
       () => "",
       () => ` ${this.#int(1e4)}`,

@@ -3,9 +3,9 @@ import { cp, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Executable } from "./executable.ts";
 import { ROOT } from "./files.ts";
-import { notices } from "./notices.ts";
+import { buildNotices } from "./notices.ts";
 
-export async function containerFolder(
+export async function buildContainerContext(
   { platform, path }: Executable,
   out: string,
 ): Promise<string> {
@@ -13,6 +13,6 @@ export async function containerFolder(
   await cp(join(import.meta.dirname, "container"), folder, { recursive: true });
   await cp(path, join(folder, "lokits"));
   await cp(join(ROOT, "LICENSE"), join(folder, "LICENSE"));
-  await writeFile(join(folder, "NOTICES"), notices());
+  await writeFile(join(folder, "NOTICES"), buildNotices());
   return folder;
 }

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { VERSION } from "../../../cmd/platform/version.ts";
 import type { Executable } from "./executable.ts";
-import { ROOT, Stage, tool } from "./files.ts";
-import { notices } from "./notices.ts";
+import { ROOT, runTool, StagingDir } from "./files.ts";
+import { buildNotices } from "./notices.ts";
 
 const COMPLETIONS = {
   bash: "bash-completion/completions/lokits",
@@ -15,36 +15,39 @@ const COMPLETIONS = {
 
 const LICENCE = "lokits is under the Apache License 2.0: /usr/share/common-licenses/Apache-2.0.";
 
-export async function debianPackage({ platform, path }: Executable, out: string): Promise<string> {
-  using stage = new Stage();
-  const own = (name: string) => join(import.meta.dirname, "debian", name);
-  // From the sources: the executable may be another processor's.
-  const lokits = (...args: string[]) => tool([process.execPath, "cmd/lokits.ts", ...args]);
+export async function buildDebianPackage(
+  { platform, path }: Executable,
+  out: string,
+): Promise<string> {
+  using stage = new StagingDir();
+  const templatePath = (name: string) => join(import.meta.dirname, "debian", name);
+  // Run the sources, because the executable may be for another architecture.
+  const lokits = (...args: string[]) => runTool([process.execPath, "cmd/lokits.ts", ...args]);
   stage.copy(path, "usr/bin/lokits", 0o755);
-  stage.copy(own("lokits.service"), "usr/lib/systemd/system/lokits.service");
-  stage.copy(own("default"), "etc/default/lokits");
+  stage.copy(templatePath("lokits.service"), "usr/lib/systemd/system/lokits.service");
+  stage.copy(templatePath("default"), "etc/default/lokits");
   stage.write("usr/share/man/man1/lokits.1.gz", gzipSync(lokits("man")));
   for (const [shell, name] of Object.entries(COMPLETIONS))
     stage.write(`usr/share/${name}`, lokits("completion", shell));
-  stage.write("usr/share/doc/lokits/copyright", `${LICENCE}\n\n${notices()}`);
+  stage.write("usr/share/doc/lokits/copyright", `${LICENCE}\n\n${buildNotices()}`);
   stage.write(
     "usr/share/doc/lokits/changelog.gz",
     gzipSync(readFileSync(join(ROOT, "CHANGELOG.md"))),
   );
 
   const architecture = platform === "linux-x64" ? "amd64" : "arm64";
-  stage.write("DEBIAN/control", control(architecture, statSync(path).size));
+  stage.write("DEBIAN/control", formatControlFile(architecture, statSync(path).size));
   stage.write("DEBIAN/conffiles", "/etc/default/lokits\n");
   for (const name of ["postinst", "prerm", "postrm"])
-    stage.copy(own(name), `DEBIAN/${name}`, 0o755);
+    stage.copy(templatePath(name), `DEBIAN/${name}`, 0o755);
   const file = join(out, `lokits_${VERSION}_${architecture}.deb`);
   // Every dpkg reads gzip, and xz takes a minute.
-  tool(["dpkg-deb", "--root-owner-group", "-Zgzip", "-z6", "--build", stage.path, file]);
+  runTool(["dpkg-deb", "--root-owner-group", "-Zgzip", "-z6", "--build", stage.path, file]);
   return file;
 }
 
-/** Whoever makes the package is its maintainer, named by the variables that Debian's tools read. */
-function control(architecture: string, sizeBytes: number): string {
+/** The maintainer comes from the environment variables that Debian's tools read. */
+function formatControlFile(architecture: string, sizeBytes: number): string {
   const { DEBFULLNAME = "lokits", DEBEMAIL = "root@localhost" } = process.env;
   return `Package: lokits
 Version: ${VERSION}

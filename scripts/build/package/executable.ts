@@ -1,4 +1,4 @@
-/** One executable for each platform that Bun compiles for, and the archive in which it is handed on. */
+/** Builds the standalone executable and its archive for each platform that Bun supports. */
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -6,8 +6,8 @@ import { basename, join } from "node:path";
 import { zipSync } from "fflate";
 import { VERSION } from "../../../cmd/platform/version.ts";
 import { compile } from "../bundles.ts";
-import { npmPack, Stage, tool } from "./files.ts";
-import { lockedPackages, notices } from "./notices.ts";
+import { npmPack, runTool, StagingDir } from "./files.ts";
+import { buildNotices, lockedPackages } from "./notices.ts";
 
 export const PLATFORMS = [
   "linux-x64",
@@ -39,21 +39,21 @@ export interface Executable extends Disposable {
   readonly path: string;
 }
 
-export async function executable(platform: Platform): Promise<Executable> {
-  using fetched = new Stage();
+export async function buildExecutable(platform: Platform): Promise<Executable> {
+  using fetched = new StagingDir();
   const foreign = platform !== HOST && {
     target: `bun-${platform}` as const,
-    executablePath: bunFor(platform, fetched),
+    executablePath: downloadBun(platform, fetched),
   };
-  const stage = new Stage();
+  const stage = new StagingDir();
   // By this name the program knows that it can start threads of itself (cmd/platform/workers.ts); it may be renamed later.
-  const path = join(stage.path, `lokits${suffixOf(platform)}`);
+  const path = join(stage.path, `lokits${getExecutableSuffix(platform)}`);
   await compile({ outfile: path, ...foreign });
   return { platform, path, [Symbol.dispose]: () => stage[Symbol.dispose]() };
 }
 
-/** Another platform's Bun, as the lock file names it, from the registry that npm is set to. */
-function bunFor(platform: Platform, { path }: Stage): string {
+/** Downloads the locked version of Bun for another platform from the configured npm registry. */
+function downloadBun(platform: Platform, { path }: StagingDir): string {
   const name = `@oven/bun-${platform.replace("arm64", "aarch64")}`;
   const { version, integrity } = lockedPackages()[`node_modules/${name}`]!;
   const file = npmPack([`${name}@${version}`], path);
@@ -61,19 +61,19 @@ function bunFor(platform: Platform, { path }: Stage): string {
     .update(readFileSync(join(path, file)))
     .digest("base64")}`;
   if (sum !== integrity) throw new Error(`${name} has the checksum ${sum}, want ${integrity}`);
-  tool(["tar", "-xzf", file], path);
-  return join(path, `package/bin/bun${suffixOf(platform)}`);
+  runTool(["tar", "-xzf", file], path);
+  return join(path, `package/bin/bun${getExecutableSuffix(platform)}`);
 }
 
-function suffixOf(platform: Platform): string {
+function getExecutableSuffix(platform: Platform): string {
   return platform.startsWith("windows") ? ".exe" : "";
 }
 
-export async function archive({ platform, path }: Executable, out: string): Promise<string> {
-  using stage = new Stage();
+export async function buildArchive({ platform, path }: Executable, out: string): Promise<string> {
+  using stage = new StagingDir();
   stage.copy(path, basename(path), 0o755);
   stage.copy("LICENSE", "LICENSE");
-  stage.write("NOTICES", notices());
+  stage.write("NOTICES", buildNotices());
   const names = [basename(path), "LICENSE", "NOTICES"];
   const isZip = platform.startsWith("windows");
   const file = join(out, `lokits-${VERSION}-${platform}.${isZip ? "zip" : "tar.gz"}`);
@@ -84,6 +84,6 @@ export async function archive({ platform, path }: Executable, out: string): Prom
         Object.fromEntries(names.map((name) => [name, readFileSync(join(stage.path, name))])),
       ),
     );
-  else tool(["tar", "--owner=0", "--group=0", "-czf", file, ...names], stage.path);
+  else runTool(["tar", "--owner=0", "--group=0", "-czf", file, ...names], stage.path);
   return file;
 }

@@ -1,4 +1,4 @@
-/** What the makers of all packages need: a folder to put one together in, other people's tools, checksums. */
+/** Shared packaging helpers: staging directories, external commands and checksums. */
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -8,11 +8,11 @@ import { dirname, join, resolve } from "node:path";
 
 export const ROOT = resolve(import.meta.dirname, "../../..");
 
-// Whoever installs a package may read it, whatever its maker keeps from others.
+// Packaged files must be world-readable, whatever the builder's umask.
 process.umask(0o022);
 
-/** A folder that is gone at the end of its block. */
-export class Stage implements Disposable {
+/** A temporary directory that is removed on disposal. */
+export class StagingDir implements Disposable {
   readonly path = mkdtempSync(join(tmpdir(), "lokits-package-"));
 
   constructor() {
@@ -35,8 +35,8 @@ export class Stage implements Disposable {
   }
 }
 
-/** What a program prints. Throws with its own words when it fails. */
-export function tool([name = "", ...args]: readonly string[], cwd = ROOT): string {
+/** Runs a program and returns its stdout. Throws with its output if it fails. */
+export function runTool([name = "", ...args]: readonly string[], cwd = ROOT): string {
   const { status, stdout, stderr, error } = spawnSync(name, args, {
     cwd,
     encoding: "utf8",
@@ -49,9 +49,9 @@ export function tool([name = "", ...args]: readonly string[], cwd = ROOT): strin
   return stdout;
 }
 
-/** `npm pack` with these words; gives the name of the file. */
-export function npmPack(words: readonly string[], cwd: string): string {
-  return tool(["npm", "pack", "--loglevel=error", ...words], cwd)
+/** Runs `npm pack` and returns the name of the tarball. */
+export function npmPack(args: readonly string[], cwd: string): string {
+  return runTool(["npm", "pack", "--loglevel=error", ...args], cwd)
     .trim()
     .split("\n")
     .at(-1)!;

@@ -1,4 +1,4 @@
-/** The values for Loki's charts name this release, and set what a server takes beside the chart's configuration. */
+/** Checks the Helm values that run lokits with Loki's charts. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

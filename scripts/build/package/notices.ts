@@ -1,25 +1,25 @@
-/** The licences of the libraries that a bundle has inside: they ask to go with every copy. */
+/** Collects the licences of bundled libraries, which must accompany every copy. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "./files.ts";
 
-interface Locked {
+interface LockedPackage {
   readonly version: string;
   readonly license?: string;
   readonly dev?: boolean;
-  /** Of Bun's package for each platform, the checksum by which it is fetched. */
+  /** The checksum that verifies a download of Bun. */
   readonly integrity?: string;
 }
 
-export function lockedPackages(): Record<string, Locked> {
+export function lockedPackages(): Record<string, LockedPackage> {
   return JSON.parse(readFileSync(join(ROOT, "package-lock.json"), "utf8")).packages;
 }
 
 const BUN =
   "Executables contain Bun, whose parts and their licences are listed at https://bun.sh/docs/project/license.";
 
-/** Each text once, after the names of all that have it. */
-export function notices(): string {
+/** Lists each licence text once, after the packages that use it. */
+export function buildNotices(): string {
   const namesByText = new Map<string, string[]>();
   for (const [path, { dev, version, license }] of Object.entries(lockedPackages())) {
     const folder = join(ROOT, path);

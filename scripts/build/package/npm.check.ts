@@ -8,29 +8,35 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { testedRuntime } from "../../../cmd/testing/process.ts";
 import manifest from "../../../package.json" with { type: "json" };
-import { npmPack, ROOT, Stage, tool } from "./files.ts";
-import { asNobody, dataFolder, filesOf, mainJob, withoutRoot as skip } from "./main-job.ts";
+import { npmPack, ROOT, runTool, StagingDir } from "./files.ts";
+import {
+  asNobody,
+  createDataFolder,
+  listFiles,
+  runSmokeTest,
+  withoutRoot as skip,
+} from "./smoke-test.ts";
 
 const withoutGit = skip || (!existsSync(join(ROOT, ".git")) && "this is no clone");
 const NPM = ["npm", "--no-audit", "--no-fund", "--prefer-offline", "--no-update-notifier"];
 const INSTALLED_MB_MAX = 220;
 
-const oldest = new Stage();
+const oldest = new StagingDir();
 const OLDEST_BIN = join(oldest.path, "node_modules/.bin");
 before(() => {
   // With the npm that it came with.
   const names = [`node-linux-${process.arch}@${manifest.engines.node.slice(2)}.0`, "npm@9.8.1"];
-  if (!skip) tool([...NPM, "install", "--prefix", oldest.path, ...names]);
+  if (!skip) runTool([...NPM, "install", "--prefix", oldest.path, ...names]);
 });
 after(() => oldest[Symbol.dispose]());
 
-test("a clone installs small and for every engine; it, and its npm pack, do the main job", {
+test("a clone installs within the size limit, and it and its npm pack pass the smoke test", {
   skip: withoutGit,
 }, async () => {
-  using stage = new Stage();
+  using stage = new StagingDir();
   const clone = join(stage.path, "clone");
-  tool(["git", "clone", "--quiet", ROOT, clone]);
-  tool(
+  runTool(["git", "clone", "--quiet", ROOT, clone]);
+  runTool(
     [
       "env",
       `PATH=${OLDEST_BIN}:${process.env["PATH"]}`,
@@ -42,27 +48,27 @@ test("a clone installs small and for every engine; it, and its npm pack, do the 
     clone,
   );
   // Bytes of the files: the blocks that they take depend on the file system.
-  const [, bytes] = /(\d+)\ttotal/.exec(tool(["du", "-sbc", "node_modules", "dist"], clone))!;
+  const [, bytes] = /(\d+)\ttotal/.exec(runTool(["du", "-sbc", "node_modules", "dist"], clone))!;
   const sizeMb = Math.ceil(Number(bytes) / 1e6);
   console.log(`npm ci --omit=dev installs ${sizeMb} MB`);
   assert.ok(sizeMb <= INSTALLED_MB_MAX, `${sizeMb} MB`);
-  await mainJob({
+  await runSmokeTest({
     lokits: [...asNobody(OLDEST_BIN), "node", join(clone, "cmd/launch.mjs")],
-    cwd: dataFolder(stage),
+    cwd: createDataFolder(stage),
   });
   await whileInstalled(join(clone, npmPack([], clone)));
 });
 
-test("an installation from a git URL does the main job", { skip: withoutGit }, async () => {
-  using stage = new Stage();
-  tool(["git", "clone", "--quiet", "--bare", ROOT, stage.path]);
+test("an installation from a git URL passes the smoke test", { skip: withoutGit }, async () => {
+  using stage = new StagingDir();
+  runTool(["git", "clone", "--quiet", "--bare", ROOT, stage.path]);
   await whileInstalled(`git+file://${stage.path}`);
 });
 
 for (const runtime of ["node", "deno"]) {
-  test(`the sources do the main job on ${runtime}`, async () => {
-    using stage = new Stage();
-    await mainJob({
+  test(`the sources pass the smoke test on ${runtime}`, async () => {
+    using stage = new StagingDir();
+    await runSmokeTest({
       lokits: [...testedRuntime(runtime), join(ROOT, "cmd/lokits.ts")],
       cwd: stage.path,
     });
@@ -78,11 +84,11 @@ for (const logs of [await lokits.openBucket("lokits-demo"), lokits.openFiles("*.
   for await (const { line } of logs.lines('{app="payments"} |= "has expired"', { limit: 1 })) console.log(line);
 `;
 
-test("our own package brings nothing but Bun, does the main job, and is a typed library on every runtime", {
+test("the npm package depends only on Bun, passes the smoke test, and is a typed library on every runtime", {
   skip,
 }, async () => {
-  using out = new Stage();
-  const file = tool([
+  using out = new StagingDir();
+  const file = runTool([
     process.execPath,
     "scripts/build/package.ts",
     "npm",
@@ -93,9 +99,9 @@ test("our own package brings nothing but Bun, does the main job, and is a typed 
     const { path } = project;
     const names = readdirSync(join(path, "node_modules")).filter((name) => !name.startsWith("."));
     assert.deepEqual(names.sort(), ["@oven", "bun", "lokits"]);
-    tool(["npx", "--no", "--offline", "lokits", "demo"], path);
+    runTool(["npx", "--no", "--offline", "lokits", "demo"], path);
     project.write("app.log", "fine\nthe key has expired\n");
-    tool(["tar", "-czf", "logs.tgz", "app.log"], path);
+    runTool(["tar", "-czf", "logs.tgz", "app.log"], path);
     project.write("program.mjs", PROGRAM);
     const runtimes = [
       [join(OLDEST_BIN, "node")],
@@ -103,7 +109,7 @@ test("our own package brings nothing but Bun, does the main job, and is a typed 
     ];
     for (const runtime of runtimes) {
       assert.deepEqual(
-        tool([...runtime, "program.mjs"], path)
+        runTool([...runtime, "program.mjs"], path)
           .trim()
           .split("\n"),
         [
@@ -114,7 +120,7 @@ test("our own package brings nothing but Bun, does the main job, and is a typed 
       );
     }
     project.write("typed.mts", `${PROGRAM}// @ts-expect-error\nlokits.openServer(3100);\n`);
-    tool(
+    runTool(
       [
         join(ROOT, "node_modules/.bin/tsc"),
         "--noEmit",
@@ -128,22 +134,25 @@ test("our own package brings nothing but Bun, does the main job, and is a typed 
   });
 });
 
-/** Installed by root in an empty project, used by nobody, and removed without a trace. */
-async function whileInstalled(source: string, more?: (project: Stage) => void): Promise<void> {
-  using project = new Stage();
+/**
+ * Installs as root in an empty project, runs as the user `nobody`, and checks that uninstalling is
+ * clean.
+ */
+async function whileInstalled(source: string, more?: (project: StagingDir) => void): Promise<void> {
+  using project = new StagingDir();
   const modules = join(project.path, "node_modules");
   project.write("package.json", "{}");
-  tool([...NPM, "install", "--no-package-lock", source], project.path);
-  const cwd = dataFolder(project);
-  // Somebody else's settings for Bun, in the folder where lokits is called.
+  runTool([...NPM, "install", "--no-package-lock", source], project.path);
+  const cwd = createDataFolder(project);
+  // lokits must ignore Bun settings in its working directory.
   project.write("data/bunfig.toml", 'preload = ["./absent.js"]\n');
   project.write("data/.env", "LOKITS_TARGET=absent\n");
-  await mainJob({ lokits: [...asNobody(OLDEST_BIN), join(modules, ".bin/lokits")], cwd });
+  await runSmokeTest({ lokits: [...asNobody(OLDEST_BIN), join(modules, ".bin/lokits")], cwd });
   more?.(project);
-  tool([...NPM, "uninstall", "lokits"], project.path);
+  runTool([...NPM, "uninstall", "lokits"], project.path);
   assert.deepEqual(
-    filesOf(modules).filter((name) => name !== ".package-lock.json"),
+    listFiles(modules).filter((name) => name !== ".package-lock.json"),
     [],
   );
-  assert.ok(filesOf(join(cwd, "lokits-data")).length > 0);
+  assert.ok(listFiles(join(cwd, "lokits-data")).length > 0);
 }

@@ -3,25 +3,35 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import manifest from "../../../package.json" with { type: "json" };
 import { writeBundles } from "../bundles.ts";
-import { npmPack, ROOT, Stage } from "./files.ts";
-import { notices } from "./notices.ts";
+import { npmPack, ROOT, StagingDir } from "./files.ts";
+import { buildNotices } from "./notices.ts";
 
 const BUNDLES = "dist/bundle";
 const DOCS = "docs";
 
-export async function npmPackage(out: string): Promise<string> {
-  using stage = new Stage();
+export async function buildNpmPackage(out: string): Promise<string> {
+  using stage = new StagingDir();
   const { name, version, description, license, type, engines, bin, exports, files } = manifest;
-  // Another release of Bun would pass over the bytecode.
+  // Another release of Bun would ignore the bytecode.
   const dependencies = { bun: Bun.version };
-  const own = { name, version, description, license, type, engines, bin, exports, dependencies };
-  stage.write("package.json", `${JSON.stringify(own, undefined, 2)}\n`);
+  const packageJson = {
+    name,
+    version,
+    description,
+    license,
+    type,
+    engines,
+    bin,
+    exports,
+    dependencies,
+  };
+  stage.write("package.json", `${JSON.stringify(packageJson, undefined, 2)}\n`);
   const pages = readdirSync(join(ROOT, DOCS), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".md"))
     .map((name) => join(DOCS, name));
   for (const file of [...files, ...pages, "README.md", "LICENSE"])
     if (file !== BUNDLES && file !== DOCS) stage.copy(file, file);
-  stage.write("NOTICES", notices());
+  stage.write("NOTICES", buildNotices());
   await writeBundles(join(stage.path, BUNDLES));
   return join(out, npmPack([`--pack-destination=${out}`], stage.path));
 }

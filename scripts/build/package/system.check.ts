@@ -7,14 +7,14 @@ import { after, before, test } from "node:test";
 import { VERSION } from "../../../cmd/platform/version.ts";
 import { skipIfMissing } from "../../../cmd/testing/external-programs.ts";
 import { HOST } from "./executable.ts";
-import { Stage, tool } from "./files.ts";
-import { asNobody, dataFolder, filesOf, mainJob, withoutRoot } from "./main-job.ts";
+import { runTool, StagingDir } from "./files.ts";
+import { asNobody, createDataFolder, listFiles, runSmokeTest, withoutRoot } from "./smoke-test.ts";
 
 const skip = withoutRoot || skipIfMissing("dpkg-deb");
-const out = new Stage();
+const out = new StagingDir();
 before(() => {
   if (!skip)
-    tool([
+    runTool([
       process.execPath,
       "scripts/build/package.ts",
       "archive",
@@ -26,22 +26,25 @@ before(() => {
 });
 after(() => out[Symbol.dispose]());
 
-test("the archive's executable does the main job, and writes nothing but data", {
+test("the archived executable passes the smoke test and writes only to its data folder", {
   skip,
 }, async () => {
-  using stage = new Stage();
-  tool(["sha256sum", "--check", "SHA256SUMS"], out.path);
-  tool(["tar", "-xzf", join(out.path, `lokits-${VERSION}-${HOST}.tar.gz`)], stage.path);
-  await mainJob({ lokits: [...asNobody(), join(stage.path, "lokits")], cwd: dataFolder(stage) });
-  const others = filesOf(stage.path).filter((name) => !name.startsWith("data/lokits-data/"));
+  using stage = new StagingDir();
+  runTool(["sha256sum", "--check", "SHA256SUMS"], out.path);
+  runTool(["tar", "-xzf", join(out.path, `lokits-${VERSION}-${HOST}.tar.gz`)], stage.path);
+  await runSmokeTest({
+    lokits: [...asNobody(), join(stage.path, "lokits")],
+    cwd: createDataFolder(stage),
+  });
+  const others = listFiles(stage.path).filter((name) => !name.startsWith("data/lokits-data/"));
   assert.deepEqual(others, ["LICENSE", "NOTICES", "lokits"]);
 });
 
-test("the Debian package does the main job as its unit says, and a purge leaves the data alone", {
+test("the Debian unit's command passes the smoke test, and a purge keeps the data", {
   skip,
 }, async () => {
-  using root = new Stage();
-  const file = join(out.path, filesOf(out.path).find((name) => name.endsWith(".deb"))!);
+  using root = new StagingDir();
+  const file = join(out.path, listFiles(out.path).find((name) => name.endsWith(".deb"))!);
   root.write("var/lib/dpkg/status", "");
   // The C library and the shell of its scripts are this machine's.
   const dpkg = [
@@ -51,14 +54,14 @@ test("the Debian package does the main job as its unit says, and a purge leaves 
     "--force-script-chrootless",
     "--ignore-depends=libc6",
   ];
-  tool([...dpkg, "--install", file]);
+  runTool([...dpkg, "--install", file]);
 
   const unit = join(root.path, "usr/lib/systemd/system/lokits.service");
   const setting = (name: string) =>
     new RegExp(`^${name}=(.*)$`, "m").exec(readFileSync(unit, "utf8"))![1]!;
   assert.equal(setting("WorkingDirectory"), `/var/lib/${setting("StateDirectory")}`);
   if (!skipIfMissing("systemd-analyze"))
-    tool([
+    runTool([
       "systemd-analyze",
       "verify",
       `--root=${root.path}`,
@@ -67,32 +70,33 @@ test("the Debian package does the main job as its unit says, and a purge leaves 
       unit,
     ]);
   const start = `. "$0${setting("EnvironmentFile")}"; exec "$0"${setting("ExecStart")} "$@"`;
-  await mainJob({
+  await runSmokeTest({
     lokits: [...asNobody(), join(root.path, "usr/bin/lokits")],
     serve: [...asNobody(), "sh", "-c", start, root.path],
-    cwd: dataFolder(root, setting("WorkingDirectory")),
+    cwd: createDataFolder(root, setting("WorkingDirectory")),
   });
 
-  const data = filesOf(root.path).filter((name) => name.startsWith("var/lib/lokits/"));
+  const data = listFiles(root.path).filter((name) => name.startsWith("var/lib/lokits/"));
   assert.ok(data.length > 0);
   // What `systemctl enable` leaves.
   root.write(`etc/systemd/system/${setting("WantedBy")}.wants/lokits.service`, "");
-  tool([...dpkg, "--purge", "lokits"]);
+  runTool([...dpkg, "--purge", "lokits"]);
   assert.deepEqual(
-    filesOf(root.path).filter((name) => !name.startsWith("var/lib/dpkg/")),
+    listFiles(root.path).filter((name) => !name.startsWith("var/lib/dpkg/")),
     data,
   );
 });
 
 test("the image's files are all that the Dockerfile's commands need", { skip }, async (t) => {
-  using root = new Stage();
+  using root = new StagingDir();
   const folder = join(out.path, `container-${HOST}`);
   const dockerfile = readFileSync(join(folder, "Dockerfile"), "utf8");
-  const said = (start: string) => new RegExp(`^${start} (.*)$`, "m").exec(dockerfile)![1]!;
-  const words = (start: string) => JSON.parse(said(start)) as string[];
-  for (const name of said("COPY").split(" ").slice(0, -1))
+  const readInstruction = (start: string) =>
+    new RegExp(`^${start} (.*)$`, "m").exec(dockerfile)![1]!;
+  const readExecForm = (start: string) => JSON.parse(readInstruction(start)) as string[];
+  for (const name of readInstruction("COPY").split(" ").slice(0, -1))
     assert.ok(existsSync(join(folder, name)), name);
-  tool(["sh", join(folder, "make-root.sh"), root.path]);
+  runTool(["sh", join(folder, "make-root.sh"), root.path]);
 
   // What a container engine adds; the mounts end with the process.
   root.write("dev/urandom", "");
@@ -101,17 +105,23 @@ test("the image's files are all that the Dockerfile's commands need", { skip }, 
   const mounted = ["--mount", "sh", "-c", mounts, root.path];
   if (spawnSync("unshare", [...mounted, "true"]).status !== 0)
     return t.skip("this machine allows no mounts");
-  const inside = ["unshare", ...mounted, "chroot", `--userspec=${said("USER")}`, root.path];
-  const image = filesOf(root.path);
-  await mainJob({
+  const inside = [
+    "unshare",
+    ...mounted,
+    "chroot",
+    `--userspec=${readInstruction("USER")}`,
+    root.path,
+  ];
+  const image = listFiles(root.path);
+  await runSmokeTest({
     lokits: [...inside, "/usr/bin/lokits"],
-    serve: [...inside, ...words("ENTRYPOINT"), ...words("CMD")],
-    health: [...inside, ...words("HEALTHCHECK .* CMD")],
+    serve: [...inside, ...readExecForm("ENTRYPOINT"), ...readExecForm("CMD")],
+    health: [...inside, ...readExecForm("HEALTHCHECK .* CMD")],
     cwd: root.path,
   });
   const [, volume] = /"logs:\/(.*)"/.exec(readFileSync(join(folder, "compose.yaml"), "utf8"))!;
   assert.deepEqual(
-    filesOf(root.path).filter((name) => !name.startsWith(`${volume}/`)),
+    listFiles(root.path).filter((name) => !name.startsWith(`${volume}/`)),
     image,
   );
 });

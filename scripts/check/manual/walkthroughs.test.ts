@@ -35,7 +35,7 @@ function toScript(blocks: readonly CodeBlock[]): string {
 const page = (name: string) => toScript(codeBlocks(`docs/${name}.md`));
 
 /** Alerts sent to port 9093 are written to alerts.json. */
-function walk(...steps: string[]): Promise<void> {
+function runWalkthrough(...steps: string[]): Promise<void> {
   return inFolder(async (cwd) => {
     const receiver = createServer(async (request, response) => {
       await writeFile(join(cwd, "alerts.json"), await readText(request), { flag: "a" });
@@ -83,8 +83,8 @@ function walk(...steps: string[]): Promise<void> {
 const waitForLine = (selector: string, line: string) =>
   `until curl -sG $LOKI_ADDR/loki/api/v1/query_range --data-urlencode 'query=${selector}' | grep '"${line}"'; do sleep 0.3; done`;
 
-test("getting started, backup and restore, both agent configurations, sizing", () =>
-  walk(
+test("the getting started, backup, agent and sizing walkthroughs run as written", () =>
+  runWalkthrough(
     page("getting-started"),
     page("backup"),
     `lokits query '{app="hello"}' --store copy -o raw | grep -x 'it works'`,
@@ -103,9 +103,16 @@ test("getting started, backup and restore, both agent configurations, sizing", (
 test(
   "a server on MinIO with retention, authentication, an alert and a restored backup",
   { skip: !existsSync(join(MINIO, "mc")) && WITHOUT_MINIO },
-  () => walk(page("production"), "until grep 'ERROR card declined' alerts.json; do sleep 1; done"),
+  () =>
+    runWalkthrough(
+      page("production"),
+      "until grep 'ERROR card declined' alerts.json; do sleep 1; done",
+    ),
 );
 
-test("alerting", () => walk(page("alerting"), "grep Timeouts .stdout"));
+test("the alerting walkthrough runs as written", () =>
+  runWalkthrough(page("alerting"), "grep Timeouts .stdout"));
 
-test("monitoring", { skip: skipIfMissing("promtool") }, () => walk(page("monitoring")));
+test("the monitoring walkthrough runs as written", { skip: skipIfMissing("promtool") }, () =>
+  runWalkthrough(page("monitoring")),
+);

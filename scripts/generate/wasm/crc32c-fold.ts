@@ -12,13 +12,16 @@ const WORD = 4;
 /** In bytes. The nearest comes last: it was written a moment ago. */
 const DISTANCES = [209, 195, 170, 155, 65].map((words) => WORD * words);
 
-/** So many bytes are left at least, and so many zeros must stand before the first. */
+/**
+ * The minimum number of bytes left after folding, and the number of zero bytes required before the
+ * input.
+ */
 export const FOLD_REACH = DISTANCES[0]!;
 
 /** Sixteen bytes at `$at`, which goes `FOLD_REACH` behind those that they are added to. */
 const earlier = (distance: number) => `(v128.load offset=${FOLD_REACH - distance} (local.get $at))`;
 
-/** Adds to the bytes from `$rest` on what is so far before them, of those that were folded only. */
+/** XORs the folded bytes `distance` earlier into the bytes from `$rest` on. */
 function carry(distance: number): string {
   return `
   (local.set $at (i32.sub (local.get $rest) (i32.const ${distance})))
@@ -30,8 +33,8 @@ function carry(distance: number): string {
 }
 
 /**
- * `fold(at, end, crc)` in WebAssembly text: gives what `$crc32c` of the same module gives, and spoils the bytes. They are
- * `FOLD_REACH` and sixteen at least.
+ * `fold(at, end, crc)` in WebAssembly text. It returns the same as `$crc32c` but overwrites the
+ * input, which must have at least `FOLD_REACH` + 16 bytes.
  */
 export const FOLD_FUNCTION = `
 (func $fold (export "fold") (param $at i32) (param $end i32) (param $crc i32) (result i32)

@@ -1,4 +1,4 @@
-/** The loop of snappy-kernel.ts that decodes, in WebAssembly text. Elements are drawn there. */
+/** The snappy decoder in WebAssembly text. snappy-kernel.ts documents the element format. */
 import { TAGS } from "../../../core/lib/compress/snappy-kernel.ts";
 
 /** Copies $from.. to $out.. up to $copyEnd, 16 bytes a turn; leaves $out anywhere past the end. */
@@ -23,20 +23,22 @@ const COPY_REPEATED = `
     (local.set $from (i32.add (local.get $from) (i32.const 8)))
     (br_if $copy (i32.lt_u (local.get $out) (local.get $copyEnd))))`;
 
-/** No copy is longer, nor a literal without bytes of length together with its tag. */
-const USUAL_MAX = 64;
+/** The maximum length of a copy, or of a short literal including its tag. */
+const FAST_PATH_MAX = 64;
 
-const told = (field: number) => `(i32.load16_u offset=${TAGS + 2 * field} (local.get $entry))`;
-const [SIZE, TAKEN, MASK, ADDED] = [0, 1, 2, 3].map(told);
+const loadTagField = (field: number) =>
+  `(i32.load16_u offset=${TAGS + 2 * field} (local.get $entry))`;
+const [SIZE, CONSUMED, MASK, ADDED] = [0, 1, 2, 3].map(loadTagField);
 
 const move = (offset: number) =>
   `(v128.store offset=${offset} (local.get $out) (v128.load offset=${offset} (local.get $from)))`;
 
 /**
- * Short literals, and copies with one or two bytes of offset that do not repeat themselves, far from both ends. No branch asks
- * which of them it is: in text a processor would often guess wrong. Anything else is left as it is, for `$careful`.
+ * The fast path, for short literals and non-overlapping copies with one- or two-byte offsets, far
+ * from both buffer ends. It does not branch on the element type, which would often be mispredicted.
+ * Other elements exit to `$careful`.
  */
-const USUAL_ELEMENTS = `
+const FAST_PATH = `
   (block $careful (loop $usual
     (br_if $careful (i32.ge_u (local.get $at) (local.get $atLast)))
     (br_if $careful (i32.ge_u (local.get $out) (local.get $outLast)))
@@ -50,7 +52,7 @@ const USUAL_ELEMENTS = `
     (br_if $careful (i32.lt_s (local.get $from) (local.get $base)))
     (local.set $from
       (select (local.get $from) (i32.add (local.get $at) (i32.const 1)) (local.get $mask)))
-    (local.set $at (i32.add (local.get $at) ${TAKEN}))
+    (local.set $at (i32.add (local.get $at) ${CONSUMED}))
     ${move(0)} ${move(16)}
     (if (i32.gt_u (local.get $size) (i32.const 32)) (then ${move(32)} ${move(48)}))
     (local.set $out (i32.add (local.get $out) (local.get $size)))
@@ -63,11 +65,11 @@ export const DECODE = `
   (local $base i32) (local $tag i32) (local $size i32) (local $offset i32)
   (local $from i32) (local $copyEnd i32) (local $wide i32)
   (local $entry i32) (local $mask i32) (local $atLast i32) (local $outLast i32)
-  (local.set $atLast (i32.sub (local.get $end) (i32.const ${USUAL_MAX})))
-  (local.set $outLast (i32.sub (local.get $outEnd) (i32.const ${USUAL_MAX})))
+  (local.set $atLast (i32.sub (local.get $end) (i32.const ${FAST_PATH_MAX})))
+  (local.set $outLast (i32.sub (local.get $outEnd) (i32.const ${FAST_PATH_MAX})))
   (local.set $base (local.get $out))
   (block $damaged
-    (block $done (loop $element ${USUAL_ELEMENTS}
+    (block $done (loop $element ${FAST_PATH}
       (br_if $done (i32.ge_u (local.get $at) (local.get $end)))
       (local.set $tag (i32.load8_u (local.get $at)))
       (local.set $at (i32.add (local.get $at) (i32.const 1)))

@@ -1,4 +1,4 @@
-/** The loop of snappy-kernel.ts that encodes, in WebAssembly text. Elements are drawn there. */
+/** The snappy encoder in WebAssembly text. snappy-kernel.ts documents the element format. */
 import { COPY_16 } from "./snappy-decode.ts";
 
 const LITERAL = `
@@ -55,8 +55,8 @@ const SLOT = `
     (i32.const 1))))`;
 
 /**
- * Looks each four bytes up in a table of places seen; the longer nothing is found, the larger the
- * steps. $bits is the logarithm of the table's size; 0 says that the input is a literal as it stands.
+ * Looks up four-byte sequences in a hash table of earlier positions, with larger steps the longer
+ * nothing matches. $bits is log2 of the table size; 0 emits the input as one literal.
  */
 const FIND = `
 (func $encode (export "encode")

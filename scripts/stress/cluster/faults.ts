@@ -1,4 +1,7 @@
-/** What happens to a cluster, one thing after the other. Each is over when its promise is kept. */
+/**
+ * The sequence of faults that cluster-faults.ts injects. A fault has ended when its promise
+ * resolves.
+ */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -16,19 +19,23 @@ export function flush({ cluster }: Pick<Topology, "cluster">): Promise<unknown> 
   );
 }
 
-export function faultsOf(topology: Topology, network: Network, cutSeconds: number): Fault[] {
+export function createFaults(topology: Topology, network: Network, cutSeconds: number): Fault[] {
   const { cluster, folder } = topology;
   const restart = async (
     name: string,
     signal: NodeJS.Signals,
-    meanwhile = (): unknown => sleep(5000),
+    whileDown = (): unknown => sleep(5000),
   ) => {
     await cluster.end(name, signal);
-    await meanwhile();
+    await whileDown();
     await cluster.run(name);
     await cluster.ready(name);
   };
-  const lasting = (what: string, seconds: number, set: (isOn: boolean) => unknown): Fault => [
+  const createTimedFault = (
+    what: string,
+    seconds: number,
+    set: (isOn: boolean) => unknown,
+  ): Fault => [
     `${what} for ${seconds} s`,
     async () => {
       await set(true);
@@ -41,25 +48,26 @@ export function faultsOf(topology: Topology, network: Network, cutSeconds: numbe
     () => Promise.all(names.map((name) => restart(name, "SIGKILL"))),
   ];
   const paused = (name: string) =>
-    lasting(`${name} paused`, 20, (isOn) =>
+    createTimedFault(`${name} paused`, 20, (isOn) =>
       cluster.members.get(name)!.child.kill(isOn ? "SIGSTOP" : "SIGCONT"),
     );
   const cut = (name: string, seconds: number) =>
-    lasting(`${name} cut off`, seconds, (isOn) => network.cut(name, isOn));
+    createTimedFault(`${name} cut off`, seconds, (isOn) => network.cut(name, isOn));
   const rolling = async () => {
     for (const name of INGESTERS) {
       await restart(name, "SIGTERM", () => {});
-      // In place of min_ready_duration: the others hear that it is back.
+      // This replaces min_ready_duration: the other members need time to see the restart.
       await sleep(3000);
     }
   };
   const wipe = () => rmSync(join(folder, "ingester-2"), { recursive: true });
   return [
-    // First, while three have every line: of one that only two took, a lost disk leaves less than a quorum.
+    // This runs first, while every line has three replicas. With only two, a lost disk would leave
+    // less than a quorum.
     ["ingester-2 loses its disk", () => restart("ingester-2", "SIGKILL", wipe)],
     ...[killed("ingester-0"), paused("ingester-1"), killed("ingester-0", "ingester-1")],
     ["all ingesters flush", () => flush(topology)],
-    lasting("memcached gone", 10, async (isOn) => {
+    createTimedFault("memcached gone", 10, async (isOn) => {
       if (isOn) await topology.memcached.stop();
       else topology.memcached = await startMemcached(topology.memcached.address);
     }),

@@ -1,12 +1,13 @@
 /**
- * A network in which links can be cut: each member has a namespace of its own, joined to a bridge in this process's. That is
- * a new one too, so nothing here touches the machine's network, and all of it goes with the processes.
+ * A network that can be partitioned. Each member has its own namespace, attached to a bridge in
+ * this process's namespace. That one is new too, so the host's network is untouched and everything
+ * disappears with the processes.
  */
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 
 const INSIDE = "HAS_OWN_NETWORK";
-/** This process, and the servers that it starts. */
+/** The address of this process and of the servers that it starts. */
 export const HUB = "10.77.0.1";
 
 export class Network {
@@ -43,13 +44,13 @@ export class Network {
     return ["nsenter", "--net", `--target=${this.#keepers.get(name)}`];
   }
 
-  /** Packets of a member that is cut off vanish, and nobody is told. */
+  /** Silently drops a member's packets, or reconnects it. */
   cut(name: string, isCut: boolean): void {
     ip([], `link set link${this.#keepers.get(name)} ${isCut ? "nomaster" : "master hub"}`);
   }
 
   async #add(name: string): Promise<void> {
-    // It ends with its input, so with this process.
+    // `cat` exits when its stdin closes, and therefore with this process.
     const keeper = spawn("unshare", ["--net", "cat"]);
     keeper.stdin.write("\n");
     await once(keeper.stdout, "data");

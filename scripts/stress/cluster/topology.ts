@@ -1,4 +1,7 @@
-/** What the chart loki-distributed deploys, from its own configuration: roles, memcached, nginx, and an S3 server. */
+/**
+ * Starts what the loki-distributed chart deploys, with the chart's configuration: all roles,
+ * memcached, nginx and an S3 server.
+ */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
@@ -13,7 +16,7 @@ import { HUB } from "./network.ts";
 export interface Topology {
   readonly cluster: TestCluster;
   readonly folder: string;
-  /** Of nginx. */
+  /** The URL of nginx. */
   readonly url: string;
   memcached: Daemon;
   stop(): Promise<void>;
@@ -22,8 +25,8 @@ export interface Topology {
 const fixture = (name: string) =>
   readFileSync(join(import.meta.dirname, "../../../fixtures", name), "utf8");
 
-/** Lines of 2023 are kept, and asked for as they were of the Loki whose answers are recorded. */
-const FOR_OLD_LINES = {
+/** Retains lines from 2023, and matches the query settings of the recorded Loki. */
+const RECORDING_SETTINGS = {
   chunk_store_config: { max_look_back_period: "0s" },
   limits_config: {
     retention_period: "0s",
@@ -49,7 +52,7 @@ export async function startTopology(
     secret_access_key: TEST_KEYS.secretAccessKey,
   };
   mkdirSync(join(folder, "rules"), { recursive: true });
-  const here = {
+  const localSettings = {
     server: { admin_routes: "open" },
     runtime_config: { file: "" },
     schema_config: { configs: [{ ...base.schema_config.configs[0], from: "2023-01-01" }] },
@@ -61,7 +64,10 @@ export async function startTopology(
     query_range: { results_cache: { cache } },
     ruler: { storage: { local: { directory: join(folder, "rules") } }, alertmanager_url: "" },
   };
-  const settings = [FOR_OLD_LINES, options.settings ?? {}].reduce(mergeSettings, here);
+  const settings = [RECORDING_SETTINGS, options.settings ?? {}].reduce(
+    mergeSettings,
+    localSettings,
+  );
   const cluster = new TestCluster({ ...options, base, settings });
   process.once("exit", () => void cluster.stop("SIGKILL"));
   await cluster.start();

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { Random } from "../../../core/sim/random.ts";
 import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
 import { rounds } from "../../../fixtures/rounds.ts";
-import { askCounts, countLines } from "./counts.ts";
+import { countLines, queryCounts } from "./counts.ts";
 
 const LINES = [
   '{"desk":"info","log":"ERROR disk full","a":"1"}',
@@ -75,6 +75,6 @@ test("counts equal the lines of generated pipelines", async () => {
       step: 5,
     };
     const { rows } = await countLines(get, request);
-    assert.deepEqual({ request, ...(await askCounts(get, request)) }, { request, rows });
+    assert.deepEqual({ request, ...(await queryCounts(get, request)) }, { request, rows });
   }
 });

@@ -13,7 +13,7 @@ interface CountParams {
   readonly label?: string;
 }
 
-interface CountAnswer {
+interface CountResult {
   readonly rows: readonly { labels: string; time: string; value: number }[];
   readonly error?: { readonly status: number; readonly message: string };
 }
@@ -44,11 +44,11 @@ export function httpGet(url: string): Get {
   return (path, params) => fetch(`${url}/loki/api/v1/${path}?${new URLSearchParams(params)}`);
 }
 
-export async function askCounts(get: Get, request: CountParams): Promise<CountAnswer> {
+export async function queryCounts(get: Get, request: CountParams): Promise<CountResult> {
   const { route, query, start, end, step, label = "" } = request;
   const params = { query, start: start!, end: end!, step: `${step}`, limit: `${VALUES_MAX}` };
   const response = await get(route!, { ...params, by: label, field: label });
-  if (!response.ok) return await refusal(response);
+  if (!response.ok) return await toErrorResult(response);
   const { data } = (await response.json()) as { data: JsonCounts };
   const counts = new Counts();
   counts.add("lines", data.lines ?? 0);
@@ -59,15 +59,15 @@ export async function askCounts(get: Get, request: CountParams): Promise<CountAn
   for (const { name, lines } of data.fields ?? []) counts.add(`field ${name}`, lines);
   for (const { value, level, counts: points } of data.series ?? [])
     for (const [ms, lines] of points) counts.add(`${ms} ${level} ${value}`, lines);
-  return counts.answer();
+  return counts.toResult();
 }
 
-/** What `askCounts` must return, computed without the counting routes. */
-export async function countLines(get: Get, request: CountParams): Promise<CountAnswer> {
+/** Computes what `queryCounts` must return, without the counting routes. */
+export async function countLines(get: Get, request: CountParams): Promise<CountResult> {
   const { route, query, start, end, step, label = "" } = request;
   const params = { query, start: start!, end: end!, limit: "0", stream: "true" };
   const response = await get("query_range", params);
-  if (!response.ok) return await refusal(response);
+  if (!response.ok) return await toErrorResult(response);
   const texts = (await response.text()).split("\n").slice(0, -1);
   const lines = texts.map((text) => JSON.parse(text) as JsonLine);
   const message = lines.at(-1)?.error;
@@ -95,10 +95,10 @@ export async function countLines(get: Get, request: CountParams): Promise<CountA
       counts.add(`${ms - (ms % (1000 * step!))} ${level} ${labels[label] ?? ""}`, 1);
     }
   }
-  return counts.answer();
+  return counts.toResult();
 }
 
-async function refusal(response: Response): Promise<CountAnswer> {
+async function toErrorResult(response: Response): Promise<CountResult> {
   return { rows: [], error: { status: response.status, message: await response.text() } };
 }
 
@@ -109,7 +109,7 @@ class Counts {
     if (count > 0) this.#counts.set(key, (this.#counts.get(key) ?? 0) + count);
   }
 
-  answer(): CountAnswer {
+  toResult(): CountResult {
     const keys = [...this.#counts.keys()].sort();
     return { rows: keys.map((key) => ({ labels: key, time: "", value: this.#counts.get(key)! })) };
   }

@@ -3,7 +3,6 @@
  * around one label name, so that stages often meet on the same label.
  */
 import { Random } from "../../../core/sim/random.ts";
-import type { Request } from "./answers.ts";
 import {
   type Dataset,
   type Entry,
@@ -17,6 +16,7 @@ import {
   WORDS,
 } from "./data.ts";
 import { optional, print, sequence, type Tree } from "./query-tree.ts";
+import type { Request } from "./results.ts";
 
 export interface GeneratedQuery {
   readonly tree: Tree;

@@ -1,8 +1,9 @@
 /** Runs generated queries on one dataset against the reference and the setups, and shrinks those whose answers differ. */
-import { type Answer, askReference, difference, type Request } from "./answers.ts";
+
 import { generateData } from "./data.ts";
 import { type GeneratedQuery, generateQuery, probeRequests } from "./queries.ts";
 import { print, simplifications } from "./query-tree.ts";
+import { findDifference, type QueryOutcome, queryReference, type Request } from "./results.ts";
 import { type Observed, SETUPS, type Subject, startReference } from "./setups.ts";
 import { Testbed } from "./testbed.ts";
 
@@ -18,7 +19,7 @@ export interface RunOptions {
   readonly lines?: number | undefined;
   /** Another checkout to run as the reference. */
   readonly reference?: string | undefined;
-  /** Asked in place of generated queries. */
+  /** A request to send instead of generated queries. */
   readonly request?: Request | undefined;
   readonly clusterPort?: number | undefined;
   readonly maxFailures: number;
@@ -28,7 +29,7 @@ export interface RunOptions {
 
 export interface Report {
   readonly failures: string[];
-  /** Queries by the reference's answer. */
+  /** Query counts by their outcome on the reference. */
   readonly outcomes: { results: number; empty: number; errors: number };
   readonly setups: {
     name: string;
@@ -75,7 +76,7 @@ async function compareAll(
   setups: readonly RunningSetup[],
   options: RunOptions,
 ): Promise<Report> {
-  const { count, maxFailures, request: given } = options;
+  const { count, maxFailures, request: fixedRequest } = options;
   const fixed = setups.filter(({ name }) => name === options.always);
   const rotating = setups.filter(({ name }) => name !== options.always);
   const fanout = Math.min(options.fanout ?? rotating.length, rotating.length);
@@ -89,10 +90,10 @@ async function compareAll(
     options.onFailure?.(text);
   };
   const compareOne = async (index: number) => {
-    const generated = given
-      ? { tree: given.query, request: given }
+    const generated = fixedRequest
+      ? { tree: fixedRequest.query, request: fixedRequest }
       : generateQuery(data, seed, index);
-    const expected = await askReference(reference, generated.request);
+    const expected = await queryReference(reference, generated.request);
     report.outcomes[expected.error ? "errors" : expected.rows.length > 0 ? "results" : "empty"]++;
     // The kind of a query follows from its index, so the rotation shifts each round to give every setup all kinds.
     const first = index * fanout + Math.floor(index / (4 * rotating.length));
@@ -108,29 +109,29 @@ async function compareAll(
     if (differing.length === 0) return;
     const { setup, found } = differing[0]!;
     const shrunk = await shrink(generated, found, async (request) =>
-      check(setup, request, await askReference(reference, request)),
+      check(setup, request, await queryReference(reference, request)),
     );
     const names = differing.map((each) => each.setup.name).join(", ");
     fail(
-      `query ${index} differs in ${names}\n${shrunk.request.query}\n${shrunk.found}\n${reproduction(options, setup.name, shrunk.request)}`,
+      `query ${index} differs in ${names}\n${shrunk.request.query}\n${shrunk.found}\n${formatReproCommand(options, setup.name, shrunk.request)}`,
     );
   };
   const probes = await Promise.all(
     (options.lines === undefined ? probeRequests(data) : []).map(async (request) => ({
       request,
-      expected: await askReference(reference, request),
+      expected: await queryReference(reference, request),
     })),
   );
   for (const problem of await Promise.all(setups.map((setup) => probe(setup, probes, options))))
     if (problem !== undefined) fail(problem);
   let next = 0;
-  const lane = async () => {
+  const runWorker = async () => {
     while (next < count && report.failures.length < maxFailures) {
       options.onProgress?.(next);
       await compareOne(next++);
     }
   };
-  await Promise.all(Array.from({ length: CONCURRENT_QUERIES }, lane));
+  await Promise.all(Array.from({ length: CONCURRENT_QUERIES }, runWorker));
   for (const { name, subject, observed, compared, ms } of setups) {
     const evidence = (await subject.evidence?.(observed)) ?? {};
     report.setups.push({ name, compared, ms, evidence });
@@ -141,7 +142,7 @@ async function compareAll(
 /** Waits until a setup takes the paths that it tests: a server may still be indexing. Describes what is wrong otherwise. */
 async function probe(
   setup: RunningSetup,
-  probes: readonly { request: Request; expected: Answer }[],
+  probes: readonly { request: Request; expected: QueryOutcome }[],
   options: RunOptions,
 ): Promise<string | undefined> {
   if (probes.length === 0) return undefined;
@@ -150,7 +151,7 @@ async function probe(
       if (expected.rows.length === 0) return `the reference has no result for ${request.query}`;
       const found = await check(setup, request, expected);
       if (found !== undefined)
-        return `a probe differs in ${setup.name}\n${found}\n${reproduction(options, setup.name, request)}`;
+        return `a probe differs in ${setup.name}\n${found}\n${formatReproCommand(options, setup.name, request)}`;
     }
     const evidence = (await setup.subject.evidence?.(setup.observed)) ?? {};
     if (!Object.values(evidence).includes(0)) return undefined;
@@ -163,15 +164,15 @@ async function probe(
 async function check(
   setup: RunningSetup,
   request: Request,
-  expected: Answer,
+  expected: QueryOutcome,
 ): Promise<string | undefined> {
   const started = performance.now();
-  const answers = await setup.subject.ask(request).catch((cause) => {
+  const results = await setup.subject.ask(request).catch((cause) => {
     throw new Error(`${setup.name} did not answer ${JSON.stringify(request)}`, { cause });
   });
   setup.ms += performance.now() - started;
-  if (answers.length > 0) setup.compared++;
-  const stats = answers[0]?.stats;
+  if (results.length > 0) setup.compared++;
+  const stats = results[0]?.stats;
   if (stats !== undefined && expected.stats !== undefined) {
     const { observed } = setup;
     const readLess = stats.totalBytesProcessed < expected.stats.totalBytesProcessed / 2;
@@ -181,8 +182,8 @@ async function check(
     if (stats.splits > 1) observed.split++;
     if (stats.shards > 1) observed.sharded++;
   }
-  return answers
-    .map((answer) => difference(request, expected, answer))
+  return results
+    .map((result) => findDifference(request, expected, result))
     .find((found) => found !== undefined);
 }
 
@@ -202,7 +203,7 @@ async function shrink(
   return { request, found };
 }
 
-function reproduction(
+function formatReproCommand(
   { seed, reference, lines }: RunOptions,
   setup: string,
   request: Request,

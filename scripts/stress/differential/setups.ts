@@ -14,8 +14,8 @@ import { Random } from "../../../core/sim/random.ts";
 import { BucketDeleteRequests } from "../../../core/storage/deletes/bucket-home.ts";
 import { DELETES_PREFIX } from "../../../core/storage/deletes/request-objects.ts";
 import { SEGMENTS_PREFIX } from "../../../core/storage/store/segments/keys.ts";
-import { type Answer, askLibrary, askServer, type Request } from "./answers.ts";
 import { applyDeletions, SECOND, type Stream, timeSlice } from "./data.ts";
+import { type QueryOutcome, queryLibrary, queryServer, type Request } from "./results.ts";
 import { post, push, readMetric, type Server, type Testbed } from "./testbed.ts";
 
 /** Numbers of queries, by what their statistics showed. */
@@ -29,8 +29,8 @@ export interface Observed {
 }
 
 export interface Subject {
-  /** Every answer is compared with the reference. None for a request that this subject cannot take. */
-  ask(request: Request): Promise<Answer[]>;
+  /** Every result is compared with the reference. An unsupported request returns none. */
+  ask(request: Request): Promise<QueryOutcome[]>;
   /** Counts that show that the paths under test were taken. A zero fails the run. */
   evidence?(observed: Observed): Promise<Record<string, number>>;
 }
@@ -41,13 +41,13 @@ const indexWasUsed = async ({ pruned, aggregated }: Observed) => ({ pruned, aggr
 export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subject>>> = {
   /** Stored lines, all indexed. */
   async indexed(testbed) {
-    return { ask: askOnce(await testbed.share(indexedServer)), evidence: indexWasUsed };
+    return { ask: queryOnce(await testbed.share(indexedServer)), evidence: indexWasUsed };
   },
 
   /** Stored lines without an index, scanned by worker threads. */
   async threads(testbed) {
     const server = await testbed.serve(copy(testbed, await testbed.share(plainBucket)), NO_INDEX);
-    return { ask: askOnce(server), evidence: async () => workerThreads(server) };
+    return { ask: queryOnce(server), evidence: async () => workerThreads(server) };
   },
 
   /** Lines in memory, pushed out of order. The first query may leave state behind for the second. */
@@ -61,7 +61,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
       await push(url, timeSlice(testbed.data.streams, from, to));
     await testbed.requestDeletions(url);
     return {
-      ask: async (request) => [await askServer(url, request), await askServer(url, request)],
+      ask: async (request) => [await queryServer(url, request), await queryServer(url, request)],
       evidence: async () => ({
         "chunks in memory": await readMetric(url, "loki_ingester_memory_chunks"),
       }),
@@ -75,7 +75,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     await flush(server.url);
     await push(server.url, timeSlice(testbed.data.streams, 0.68, 1));
     await testbed.requestDeletions(server.url);
-    return { ask: askOnce(server), evidence: indexWasUsed };
+    return { ask: queryOnce(server), evidence: indexWasUsed };
   },
 
   /** Two replicas cut their chunks at different places, and each missed some time of half the streams. */
@@ -92,7 +92,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     await buildIndex(testbed, bucket);
     // With two copies in small chunks, the counting probe reads too much text to show the index.
     return {
-      ask: askOnce(await testbed.serve(bucket)),
+      ask: queryOnce(await testbed.serve(bucket)),
       evidence: async ({ pruned }) => ({ pruned }),
     };
   },
@@ -103,7 +103,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     await store(testbed, bucket, timeSlice(testbed.data.streams, 0, 0.6));
     await buildIndex(testbed, bucket);
     await store(testbed, bucket, timeSlice(testbed.data.streams, 0.6, 1));
-    return { ask: askOnce(await testbed.serve(bucket)), evidence: indexWasUsed };
+    return { ask: queryOnce(await testbed.serve(bucket)), evidence: indexWasUsed };
   },
 
   /** The segments of three flushes, merged by the compactor. */
@@ -115,7 +115,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     await testbed.requestDeletions(server.url);
     const fewer = Math.max(0, countSegments(bucket) - countSegments(merged));
     return {
-      ask: askOnce(server),
+      ask: queryOnce(server),
       evidence: async (observed) => ({
         ...(await indexWasUsed(observed)),
         "merged segments": fewer,
@@ -135,7 +135,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     // Without the requests nothing hides a line that a segment has kept.
     rmSync(join(own, DELETES_PREFIX), { recursive: true });
     return {
-      ask: askOnce(await testbed.serve(own)),
+      ask: queryOnce(await testbed.serve(own)),
       evidence: async (observed) => ({
         ...(await indexWasUsed(observed)),
         processed: Number(isDone),
@@ -163,7 +163,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
       );
     }
     return {
-      ask: askOnce(await testbed.serve(bucket)),
+      ask: queryOnce(await testbed.serve(bucket)),
       evidence: async () => ({ "damaged files": files.length }),
     };
   },
@@ -182,7 +182,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     await flush(writer);
     await push(writer, timeSlice(testbed.data.streams, 0.3, 1));
     return {
-      ask: askOnce({ url }),
+      ask: queryOnce({ url }),
       evidence: async () => ({
         "chunks in memory": await readMetric(cluster.url("write-1"), "loki_ingester_memory_chunks"),
       }),
@@ -204,16 +204,16 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     return {
       async ask(request) {
         const { start, end, query } = request;
-        if (start === undefined || end === undefined) return [await askServer(url, request)];
+        if (start === undefined || end === undefined) return [await queryServer(url, request)];
         if (query.length % 2 === 0)
-          return [await askServer(url, request), await askServer(url, request)];
+          return [await queryServer(url, request), await queryServer(url, request)];
         const third = (BigInt(end) - BigInt(start)) / 3n;
-        await askServer(url, {
+        await queryServer(url, {
           ...request,
           start: `${BigInt(start) + third}`,
           end: `${BigInt(end) - third}`,
         });
-        return [await askServer(url, request)];
+        return [await queryServer(url, request)];
       },
       evidence: async ({ split, sharded }) => ({
         split,
@@ -228,7 +228,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     const logs = await openBucket(await testbed.share(indexedBucket));
     return {
       ask: async (request) =>
-        request.categorize || request.route ? [] : [await askLibrary(logs, request)],
+        request.categorize || request.route ? [] : [await queryLibrary(logs, request)],
     };
   },
 };
@@ -256,8 +256,8 @@ export async function startReference(testbed: Testbed, checkout?: string): Promi
   return server;
 }
 
-function askOnce({ url }: { readonly url: string }): Subject["ask"] {
-  return async (request) => [await askServer(url, request)];
+function queryOnce({ url }: { readonly url: string }): Subject["ask"] {
+  return async (request) => [await queryServer(url, request)];
 }
 
 /** Adds chunks without an index to a bucket, and the delete requests if it is new. */

@@ -48,7 +48,14 @@ import { keepCopy, recallCopies } from "../../../core/storage/store/index/local-
 import { UploadedChunks } from "../../../core/storage/store/index/uploaded-chunks.ts";
 import { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { startInlineBuild } from "../../../core/storage/store/segments/build.ts";
-import { CODECS, HOUR_MS, INDEX_PREFIX, MINUTE_MS, SimProcess, type World } from "./world.ts";
+import {
+  CODECS,
+  HOUR_MS,
+  INDEX_PREFIX,
+  MINUTE_MS,
+  type SimEnvironment,
+  SimProcess,
+} from "./environment.ts";
 
 export const RETENTION_MS = 72 * HOUR_MS;
 export const PASS_INTERVAL_MS = 8 * MINUTE_MS;
@@ -145,7 +152,7 @@ export class Deployment {
   readonly servers: readonly Server[];
   readonly counts = { joinedByCommand: 0, packedByCommand: 0 };
   onReady: () => void = () => {};
-  readonly #world: World;
+  readonly #env: SimEnvironment;
   readonly #setup: Setup;
   readonly #isClustered: boolean;
   readonly #network: SimRpc;
@@ -154,9 +161,9 @@ export class Deployment {
   readonly #onError: (error: unknown) => void;
 
   /** `onError` is called when a server cannot start. */
-  constructor(world: World, setup: Setup, onError: (error: unknown) => void) {
-    const { clock, random } = world;
-    this.#world = world;
+  constructor(env: SimEnvironment, setup: Setup, onError: (error: unknown) => void) {
+    const { clock, random } = env;
+    this.#env = env;
     this.#setup = setup;
     this.#onError = onError;
     this.#isClustered = setup.topology === "cluster";
@@ -189,7 +196,7 @@ export class Deployment {
 
   /** One `lokits compact`. Never resolves if it is killed. */
   async compact(): Promise<void> {
-    const process = new SimProcess(this.#world, "compact");
+    const process = new SimProcess(this.#env, "compact");
     const context = openContext(process, this.#setup);
     const byWal: FlushBarrier = async (requests) => {
       const waiting = await findRequestsMatchingWal(requests, this.servers[0]!.disk, CODECS);
@@ -212,13 +219,13 @@ export class Deployment {
 
   /** A new process that reads the bucket alone and does not hide the lines of delete requests. */
   auditor(): Querier {
-    const context = openContext(new SimProcess(this.#world, "auditor"), this.#setup);
+    const context = openContext(new SimProcess(this.#env, "auditor"), this.#setup);
     return new Querier({ ...context, sources: [context.buckets.source] });
   }
 
   async #start(server: Server): Promise<void> {
     const { name, roles } = server;
-    const process = new SimProcess(this.#world, name, () => this.#restart(server));
+    const process = new SimProcess(this.#env, name, () => this.#restart(server));
     const context = openContext(process, this.#setup, server);
     const { clock, buckets, requests } = context;
     const local = roles.includes("ingester")
@@ -249,7 +256,7 @@ export class Deployment {
   }
 
   #restart(server: Server): void {
-    const { clock, random } = this.#world;
+    const { clock, random } = this.#env;
     server.running = undefined;
     this.#network.crash(server.name);
     clock.after(random.int(500, random.pick([2000, DOWNTIME_MS])), () => {
@@ -265,14 +272,14 @@ export class Deployment {
     });
     const ingester = new Ingester({ ...context, settings: this.#settings });
     const uploaded = new UploadedChunks(buckets, context);
-    const life = new IngesterLifecycle(ingester, uploaded, disk);
-    const source = new ReplayedSource(new IngesterSource(ingester), life.replayed);
-    const flush = localFlush({ life, journal, patterns: undefined });
+    const lifecycle = new IngesterLifecycle(ingester, uploaded, disk);
+    const source = new ReplayedSource(new IngesterSource(ingester), lifecycle.replayed);
+    const flush = localFlush({ life: lifecycle, journal, patterns: undefined });
     await recallCopies(server.indexCopies, uploaded, CODECS);
     const recalled =
       this.#isClustered && uploaded.recall(buckets, server.name).catch(logTo(journal));
     await startAndRepeatDeletes({
-      life,
+      life: lifecycle,
       ingester,
       openRequests: async () => requests,
       writtenMs: server.walWrittenMs,
@@ -287,7 +294,7 @@ export class Deployment {
         ...serveFlush(flush),
       });
     }
-    return { ingester, life, source, flush };
+    return { ingester, life: lifecycle, source, flush };
   }
 
   #remoteSources({ clock, schema, buckets }: Context, peers: PeerPool): LogSource[] {
@@ -317,7 +324,7 @@ export class Deployment {
       schema,
       search,
       holder: context.id,
-      random: this.#world.random,
+      random: this.#env.random,
       sites: listIndexLocations(context.buckets),
       tenantLimits: context.limits,
       choice: { skipLatestTables: 0, tablesMax: 0, parallelism: 1 },
@@ -349,7 +356,7 @@ export class Deployment {
     const store = new MemoryRingStore();
     void store.update("ring", () => members);
     const settings = { ...DEFAULT_RING, replicationFactor: 1, heartbeatTimeoutMs: 0 };
-    return new StoredRing({ store, key: "ring", clock: this.#world.clock, settings });
+    return new StoredRing({ store, key: "ring", clock: this.#env.clock, settings });
   }
 }
 

@@ -7,7 +7,14 @@ import { msToNs } from "../../../core/model/time.ts";
 import type { Querier } from "../../../core/query/engine/service.ts";
 import { placeOf } from "../../../core/storage/deletes/request-objects.ts";
 import { Deployment, PASS_INTERVAL_MS, RETENTION_MS, type Setup } from "./deployment.ts";
-import { type FaultRates, HOUR_MS, INDEX_PREFIX, MINUTE_MS, NO_FAULTS, World } from "./world.ts";
+import {
+  type FaultRates,
+  HOUR_MS,
+  INDEX_PREFIX,
+  MINUTE_MS,
+  NO_FAULTS,
+  SimEnvironment,
+} from "./environment.ts";
 
 const FAULTY_MS = 40 * MINUTE_MS;
 const RECOVERY_MAX_MS = 6 * HOUR_MS;
@@ -61,11 +68,11 @@ export interface RunOptions {
 }
 
 export function runStorage(seed: number, { setup, print }: RunOptions = {}): Promise<Report> {
-  return new StorageRun(new World(seed, print), setup).run();
+  return new StorageRun(new SimEnvironment(seed, print), setup).run();
 }
 
 class StorageRun {
-  readonly #world: World;
+  readonly #env: SimEnvironment;
   readonly #setup: Setup & FaultRates;
   readonly #deployment: Deployment;
   readonly #users: User[] = [];
@@ -73,9 +80,9 @@ class StorageRun {
   readonly #violations: Violation[] = [];
   readonly #counts = { acknowledged: 0, answers: 0, refusedQueries: 0, deletes: 0, expired: 0 };
 
-  constructor(world: World, overrides: RunOptions["setup"]) {
-    const { random } = world;
-    this.#world = world;
+  constructor(env: SimEnvironment, overrides: RunOptions["setup"]) {
+    const { random } = env;
+    this.#env = env;
     this.#setup = {
       topology: random.pick(["single", "cron", "cluster"] as const),
       joins: random.chance(0.7),
@@ -88,16 +95,16 @@ class StorageRun {
       lagPrefix: random.pick([INDEX_PREFIX, ""]),
       ...overrides,
     };
-    world.faults = this.#setup;
-    world.bucket.onPut = (key) => this.#observePut(key);
-    this.#deployment = new Deployment(world, this.#setup, (error) =>
+    env.faults = this.#setup;
+    env.bucket.onPut = (key) => this.#observePut(key);
+    this.#deployment = new Deployment(env, this.#setup, (error) =>
       this.#violate("no recovery", `a server did not start: ${error}`),
     );
     for (const tenant of [...TENANTS, ...TENANTS, ...TENANTS]) this.#addUser(tenant);
   }
 
   async run(): Promise<Report> {
-    const { clock, random, counts } = this.#world;
+    const { clock, random, counts } = this.#env;
     const { servers } = this.#deployment;
     this.#schedule(32, () => this.#push());
     this.#schedule(20, () => this.#queryServer());
@@ -122,7 +129,7 @@ class StorageRun {
   }
 
   #schedule(times: number, action: () => unknown): void {
-    const { clock, random } = this.#world;
+    const { clock, random } = this.#env;
     for (let count = 0; count < times; count++) clock.after(random.int(1, FAULTY_MS), action);
   }
 
@@ -136,7 +143,7 @@ class StorageRun {
 
   /** Some pushes are sent twice, as by a client that retries or to a second replica. */
   #push(): void {
-    const { clock, random, trace } = this.#world;
+    const { clock, random, trace } = this.#env;
     const tenant = random.pick(TENANTS);
     const { app, ageMs } = random.pick(STREAMS);
     const users = this.#activeUsers().filter((user) => user.tenant === tenant);
@@ -166,7 +173,7 @@ class StorageRun {
   }
 
   async #delete(): Promise<void> {
-    const { clock, random } = this.#world;
+    const { clock, random } = this.#env;
     const { running } = random.pick(this.#deployment.withRole("querier"));
     if (running === undefined) return;
     const user = random.pick(this.#activeUsers());
@@ -187,11 +194,11 @@ class StorageRun {
   }
 
   #observePut(key: string): void {
-    const { clock, random } = this.#world;
+    const { clock, random } = this.#env;
     // Queries are most at risk while the index changes, and until cached listings expire.
     if (key.startsWith(INDEX_PREFIX) && random.chance(0.3))
       clock.after(random.int(0, random.pick([50, 5000, 2 * MINUTE_MS])), () => this.#queryServer());
-    this.#world.trace?.(
+    this.#env.trace?.(
       `  with ${
         this.#linesIn(key)
           .map(({ text }) => text)
@@ -199,14 +206,14 @@ class StorageRun {
       }`,
     );
     this.#checkText(key);
-    const place = placeOf(key);
-    const user = place && this.#users.find(({ name }) => name === place.id);
-    if (place === undefined || user === undefined) return;
-    if (place.name.kind === "request") user.state = "delete stored";
-    if (place.name.kind !== "done") return;
+    const parsedKey = placeOf(key);
+    const user = parsedKey && this.#users.find(({ name }) => name === parsedKey.id);
+    if (parsedKey === undefined || user === undefined) return;
+    if (parsedKey.name.kind === "request") user.state = "delete stored";
+    if (parsedKey.name.kind !== "done") return;
     user.state = "delete processed";
     this.#counts.deletes++;
-    for (const stored of this.#world.bucket.objects.keys()) this.#checkText(stored);
+    for (const stored of this.#env.bucket.objects.keys()) this.#checkText(stored);
   }
 
   #checkText(key: string): void {
@@ -215,12 +222,12 @@ class StorageRun {
   }
 
   #linesIn(key: string): Line[] {
-    const text = Buffer.from(this.#world.bucket.objects.get(key)!).toString("latin1");
+    const text = Buffer.from(this.#env.bucket.objects.get(key)!).toString("latin1");
     return (text.match(LINE_TEXT) ?? []).flatMap((match) => this.#lines.get(match) ?? []);
   }
 
   async #queryServer(): Promise<void> {
-    const { random } = this.#world;
+    const { random } = this.#env;
     const { running, name } = random.pick(this.#deployment.withRole("querier"));
     if (running === undefined) return;
     const user = random.pick(this.#users);
@@ -243,14 +250,14 @@ class StorageRun {
       ifMissing,
     }: { name: string; tenant: Tenant; filter: string; ifMissing: Invariant },
   ): Promise<string | undefined> {
-    const { clock, random, trace } = this.#world;
+    const { clock, random, trace } = this.#env;
     const expected = [...this.#lines.values()].filter(
       (line) => line.isAcknowledged && line.user.tenant === tenant && line.text.includes(filter),
     );
     const deleted = expected.filter(isDeleted);
     const query = filter === "" ? SELECTOR : `${SELECTOR} |= "${filter}"`;
     trace?.(`${name} queries ${tenant} ${query}`);
-    const answer = await querier
+    const response = await querier
       .prepare([tenant], {
         kind: "range",
         query,
@@ -263,18 +270,18 @@ class StorageRun {
       })
       .run(new AbortController().signal)
       .catch((error) => ({ result: undefined, warnings: [String(error)] }));
-    if (answer.result?.kind !== "streams" || answer.warnings.length > 0) {
+    if (response.result?.kind !== "streams" || response.warnings.length > 0) {
       this.#counts.refusedQueries++;
-      trace?.(`${name} refused a query: ${answer.warnings}`);
-      return answer.warnings.join("; ");
+      trace?.(`${name} refused a query: ${response.warnings}`);
+      return response.warnings.join("; ");
     }
     this.#counts.answers++;
     const found = new Set<string>();
-    for (const { line } of answer.result.streams.flatMap(({ entries }) => entries)) {
+    for (const { line } of response.result.streams.flatMap(({ entries }) => entries)) {
       if (found.has(line)) this.#violate("doubled line", `${name} returned "${line}" twice`);
       found.add(line);
     }
-    const missing = expected.find((line) => this.#isKept(line) && !found.has(line.text));
+    const missing = expected.find((line) => this.#mustBeRetained(line) && !found.has(line.text));
     if (missing) this.#violate(ifMissing, `${name} did not return "${missing.text}"`);
     const returned = deleted.find(({ text }) => found.has(text));
     if (returned) this.#violate("surviving text", `${name} returned "${returned.text}"`);
@@ -282,10 +289,10 @@ class StorageRun {
   }
 
   #isExpired({ timeMs }: Line): boolean {
-    return timeMs <= this.#world.clock.nowMs() - RETENTION_MS;
+    return timeMs <= this.#env.clock.nowMs() - RETENTION_MS;
   }
 
-  #isKept(line: Line): boolean {
+  #mustBeRetained(line: Line): boolean {
     const { state } = line.user;
     return (
       line.isAcknowledged &&
@@ -296,8 +303,8 @@ class StorageRun {
 
   /** Without faults, and without an operator, all pending work must come to an end. */
   async #recover(): Promise<void> {
-    const { clock, trace } = this.#world;
-    this.#world.faults = NO_FAULTS;
+    const { clock, trace } = this.#env;
+    this.#env.faults = NO_FAULTS;
     trace?.("faults end");
     // Two intervals let the ingesters flush, and the last lines expire.
     for (let passes = 0; passes < 2 || this.#pendingWork() !== undefined; passes++) {
@@ -312,7 +319,7 @@ class StorageRun {
   #pendingWork(): string | undefined {
     const user = this.#users.find(({ state }) => state === "delete stored");
     if (user !== undefined) return `the delete request for ${user.name} is not processed`;
-    for (const key of this.#world.bucket.objects.keys()) {
+    for (const key of this.#env.bucket.objects.keys()) {
       const line = this.#linesIn(key).find((each) => this.#isExpired(each));
       if (line !== undefined) return `retention left "${line.text}" in ${key}`;
     }
@@ -325,9 +332,9 @@ class StorageRun {
     this.#counts.acknowledged = lines.length;
     this.#counts.expired = lines.filter((line) => this.#isExpired(line)).length;
     const stored = new Set(
-      [...this.#world.bucket.objects.keys()].flatMap((key) => this.#linesIn(key)),
+      [...this.#env.bucket.objects.keys()].flatMap((key) => this.#linesIn(key)),
     );
-    const lost = lines.find((line) => this.#isKept(line) && !stored.has(line));
+    const lost = lines.find((line) => this.#mustBeRetained(line) && !stored.has(line));
     if (lost) this.#violate("lost line", `no object has "${lost.text}"`);
 
     const readers = new Map<string, Querier | undefined>([["auditor", this.#deployment.auditor()]]);
@@ -345,16 +352,16 @@ class StorageRun {
         );
       }
     }
-    await this.#world.clock.advance(MINUTE_MS);
+    await this.#env.clock.advance(MINUTE_MS);
     for (const [what, reason] of failures) {
       if (reason !== undefined) this.#violate("no recovery", `${what} failed: ${reason}`);
     }
   }
 
   #violate(invariant: Invariant, detail: string): void {
-    this.#world.trace?.(`VIOLATION ${invariant}: ${detail}`);
+    this.#env.trace?.(`VIOLATION ${invariant}: ${detail}`);
     if (this.#violations.some((known) => known.invariant === invariant)) return;
-    this.#violations.push({ invariant, detail: `at ${this.#world.time} ${detail}` });
+    this.#violations.push({ invariant, detail: `at ${this.#env.time} ${detail}` });
   }
 }
 

@@ -1,4 +1,7 @@
-/** What simulated processes run on: a clock, a bucket with lagging listings, disks, and the faults of all three. */
+/**
+ * The environment of the storage simulation: a clock, a bucket with lagging listings, disks, and
+ * their faults.
+ */
 import { Unavailable } from "../../../core/model/errors.ts";
 import { msToNs } from "../../../core/model/time.ts";
 import type { Codecs } from "../../../core/ports/codecs.ts";
@@ -54,7 +57,7 @@ export interface FaultRates {
 
 export const NO_FAULTS: FaultRates = { kill: 0, failure: 0, slow: 0, lagMs: 0, lagPrefix: "" };
 
-export class World {
+export class SimEnvironment {
   readonly clock = new SimClock(msToNs(START_MS), () => new Promise((done) => setImmediate(done)));
   readonly random: Random;
   readonly bucket = new LaggingBucket(this);
@@ -82,15 +85,15 @@ interface ListingEntry {
 class LaggingBucket {
   readonly objects = new Map<string, Uint8Array>();
   onPut: (key: string) => void = () => {};
-  readonly #world: World;
+  readonly #env: SimEnvironment;
   readonly #entries = new Map<string, ListingEntry>();
 
-  constructor(world: World) {
-    this.#world = world;
+  constructor(env: SimEnvironment) {
+    this.#env = env;
   }
 
   put(key: string, bytes: Uint8Array): void {
-    const modifiedMs = this.#world.clock.nowMs();
+    const modifiedMs = this.#env.clock.nowMs();
     const known = this.objects.has(key) ? this.#entries.get(key) : undefined;
     const info = { key, size: bytes.length, modifiedMs };
     this.#entries.set(key, {
@@ -107,7 +110,7 @@ class LaggingBucket {
   }
 
   list(prefix: string): ObjectInfo[] {
-    const nowMs = this.#world.clock.nowMs();
+    const nowMs = this.#env.clock.nowMs();
     const listed: ObjectInfo[] = [];
     let isStale = false;
     for (const { info, fromMs, untilMs } of this.#entries.values()) {
@@ -117,7 +120,7 @@ class LaggingBucket {
         isStale ||= fromMs > nowMs || untilMs < Infinity;
       }
     }
-    if (isStale) this.#world.counts.staleListings++;
+    if (isStale) this.#env.counts.staleListings++;
     return listed.sort((a, b) => (a.key < b.key ? -1 : 1));
   }
 
@@ -133,27 +136,30 @@ class LaggingBucket {
   }
 
   #visibleMs(key: string): number {
-    const { clock, random, faults } = this.#world;
+    const { clock, random, faults } = this.#env;
     const lags = key.startsWith(faults.lagPrefix) && random.chance(0.5);
     return clock.nowMs() + (lags ? random.int(0, faults.lagMs + 1) : 0);
   }
 }
 
-/** One life of a process. After its end nothing that it waits for returns, so no cleanup code runs. */
+/**
+ * One run of a process. After it exits, its pending operations never resolve, so no cleanup code
+ * runs.
+ */
 export class SimProcess {
   readonly name: string;
   readonly clock: MemberClock;
   readonly journal: Journal;
-  readonly #world: World;
+  readonly #env: SimEnvironment;
   readonly #onKill: () => void;
   #isAlive = true;
 
-  constructor(world: World, name: string, onKill: () => void = () => {}) {
-    const { trace } = world;
-    this.#world = world;
+  constructor(env: SimEnvironment, name: string, onKill: () => void = () => {}) {
+    const { trace } = env;
+    this.#env = env;
     this.#onKill = onKill;
     this.name = name;
-    this.clock = new MemberClock(world.clock);
+    this.clock = new MemberClock(env.clock);
     const log: Journal["log"] = (level, message, fields = {}) => {
       const pairs = Object.entries(fields).map(([key, value]) => `${key}=${value}`);
       trace?.(`${name} ${level}: ${message} ${pairs.join(" ")}`);
@@ -172,14 +178,14 @@ export class SimProcess {
 
   kill(): void {
     if (!this.#isAlive) return;
-    this.#world.trace?.(`${this.name} KILLED`);
-    this.#world.counts.kills++;
+    this.#env.trace?.(`${this.name} KILLED`);
+    this.#env.counts.kills++;
     this.exit();
     this.#onKill();
   }
 
   store(): ObjectStore {
-    const { bucket } = this.#world;
+    const { bucket } = this.#env;
     const request = this.#request.bind(this);
     return {
       get: (key, options) =>
@@ -206,7 +212,7 @@ export class SimProcess {
   disk(disk: WalDisk, onWrite: () => void): WalDisk {
     const change = async <T>(apply: () => Promise<T>): Promise<T> => {
       // Disk writes far outnumber those to the bucket.
-      if (this.#world.random.chance(this.#world.faults.kill / 8)) this.kill();
+      if (this.#env.random.chance(this.#env.faults.kill / 8)) this.kill();
       return this.#isAlive ? await apply() : await never();
     };
     return {
@@ -234,7 +240,7 @@ export class SimProcess {
     options: CallOptions | undefined,
     apply: () => T,
   ): Promise<T> {
-    const { random, faults, clock, counts, trace } = this.#world;
+    const { random, faults, clock, counts, trace } = this.#env;
     const isWrite = method === "PUT" || method === "DELETE";
     // Most is at stake while the index changes.
     const killRate = faults.kill * (key.startsWith(INDEX_PREFIX) ? 3 : 1);

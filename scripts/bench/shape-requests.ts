@@ -1,6 +1,6 @@
-/** What is asked of every shape: the usual stages, aggregations and routes. */
+/** The requests that shapes.ts sends for every workload: common stages, aggregations and routes. */
 
-export interface Asking {
+export interface ShapeRequest {
   /** Below `/loki/api/v1/`. */
   readonly path: string;
   readonly params: Readonly<Record<string, string>>;
@@ -8,20 +8,20 @@ export interface Asking {
 }
 
 const ALL = '{app="a"}';
-const range = (query: string): Asking => ({
+const range = (query: string): ShapeRequest => ({
   path: "query_range",
   params: { query, limit: "5000", step: "10" },
 });
-const manySteps = (query: string): Asking => ({
+const manySteps = (query: string): ShapeRequest => ({
   path: "query_range",
   params: { query, step: "0.025" },
 });
 const logs = (stages: string) => range(`${ALL} ${stages}`);
 const counted = (stages: string) => `count_over_time(${ALL} ${stages} [1m])`;
-const route = (path: string): Asking => ({ path, params: { query: ALL, step: "10" } });
+const route = (path: string): ShapeRequest => ({ path, params: { query: ALL, step: "10" } });
 const TOOK = `${ALL} | logfmt took | unwrap duration(took) | __error__="" [1m]`;
 
-export const ASKINGS: Readonly<Record<string, Asking>> = {
+export const SHAPE_REQUESTS: Readonly<Record<string, ShapeRequest>> = {
   lines: logs(""),
   categorized: {
     ...logs("| logfmt"),

@@ -1,17 +1,17 @@
 /**
- * Queries that want more memory than there is, all at once: does the process live, within its limit, and answer
- * others meanwhile? Each makes a series of every line.
+ * Runs concurrent queries that make a series of every line, and checks that the server stays alive,
+ * responsive and within its memory limit.
  *
- *   bun scripts/bench/hungry.ts --queries 6 --address-kib 4330000
+ * bun scripts/bench/memory-pressure.ts --queries 6 --address-kib 4330000
  *
- * The second is `ulimit -v`: Bun takes addresses for 3.3 GB at its start, and what is beyond is the memory that the
- * process may use. Without it that is the control group's or the machine's.
+ * `--address-kib` sets `ulimit -v`. Bun reserves 3.3 GB of address space at start-up, and the
+ * process may use the rest. Without it, the limit is that of the cgroup or the machine.
  */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { spread, startSoaked } from "./soaked-server.ts";
+import { formatPercentiles, startMonitoredServer } from "./monitored-server.ts";
 
 const { values } = parseArgs({
   options: {
@@ -28,31 +28,33 @@ const flags = [
   "-server.http-listen-port=0",
   "-distributor.ingestion-rate-limit-mb=1000",
   "-distributor.ingestion-burst-size-mb=1000",
-  // With it they would end at their 501st series, long before memory does.
+  // The default limit would stop the queries at 501 series, long before memory runs out.
   "-querier.max-query-series=0",
 ];
 // Counting the heap would hold up `/ready`.
 process.env["SOAK_NO_HEAP"] = "1";
-const { url, child, samples } = await startSoaked(folder, flags, values["address-kib"]);
+const { url, child, samples } = await startMonitoredServer(folder, flags, values["address-kib"]);
 const begin = Date.now() - 3_600_000;
 for (let index = 0; index < PUSHES; index++) await push(index);
 const before = peakMb();
-const waits: number[] = [];
+const latencies: number[] = [];
 const done = new AbortController();
-const asking = askReady();
+const polling = pollReadiness();
 samples.length = 0;
-const answers = await Promise.all(Array.from({ length: Number(values.queries) }, ask));
+const responses = await Promise.all(Array.from({ length: Number(values.queries) }, runQuery));
 done.abort();
-await asking;
-const kept = samples.map(({ busyMs }) => busyMs);
+await polling;
+const blockedMs = samples.map(({ busyMs }) => busyMs);
 console.log(`memory at most ${before} MB before, ${peakMb()} MB after`);
-console.log(`/ready ${spread(waits)}; loop kept ${spread(kept)} of processor time`);
-for (const answer of answers) console.log(answer);
-const lives = (await fetch(`${url}/ready`)).ok;
+console.log(
+  `/ready ${formatPercentiles(latencies)}; loop kept ${formatPercentiles(blockedMs)} of processor time`,
+);
+for (const summary of responses) console.log(summary);
+const isAlive = (await fetch(`${url}/ready`)).ok;
 child.kill();
 await new Promise((ended) => child.once("exit", ended));
 rmSync(folder, { recursive: true, force: true });
-process.exit(lives ? 0 : 1);
+process.exit(isAlive ? 0 : 1);
 
 async function push(index: number): Promise<void> {
   const streams = Array.from({ length: STREAMS }, (_, stream) => ({
@@ -71,7 +73,7 @@ async function push(index: number): Promise<void> {
   if (response.status !== 204) throw new Error(`push: ${response.status}`);
 }
 
-async function ask(): Promise<string> {
+async function runQuery(): Promise<string> {
   const query = 'sum by (id, msg) (count_over_time({app="hungry"} | json [1h]))';
   const times = { start: `${begin / 1000}`, end: `${Date.now() / 1000}`, step: "60" };
   const response = await fetch(
@@ -81,11 +83,11 @@ async function ask(): Promise<string> {
   return `${response.status} ${text.slice(0, 100)}`;
 }
 
-async function askReady(): Promise<void> {
+async function pollReadiness(): Promise<void> {
   while (!done.signal.aborted) {
-    const asked = performance.now();
+    const startMs = performance.now();
     await (await fetch(`${url}/ready`)).arrayBuffer();
-    waits.push(performance.now() - asked);
+    latencies.push(performance.now() - startMs);
     await Bun.sleep(20);
   }
 }

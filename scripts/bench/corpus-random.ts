@@ -1,14 +1,16 @@
-/** The seeded chance of the corpus, and what it chooses among: the same seed gives the same lines on every machine. */
+/**
+ * Seeded random values for the benchmark corpus. A seed produces the same lines on every machine.
+ */
 
-/** Numbers that only look like chance (mulberry32). */
-export class Chance {
+/** A mulberry32 pseudorandom generator. */
+export class CorpusRandom {
   #state: number;
 
   constructor(seed: number) {
     this.#state = seed >>> 0;
   }
 
-  /** From 0 up to 1. */
+  /** Returns a number in [0, 1). */
   next(): number {
     this.#state = (this.#state + 0x6d2b79f5) >>> 0;
     let mixed = this.#state;
@@ -17,12 +19,12 @@ export class Chance {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 4_294_967_296;
   }
 
-  /** Both ends may come. */
-  int(least: number, most: number): number {
-    return least + Math.floor(this.next() * (most - least + 1));
+  /** Both bounds are inclusive. */
+  int(min: number, max: number): number {
+    return min + Math.floor(this.next() * (max - min + 1));
   }
 
-  of<T>(list: readonly T[]): T {
+  pick<T>(list: readonly T[]): T {
     return list[Math.floor(this.next() * list.length)]!;
   }
 
@@ -33,20 +35,20 @@ export class Chance {
     return text;
   }
 
-  /** The first of a list by far the most often. */
-  firstOf<T>(list: readonly T[]): T {
+  /** Picks an item with a strong bias toward the start of the list. */
+  pickSkewed<T>(list: readonly T[]): T {
     // Drawn twice: the first draw only tells whether there is a second one.
     if (Math.floor(list.length ** this.next()) - 1 < 0) return list[0]!;
     return list[Math.min(list.length - 1, Math.floor(list.length ** this.next()) - 1)]!;
   }
 
   ip(): string {
-    const net = this.of(["10.0", "10.1", "192.168", "172.16", "203.0"]);
+    const net = this.pick(["10.0", "10.1", "192.168", "172.16", "203.0"]);
     return `${net}.${this.int(0, 9)}.${this.int(1, 254)}`;
   }
 
   path(): string {
-    return this.firstOf(PATHS).replace("{id}", String(this.int(1, 5000)));
+    return this.pickSkewed(PATHS).replace("{id}", String(this.int(1, 5000)));
   }
 
   status(): number {
@@ -66,7 +68,7 @@ export class Chance {
   }
 
   word(): string {
-    return this.of(WORDS);
+    return this.pick(WORDS);
   }
 }
 
@@ -88,7 +90,7 @@ const WORDS =
     " ",
   );
 
-/** Each with the end of its share of 1. */
+/** Each status is paired with its cumulative probability. */
 const STATUSES: readonly (readonly [number, number])[] = [
   [0.9, 200],
   [0.93, 201],

@@ -1,4 +1,4 @@
-/** Faults that lokits once had, put back by replacing methods. A simulation that misses them proves nothing. */
+/** Reintroduces past bugs by patching methods, to verify that the simulation detects them. */
 
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { parseChunkKey } from "../../../core/storage/chunk/keys.ts";
@@ -7,7 +7,7 @@ import { Lease } from "../../../core/storage/compactor/lease.ts";
 import { IndexFiles } from "../../../core/storage/store/index/index-files.ts";
 import { type Invariant, type Report, runStorage } from "./run.ts";
 
-export interface Mistake {
+export interface InjectedBug {
   readonly name: string;
   readonly violates: Invariant;
   /** Conditions under which it shows within a few seeds. Ordinary runs draw them too. */
@@ -16,7 +16,7 @@ export interface Mistake {
   install(): (() => void)[];
 }
 
-export const MISTAKES: readonly Mistake[] = [
+export const INJECTED_BUGS: readonly InjectedBug[] = [
   {
     name: "the sweep trusts a listing that lacks the compactor's own upload",
     violates: "lost line",
@@ -68,10 +68,10 @@ export const MISTAKES: readonly Mistake[] = [
   },
 ];
 
-/** Whether a seed violates the expected invariant with the mistake, and none without it. */
-export async function findsMistake(
+/** Returns whether a seed violates the expected invariant with the bug, and none without it. */
+export async function detectsBug(
   seed: number,
-  { install, setup, violates }: Mistake,
+  { install, setup, violates }: InjectedBug,
 ): Promise<boolean> {
   const undos = install();
   try {

@@ -1,14 +1,16 @@
-/** A server that is watched for long (soak-watch.ts is loaded into it), and what its samples come to. */
+/**
+ * Starts a server with soak-watch.ts preloaded, and summarizes its memory and event loop samples.
+ */
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { SERVER_ENGINE } from "../../cmd/program.mjs";
-import type { Watched } from "./soak-watch.ts";
+import type { RuntimeSample } from "./soak-watch.ts";
 
 export const MB = 2 ** 20;
 
-/** Flags with which no rate of a script's pushes is too much. */
+/** Flags that raise the ingestion rate limits above any benchmark's load. */
 export const NO_RATE_LIMITS = [
   "-distributor.ingestion-rate-limit-mb=1000",
   "-distributor.ingestion-burst-size-mb=1000",
@@ -16,13 +18,13 @@ export const NO_RATE_LIMITS = [
   "-ingester.per-stream-rate-limit-burst=1GB",
 ];
 
-export interface Sample extends Watched {
+export interface Sample extends RuntimeSample {
   readonly second: number;
   /** Resident memory, MB. */
   readonly rss: number;
 }
 
-export interface SoakedServer {
+export interface MonitoredServer {
   readonly url: string;
   readonly child: ChildProcess;
   /** One a second; their times count from `begin`. */
@@ -30,12 +32,12 @@ export interface SoakedServer {
   begin(): void;
 }
 
-/** Starts `lokits serve` in a folder of its own, with `ulimit -v` of so many KiB. */
-export async function startSoaked(
+/** Starts `lokits serve` in `cwd`, with `ulimit -v` set to `addressKib`. */
+export async function startMonitoredServer(
   cwd: string,
   flags: readonly string[],
   addressKib = "unlimited",
-): Promise<SoakedServer> {
+): Promise<MonitoredServer> {
   const root = resolve(import.meta.dirname, "../..");
   const program = [
     "--preload",
@@ -50,10 +52,10 @@ export async function startSoaked(
   });
   const samples: Sample[] = [];
   let began = performance.now();
-  child.on("message", (watched: Watched) => {
+  child.on("message", (sample: RuntimeSample) => {
     const second = (performance.now() - began) / 1000;
     const rss = residentMb(child);
-    if (rss !== undefined) samples.push({ ...watched, second, rss });
+    if (rss !== undefined) samples.push({ ...sample, second, rss });
   });
   let log = "";
   const url = await new Promise<string>((started, failed) => {
@@ -76,8 +78,8 @@ const { url } = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Res
 process.on("disconnect", () => process.exit());
 process.send(url.href);`;
 
-/** A yardstick for waits: a process that answers every request at once. It ends with this one. */
-export async function startIdle(): Promise<Pick<SoakedServer, "url" | "child">> {
+/** Starts a server that responds immediately, as a latency baseline. It exits with this process. */
+export async function startIdle(): Promise<Pick<MonitoredServer, "url" | "child">> {
   const child = spawn(process.execPath, ["-e", IDLE_SERVER], {
     stdio: ["ignore", "ignore", "inherit", "ipc"],
   });
@@ -88,14 +90,17 @@ export async function startIdle(): Promise<Pick<SoakedServer, "url" | "child">> 
   return { url, child };
 }
 
-/** Undefined of a process that has just ended. */
+/** Returns undefined if the process has just exited. */
 function residentMb({ pid }: ChildProcess): number | undefined {
   const kib = /VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1];
   return kib === undefined ? undefined : Number(kib) / 1024;
 }
 
-/** Prints how much more the last fifth of the time after the begin needs than its first fifth; gives it for resident memory. */
-export function judgeGrowth(samples: readonly Sample[], warmSeconds: number): number {
+/**
+ * Compares the last fifth of the samples after warm-up with the first fifth. Prints the ratios and
+ * returns that of resident memory.
+ */
+export function reportMemoryGrowth(samples: readonly Sample[], warmSeconds: number): number {
   const warm = samples.filter(({ second }) => second >= warmSeconds);
   const fifth = Math.max(1, Math.floor(warm.length / 5));
   const first = warm.slice(0, fifth);
@@ -122,8 +127,12 @@ export function judgeGrowth(samples: readonly Sample[], warmSeconds: number): nu
     line("heap", ({ heap }) => heap / MB);
     line("buffers", ({ extra }) => extra / MB);
   }
-  console.log(`timers late: ${spread(warm.map(({ lateMs }) => lateMs))} of the worst each second`);
-  console.log(`loop kept: ${spread(warm.map(({ busyMs }) => busyMs))} of processor time`);
+  console.log(
+    `timers late: ${formatPercentiles(warm.map(({ lateMs }) => lateMs))} of the worst each second`,
+  );
+  console.log(
+    `loop kept: ${formatPercentiles(warm.map(({ busyMs }) => busyMs))} of processor time`,
+  );
   return resident;
 }
 
@@ -131,7 +140,7 @@ export function mean(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value, 0) / values.length;
 }
 
-export function spread(times: readonly number[]): string {
+export function formatPercentiles(times: readonly number[]): string {
   const at = (share: number) => `${quantile(times, share).toFixed(0)} ms`;
   return `p50 ${at(0.5)}, p99 ${at(0.99)}, max ${at(1)}`;
 }

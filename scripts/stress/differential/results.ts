@@ -1,6 +1,9 @@
-/** Sends a request over HTTP or to the library, and compares two answers in all that the API defines. */
+/**
+ * Sends a request over HTTP or to the library, and compares two results in every respect that the
+ * API defines.
+ */
 import type { Logs } from "../../../cmd/library/types.d.ts";
-import { askCounts, type CountRoute, countLines, httpGet } from "./counts.ts";
+import { type CountRoute, countLines, httpGet, queryCounts } from "./counts.ts";
 import type { Pairs } from "./data.ts";
 
 /** Parameters of the query API. Times are Unix nanoseconds, the step is in seconds, and only log queries have a limit. */
@@ -27,7 +30,7 @@ interface Row {
   readonly value: string | number;
 }
 
-export interface Answer {
+export interface QueryOutcome {
   /** In the order of the response. */
   readonly rows: readonly Row[];
   readonly error?: { readonly status?: number; readonly message: string };
@@ -47,16 +50,22 @@ type JsonValue = [
 interface JsonData {
   readonly resultType: string;
   readonly result: { stream?: Pairs; metric?: Pairs; values?: JsonValue[]; value?: JsonValue }[];
-  readonly stats: { readonly summary: NonNullable<Answer["stats"]> };
+  readonly stats: { readonly summary: NonNullable<QueryOutcome["stats"]> };
 }
 
-/** The expected answer. Counts come from the query's lines, so that the counting routes do not check themselves. */
-export function askReference(url: string, request: Request): Promise<Answer> {
-  return request.route ? countLines(httpGet(url), request) : askServer(url, request);
+/**
+ * Returns the expected result. Counts come from the query's lines, so that the counting routes do
+ * not check themselves.
+ */
+export function queryReference(url: string, request: Request): Promise<QueryOutcome> {
+  return request.route ? countLines(httpGet(url), request) : queryServer(url, request);
 }
 
-export async function askServer(url: string, { categorize, ...request }: Request): Promise<Answer> {
-  if (request.route) return await askCounts(httpGet(url), request);
+export async function queryServer(
+  url: string,
+  { categorize, ...request }: Request,
+): Promise<QueryOutcome> {
+  if (request.route) return await queryCounts(httpGet(url), request);
   const params = new URLSearchParams(
     Object.entries(request).map(([name, value]): [string, string] => [name, `${value}`]),
   );
@@ -92,10 +101,10 @@ export async function askServer(url: string, { categorize, ...request }: Request
   return { rows, stats: data.stats.summary };
 }
 
-export async function askLibrary(
+export async function queryLibrary(
   logs: Logs,
   { query, time, start, end, step, limit, direction }: Request,
-): Promise<Answer> {
+): Promise<QueryOutcome> {
   const rows: Row[] = [];
   const window = { from: start!, to: end! };
   try {
@@ -129,7 +138,11 @@ function printLabels(labels: Pairs = {}): string {
 }
 
 /** Describes the first difference; undefined when there is none. */
-export function difference(request: Request, expected: Answer, actual: Answer): string | undefined {
+export function findDifference(
+  request: Request,
+  expected: QueryOutcome,
+  actual: QueryOutcome,
+): string | undefined {
   if (expected.error !== undefined || actual.error !== undefined)
     return isSameError(expected, actual)
       ? undefined
@@ -137,13 +150,13 @@ export function difference(request: Request, expected: Answer, actual: Answer): 
   const exact = firstDifference(expected.rows, actual.rows);
   if (exact === undefined) return undefined;
   return (
-    firstDifference(canonical(request, expected), canonical(request, actual)) ??
+    firstDifference(canonicalize(request, expected), canonicalize(request, actual)) ??
     orderDifference(request, expected.rows, actual.rows)
   );
 }
 
 /** An error names the first bad line or series that was met, which depends on the order of reading. */
-function isSameError({ error: expected }: Answer, { error: actual }: Answer): boolean {
+function isSameError({ error: expected }: QueryOutcome, { error: actual }: QueryOutcome): boolean {
   if (expected === undefined || actual === undefined) return false;
   return (
     (actual.status ?? expected.status) === expected.status &&
@@ -151,14 +164,14 @@ function isSameError({ error: expected }: Answer, { error: actual }: Answer): bo
   );
 }
 
-function summary({ error, rows }: Answer): string {
+function summary({ error, rows }: QueryOutcome): string {
   return error === undefined
     ? `${rows.length} rows`
     : `error ${error.status ?? ""} ${error.message.slice(0, 400)}`;
 }
 
 /** Sorted. Where the limit falls among lines with one timestamp any of them may be returned, so only their number counts. */
-function canonical({ limit, direction, query }: Request, { rows }: Answer): Row[] {
+function canonicalize({ limit, direction, query }: Request, { rows }: QueryOutcome): Row[] {
   const sorted = rows.toSorted(
     (a, b) => compare(a.time, b.time) || compare(a.labels, b.labels) || compare(a.value, b.value),
   );

@@ -1,4 +1,4 @@
-/** What every installed package must do, for a user who can write nowhere but into the folder of data. */
+/** The smoke test for an installed package, run as a user who can write only to the data folder. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -7,14 +7,16 @@ import { join, relative } from "node:path";
 import { eventually } from "../../../cmd/testing/external-programs.ts";
 import { pushLines } from "../../../cmd/testing/process.ts";
 import { freePort } from "../../integration/free-port.ts";
-import { type Stage, tool } from "./files.ts";
+import { runTool, type StagingDir } from "./files.ts";
 
 export const withoutRoot =
   process.platform === "linux" && process.getuid?.() === 0
     ? false
     : "only root on Linux can become another user";
 
-/** The words before a command of the user nobody, who has no home and none of our variables. */
+/**
+ * Returns a command prefix that runs as the user `nobody`, with no home and a clean environment.
+ */
 export function asNobody(path = "/usr/bin:/bin"): string[] {
   return [
     "setpriv",
@@ -29,14 +31,14 @@ export function asNobody(path = "/usr/bin:/bin"): string[] {
 }
 
 /** A new folder that everybody may write to. */
-export function dataFolder(stage: Stage, name = "data"): string {
+export function createDataFolder(stage: StagingDir, name = "data"): string {
   const path = join(stage.path, name);
   mkdirSync(path, { recursive: true });
   chmodSync(path, 0o777);
   return path;
 }
 
-export function filesOf(folder: string): string[] {
+export function listFiles(folder: string): string[] {
   const entries = readdirSync(folder, { recursive: true, withFileTypes: true });
   return entries
     .filter((entry) => !entry.isDirectory())
@@ -46,23 +48,26 @@ export function filesOf(folder: string): string[] {
 
 export interface Installed {
   readonly lokits: readonly string[];
-  /** Where the package has its own words for them. */
+  /** Overrides for packages that define their own commands. */
   readonly serve?: readonly string[];
   readonly health?: readonly string[];
   readonly cwd: string;
 }
 
-/** Serves, takes a line, shows the page, stops in order, and finds the line after the next start. */
-export async function mainJob(installed: Installed): Promise<void> {
+/**
+ * Starts the server, pushes a line, loads the web UI, shuts down cleanly, and finds the line after
+ * a restart.
+ */
+export async function runSmokeTest(installed: Installed): Promise<void> {
   const {
     lokits,
     cwd,
     serve = [...lokits, "serve"],
     health = [...lokits, "serve", "-health"],
   } = installed;
-  await whileServing(serve, cwd, async (url) => {
+  await withServer(serve, cwd, async (url) => {
     assert.equal(
-      tool([...health, `-server.http-listen-port=${new URL(url).port}`], cwd),
+      runTool([...health, `-server.http-listen-port=${new URL(url).port}`], cwd),
       "lokits is healthy\n",
     );
     await pushLines(url, { app: "shop" }, [[BigInt(Date.now()) * 1_000_000n, "it works"]]);
@@ -70,15 +75,15 @@ export async function mainJob(installed: Installed): Promise<void> {
     const [script] = /page\/main-\w+\.js/.exec(page) ?? assert.fail(page);
     assert.match(await (await fetch(`${url}/${script}`)).text(), /function/);
   });
-  await whileServing(serve, cwd, async (url) => {
+  await withServer(serve, cwd, async (url) => {
     assert.equal(
-      tool([...lokits, "query", '{app="shop"}', "--addr", url, "-o", "raw"], cwd),
+      runTool([...lokits, "query", '{app="shop"}', "--addr", url, "-o", "raw"], cwd),
       "it works\n",
     );
   });
 }
 
-async function whileServing(
+async function withServer(
   [name, ...args]: readonly string[],
   cwd: string,
   use: (url: string) => Promise<void>,
@@ -91,7 +96,7 @@ async function whileServing(
   });
   let log = "";
   child.stderr.on("data", (piece) => (log += piece));
-  const gone = once(child, "close");
+  const exited = once(child, "close");
   try {
     await eventually(
       async () => assert.ok(log.includes("lokits started") || child.exitCode !== null, log),
@@ -104,7 +109,7 @@ async function whileServing(
     await use(url);
   } finally {
     child.kill();
-    await gone;
+    await exited;
   }
   assert.equal(child.exitCode, 0, log);
   assert.doesNotMatch(log, /level=error/);

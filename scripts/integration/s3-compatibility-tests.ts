@@ -1,4 +1,4 @@
-/** What both S3 adapters are put to on services that are not quite S3. */
+/** Tests both S3 adapters against providers that are only partly compatible with S3. */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import type { Clock } from "../../core/ports/clock.ts";
@@ -9,13 +9,13 @@ import { Random } from "../../core/sim/random.ts";
 import type { RemoteWorld } from "../../core/storage/objstore/open.ts";
 import { readS3Settings } from "../../core/storage/objstore/s3-settings.ts";
 import { CLAIM_MS } from "../../core/storage/objstore/writer.ts";
-import { failure, type Manner, MockS3 } from "./mock-s3.ts";
-import { world } from "./remote-store-tests.ts";
+import { failure, type MockCapabilities, MockS3 } from "./mock-s3.ts";
+import { systemDeps } from "./remote-store-tests.ts";
 import { bucketMaker, type MakeStore, optionsFor } from "./s3-store-tests.ts";
 
 const MIB = 1024 * 1024;
 
-const SERVICES: Readonly<Record<string, Manner>> = {
+const SERVICES: Readonly<Record<string, MockCapabilities>> = {
   "like Backblaze B2": { conditions: "refused", checksums: "refused" },
   "like OVH": { conditions: "refused", checksums: "ignored" },
   "like an older MinIO": { conditions: "ignored", checksums: "ignored" },
@@ -23,37 +23,37 @@ const SERVICES: Readonly<Record<string, Manner>> = {
   "whose ETags are no MD5": { etags: "random", checksums: "ignored" },
 };
 
-export async function mannerTests(name: string, make: MakeStore): Promise<void> {
-  for (const [like, manner] of Object.entries(SERVICES)) {
-    const service = await new MockS3(like, manner).listen();
+export async function testS3Compatibility(name: string, make: MakeStore): Promise<void> {
+  for (const [like, capabilities] of Object.entries(SERVICES)) {
+    const service = await new MockS3(like, capabilities).listen();
     after(() => service.close());
     const newBucket = bucketMaker(service);
     objectStoreContract(`${name} on a service ${like}`, async () => {
       const options = optionsFor(service, await newBucket());
-      return claiming((clock) => make(readS3Settings(options), { ...world, clock }));
+      return openWithClaimClock((clock) => make(readS3Settings(options), { ...systemDeps, clock }));
     });
   }
 
-  /** A service, a store on it, and what the store says of it. */
-  async function given(manner: Manner) {
-    const service = await new MockS3("a service", manner).listen();
+  /** Starts a mock provider and opens a store on it, capturing the store's log. */
+  async function setUp(capabilities: MockCapabilities) {
+    const service = await new MockS3("a service", capabilities).listen();
     await service.makeBucket("b");
-    const said: string[] = [];
+    const logs: string[] = [];
     const journal: Journal = {
-      log: (level, message, fields) => void said.push(`${level} ${message}: ${fields?.["answer"]}`),
+      log: (level, message, fields) => void logs.push(`${level} ${message}: ${fields?.["answer"]}`),
     };
-    const around = (clock: Clock): RemoteWorld => ({ ...world, clock, journal });
-    const store = claiming((clock) =>
-      make(readS3Settings(optionsFor(service, "b")), around(clock)),
+    const createDeps = (clock: Clock): RemoteWorld => ({ ...systemDeps, clock, journal });
+    const store = openWithClaimClock((clock) =>
+      make(readS3Settings(optionsFor(service, "b")), createDeps(clock)),
     );
-    const requests = () => service.asked.splice(0).map(({ method, key }) => `${method} ${key}`);
-    return { service, store, said, requests, [Symbol.asyncDispose]: () => service.close() };
+    const requests = () => service.requests.splice(0).map(({ method, key }) => `${method} ${key}`);
+    return { service, store, said: logs, requests, [Symbol.asyncDispose]: () => service.close() };
   }
   const bytes = new Random(3).bytes(100);
 
-  test(`${name}: a truncated listing without a token goes on by marker`, async () => {
-    await using parts = await given({ listings: 1 });
-    const { service, store } = parts;
+  test(`${name}: a truncated listing without a token continues by marker`, async () => {
+    await using fixture = await setUp({ listings: 1 });
+    const { service, store } = fixture;
     const folders = Array.from({ length: 120 }, (_, index) => `f${index}`).sort();
     const keys = folders.map((folder) => `${folder}/a`);
     // With the empty objects that consoles create for folders.
@@ -65,8 +65,8 @@ export async function mannerTests(name: string, make: MakeStore): Promise<void> 
     assert.deepEqual(await store.folders(""), { folders, objects: [] });
   });
 
-  test(`${name}: a listing that does not advance, or is none, is an error`, async () => {
-    await using parts = await given({});
+  test(`${name}: a listing that is malformed or does not advance is an error`, async () => {
+    await using fixture = await setUp({});
     const page = (inside: string) =>
       `<ListBucketResult><IsTruncated>true</IsTruncated>${inside}</ListBucketResult>`;
     for (const body of [
@@ -75,30 +75,30 @@ export async function mannerTests(name: string, make: MakeStore): Promise<void> 
       page("<NextContinuationToken>same</NextContinuationToken>"),
       "<html><body>Welcome</body></html>",
     ]) {
-      parts.service.fault = () => ({ status: 200, body });
-      await assert.rejects(parts.store.folders(""), /Incomplete(Listing|Body)/);
+      fixture.service.fault = () => ({ status: 200, body });
+      await assert.rejects(fixture.store.folders(""), /Incomplete(Listing|Body)/);
     }
   });
 
   test(`${name}: a bucket in another region is followed there`, async () => {
-    await using parts = await given({});
+    await using fixture = await setUp({});
     const moved = {
       ...failure(301, "PermanentRedirect"),
       headers: { "x-amz-bucket-region": "eu-west-3" },
     };
-    parts.service.fault = ({ headers }) =>
+    fixture.service.fault = ({ headers }) =>
       headers.authorization?.includes("/eu-west-3/") ? undefined : moved;
-    await parts.store.put("a", bytes);
-    assert.deepEqual(await parts.store.get("a"), bytes);
+    await fixture.store.put("a", bytes);
+    assert.deepEqual(await fixture.store.get("a"), bytes);
   });
 
-  test(`${name}: what a service does not take is found out once, said once and left out`, async () => {
-    await using parts = await given({ conditions: "refused", checksums: "refused" });
-    const { store, said, requests } = parts;
+  test(`${name}: an unsupported feature is detected once, logged once and then avoided`, async () => {
+    await using fixture = await setUp({ conditions: "refused", checksums: "refused" });
+    const { store, said: logs, requests } = fixture;
     await store.put("a", bytes, { ifAbsent: true });
     await store.get("a");
     assert.ok(requests().length > 4);
-    assert.deepEqual(said, [
+    assert.deepEqual(logs, [
       "info the object store takes no checksum headers: InvalidArgument: Unsupported header 'x-amz-checksum-crc32c' received for this API call.",
       "warn the object store has no conditional writes: leases are written, waited for and read back: NotImplemented: Conditional object PUTs are not supported.",
     ]);
@@ -106,23 +106,23 @@ export async function mannerTests(name: string, make: MakeStore): Promise<void> 
     await store.put("c", bytes);
     await store.get("c");
     assert.deepEqual(requests(), ["HEAD b", "PUT b", "HEAD b", "PUT c", "GET c"]);
-    assert.equal(said.length, 2);
+    assert.equal(logs.length, 2);
   });
 
-  test(`${name}: that a service keeps to If-None-Match is asked once, and costs nothing afterwards`, async () => {
-    await using parts = await given({});
-    const { store, said, requests } = parts;
+  test(`${name}: support for If-None-Match is probed only once`, async () => {
+    await using fixture = await setUp({});
+    const { store, said: logs, requests } = fixture;
     assert.equal(await store.put("a", bytes, { ifAbsent: true }), true);
     assert.deepEqual(requests(), ["HEAD a", "PUT a", "PUT a"]);
     assert.equal(await store.put("b", bytes, { ifAbsent: true }), true);
     assert.equal(await store.put("b", bytes, { ifAbsent: true }), false);
     assert.deepEqual(requests(), ["HEAD b", "PUT b", "HEAD b"]);
-    assert.deepEqual(said, []);
+    assert.deepEqual(logs, []);
   });
 
-  test(`${name}: an object in parts is claimed like a small one`, async () => {
-    await using parts = await given({ conditions: "refused" });
-    const { store } = parts;
+  test(`${name}: only one of several conditional multipart uploads succeeds`, async () => {
+    await using fixture = await setUp({ conditions: "refused" });
+    const { store } = fixture;
     const large = new Random(1).bytes(9 * MIB);
     const made = await Promise.all(
       [1, 2, 3].map(() => store.put("big", large, { ifAbsent: true })),
@@ -131,19 +131,19 @@ export async function mannerTests(name: string, make: MakeStore): Promise<void> 
     assert.equal(await store.put("big", large, { ifAbsent: true }), false);
   });
 
-  test(`${name}: a bucket that is encrypted with SSE-KMS from now on takes what is written`, async () => {
-    await using parts = await given({ checksums: "ignored" });
-    const { service, store, requests } = parts;
+  test(`${name}: writes still succeed after a bucket switches to SSE-KMS`, async () => {
+    await using fixture = await setUp({ checksums: "ignored" });
+    const { service, store, requests } = fixture;
     await store.put("before", bytes);
     for (const etags of ["kms", "random"] as const) {
-      service.manner = { etags, checksums: "ignored" };
+      service.capabilities = { etags, checksums: "ignored" };
       await store.put(etags, bytes);
       assert.deepEqual(await store.get(etags), bytes);
     }
     const large = new Random(1).bytes(9 * MIB);
     await store.put("big", large);
     assert.equal(Buffer.compare((await store.get("big"))!, large), 0);
-    // Where the answer does not say why its ETag is none of the MD5s that came before, the write is tried again.
+    // The write is retried if the response does not explain why its ETag is no longer an MD5.
     assert.deepEqual(requests().slice(0, 5), [
       "PUT before",
       "PUT kms",
@@ -153,9 +153,9 @@ export async function mannerTests(name: string, make: MakeStore): Promise<void> 
     ]);
   });
 
-  test(`${name}: a flipped bit is found whatever the service says of its objects`, async () => {
-    await using parts = await given({ etags: "kms", checksums: "refused" });
-    const { service, store } = parts;
+  test(`${name}: a flipped bit is detected without provider checksums or MD5 ETags`, async () => {
+    await using fixture = await setUp({ etags: "kms", checksums: "refused" });
+    const { service, store } = fixture;
     await store.put("a", bytes);
     const [, stored] = [...service.buckets.get("b")!][0]!;
     let flips = 0;
@@ -169,9 +169,9 @@ export async function mannerTests(name: string, make: MakeStore): Promise<void> 
     assert.ok(flips > 1);
   });
 
-  test(`${name}: an object that the service wrote otherwise than it was sent is written again`, async () => {
-    await using parts = await given({});
-    const { service, store } = parts;
+  test(`${name}: an upload with a checksum mismatch is retried`, async () => {
+    await using fixture = await setUp({});
+    const { service, store } = fixture;
     await store.put("a", bytes);
     let count = 0;
     service.fault = ({ method }) => {
@@ -187,9 +187,9 @@ export async function mannerTests(name: string, make: MakeStore): Promise<void> 
   });
 
   for (const code of ["ConditionalRequestConflict", "OperationAborted"]) {
-    test(`${name}: an upload that ends in ${code} is begun anew`, async () => {
-      await using parts = await given({});
-      const { service, store } = parts;
+    test(`${name}: an upload that fails with ${code} is restarted`, async () => {
+      await using fixture = await setUp({});
+      const { service, store } = fixture;
       let conflicts = 0;
       service.fault = ({ method, query }) =>
         method === "POST" && query.has("uploadId") && conflicts++ < 2
@@ -199,14 +199,15 @@ export async function mannerTests(name: string, make: MakeStore): Promise<void> 
       assert.equal(await store.put("big", large, { ifAbsent: true }), true);
       assert.equal(Buffer.compare((await store.get("big"))!, large), 0);
       const of = (wanted: string) =>
-        service.asked.filter(({ method, query }) => method === "POST" && query.has(wanted)).length;
+        service.requests.filter(({ method, query }) => method === "POST" && query.has(wanted))
+          .length;
       assert.deepEqual([of("uploads"), of("uploadId")], [3, 3]);
     });
   }
 
-  test(`${name}: a 200 that tells of an error is one: the parts are joined again`, async () => {
-    await using parts = await given({});
-    const { service, store } = parts;
+  test(`${name}: completing a multipart upload treats a 200 with an error body as a failure`, async () => {
+    await using fixture = await setUp({});
+    const { service, store } = fixture;
     let late = 0;
     service.fault = ({ method, query }) =>
       method === "POST" && query.has("uploadId") && late++ < 2
@@ -221,13 +222,13 @@ export async function mannerTests(name: string, make: MakeStore): Promise<void> 
     await assert.rejects(store.put("other", large), /AccessDenied/);
   });
 
-  test(`${name}: what an index names is looked for again before it is taken for gone`, async () => {
-    await using parts = await given({});
-    const { service, store, requests } = parts;
+  test(`${name}: a 404 for an object that the index refers to is retried`, async () => {
+    await using fixture = await setUp({});
+    const { service, store, requests } = fixture;
     await store.put("a", bytes);
-    let looks = 0;
+    let attempts = 0;
     service.fault = ({ method }) =>
-      method === "GET" && looks++ < 2 ? failure(404, "NoSuchKey") : undefined;
+      method === "GET" && attempts++ < 2 ? failure(404, "NoSuchKey") : undefined;
     assert.deepEqual(await store.get("a", { named: true }), bytes);
     requests();
     assert.equal(await store.get("b", { named: true }), undefined);
@@ -236,13 +237,13 @@ export async function mannerTests(name: string, make: MakeStore): Promise<void> 
     assert.equal(requests().length, 1);
   });
 
-  test(`${name}: nothing is sent in the manner that only S3 itself knows`, async () => {
-    await using parts = await given({ checksums: "refused" });
-    const { service, store } = parts;
+  test(`${name}: requests use no AWS-only streaming encodings or trailers`, async () => {
+    await using fixture = await setUp({ checksums: "refused" });
+    const { service, store } = fixture;
     await store.put("a", bytes);
     await store.put("big", new Uint8Array(9 * MIB));
     await store.get("a");
-    for (const { headers } of service.asked) {
+    for (const { headers } of service.requests) {
       assert.doesNotMatch(headers["content-encoding"] ?? "", /aws-chunked/);
       assert.equal(headers["x-amz-trailer"], undefined);
       assert.doesNotMatch(String(headers["x-amz-content-sha256"]), /STREAMING/);
@@ -252,10 +253,10 @@ export async function mannerTests(name: string, make: MakeStore): Promise<void> 
 }
 
 /**
- * A store on whose clock a claim has waited long enough when all who claim at that time have written, however
- * busy the machine is.
+ * Opens a store whose claim delay ends once all concurrent claimants have written, however busy the
+ * machine is.
  */
-function claiming(open: (clock: Clock) => ObjectStore): ObjectStore {
+function openWithClaimClock(open: (clock: Clock) => ObjectStore): ObjectStore {
   let claims = { active: 0, waiting: [] as (() => void)[] };
   const check = () => {
     const { active, waiting } = claims;
@@ -264,11 +265,11 @@ function claiming(open: (clock: Clock) => ObjectStore): ObjectStore {
     for (const wake of waiting) wake();
   };
   const store = open({
-    now: world.clock.now,
-    nowMs: world.clock.nowMs,
+    now: systemDeps.clock.now,
+    nowMs: systemDeps.clock.nowMs,
     ticksMs: () => 0,
     sleep: async (ms, signal) => {
-      if (ms !== CLAIM_MS) return await world.clock.sleep(ms, signal);
+      if (ms !== CLAIM_MS) return await systemDeps.clock.sleep(ms, signal);
       await new Promise<void>((wake) => {
         claims.waiting.push(wake);
         check();

@@ -1,0 +1,13 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { createStealMeter } from "./steal-time.ts";
+
+test("steal time is a fraction of the non-idle CPU time since the previous reading", () => {
+  const readings = [
+    "10 0 5 100 1 0 0 7 0 0",
+    "40 10 20 900 9 2 3 27 0 0",
+    "40 10 20 999 9 2 3 27 0 0",
+  ];
+  const share = createStealMeter(() => `cpu  ${readings.shift()}\ncpu0 1 1 1 1 1 1 1 1 0 0\n`);
+  assert.deepEqual([share(), share()], [0.25, 0]);
+});
