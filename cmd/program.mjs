@@ -1,4 +1,4 @@
-// What launch.mjs starts: the Bun that npm installed, and the program as one file where an install made one.
+// Locates what launch.mjs starts: the Bun that npm installed, and the bundle or the sources.
 import { createRequire } from "node:module";
 import { dirname, isAbsolute, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -14,27 +14,31 @@ export const BUNDLES = join(root, "dist/bundle");
 const BUNDLE = join(BUNDLES, "lokits.js");
 /** A quarter of the size, for `query` without a bucket (scripts/build/bundles.ts). */
 const QUERY_BUNDLE = join(BUNDLES, "query/lokits.js");
-const NEEDS_ALL = /^(--store|--config\.file|--help|-h$)/;
+const NEEDS_FULL_BUNDLE = /^(--store|--config\.file|--help|-h$)/;
 
 /** Bun would take `.env` and `bunfig.toml` from the folder in which a user searches logs, and run what they name. */
 export const BUN_FLAGS = ["--no-env-file", `--config=${join(root, "bunfig.toml")}`];
 
 /**
- * How a server's engine compiles and collects garbage; it takes this from the environment alone, before the program runs. By itself it lets a
- * heap grow to four times what is in use, and a collection that the program asks for stops it (adapters/runtime/bun/gc.ts).
+ * JIT and garbage collector settings for the server, which the engine reads only from the
+ * environment at startup. By default the heap grows to four times the live size, and an explicit
+ * collection pauses the program.
  */
 export const SERVER_ENGINE = {
-  // A collection at 1.4 times what is in use: on machines of 16 GB and more, and on smaller ones.
+  // Collect at 1.4 times the live size. The first applies to machines with 16 GB or more, the
+  // second to smaller ones.
   BUN_JSC_heapGrowthMaxIncrease: "0.4",
   BUN_JSC_smallHeapGrowthFactor: "1.4",
-  // The engine's own timers count buffers that were released long ago, and would have all collected every two seconds.
+  // The engine's timers count long-released buffers, and would run a full collection every two
+  // seconds.
   BUN_JSC_percentCPUPerMBForFullTimer: "0.00001",
   BUN_JSC_percentCPUPerMBForEdenTimer: "0.00002",
-  // None below 32 MiB: threads hold little and go through much.
+  // Do not collect below 32 MiB: worker threads retain little but allocate a lot.
   BUN_JSC_largeHeapSize: "33554432",
   // Milliseconds between the collections that Bun adds. Each second, they double the pauses of a busy server.
   BUN_GC_TIMER_INTERVAL: "10000",
-  // Seconds without growth after which Bun collects all. Its own 10 are one look, at a busy heap that has just been collected too.
+  // Seconds without heap growth before a full collection. The default of 10 is a single sample,
+  // which a busy but just collected heap also passes.
   BUN_IDLE_GC_SECONDS: "30,110,480",
   // Less speculative compiling: the compiler threads take about 40 % less CPU time during ingest.
   BUN_JSC_useLoopUnrolling: "0",
@@ -47,19 +51,23 @@ export const SERVER_ENGINE = {
 export function program(args = []) {
   const sources = join(root, "cmd/lokits.ts");
   const isQuery =
-    args[0] === "query" && !args.some((arg) => NEEDS_ALL.test(arg)) && existsSync(QUERY_BUNDLE);
+    args[0] === "query" &&
+    !args.some((arg) => NEEDS_FULL_BUNDLE.test(arg)) &&
+    existsSync(QUERY_BUNDLE);
   if (!existsSync(sources)) return isQuery ? QUERY_BUNDLE : BUNDLE;
   try {
     if (isQuery) {
-      const built = changed(QUERY_BUNDLE);
+      const built = readChangeTime(QUERY_BUNDLE);
       const inputs = readFileSync(join(BUNDLES, "query/sources.txt"), "utf8").split("\n");
-      return [...inputs, "package-lock.json"].every((name) => changed(`${root}/${name}`) < built)
+      return [...inputs, "package-lock.json"].every(
+        (name) => readChangeTime(`${root}/${name}`) < built,
+      )
         ? QUERY_BUNDLE
         : sources;
     }
-    const time = changed(BUNDLE);
+    const time = readChangeTime(BUNDLE);
     const fresh = ["cmd", "core", "adapters"].every((name) => isOlder(join(root, name), time));
-    return fresh && changed(join(root, "package-lock.json")) < time ? BUNDLE : sources;
+    return fresh && readChangeTime(join(root, "package-lock.json")) < time ? BUNDLE : sources;
   } catch {
     return sources;
   }
@@ -96,21 +104,24 @@ export function isPinned(executable) {
   }
 }
 
-/** Whether this folder and all in it were last changed before `time`. The folders themselves tell of files that went. */
+/**
+ * Whether the folder and its contents last changed before `time`. Folder times reveal deleted
+ * files.
+ */
 function isOlder(folder, time) {
-  if (changed(folder) >= time) return false;
+  if (readChangeTime(folder) >= time) return false;
   return readdirSync(folder, { withFileTypes: true }).every((entry) => {
     if (entry.isDirectory()) return isOlder(`${folder}/${entry.name}`, time);
     // npx and npm link change the mode of the launcher, which is in no bundle.
     return (
       entry.name.endsWith(".test.ts") ||
       entry.name === "launch.mjs" ||
-      changed(`${folder}/${entry.name}`) < time
+      readChangeTime(`${folder}/${entry.name}`) < time
     );
   });
 }
 
-/** When content or attributes changed, in ms: unlike the time of modification it cannot be carried over from elsewhere. */
-function changed(path) {
+/** Uses ctime because, unlike mtime, it cannot be preserved by a copy. */
+function readChangeTime(path) {
   return lstatSync(path).ctimeMs;
 }

@@ -2,12 +2,12 @@
 
 import type { Fetch } from "../../core/lib/net/transport.ts";
 import { readBody } from "../../core/storage/objstore/body.ts";
+import type { Attempt } from "../../core/storage/objstore/driver.ts";
 import {
-  NO_ANSWER,
+  NO_RESPONSE,
   RemoteFailure,
   throwIfSubrequestLimit,
 } from "../../core/storage/objstore/failure.ts";
-import type { Attempt } from "../../core/storage/objstore/wire.ts";
 
 export interface BufferedResponse {
   readonly ok: boolean;
@@ -45,7 +45,7 @@ export async function request(
     const { code, message } = cause as { code?: unknown; message?: string };
     // Not every runtime names the host that it could not reach.
     const text = message?.includes(url.hostname) ? message : `${url.host}: ${message}`;
-    throw new RemoteFailure(typeof code === "string" ? code : "NoAnswer", NO_ANSWER, text);
+    throw new RemoteFailure(typeof code === "string" ? code : "NoAnswer", NO_RESPONSE, text);
   }
 }
 

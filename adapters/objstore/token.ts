@@ -3,7 +3,7 @@
 import type { Fetch } from "../../core/lib/net/transport.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import { credentialFailure, RemoteFailure } from "../../core/storage/objstore/failure.ts";
-import { Renewed } from "../../core/storage/objstore/renewed.ts";
+import { RefreshingCredential } from "../../core/storage/objstore/refreshing-credential.ts";
 import { request } from "./request.ts";
 
 export interface TokenSource {
@@ -24,7 +24,7 @@ export function createRefreshingToken(
   clock: Clock,
   fetchToken: () => Promise<IssuedToken>,
 ): TokenSource {
-  const credential = new Renewed(clock, async () => {
+  const credential = new RefreshingCredential(clock, async () => {
     const { token, lifeMs } = await fetchToken().catch((error: Error) => {
       // Such as a token file that is missing.
       throw error instanceof RemoteFailure ? error : credentialFailure(error.message, false);

@@ -13,7 +13,7 @@ import type { Damage } from "../../core/storage/wal/damage.ts";
 import { replay } from "../../core/storage/wal/replay.ts";
 import { stderrJournal } from "../platform/journal.ts";
 import { runtime } from "../platform/runtime.ts";
-import { writableBuckets } from "../stores/bucket.ts";
+import { openWritableBuckets } from "../stores/bucket.ts";
 import { COMMAND_LIMITS } from "../stores/command-limits.ts";
 import { parseFlags, UsageError } from "../terminal/flags.ts";
 import { LineFormat } from "../terminal/line-format.ts";
@@ -107,7 +107,7 @@ async function storeWal(
   }: { store: string; config: string | undefined; onDamage: (damage: Damage) => void },
 ): Promise<void> {
   const journal = stderrJournal("warn");
-  const { buckets, schema } = await writableBuckets({ store, config, journal });
+  const { buckets, schema } = await openWritableBuckets({ store, config, journal });
   const { clock, codecs } = runtime;
   const settings = {
     ...DEFAULT_INGESTER,

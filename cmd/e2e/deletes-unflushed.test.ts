@@ -9,7 +9,7 @@ import { SINGLE_TENANT } from "../../core/model/tenant.ts";
 import { msToNs } from "../../core/model/time.ts";
 import { NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { Metrics } from "../../core/server/telemetry/metrics.ts";
-import { BucketDeleteRequests } from "../../core/storage/deletes/bucket-home.ts";
+import { BucketDeleteRequests } from "../../core/storage/deletes/bucket-request-store.ts";
 import { runtime } from "../platform/runtime.ts";
 import { commandBarrier } from "../server/compactor/flush-barrier.ts";
 import { cacheGeneration, openRemoteDeletes } from "../server/compactor/remote-deletes.ts";

@@ -7,8 +7,8 @@ import { existsSync } from "node:fs";
 import { cp, readdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { answersOf, deletesOf } from "../../fixtures/stored/answers.ts";
-import { type StoredPlace, settingsOf } from "../../fixtures/stored/settings.ts";
+import { fetchDeleteRequests, fetchQueryResults } from "../../fixtures/stored/queries.ts";
+import { buildFixtureConfig, type FixtureLocation } from "../../fixtures/stored/settings.ts";
 import { startMoto } from "../../scripts/integration/moto.ts";
 import { TEST_KEYS } from "../../scripts/integration/s3-service.ts";
 import { openS3 } from "../stores/s3.ts";
@@ -54,7 +54,7 @@ for (const format of FORMATS) {
     // A new node knows from the bucket alone what was deleted.
     await inFolder(async (folder) => {
       await withServer({ folder, endpoint: s3.endpoint }, async ({ url }) => {
-        assert.deepEqual(await answersOf(url), expected.answers);
+        assert.deepEqual(await fetchQueryResults(url), expected.answers);
       });
     });
     await s3.close();
@@ -65,20 +65,20 @@ for (const format of FORMATS) {
  * Checks the results after startup, a flush, a compaction with deletes, and unconfirmed shorter
  * retention.
  */
-async function assertCompatible(location: StoredPlace, expected: Expected): Promise<void> {
+async function assertCompatible(location: FixtureLocation, expected: Expected): Promise<void> {
   await withServer(location, async ({ url }) => {
-    assert.deepEqual(await deletesOf(url), expected.deletes);
-    assert.deepEqual(await answersOf(url), expected.answers);
+    assert.deepEqual(await fetchDeleteRequests(url), expected.deletes);
+    assert.deepEqual(await fetchQueryResults(url), expected.answers);
     const metrics = await (await fetch(`${url}/metrics`)).text();
     assert.match(metrics, /^lokits_segments_damaged_total 0$/m);
     if (expected.hasSegments)
       assert.match(metrics, /^lokits_segment_lookups_total\{result="covered"\} [1-9]/m);
     await flushAndWait(url);
-    assert.deepEqual(await answersOf(url), expected.answers);
+    assert.deepEqual(await fetchQueryResults(url), expected.answers);
   });
   const file = await writeConfig(location);
   // A delete request is processed only when the replaced chunks are swept.
-  const sweeping = settingsOf(location, "retention_delete_delay: 0s");
+  const sweeping = buildFixtureConfig(location, "retention_delete_delay: 0s");
   await writeFile(file, sweeping);
   const compacted = await lokits(["compact", "--config.file", file]);
   assert.equal(compacted.code, 0, compacted.stderr);
@@ -90,8 +90,8 @@ async function assertCompatible(location: StoredPlace, expected: Expected): Prom
   const verified = await lokits(["compact", "verify", "--config.file", file]);
   assert.equal(verified.code, 0, verified.stdout);
   await withServer(location, async ({ url }) => {
-    assert.deepEqual(await answersOf(url), expected.answers);
-    assert.doesNotMatch(JSON.stringify(await deletesOf(url)), /"received"/);
+    assert.deepEqual(await fetchQueryResults(url), expected.answers);
+    assert.doesNotMatch(JSON.stringify(await fetchDeleteRequests(url)), /"received"/);
   });
 }
 
@@ -107,14 +107,14 @@ async function readExpected(name: string): Promise<Expected> {
   return { ...JSON.parse(await readFile(join(STORED, name), "utf8")), hasSegments };
 }
 
-async function writeConfig(location: StoredPlace): Promise<string> {
+async function writeConfig(location: FixtureLocation): Promise<string> {
   const file = join(location.folder, "config.yaml");
-  await writeFile(file, settingsOf(location, IDLE));
+  await writeFile(file, buildFixtureConfig(location, IDLE));
   return file;
 }
 
 async function withServer(
-  location: StoredPlace,
+  location: FixtureLocation,
   use: (server: RunningServer) => Promise<void>,
 ): Promise<void> {
   const file = await writeConfig(location);

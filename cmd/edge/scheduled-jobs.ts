@@ -14,10 +14,10 @@ import type { DeleteRequests } from "../../core/ports/delete-requests.ts";
 import type { Journal } from "../../core/ports/logger.ts";
 import type { Meter } from "../../core/ports/meter.ts";
 import { compactorSettings } from "../../core/server/settings/compactor-settings.ts";
+import type { IndexLocation } from "../../core/storage/compactor/compact-table.ts";
 import type { PassOptions } from "../../core/storage/compactor/pass.ts";
 import { runPass } from "../../core/storage/compactor/pass.ts";
-import type { Site } from "../../core/storage/compactor/run.ts";
-import { leaveLeases, underLease } from "../../core/storage/compactor/service.ts";
+import { leaveLeases, withLease } from "../../core/storage/compactor/service.ts";
 import type { Bucket } from "../../core/storage/store/bucket.ts";
 import { codecs, ENCODING } from "./codecs.ts";
 import { RUN_BUDGET } from "./limits.ts";
@@ -42,8 +42,8 @@ export class ScheduledJobs {
     const { bucket, journal, meter } = this.#deps;
     const holder = `worker-${clock.now()}`;
     const options = { ...this.#buildPassOptions(bucket), holder };
-    const otherLease = await underLease(options, async (guarded) => {
-      const [site] = guarded.sites as [Site];
+    const otherLease = await withLease(options, async (guarded) => {
+      const [site] = guarded.sites as [IndexLocation];
       const schema = bucket.schema!;
       const deps = { objects: site.objects, sink: bucket, schema, codecs, clock, journal, meter };
       const stored = await storePushes({ ...deps, encoding: ENCODING, budget: RUN_BUDGET });

@@ -9,8 +9,8 @@ import { Inbox } from "../../core/ingest/inbox/inbox.ts";
 import { MemoryCache } from "../../core/lib/cache/cache.ts";
 import type { QueryService } from "../../core/ports/query-service.ts";
 import { inlineExchange } from "../../core/query/engine/exchange/run-task.ts";
-import { shortPages } from "../../core/query/engine/pagination.ts";
-import { Querier } from "../../core/query/engine/service.ts";
+import { limitPageBytes } from "../../core/query/engine/pagination.ts";
+import { Querier } from "../../core/query/engine/querier.ts";
 import type { Services } from "../../core/server/http/services.ts";
 import { createHttpApp } from "../../core/server/routes/app.ts";
 import { deleteRoutes } from "../../core/server/routes/delete-routes.ts";
@@ -20,11 +20,11 @@ import { TenantLimits } from "../../core/server/settings/tenant-limits.ts";
 import { createLogger } from "../../core/server/telemetry/logger.ts";
 import { FAMILIES } from "../../core/server/telemetry/metric-families.ts";
 import { Metrics } from "../../core/server/telemetry/metrics.ts";
-import { ActiveDeletes } from "../../core/storage/deletes/active.ts";
-import { BucketDeleteRequests } from "../../core/storage/deletes/bucket-home.ts";
+import { ActiveDeletes } from "../../core/storage/deletes/active-deletes.ts";
+import { BucketDeleteRequests } from "../../core/storage/deletes/bucket-request-store.ts";
 import { FilteredSource } from "../../core/storage/deletes/filtered-source.ts";
 import { Bucket } from "../../core/storage/store/bucket.ts";
-import { discoverSchema } from "../../core/storage/store/index/discover.ts";
+import { discoverSchema } from "../../core/storage/store/index/discover-schema.ts";
 import { BUILD } from "../platform/version.ts";
 import { createUiSource } from "../server/page-files.ts";
 import { createEdgeAuth } from "./auth.ts";
@@ -157,7 +157,7 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
 
 function withPagination(query: Querier): QueryService {
   return {
-    prepare: shortPages({ query, clock, bytesMax: PAGE_BYTES }),
+    prepare: limitPageBytes({ query, clock, bytesMax: PAGE_BYTES }),
     lines: (...args) => query.lines(...args),
     explain: (...args) => query.explain(...args),
     context: (...args) => query.context(...args),

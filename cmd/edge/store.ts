@@ -12,11 +12,14 @@ import type { Journal } from "../../core/ports/logger.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import { readAzureSettings } from "../../core/storage/objstore/azure-settings.ts";
 import { portableDigests as digests } from "../../core/storage/objstore/digests.ts";
-import { credentialsOf, readGcsSettings } from "../../core/storage/objstore/gcs-settings.ts";
+import {
+  parseGoogleCredentials,
+  readGcsSettings,
+} from "../../core/storage/objstore/gcs-settings.ts";
 import { staticCredentials } from "../../core/storage/objstore/s3-credentials.ts";
 import { readS3Settings } from "../../core/storage/objstore/s3-settings.ts";
-import { bucketView } from "../../core/storage/store/objects/delimited.ts";
-import { bucketAddress } from "../stores/bucket-address.ts";
+import { bucketView } from "../../core/storage/store/objects/chunk-delimiter.ts";
+import { parseBucketAddress } from "../stores/bucket-address.ts";
 import { readS3Address } from "../stores/s3-address.ts";
 import { type Bindings, getBucketBinding, getTextBinding } from "./bindings.ts";
 
@@ -69,7 +72,7 @@ async function openS3(address: string, bindings: Bindings, deps: StoreDeps): Pro
 }
 
 async function openGcs(address: string, bindings: Bindings, deps: StoreDeps): Promise<ObjectStore> {
-  const { bucket, prefix, parameters } = bucketAddress(address, ["endpoint"]);
+  const { bucket, prefix, parameters } = parseBucketAddress(address, ["endpoint"]);
   const endpoint = parameters.get("endpoint") ?? "";
   const settings = readGcsSettings({ bucket_name: bucket, endpoint });
   const { makeGcsStore } = await import("../../adapters/objstore/gcs/object-store.ts");
@@ -81,7 +84,7 @@ async function openGcs(address: string, bindings: Bindings, deps: StoreDeps): Pr
   const tokens =
     account === undefined
       ? NO_TOKEN
-      : createGoogleTokenSource(credentialsOf(account), {
+      : createGoogleTokenSource(parseGoogleCredentials(account), {
           clock,
           readFile: noFile,
           metadataUrl: "",
@@ -94,7 +97,7 @@ async function openAzure(
   bindings: Bindings,
   deps: StoreDeps,
 ): Promise<ObjectStore> {
-  const { bucket, prefix, parameters } = bucketAddress(address, ["account"]);
+  const { bucket, prefix, parameters } = parseBucketAddress(address, ["account"]);
   const settings = readAzureSettings({
     container_name: bucket,
     account_name:

@@ -1,6 +1,6 @@
 /** DNS discovery of other processes. */
 import { systemResolver } from "../../adapters/cluster/dns/resolver.ts";
-import { memberLookup } from "../../core/lib/net/members.ts";
+import { createMemberLookup } from "../../core/lib/net/discovery.ts";
 import type { Journal } from "../../core/ports/logger.ts";
 
 const GRPC_PORT = 9095;
@@ -14,5 +14,5 @@ export function addressLookup(
   journal: Journal,
   port = GRPC_PORT,
 ): () => Promise<readonly string[]> {
-  return memberLookup(names, { resolver: systemResolver, port, journal });
+  return createMemberLookup(names, { resolver: systemResolver, port, journal });
 }

@@ -12,7 +12,10 @@ import { decodeTextFile } from "../../core/config/decode-text-file.ts";
 import type { Item } from "../../core/config/value.ts";
 import { unlessAborted } from "../../core/lib/concurrency/unless-aborted.ts";
 import type { Transport } from "../../core/lib/net/transport.ts";
-import { type Issued, Renewed } from "../../core/storage/objstore/renewed.ts";
+import {
+  type Issued,
+  RefreshingCredential,
+} from "../../core/storage/objstore/refreshing-credential.ts";
 import { fetchWithTransport } from "./network.ts";
 import { resolveProxy } from "./proxy.ts";
 
@@ -30,7 +33,7 @@ function encodeBasicAuth(user: string, password: string): string {
 export class HttpClient {
   readonly #http: Item;
   readonly #prefix: string;
-  readonly #token = new Renewed(systemClock, () => this.#issueToken());
+  readonly #token = new RefreshingCredential(systemClock, () => this.#issueToken());
   /** Whether the token service wants the secret in the form and not in the header. */
   #isSecretInForm = false;
 

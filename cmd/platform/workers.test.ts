@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { Threads } from "../../adapters/runtime/bun/thread-pool.ts";
 import { createLabels } from "../../core/lib/labels/labels.ts";
 import { inlineExchange } from "../../core/query/engine/exchange/run-task.ts";
-import { sharedTask } from "../../core/query/engine/exchange/shared-task.ts";
+import { toSharedTask } from "../../core/query/engine/exchange/shared-task.ts";
 import type { TaskWorkers } from "../../core/query/engine/exchange/tasks.ts";
 import {
   createLayoutQuerier,
@@ -34,7 +34,7 @@ test("threads that start in the middle of a query do not change its result", asy
   const threads: TaskWorkers = new Threads({
     program: fileURLToPath(new URL("../thread.ts", import.meta.url)),
     width: 2,
-    sentAs: sharedTask,
+    sentAs: toSharedTask,
   });
   for (let seed = 1; seed <= 30; seed++) {
     const random = new Random(seed);

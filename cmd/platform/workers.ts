@@ -1,9 +1,9 @@
 /** Worker threads that run parts of queries on all cores of the machine. */
 
 import { Threads } from "../../adapters/runtime/bun/thread-pool.ts";
-import type { TaskTools } from "../../core/query/engine/exchange/run-task.ts";
+import type { TaskDeps } from "../../core/query/engine/exchange/run-task.ts";
 import { runTask } from "../../core/query/engine/exchange/run-task.ts";
-import { sharedTask } from "../../core/query/engine/exchange/shared-task.ts";
+import { toSharedTask } from "../../core/query/engine/exchange/shared-task.ts";
 import type { QueryTask, TaskResult, TaskWorkers } from "../../core/query/engine/exchange/tasks.ts";
 import { cpuLimit } from "./cgroup.ts";
 import { threadStartBytes } from "./thread-start.ts";
@@ -22,13 +22,13 @@ const QUERY_NICENESS = 11;
 
 const never = new AbortController().signal;
 
-export function queryWorkers(tools: TaskTools): TaskWorkers {
+export function queryWorkers(tools: TaskDeps): TaskWorkers {
   const runInline = (task: QueryTask, signal = never) => runTask(task, tools, signal);
   const threads = canStartThreads()
     ? new Threads<QueryTask, TaskResult>({
         width: cpuLimit(),
         movesWith: transferList,
-        sentAs: sharedTask,
+        sentAs: toSharedTask,
         niceness: QUERY_NICENESS,
       })
     : undefined;

@@ -1,8 +1,8 @@
 /** The server's composition root: builds and starts the modules that its roles need. */
 import { watchBufferPool, watchGarbage, watchLimit } from "../../adapters/runtime/bun/gc.ts";
 import type { Role } from "../../core/config/targets.ts";
+import { Querier } from "../../core/query/engine/querier.ts";
 import type { QueryMemory } from "../../core/query/engine/runtime/query-memory.ts";
-import { Querier } from "../../core/query/engine/service.ts";
 import { serveCompactor } from "../../core/server/grpc/compactor/compactor-service.ts";
 import { serveFlush } from "../../core/server/grpc/compactor/flush-barrier.ts";
 import { serveHttpOverGrpc } from "../../core/server/grpc/http-service.ts";
@@ -15,11 +15,11 @@ import { reloadLimits } from "../../core/server/settings/reload-limits.ts";
 import type { LineLogger } from "../../core/server/telemetry/logger.ts";
 import type { Metrics } from "../../core/server/telemetry/metrics.ts";
 import type { Buckets } from "../../core/storage/store/objects/buckets.ts";
-import { StoreCalls } from "../../core/storage/store/objects/calls.ts";
+import { StoreCalls } from "../../core/storage/store/objects/shutdown-timeout.ts";
 import { memoryLimit } from "../platform/memory.ts";
 import { meteredBucket } from "../platform/request-metrics.ts";
 import { runtime } from "../platform/runtime.ts";
-import { throughCalls } from "../stores/store-config.ts";
+import { wrapStores } from "../stores/store-config.ts";
 import { createAdmin } from "./auth/admin.ts";
 import { type Cluster, openCluster, ringsToJoin } from "./cluster/cluster.ts";
 import { openIndex } from "./cluster/index-gateways.ts";
@@ -85,7 +85,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
 
   const telemetry = { journal, meter: metrics };
   const calls = new StoreCalls({ clock, journal });
-  const storage = throughCalls(settings.storage, {
+  const storage = wrapStores(settings.storage, {
     through: (objects) => calls.through(meteredBucket(objects, metrics)),
   });
   const uploader = `${instanceName(settings)}-${clock.now()}`;

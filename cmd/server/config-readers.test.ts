@@ -220,7 +220,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "storage_config.boltdb_shipper":
       "cache_location cache_ttl query_ready_num_days resync_interval",
   },
-  "cmd/stores/remote-types.ts": {
+  "cmd/stores/providers.ts": {
     "storage_config.named_stores": "azure bos gcs alibabacloud cos",
   },
   "cmd/server/ruler/ruler.ts": { ruler: "enable_api enable_sharding evaluation.mode" },

@@ -15,7 +15,7 @@ import { querierSources } from "../../core/server/settings/querier-sources.ts";
 import { MemoryObjectStore } from "../../core/sim/store.ts";
 import { memoryLimit } from "../platform/memory.ts";
 import { openBucket, openBuckets } from "../stores/bucket.ts";
-import { type PeriodStore, storeOfConfig } from "../stores/store-config.ts";
+import { openStoresFromConfigFile, type PeriodStore } from "../stores/store-config.ts";
 import { UsageError } from "../terminal/flags.ts";
 import { loadSettings } from "./config.ts";
 
@@ -89,11 +89,11 @@ test("the chart's configuration is checked without opening its store", async () 
 });
 
 test("an unsupported or incomplete store is rejected with the reason", async () => {
-  const seed = await storeOfConfig(fixture("seed-rendered.yaml"), undefined);
+  const seed = await openStoresFromConfigFile(fixture("seed-rendered.yaml"), undefined);
   assert.equal(seed.stores[0]?.form, "plain");
   const assertRejected = async (change: [string, string], message: string) => {
     const file = await writeConfig((SCHEMA + FOLDER).replace(...change));
-    await assert.rejects(storeOfConfig(file, undefined), { message });
+    await assert.rejects(openStoresFromConfigFile(file, undefined), { message });
   };
   await assertRejected(
     ["object_store: filesystem", "object_store: swift"],
@@ -118,7 +118,7 @@ test("an unsupported or incomplete store is rejected with the reason", async () 
 });
 
 test("storeOfConfig() gives the bucket of a file with its schema", async () => {
-  const { schema, stores } = await storeOfConfig(fixture("push-limits.yaml"), undefined);
+  const { schema, stores } = await openStoresFromConfigFile(fixture("push-limits.yaml"), undefined);
   const [{ form, indexPrefix, periods = [] }, ...others] = stores as [PeriodStore];
   assert.deepEqual([form, indexPrefix, schema.length], ["filesystem", "index/", 1]);
   assert.deepEqual([[...periods], others.length], [schema, 0]);
@@ -126,7 +126,10 @@ test("storeOfConfig() gives the bucket of a file with its schema", async () => {
 });
 
 test("storeOfConfig() gives another bucket with a file's schema", async () => {
-  const { schema } = await storeOfConfig(fixture("seed-rendered.yaml"), "file:///tmp/nowhere");
+  const { schema } = await openStoresFromConfigFile(
+    fixture("seed-rendered.yaml"),
+    "file:///tmp/nowhere",
+  );
   assert.equal(schema[0]?.indexPrefix, "loki_index_");
 });
 
@@ -141,7 +144,7 @@ storage_config:
   aws: {s3: "inmemory:///x"}
   named_stores: {filesystem: {cold: {directory: ./cold}}}
 `;
-  const { schema, stores } = await storeOfConfig(await writeConfig(text), undefined);
+  const { schema, stores } = await openStoresFromConfigFile(await writeConfig(text), undefined);
   assert.equal(schema.length, 5);
   assert.deepEqual(
     stores.map(({ form, periods = [], indexPrefix }) => [
@@ -164,15 +167,18 @@ storage_config:
 
 test("shared_store keeps the index apart from the chunks", async () => {
   const shared = `storage_config: {filesystem: {directory: ./data}, aws: {s3: "inmemory:///x"}, tsdb_shipper: {shared_store: s3}}\n`;
-  const [store] = (await storeOfConfig(await writeConfig(SCHEMA + shared), undefined)).stores;
+  const [store] = (await openStoresFromConfigFile(await writeConfig(SCHEMA + shared), undefined))
+    .stores;
   assert.ok(store?.indexObjects !== undefined && store.indexObjects !== store.objects);
   const same = `storage_config: {filesystem: {directory: ./data}, tsdb_shipper: {shared_store: filesystem}}\n`;
-  const [one] = (await storeOfConfig(await writeConfig(SCHEMA + same), undefined)).stores;
+  const [one] = (await openStoresFromConfigFile(await writeConfig(SCHEMA + same), undefined))
+    .stores;
   assert.equal(one?.indexObjects, undefined);
 });
 
 async function readIndexPrefix(text: string): Promise<string | undefined> {
-  return (await storeOfConfig(await writeConfig(text), undefined)).stores[0]?.indexPrefix;
+  return (await openStoresFromConfigFile(await writeConfig(text), undefined)).stores[0]
+    ?.indexPrefix;
 }
 
 test("a period's index prefix overrides the shipper's", async () => {
@@ -234,7 +240,7 @@ test("object_prefix puts every object of a bucket below a folder", async () => {
   const text = (kind: string) =>
     SCHEMA.replace("filesystem", kind) +
     `storage_config: {object_prefix: loki/, aws: {s3: "inmemory:///x"}, filesystem: {directory: d}}\n`;
-  const { stores } = await storeOfConfig(await writeConfig(text("s3")), undefined);
+  const { stores } = await openStoresFromConfigFile(await writeConfig(text("s3")), undefined);
   const { put } = MemoryObjectStore.prototype;
   const keys: string[] = [];
   MemoryObjectStore.prototype.put = async (key) => keys.push(key) > 0;
@@ -244,7 +250,7 @@ test("object_prefix puts every object of a bucket below a folder", async () => {
     MemoryObjectStore.prototype.put = put;
   }
   assert.deepEqual(keys, ["loki/a"]);
-  await assert.rejects(storeOfConfig(await writeConfig(text("filesystem")), undefined), {
+  await assert.rejects(openStoresFromConfigFile(await writeConfig(text("filesystem")), undefined), {
     message:
       "not implemented yet: object_prefix in a folder, only in a bucket; filesystem has loki/",
   });

@@ -19,7 +19,7 @@ import {
 } from "../../core/server/settings/schema-config.ts";
 import { limitsFrom, TenantLimits } from "../../core/server/settings/tenant-limits.ts";
 import { LISTING_MS } from "../../core/storage/store/index/listings.ts";
-import { describeUnread } from "../../core/storage/store/index/unread-periods.ts";
+import { describeUnsupportedPeriod } from "../../core/storage/store/index/unsupported-periods.ts";
 import { withKeysInError } from "../platform/error-keys.ts";
 import { stderrJournal } from "../platform/journal.ts";
 import { memoryLimit } from "../platform/memory.ts";
@@ -150,7 +150,8 @@ export function checkedSettings(loaded: LoadedConfig): CheckedSettings {
         : []),
       ...(store === undefined ? [] : [store]),
       ...endedPeriods.map(
-        (period) => `${describeUnread(period)}; \`lokits compact rebuild\` makes one that can`,
+        (period) =>
+          `${describeUnsupportedPeriod(period)}; \`lokits compact rebuild\` makes one that can`,
       ),
       ...(advice === undefined ? [] : [advice]),
       ...listS3CompatibleStores(config).map(

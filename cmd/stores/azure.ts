@@ -1,7 +1,7 @@
 /**
- * Containers of Azure Blob Storage: by an address on the command line, `azure://container/prefix?account=name`, or by the
- * block of a configuration. Of an address the environment says who asks: AZURE_STORAGE_KEY, AZURE_STORAGE_CONNECTION_STRING,
- * or the identity of the machine or workload.
+ * Opens Azure Blob Storage from a configuration block or a URL,
+ * `azure://container/prefix?account=name`. A URL uses AZURE_STORAGE_KEY,
+ * AZURE_STORAGE_CONNECTION_STRING or the default credentials.
  */
 import { makeAzureStore } from "../../adapters/objstore/azure/object-store.ts";
 import { NO_TOKEN } from "../../adapters/objstore/token.ts";
@@ -9,17 +9,20 @@ import {
   type AzureOptions,
   readAzureSettings,
 } from "../../core/storage/objstore/azure-settings.ts";
-import { bucketView } from "../../core/storage/store/objects/delimited.ts";
+import { bucketView } from "../../core/storage/store/objects/chunk-delimiter.ts";
 import { azureCredentials } from "../platform/cloud-identity.ts";
-import { bucketAddress } from "./bucket-address.ts";
-import type { ReadKey, RemoteOpener, Told } from "./remote-opener.ts";
-import { remoteWorld } from "./remote-world.ts";
+import { parseBucketAddress } from "./bucket-address.ts";
+import { createRemoteStoreDeps } from "./remote-deps.ts";
+import type { ReadKey, RemoteOpener, StoreTelemetry } from "./remote-opener.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
 
 export const AZURE: RemoteOpener = {
   byAddress: async (address) => {
-    const { bucket, prefix, parameters } = bucketAddress(address, ["account", "chunk_delimiter"]);
+    const { bucket, prefix, parameters } = parseBucketAddress(address, [
+      "account",
+      "chunk_delimiter",
+    ]);
     const env = process.env;
     const key = env["AZURE_STORAGE_KEY"];
     const connection = env["AZURE_STORAGE_CONNECTION_STRING"];
@@ -38,14 +41,14 @@ export const AZURE: RemoteOpener = {
     const name = `azure://${bucket}/${prefix}`;
     return { objects, form: "plain", name, remote: name };
   },
-  bySettings: async (read, told) => {
-    const options = optionsOf(read);
-    const opened = await openAzure(options, process.env, told);
+  bySettings: async (read, telemetry) => {
+    const options = readAzureOptions(read);
+    const opened = await openAzure(options, process.env, telemetry);
     return { ...opened, remote: `azure://${options.account_name}/${options.container_name}/` };
   },
 };
 
-function optionsOf(read: ReadKey): AzureOptions {
+function readAzureOptions(read: ReadKey): AzureOptions {
   const text = (key: string) => String(read(key) ?? "");
   const flag = (key: string) => read(key) === true;
   const ms = (key: string) => Number(read(key) ?? 0n) / 1e6;
@@ -73,13 +76,16 @@ function optionsOf(read: ReadKey): AzureOptions {
   };
 }
 
-async function openAzure(options: AzureOptions, env: Env, told: Told = {}) {
+async function openAzure(options: AzureOptions, env: Env, telemetry: StoreTelemetry = {}) {
   const settings = readAzureSettings(options);
   const { identity, chunkDelimiter } = settings;
   const tokens =
     identity.kind === "key" || identity.kind === "sas" ? NO_TOKEN : azureCredentials(identity, env);
   return {
-    objects: makeAzureStore(settings, { ...remoteWorld("azure_blob", told), tokens }),
+    objects: makeAzureStore(settings, {
+      ...createRemoteStoreDeps("azure_blob", telemetry),
+      tokens,
+    }),
     chunkDelimiter,
   };
 }

@@ -1,4 +1,7 @@
-/** Checks that an address is a bucket: a mistyped path must not pass for one that has nothing wrong. */
+/**
+ * Checks that an address is a bucket, so that a mistyped path does not pass as a healthy, empty
+ * one.
+ */
 import { existsSync } from "node:fs";
 import { stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
@@ -11,7 +14,7 @@ export async function assertBucketExists(stores: readonly PeriodStore[]): Promis
   const problems: string[] = [];
   for (const store of stores) {
     const problem = (await folderProblem(store)) ?? (await contentProblem(store));
-    // Of a schema's stores one may be new and another not be needed any more.
+    // One store suffices: a schema's other stores may be new or already expired.
     if (problem === undefined) return;
     problems.push(`${store.name}: ${problem}${dataDirectoryHint(store)}`);
   }
@@ -30,7 +33,7 @@ Lines that are not flushed yet are in the write-ahead log: query the running
 server, or print them with: lokits wal-replay ${wal}`;
 }
 
-/** Throws when a store cannot be one that is written to. A folder that is not there yet will be made. */
+/** Throws if a store's path is unusable. A missing folder is fine, since it will be created. */
 export async function assertCanBeWritten(stores: readonly PeriodStore[]): Promise<void> {
   for (const store of stores) {
     const problem = await folderProblem(store);
@@ -39,7 +42,7 @@ export async function assertCanBeWritten(stores: readonly PeriodStore[]): Promis
   }
 }
 
-/** Objects that are looked at for a chunk among them: what has more is something, and is left to its reader. */
+/** A store with this many objects is accepted even if no chunk was among them. */
 const LISTED_MAX = 20_000;
 const NO_FOLDER = "no such folder";
 
@@ -61,7 +64,7 @@ async function contentProblem(store: PeriodStore): Promise<string | undefined> {
   if (folders.length > 0) return undefined;
   let listed = 0;
   for await (const { key } of objects.list("")) {
-    // What a compactor keeps there is left when retention took all chunks.
+    // The compactor's own objects remain after retention has removed all chunks.
     const isKnown = key.startsWith(STATE_PREFIX) || readChunkName(key) !== undefined;
     if (isKnown || ++listed === LISTED_MAX) return undefined;
   }

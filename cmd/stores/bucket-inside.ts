@@ -1,19 +1,19 @@
-/** Whether one bucket is another, or a part of it: what is copied there would be copied again. */
+/** Detects a bucket that equals or lies inside another, where a copy would copy its own output. */
 import { realpath } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import type { OpenedStore } from "./opened-store.ts";
 
 export async function isInsideBucket(inner: OpenedStore, outer: OpenedStore): Promise<boolean> {
-  const a = await placeOf(inner);
-  const b = await placeOf(outer);
+  const a = await resolveLocation(inner);
+  const b = await resolveLocation(outer);
   return a !== undefined && b !== undefined && a.startsWith(b);
 }
 
-async function placeOf({ folder, remote }: OpenedStore): Promise<string | undefined> {
+async function resolveLocation({ folder, remote }: OpenedStore): Promise<string | undefined> {
   return folder === undefined ? remote : join(await realFolder(folder), "/");
 }
 
-/** Links followed as far as there is something: the rest of the path is yet to be made. */
+/** Resolves symlinks in the part of the path that exists. */
 async function realFolder(path: string): Promise<string> {
   try {
     return await realpath(path);

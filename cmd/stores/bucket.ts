@@ -1,4 +1,7 @@
-/** Opens buckets by an address or a configuration; their schema comes from the latter, or from what is in them. */
+/**
+ * Opens buckets from an address or a configuration. The schema is configured, or discovered from
+ * the contents.
+ */
 
 import type { MemoryCache } from "../../core/lib/cache/cache.ts";
 import type { LimitsProvider } from "../../core/model/limits.ts";
@@ -6,9 +9,9 @@ import type { Schema } from "../../core/model/schema.ts";
 import type { Journal } from "../../core/ports/logger.ts";
 import type { Meter } from "../../core/ports/meter.ts";
 import { Bucket, type SegmentSettings } from "../../core/storage/store/bucket.ts";
-import { discoverSchema } from "../../core/storage/store/index/discover.ts";
-import type { IndexKeeping } from "../../core/storage/store/index/index-files.ts";
-import type { UnreadPeriod } from "../../core/storage/store/index/unread-periods.ts";
+import { discoverSchema } from "../../core/storage/store/index/discover-schema.ts";
+import type { IndexCacheSettings } from "../../core/storage/store/index/index-files.ts";
+import type { UnsupportedPeriod } from "../../core/storage/store/index/unsupported-periods.ts";
 import { Buckets } from "../../core/storage/store/objects/buckets.ts";
 import { runtime } from "../platform/runtime.ts";
 import { UsageError } from "../terminal/flags.ts";
@@ -16,47 +19,54 @@ import { assertBucketExists, assertCanBeWritten } from "./bucket-exists.ts";
 import { COMMAND_LIMITS } from "./command-limits.ts";
 import { commandSegments } from "./segments.ts";
 import { openStore } from "./store.ts";
-import { type ConfiguredStore, type PeriodStore, storeOfConfig } from "./store-config.ts";
+import {
+  type ConfiguredStore,
+  openStoresFromConfigFile,
+  type PeriodStore,
+} from "./store-config.ts";
 
 export interface BucketAddress {
   readonly store: string | undefined;
   readonly config: string | undefined;
-  /** How the text of the configuration is come by, when not as it lies on disk. */
+  /** Overrides how the configuration file is read. */
   readonly readConfig?: ((path: string) => Promise<string>) | undefined;
   readonly journal: Journal;
-  /** Whether there must be such a bucket and something in it; otherwise it may be new. */
+  /** Whether the bucket must exist and contain data. */
   readonly mustExist?: boolean;
 }
 
-/** The one bucket that is meant. Throws UsageError when it is not known which of several. */
+/** Throws UsageError if the configuration has several stores. */
 export async function openBucket(address: BucketAddress): Promise<Bucket> {
   const { stores, schema } = await openStores(address);
   if (stores.length > 1) {
     const names = stores.map(({ name }) => name).join(", ");
     throw new UsageError(`the configuration has periods in ${names}: say which with --store`);
   }
-  return bucketOf(stores[0]!, schema, address);
+  return createCommandBucket(stores[0]!, schema, address);
 }
 
-/** All buckets that are meant. Throws UsageError when neither a store nor a configuration is given. */
+/** Throws UsageError if neither a store nor a configuration is given. */
 export async function openBuckets(address: BucketAddress): Promise<Buckets> {
   const { stores, schema, unread, usesSegments } = await openStores(address);
   return new Buckets(
-    stores.map((store) => bucketOf(store, schema, address, usesSegments)),
+    stores.map((store) => createCommandBucket(store, schema, address, usesSegments)),
     unread,
   );
 }
 
-/** The same, each with what it is called in messages. */
+/** Returns each bucket with its name for messages. */
 export async function openNamedBuckets(
   address: BucketAddress,
 ): Promise<{ readonly name: string; readonly bucket: Bucket }[]> {
   const { stores, schema } = await openStores(address);
-  return stores.map((store) => ({ name: store.name, bucket: bucketOf(store, schema, address) }));
+  return stores.map((store) => ({
+    name: store.name,
+    bucket: createCommandBucket(store, schema, address),
+  }));
 }
 
-/** All of them, to be written. */
-export async function writableBuckets(
+/** Opens the buckets for writing, discovering the schema if none is configured. */
+export async function openWritableBuckets(
   address: BucketAddress,
 ): Promise<{ buckets: Buckets; schema: Schema }> {
   const { all, schema } = await openBuckets(address);
@@ -65,28 +75,26 @@ export async function writableBuckets(
   return { buckets: new Buckets([known.bucket]), schema: known.schema };
 }
 
-/** What a server needs beside its stores. */
-export interface BucketParts {
+export interface ServerBucketDeps {
   readonly limits: LimitsProvider;
   readonly journal: Journal;
   readonly meter?: Meter;
   readonly uploader: string;
-  /** Queries do without what a store does not give while it is away. */
+  /** Queries fail fast on an unreachable store and continue without its data. */
   readonly impatient?: boolean;
   readonly segments?: SegmentSettings;
   readonly memory?: MemoryCache;
   readonly cacheBytes?: number;
-  /** How each store's index files are kept, in the order of the stores. */
-  readonly keepings?: readonly IndexKeeping[];
+  /** The index cache settings of each store, in store order. */
+  readonly keepings?: readonly IndexCacheSettings[];
 }
 
-/** The buckets of a configuration that is loaded. */
-export function bucketsOf(
+export function createBuckets(
   { stores, schema, unread }: ConfiguredStore,
-  { keepings = [], ...parts }: BucketParts,
+  { keepings = [], ...deps }: ServerBucketDeps,
 ): Buckets {
   return new Buckets(
-    stores.map((store, index) => makeBucket(store, schema, parts, keepings[index])),
+    stores.map((store, index) => makeBucket(store, schema, deps, keepings[index])),
     unread,
   );
 }
@@ -101,28 +109,28 @@ interface Stores {
   readonly usesSegments?: boolean;
   readonly stores: readonly PeriodStore[];
   readonly schema?: Schema;
-  readonly unread?: readonly UnreadPeriod[];
+  readonly unread?: readonly UnsupportedPeriod[];
 }
 
 async function openStores(address: BucketAddress): Promise<Stores> {
-  const opened = await storesAt(address);
+  const opened = await resolveStores(address);
   if (address.mustExist === true) await assertBucketExists(opened.stores);
   else await assertCanBeWritten(opened.stores);
   return opened;
 }
 
-/** The stores of an address, whatever they hold. */
-export async function storesAt({
+/** Opens the stores without checking their contents. */
+export async function resolveStores({
   store,
   config,
   readConfig,
 }: Pick<BucketAddress, "store" | "config" | "readConfig">): Promise<Stores> {
-  if (config !== undefined) return await storeOfConfig(config, store, readConfig);
+  if (config !== undefined) return await openStoresFromConfigFile(config, store, readConfig);
   if (store === undefined) throw new UsageError("--store or --config.file is wanted");
   return { stores: [{ ...(await openStore(store)), indexPrefix: "index/" }] };
 }
 
-function bucketOf(
+function createCommandBucket(
   store: PeriodStore,
   schema: Schema | undefined,
   { journal }: BucketAddress,
@@ -140,8 +148,8 @@ function bucketOf(
 function makeBucket(
   { objects, form, periods, indexPrefix, indexObjects }: PeriodStore,
   schema: Schema | undefined,
-  parts: Omit<BucketParts, "keepings">,
-  keeping: IndexKeeping = {},
+  deps: Omit<ServerBucketDeps, "keepings">,
+  keeping: IndexCacheSettings = {},
 ): Bucket {
   const { clock, codecs } = runtime;
   return new Bucket({
@@ -153,7 +161,7 @@ function makeBucket(
     ...(schema !== undefined && { schema }),
     ...(periods !== undefined && { periods }),
     ...(indexObjects !== undefined && { indexObjects }),
-    ...parts,
+    ...deps,
     keeping,
   });
 }

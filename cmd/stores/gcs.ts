@@ -1,6 +1,6 @@
 /**
- * Buckets of Google Cloud Storage: by an address on the command line, `gs://bucket/prefix`, or by the block of a
- * configuration. Who asks is found as Google's own clients do.
+ * Opens Google Cloud Storage from a configuration block or a URL, `gs://bucket/prefix`. Credentials
+ * are found as in Google's clients.
  */
 
 import { readFile } from "node:fs/promises";
@@ -8,28 +8,28 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import {
-  credentialsOf,
   type GcsOptions,
+  parseGoogleCredentials,
   readGcsSettings,
 } from "../../core/storage/objstore/gcs-settings.ts";
 import { prefixedStore } from "../../core/storage/store/objects/prefixed.ts";
 import { fetchWithTransport } from "../platform/network.ts";
-import { bucketAddress } from "./bucket-address.ts";
-import type { RemoteOpener, Told } from "./remote-opener.ts";
-import { remoteWorld } from "./remote-world.ts";
+import { parseBucketAddress } from "./bucket-address.ts";
+import { createRemoteStoreDeps } from "./remote-deps.ts";
+import type { RemoteOpener, StoreTelemetry } from "./remote-opener.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
 
 export const GCS: RemoteOpener = {
   byAddress: async (address) => {
-    const { bucket, prefix, parameters } = bucketAddress(address, ["endpoint"]);
+    const { bucket, prefix, parameters } = parseBucketAddress(address, ["endpoint"]);
     const options = { bucket_name: bucket, endpoint: parameters.get("endpoint") ?? "" };
     const store = await openGcs(options, process.env);
     const objects = prefixedStore(store, prefix);
     const name = `gs://${bucket}/${prefix}`;
     return { objects, form: "plain", name, remote: name };
   },
-  bySettings: async (read, told) => {
+  bySettings: async (read, telemetry) => {
     const text = (key: string) => String(read(key) ?? "");
     const options = {
       bucket_name: text("bucket_name"),
@@ -37,12 +37,16 @@ export const GCS: RemoteOpener = {
       service_account: text("service_account"),
       request_timeout: Number(read("request_timeout") ?? 0n) / 1e6,
     };
-    const objects = await openGcs(options, process.env, told);
+    const objects = await openGcs(options, process.env, telemetry);
     return { objects, remote: `gs://${options.bucket_name}/` };
   },
 };
 
-async function openGcs(options: GcsOptions, env: Env, told: Told = {}): Promise<ObjectStore> {
+async function openGcs(
+  options: GcsOptions,
+  env: Env,
+  telemetry: StoreTelemetry = {},
+): Promise<ObjectStore> {
   const emulator = env["STORAGE_EMULATOR_HOST"];
   const settings = readGcsSettings(
     emulator ? { ...options, endpoint: withScheme(emulator) } : options,
@@ -50,11 +54,11 @@ async function openGcs(options: GcsOptions, env: Env, told: Told = {}): Promise<
   const { makeGcsStore } = await import("../../adapters/objstore/gcs/object-store.ts");
   const { createGoogleTokenSource } = await import("../../adapters/objstore/gcs/credentials.ts");
   const { NO_TOKEN } = await import("../../adapters/objstore/token.ts");
-  const around = remoteWorld("gcs", told);
+  const storeDeps = createRemoteStoreDeps("gcs", telemetry);
   const host = env["GCE_METADATA_HOST"] || "metadata.google.internal";
-  const world = {
-    clock: around.clock,
-    fetch: around.fetch,
+  const credentialDeps = {
+    clock: storeDeps.clock,
+    fetch: storeDeps.fetch,
     metadataFetch: fetchWithTransport,
     probesMetadata: Boolean(env["GCE_METADATA_HOST"]) || !(await isGoogleMachine()),
     readFile: (path: string) => readFile(path, "utf8"),
@@ -62,8 +66,8 @@ async function openGcs(options: GcsOptions, env: Env, told: Told = {}): Promise<
   };
   const tokens = emulator
     ? NO_TOKEN
-    : createGoogleTokenSource(settings.credentials ?? (await foundCredentials(env)), world);
-  return makeGcsStore(settings, { ...around, tokens });
+    : createGoogleTokenSource(settings.credentials ?? (await findCredentials(env)), credentialDeps);
+  return makeGcsStore(settings, { ...storeDeps, tokens });
 }
 
 /** There the metadata server is worth retries: on GKE it needs a few seconds after a pod starts. */
@@ -76,11 +80,14 @@ function withScheme(host: string): string {
   return /^https?:/.test(host) ? host : `http://${host}`;
 }
 
-/** The file that the environment names, or that gcloud left; undefined when the machine itself is who asks. */
-async function foundCredentials(env: Env): Promise<Readonly<Record<string, unknown>> | undefined> {
+/**
+ * Reads the file that the environment names, or gcloud's. Undefined means that the metadata server
+ * is used.
+ */
+async function findCredentials(env: Env): Promise<Readonly<Record<string, unknown>> | undefined> {
   const named = env["GOOGLE_APPLICATION_CREDENTIALS"];
-  if (named) return credentialsOf(await readFile(named, "utf8"));
-  const place = join(homedir(), ".config/gcloud/application_default_credentials.json");
-  const text = await readFile(place, "utf8").catch(() => undefined);
-  return text === undefined ? undefined : credentialsOf(text);
+  if (named) return parseGoogleCredentials(await readFile(named, "utf8"));
+  const gcloudPath = join(homedir(), ".config/gcloud/application_default_credentials.json");
+  const text = await readFile(gcloudPath, "utf8").catch(() => undefined);
+  return text === undefined ? undefined : parseGoogleCredentials(text);
 }

@@ -3,31 +3,31 @@ import type { Config } from "../../core/config/config.ts";
 import type { Item } from "../../core/config/value.ts";
 import { BadRequest } from "../../core/model/errors.ts";
 import { OBJECT_STORES } from "../../core/model/object-stores.ts";
-import { bucketView } from "../../core/storage/store/objects/delimited.ts";
+import { bucketView } from "../../core/storage/store/objects/chunk-delimiter.ts";
 import type { OpenedStore } from "./opened-store.ts";
-import type { Told } from "./remote-opener.ts";
-import { REMOTE_TYPES, type RemoteType } from "./remote-types.ts";
+import { REMOTE_TYPES, type RemoteType } from "./providers.ts";
+import type { StoreTelemetry } from "./remote-opener.ts";
 import { openStore } from "./store.ts";
 
 const FOLDER = "filesystem";
 
-/** Why a store cannot be opened whatever its settings are, in Loki's words where it has them. */
-export function namedProblem(config: Config, name: string): string | undefined {
-  const isHere = name === FOLDER || namedOf(config, FOLDER, name) !== undefined;
-  if (isHere || remoteTypeOf(config, name) !== undefined) return undefined;
+/** Returns the error message for an unsupported store name, using Loki's text where it has one. */
+export function checkStoreName(config: Config, name: string): string | undefined {
+  const isLocal = name === FOLDER || findNamedStore(config, FOLDER, name) !== undefined;
+  if (isLocal || findRemoteType(config, name) !== undefined) return undefined;
   if (OBJECT_STORES.includes(name))
     return `not implemented: ${name} store, whose S3 API is asked as object_store: s3 with storage_config.aws`;
   return `Unrecognized storage client ${name}, choose one of: ${OBJECT_STORES.join(", ")}`;
 }
 
 /** The type of a store by the type's own name, or by that of one below `named_stores`. */
-function remoteTypeOf(config: Config, name: string): RemoteType | undefined {
+function findRemoteType(config: Config, name: string): RemoteType | undefined {
   return REMOTE_TYPES.find(
-    ({ names, block }) => names.includes(name) || namedOf(config, block, name) !== undefined,
+    ({ names, block }) => names.includes(name) || findNamedStore(config, block, name) !== undefined,
   );
 }
 
-function namedOf(config: Config, kind: string, name: string): Item | undefined {
+function findNamedStore(config: Config, kind: string, name: string): Item | undefined {
   const named = config.value(`storage_config.named_stores.${kind}`) as Item | undefined;
   return named?.[name] as Item | undefined;
 }
@@ -36,23 +36,23 @@ function namedOf(config: Config, kind: string, name: string): Item | undefined {
 export async function openNamed(
   config: Config,
   name: string,
-  told: Told = {},
+  telemetry: StoreTelemetry = {},
 ): Promise<OpenedStore> {
-  const problem = namedProblem(config, name);
+  const problem = checkStoreName(config, name);
   if (problem !== undefined) throw new BadRequest(problem);
   const trimmed = config.text("storage_config.object_prefix").replace(/^\/+|\/+$/g, "");
   const prefix = trimmed === "" ? "" : `${trimmed}/`;
-  const ownFolder = namedOf(config, FOLDER, name)?.["directory"];
-  const type = ownFolder === undefined ? remoteTypeOf(config, name) : undefined;
+  const ownFolder = findNamedStore(config, FOLDER, name)?.["directory"];
+  const type = ownFolder === undefined ? findRemoteType(config, name) : undefined;
   if (type !== undefined) {
-    const named = namedOf(config, type.block, name);
+    const named = findNamedStore(config, type.block, name);
     const read = (key: string) =>
       named === undefined ? config.value(`storage_config.${type.block}.${key}`) : named[key];
     const {
       objects: bucket,
       remote,
       chunkDelimiter,
-    } = await (await type.load()).bySettings(read, told);
+    } = await (await type.load()).bySettings(read, telemetry);
     const objects = bucketView(bucket, prefix, chunkDelimiter);
     return { objects, form: "plain", name, ...(remote && { remote: remote + prefix }) };
   }

@@ -1,15 +1,15 @@
 import type { ObjectStore } from "../../core/ports/object-store.ts";
-import type { KeyForm } from "../../core/storage/store/chunks/chunks.ts";
+import type { KeyForm } from "../../core/storage/store/chunks/chunk-store.ts";
 
-/** A bucket that was opened, and what is known of where it lies. */
+/** An open object store and its location. */
 export interface OpenedStore {
   readonly objects: ObjectStore;
   /** How Loki would name chunk objects there. */
   readonly form: KeyForm;
   /** For messages. */
   readonly name: string;
-  /** Where it lies on this machine's disk, when it does. */
+  /** The path of a local store. */
   readonly folder?: string;
-  /** Where it lies elsewhere: service, bucket and prefix, ending in "/"; never with keys. */
+  /** The service, bucket and prefix of a remote store, ending in "/" and without credentials. */
   readonly remote?: string;
 }

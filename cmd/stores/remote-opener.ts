@@ -6,19 +6,21 @@ import type { ObjectStore } from "../../core/ports/object-store.ts";
 import type { OpenedStore } from "./opened-store.ts";
 
 export interface RemoteOpener {
-  /** Throws UsageError for an address that is none. */
+  /** Throws UsageError for an invalid address. */
   byAddress(address: string): Promise<OpenedStore>;
-  /** By the keys of its block. Throws BadRequest in Loki's words for settings that cannot be. */
-  bySettings(read: ReadKey, told: Told): Promise<RemoteBucket>;
+  /**
+   * Opens from a configuration block. Throws BadRequest with Loki's messages for invalid settings.
+   */
+  bySettings(read: ReadKey, telemetry: StoreTelemetry): Promise<RemoteBucket>;
 }
 
 export type ReadKey = (key: string) => Value | undefined;
 
-/** Who hears of each request, and of what the service does not take. */
-export interface Told {
+/** Receives request metrics, and logs of features that the service lacks. */
+export interface StoreTelemetry {
   readonly meter?: Pick<Meter, "observe">;
   readonly journal?: Journal;
-  /** Tries of one request, for a caller that wants a quick error and not the configured patience. */
+  /** Overrides the configured number of attempts, to fail quickly. */
   readonly triesMax?: number;
 }
 

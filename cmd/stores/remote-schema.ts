@@ -1,31 +1,35 @@
-/** `--remote-schema`: the schema of a configuration as it lies in the bucket, where a server keeps it for others. */
+/** `--remote-schema`: reads the schema configuration from an object in the bucket. */
 import { readFile } from "node:fs/promises";
 import { replaceSchemaConfig } from "../../core/config/replace-schema-config.ts";
 import { literalTenant, SINGLE_TENANT } from "../../core/model/tenant.ts";
 import { type Flags, UsageError } from "../terminal/flags.ts";
-import { storesAt } from "./bucket.ts";
+import { resolveStores } from "./bucket.ts";
 
-/** How the configuration is read; undefined for as it is. Throws UsageError when there is no such schema. */
+/**
+ * Returns a reader that substitutes the remote schema, or undefined without the flag. Throws
+ * UsageError if the schema is missing.
+ */
 export async function configReader(
   flags: Flags,
-  place: { readonly store: string | undefined; readonly config: string | undefined },
+  location: { readonly store: string | undefined; readonly config: string | undefined },
 ): Promise<((path: string) => Promise<string>) | undefined> {
   if (!flags.on("remote-schema")) return undefined;
-  if (place.config === undefined)
+  if (location.config === undefined)
     throw new UsageError("--remote-schema needs --config.file; --store alone finds its schema");
-  const schema = await remoteSchema(flags, place);
+  const schema = await remoteSchema(flags, location);
   return async (path) => replaceSchemaConfig(await readFile(path, "utf8"), schema);
 }
 
 async function remoteSchema(
   flags: Flags,
-  place: { readonly store: string | undefined; readonly config: string | undefined },
+  location: { readonly store: string | undefined; readonly config: string | undefined },
 ): Promise<string> {
-  const { stores } = await storesAt(place);
+  const { stores } = await resolveStores(location);
   const name = flags.text("schema-store");
-  const store = name === undefined ? stores[0] : stores.find((each) => each.name.startsWith(name));
+  const store =
+    name === undefined ? stores[0] : stores.find((candidate) => candidate.name.startsWith(name));
   if (store === undefined) {
-    const names = stores.map((each) => each.name).join(", ");
+    const names = stores.map((candidate) => candidate.name).join(", ");
     throw new UsageError(`--schema-store is "${name}", want one of ${names}`);
   }
   const org = flags.text("org-id");

@@ -13,11 +13,11 @@ export interface S3Address {
   readonly options: S3Options;
   /** "" or ending in "/". */
   readonly prefix: string;
-  /** For messages: without keys. */
+  /** The name for messages, without credentials. */
   readonly name: string;
 }
 
-/** What may stand after the "?" of an address. */
+/** The supported query parameters. */
 const PARAMETERS: Readonly<Record<string, (value: string) => S3Options>> = {
   region: (region) => ({ region }),
   endpoint: (endpoint) => ({ endpoint }),
@@ -32,7 +32,8 @@ export function readS3Address(address: string): S3Address {
   if (/^inmemory:/i.test(address)) {
     return { options: { s3: address.toLowerCase() }, prefix: "", name: "inmemory" };
   }
-  // Loki's forms have keys before an "@". What has nothing there is a bucket's name forgotten.
+  // Only URLs with credentials count as Loki's form; otherwise an empty host is a missing bucket
+  // name.
   if (/^s3:\/\/[^?]*@/i.test(address)) {
     return { options: { s3: address }, prefix: "", name: address.replace(/\/\/.*@/, "//") };
   }
@@ -40,7 +41,7 @@ export function readS3Address(address: string): S3Address {
     address.match(/^s3:\/\/([^/?]+)\/?([^?]*)\??(.*)$/i) ?? [];
   if (bucket === "") throw new UsageError("--store names no bucket, want s3://bucket/prefix");
   const parameters = new URLSearchParams(query);
-  // Whoever serves S3 elsewhere seldom has names for buckets.
+  // Custom endpoints rarely have a DNS name per bucket.
   let options: S3Options = { bucketnames: bucket, s3forcepathstyle: parameters.has("endpoint") };
   for (const [name, value] of parameters) {
     const read = PARAMETERS[name];

@@ -9,7 +9,7 @@ import {
   TestCertificates,
   WITHOUT_OPENSSL,
 } from "../../adapters/runtime/bun/testing/certificates.ts";
-import { bucketOf } from "../../core/storage/objstore/bucket-of.ts";
+import { selectBucket } from "../../core/storage/objstore/bucket-sharding.ts";
 import { readS3Settings, type S3Options } from "../../core/storage/objstore/s3-settings.ts";
 import { openConfigured } from "../../scripts/integration/configured-store.ts";
 import { MockS3 } from "../../scripts/integration/mock-s3.ts";
@@ -73,7 +73,7 @@ test("prefixes and chunk_delimiter give Loki's names, in the bucket that the nam
     const { bucket, key: stored } = service.requests.at(-1)!;
     assert.deepEqual(
       [bucket, stored],
-      [bucketOf(`loki/${key}`, buckets), `loki/${key.replaceAll(":", "-")}`],
+      [selectBucket(`loki/${key}`, buckets), `loki/${key.replaceAll(":", "-")}`],
     );
   }
   const s3 = {

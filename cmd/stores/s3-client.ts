@@ -13,16 +13,20 @@ import { trustSystemAuthorities } from "../platform/ca-certificates.ts";
 import { awsCredentials } from "../platform/cloud-identity.ts";
 import { pooledFetch } from "../platform/network.ts";
 import { resolveProxy } from "../platform/proxy.ts";
-import type { Told } from "./remote-opener.ts";
-import { remoteWorld } from "./remote-world.ts";
+import { createRemoteStoreDeps } from "./remote-deps.ts";
+import type { StoreTelemetry } from "./remote-opener.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
 
 const loadSdk = () => import("../../adapters/objstore/s3-sdk/object-store.ts");
 
-export async function connectS3(given: S3Settings, env: Env, told: Told): Promise<ObjectStore> {
-  const region = given.region ?? (await findRegion(given, env)) ?? "us-east-1";
-  const settings = { ...given, region };
+export async function connectS3(
+  configured: S3Settings,
+  env: Env,
+  telemetry: StoreTelemetry,
+): Promise<ObjectStore> {
+  const region = configured.region ?? (await findRegion(configured, env)) ?? "us-east-1";
+  const settings = { ...configured, region };
   const { keys, stsEndpoint, http, buckets } = settings;
   const pathStyle = settings.pathStyle || !HOST_NAME.test(buckets[0]!);
   const url = buildUrl({ ...settings, pathStyle }, region, { bucket: buckets[0]!, key: "" }, {});
@@ -31,16 +35,16 @@ export async function connectS3(given: S3Settings, env: Env, told: Told): Promis
   const ca = tls.ca ?? (await trustSystemAuthorities(url.href));
   const { serverName: _, ...stsTls } = tls;
   const credentials = await awsCredentials({ region, keys, stsEndpoint }, env, stsTls);
-  const world = { ...remoteWorld("s3", told), credentials };
+  const deps = { ...createRemoteStoreDeps("s3", telemetry), credentials };
   if (needsSdk(settings, env)) {
     const transport = { tls, ...(proxy && { proxy }) };
-    return (await loadSdk()).makeS3Store(settings, { ...world, transport });
+    return (await loadSdk()).makeS3Store(settings, { ...deps, transport });
   }
   const transport = {
     ...(url.protocol === "https:" && { tls: { ...tls, ...(ca && { ca }) } }),
     ...(proxy && { proxy }),
   };
-  return makeFetchS3Store(settings, { ...world, fetch: pooledFetch(transport, http.idleMs) });
+  return makeFetchS3Store(settings, { ...deps, fetch: pooledFetch(transport, http.idleMs) });
 }
 
 const HOST_NAME = /^[a-z0-9][a-z0-9.-]+[a-z0-9]$/;

@@ -7,7 +7,7 @@ import { MockS3 } from "../../scripts/integration/mock-s3.ts";
 import { TEST_KEYS } from "../../scripts/integration/s3-service.ts";
 import { startS3rver } from "../../scripts/integration/s3rver.ts";
 import { UsageError } from "../terminal/flags.ts";
-import { openS3, openS3Options, optionsOf } from "./s3.ts";
+import { openS3, openS3Options, readS3Options } from "./s3.ts";
 import { readS3Address } from "./s3-address.ts";
 
 test("readS3Address() takes bucket, prefix and parameters", () => {
@@ -29,13 +29,13 @@ test("readS3Address() takes bucket, prefix and parameters", () => {
   });
 });
 
-test("readS3Address() hands Loki's forms on, and names them without keys", () => {
+test("readS3Address() passes Loki's URL forms through, and omits credentials from the name", () => {
   const s3 = "s3://KEY:SE/CRET@eu-west-1/logs";
   assert.deepEqual(readS3Address(s3), { options: { s3 }, prefix: "", name: "s3://eu-west-1/logs" });
   assert.equal(readS3Address("inmemory:///logs").name, "inmemory");
 });
 
-test("readS3Address() refuses what it does not know", () => {
+test("readS3Address() rejects a missing bucket and unknown parameters", () => {
   assert.throws(() => readS3Address("s3://?region=x"), UsageError);
   assert.throws(() => readS3Address("s3:///logs"), /names no bucket, want s3:..bucket.prefix/);
   assert.throws(
@@ -44,7 +44,7 @@ test("readS3Address() refuses what it does not know", () => {
   );
 });
 
-test("optionsOf() reads a block's keys; Loki's own number of tries is none of the user's", () => {
+test("readS3Options() reads a block, and treats Loki's default retry count as unset", () => {
   const block: Record<string, string | bigint | number | boolean> = {
     bucketnames: "a,b",
     insecure: true,
@@ -53,14 +53,14 @@ test("optionsOf() reads a block's keys; Loki's own number of tries is none of th
     "backoff_config.min_period": 100_000_000n,
     "backoff_config.max_retries": 5,
   };
-  const options = optionsOf((key) => block[key]);
+  const options = readS3Options((key) => block[key]);
   assert.equal(options.bucketnames, "a,b");
   assert.equal(options.insecure, true);
   assert.equal(options.sse?.type, "SSE-KMS");
   assert.equal(options.http_config?.timeout, 5000);
   assert.deepEqual(options.backoff_config, { min_period: 100, max_period: 0 });
   block["backoff_config.max_retries"] = 7;
-  assert.equal(optionsOf((key) => block[key]).backoff_config?.max_retries, 7);
+  assert.equal(readS3Options((key) => block[key]).backoff_config?.max_retries, 7);
 });
 
 test("inmemory:// is a store that keeps nothing", async () => {
@@ -152,7 +152,7 @@ test("region and keys are those that Amazon's variables and files name, in Amazo
 });
 
 test("a bucket is reached through the proxy of the environment, unless NO_PROXY names its host", async () => {
-  // A proxy is asked for whole addresses. Nobody else knows a host of this name.
+  // The host does not resolve, so the request can only succeed through the proxy.
   const proxy = await new MockS3("proxy").listen();
   await proxy.makeBucket("logs");
   const far = "s3://logs?endpoint=http://s3.invalid:9000&region=us-east-1";

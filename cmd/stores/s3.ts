@@ -1,4 +1,4 @@
-/** Buckets of S3: by an address on the command line, or by the block of a configuration. */
+/** Opens S3 buckets from a URL or a configuration block. */
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import { MemoryObjectStore } from "../../core/sim/store.ts";
 import {
@@ -7,9 +7,9 @@ import {
   type S3Options,
   type S3Settings,
 } from "../../core/storage/objstore/s3-settings.ts";
-import { bucketView } from "../../core/storage/store/objects/delimited.ts";
+import { bucketView } from "../../core/storage/store/objects/chunk-delimiter.ts";
 import type { OpenedStore } from "./opened-store.ts";
-import type { ReadKey, RemoteOpener, Told } from "./remote-opener.ts";
+import type { ReadKey, RemoteOpener, StoreTelemetry } from "./remote-opener.ts";
 import { readS3Address } from "./s3-address.ts";
 import { connectS3 } from "./s3-client.ts";
 
@@ -17,11 +17,11 @@ export type Env = Readonly<Record<string, string | undefined>>;
 
 export const S3: RemoteOpener = {
   byAddress: openS3,
-  bySettings: async (read, told) => {
-    const options = optionsOf(read);
+  bySettings: async (read, telemetry) => {
+    const options = readS3Options(read);
     return {
-      objects: await openS3Options(options, process.env, told),
-      remote: remoteOf(options),
+      objects: await openS3Options(options, process.env, telemetry),
+      remote: formatS3Location(options),
       chunkDelimiter: chunkDelimiter(options),
     };
   },
@@ -31,45 +31,45 @@ export async function openS3(address: string, env: Env = process.env): Promise<O
   const { options, prefix, name } = readS3Address(address);
   const store = await openS3Options(options, env);
   const objects = bucketView(store, prefix, chunkDelimiter(options));
-  const remote = remoteOf(options, env);
+  const remote = formatS3Location(options, env);
   return { objects, form: "plain", name, ...(remote && { remote: remote + prefix }) };
 }
 
-/** Throws BadRequest in Loki's words for settings that cannot be. */
+/** Throws BadRequest with Loki's messages for invalid settings. */
 export async function openS3Options(
   options: S3Options,
   env: Env = process.env,
-  told: Told = {},
+  telemetry: StoreTelemetry = {},
 ): Promise<ObjectStore> {
   if (options.s3?.startsWith("inmemory:")) return new MemoryObjectStore();
-  return await connectS3(settingsOf(options, env), env, told);
+  return await connectS3(resolveSettings(options, env), env, telemetry);
 }
 
-function settingsOf(options: S3Options, env: Env): S3Settings {
+function resolveSettings(options: S3Options, env: Env): S3Settings {
   const endpoint = options.endpoint || env["AWS_ENDPOINT_URL_S3"] || env["AWS_ENDPOINT_URL"];
-  const isOwn = options.endpoint || options.s3 || endpoint === undefined;
+  const keepsEndpoint = options.endpoint || options.s3 || endpoint === undefined;
   return readS3Settings(
-    isOwn ? options : { ...options, endpoint },
+    keepsEndpoint ? options : { ...options, endpoint },
     env["AWS_REGION"] || env["AWS_DEFAULT_REGION"],
   );
 }
 
 /**
- * Service and buckets, to tell one bucket from another: `s3://127.0.0.1:9000/logs/`. Amazon's names are
- * the same in all regions. Undefined for a store in memory, of which no two are the same.
+ * Identifies a store by host and buckets: `s3://127.0.0.1:9000/logs/`. AWS bucket names are global,
+ * so the host is omitted there. In-memory stores have no identity.
  */
-export function remoteOf(options: S3Options, env: Env = process.env): string | undefined {
+export function formatS3Location(options: S3Options, env: Env = process.env): string | undefined {
   if (options.s3?.startsWith("inmemory:")) return undefined;
-  const { endpoint, buckets } = settingsOf(options, env);
+  const { endpoint, buckets } = resolveSettings(options, env);
   const host = endpoint === undefined ? "" : new URL(endpoint).host;
   return `s3://${host.endsWith("amazonaws.com") ? "" : host}/${buckets.join(",")}/`;
 }
 
-/** Loki tries a read so often unless told otherwise; what nobody told is ours to choose. */
+/** Loki's default retry count. It is treated as unset, so that our own default applies. */
 const LOKI_TRIES = 5;
 
 /** The options that a block's keys give, such as `http_config.timeout`. */
-export function optionsOf(read: ReadKey): S3Options {
+export function readS3Options(read: ReadKey): S3Options {
   const text = (key: string) => String(read(key) ?? "");
   const flag = (key: string) => read(key) === true;
   const ms = (key: string) => Number(read(key) ?? 0n) / 1e6;

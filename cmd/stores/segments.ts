@@ -10,7 +10,7 @@ export function commandSegments(enabled = true): SegmentSettings {
   return { enabled, startBuild: startSegmentBuild };
 }
 
-/** For each of `stores` buckets. */
+/** Divides the cache budget among `stores` buckets. */
 export function serverSegments(config: Config, stores: number): SegmentSettings {
   const cacheBytes =
     config.bytes("storage_config.skip_cache_bytes") ||

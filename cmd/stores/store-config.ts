@@ -13,38 +13,38 @@ import {
   readSchemaConfig,
   splitTablePrefix,
 } from "../../core/server/settings/schema-config.ts";
-import type { UnreadPeriod } from "../../core/storage/store/index/unread-periods.ts";
-import type { StoreCalls } from "../../core/storage/store/objects/calls.ts";
+import type { UnsupportedPeriod } from "../../core/storage/store/index/unsupported-periods.ts";
+import type { StoreCalls } from "../../core/storage/store/objects/shutdown-timeout.ts";
 import { runtime } from "../platform/runtime.ts";
 import { readTextFile } from "../platform/text-file.ts";
-import { namedProblem, openNamed } from "./named-store.ts";
+import { checkStoreName, openNamed } from "./named-store.ts";
 import type { OpenedStore } from "./opened-store.ts";
-import type { Told } from "./remote-opener.ts";
-import { REMOTE_TYPES } from "./remote-types.ts";
+import { REMOTE_TYPES } from "./providers.ts";
+import type { StoreTelemetry } from "./remote-opener.ts";
 import { openStore } from "./store.ts";
 
 /** One of the stores of a schema. */
 export interface PeriodStore extends OpenedStore {
-  /** The periods of the schema that lie here; all of them when left out. */
+  /** The schema periods in this store; defaults to all. */
   readonly periods?: ReadonlySet<SchemaPeriod>;
-  /** Where index tables lie. */
+  /** The key prefix of index tables. */
   readonly indexPrefix: string;
-  /** The store of the index, when it is another one. */
+  /** Set if the index is in a different store than the chunks. */
   readonly indexObjects?: ObjectStore;
 }
 
 export interface ConfiguredStore {
   readonly schema: Schema;
-  /** What of the schema's time cannot be read. */
-  readonly unread: readonly UnreadPeriod[];
+  /** Schema periods that cannot be read. */
+  readonly unread: readonly UnsupportedPeriod[];
   /** At least one; that of the oldest period first. */
   readonly stores: readonly PeriodStore[];
-  /** From now on the meter counts every request to a remote store, and the journal says what it does not take. */
-  readonly tellTo: (told: { readonly meter: Meter; readonly journal: Journal }) => void;
+  /** Starts reporting remote requests to the meter, and unsupported features to the logger. */
+  readonly setTelemetry: (telemetry: { readonly meter: Meter; readonly journal: Journal }) => void;
 }
 
-/** The same stores, their calls among those that a stop may end. */
-export function throughCalls(
+/** Wraps every object store with `calls.through`, for example to cancel its calls at shutdown. */
+export function wrapStores(
   storage: ConfiguredStore,
   calls: Pick<StoreCalls, "through">,
 ): ConfiguredStore {
@@ -62,8 +62,8 @@ export function throughCalls(
   return { ...storage, stores };
 }
 
-/** The buckets of a configuration file; with `store` another bucket that has this configuration's schema. */
-export async function storeOfConfig(
+/** Opens a configuration file's buckets. `store` overrides the location and keeps the schema. */
+export async function openStoresFromConfigFile(
   configFile: string,
   store: string | undefined,
   read = readTextFile,
@@ -77,23 +77,23 @@ export async function storeOfConfig(
   const usesSegments = config.bool("storage_config.skip_files");
   if (store === undefined) return { ...(await openConfigured(config)), usesSegments };
   const schema = readSchemaConfig(config);
-  const indexPrefix = indexPrefixOf(config, config.items("schema_config.configs").at(-1));
+  const indexPrefix = resolveIndexPrefix(config, config.items("schema_config.configs").at(-1));
   const unread = findUnreadablePeriods(config);
   return {
     schema,
     unread,
     stores: [{ ...(await openStore(store)), indexPrefix }],
-    tellTo: () => {},
+    setTelemetry: () => {},
     usesSegments,
   };
 }
 
-/** What of a schema this release has no store for, found without opening one. */
-export function storesProblem(config: Config): string | undefined {
+/** Returns an error message if the schema needs an unsupported store, without opening any. */
+export function checkStores(config: Config): string | undefined {
   const problem = findSchemaWriteProblem(config, runtime.clock.nowMs());
   if (problem !== undefined) return problem;
   const names = readSchemaConfig(config).map(({ objectStore }) =>
-    namedProblem(config, objectStore),
+    checkStoreName(config, objectStore),
   );
   return names.find((problem) => problem !== undefined);
 }
@@ -101,32 +101,33 @@ export function storesProblem(config: Config): string | undefined {
 /** Throws BadRequest for a store that cannot be opened. */
 export async function openConfigured(
   config: Config,
-  patience: Pick<Told, "triesMax"> = {},
+  retryOptions: Pick<StoreTelemetry, "triesMax"> = {},
 ): Promise<ConfiguredStore> {
   const schema = readSchemaConfig(config);
-  const problem = storesProblem(config);
+  const problem = checkStores(config);
   if (problem !== undefined) throw new BadRequest(problem);
-  // Stores are open before there is a meter: what nobody counts yet goes nowhere.
+  // Stores open before the meter exists, so early observations are discarded.
   let meter = NOOP_METER;
   let journal = NOOP_LOGGER;
-  const told: Told = {
-    ...patience,
+  const telemetry: StoreTelemetry = {
+    ...retryOptions,
     meter: { observe: (...observation) => meter.observe(...observation) },
     journal: { log: (...line: Parameters<Journal["log"]>) => journal.log(...line) },
   };
   const opened = new Map<string, OpenedStore>();
   const open = async (name: string) => {
-    const known = opened.get(oneName(name)) ?? (await openNamed(config, name, told));
-    opened.set(oneName(name), known);
-    return known;
+    const openedStore =
+      opened.get(canonicalName(name)) ?? (await openNamed(config, name, telemetry));
+    opened.set(canonicalName(name), openedStore);
+    return openedStore;
   };
   const stores = new Map<string, PeriodStore & { readonly periods: Set<SchemaPeriod> }>();
   for (const [number, item] of config.items("schema_config.configs").entries()) {
     const period = schema[number]!;
-    const name = oneName(period.objectStore);
-    const shared = config.text(`${shipperOf(item)}.shared_store`);
-    const index = shared === "" ? name : oneName(shared);
-    const indexPrefix = indexPrefixOf(config, item);
+    const name = canonicalName(period.objectStore);
+    const shared = config.text(`${getShipperKey(item)}.shared_store`);
+    const index = shared === "" ? name : canonicalName(shared);
+    const indexPrefix = resolveIndexPrefix(config, item);
     // Periods of one store may keep their tables in different folders.
     const key = `${name} ${indexPrefix}`;
     const store = stores.get(key) ?? {
@@ -138,29 +139,37 @@ export async function openConfigured(
     store.periods.add(period);
     stores.set(key, store);
   }
-  const tellTo: ConfiguredStore["tellTo"] = (own) => {
-    ({ meter, journal } = own);
+  const setTelemetry: ConfiguredStore["setTelemetry"] = (target) => {
+    ({ meter, journal } = target);
   };
-  return { schema, unread: findUnreadablePeriods(config), stores: [...stores.values()], tellTo };
+  return {
+    schema,
+    unread: findUnreadablePeriods(config),
+    stores: [...stores.values()],
+    setTelemetry,
+  };
 }
 
 /** Loki has two names for Amazon's store. */
-function oneName(name: string): string {
+function canonicalName(name: string): string {
   return REMOTE_TYPES.find(({ names }) => names.includes(name))?.names[0] ?? name;
 }
 
 const INDEX_PREFIX = "index/";
 
-/** Where a configuration says how the period's index is kept. */
-function shipperOf(period: Item | undefined): string {
+/** Returns the key of the shipper block for the period's index type. */
+function getShipperKey(period: Item | undefined): string {
   const name = period?.["store"] === "boltdb-shipper" ? "boltdb_shipper" : "tsdb_shipper";
   return `storage_config.${name}`;
 }
 
-/** 3.x says it in the period, 2.9.1 in the shipper; folders that the tables' prefix begins with come below. */
-function indexPrefixOf(config: Config, period: Item | undefined): string {
-  const own = period?.["index.path_prefix"];
-  const isOwn = typeof own === "string" && own !== INDEX_PREFIX && own !== "";
-  const place = isOwn ? own : config.text(`${shipperOf(period)}.shared_store_key_prefix`);
-  return place + (period === undefined ? "" : splitTablePrefix(period).folders);
+/**
+ * Loki 3.x sets the prefix in the period, and 2.9.1 in the shipper. Folders in the table prefix are
+ * appended.
+ */
+function resolveIndexPrefix(config: Config, period: Item | undefined): string {
+  const target = period?.["index.path_prefix"];
+  const isOwn = typeof target === "string" && target !== INDEX_PREFIX && target !== "";
+  const prefix = isOwn ? target : config.text(`${getShipperKey(period)}.shared_store_key_prefix`);
+  return prefix + (period === undefined ? "" : splitTablePrefix(period).folders);
 }

@@ -1,7 +1,8 @@
 /** Connects an object store client to the request metrics and the logger. */
-import type { ObserveRequest, Operation } from "../../core/storage/objstore/caller.ts";
-import type { RemoteWorld } from "../../core/storage/objstore/open.ts";
-import type { Told } from "./remote-opener.ts";
+
+import type { RemoteStoreDeps } from "../../core/storage/objstore/open.ts";
+import type { ObserveRequest, Operation } from "../../core/storage/objstore/retry.ts";
+import type { StoreTelemetry } from "./remote-opener.ts";
 
 /** The operation names in Loki's metrics. */
 const OPERATIONS: Readonly<Record<Operation, string>> = {
@@ -14,8 +15,8 @@ const OPERATIONS: Readonly<Record<Operation, string>> = {
 /** `kind` is in the name of the metric: `loki_s3_request_duration_seconds`. */
 export function createStoreTelemetry(
   kind: "s3" | "gcs" | "azure_blob",
-  { meter, journal }: Told,
-): Pick<RemoteWorld, "observe" | "journal"> {
+  { meter, journal }: StoreTelemetry,
+): Pick<RemoteStoreDeps, "observe" | "journal"> {
   const prefix = kind === "s3" ? "S3." : "";
   const observe: ObserveRequest = (operation, status, ms) =>
     meter?.observe(`loki_${kind}_request_duration_seconds`, ms / 1000, {

@@ -63,7 +63,7 @@ test("structured metadata stays off with a schema that lacks it", async () => {
   assert.equal(config.bool("limits_config.allow_structured_metadata"), false);
 });
 
-test("another release is refused", async () => {
+test("another release is rejected", async () => {
   await assert.rejects(load("compatibility: 4"), {
     message: 'compatibility is "4", want "2" or "3"',
   });

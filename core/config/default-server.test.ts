@@ -19,7 +19,7 @@ const store = ({ config }: LoadedConfig) =>
   config.items("schema_config.configs")[0]!["object_store"];
 
 test("a file without a schema, shortcuts and variables all extend the default server alike", async () => {
-  const wanted = await load(undefined, [
+  const expected = await load(undefined, [
     "-common.path-prefix=/d",
     "-store.retention=30d",
     "-compactor.retention-enabled",
@@ -36,10 +36,10 @@ test("a file without a schema, shortcuts and variables all extend the default se
       LOKITS_LISTEN: "81",
     }),
   ]) {
-    assert.equal(loaded.text("diff"), wanted.text("diff"));
+    assert.equal(loaded.text("diff"), expected.text("diff"));
     assert.deepEqual(loaded.warnings, []);
   }
-  assert.equal(wanted.config.text("storage_config.filesystem.directory"), "/d/chunks");
+  assert.equal(expected.config.text("storage_config.filesystem.directory"), "/d/chunks");
 });
 
 test("a file with a schema keeps Loki's defaults", async () => {
@@ -74,7 +74,7 @@ test("the default server uses the bucket that is configured", async () => {
   );
 });
 
-test("bad shortcuts are refused by name, without repeating credentials", async () => {
+test("bad shortcuts are rejected by name, without repeating credentials", async () => {
   for (const flag of [
     "listen=host",
     "listen=:70000",

@@ -12,9 +12,9 @@ const ENVIRONMENT = {
   LINES: "a\nb: 2",
 };
 
-function testExpands(text: string, wanted: string): void {
-  test(`${text} becomes ${wanted}`, () => {
-    assert.equal(expandEnvironment(text, ENVIRONMENT), wanted);
+function testExpands(text: string, expected: string): void {
+  test(`${text} becomes ${expected}`, () => {
+    assert.equal(expandEnvironment(text, ENVIRONMENT), expected);
   });
 }
 

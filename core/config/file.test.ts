@@ -3,20 +3,20 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readFileLayer } from "./file.ts";
 
-function testParses(name: string, text: string, wanted: Record<string, unknown>): void {
+function testParses(name: string, text: string, expected: Record<string, unknown>): void {
   test(`a file with ${name} is read`, () => {
     const { layer, problems } = readFileLayer(text);
     assert.deepEqual(problems, []);
-    assert.deepEqual(Object.fromEntries(layer), wanted);
+    assert.deepEqual(Object.fromEntries(layer), expected);
   });
 }
 
-function testRejects(name: string, text: string, wanted: readonly string[]): void {
-  test(`a file with ${name} is refused`, () => {
+function testRejects(name: string, text: string, expected: readonly string[]): void {
+  test(`a file with ${name} is rejected`, () => {
     const { problems } = readFileLayer(text);
     assert.deepEqual(
       problems.map(({ line, text }) => `line ${line}: ${text}`),
-      wanted,
+      expected,
     );
   });
 }

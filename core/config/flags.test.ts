@@ -4,14 +4,14 @@ import { readFlags } from "./flags.ts";
 
 const HELP = "\nRun with -help to get list of available parameters";
 
-function testSets(args: string[], path: string, wanted: unknown): void {
+function testSets(args: string[], path: string, expected: unknown): void {
   test(`${args.join(" ")} sets ${path}`, () => {
-    assert.deepEqual(readFlags(args).layer.get(path), wanted);
+    assert.deepEqual(readFlags(args).layer.get(path), expected);
   });
 }
 
 function testRejects(args: string[], message: string): void {
-  test(`${args.join(" ")} is refused`, () => {
+  test(`${args.join(" ")} is rejected`, () => {
     assert.throws(() => readFlags(args), {
       name: "ConfigError",
       kind: "flag",

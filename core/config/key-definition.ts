@@ -66,6 +66,6 @@ export function under(
 }
 
 /** Defines a free-form block that lokits accepts and ignores. */
-export function ignored(path: string, why: string, note: Note = {}): KeyDefinition {
-  return [path, "free", undefined, "", { ...note, ignored: why }];
+export function ignored(path: string, reason: string, note: Note = {}): KeyDefinition {
+  return [path, "free", undefined, "", { ...note, ignored: reason }];
 }

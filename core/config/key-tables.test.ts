@@ -247,7 +247,7 @@ test("every root key exists, with the specified default and flag", () => {
     /^\| (`[^|]+`|3\.x only) \| *([^|]*?) *\| *([^|]*?) *\| (.*) \|$/gm,
   )) {
     const listed = names === "3.x only" ? note!.split(" — ")[0]! : names!;
-    // `metastore…` and `ingest_limits*` stand for what begins so.
+    // `metastore…` and `ingest_limits*` are prefixes.
     for (const [, name] of listed.matchAll(/`([a-z_0-9]+)(?:…|\*)?`/g)) {
       if (name === "loki") continue;
       count++;
@@ -297,7 +297,7 @@ test("a key that is in no table is marked as lokits-only, obsolete or hidden", (
   );
 });
 
-/** The path, and the blocks that it stands in. */
+/** Yields the path and its enclosing blocks. */
 function* ancestors(path: string): Generator<string> {
   for (let at = path.length; at > 0; at = path.lastIndexOf(".", at - 1)) yield path.slice(0, at);
 }

@@ -60,10 +60,10 @@ test("defaults are those of the specification", () => {
     if (key === undefined || initial === "—" || /^\[|^"<|private/.test(initial)) return [];
     if (OTHER_DEFAULTS.has(path)) return [];
     const actual = formatValue(key.initial);
-    const wanted = initial.replace(/^"|"$/g, "");
-    return actual === wanted || sameQuantity(wanted, key.initial)
+    const expected = initial.replace(/^"|"$/g, "");
+    return actual === expected || sameQuantity(expected, key.initial)
       ? []
-      : [{ path, own: actual, wanted }];
+      : [{ path, own: actual, wanted: expected }];
   });
   assert.deepEqual(wrong, []);
 });

@@ -58,16 +58,19 @@ export function noteWarnings(
     }
     if (note.deprecated !== undefined) warnings.push(`${path} is deprecated: ${note.deprecated}`);
   }
-  return [...[...ignored].map(([why, paths]) => formatNoEffectWarning(paths, why)), ...warnings];
+  return [
+    ...[...ignored].map(([reason, paths]) => formatNoEffectWarning(paths, reason)),
+    ...warnings,
+  ];
 }
 
 const NAMES_MAX = 5;
 
 /** A file that was printed by Loki may set hundreds. */
-export function formatNoEffectWarning(paths: readonly string[], why: string): string {
+export function formatNoEffectWarning(paths: readonly string[], reason: string): string {
   const more = paths.length - NAMES_MAX;
   const names = `${paths.slice(0, NAMES_MAX).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
-  return `${names} ${paths.length === 1 ? "has" : "have"} no effect: ${why}`;
+  return `${names} ${paths.length === 1 ? "has" : "have"} no effect: ${reason}`;
 }
 
 /** Whether a value is what a key has without being set. */

@@ -24,27 +24,27 @@ function testValue(
   name: string,
   text: string,
   path: string,
-  wanted: unknown,
+  expected: unknown,
   ...args: string[]
 ): void {
-  test(`${name}: ${path} is ${wanted}`, async () => {
+  test(`${name}: ${path} is ${expected}`, async () => {
     const { config } = await load(SCHEMA + text, ...args);
-    assert.deepEqual(config.value(path), wanted);
+    assert.deepEqual(config.value(path), expected);
   });
 }
 
 function testRejects(
   name: string,
   text: string,
-  wanted: readonly string[],
+  expected: readonly string[],
   ...args: string[]
 ): void {
-  test(`${name} is refused`, async () => {
+  test(`${name} is rejected`, async () => {
     await assert.rejects(load(text, ...args), (error) => {
       assert.ok(error instanceof ConfigError);
       assert.deepEqual(
         error.problems.map(({ text }) => text),
-        wanted,
+        expected,
       );
       return true;
     });

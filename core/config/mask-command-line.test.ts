@@ -23,7 +23,7 @@ test("values of flags are shown, secrets are not, however they are given", () =>
   check(["-s3.secret-access-key="], ["-s3.secret-access-key="]);
 });
 
-test("passwords in URLs are hidden wherever they stand", () => {
+test("URL passwords are masked in both flag forms", () => {
   check(["-s3.url=s3://key:pass@host/b"], [`-s3.url=s3://key:${MASK}@host/b`]);
   check(["-s3.url", "s3://key:pass@host/b"], ["-s3.url", `s3://key:${MASK}@host/b`]);
 });

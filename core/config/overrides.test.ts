@@ -7,7 +7,7 @@ function read(...texts: string[]) {
 }
 
 function testRejects(text: string, message: string): void {
-  test(`${JSON.stringify(text)} is refused`, () => {
+  test(`${JSON.stringify(text)} is rejected`, () => {
     assert.throws(() => read(text), { message: `0.yaml: yaml: unmarshal errors:\n  ${message}` });
   });
 }

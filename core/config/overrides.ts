@@ -136,9 +136,9 @@ class OverridesParser {
   }
 
   #warn(tenant: string, path: string): void {
-    const why = GLOBAL_ONLY_KEYS.get(path);
-    if (why !== undefined) {
-      this.#warnings.push(`${path} of tenant ${tenant} has no effect: ${why}`);
+    const reason = GLOBAL_ONLY_KEYS.get(path);
+    if (reason !== undefined) {
+      this.#warnings.push(`${path} of tenant ${tenant} has no effect: ${reason}`);
     }
   }
 

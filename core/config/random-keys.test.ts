@@ -86,8 +86,8 @@ test("random known keys are read, and have the values that were written", async 
           return (at as Record<string, unknown> | undefined)?.[name];
         }, root);
         if (written === undefined || !isScalar(type) || !found.isSet(path)) continue;
-        const wanted = typeof written === "string" ? SCALARS[type].flag(written) : written;
-        assert.ok(sameValue(found.config.value(path), wanted as Value), path);
+        const expected = typeof written === "string" ? SCALARS[type].flag(written) : written;
+        assert.ok(sameValue(found.config.value(path), expected as Value), path);
       }
     }),
     { seed: 20261218, numRuns: runs },

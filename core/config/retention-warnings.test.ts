@@ -13,13 +13,13 @@ schema_config:
 const STREAM = "retention_stream: [{selector: '{a=\"b\"}', period: 24h}]";
 const OFF = "compactor.retention_enabled is false";
 
-function testWarnings(text: string, wanted: readonly string[]): void {
-  test(`${text} causes a warning: ${wanted.length > 0}`, async () => {
+function testWarnings(text: string, expected: readonly string[]): void {
+  test(`${text} causes a warning: ${expected.length > 0}`, async () => {
     const readFile = async () => text + SCHEMA;
     const { warnings } = await loadConfig({ args: ["-config.file=x"], readFile, env: {} });
     assert.deepEqual(
       warnings.filter((warning) => warning.includes("nothing")),
-      wanted,
+      expected,
     );
   });
 }

@@ -6,15 +6,15 @@ import { resolveTag, SCALARS } from "./scalars.ts";
 type Name = keyof typeof SCALARS;
 
 /** A plain YAML scalar, and what is printed of its value. */
-function testParses(type: Name, text: string, wanted: unknown): void {
-  test(`${type} ${JSON.stringify(text)} is ${String(wanted)}`, () => {
+function testParses(type: Name, text: string, expected: unknown): void {
+  test(`${type} ${JSON.stringify(text)} is ${String(expected)}`, () => {
     const value = SCALARS[type].yaml({ text, tag: resolveTag(text) });
-    assert.equal(SCALARS[type].print(value), wanted);
+    assert.equal(SCALARS[type].print(value), expected);
   });
 }
 
 function testRejects(type: Name, text: string, message: string): void {
-  test(`${type} ${JSON.stringify(text)} is refused`, () => {
+  test(`${type} ${JSON.stringify(text)} is rejected`, () => {
     assert.throws(() => SCALARS[type].yaml({ text, tag: resolveTag(text) }), { message });
   });
 }

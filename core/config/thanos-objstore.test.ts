@@ -93,10 +93,10 @@ test("an unused object_store block causes a warning", async () => {
 });
 
 test("a missing bucket, an invalid prefix and an invalid lookup type are rejected", async () => {
-  const assertRejected = async (store: string, wanted: RegExp) =>
+  const assertRejected = async (store: string, expected: RegExp) =>
     await assert.rejects(
       load("s3", `storage_config: {use_thanos_objstore: true, object_store: {${store}}}\n`),
-      wanted,
+      expected,
     );
   await assertRejected("s3: {region: a}", /s3\.bucket_name is not set/);
   await assertRejected(
@@ -110,7 +110,7 @@ test("a missing bucket, an invalid prefix and an invalid lookup type are rejecte
 });
 
 test("GCS, Azure, Alibaba and Baidu stores are translated", async () => {
-  const f = async (name: string, block: string, want: Record<string, unknown>) => {
+  const check = async (name: string, block: string, want: Record<string, unknown>) => {
     const text = `storage_config: {use_thanos_objstore: true, object_store: {storage_prefix: loki, ${block}}}`;
     const { config, warnings } = await load(name, text);
     const found = Object.keys(want).map((key) => config.value(`storage_config.${name}.${key}`));
@@ -121,29 +121,29 @@ test("GCS, Azure, Alibaba and Baidu stores are translated", async () => {
       [],
     );
   };
-  await f("gcs", "gcs: {bucket_name: logs, service_account: '{}'}", {
+  await check("gcs", "gcs: {bucket_name: logs, service_account: '{}'}", {
     bucket_name: "logs",
     service_account: "{}",
   });
-  await f("azure", "azure: {account_name: a, account_key: k, container_name: logs}", {
+  await check("azure", "azure: {account_name: a, account_key: k, container_name: logs}", {
     account_name: "a",
     account_key: "k",
     container_name: "logs",
     use_managed_identity: false,
   });
-  await f("azure", "azure: {account_name: a, container_name: logs, user_assigned_id: u}", {
+  await check("azure", "azure: {account_name: a, container_name: logs, user_assigned_id: u}", {
     use_managed_identity: true,
     user_assigned_id: "u",
   });
-  await f("azure", "azure: {account_name: a, container_name: logs}", {
+  await check("azure", "azure: {account_name: a, container_name: logs}", {
     use_managed_identity: false,
     use_default_credentials: true,
   });
-  await f("alibabacloud", "alibaba: {bucket: logs, endpoint: e, access_key_secret: s}", {
+  await check("alibabacloud", "alibaba: {bucket: logs, endpoint: e, access_key_secret: s}", {
     bucket: "logs",
     secret_access_key: "s",
   });
-  await f("bos", "bos: {bucket: logs, endpoint: e, access_key: i, secret_key: s}", {
+  await check("bos", "bos: {bucket: logs, endpoint: e, access_key: i, secret_key: s}", {
     bucket_name: "logs",
     access_key_id: "i",
     secret_access_key: "s",

@@ -23,14 +23,14 @@ async function loadWarnings(text: string, ...args: string[]): Promise<readonly s
 function testWarnings(
   name: string,
   text: string,
-  wanted: readonly string[],
+  expected: readonly string[],
   ...args: string[]
 ): void {
-  test(`${name} ${wanted.length === 0 ? "causes no warning" : "causes a warning"}`, async () => {
+  test(`${name} ${expected.length === 0 ? "causes no warning" : "causes a warning"}`, async () => {
     const warnings = await loadWarnings(text, ...args);
     assert.deepEqual(
       warnings.map((warning) => warning.replace(/ (has|have) no effect: .*/, "")),
-      wanted,
+      expected,
     );
   });
 }

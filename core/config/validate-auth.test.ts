@@ -99,7 +99,7 @@ const invalidCases: [string, RegExp][] = [
   ],
 ];
 for (const [text, message] of invalidCases) {
-  test(`${text} is refused`, async () => {
+  test(`${text} is rejected`, async () => {
     const found = await problems(text);
     assert.ok(
       found.some((problem) => message.test(problem)),

@@ -14,13 +14,13 @@ async function load(text: string): Promise<LoadedConfig> {
   return await loadConfig({ args: ["-config.file=x.yaml"], readFile: async () => text, env: {} });
 }
 
-function testRejects(name: string, text: string, wanted: readonly string[]): void {
-  test(`${name} is refused`, async () => {
+function testRejects(name: string, text: string, expected: readonly string[]): void {
+  test(`${name} is rejected`, async () => {
     await assert.rejects(load(text), (error) => {
       assert.ok(error instanceof ConfigError);
       assert.deepEqual(
         error.problems.map(({ text }) => text),
-        wanted,
+        expected,
       );
       return true;
     });
@@ -71,8 +71,8 @@ testRejects("periods out of order", SCHEMA + SCHEMA.replace(/\n.*\n.*\n/, "\n"),
   `${BLOCK}from time in schemas must be distinct and in increasing order`,
 ]);
 
-function testInvalid(text: string, wanted: string): void {
-  testRejects(text, SCHEMA + text, [wanted]);
+function testInvalid(text: string, expected: string): void {
+  testRejects(text, SCHEMA + text, [expected]);
 }
 testInvalid(
   "ingester: {chunk_encoding: foo}",
@@ -196,7 +196,7 @@ testRejects(
   `${SCHEMA}common: {ring: {kvstore: {store: foo}}}`,
   ["invalid KV store type: foo"],
 );
-for (const [text, wanted] of [
+for (const [text, expected] of [
   ["server: {http_listen_port: 99999}", "server.http_listen_port is 99999, want 0 to 65535"],
   ["ingester: {concurrent_flushes: 0}", "ingester.concurrent_flushes is 0, want at least 1"],
   ["ingester: {flush_check_period: 0s}", "ingester.flush_check_period is 0s, want at least 1ms"],
@@ -211,7 +211,7 @@ for (const [text, wanted] of [
     "limits_config.ingestion_rate_mb is .nan, want a number",
   ],
 ] as const) {
-  testRejects(text, `${SCHEMA}${text}`, [wanted]);
+  testRejects(text, `${SCHEMA}${text}`, [expected]);
 }
 
 test("problems from the check callback are reported with their position", async () => {

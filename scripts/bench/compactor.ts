@@ -26,7 +26,7 @@ import { NOOP_METER } from "../../core/ports/meter.ts";
 import { Random } from "../../core/sim/random.ts";
 import type { PassOptions } from "../../core/storage/compactor/pass.ts";
 import { runCompaction, runRetention, runSweep } from "../../core/storage/compactor/pass.ts";
-import { ChunkStore } from "../../core/storage/store/chunks/chunks.ts";
+import { ChunkStore } from "../../core/storage/store/chunks/chunk-store.ts";
 import { withTenant } from "../../core/storage/tsdb/table.ts";
 import { readToc } from "../../core/storage/tsdb/toc.ts";
 import { IndexWriter } from "../../core/storage/tsdb/writer.ts";

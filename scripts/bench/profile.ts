@@ -18,7 +18,7 @@ import type { SampledStack } from "../../core/ports/profiler.ts";
 import { inlineWorkers } from "../../core/ports/workers.ts";
 import { runTask } from "../../core/query/engine/exchange/run-task.ts";
 import type { TaskWorkers } from "../../core/query/engine/exchange/tasks.ts";
-import { Querier } from "../../core/query/engine/service.ts";
+import { Querier } from "../../core/query/engine/querier.ts";
 import { encodePprof } from "../../core/server/telemetry/pprof.ts";
 
 const { values, positionals } = parseArgs({

@@ -20,7 +20,7 @@ import { SINGLE_TENANT } from "../../core/model/tenant.ts";
 import type { LogSource } from "../../core/ports/log-source.ts";
 import { NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { NOOP_METER } from "../../core/ports/meter.ts";
-import { Querier } from "../../core/query/engine/service.ts";
+import { Querier } from "../../core/query/engine/querier.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../../core/server/http/services.ts";
 import { createHttpApp } from "../../core/server/routes/app.ts";
 import { SimClock } from "../../core/sim/clock.ts";

@@ -8,11 +8,11 @@ import { Unavailable } from "../../core/model/errors.ts";
 import { objectStoreContract } from "../../core/ports/object-store.contract.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import { Random } from "../../core/sim/random.ts";
-import type { RemoteSettings, RemoteWorld } from "../../core/storage/objstore/open.ts";
+import type { RemoteSettings, RemoteStoreDeps } from "../../core/storage/objstore/open.ts";
 import { startFaultyProxy } from "./faulty-proxy.ts";
 import { createIdleClock } from "./idle-clock.ts";
 
-export const systemDeps: RemoteWorld = { clock: systemClock, random: systemRandom };
+export const systemDeps: RemoteStoreDeps = { clock: systemClock, random: systemRandom };
 
 /** Timeouts and backoff. The service supplies the other settings. */
 export type RetrySettings = Pick<RemoteSettings, "http" | "backoff">;
@@ -32,7 +32,7 @@ export interface OpenStoreOptions {
   /** An alternative endpoint for the same service, such as a proxy. */
   readonly endpoint?: string;
   readonly patience?: RetrySettings;
-  readonly around?: RemoteWorld;
+  readonly around?: RemoteStoreDeps;
 }
 
 const MIB = 1024 * 1024;

@@ -6,7 +6,7 @@ import type { Journal } from "../../core/ports/logger.ts";
 import { objectStoreContract } from "../../core/ports/object-store.contract.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import { Random } from "../../core/sim/random.ts";
-import type { RemoteWorld } from "../../core/storage/objstore/open.ts";
+import type { RemoteStoreDeps } from "../../core/storage/objstore/open.ts";
 import { readS3Settings } from "../../core/storage/objstore/s3-settings.ts";
 import { CLAIM_MS } from "../../core/storage/objstore/writer.ts";
 import { failure, type MockCapabilities, MockS3 } from "./mock-s3.ts";
@@ -42,7 +42,7 @@ export async function testS3Compatibility(name: string, make: MakeStore): Promis
     const journal: Journal = {
       log: (level, message, fields) => void logs.push(`${level} ${message}: ${fields?.["answer"]}`),
     };
-    const createDeps = (clock: Clock): RemoteWorld => ({ ...systemDeps, clock, journal });
+    const createDeps = (clock: Clock): RemoteStoreDeps => ({ ...systemDeps, clock, journal });
     const store = openWithClaimClock((clock) =>
       make(readS3Settings(optionsFor(service, "b")), createDeps(clock)),
     );

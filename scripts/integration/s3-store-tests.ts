@@ -4,8 +4,8 @@ import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
 import { Unavailable } from "../../core/model/errors.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
-import { bucketOf } from "../../core/storage/objstore/bucket-of.ts";
-import type { RemoteWorld } from "../../core/storage/objstore/open.ts";
+import { selectBucket } from "../../core/storage/objstore/bucket-sharding.ts";
+import type { RemoteStoreDeps } from "../../core/storage/objstore/open.ts";
 import {
   readS3Settings,
   type S3Options,
@@ -16,7 +16,7 @@ import { assertSame, remoteStoreTests, systemDeps } from "./remote-store-tests.t
 import { type S3Service, TEST_KEYS } from "./s3-service.ts";
 import { startS3rver } from "./s3rver.ts";
 
-export type MakeStore = (settings: S3Settings, deps: RemoteWorld) => ObjectStore;
+export type MakeStore = (settings: S3Settings, deps: RemoteStoreDeps) => ObjectStore;
 
 const MIB = 1024 * 1024;
 
@@ -54,7 +54,7 @@ export async function s3StoreTests(
       assert.deepEqual((await store.folders("")).folders, ["f0", "f1", "f2", "f3"]);
       for (const bucket of buckets) {
         const one = open(optionsFor(service, bucket));
-        const own = keys.filter((key) => bucketOf(key, buckets) === bucket);
+        const own = keys.filter((key) => selectBucket(key, buckets) === bucket);
         assert.ok(own.length > 0);
         assert.deepEqual(await Array.fromAsync(one.list(""), ({ key }) => key), own);
       }

@@ -6,10 +6,10 @@ import { SimClock } from "../../../core/sim/clock.ts";
 import type { AzureIdentity } from "../../../core/storage/objstore/azure-settings.ts";
 import {
   ABSENT,
-  cureOf,
+  decideRetry,
   isAbsent,
   isPastEnd,
-  isTaken,
+  isPreconditionFailed,
   type RemoteFailure,
 } from "../../../core/storage/objstore/failure.ts";
 import { startTokenServer } from "../../../scripts/integration/token-server.ts";
@@ -86,8 +86,8 @@ test("a failure of the identity service says nothing of an object, and is retrie
   const tokens = azureTokens({ kind: "managed", clientId: undefined }, deps);
   for (status of [404, 410, 429, 500, 400, 412, 416]) {
     await assert.rejects(tokens.token(signal), (error: RemoteFailure) => {
-      assert.equal(cureOf(error), [400, 412, 416].includes(status) ? "none" : "retry");
-      return !isAbsent(error) && !isTaken(error) && !isPastEnd(error);
+      assert.equal(decideRetry(error), [400, 412, 416].includes(status) ? "none" : "retry");
+      return !isAbsent(error) && !isPreconditionFailed(error) && !isPastEnd(error);
     });
   }
 });

@@ -7,7 +7,7 @@ import { BadRequest } from "../../../core/model/errors.ts";
 import type { AzureIdentity } from "../../../core/storage/objstore/azure-settings.ts";
 import {
   credentialFailure,
-  cureOf,
+  decideRetry,
   RemoteFailure,
 } from "../../../core/storage/objstore/failure.ts";
 import {
@@ -102,7 +102,7 @@ function machineOrCli(
         source = "machine";
         return token;
       } catch (error) {
-        if (!(error instanceof RemoteFailure) || cureOf(error) !== "none") throw error;
+        if (!(error instanceof RemoteFailure) || decideRetry(error) !== "none") throw error;
         problem = error.message;
       }
     }

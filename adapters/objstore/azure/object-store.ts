@@ -8,34 +8,34 @@ import type { Fetch } from "../../../core/lib/net/transport.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import type { AzureSettings } from "../../../core/storage/objstore/azure-settings.ts";
+import type {
+  Attempt,
+  DriverPutOptions,
+  DriverReadOptions,
+  DriverWriteOptions,
+  ListPage,
+  ListQuery,
+  ObjectLocation,
+  PartLocation,
+  Payload,
+  ReadObject,
+  StoreDriver,
+  UploadLocation,
+  WriteResult,
+} from "../../../core/storage/objstore/driver.ts";
 import {
   ABSENT,
   codeForStatus,
-  NO_ANSWER,
+  NO_RESPONSE,
   RemoteFailure,
 } from "../../../core/storage/objstore/failure.ts";
-import { openRemote, type RemoteWorld } from "../../../core/storage/objstore/open.ts";
-import type {
-  Attempt,
-  ListPage,
-  ListQuery,
-  ObjectPlace,
-  PartPlace,
-  Payload,
-  PutHow,
-  ReadHow,
-  ReadObject,
-  UploadPlace,
-  Wire,
-  WriteHow,
-  Written,
-} from "../../../core/storage/objstore/wire.ts";
+import { openRemote, type RemoteStoreDeps } from "../../../core/storage/objstore/open.ts";
 import { type BufferedResponse, request } from "../request.ts";
 import type { TokenSource } from "../token.ts";
 import { elements, elementText, escapeXml } from "../xml.ts";
 import { AccountKey } from "./sign.ts";
 
-export interface AzureDeps extends RemoteWorld {
+export interface AzureDeps extends RemoteStoreDeps {
   /** Used when the settings have neither a key nor a SAS. */
   readonly tokens: TokenSource;
 }
@@ -52,7 +52,7 @@ const BLOCKS_MAX = 50_000;
 type Headers = Record<string, string>;
 type Query = Readonly<Record<string, string>>;
 
-class AzureDriver implements Wire {
+class AzureDriver implements StoreDriver {
   readonly partsMax = BLOCKS_MAX;
   readonly #settings: AzureSettings;
   readonly #key: AccountKey | undefined;
@@ -69,21 +69,25 @@ class AzureDriver implements Wire {
     this.#clock = clock;
   }
 
-  async get(location: ObjectPlace, { range }: ReadHow, attempt: Attempt): Promise<ReadObject> {
+  async get(
+    location: ObjectLocation,
+    { range }: DriverReadOptions,
+    attempt: Attempt,
+  ): Promise<ReadObject> {
     const headers = range === undefined ? {} : { "x-ms-range": range };
     return toReadObject(await this.#send("GET", location, attempt, { headers }));
   }
 
-  async head(location: ObjectPlace, attempt: Attempt): Promise<ReadObject> {
+  async head(location: ObjectLocation, attempt: Attempt): Promise<ReadObject> {
     return toReadObject(await this.#send("HEAD", location, attempt));
   }
 
   async put(
-    location: ObjectPlace,
+    location: ObjectLocation,
     part: Payload,
-    options: PutHow,
+    options: DriverPutOptions,
     attempt: Attempt,
-  ): Promise<Written> {
+  ): Promise<WriteResult> {
     const headers = {
       "x-ms-blob-type": "BlockBlob",
       "content-md5": part.md5,
@@ -94,7 +98,7 @@ class AzureDriver implements Wire {
     return { opaqueEtag: true };
   }
 
-  async delete(location: ObjectPlace, attempt: Attempt): Promise<void> {
+  async delete(location: ObjectLocation, attempt: Attempt): Promise<void> {
     await this.#send("DELETE", location, attempt);
   }
 
@@ -125,11 +129,11 @@ class AzureDriver implements Wire {
     };
   }
 
-  async beginParts(): Promise<string> {
+  async createMultipart(): Promise<string> {
     return crypto.randomUUID();
   }
 
-  async putPart(location: PartPlace, part: Payload, attempt: Attempt): Promise<Written> {
+  async putPart(location: PartLocation, part: Payload, attempt: Attempt): Promise<WriteResult> {
     // All names of an object's blocks have one length.
     const id = toBase64(utf8(`${location.uploadId}-${String(location.number).padStart(5, "0")}`));
     const query = { comp: "block", blockid: id };
@@ -138,10 +142,10 @@ class AzureDriver implements Wire {
     return { etag: id, opaqueEtag: true };
   }
 
-  async joinParts(
-    location: UploadPlace,
+  async completeMultipart(
+    location: UploadLocation,
     etags: readonly string[],
-    options: WriteHow,
+    options: DriverWriteOptions,
     attempt: Attempt,
   ): Promise<void> {
     const blocks = etags.map((id) => `<Latest>${escapeXml(id)}</Latest>`).join("");
@@ -151,11 +155,11 @@ class AzureDriver implements Wire {
     await this.#send("PUT", location, attempt, { query, headers, body });
   }
 
-  async dropParts(): Promise<void> {}
+  async abortMultipart(): Promise<void> {}
 
   async #send(
     method: string,
-    { bucket, key }: ObjectPlace,
+    { bucket, key }: ObjectLocation,
     attempt: Attempt,
     more: { readonly query?: Query; readonly headers?: Headers; readonly body?: Uint8Array } = {},
   ): Promise<BufferedResponse> {
@@ -196,7 +200,7 @@ class AzureDriver implements Wire {
 }
 
 /** Azure requires metadata names to be identifiers. */
-function buildHeaders({ ifAbsent, metadata }: WriteHow): Headers {
+function buildHeaders({ ifAbsent, metadata }: DriverWriteOptions): Headers {
   const headers: Headers = ifAbsent ? { "if-none-match": "*" } : {};
   for (const [name, value] of Object.entries(metadata)) {
     headers[META + name.replaceAll("-", "_")] = value;
@@ -247,7 +251,7 @@ function toReadObject({ headers, bytes }: BufferedResponse): ReadObject {
 function readCompleteXml({ bytes }: BufferedResponse): string {
   const xml = fromUtf8(bytes);
   if (xml.trimEnd().endsWith("</EnumerationResults>")) return xml;
-  throw new RemoteFailure("IncompleteBody", NO_ANSWER, `${bytes.length} bytes are no listing`);
+  throw new RemoteFailure("IncompleteBody", NO_RESPONSE, `${bytes.length} bytes are no listing`);
 }
 
 function parseModified(text: string | undefined): { modifiedMs?: number } {

@@ -6,30 +6,30 @@
 import { utf8 } from "../../../core/lib/bytes/text.ts";
 import type { Fetch } from "../../../core/lib/net/transport.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
-import {
-  ABSENT,
-  isAbsent,
-  NO_ANSWER,
-  RemoteFailure,
-} from "../../../core/storage/objstore/failure.ts";
-import type { GcsSettings } from "../../../core/storage/objstore/gcs-settings.ts";
-import { openRemote, type RemoteWorld } from "../../../core/storage/objstore/open.ts";
 import type {
   Attempt,
+  DriverPutOptions,
+  DriverReadOptions,
+  DriverWriteOptions,
   ListPage,
   ListQuery,
   ObjectHeaders,
-  ObjectPlace,
-  PartPlace,
+  ObjectLocation,
+  PartLocation,
   Payload,
-  PutHow,
-  ReadHow,
   ReadObject,
-  UploadPlace,
-  Wire,
-  WriteHow,
-  Written,
-} from "../../../core/storage/objstore/wire.ts";
+  StoreDriver,
+  UploadLocation,
+  WriteResult,
+} from "../../../core/storage/objstore/driver.ts";
+import {
+  ABSENT,
+  isAbsent,
+  NO_RESPONSE,
+  RemoteFailure,
+} from "../../../core/storage/objstore/failure.ts";
+import type { GcsSettings } from "../../../core/storage/objstore/gcs-settings.ts";
+import { openRemote, type RemoteStoreDeps } from "../../../core/storage/objstore/open.ts";
 import { type BufferedResponse, request } from "../request.ts";
 import type { TokenSource } from "../token.ts";
 import {
@@ -41,7 +41,7 @@ import {
   type Resource,
 } from "./responses.ts";
 
-export interface GcsDeps extends RemoteWorld {
+export interface GcsDeps extends RemoteStoreDeps {
   readonly tokens: TokenSource;
 }
 
@@ -56,7 +56,7 @@ const JSON_TYPE = { "content-type": "application/json; charset=UTF-8" };
 
 type Query = Readonly<Record<string, string>>;
 
-class GcsDriver implements Wire {
+class GcsDriver implements StoreDriver {
   readonly partsMax = PARTS_MAX;
   readonly #endpoint: string;
   readonly #tokens: TokenSource;
@@ -68,7 +68,11 @@ class GcsDriver implements Wire {
     this.#fetch = fetch;
   }
 
-  async get(location: ObjectPlace, { range }: ReadHow, attempt: Attempt): Promise<ReadObject> {
+  async get(
+    location: ObjectLocation,
+    { range }: DriverReadOptions,
+    attempt: Attempt,
+  ): Promise<ReadObject> {
     const headers = range === undefined ? {} : { range };
     const { headers: responseHeaders, bytes } = await this.#sendObjectRequest(
       "GET",
@@ -88,7 +92,7 @@ class GcsDriver implements Wire {
     };
   }
 
-  async head(location: ObjectPlace, attempt: Attempt): Promise<ObjectHeaders> {
+  async head(location: ObjectLocation, attempt: Attempt): Promise<ObjectHeaders> {
     const response = await this.#sendObjectRequest(
       "GET",
       location,
@@ -100,11 +104,11 @@ class GcsDriver implements Wire {
   }
 
   async put(
-    location: ObjectPlace,
+    location: ObjectLocation,
     part: Payload,
-    options: PutHow,
+    options: DriverPutOptions,
     attempt: Attempt,
-  ): Promise<Written> {
+  ): Promise<WriteResult> {
     const { crc32c, bytes } = part;
     const resource = { name: location.key, crc32c, metadata: options.metadata };
     const query = { uploadType: "multipart", fields: "crc32c", ...buildPrecondition(options) };
@@ -113,7 +117,7 @@ class GcsDriver implements Wire {
     return parseWriteResult(await this.#send("POST", path, attempt, { headers, body }));
   }
 
-  async delete(location: ObjectPlace, attempt: Attempt): Promise<void> {
+  async delete(location: ObjectLocation, attempt: Attempt): Promise<void> {
     await this.#sendObjectRequest("DELETE", location, "", attempt);
   }
 
@@ -146,21 +150,21 @@ class GcsDriver implements Wire {
     };
   }
 
-  async beginParts(): Promise<string> {
+  async createMultipart(): Promise<string> {
     return crypto.randomUUID();
   }
 
-  async putPart(location: PartPlace, part: Payload, attempt: Attempt): Promise<Written> {
+  async putPart(location: PartLocation, part: Payload, attempt: Attempt): Promise<WriteResult> {
     const partLocation = { bucket: location.bucket, key: partKey(location, location.number) };
     const options = { ifAbsent: false, metadata: {}, checksum: true };
     // Composing needs the parts' names, so the name serves as the ETag.
     return { ...(await this.put(partLocation, part, options, attempt)), etag: partLocation.key };
   }
 
-  async joinParts(
-    location: UploadPlace,
+  async completeMultipart(
+    location: UploadLocation,
     etags: readonly string[],
-    options: WriteHow,
+    options: DriverWriteOptions,
     attempt: Attempt,
   ): Promise<void> {
     const body = utf8(
@@ -171,11 +175,11 @@ class GcsDriver implements Wire {
     );
     const path = `${objectPath(location)}/compose?${formatQuery({ fields: "crc32c", ...buildPrecondition(options) })}`;
     await this.#send("POST", path, attempt, { headers: JSON_TYPE, body });
-    await this.dropParts(location, attempt);
+    await this.abortMultipart(location, attempt);
   }
 
   /** Best effort: leftover parts are never read. */
-  async dropParts(location: UploadPlace, attempt: Attempt): Promise<void> {
+  async abortMultipart(location: UploadLocation, attempt: Attempt): Promise<void> {
     const { bucket } = location;
     const prefix = partKey(location, "");
     const page = await this.list(bucket, { prefix }, attempt).catch(() => undefined);
@@ -219,7 +223,7 @@ class GcsDriver implements Wire {
    */
   async #sendObjectRequest(
     method: string,
-    location: ObjectPlace,
+    location: ObjectLocation,
     query: string,
     attempt: Attempt,
     headers: Record<string, string> = {},
@@ -231,20 +235,20 @@ class GcsDriver implements Wire {
       const { objects } = await this.list(location.bucket, { prefix: location.key }, attempt);
       if (!objects.some(({ key }) => key === location.key)) throw new RemoteFailure(ABSENT, 404);
       // It may have been written since, so the request is worth a retry.
-      throw new RemoteFailure(error.code, NO_ANSWER, "status 404 for an object that is listed");
+      throw new RemoteFailure(error.code, NO_RESPONSE, "status 404 for an object that is listed");
     }
   }
 }
 
-function objectPath({ bucket, key }: ObjectPlace): string {
+function objectPath({ bucket, key }: ObjectLocation): string {
   return `/storage/v1/b/${encodeURIComponent(bucket)}/o/${encodeURIComponent(key)}`;
 }
 
-function partKey({ uploadId }: Pick<UploadPlace, "uploadId">, number: number | ""): string {
+function partKey({ uploadId }: Pick<UploadLocation, "uploadId">, number: number | ""): string {
   return `${PARTS_PREFIX}${uploadId}/${number}`;
 }
 
-function buildPrecondition({ ifAbsent }: WriteHow): Query {
+function buildPrecondition({ ifAbsent }: DriverWriteOptions): Query {
   return ifAbsent ? { ifGenerationMatch: "0" } : {};
 }
 

@@ -1,7 +1,7 @@
 /** Parses Google Cloud Storage responses. */
 import { fromUtf8 } from "../../../core/lib/bytes/text.ts";
+import type { WriteResult } from "../../../core/storage/objstore/driver.ts";
 import { ABSENT, RemoteFailure } from "../../../core/storage/objstore/failure.ts";
-import type { Written } from "../../../core/storage/objstore/wire.ts";
 import type { BufferedResponse } from "../request.ts";
 
 export interface Resource {
@@ -35,7 +35,7 @@ export function parseFailure(
   return new RemoteFailure(code, status, message);
 }
 
-export function parseWriteResult(response: BufferedResponse): Written {
+export function parseWriteResult(response: BufferedResponse): WriteResult {
   return { crc32c: parseResource(response).crc32c, opaqueEtag: true };
 }
 

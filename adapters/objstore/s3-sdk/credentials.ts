@@ -6,8 +6,12 @@ import {
 } from "@aws-sdk/credential-providers";
 import type { Transport } from "../../../core/lib/net/transport.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
-import { credentialFailure, cureOf, NO_ANSWER } from "../../../core/storage/objstore/failure.ts";
-import { Renewed } from "../../../core/storage/objstore/renewed.ts";
+import {
+  credentialFailure,
+  decideRetry,
+  NO_RESPONSE,
+} from "../../../core/storage/objstore/failure.ts";
+import { RefreshingCredential } from "../../../core/storage/objstore/refreshing-credential.ts";
 import type { AwsCredentials } from "../../../core/storage/objstore/s3-credentials.ts";
 import type { StaticKeys } from "../../../core/storage/objstore/s3-url.ts";
 import { toRemoteFailure } from "./failure.ts";
@@ -35,7 +39,7 @@ export function chainCredentials(
   transport: Transport,
   clock: Clock,
 ): AwsCredentials {
-  const credential = new Renewed<StaticKeys>(clock, async () => {
+  const credential = new RefreshingCredential<StaticKeys>(clock, async () => {
     try {
       // A new provider each time, because a provider caches the keys that are to be replaced.
       const { accessKeyId, secretAccessKey, sessionToken, expiration } = await createProvider(
@@ -48,9 +52,9 @@ export function chainCredentials(
       };
     } catch (error) {
       const failure = toRemoteFailure(error);
-      const isFileError = failure.status === NO_ANSWER && /^(ENOENT|EACCES)$/.test(failure.code);
+      const isFileError = failure.status === NO_RESPONSE && /^(ENOENT|EACCES)$/.test(failure.code);
       const isTransient =
-        TRANSIENT.test(failure.code) || (cureOf(failure) !== "none" && !isFileError);
+        TRANSIENT.test(failure.code) || (decideRetry(failure) !== "none" && !isFileError);
       throw credentialFailure(failure.message, isTransient);
     }
   });

@@ -15,27 +15,27 @@ import {
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
 import { readBody } from "../../../core/storage/objstore/body.ts";
-import { ABSENT, NO_ANSWER, RemoteFailure } from "../../../core/storage/objstore/failure.ts";
-import type { Encryption, S3Settings } from "../../../core/storage/objstore/s3-settings.ts";
 import type {
   Attempt,
+  DriverPutOptions,
+  DriverReadOptions,
+  DriverWriteOptions,
   ListPage,
   ListQuery,
   ObjectHeaders,
-  ObjectPlace,
-  PartPlace,
+  ObjectLocation,
+  PartLocation,
   Payload,
-  PutHow,
-  ReadHow,
   ReadObject,
-  UploadPlace,
-  Wire,
-  WriteHow,
-  Written,
-} from "../../../core/storage/objstore/wire.ts";
+  StoreDriver,
+  UploadLocation,
+  WriteResult,
+} from "../../../core/storage/objstore/driver.ts";
+import { ABSENT, NO_RESPONSE, RemoteFailure } from "../../../core/storage/objstore/failure.ts";
+import type { Encryption, S3Settings } from "../../../core/storage/objstore/s3-settings.ts";
 import { toRemoteFailure } from "./failure.ts";
 
-export class SdkS3Driver implements Wire {
+export class SdkS3Driver implements StoreDriver {
   readonly #client: S3Client;
   readonly #writeOptions: ReturnType<typeof buildWriteOptions>;
 
@@ -45,8 +45,8 @@ export class SdkS3Driver implements Wire {
   }
 
   async get(
-    { bucket, key }: ObjectPlace,
-    { range, checksum }: ReadHow,
+    { bucket, key }: ObjectLocation,
+    { range, checksum }: DriverReadOptions,
     attempt: Attempt,
   ): Promise<ReadObject> {
     const input = { Bucket: bucket, Key: key, ...(range !== undefined && { Range: range }) };
@@ -61,7 +61,7 @@ export class SdkS3Driver implements Wire {
     });
   }
 
-  async head({ bucket, key }: ObjectPlace, attempt: Attempt): Promise<ObjectHeaders> {
+  async head({ bucket, key }: ObjectLocation, attempt: Attempt): Promise<ObjectHeaders> {
     const command = new HeadObjectCommand({ Bucket: bucket, Key: key });
     try {
       return toObjectHeaders(await this.#client.send(command, toSendOptions(attempt)));
@@ -73,11 +73,11 @@ export class SdkS3Driver implements Wire {
   }
 
   async put(
-    { bucket, key }: ObjectPlace,
+    { bucket, key }: ObjectLocation,
     part: Payload,
-    options: PutHow,
+    options: DriverPutOptions,
     attempt: Attempt,
-  ): Promise<Written> {
+  ): Promise<WriteResult> {
     const command = new PutObjectCommand({
       Bucket: bucket,
       Key: key,
@@ -92,7 +92,7 @@ export class SdkS3Driver implements Wire {
     return toWriteResult(await mapErrors(() => this.#client.send(command, toSendOptions(attempt))));
   }
 
-  async delete({ bucket, key }: ObjectPlace, attempt: Attempt): Promise<void> {
+  async delete({ bucket, key }: ObjectLocation, attempt: Attempt): Promise<void> {
     const command = new DeleteObjectCommand({ Bucket: bucket, Key: key });
     await mapErrors(() => this.#client.send(command, toSendOptions(attempt)));
   }
@@ -115,7 +115,7 @@ export class SdkS3Driver implements Wire {
     );
     // The SDK reads any page with status 200 as an empty listing.
     if ((response.IsTruncated ?? response.Name ?? response.Contents) === undefined)
-      throw new RemoteFailure("IncompleteBody", NO_ANSWER, "the response is no ListBucketResult");
+      throw new RemoteFailure("IncompleteBody", NO_RESPONSE, "the response is no ListBucketResult");
     const token = response.IsTruncated ? response.NextContinuationToken : undefined;
     return {
       truncated: response.IsTruncated === true,
@@ -129,9 +129,9 @@ export class SdkS3Driver implements Wire {
     };
   }
 
-  async beginParts(
-    { bucket, key }: ObjectPlace,
-    options: WriteHow,
+  async createMultipart(
+    { bucket, key }: ObjectLocation,
+    options: DriverWriteOptions,
     attempt: Attempt,
   ): Promise<string> {
     const command = new CreateMultipartUploadCommand({
@@ -144,7 +144,7 @@ export class SdkS3Driver implements Wire {
     return response.UploadId ?? "";
   }
 
-  async putPart(location: PartPlace, part: Payload, attempt: Attempt): Promise<Written> {
+  async putPart(location: PartLocation, part: Payload, attempt: Attempt): Promise<WriteResult> {
     const command = new UploadPartCommand({
       Bucket: location.bucket,
       Key: location.key,
@@ -157,10 +157,10 @@ export class SdkS3Driver implements Wire {
     return toWriteResult(await mapErrors(() => this.#client.send(command, toSendOptions(attempt))));
   }
 
-  async joinParts(
-    { bucket, key, uploadId }: UploadPlace,
+  async completeMultipart(
+    { bucket, key, uploadId }: UploadLocation,
     etags: readonly string[],
-    { ifAbsent }: WriteHow,
+    { ifAbsent }: DriverWriteOptions,
     attempt: Attempt,
   ): Promise<void> {
     const parts = etags.map((etag, index) => ({ ETag: `"${etag}"`, PartNumber: index + 1 }));
@@ -174,7 +174,7 @@ export class SdkS3Driver implements Wire {
     await mapErrors(() => this.#client.send(command, toSendOptions(attempt)));
   }
 
-  async dropParts({ bucket, key, uploadId }: UploadPlace, attempt: Attempt): Promise<void> {
+  async abortMultipart({ bucket, key, uploadId }: UploadLocation, attempt: Attempt): Promise<void> {
     const input = { Bucket: bucket, Key: key, UploadId: uploadId };
     await mapErrors(() =>
       this.#client.send(new AbortMultipartUploadCommand(input), toSendOptions(attempt)),
@@ -223,7 +223,7 @@ function toObjectHeaders(response: SdkResponse): ObjectHeaders {
   return { ...toWriteResult(response), size, metadata };
 }
 
-function toWriteResult(response: SdkResponse): Written {
+function toWriteResult(response: SdkResponse): WriteResult {
   const crc = response.ChecksumCRC32C;
   return {
     etag: response.ETag?.replaceAll('"', ""),

@@ -2,7 +2,7 @@
  * Converts AWS SDK errors to RemoteFailure. The original error is dropped because it contains the
  * request.
  */
-import { NO_ANSWER, RemoteFailure } from "../../../core/storage/objstore/failure.ts";
+import { NO_RESPONSE, RemoteFailure } from "../../../core/storage/objstore/failure.ts";
 
 interface ClientError {
   readonly name?: string;
@@ -21,12 +21,12 @@ export function toRemoteFailure(error: unknown): RemoteFailure {
   if (name === "CredentialsProviderError") return new RemoteFailure(name, UNAUTHORIZED, message);
   // A connection that breaks during the body has a status, but counts as no response.
   const isBroken = Code === undefined && /^E[A-Z_]+$/.test(code ?? "");
-  const status = isBroken ? NO_ANSWER : ($metadata?.httpStatusCode ?? NO_ANSWER);
+  const status = isBroken ? NO_RESPONSE : ($metadata?.httpStatusCode ?? NO_RESPONSE);
   return new RemoteFailure(pickErrorCode(status, [Code, code, name]), status, message);
 }
 
 /** Returns the service's error code, or one derived from the status. */
 function pickErrorCode(status: number, candidates: readonly (string | undefined)[]): string {
   const code = candidates.find((text) => text && !/^(Error|Unknown|UnknownError)$/.test(text));
-  return code ?? (status === NO_ANSWER ? "NoAnswer" : `HTTP${status}`);
+  return code ?? (status === NO_RESPONSE ? "NoAnswer" : `HTTP${status}`);
 }

@@ -8,11 +8,15 @@ import { S3Client, type S3ClientConfig } from "@aws-sdk/client-s3";
 import type { Transport } from "../../../core/lib/net/transport.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { hasExpiredKeys } from "../../../core/storage/objstore/failure.ts";
-import { openRemote, REQUESTS_MAX, type RemoteWorld } from "../../../core/storage/objstore/open.ts";
+import {
+  openRemote,
+  REQUESTS_MAX,
+  type RemoteStoreDeps,
+} from "../../../core/storage/objstore/open.ts";
 import type { AwsCredentials } from "../../../core/storage/objstore/s3-credentials.ts";
 import {
-  amazonEndpoint,
-  originOf,
+  parseAmazonEndpoint,
+  resolveS3Origin,
   type S3Settings,
 } from "../../../core/storage/objstore/s3-settings.ts";
 import { SdkS3Driver } from "./driver.ts";
@@ -22,7 +26,7 @@ import { handlerOptions } from "./handler.ts";
 /** Where neither the settings nor the environment name a region. */
 const DEFAULT_REGION = "us-east-1";
 
-export interface SdkS3Deps extends RemoteWorld {
+export interface SdkS3Deps extends RemoteStoreDeps {
   readonly credentials: AwsCredentials;
   readonly transport?: Transport;
 }
@@ -72,9 +76,9 @@ function buildClientConfig(settings: S3Settings, deps: SdkS3Deps): S3ClientConfi
 function endpointConfig(settings: S3Settings): S3ClientConfig {
   const { endpoint, region } = settings;
   if (endpoint === undefined) return {};
-  const amazon = amazonEndpoint(endpoint);
+  const amazon = parseAmazonEndpoint(endpoint);
   if (amazon === undefined) return { endpoint };
   // Without an endpoint the SDK derives the host from the region, also after a redirect, but only for HTTPS.
-  if (amazon.insecure) return { endpoint: originOf(settings, region ?? DEFAULT_REGION) };
+  if (amazon.insecure) return { endpoint: resolveS3Origin(settings, region ?? DEFAULT_REGION) };
   return { useDualstackEndpoint: amazon.dualStack, ignoreConfiguredEndpointUrls: true };
 }

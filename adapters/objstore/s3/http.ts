@@ -3,6 +3,7 @@
 import type { Fetch } from "../../../core/lib/net/transport.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Digests } from "../../../core/ports/digests.ts";
+import type { Attempt, ObjectLocation } from "../../../core/storage/objstore/driver.ts";
 import {
   codeForStatus,
   hasExpiredKeys,
@@ -10,7 +11,6 @@ import {
 } from "../../../core/storage/objstore/failure.ts";
 import type { AwsCredentials } from "../../../core/storage/objstore/s3-credentials.ts";
 import type { S3Settings } from "../../../core/storage/objstore/s3-settings.ts";
-import type { Attempt, ObjectPlace } from "../../../core/storage/objstore/wire.ts";
 import { type BufferedResponse, request } from "../request.ts";
 import { elementText } from "../xml.ts";
 import { Signer, UNSIGNED_PAYLOAD } from "./sign.ts";
@@ -60,7 +60,7 @@ export class SignedHttp {
   /** Throws RemoteFailure for every status but 2xx. A wrong region or time is corrected once. */
   async send(
     method: string,
-    location: ObjectPlace,
+    location: ObjectLocation,
     attempt: Attempt,
     { query = {}, headers = {}, body }: Call = {},
   ): Promise<Reply> {

@@ -4,24 +4,24 @@
  */
 import { fromUtf8, utf8 } from "../../../core/lib/bytes/text.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
-import { NO_ANSWER, RemoteFailure } from "../../../core/storage/objstore/failure.ts";
-import { openRemote, type RemoteWorld } from "../../../core/storage/objstore/open.ts";
-import type { S3Settings } from "../../../core/storage/objstore/s3-settings.ts";
 import type {
   Attempt,
+  DriverPutOptions,
+  DriverReadOptions,
+  DriverWriteOptions,
   ListPage,
   ListQuery,
-  ObjectPlace,
-  PartPlace,
+  ObjectLocation,
+  PartLocation,
   Payload,
-  PutHow,
-  ReadHow,
   ReadObject,
-  UploadPlace,
-  Wire,
-  WriteHow,
-  Written,
-} from "../../../core/storage/objstore/wire.ts";
+  StoreDriver,
+  UploadLocation,
+  WriteResult,
+} from "../../../core/storage/objstore/driver.ts";
+import { NO_RESPONSE, RemoteFailure } from "../../../core/storage/objstore/failure.ts";
+import { openRemote, type RemoteStoreDeps } from "../../../core/storage/objstore/open.ts";
+import type { S3Settings } from "../../../core/storage/objstore/s3-settings.ts";
 import { elements, elementText, escapeXml } from "../xml.ts";
 import { parseFailure, type Reply, SignedHttp, type SigningDeps } from "./http.ts";
 
@@ -29,13 +29,13 @@ const META = "x-amz-meta-";
 /** The status assigned to a 200 response whose body reports an error. */
 const LATE_FAILURE = 500;
 
-export type FetchS3Deps = RemoteWorld & SigningDeps;
+export type FetchS3Deps = RemoteStoreDeps & SigningDeps;
 
 export function makeFetchS3Store(settings: S3Settings, deps: FetchS3Deps): ObjectStore {
   return openRemote(new FetchS3Driver(settings, deps), settings, deps);
 }
 
-class FetchS3Driver implements Wire {
+class FetchS3Driver implements StoreDriver {
   readonly #settings: S3Settings;
   readonly #http: SignedHttp;
 
@@ -45,8 +45,8 @@ class FetchS3Driver implements Wire {
   }
 
   async get(
-    location: ObjectPlace,
-    { range, checksum }: ReadHow,
+    location: ObjectLocation,
+    { range, checksum }: DriverReadOptions,
     attempt: Attempt,
   ): Promise<ReadObject> {
     const headers = {
@@ -56,16 +56,16 @@ class FetchS3Driver implements Wire {
     return toReadObject(await this.#http.send("GET", location, attempt, { headers }));
   }
 
-  async head(location: ObjectPlace, attempt: Attempt): Promise<ReadObject> {
+  async head(location: ObjectLocation, attempt: Attempt): Promise<ReadObject> {
     return toReadObject(await this.#http.send("HEAD", location, attempt));
   }
 
   async put(
-    location: ObjectPlace,
+    location: ObjectLocation,
     part: Payload,
-    options: PutHow,
+    options: DriverPutOptions,
     attempt: Attempt,
-  ): Promise<Written> {
+  ): Promise<WriteResult> {
     const headers = {
       "content-md5": part.md5,
       ...(options.checksum && { "x-amz-checksum-crc32c": part.crc32c }),
@@ -77,7 +77,7 @@ class FetchS3Driver implements Wire {
     );
   }
 
-  async delete(location: ObjectPlace, attempt: Attempt): Promise<void> {
+  async delete(location: ObjectLocation, attempt: Attempt): Promise<void> {
     await this.#http.send("DELETE", location, attempt);
   }
 
@@ -94,22 +94,26 @@ class FetchS3Driver implements Wire {
     return parseListPage(readCompleteXml(reply, "ListBucketResult"));
   }
 
-  async beginParts(location: ObjectPlace, options: WriteHow, attempt: Attempt): Promise<string> {
+  async createMultipart(
+    location: ObjectLocation,
+    options: DriverWriteOptions,
+    attempt: Attempt,
+  ): Promise<string> {
     const request = { query: { uploads: "" }, headers: this.#objectHeaders(options) };
     const reply = await this.#http.send("POST", location, attempt, request);
     return elementText(readCompleteXml(reply, "InitiateMultipartUploadResult"), "UploadId") ?? "";
   }
 
-  async putPart(location: PartPlace, part: Payload, attempt: Attempt): Promise<Written> {
+  async putPart(location: PartLocation, part: Payload, attempt: Attempt): Promise<WriteResult> {
     const query = { partNumber: String(location.number), uploadId: location.uploadId };
     const request = { query, headers: { "content-md5": part.md5 }, body: part.bytes };
     return toWriteResult(await this.#http.send("PUT", location, attempt, request));
   }
 
-  async joinParts(
-    location: UploadPlace,
+  async completeMultipart(
+    location: UploadLocation,
     etags: readonly string[],
-    { ifAbsent }: WriteHow,
+    { ifAbsent }: DriverWriteOptions,
     attempt: Attempt,
   ): Promise<void> {
     const parts = etags.map((etag, index) => {
@@ -130,12 +134,12 @@ class FetchS3Driver implements Wire {
     readCompleteXml(reply, "CompleteMultipartUploadResult");
   }
 
-  async dropParts(location: UploadPlace, attempt: Attempt): Promise<void> {
+  async abortMultipart(location: UploadLocation, attempt: Attempt): Promise<void> {
     await this.#http.send("DELETE", location, attempt, { query: { uploadId: location.uploadId } });
   }
 
   /** Returns the headers that create an object: metadata, storage class and encryption. */
-  #objectHeaders({ metadata }: WriteHow): Record<string, string> {
+  #objectHeaders({ metadata }: DriverWriteOptions): Record<string, string> {
     const { encryption, storageClass } = this.#settings;
     const headers: Record<string, string> = { "content-type": "application/octet-stream" };
     for (const [name, value] of Object.entries(metadata)) headers[META + name] = value;
@@ -166,7 +170,7 @@ function toReadObject({ headers, bytes }: Reply): ReadObject {
   };
 }
 
-function toWriteResult({ headers }: Pick<Reply, "headers">): Written {
+function toWriteResult({ headers }: Pick<Reply, "headers">): WriteResult {
   const crc = headers.get("x-amz-checksum-crc32c");
   return {
     etag: headers.get("etag")?.replaceAll('"', ""),
@@ -181,7 +185,7 @@ function toWriteResult({ headers }: Pick<Reply, "headers">): Written {
 function readCompleteXml({ bytes }: Reply, name: string): string {
   const xml = fromUtf8(bytes);
   if (xml.trimEnd().endsWith(`</${name}>`)) return xml;
-  throw new RemoteFailure("IncompleteBody", NO_ANSWER, `${bytes.length} bytes are no ${name}`);
+  throw new RemoteFailure("IncompleteBody", NO_RESPONSE, `${bytes.length} bytes are no ${name}`);
 }
 
 function parseListPage(xml: string): ListPage {

@@ -1,6 +1,6 @@
 /** The URL of a bucket or an object. */
 import { RemoteFailure } from "../../../core/storage/objstore/failure.ts";
-import { originOf, type S3Settings } from "../../../core/storage/objstore/s3-settings.ts";
+import { resolveS3Origin, type S3Settings } from "../../../core/storage/objstore/s3-settings.ts";
 import { escapePath, escapeText } from "./sign.ts";
 
 export type Query = Readonly<Record<string, string>>;
@@ -12,7 +12,7 @@ export function buildUrl(
   { bucket, key }: { bucket: string; key: string },
   query: Query,
 ): URL {
-  const base = originOf(settings, region);
+  const base = resolveS3Origin(settings, region);
   // A URL would resolve these and address another object.
   if (/(^|\/)\.\.?(\/|$)/.test(key))
     throw new RemoteFailure("InvalidKey", 400, 'a key must have no "." or ".." part');

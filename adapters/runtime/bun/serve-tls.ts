@@ -54,9 +54,9 @@ export async function listenTls(
         : new Response(DIRECT_ACCESS_MESSAGE, { status: 403 });
     },
   });
-  const insidePort = Number(new URL(backend.url).port);
+  const backendPort = Number(new URL(backend.url).port);
   try {
-    proxy = await startTlsProxy({ hostname, port, tls, backendPort: insidePort, refused });
+    proxy = await startTlsProxy({ hostname, port, tls, backendPort, refused });
   } catch (error) {
     await backend.stop(0);
     throw error;

@@ -35,7 +35,10 @@ export interface TlsProxy {
    * Returns the client behind this source port, or undefined if the connection is not the proxy's.
    */
   peerAt(port: number): TlsPeer | undefined;
-  /** For connections to come. Throws, and changes nothing, when the texts make no certificate with its key. */
+  /**
+   * Replaces the certificate for new connections. Throws and changes nothing if it or its key is
+   * invalid.
+   */
   renew(tls: TlsProxyConfig): void;
   /** Takes no more connections. */
   close(): void;

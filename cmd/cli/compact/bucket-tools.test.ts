@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { cp, mkdir, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { DAY_0, World } from "../../../core/storage/compactor/testing/world.ts";
+import { CompactorTestEnv, DAY_0 } from "../../../core/storage/compactor/testing/test-env.ts";
 import {
   BUCKETS,
   corpusEntries,
@@ -347,7 +347,7 @@ ${period("2020-01-01", "filesystem")}${period("2023-10-30", "later")}`,
 });
 
 test("compact rebuild restores deleted lines only with --ignore-deletes", async () => {
-  const fixture = new World({ nowMs: DAY_0 });
+  const fixture = new CompactorTestEnv({ nowMs: DAY_0 });
   const lines = ["secret", "other"].map((line, at) => ({ timeMs: DAY_0 + at, line }));
   await fixture.store([{ tenant: "fake", labels: { app: "a" }, lines }]);
   const query = '{app="a"} |= "secret"';

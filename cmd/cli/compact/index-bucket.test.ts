@@ -4,14 +4,14 @@ import type { Finding } from "../../../core/storage/repair/finding.ts";
 import { verifyBucket } from "../../../core/storage/repair/verify.ts";
 import { SEGMENTS_PREFIX } from "../../../core/storage/store/segments/keys.ts";
 import { LEGACY_SKIP_PREFIX } from "../../../core/storage/store/segments/legacy-skip-files.ts";
-import { bucketOver, smallBucket } from "../../../fixtures/repair/small-bucket.ts";
+import { openTestBucket, smallBucket } from "../../../fixtures/repair/small-bucket.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { commandSegments } from "../../stores/segments.ts";
 import { type IndexBucketOptions, indexBucket } from "./index-bucket.ts";
 
 async function setUp() {
   const { objects, chunks } = await smallBucket({ form: "plain" });
-  const bucket = bucketOver(objects, { segments: commandSegments() });
+  const bucket = openTestBucket(objects, { segments: commandSegments() });
   const findings: string[] = [];
   const onFinding = ({ kind }: Finding) => void findings.push(kind);
   const run = (overrides: Partial<IndexBucketOptions> = {}) =>

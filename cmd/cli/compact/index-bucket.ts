@@ -17,7 +17,7 @@ import {
   LEGACY_SKIP_PREFIX,
   parseLegacySkipKey,
 } from "../../../core/storage/store/segments/legacy-skip-files.ts";
-import type { ChunkPlace } from "../../../core/storage/store/sink.ts";
+import type { ChunkLocation } from "../../../core/storage/store/sink.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { listIndexLocations } from "../../server/compactor/compactor.ts";
 
@@ -90,9 +90,9 @@ async function buildSegments(
   { stored, report }: { readonly stored: RefTable; readonly report: IndexBucketReport },
   { signal, dryRun, onChunk, onFinding }: IndexBucketOptions,
 ): Promise<void> {
-  const storedBytes = ({ tenant, fingerprint, ref }: ChunkPlace) => {
+  const storedBytes = ({ tenant, fingerprint, ref }: ChunkLocation) => {
     const row = stored.find({ tenant, fingerprint, ...ref });
-    return row === undefined ? 0 : stored.weightAt(row).kb;
+    return row === undefined ? 0 : stored.sizeAt(row).kb;
   };
   const { codecs, clock } = runtime;
   const sites = listIndexLocations(new Buckets([bucket]));
@@ -106,7 +106,7 @@ async function buildSegments(
     signal,
   };
   const policy = { graceMs: 0, merges: false, catchUpDays: Number.POSITIVE_INFINITY };
-  const onUncovered = (chunk: ChunkPlace) => {
+  const onUncovered = (chunk: ChunkLocation) => {
     report.missing++;
     report.missingBytes += storedBytes(chunk);
   };

@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { type ArgsDef, defineCommand } from "citty";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
-import { namesOf } from "../../../core/storage/repair/chunk-name.ts";
+import { candidateNames } from "../../../core/storage/repair/chunk-name.ts";
 import { inspectChunk } from "../../../core/storage/repair/inspect-chunk.ts";
 import { inspectIndex } from "../../../core/storage/repair/inspect-index.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -72,7 +72,7 @@ async function createReader(flags: Flags): Promise<ReadObject> {
   }
   const { objects } = await openBucketFromFlags(flags, NOOP_LOGGER);
   return async (key) => {
-    for (const name of [key, ...namesOf(key)]) {
+    for (const name of [key, ...candidateNames(key)]) {
       const bytes = await objects.get(name);
       if (bytes !== undefined) return { name: key, bytes };
     }

@@ -10,10 +10,10 @@ import {
   migrateBucket,
 } from "../../../core/storage/repair/migrate.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
-import { discoverSchema } from "../../../core/storage/store/index/discover.ts";
+import { discoverSchema } from "../../../core/storage/store/index/discover-schema.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { INTERRUPTED } from "../../platform/stop-signals.ts";
-import { openBucket, storesAt } from "../../stores/bucket.ts";
+import { openBucket, resolveStores } from "../../stores/bucket.ts";
 import { isInsideBucket } from "../../stores/bucket-inside.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { Progress } from "../../terminal/progress.ts";
@@ -172,8 +172,8 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
 async function assertTargetOutsideSource(flags: Flags, address: string): Promise<void> {
   const store = flags.text("store");
   const config = flags.text("config.file");
-  const [target] = (await storesAt({ store: address, config: undefined })).stores;
-  for (const source of (await storesAt({ store, config })).stores) {
+  const [target] = (await resolveStores({ store: address, config: undefined })).stores;
+  for (const source of (await resolveStores({ store, config })).stores) {
     if (!(await isInsideBucket(target!, source))) continue;
     throw new UsageError(`--to ${target!.name} is the bucket ${source.name} itself, or lies in it`);
   }

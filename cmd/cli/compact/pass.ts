@@ -7,7 +7,7 @@ import type { Journal } from "../../../core/ports/logger.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
 import type { PassOptions } from "../../../core/storage/compactor/pass.ts";
 import { runPass } from "../../../core/storage/compactor/pass.ts";
-import { leaveLeases, underLease } from "../../../core/storage/compactor/service.ts";
+import { leaveLeases, withLease } from "../../../core/storage/compactor/service.ts";
 import { stderrJournal } from "../../platform/journal.ts";
 import { runtime } from "../../platform/runtime.ts";
 import {
@@ -24,10 +24,10 @@ import {
 } from "../../server/compactor/deletes.ts";
 import { commandBarrier } from "../../server/compactor/flush-barrier.ts";
 import { checkedSettings } from "../../server/config.ts";
-import { bucketsOf, writableBuckets } from "../../stores/bucket.ts";
+import { createBuckets, openWritableBuckets } from "../../stores/bucket.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
 import { commandSegments } from "../../stores/segments.ts";
-import { storeOfConfig } from "../../stores/store-config.ts";
+import { openStoresFromConfigFile } from "../../stores/store-config.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
 import { parseDuration } from "../../terminal/time-flags.ts";
@@ -147,7 +147,7 @@ export async function runWithLease<T>(
 ): Promise<T | undefined> {
   let result: T | undefined;
   const leaseOptions = { ...options, holder: leaseHolder() };
-  const otherLease = await underLease(leaseOptions, async (guarded) => {
+  const otherLease = await withLease(leaseOptions, async (guarded) => {
     result = await work(guarded);
   }).finally(() => leaveLeases(leaseOptions));
   if (otherLease !== undefined) {
@@ -168,7 +168,7 @@ export async function loadPassOptions(flags: Flags, journal: Journal): Promise<L
   if (config !== undefined) return await loadConfiguredOptions(config, store, flags, journal);
   if (store === undefined) throw new UsageError("--store or --config.file is wanted");
   if (flags.on("confirm")) throw new UsageError("--confirm is about --config.file");
-  const { buckets, schema } = await writableBuckets({ store, config, journal });
+  const { buckets, schema } = await openWritableBuckets({ store, config, journal });
   return {
     ...runtime,
     sites: listIndexLocations(buckets),
@@ -197,10 +197,10 @@ async function loadConfiguredOptions(
   });
   const settings = checkedSettings(loaded);
   await settings.limits.reload();
-  const storage = await storeOfConfig(file, store);
+  const storage = await openStoresFromConfigFile(file, store);
   const { limits, schema } = settings;
   const segments = commandSegments(loaded.config.bool("storage_config.skip_files"));
-  const buckets = bucketsOf(storage, { limits, journal, uploader: leaseHolder(), segments });
+  const buckets = createBuckets(storage, { limits, journal, uploader: leaseHolder(), segments });
   const { deletes, retention, ...rest } = compactorSettings(loaded.config);
   const app = { ...settings, verifyOnly: false, storage } as const;
   const requests = retention.enabled ? await openBucketRequests(app, journal) : undefined;

@@ -10,12 +10,12 @@ import { rewriteSelected } from "../../../core/storage/compactor/rewrite-chunk.t
 import { filtersByTenant } from "../../../core/storage/deletes/filter.ts";
 import { type RebuildReport, rebuildIndex } from "../../../core/storage/repair/rebuild.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
-import { discoverSchema } from "../../../core/storage/store/index/discover.ts";
+import { discoverSchema } from "../../../core/storage/store/index/discover-schema.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { INTERRUPTED } from "../../platform/stop-signals.ts";
 import { readTextFile } from "../../platform/text-file.ts";
 import { appliedDeletes } from "../../server/compactor/deletes.ts";
-import { storesAt } from "../../stores/bucket.ts";
+import { resolveStores } from "../../stores/bucket.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { Progress } from "../../terminal/progress.ts";
 import {
@@ -194,7 +194,7 @@ async function readDeletes(flags: Flags): Promise<DeleteRequest[]> {
   });
   try {
     return await appliedDeletes(
-      { loaded, storage: await storesAt({ store, config }) },
+      { loaded, storage: await resolveStores({ store, config }) },
       NOOP_LOGGER,
     );
   } catch (error) {

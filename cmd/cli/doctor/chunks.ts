@@ -4,9 +4,9 @@ import { labelValue } from "../../../core/lib/labels/labels.ts";
 import { isBolt, periodAt, type SchemaPeriod } from "../../../core/model/schema.ts";
 import { literalTenant } from "../../../core/model/tenant.ts";
 import { chunkKey } from "../../../core/storage/chunk/keys.ts";
-import { checkObject } from "../../../core/storage/repair/check-object.ts";
+import { checkObject } from "../../../core/storage/repair/check-chunk.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
-import type { ChunkPlace } from "../../../core/storage/store/sink.ts";
+import type { ChunkLocation } from "../../../core/storage/store/sink.ts";
 import { isBoltKey, TENANT_LABEL, tableNamed } from "../../../core/storage/tsdb/table.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { failure, ok, type Probe, type Result } from "./probe.ts";
@@ -63,13 +63,13 @@ async function checkTable(
 async function checkChunk(
   { chunks }: Bucket,
   period: SchemaPeriod,
-  location: ChunkPlace,
+  location: ChunkLocation,
   signal: AbortSignal,
 ): Promise<Result> {
   const { tenant, fingerprint, ref } = location;
   const key = chunks.keyOf(location);
-  const naming = await chunks.namingOf(location);
-  const bytes = naming && (await chunks.part(location, undefined, signal));
+  const naming = await chunks.detectSchema(location);
+  const bytes = naming && (await chunks.readRange(location, undefined, signal));
   if (naming === undefined || bytes === undefined) {
     return failure(
       `the index names ${key}, which is missing`,

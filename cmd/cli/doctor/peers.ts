@@ -6,7 +6,7 @@ import { connectMemcached } from "../../../adapters/memcached/server-connection.
 import type { Config } from "../../../core/config/config.ts";
 import { KEYS } from "../../../core/config/keys.ts";
 import { findUnusedReason } from "../../../core/config/unused.ts";
-import { splitEntries, splitHost } from "../../../core/lib/net/members.ts";
+import { splitEntries, splitHost } from "../../../core/lib/net/discovery.ts";
 import { isBolt, type Schema } from "../../../core/model/schema.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { addressLookup } from "../../platform/address-lookup.ts";

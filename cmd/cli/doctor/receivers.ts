@@ -4,7 +4,7 @@
  */
 import { systemResolver } from "../../../adapters/cluster/dns/resolver.ts";
 import type { Config } from "../../../core/config/config.ts";
-import { findMembers } from "../../../core/lib/net/members.ts";
+import { findMembers } from "../../../core/lib/net/discovery.ts";
 import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
 import type { AlertTarget } from "../../../core/ruler/send/alert-targets.ts";
 import { type Endpoint, listContactedUrls } from "../../../core/ruler/send/endpoint.ts";

@@ -6,7 +6,7 @@ import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { tableNamed, tableNumber } from "../../../core/storage/tsdb/table.ts";
 import type { CheckedSettings } from "../../server/config.ts";
 import { hasRules, ruleStorageOpener } from "../../server/ruler/rule-storage.ts";
-import { bucketsOf } from "../../stores/bucket.ts";
+import { createBuckets } from "../../stores/bucket.ts";
 import { openNamed } from "../../stores/named-store.ts";
 import { openConfigured, type PeriodStore } from "../../stores/store-config.ts";
 import { chunkProbe } from "./chunks.ts";
@@ -22,7 +22,7 @@ export async function storageProbes(settings: CheckedSettings): Promise<Probe[]>
   // The configuration's probe reports a store that cannot be opened.
   const storage = await openConfigured(config, FEW_RETRIES).catch(() => undefined);
   if (storage === undefined) return [];
-  const buckets = bucketsOf(storage, {
+  const buckets = createBuckets(storage, {
     limits: settings.limits,
     journal: NOOP_LOGGER,
     uploader: "doctor",

@@ -4,7 +4,7 @@ import type { Block, Entry, StreamId } from "../../../core/model/block.ts";
 import type { Labels } from "../../../core/model/labels.ts";
 import { Client } from "../../client/client.ts";
 import type { DistinctEntries } from "../../stores/import/distinct.ts";
-import type { Batch } from "../../stores/import/lines.ts";
+import type { Batch } from "../../stores/import/line-reader.ts";
 import { entryAt } from "../../stores/import/rows.ts";
 import { MetadataFallback, type Sink } from "../../stores/import/sinks.ts";
 import { LineSorter, type SortedWriter } from "../../stores/import/sort.ts";

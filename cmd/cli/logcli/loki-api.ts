@@ -5,7 +5,7 @@
 
 import type { ArgsDef } from "citty";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
-import { Querier } from "../../../core/query/engine/service.ts";
+import { Querier } from "../../../core/query/engine/querier.ts";
 import { mountRoutes } from "../../../core/server/http/router.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../../../core/server/http/services.ts";
 import { TENANT_HEADER } from "../../../core/server/http/tenant.ts";

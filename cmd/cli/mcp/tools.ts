@@ -1,4 +1,7 @@
-/** The MCP tools: labels, query, context and summary. Every answer is bounded, and says when it was cut. */
+/**
+ * The MCP tools: labels, query, context and summary. Every result is bounded and reports
+ * truncation.
+ */
 import { McpServer } from "@modelcontextprotocol/server";
 import { serveStdio } from "@modelcontextprotocol/server/stdio";
 import * as z from "zod";
@@ -22,12 +25,12 @@ import { renderText } from "../summary/render.ts";
 import { summarize } from "../summary/summarize.ts";
 import type { Session, Source } from "./source.ts";
 
-const ANSWER_CHARS = 30_000;
+const RESULT_CHARS_MAX = 30_000;
 const TEXT_CHARS = 2000;
 const LABELS_MAX = 500;
 const NOTES_MAX = 10;
 const EXIT_GRACE_MS = 1000;
-/** How far from a line its neighbours are looked for. */
+/** The time range searched on each side of a line for context. */
 const CONTEXT_NS = 6n * 3_600_000_000_000n;
 
 const text = (description: string) => z.string().max(10_000).describe(description);
@@ -37,7 +40,7 @@ const RANGE = {
   from: text("Start: RFC 3339, '2h ago', 'yesterday'").optional(),
   to: text("End, exclusive").optional(),
 };
-const AROUND = { before: count(10, 100), after: count(10, 100) };
+const CONTEXT_ARGS = { before: count(10, 100), after: count(10, 100) };
 const TOP = { top: count(5, 20, 1).describe("Rows of each list") };
 
 type Call = Session & { readonly note: (text: string) => void };
@@ -69,7 +72,7 @@ function createServer(source: Source, zone: Zone): McpServer {
       const session = await source.open(note, context.mcpReq.signal);
       try {
         const rows = await run(input as z.output<z.ZodObject<Shape>>, { ...session, note });
-        return { content: [{ type: "text", text: bounded(rows, [...notes]) }] };
+        return { content: [{ type: "text", text: formatResult(rows, [...notes]) }] };
       } finally {
         session.close();
       }
@@ -104,7 +107,7 @@ function createServer(source: Source, zone: Zone): McpServer {
     async (input, call) => {
       const values = await call.labels(input.name, windowFor(input), LABELS_MAX + 1);
       return firstRows(
-        values.map((value) => JSON.stringify(shortened(value))),
+        values.map((value) => JSON.stringify(truncateText(value))),
         LABELS_MAX,
       );
     },
@@ -143,14 +146,14 @@ function createServer(source: Source, zone: Zone): McpServer {
     tool(
       "context",
       "Show the lines around a line of a file.",
-      { file, line: z.number().int().min(1).describe("Line number"), ...AROUND },
+      { file, line: z.number().int().min(1).describe("Line number"), ...CONTEXT_ARGS },
       async ({ file, line, before, after }, call) => {
         const rows: string[] = [];
         for await (const batch of call.lines(file, {})) {
           for (const { number = 0, line: found } of batch) {
             if (number > line + after) return rows;
             if (number >= line - before)
-              rows.push(JSON.stringify({ number, line: shortened(found) }));
+              rows.push(JSON.stringify({ number, line: truncateText(found) }));
           }
         }
         return rows;
@@ -182,7 +185,11 @@ function createServer(source: Source, zone: Zone): McpServer {
   tool(
     "context",
     "Show the lines of a stream around a time, within six hours.",
-    { query: text("Selector with the labels of the line"), time: text("Its timestamp"), ...AROUND },
+    {
+      query: text("Selector with the labels of the line"),
+      time: text("Its timestamp"),
+      ...CONTEXT_ARGS,
+    },
     async (input, call) => {
       const at = time("time", input.time);
       const side = (start: bigint, end: bigint) =>
@@ -242,29 +249,29 @@ async function queryRows(
   const response = await ask(query);
   const rows: string[] = [];
   for await (const entries of response.kind === "lines" ? response.lines : [])
-    rows.push(...entries.filter(({ isPrinted }) => !isPrinted).map(entryRow));
+    rows.push(...entries.filter(({ isPrinted }) => !isPrinted).map(formatEntry));
   response.diagnostics.warnings.forEach(note);
   return response.kind === "metric"
     ? formatMetricLines(response.result)
     : firstRows(rows, linesMax);
 }
 
-function entryRow({ time, labels, metadata = [], number, line }: OutputEntry): string {
+function formatEntry({ time, labels, metadata = [], number, line }: OutputEntry): string {
   const object = (pairs: typeof labels) =>
     pairs.length === 0
       ? undefined
-      : Object.fromEntries(pairs.map(([name, value]) => [name, shortened(value)]));
-  const own = labels.filter(([name]) => !metadata.some((pair) => pair[0] === name));
+      : Object.fromEntries(pairs.map(([name, value]) => [name, truncateText(value)]));
+  const streamLabels = labels.filter(([name]) => !metadata.some((pair) => pair[0] === name));
   return JSON.stringify({
     timestamp: printNanos(time),
-    labels: object(own),
+    labels: object(streamLabels),
     metadata: object(metadata),
     number,
-    line: shortened(line),
+    line: truncateText(line),
   });
 }
 
-function shortened(value: string): string {
+function truncateText(value: string): string {
   const plain = stripColours(value);
   return (
     plain.length > TEXT_CHARS
@@ -273,19 +280,19 @@ function shortened(value: string): string {
   ).toWellFormed();
 }
 
-function firstRows(rows: readonly string[], most: number): readonly string[] {
-  return rows.length > most
-    ? [...rows.slice(0, most), `[cut: there are more than ${most} results]`]
+function firstRows(rows: readonly string[], limit: number): readonly string[] {
+  return rows.length > limit
+    ? [...rows.slice(0, limit), `[cut: there are more than ${limit} results]`]
     : rows;
 }
 
-function bounded(rows: Iterable<string>, notes: readonly string[]): string {
+function formatResult(rows: Iterable<string>, notes: readonly string[]): string {
   const kept: string[] = [];
   let size = 0;
   for (const row of rows) {
     size += row.length + 1;
-    if (size > ANSWER_CHARS) {
-      kept.push(`[cut: an answer has at most ${ANSWER_CHARS} characters; narrow the request]`);
+    if (size > RESULT_CHARS_MAX) {
+      kept.push(`[cut: an answer has at most ${RESULT_CHARS_MAX} characters; narrow the request]`);
       break;
     }
     kept.push(row);

@@ -7,7 +7,7 @@ import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
 import type { InstantRequest, RangeRequest } from "../../../core/ports/query-service.ts";
 import { fileScanner } from "../../../core/query/engine/files/file-scanner.ts";
 import { fileSource } from "../../../core/query/engine/files/file-source.ts";
-import { Querier } from "../../../core/query/engine/service.ts";
+import { Querier } from "../../../core/query/engine/querier.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
 import { chooseSteps, gapWarnings } from "./file-steps.ts";

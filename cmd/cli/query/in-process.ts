@@ -4,7 +4,7 @@ import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
 import type { InstantRequest, LineEntry, RangeRequest } from "../../../core/ports/query-service.ts";
-import { Querier } from "../../../core/query/engine/service.ts";
+import { Querier } from "../../../core/query/engine/querier.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
 import type { OutputEntry } from "../../terminal/output.ts";

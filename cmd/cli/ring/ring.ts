@@ -14,7 +14,7 @@ import type { PushPull } from "../../../core/cluster/memberlist/push-pull.ts";
 import { GossipRingStore, ringCodec } from "../../../core/cluster/ring/gossip-store.ts";
 import { computeOwnership } from "../../../core/cluster/ring/ownership.ts";
 import { ClusterSecret } from "../../../core/cluster/rpc/cluster-secret.ts";
-import { findMembers } from "../../../core/lib/net/members.ts";
+import { findMembers } from "../../../core/lib/net/discovery.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type { RingInstance } from "../../../core/ports/ring.ts";
 import { runtime } from "../../platform/runtime.ts";

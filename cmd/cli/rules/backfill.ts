@@ -3,7 +3,10 @@ import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import type { MatrixSeries } from "../../../core/model/result.ts";
 import { nsToMs, nsToMsCeil } from "../../../core/model/time.ts";
 import type { QueryOutput, RangeRequest } from "../../../core/ports/query-service.ts";
-import { type JsonAnswer, readAnswer } from "../../../core/query/frontend/read-answer.ts";
+import {
+  parseQuerierResponse,
+  type QuerierJsonResponse,
+} from "../../../core/query/frontend/parse-response.ts";
 import { resolveRules } from "../../../core/ruler/rules/group.ts";
 import {
   type BackfillRange,
@@ -165,6 +168,8 @@ async function createQuerier(
       end: `${end}`,
       step: `${stepMs}ms`,
     });
-    return readAnswer((await client.get("/loki/api/v1/query_range", params)) as JsonAnswer);
+    return parseQuerierResponse(
+      (await client.get("/loki/api/v1/query_range", params)) as QuerierJsonResponse,
+    );
   };
 }

@@ -11,12 +11,12 @@ import type { Journal } from "../../../core/ports/logger.ts";
 import type { RpcHandlers } from "../../../core/ports/rpc.ts";
 import { PLAN_VERSION } from "../../../core/query/engine/plan/message.ts";
 import type { QueryMemory } from "../../../core/query/engine/runtime/query-memory.ts";
-import type { Follow } from "../../../core/query/engine/tail.ts";
+import type { SubscribeToTail } from "../../../core/query/engine/tail.ts";
 import { IngestersSource } from "../../../core/query/remote/ingesters-source.ts";
 import { tailIngesters } from "../../../core/query/remote/tail-ingesters.ts";
 import { serveIngester } from "../../../core/server/grpc/ingester-server/service.ts";
 import type { AvailableSources } from "../../../core/server/settings/querier-sources.ts";
-import { withNamedChunks } from "../../../core/storage/store/chunks/named-chunks.ts";
+import { withIngesterChunks } from "../../../core/storage/store/chunks/ingester-chunks.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { AppSettings } from "../config.ts";
@@ -88,7 +88,7 @@ export function createQuerySources(
     release: PLAN_VERSION,
     withinMs,
   });
-  const named = withNamedChunks({ buckets, index, names: (select) => all.chunkNames(select) });
+  const named = withIngesterChunks({ buckets, index, names: (select) => all.chunkNames(select) });
   if (local === undefined) return { ingester: all, store, named };
   const localSource = local.source;
   if (!rings.isShared) return { ingester: localSource, store, named: store };
@@ -115,7 +115,7 @@ function dynamicSource(choose: () => LogSource): LogSource {
 export function createTailSource(
   local: LocalIngester | undefined,
   { rings, peers }: Cluster,
-): Follow {
+): SubscribeToTail {
   if (local !== undefined && !rings.isShared) {
     const { tailers } = local.ingester;
     return (tenant, matchers) => tailers.follow(tenant, matchers);

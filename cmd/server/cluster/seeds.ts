@@ -3,7 +3,7 @@ import { networkInterfaces } from "node:os";
 import { systemResolver } from "../../../adapters/cluster/dns/resolver.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { isLoopback, parseAddress } from "../../../core/lib/net/addresses.ts";
-import { findMembers } from "../../../core/lib/net/members.ts";
+import { findMembers } from "../../../core/lib/net/discovery.ts";
 
 const DEFAULT_PORT = 7946;
 

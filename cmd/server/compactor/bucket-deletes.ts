@@ -3,8 +3,8 @@
 import type { Tenant } from "../../../core/model/tenant.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
-import { ActiveDeletes } from "../../../core/storage/deletes/active.ts";
-import { BucketDeleteRequests, byAge } from "../../../core/storage/deletes/bucket-home.ts";
+import { ActiveDeletes } from "../../../core/storage/deletes/active-deletes.ts";
+import { BucketDeleteRequests, byAge } from "../../../core/storage/deletes/bucket-request-store.ts";
 import { FilteredSource } from "../../../core/storage/deletes/filtered-source.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { stderrJournal } from "../../platform/journal.ts";

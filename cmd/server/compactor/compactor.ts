@@ -10,10 +10,10 @@ import {
   type CompactorSettings,
   compactorSettings as settingsOf,
 } from "../../../core/server/settings/compactor-settings.ts";
+import type { IndexLocation } from "../../../core/storage/compactor/compact-table.ts";
 import type { FlushBarrier } from "../../../core/storage/compactor/delete-run.ts";
 import type { ChunkMergeSettings } from "../../../core/storage/compactor/merge-chunks.ts";
 import type { RecompressSettings } from "../../../core/storage/compactor/recompress.ts";
-import type { Site } from "../../../core/storage/compactor/run.ts";
 import { Compactor } from "../../../core/storage/compactor/service.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -46,7 +46,7 @@ export function recompressionAfter(afterMs: number): RecompressSettings {
   return { afterMs, codecs: createCompactorCodecs(runtime.codecs) };
 }
 
-export function listIndexLocations({ all }: Buckets): Site[] {
+export function listIndexLocations({ all }: Buckets): IndexLocation[] {
   return all.map((bucket) => {
     const {
       indexObjects: store,

@@ -15,20 +15,20 @@ import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
 import type { Journal } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
-import type { GenerationOf } from "../../../core/query/frontend/generation.ts";
+import type { GenerationLookup } from "../../../core/query/frontend/cache-generation.ts";
 import type { Route } from "../../../core/server/http/route.ts";
 import { deleteRoutes } from "../../../core/server/routes/delete-routes.ts";
 import type { Metrics } from "../../../core/server/telemetry/metrics.ts";
-import { ActiveDeletes } from "../../../core/storage/deletes/active.ts";
+import { ActiveDeletes } from "../../../core/storage/deletes/active-deletes.ts";
 import {
   appliedRequests,
   BucketDeleteRequests,
-} from "../../../core/storage/deletes/bucket-home.ts";
+} from "../../../core/storage/deletes/bucket-request-store.ts";
 import {
   type DeleteFilters,
   FilteredSource,
 } from "../../../core/storage/deletes/filtered-source.ts";
-import { MirroredDeleteRequests } from "../../../core/storage/deletes/mirrored-home.ts";
+import { MirroredDeleteRequests } from "../../../core/storage/deletes/mirrored-request-store.ts";
 import { failFastStore } from "../../../core/storage/store/objects/fail-fast.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { openNamed } from "../../stores/named-store.ts";
@@ -42,9 +42,9 @@ export interface Deletes {
    * The cache generation that queriers report to frontends. Absent if frontends get it from this
    * process's compactor.
    */
-  readonly generation?: GenerationOf;
+  readonly generation?: GenerationLookup;
   /** Absent when retention is off. */
-  readonly filters?: DeleteFilters & { readonly generation: GenerationOf };
+  readonly filters?: DeleteFilters & { readonly generation: GenerationLookup };
   readonly isActive?: ActiveDeletes["isActive"];
   /** For the compactor; undefined when retention is off. */
   readonly requests: DeleteRequests | undefined;

@@ -8,7 +8,7 @@ import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import { literalTenant } from "../../../core/model/tenant.ts";
 import { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { decodeMarks, formatChunkName } from "../../../core/storage/compactor/marks.ts";
-import { settingsOf } from "../../../fixtures/stored/settings.ts";
+import { buildFixtureConfig } from "../../../fixtures/stored/settings.ts";
 import { inFolder } from "../../testing/process.ts";
 import { type AppSettings, loadSettings } from "../config.ts";
 import { openDeletes } from "./deletes.ts";
@@ -23,7 +23,7 @@ function fixture(name: string): Promise<Uint8Array> {
 
 /** Starts and stops the server's deletes; optionally cancels a request in between. */
 async function start(folder: string, { config = "", cancel = "" } = {}) {
-  await writeFile(`${folder}/config.yaml`, settingsOf({ folder }, config));
+  await writeFile(`${folder}/config.yaml`, buildFixtureConfig({ folder }, config));
   const settings = (await loadSettings([`-config.file=${folder}/config.yaml`])) as AppSettings;
   const errors: string[] = [];
   const deletes = await openDeletes(settings, {

@@ -8,7 +8,10 @@ import { unindexedChunks } from "../../../core/ingest/ingester/unindexed-chunks.
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
 import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
-import { type ReplayedRange, repeatedRequests } from "../../../core/storage/deletes/missed.ts";
+import {
+  type ReplayedRange,
+  repeatedRequests,
+} from "../../../core/storage/deletes/missed-requests.ts";
 import { sharesRings } from "../cluster/rings.ts";
 import type { AppSettings } from "../config.ts";
 import { openBucketRequests } from "./deletes.ts";

@@ -6,7 +6,7 @@
 import type { Config } from "../../../core/config/config.ts";
 import type { Journal } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
-import type { GenerationOf } from "../../../core/query/frontend/generation.ts";
+import type { GenerationLookup } from "../../../core/query/frontend/cache-generation.ts";
 import {
   compactorByHttp,
   compactorByRpc,
@@ -70,7 +70,7 @@ export async function openRemoteDeletes(
 export async function cacheGeneration(
   settings: AppSettings,
   deps: { readonly journal: Journal; readonly meter: Meter; readonly signal: AbortSignal },
-): Promise<GenerationOf | undefined> {
+): Promise<GenerationLookup | undefined> {
   const { config } = settings.loaded;
   const { journal } = deps;
   if (!config.bool("compactor.retention_enabled")) return undefined;

@@ -11,7 +11,7 @@ import { clusterAuth } from "../auth/cluster-auth.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { cacheGeneration } from "../compactor/remote-deletes.ts";
 import type { AppSettings } from "../config.ts";
-import { type CacheTold, openCache } from "../storage/caches.ts";
+import { type CacheDeps, openCache } from "../storage/caches.ts";
 import { type FrontendQueue, openFrontendQueue } from "./query-queue.ts";
 import { createTailProxy } from "./tail-proxy.ts";
 
@@ -25,7 +25,7 @@ export interface OpenedFrontend extends FrontendQueue {
 export async function openFrontend(
   settings: AppSettings,
   cluster: Cluster,
-  baseDeps: Omit<CacheTold, "signal"> & {
+  baseDeps: Omit<CacheDeps, "signal"> & {
     readonly limits: LimitsProvider;
     readonly querier: QueryService | undefined;
   },
@@ -58,7 +58,7 @@ export async function openFrontend(
 }
 
 /** A response type without its own cache shares the results cache, if that is enabled. */
-function openResultCaches(config: Config, deps: CacheTold) {
+function openResultCaches(config: Config, deps: CacheDeps) {
   const shared = config.bool("query_range.cache_results")
     ? openCache(config, "query_range.results_cache.cache", deps)
     : undefined;

@@ -7,9 +7,9 @@ import type { LimitsProvider } from "../../../core/model/limits.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
 import type { Journal } from "../../../core/ports/logger.ts";
 import type { RpcHandlers } from "../../../core/ports/rpc.ts";
-import { withGeneration } from "../../../core/query/frontend/generation.ts";
+import { withGeneration } from "../../../core/query/frontend/cache-generation.ts";
 import type { Fetch } from "../../../core/query/frontend/http-messages.ts";
-import { forFrontends } from "../../../core/query/frontend/loki-responses.ts";
+import { adaptForLokiFrontends } from "../../../core/query/frontend/loki-responses.ts";
 import { httpQueriers, type Queriers } from "../../../core/query/frontend/queriers.ts";
 import { LocalQueue } from "../../../core/query/scheduler/local-queue.ts";
 import { runWorker } from "../../../core/query/scheduler/querier-worker.ts";
@@ -164,7 +164,7 @@ export function createWorkerModule(
     name: "querier-worker",
     needs: ["server", "querier", "grpc"],
     start: async (signal) => {
-      const handler = forFrontends(deps.server().answerQueued);
+      const handler = adaptForLokiFrontends(deps.server().answerQueued);
       const { generation } = deps.deletes();
       const fetch = generation === undefined ? handler : withGeneration(handler, generation);
       const workerDeps = { journal: deps.journal, signal, fetch };

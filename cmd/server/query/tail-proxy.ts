@@ -5,7 +5,7 @@ import { Unavailable } from "../../../core/model/errors.ts";
 import { ABNORMAL_CLOSURE } from "../../../core/ports/http-server.ts";
 import type { QueryService } from "../../../core/ports/query-service.ts";
 import type { TailBatch, TailEntry } from "../../../core/ports/tail.ts";
-import { readLabels } from "../../../core/query/frontend/read-answer.ts";
+import { readLabels } from "../../../core/query/frontend/parse-response.ts";
 import { TailInterrupted } from "../../../core/server/http/tail-session.ts";
 import { openWebSocket } from "../../platform/network.ts";
 

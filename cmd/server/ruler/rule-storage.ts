@@ -9,14 +9,14 @@ import { parseGoDuration } from "../../../core/lib/go/duration.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import type { RuleFiles } from "../../../core/ports/rules.ts";
 import { prefixedStore } from "../../../core/storage/store/objects/prefixed.ts";
-import type { Told } from "../../stores/remote-opener.ts";
-import { REMOTE_TYPES } from "../../stores/remote-types.ts";
+import { REMOTE_TYPES } from "../../stores/providers.ts";
+import type { StoreTelemetry } from "../../stores/remote-opener.ts";
 
 export type RuleStorage =
   | { readonly files: RuleFiles; readonly isWritable: boolean }
   | { readonly objects: ObjectStore };
 
-type Opener = (telemetry: Told) => Promise<RuleStorage>;
+type Opener = (telemetry: StoreTelemetry) => Promise<RuleStorage>;
 
 const BUCKETS = ["s3", "gcs", "azure"];
 

@@ -1,4 +1,7 @@
-/** The `active_index_directory` of both shippers: what Loki left there, and what is kept there for Loki. */
+/**
+ * Manages both shippers' `active_index_directory`: uploads files that Loki left, and keeps local
+ * copies for Loki.
+ */
 import { resolve } from "node:path";
 import { promisify } from "node:util";
 import { gunzip } from "node:zlib";
@@ -7,12 +10,15 @@ import type { Config } from "../../../core/config/config.ts";
 import { Unavailable } from "../../../core/model/errors.ts";
 import type { Journal } from "../../../core/ports/logger.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
-import { takeBoltLeftovers, takeLeftovers } from "../../../core/storage/store/index/leftovers.ts";
 import {
   expireCopies,
   keepCopy,
   recallCopies,
 } from "../../../core/storage/store/index/local-copies.ts";
+import {
+  takeOverBoltIndex,
+  takeOverTsdbIndex,
+} from "../../../core/storage/store/index/loki-takeover.ts";
 import type { UploadedChunks } from "../../../core/storage/store/index/uploaded-chunks.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { parseFileName } from "../../../core/storage/tsdb/table.ts";
@@ -35,13 +41,13 @@ export class ActiveIndex {
     this.#journal = journal;
   }
 
-  /** What cannot be uploaded now is there at the next start. */
+  /** Files that cannot be uploaded now are retried at the next start. */
   async takeLeftovers(buckets: Buckets): Promise<void> {
     const journal = this.#journal;
     try {
-      if (this.#tsdb) await takeLeftovers({ folder: this.#tsdb, buckets, journal });
+      if (this.#tsdb) await takeOverTsdbIndex({ folder: this.#tsdb, buckets, journal });
       if (this.#bolt)
-        await takeBoltLeftovers({ folder: this.#bolt, buckets, journal }, runtime.codecs);
+        await takeOverBoltIndex({ folder: this.#bolt, buckets, journal }, runtime.codecs);
     } catch (error) {
       if (!(error instanceof Unavailable)) throw error;
       journal.log("error", "the index that an earlier Loki left waits", { err: error });

@@ -1,4 +1,4 @@
-/** A cache as Loki's blocks describe it: memcached, or memory of this process. */
+/** Builds memcached or in-process caches from Loki's cache configuration blocks. */
 import { readFileSync } from "node:fs";
 import type { ConnectionOptions } from "node:tls";
 import { MemcachedCache } from "../../../adapters/memcached/cache.ts";
@@ -14,15 +14,15 @@ import { trustSystemAuthorities } from "../../platform/ca-certificates.ts";
 import { memoryLimit } from "../../platform/memory.ts";
 import { meteredMemcached } from "../../platform/request-metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { type ConfiguredStore, throughCalls } from "../../stores/store-config.ts";
+import { type ConfiguredStore, wrapStores } from "../../stores/store-config.ts";
 
 export const MEMCACHED_PORT = 11211;
-/** Bytes that may wait for one server. */
+/** The send buffer limit per server. */
 const WAITING_BYTES_MAX = 32 << 20;
-/** memcached takes more seconds than these for a date. */
+/** memcached interprets a larger expiration as a Unix timestamp. */
 const EXPIRATION_MAX = 30 * 86_400;
-/** Servers that were not found are looked for again so soon. */
-const MISSING_MS = 5000;
+/** The retry interval after a failed server lookup. */
+const LOOKUP_RETRY_MS = 5000;
 
 const DEFAULT_BUDGET_MAX = 512 << 20;
 const REGION_SIZES = ["chunk_cache_bytes", "skip_cache_bytes", "tsdb_shipper.open_files_bytes"];
@@ -60,34 +60,37 @@ function defaultBudget(config: Config): number {
   return bytes;
 }
 
-export interface CacheTold {
+export interface CacheDeps {
   readonly journal: Journal;
   readonly meter: Meter;
-  /** Ends connections. */
+  /** Closes the connections when aborted. */
   readonly signal: AbortSignal;
 }
 
-/** Stores behind the memcached servers of the configuration. A process has chunks and index files in its memory anyway. */
-export function behindCaches(
+/**
+ * Wraps the stores with the configured memcached caches. In-process caching of chunks and index
+ * files is separate.
+ */
+export function withMemcached(
   config: Config,
   storage: ConfiguredStore,
-  told: CacheTold & { readonly compacts: boolean },
+  deps: CacheDeps & { readonly compacts: boolean },
 ): ConfiguredStore {
   const shared = (block: string) =>
-    serverNames(config, block) === "" ? undefined : openCache(config, block, told);
+    serverNames(config, block) === "" ? undefined : openCache(config, block, deps);
   const chunks = shared("chunk_store_config.chunk_cache_config");
   const written = shared("chunk_store_config.write_dedupe_cache_config");
   // A compactor has to see which files are gone.
-  const index = told.compacts ? undefined : shared("storage_config.index_queries_cache_config");
+  const index = deps.compacts ? undefined : shared("storage_config.index_queries_cache_config");
   if (!chunks && !written && !index) return storage;
-  const caches = { chunks, written, index, meter: told.meter };
-  return throughCalls(storage, { through: (objects) => cachedObjects(objects, caches) });
+  const caches = { chunks, written, index, meter: deps.meter };
+  return wrapStores(storage, { through: (objects) => cachedObjects(objects, caches) });
 }
 
 /** `block` is such as `query_range.results_cache.cache`, and is its name in metrics. */
-export function openCache(config: Config, block: string, told: CacheTold): Cache {
-  const cache = cacheOf(config, block, told);
-  const count = (metric: string, keys: number) => told.meter.count(metric, keys, { name: block });
+export function openCache(config: Config, block: string, deps: CacheDeps): Cache {
+  const cache = createCache(config, block, deps);
+  const count = (metric: string, keys: number) => deps.meter.count(metric, keys, { name: block });
   return {
     put: (key, value) => cache.put(key, value),
     get: async (keys) => {
@@ -99,7 +102,7 @@ export function openCache(config: Config, block: string, told: CacheTold): Cache
   };
 }
 
-function cacheOf(config: Config, block: string, { journal, meter, signal }: CacheTold): Cache {
+function createCache(config: Config, block: string, { journal, meter, signal }: CacheDeps): Cache {
   const client = `${block}.memcached_client`;
   const number = (key: string) => config.number(`${client}.${key}`);
   const ms = (key: string) => config.ms(`${client}.${key}`);
@@ -117,7 +120,7 @@ function cacheOf(config: Config, block: string, { journal, meter, signal }: Cach
   let servers: readonly string[] = [];
   const tls = memcachedTls(config, block);
   const lookup = addressLookup(names, journal, MEMCACHED_PORT);
-  const look = async () => {
+  const refreshServers = async () => {
     if (tls !== undefined) await trustSystemAuthorities();
     for (let failures = 0; !signal.aborted; ) {
       try {
@@ -126,16 +129,16 @@ function cacheOf(config: Config, block: string, { journal, meter, signal }: Cach
       } catch (err) {
         if (failures++ === 0) journal.log("warn", "memcached not found", { names, err });
       }
-      await runtime.clock.sleep(failures > 0 ? MISSING_MS : ms("update_interval"), signal);
+      await runtime.clock.sleep(failures > 0 ? LOOKUP_RETRY_MS : ms("update_interval"), signal);
     }
   };
-  void look();
-  const keptMs =
+  void refreshServers();
+  const expirationMs =
     config.ms(`${block}.memcached.expiration`) || config.ms(`${block}.default_validity`);
   const cache = new MemcachedCache({
     servers: () => servers,
     tls,
-    expirationSeconds: Math.min(EXPIRATION_MAX, Math.ceil(keptMs / 1000)),
+    expirationSeconds: Math.min(EXPIRATION_MAX, Math.ceil(expirationMs / 1000)),
     timeoutMs: ms("timeout"),
     itemBytesMax: number("max_item_size"),
     batchKeys: Math.max(1, config.number(`${block}.memcached.batch_size`)),
@@ -147,7 +150,7 @@ function cacheOf(config: Config, block: string, { journal, meter, signal }: Cach
   return meteredMemcached(cache, block, meter);
 }
 
-/** Addresses, or the service of a host. */
+/** Returns the configured addresses, or an SRV name built from host and service. */
 export function serverNames(config: Config, block: string): string {
   const [addresses, host, service] = ["addresses", "host", "service"].map((key) =>
     config.text(`${block}.memcached_client.${key}`),

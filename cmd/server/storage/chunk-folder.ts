@@ -1,4 +1,7 @@
-/** Makes the folder of chunks at the start: a server that cannot store lines would only say so hours later. */
+/**
+ * Creates the chunk folder at startup; otherwise a bad path would only fail hours later, at the
+ * first flush.
+ */
 import { constants } from "node:fs";
 import { access, mkdir } from "node:fs/promises";
 import type { Config } from "../../../core/config/config.ts";

@@ -12,21 +12,21 @@ import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { FETCH_BOUNDS, type FetchBounds } from "../../../core/query/engine/scan/prefetch.ts";
 import type { TenantLimits } from "../../../core/server/settings/tenant-limits.ts";
 import { IndexCache } from "../../../core/storage/store/index/index-cache.ts";
-import type { IndexKeeping } from "../../../core/storage/store/index/index-files.ts";
+import type { IndexCacheSettings } from "../../../core/storage/store/index/index-files.ts";
 import { IndexSync, type ReadyDays } from "../../../core/storage/store/index/index-sync.ts";
 import { LISTING_MS } from "../../../core/storage/store/index/listings.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { prefixedStore } from "../../../core/storage/store/objects/prefixed.ts";
 import { memoryLimit } from "../../platform/memory.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { bucketsOf } from "../../stores/bucket.ts";
+import { createBuckets } from "../../stores/bucket.ts";
 import { serverSegments } from "../../stores/segments.ts";
 import type { ConfiguredStore, PeriodStore } from "../../stores/store-config.ts";
 import { sharesRings } from "../cluster/rings.ts";
 import { ActiveIndex } from "./active-index.ts";
-import { behindCaches, memoryCache } from "./caches.ts";
+import { memoryCache, withMemcached } from "./caches.ts";
 
-export interface ServedStoreParts {
+export interface ServedStoreDeps {
   readonly config: Config;
   readonly storage: ConfiguredStore;
   readonly limits: TenantLimits;
@@ -36,8 +36,8 @@ export interface ServedStoreParts {
   readonly roles: readonly Role[];
 }
 
-/** Who reads or writes what others do too. */
-const CACHING: readonly string[] = ["ingester", "querier", "index-gateway", "ruler"];
+/** Roles that use the shared memcached caches. */
+const CACHING_ROLES: readonly string[] = ["ingester", "querier", "index-gateway", "ruler"];
 
 /** How long a stop waits for index segments. The compactor builds the rest later. */
 const SEGMENT_DRAIN_MS = 5000;
@@ -45,21 +45,21 @@ const SEGMENT_DRAIN_MS = 5000;
 export class ServedStore {
   readonly buckets: Buckets;
   readonly #syncs: readonly IndexSync[];
-  readonly #parts: ServedStoreParts;
+  readonly #deps: ServedStoreDeps;
   readonly #active: ActiveIndex;
   readonly #ready: ReadyDays;
-  readonly #ending = new AbortController();
+  readonly #shutdown = new AbortController();
   #running: Promise<unknown> = Promise.resolve();
 
-  constructor(parts: ServedStoreParts) {
-    const { config, storage, limits, journal, meter, uploader } = parts;
-    this.#parts = parts;
+  constructor(deps: ServedStoreDeps) {
+    const { config, storage, limits, journal, meter, uploader } = deps;
+    this.#deps = deps;
     this.#active = new ActiveIndex(config, journal);
-    const keepsCopies = parts.roles.includes("ingester") && sharesRings(config);
+    const keepsCopies = deps.roles.includes("ingester") && sharesRings(config);
     const shipper = (store: PeriodStore) => {
       const periods = [...(store.periods ?? [])];
-      const isOlder = periods.length > 0 && periods.every(isBolt);
-      return `storage_config.${isOlder ? "boltdb_shipper" : "tsdb_shipper"}`;
+      const isBoltOnly = periods.length > 0 && periods.every(isBolt);
+      return `storage_config.${isBoltOnly ? "boltdb_shipper" : "tsdb_shipper"}`;
     };
     const newest = shipper(storage.stores.at(-1)!);
     const resyncMs = config.ms(`${newest}.resync_interval`);
@@ -68,9 +68,9 @@ export class ServedStore {
       of: (tenant) => Math.max(days, limits.of(tenant as Tenant).queryReadyIndexDays),
       most: () => Math.max(days, limits.queryReadyIndexDaysMax),
     };
-    const keepings = storage.stores.map((store): IndexKeeping => {
-      const place = config.text(`${shipper(store)}.cache_location`);
-      const folder = cacheFolder(place, store, storage);
+    const keepings = storage.stores.map((store): IndexCacheSettings => {
+      const location = config.text(`${shipper(store)}.cache_location`);
+      const folder = cacheFolder(location, store, storage);
       const ttlMs = config.ms(`${shipper(store)}.cache_ttl`);
       return {
         ...(keepsCopies && { onUpload: this.#active.keep.bind(this.#active) }),
@@ -82,15 +82,15 @@ export class ServedStore {
         }),
       };
     });
-    storage.tellTo({ meter, journal });
-    const told = {
+    storage.setTelemetry({ meter, journal });
+    const cacheDeps = {
       journal,
       meter,
-      signal: this.#ending.signal,
-      compacts: parts.roles.includes("compactor"),
+      signal: this.#shutdown.signal,
+      compacts: deps.roles.includes("compactor"),
     };
-    const isCached = parts.roles.some((role) => CACHING.includes(role));
-    this.buckets = bucketsOf(isCached ? behindCaches(config, storage, told) : storage, {
+    const isCached = deps.roles.some((role) => CACHING_ROLES.includes(role));
+    this.buckets = createBuckets(isCached ? withMemcached(config, storage, cacheDeps) : storage, {
       limits,
       journal,
       meter,
@@ -104,31 +104,33 @@ export class ServedStore {
     this.#syncs = this.buckets.all.flatMap(({ files }, index) => {
       const { cache } = keepings[index]!;
       if (cache === undefined) return [];
-      const parts = { files, cache, clock: runtime.clock, journal, meter };
-      return [new IndexSync({ ...parts, resyncMs, ready: this.#ready })];
+      const deps = { files, cache, clock: runtime.clock, journal, meter };
+      return [new IndexSync({ ...deps, resyncMs, ready: this.#ready })];
     });
   }
 
-  /** Queries that are to be ready find their tables here; the rest goes on in the background. */
+  /** Waits for the query-ready index tables, then keeps syncing in the background. */
   async start(): Promise<void> {
     await this.#active.takeLeftovers(this.buckets);
     if (this.#ready.most() > 0) await Promise.all(this.#syncs.map((sync) => sync.sync()));
-    const { signal } = this.#ending;
+    const { signal } = this.#shutdown;
     const loops = this.#syncs.map((sync) => sync.run(signal));
-    if (this.#parts.roles.includes("ingester")) loops.push(this.#active.expireUntil(signal));
+    if (this.#deps.roles.includes("ingester")) loops.push(this.#active.expireUntil(signal));
     this.#running = Promise.all(loops);
   }
 
   async close(): Promise<void> {
-    const stopMs = this.#parts.config.ms("server.graceful_shutdown_timeout");
+    const stopMs = this.#deps.config.ms("server.graceful_shutdown_timeout");
     const drainMs = Math.min(SEGMENT_DRAIN_MS, stopMs / 6);
     await Promise.all(this.buckets.all.map(({ segmentWriter }) => segmentWriter?.close(drainMs)));
-    this.#ending.abort();
+    this.#shutdown.abort();
     await this.#running;
   }
 }
 
-/** What one query may fetch ahead. Few chunks at once are enough for any store, and soon stopped. */
+/**
+ * The prefetch limits of one query. Low concurrency suffices for any store and is quick to cancel.
+ */
 export function fetchBounds(config: Config): FetchBounds {
   const parallel = config.number("storage_config.max_parallel_get_chunk");
   return {
@@ -137,14 +139,14 @@ export function fetchBounds(config: Config): FetchBounds {
   };
 }
 
-/** None without a place for it, and for a store that is a folder of this machine itself. */
+/** Returns undefined if no location is configured or the store is already local. */
 function cacheFolder(
   location: string,
   store: PeriodStore,
   { stores }: ConfiguredStore,
 ): ObjectStore | undefined {
-  const isHere = store.indexObjects === undefined && store.form === "filesystem";
-  if (location === "" || isHere) return undefined;
+  const isLocal = store.indexObjects === undefined && store.form === "filesystem";
+  if (location === "" || isLocal) return undefined;
   const folder = new DiskObjectStore(resolve(location));
   if (stores.length === 1) return folder;
   // Two stores may have tables of one name; Loki tells their folders apart in the same way.

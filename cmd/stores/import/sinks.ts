@@ -8,10 +8,10 @@ import { literalTenant, SINGLE_TENANT } from "../../../core/model/tenant.ts";
 import { nsToMs } from "../../../core/model/time.ts";
 import { stderrJournal } from "../../platform/journal.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { writableBuckets } from "../bucket.ts";
-import { ChunkWriter, type ChunkWriterDeps } from "./chunks.ts";
+import { openWritableBuckets } from "../bucket.ts";
+import { ChunkWriter, type ChunkWriterDeps } from "./chunk-writer.ts";
 import type { DistinctEntries } from "./distinct.ts";
-import type { Batch } from "./lines.ts";
+import type { Batch } from "./line-reader.ts";
 import { LineSorter } from "./sort.ts";
 
 export interface Sink {
@@ -74,7 +74,7 @@ export class StoreSink implements Sink {
     distinct?: DistinctEntries;
   }): Promise<StoreSink> {
     const journal = stderrJournal("warn");
-    const { buckets, schema } = await writableBuckets({ ...options, journal });
+    const { buckets, schema } = await openWritableBuckets({ ...options, journal });
     const tenant = options.tenant === undefined ? SINGLE_TENANT : literalTenant(options.tenant);
     const { codecs } = runtime;
     return new StoreSink(

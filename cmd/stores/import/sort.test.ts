@@ -14,7 +14,7 @@ import { readBlock, readSymbols, readTable } from "../../../core/storage/chunk/d
 import { getRowPairs, pairsToStrings } from "../../../core/storage/chunk/entry-equality.ts";
 import { openObject } from "../../../core/storage/chunk/object.ts";
 import type { StoredChunk } from "../../../core/storage/store/sink.ts";
-import { ChunkWriter } from "./chunks.ts";
+import { ChunkWriter } from "./chunk-writer.ts";
 import { entriesToBlock } from "./rows.ts";
 import { LineSorter } from "./sort.ts";
 import { RunFile } from "./sorted-runs.ts";

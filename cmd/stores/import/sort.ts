@@ -10,9 +10,9 @@ import type { Block, StreamId } from "../../../core/model/block.ts";
 import type { Labels } from "../../../core/model/labels.ts";
 import { withoutDuplicates } from "../../../core/storage/chunk/deduplicate.ts";
 import { pickRows } from "../../../core/storage/chunk/sort.ts";
-import type { ChunkWriter } from "./chunks.ts";
+import type { ChunkWriter } from "./chunk-writer.ts";
 import type { DistinctEntries } from "./distinct.ts";
-import type { Batch } from "./lines.ts";
+import type { Batch } from "./line-reader.ts";
 import { entriesToBlock, sliceRows, sortRows } from "./rows.ts";
 import { RunFile } from "./sorted-runs.ts";
 

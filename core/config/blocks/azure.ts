@@ -3,8 +3,8 @@ import type { KeyDefinition } from "../key-definition.ts";
 
 const OWN_BUFFERS = "lokits limits requests in flight itself";
 
-export function azure(flags: string): readonly KeyDefinition[] {
-  const flag = (name: string) => `${flags}azure.${name}`;
+export function azure(flagPrefix: string): readonly KeyDefinition[] {
+  const flag = (name: string) => `${flagPrefix}azure.${name}`;
   return [
     ["environment", "string", "AzureGlobal", flag("environment")],
     ["account_name", "string", "", flag("account-name")],

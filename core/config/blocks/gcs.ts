@@ -3,26 +3,32 @@ import type { KeyDefinition } from "../key-definition.ts";
 
 const OWN_CLIENT = "lokits uses HTTP/1.1 and its own retry policy";
 
-export function gcs(flags: string): readonly KeyDefinition[] {
+export function gcs(flagPrefix: string): readonly KeyDefinition[] {
   return [
-    ["bucket_name", "string", "", `${flags}gcs.bucketname`],
-    ["endpoint", "string", "", `${flags}gcs.endpoint`, { added: true }],
-    ["service_account", "secret", "", `${flags}gcs.service-account`],
-    ["chunk_buffer_size", "int", "0", `${flags}gcs.chunk-buffer-size`, { ignored: OWN_CLIENT }],
-    ["request_timeout", "duration", "0s", `${flags}gcs.request-timeout`],
+    ["bucket_name", "string", "", `${flagPrefix}gcs.bucketname`],
+    ["endpoint", "string", "", `${flagPrefix}gcs.endpoint`, { added: true }],
+    ["service_account", "secret", "", `${flagPrefix}gcs.service-account`],
+    [
+      "chunk_buffer_size",
+      "int",
+      "0",
+      `${flagPrefix}gcs.chunk-buffer-size`,
+      { ignored: OWN_CLIENT },
+    ],
+    ["request_timeout", "duration", "0s", `${flagPrefix}gcs.request-timeout`],
     [
       "enable_opencensus",
       "bool",
       "true",
-      `${flags}gcs.enable-opencensus`,
+      `${flagPrefix}gcs.enable-opencensus`,
       { ignored: "see tracing.otlp_endpoint" },
     ],
-    ["enable_http2", "bool", "true", `${flags}gcs.enable-http2`, { ignored: OWN_CLIENT }],
+    ["enable_http2", "bool", "true", `${flagPrefix}gcs.enable-http2`, { ignored: OWN_CLIENT }],
     [
       "enable_retries",
       "bool",
       "true",
-      `${flags}gcs.enable-retries`,
+      `${flagPrefix}gcs.enable-retries`,
       { added: true, ignored: OWN_CLIENT },
     ],
   ];

@@ -61,7 +61,9 @@ const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
 /** Adds the reason to the definition's note if the key has no effect. */
 export function withIgnoredReason(definition: KeyDefinition): KeyDefinition {
   const [key, type, initial, flag, note] = definition;
-  const why =
+  const reason =
     MISSING_COMPONENTS.find(([prefix]) => key.startsWith(prefix))?.[1] ?? WITHOUT_EFFECT[key];
-  return why === undefined ? definition : [key, type, initial, flag, { ...note, ignored: why }];
+  return reason === undefined
+    ? definition
+    : [key, type, initial, flag, { ...note, ignored: reason }];
 }

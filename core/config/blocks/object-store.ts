@@ -95,8 +95,8 @@ export const NAMED_OBJECT_STORES = markAddedInLoki3([
   ...UNSUPPORTED_STORES.map((name) => ignored(`named_stores.${name}`, NO_CLIENT)),
 ]);
 
-function markAddedInLoki3(rows: readonly KeyDefinition[]): readonly KeyDefinition[] {
-  return rows.map(([key, type, initial, flag, note]) => {
+function markAddedInLoki3(definitions: readonly KeyDefinition[]): readonly KeyDefinition[] {
+  return definitions.map(([key, type, initial, flag, note]) => {
     return [key, type, initial, flag, { ...note, added: true }];
   });
 }

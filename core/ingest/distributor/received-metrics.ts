@@ -5,7 +5,11 @@ import type { Limits, RetentionRule } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Meter } from "../../ports/meter.ts";
-import { type Cutoffs, cutoffsOf, rulesOf } from "../../storage/deletes/cutoffs.ts";
+import {
+  type Cutoffs,
+  computeCutoffs,
+  getRetentionRules,
+} from "../../storage/deletes/retention-cutoffs.ts";
 import { metadataSize, observeLineSizes } from "./line-sizes.ts";
 
 export function countReceived(
@@ -71,7 +75,7 @@ const PERIODS = new WeakMap<readonly RetentionRule[], Cutoffs>();
 function getCutoffs(limits: Limits): Cutoffs {
   let cutoffs = PERIODS.get(limits.retentionStream);
   if (cutoffs === undefined) {
-    cutoffs = cutoffsOf(rulesOf(limits), 0);
+    cutoffs = computeCutoffs(getRetentionRules(limits), 0);
     PERIODS.set(limits.retentionStream, cutoffs);
   }
   return cutoffs;

@@ -5,7 +5,7 @@
  */
 import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Select, StreamVolume } from "../../ports/log-source.ts";
-import { shareOf } from "../../storage/store/index/weigh.ts";
+import { overlapFraction } from "../../storage/store/index/estimate-volume.ts";
 import type { Ingester } from "./ingester.ts";
 
 export function exactVolume(
@@ -26,7 +26,7 @@ export function exactVolume(
       const { minTime, maxTime } = builder.bounds();
       if (maxTime < from || minTime >= through) continue;
       const bounds = { fromMs: nsToMs(minTime), throughMs: nsToMsCeil(maxTime) };
-      const share = shareOf(bounds, fromMs, throughMs);
+      const share = overlapFraction(bounds, fromMs, throughMs);
       chunks++;
       entries += Math.floor(builder.rows * share);
       bytes += Math.floor(builder.uncompressedSize * share);

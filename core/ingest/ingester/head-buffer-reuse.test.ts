@@ -11,7 +11,7 @@ import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { Select } from "../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
-import { Querier } from "../../query/engine/service.ts";
+import { Querier } from "../../query/engine/querier.ts";
 import {
   createCloningWorkers,
   EPOCH,

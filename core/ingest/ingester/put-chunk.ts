@@ -6,7 +6,7 @@ import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { encodeObject } from "../../storage/chunk/object.ts";
-import { kbOf } from "../../storage/store/index/weigh.ts";
+import { roundToKb } from "../../storage/store/index/estimate-volume.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
 import type { DueStream } from "./flush-policy.ts";
 import type { MemChunk } from "./stream.ts";
@@ -42,7 +42,7 @@ export async function putChunk(
     fromMs,
     throughMs,
     checksum: crc32c(object),
-    kb: kbOf(builder.uncompressedSize),
+    kb: roundToKb(builder.uncompressedSize),
     entries: builder.rows,
   };
   const encodeMs = clock.ticksMs() - startMs;

@@ -12,7 +12,7 @@ import type { Codecs } from "../../ports/codecs.ts";
 import type { Select } from "../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
-import { Querier } from "../../query/engine/service.ts";
+import { Querier } from "../../query/engine/querier.ts";
 import {
   createCloningWorkers,
   EPOCH,

@@ -13,8 +13,8 @@ import type {
   StreamSpans,
   StreamVolume,
 } from "../../ports/log-source.ts";
-import { weigh } from "../../storage/store/index/weigh.ts";
-import { heldBlock } from "../../storage/store/open-span.ts";
+import { estimateVolume } from "../../storage/store/index/estimate-volume.ts";
+import { toInMemoryBlock } from "../../storage/store/open-span.ts";
 import { sortByBytes } from "../../storage/tsdb/strings.ts";
 import type { Ingester } from "./ingester.ts";
 import type { MemChunk, Stream } from "./stream.ts";
@@ -123,7 +123,7 @@ export class IngesterSource implements LogSource {
         // Fast path: what lies wholly inside counts as it is.
         const share = isWhole
           ? { entries: builder.rows, bytes: indexedSize(size) }
-          : weigh([toIndexEntry(chunk)], bounds);
+          : estimateVolume([toIndexEntry(chunk)], bounds);
         chunks++;
         entries += share.entries;
         bytes += share.bytes;
@@ -159,7 +159,7 @@ function memorySpan({ builder, storedAs }: MemChunk, { loan, stats }: Select): S
     storedAs,
     isFilling: true,
     open: async () => handles.map(counted),
-    data: async () => ({ kind: "held", blocks: handles.map(heldBlock) }),
+    data: async () => ({ kind: "held", blocks: handles.map(toInMemoryBlock) }),
   };
 }
 

@@ -5,7 +5,7 @@
  */
 import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Select } from "../../ports/log-source.ts";
-import { kbOf, SMALL_BYTES } from "../../storage/store/index/weigh.ts";
+import { roundToKb, SMALL_BYTES } from "../../storage/store/index/estimate-volume.ts";
 import type { Stream, StreamSummary } from "./stream.ts";
 
 /** The whole milliseconds inside the query range. The end is exclusive. */
@@ -33,7 +33,7 @@ export function summaryIfWithin(
 
 /** Rounds to whole KiB like the index, except for small chunks, where the error would be large. */
 export function indexedSize(bytes: number): number {
-  return bytes < SMALL_BYTES ? bytes : kbOf(bytes) * 1024;
+  return bytes < SMALL_BYTES ? bytes : roundToKb(bytes) * 1024;
 }
 
 function summarize(stream: Stream): StreamSummary {

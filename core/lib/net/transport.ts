@@ -8,8 +8,8 @@ export interface Transport {
     readonly rejectUnauthorized?: boolean;
   };
   readonly proxy?: string;
-  /** The path of a socket that is asked in the place of the address's host. */
+  /** A Unix socket to connect to instead of the URL's host. */
   readonly unix?: string;
 }
-/** `fetch` as the program provides it, with its authorities and proxies. */
+/** `fetch` with the program's CA certificates and proxy settings. */
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;

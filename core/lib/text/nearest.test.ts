@@ -4,9 +4,9 @@ import { nearest } from "./nearest.ts";
 
 const KNOWN = ["chunk_idle_period", "chunk_target_size", "max_chunk_age", "wal", "lifecycler"];
 
-function testSuggests(name: string, wanted: string | undefined): void {
-  test(`nearest(${name}) is ${wanted}`, () => {
-    assert.equal(nearest(name, KNOWN), wanted);
+function testSuggests(name: string, expected: string | undefined): void {
+  test(`nearest(${name}) is ${expected}`, () => {
+    assert.equal(nearest(name, KNOWN), expected);
   });
 }
 

@@ -1,4 +1,7 @@
-/** A stream of many lines a millisecond: by the index, each of its chunks touches the next. */
+/**
+ * Tests a stream with many lines per millisecond, whose adjacent chunks appear to overlap in the
+ * index.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -15,14 +18,14 @@ import {
 } from "../../server/routes/testing/storage-layouts.ts";
 import { Random } from "../../sim/random.ts";
 import { partitionSpans, scanRanges } from "./exchange/partition.ts";
-import type { Querier } from "./service.ts";
+import type { Querier } from "./querier.ts";
 
 const labels = createLabels({ app: "x" });
 const STORED = { blockSize: 100, targetSize: 400, flushed: 10, twice: false, skips: true };
 const COUNT = 'sum(count_over_time({app="x"}[10s]))';
 
-function lines(gapNs: () => number) {
-  // They reach over the edge of a window.
+function generateEntries(gapNs: () => number) {
+  // The lines cross a window boundary.
   let time = EPOCH + 5n * SECOND - 9_000_000n;
   return Array.from({ length: 150 }, (_, index) => {
     time += BigInt(gapNs());
@@ -35,7 +38,7 @@ function lines(gapNs: () => number) {
   });
 }
 
-async function counted(querier: Querier) {
+async function runCount(querier: Querier) {
   const time = EPOCH + 6n * SECOND;
   const request = { kind: "instant", query: COUNT, time, limit: 1, direction: "forward" } as const;
   const { result, stats } = await querier
@@ -44,21 +47,21 @@ async function counted(querier: Querier) {
   return { count: result.kind === "vector" && result.samples[0]?.value, ...stats.scan };
 }
 
-/** Each comes again behind the next, as from a sender that repeats what it is not sure of. */
-function repeated<T>(all: readonly T[]): T[] {
+/** Repeats each line after its successor, like a client that retries. */
+function withDuplicates<T>(all: readonly T[]): T[] {
   return all.flatMap((line, index) => [line, ...all.slice(Math.max(0, index - 1), index)]);
 }
 
-test("chunks that share a millisecond and no moment are counted without their text", async () => {
-  const given = lines(() => 170_000);
-  const { count, chunksRef, blocksRead } = await counted(
-    await createLayoutQuerier(given, STORED, 1000),
+test("chunks that share a millisecond but no timestamp are counted without reading text", async () => {
+  const entries = generateEntries(() => 170_000);
+  const { count, chunksRef, blocksRead } = await runCount(
+    await createLayoutQuerier(entries, STORED, 1000),
   );
   assert.deepEqual([count, blocksRead], [150, 0]);
   assert.ok(chunksRef > 5);
 });
 
-test("lines of one millisecond are counted and weighed by the index as by their text", async () => {
+test("the index and the text give the same line and byte counts within a millisecond", async () => {
   const queries = [
     'count_over_time({app="x"}[5s])',
     'bytes_over_time({app="x"}[5s])',
@@ -67,67 +70,72 @@ test("lines of one millisecond are counted and weighed by the index as by their 
   ];
   for (let seed = 1; seed <= rounds(10); seed++) {
     const random = new Random(seed);
-    const given = lines(() => random.pick([1, 1, 1, 90_000, 200_000, 1e6]));
-    const whole = await createLayoutQuerier(given, MEMORY);
-    const stored = await createLayoutQuerier(given, { ...STORED, targetSize: 400 * seed }, 1000);
-    assert.equal((await counted(stored)).blocksRead, 0);
+    const entries = generateEntries(() => random.pick([1, 1, 1, 90_000, 200_000, 1e6]));
+    const reference = await createLayoutQuerier(entries, MEMORY);
+    const stored = await createLayoutQuerier(entries, { ...STORED, targetSize: 400 * seed }, 1000);
+    assert.equal((await runCount(stored)).blocksRead, 0);
     for (const query of queries)
       assert.ok(
-        isSameMatrix(await runRangeQuery(stored, query), await runRangeQuery(whole, query)),
+        isSameMatrix(await runRangeQuery(stored, query), await runRangeQuery(reference, query)),
         `${seed}: ${query}`,
       );
   }
 });
 
-test("of chunks that overlap at their ends no more than those is read", async () => {
-  const given = repeated(lines(() => 3_000_000));
-  const cut = { ...STORED, targetSize: 1500, asGiven: true };
-  const { count, blocksRead, duplicates } = await counted(
-    await createLayoutQuerier(given, cut, 1000),
+test("only the overlapping ends of chunks are read", async () => {
+  const entries = withDuplicates(generateEntries(() => 3_000_000));
+  const layout = { ...STORED, targetSize: 1500, asGiven: true };
+  const { count, blocksRead, duplicates } = await runCount(
+    await createLayoutQuerier(entries, layout, 1000),
   );
-  const all = await counted(await createLayoutQuerier(given, { ...cut, skips: false }, 1000));
+  const all = await runCount(await createLayoutQuerier(entries, { ...layout, skips: false }, 1000));
   assert.deepEqual([count, duplicates], [150, all.duplicates]);
   assert.ok(duplicates > 0 && 2 * blocksRead < all.blocksRead, `${blocksRead} blocks`);
 });
 
-test("a stored chunk that memory still has is read there alone", async () => {
-  const given = lines(() => 170_000);
+test("a flushed chunk that is still in memory is read only from memory", async () => {
+  const entries = generateEntries(() => 170_000);
   for (const skips of [false, true]) {
-    const found = await counted(
-      await createLayoutQuerier(given, { ...STORED, retained: true, skips }, 1000),
+    const found = await runCount(
+      await createLayoutQuerier(entries, { ...STORED, retained: true, skips }, 1000),
     );
     assert.deepEqual([found.count, found.headLines, found.chunksDownloaded], [150, 150, 0]);
   }
 });
 
-test("each line counts once, wherever a run of chunks is cut and whoever else has it", async () => {
+test("each line counts once, regardless of chunk boundaries and duplicates", async () => {
   for (let seed = 1; seed <= rounds(40); seed++) {
     const random = new Random(seed);
-    const given = lines(() => random.pick([0, 0, 1, 90_000, 600_000, 1e6 * (seed % 4)]));
-    const cut = {
+    const entries = generateEntries(() =>
+      random.pick([0, 0, 1, 90_000, 600_000, 1e6 * (seed % 4)]),
+    );
+    const layout = {
       ...STORED,
       flushed: random.int(5, 11),
       twice: seed % 2 === 0,
       skips: seed % 3 > 0,
       asGiven: true,
     };
-    const whole = await createLayoutQuerier(given, MEMORY);
-    const parted = await createLayoutQuerier(
-      seed > rounds(20) ? repeated(given) : given,
-      cut,
+    const reference = await createLayoutQuerier(entries, MEMORY);
+    const partitioned = await createLayoutQuerier(
+      seed > rounds(20) ? withDuplicates(entries) : entries,
+      layout,
       random.int(1, 5000),
     );
     for (const op of ["sum_over_time", "last_over_time"]) {
       const query = `${op}({app="x"} | logfmt | unwrap n [5s])`;
       assert.ok(
-        isSameMatrix(await runRangeQuery(parted, query), await runRangeQuery(whole, query)),
+        isSameMatrix(
+          await runRangeQuery(partitioned, query),
+          await runRangeQuery(reference, query),
+        ),
         `${seed}: ${op}`,
       );
     }
   }
 });
 
-test("scanRanges() cuts a thousand chunks that touch into ranges of a few, without a gap", () => {
+test("scanRanges() splits a thousand touching chunks into small contiguous ranges", () => {
   const spans = Array.from({ length: 1000 }, (_, age) => {
     const low = BigInt(10 * age);
     const high = BigInt(10 * age + 10);
@@ -163,7 +171,7 @@ test("partitionSpans() reads a slice of ingesters for all streams before the nex
   );
 });
 
-test("partitionSpans() ends with small parts where several threads share them", () => {
+test("partitionSpans() shrinks the last partitions when there are several threads", () => {
   const span = { minTime: 0n, maxTime: 9n, bytes: 1, lineBytes: 100, open: async () => [] };
   const streams = Array.from({ length: 70 }, (_, index) => ({
     stream: { labels, fingerprint: BigInt(index) },

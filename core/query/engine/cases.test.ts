@@ -1,4 +1,4 @@
-/** Runs fixtures/logql/eval: what queries give, as users can read it. */
+/** Runs the LogQL evaluation cases in fixtures/logql/eval. */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -10,23 +10,23 @@ import type { QueryResult } from "../../model/result.ts";
 import { newScanStats } from "../../model/stats.ts";
 import { MemoryScanner } from "./scan/memory-scanner.ts";
 import { type Case, EPOCH, readCases, readLabels, readTime } from "./testing/cases.ts";
-import { isClose } from "./testing/close.ts";
 import { evaluate } from "./testing/evaluate.ts";
+import { isClose } from "./testing/float-equality.ts";
 
 const FOLDER = new URL("../../../fixtures/logql/eval/", import.meta.url);
 const CLOCK = { now: () => 0n, nowMs: () => 0, ticksMs: () => 0, sleep: async () => {} };
 
 for (const file of readdirSync(FOLDER).filter((name) => name.endsWith(".test"))) {
-  for (const item of readCases(readFileSync(new URL(file, FOLDER), "utf8"))) {
-    test(`${file}:${item.line} ${item.query}`, () => check(item));
+  for (const testCase of readCases(readFileSync(new URL(file, FOLDER), "utf8"))) {
+    test(`${file}:${testCase.line} ${testCase.query}`, () => check(testCase));
   }
 }
 
-async function check(item: Case): Promise<void> {
-  const failure = item.want.find((line) => line.startsWith("fail "));
+async function check(testCase: Case): Promise<void> {
+  const failure = testCase.want.find((line) => line.startsWith("fail "));
   if (failure !== undefined) {
     const [, status, message] = /^fail (?:(\d+) )?(".*")$/.exec(failure)!;
-    await assert.rejects(run(item), {
+    await assert.rejects(run(testCase), {
       message: JSON.parse(message!),
       status: Number(status ?? 400),
     });
@@ -34,10 +34,10 @@ async function check(item: Case): Promise<void> {
   }
   // Block bounds must not matter, so every case runs with large and with small blocks.
   for (const blockRows of [500, 1, 2]) {
-    const got = await run(item, blockRows);
-    if (item.form === "logs") checkStreams(got, item.want);
-    else if (item.form === "range") checkMatrix(got, item.want);
-    else checkInstant(got, item.want);
+    const got = await run(testCase, blockRows);
+    if (testCase.form === "logs") checkStreams(got, testCase.want);
+    else if (testCase.form === "range") checkMatrix(got, testCase.want);
+    else checkInstant(got, testCase.want);
   }
 }
 
@@ -55,13 +55,13 @@ async function run({ query, options, form, entries }: Case, blockRows = 500): Pr
   );
 }
 
-/** `{app="x"} 10s "line"`: streams and lines in the order of the answer. */
+/** Each expected line has the form `{app="x"} 10s "line"`, in result order. */
 function checkStreams(got: QueryResult, want: readonly string[]): void {
   assert.equal(got.kind, "streams");
   const lines = got.streams.flatMap(({ labels, entries }) =>
     entries.map(({ time, line }) => ({ labels, time: time - EPOCH, line })),
   );
-  const wanted = want.map((text) => {
+  const expected = want.map((text) => {
     const [, labels, time, line] = /^(\{.*\}) (\S+) (".*")$/.exec(text)!;
     return {
       labels: readLabels(labels!),
@@ -69,10 +69,10 @@ function checkStreams(got: QueryResult, want: readonly string[]): void {
       line: JSON.parse(line!) as string,
     };
   });
-  assert.deepEqual(lines, wanted);
+  assert.deepEqual(lines, expected);
 }
 
-/** `{app="x"} 0s:1 10s:2.5`: series in the order of the answer. */
+/** Each expected series has the form `{app="x"} 0s:1 10s:2.5`, in result order. */
 function checkMatrix(got: QueryResult, want: readonly string[]): void {
   assert.equal(got.kind, "matrix");
   const texts = got.series.map(
@@ -84,19 +84,19 @@ function checkMatrix(got: QueryResult, want: readonly string[]): void {
     const [, labels, points] = /^(\{.*?\}) (.*)$/.exec(text)!;
     const series = got.series[index]!;
     assert.ok(labelsEqual(series.labels, readLabels(labels!)), `${texts[index]}, want ${text}`);
-    const wanted = points!.split(" ").map((point) => point.split(":") as [string, string]);
-    const times = wanted.map(([time]) => Number((EPOCH + readTime(time)) / 1_000_000n));
+    const expected = points!.split(" ").map((point) => point.split(":") as [string, string]);
+    const times = expected.map(([time]) => Number((EPOCH + readTime(time)) / 1_000_000n));
     assert.deepEqual(series.times, times, `${texts[index]}, want ${text}`);
-    wanted.forEach(([, value], at) => {
-      assert.ok(isClose(series.values[at], numberOf(value)), `${texts[index]}, want ${text}`);
+    expected.forEach(([, value], at) => {
+      assert.ok(isClose(series.values[at], parseNumber(value)), `${texts[index]}, want ${text}`);
     });
   });
 }
 
-/** `{app="x"} 2` for each sample in the order of the answer, or `scalar 2`. */
+/** Expects `{app="x"} 2` for each sample in result order, or `scalar 2`. */
 function checkInstant(got: QueryResult, want: readonly string[]): void {
   if (got.kind === "scalar") {
-    assert.ok(isClose(got.value, numberOf(want[0]!.replace("scalar ", ""))));
+    assert.ok(isClose(got.value, parseNumber(want[0]!.replace("scalar ", ""))));
     return;
   }
   assert.equal(got.kind, "vector");
@@ -106,11 +106,11 @@ function checkInstant(got: QueryResult, want: readonly string[]): void {
     const [, labels, value] = /^(\{.*\}) (\S+)$/.exec(text)!;
     const sample = got.samples[index]!;
     assert.ok(labelsEqual(sample.labels, readLabels(labels!)), `${texts[index]}, want ${text}`);
-    assert.ok(isClose(sample.value, numberOf(value!)), `${texts[index]}, want ${text}`);
+    assert.ok(isClose(sample.value, parseNumber(value!)), `${texts[index]}, want ${text}`);
   });
 }
 
 /** `Inf` and `-Inf` as Go writes them. */
-function numberOf(text: string): number {
+function parseNumber(text: string): number {
   return Number(text.replace("Inf", "Infinity"));
 }

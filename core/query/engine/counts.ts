@@ -54,8 +54,8 @@ const METRIC_LIMIT = /^(maximum (number )?of series|\[interval\] value exceeds l
 
 export async function runCount(request: CountRequest, context: CountContext): Promise<Counts> {
   const { service, tenants, warn, signal } = context;
-  const written = parseLogQuery(request.query);
-  const { log, isGlobal, aggregation } = planCount(written, request);
+  const original = parseLogQuery(request.query);
+  const { log, isGlobal, aggregation } = planCount(original, request);
   if (isGlobal && service.forwardCount !== undefined)
     return await service.forwardCount(tenants, request, { warn, signal });
   try {
@@ -65,7 +65,7 @@ export async function runCount(request: CountRequest, context: CountContext): Pr
     if (!(error instanceof BadRequest && METRIC_LIMIT.test(error.message))) throw error;
   }
   // `blocked_queries` match the text as it was written.
-  const query = log === written ? request.query : printExpr(log);
+  const query = log === original ? request.query : printExpr(log);
   const scan = lineScan({ ...request, query }, context);
   switch (request.kind) {
     case "top_values":
@@ -93,7 +93,7 @@ async function aggregateValues(
   return {
     lines: totals.get("sum") ?? 0,
     distinct: totals.get("count") ?? 0,
-    values: ranked(values),
+    values: rankValues(values),
   };
 }
 
@@ -168,9 +168,9 @@ function lineScan(
     direction: "backward",
   };
   return async (visit) => {
-    const answer = service.lines(tenants, request, signal);
-    for await (const batch of answer.batches) for (const entry of batch) visit(entry);
-    for (const text of answer.scan.warnings) warn(text);
+    const response = service.lines(tenants, request, signal);
+    for await (const batch of response.batches) for (const entry of batch) visit(entry);
+    for (const text of response.scan.warnings) warn(text);
   };
 }
 
@@ -182,7 +182,7 @@ async function scanValues(scan: LineScan, field: string, limit: number): Promise
   return {
     lines: values.reduce((sum, { lines }) => sum + lines, 0),
     distinct: values.length,
-    values: ranked(values).slice(0, limit),
+    values: rankValues(values).slice(0, limit),
   };
 }
 
@@ -226,7 +226,7 @@ async function scanFields(scan: LineScan): Promise<FieldCounts> {
 
 // ---- Results ----
 
-function ranked(values: TopValues["values"]): TopValues["values"] {
+function rankValues(values: TopValues["values"]): TopValues["values"] {
   return values.toSorted((a, b) => b.lines - a.lines || compareText(a.value, b.value));
 }
 
@@ -236,14 +236,14 @@ class Tally {
   #bytes = 0;
 
   add(key: string, lines: number): void {
-    const known = this.counts.get(key);
-    if (known === undefined) this.#bytes += TALLY_ENTRY_BYTES + key.length;
+    const previous = this.counts.get(key);
+    if (previous === undefined) this.#bytes += TALLY_ENTRY_BYTES + key.length;
     if (this.#bytes > TALLY_BYTES_MAX) {
       throw new BadRequest(
         `the counts need more than ${TALLY_BYTES_MAX >> 20} MiB: narrow the query or the time range`,
       );
     }
-    this.counts.set(key, (known ?? 0) + lines);
+    this.counts.set(key, (previous ?? 0) + lines);
   }
 }
 

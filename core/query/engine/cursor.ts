@@ -1,6 +1,6 @@
 /**
- * A place in the lines of a log query, as a token that a client hands back: the time of the last line
- * that it has and how many lines of that moment. Lines have one order, so that is enough to go on.
+ * Encodes pagination cursors. Lines have a total order, so the last returned timestamp and the
+ * number of lines returned at it identify a position.
  */
 import { utf8 } from "../../lib/bytes/text.ts";
 import { xxhash64 } from "../../lib/bytes/xxhash64.ts";
@@ -10,33 +10,34 @@ import type { Direction } from "../../ports/query-service.ts";
 export interface Position {
   /** Unix nanoseconds of the last line. */
   readonly time: bigint;
-  /** Lines of that moment that have been given. */
+  /** The number of lines already returned at that timestamp. */
   readonly count: number;
 }
 
-/** What a token belongs to: it makes no sense elsewhere. */
-export interface CursorOf {
+/** The query for which a cursor is valid. */
+export interface CursorScope {
   readonly query: string;
   readonly direction: Direction;
 }
 
 const LENGTH_MAX = 128;
-const FORM = /^1 ([fb]) (-?\d{1,19}) (\d{1,15}) ([0-9a-f]{16})$/;
+const CURSOR_PATTERN = /^1 ([fb]) (-?\d{1,19}) (\d{1,15}) ([0-9a-f]{16})$/;
 
-export function printCursor({ time, count }: Position, { query, direction }: CursorOf): string {
-  const text = `1 ${direction[0]} ${time} ${count} ${hashOf(query)}`;
+export function printCursor({ time, count }: Position, { query, direction }: CursorScope): string {
+  const text = `1 ${direction[0]} ${time} ${count} ${hashQuery(query)}`;
   return btoa(text).replaceAll("+", "-").replaceAll("/", "_").replace(/=+$/, "");
 }
 
-/** Throws BadRequest for a text that is no token, and for that of another query. */
-export function parseCursor(token: string, { query, direction }: CursorOf): Position {
+/** Throws BadRequest if the token is malformed or belongs to another query. */
+export function parseCursor(token: string, { query, direction }: CursorScope): Position {
   if (token.length > LENGTH_MAX) {
     throw new BadRequest(`cursor has ${token.length} characters, want at most ${LENGTH_MAX}`);
   }
-  const [, way, time, count, hash] = FORM.exec(decode(token)) ?? [];
-  if (way === undefined) throw new BadRequest(`cursor ${JSON.stringify(token)} is not one of ours`);
-  if (way !== direction[0]) throw new BadRequest(`cursor is not of a ${direction} query`);
-  if (hash !== hashOf(query)) throw new BadRequest("cursor is of another query");
+  const [, directionCode, time, count, hash] = CURSOR_PATTERN.exec(decode(token)) ?? [];
+  if (directionCode === undefined)
+    throw new BadRequest(`cursor ${JSON.stringify(token)} is not one of ours`);
+  if (directionCode !== direction[0]) throw new BadRequest(`cursor is not of a ${direction} query`);
+  if (hash !== hashQuery(query)) throw new BadRequest("cursor is of another query");
   return { time: BigInt(time!), count: Number(count) };
 }
 
@@ -48,6 +49,6 @@ function decode(token: string): string {
   }
 }
 
-function hashOf(query: string): string {
+function hashQuery(query: string): string {
   return xxhash64(utf8(query)).toString(16).padStart(16, "0");
 }

@@ -1,6 +1,6 @@
 /**
- * The walk of a line through one process, on simulated disk and store: pushed, found, flushed, found,
- * crashed, found again. The layers below have their own tests; here they are put together.
+ * Integration tests of push, flush, crash recovery and query in one process, on a simulated disk
+ * and object store.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +9,7 @@ import { DEFAULT_INGESTER } from "../../ingest/ingester/settings.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
 import { settle } from "../../sim/clock.ts";
 
-test("a line is found from the moment it is answered, before and after it is flushed", async () => {
+test("an acknowledged line is queryable before and after its flush", async () => {
   const machine = await new Machine().boot();
   const lines = createNumberedLines(0, 100);
   await machine.push({ app: "a" }, lines);
@@ -21,7 +21,7 @@ test("a line is found from the moment it is answered, before and after it is flu
   assert.deepEqual(await machine.lines('{app=~".+"} |= "other"'), ["other"]);
 });
 
-test("what was answered is there after a crash, whatever had been flushed", async () => {
+test("acknowledged lines survive a crash, whether flushed or not", async () => {
   for (const kind of ["process", "power"] as const) {
     for (const flush of ["nothing", "all", "some"]) {
       const machine = await new Machine().boot();
@@ -52,13 +52,13 @@ test("a stream that leaves memory and comes back survives a crash", async () => 
   const lines = createNumberedLines(0, 40);
   await machine.push({ app: "a" }, lines.slice(0, 30));
   await machine.process.life.flusher.sweep({ force: true });
-  // Its entry counter must not begin anew: replay would take these for lines that it has seen.
+  // The entry counter must not restart, or replay would skip these lines as duplicates.
   await machine.push({ app: "a" }, lines.slice(30));
   await machine.crash("power");
   assert.deepEqual(await machine.lines('{app="a"}'), getSortedLines(lines));
 });
 
-test("a checkpoint takes the place of the segments before it", async () => {
+test("a checkpoint replaces the earlier WAL segments", async () => {
   const machine = await new Machine().boot();
   const lines = createNumberedLines(0, 90);
   await machine.push({ app: "a" }, lines.slice(0, 50));
@@ -73,7 +73,7 @@ test("a checkpoint takes the place of the segments before it", async () => {
   assert.deepEqual(await machine.lines('{app="a"}'), getSortedLines(lines));
 });
 
-test("a store that fails keeps the lines in memory, and they go at the next sweep", async () => {
+test("lines stay in memory after a failed flush and are stored by the next one", async () => {
   const machine = await new Machine().boot();
   const lines = createNumberedLines(0, 100);
   await machine.push({ app: "a" }, lines);
@@ -85,7 +85,7 @@ test("a store that fails keeps the lines in memory, and they go at the next swee
   assert.equal([...machine.process.ingester.instances()][0]!.streamCount, 0);
 });
 
-test("lines out of order are taken within the window and refused beyond it, in Loki's words", async () => {
+test("out-of-order lines are accepted within the window and rejected beyond it with Loki's error", async () => {
   const machine = await new Machine().boot();
   await machine.push({ app: "a" }, [
     [7200, "new"],
@@ -133,7 +133,7 @@ test("a push that was sent twice counts once, wherever blocks end", async () => 
   const lines = createNumberedLines(0, 500);
   for (const first of [500, 499, 496, 333]) {
     const machine = await new Machine({}, 1, { chunkTargetSize: 1 << 20 }).boot();
-    // The end of each block of the repetition lies elsewhere.
+    // The repeated push gets different block boundaries.
     await machine.push({ app: "a" }, lines.slice(0, first));
     await machine.push({ app: "a" }, lines);
     assert.deepEqual(
@@ -146,7 +146,7 @@ test("a push that was sent twice counts once, wherever blocks end", async () => 
   }
 });
 
-test("damaged, cut and missing objects cost their own lines, and the answer names them", async () => {
+test("corrupt, truncated and missing objects lose only their own lines and are named in warnings", async () => {
   const machine = await new Machine().boot();
   for (const app of ["whole", "flipped", "cut", "empty", "gone"])
     await machine.push({ app }, [[1, app]]);
@@ -183,7 +183,7 @@ test("damaged, cut and missing objects cost their own lines, and the answer name
   assert.match(broken.warnings.join(), /^index index\/index_\d+\/.*: /);
 });
 
-test("limits: streams and the rate of one stream", async () => {
+test("the stream count limit and the per-stream rate limit are enforced", async () => {
   const machine = await new Machine({
     maxGlobalStreamsPerUser: 1,
     perStreamRateLimit: 10,

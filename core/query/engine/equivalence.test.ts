@@ -1,7 +1,6 @@
 /**
- * The same lines give the same answer wherever they are and however they are cut: in memory, in a bucket,
- * half in each or in both; in chunks and blocks of any size; asked for at once or a stretch at a time; read
- * here in order, or in parts of any size that know nothing of each other.
+ * Property tests that results do not depend on where lines are stored, on chunk, block and task
+ * sizes, or on how the time range is split.
  */
 
 import assert from "node:assert/strict";
@@ -21,7 +20,7 @@ import {
 import type { TestEntry } from "./scan/memory-scanner.ts";
 
 const SEED = 20261123;
-const cuts: fc.Arbitrary<StorageLayout> = fc.record({
+const layouts: fc.Arbitrary<StorageLayout> = fc.record({
   blockSize: fc.integer({ min: 40, max: 600 }),
   targetSize: fc.integer({ min: 60, max: 1500 }),
   flushed: fc.integer({ min: 0, max: 10 }),
@@ -29,14 +28,14 @@ const cuts: fc.Arbitrary<StorageLayout> = fc.record({
   skips: fc.boolean(),
 });
 
-/** Bytes of lines that are read apart; undefined for all of them here, in order. */
-const partSizes = fc.option(fc.integer({ min: 1, max: 2000 }), { nil: undefined });
+/** The task size in bytes. Undefined runs without workers. */
+const taskSizes = fc.option(fc.integer({ min: 1, max: 2000 }), { nil: undefined });
 
 const entries: fc.Arbitrary<TestEntry[]> = fc
   .array(
     fc.record({
       stream: fc.constantFrom("a", "b", "c"),
-      // Coarse, so that several lines have one moment.
+      // Timestamps are coarse, so that lines share them.
       ms: fc.nat(120).map((half) => 500 * half),
       value: fc.integer({ min: -9, max: 99 }),
       level: fc.constantFrom("info", "warn", "error"),
@@ -56,7 +55,7 @@ const entries: fc.Arbitrary<TestEntry[]> = fc
     })),
   );
 
-/** A line of JSON; one in nine is cut. */
+/** Formats a JSON line. One in nine is truncated. */
 function json(fields: Readonly<Record<string, unknown>> & { readonly n: number }): string {
   const line = JSON.stringify(fields);
   return fields.n % 9 === 8 ? line.slice(0, 14) : line;
@@ -100,56 +99,56 @@ const METRICS = [
   'count_over_time({app="x"} | logfmt | drop n, v [15s])',
 ];
 
-test("cut in any way, in memory, in a bucket or in both, a log query has the same lines", () =>
+test("a log query returns the same lines for any storage layout", () =>
   fc.assert(
     fc.asyncProperty(
       entries,
-      cuts,
+      layouts,
       fc.constantFrom(...LOGS),
       fc.constantFrom("forward", "backward"),
       fc.constantFrom(5, 1000),
-      partSizes,
-      async (given, cut, query, direction, limit, taskBytes) => {
+      taskSizes,
+      async (input, layout, query, direction, limit, taskBytes) => {
         const options = { direction, limit } as const;
-        const want = await runRangeQuery(await createLayoutQuerier(given, MEMORY), query, options);
-        const querier = await createLayoutQuerier(given, cut, taskBytes);
+        const want = await runRangeQuery(await createLayoutQuerier(input, MEMORY), query, options);
+        const querier = await createLayoutQuerier(input, layout, taskBytes);
         assert.deepEqual(await runRangeQuery(querier, query, options), want, query);
       },
     ),
     { seed: SEED, numRuns: rounds(200) },
   ));
 
-test("and a metric query the same samples, read in parts or not", () =>
+test("a metric query returns the same samples for any storage layout and task size", () =>
   fc.assert(
     fc.asyncProperty(
       entries,
-      cuts,
+      layouts,
       fc.constantFrom(...METRICS),
-      partSizes,
-      async (given, cut, query, taskBytes) => {
-        const want = await runRangeQuery(await createLayoutQuerier(given, MEMORY), query);
-        const got = await runRangeQuery(await createLayoutQuerier(given, cut, taskBytes), query);
+      taskSizes,
+      async (input, layout, query, taskBytes) => {
+        const want = await runRangeQuery(await createLayoutQuerier(input, MEMORY), query);
+        const got = await runRangeQuery(await createLayoutQuerier(input, layout, taskBytes), query);
         assert.ok(isSameMatrix(got, want), query);
       },
     ),
     { seed: SEED, numRuns: rounds(200) },
   ));
 
-test("a log query over a stretch of time is that stretch of a longer one", () =>
+test("a log query over a subrange returns that part of the full result", () =>
   fc.assert(
     fc.asyncProperty(
       entries,
-      cuts,
+      layouts,
       fc.constantFrom(...LOGS),
       fc.nat(60_000),
       fc.nat(60_000),
       fc.constantFrom("forward", "backward"),
-      async (given, cut, query, one, other, direction) => {
-        const querier = await createLayoutQuerier(given, cut);
+      async (input, layout, query, one, other, direction) => {
+        const querier = await createLayoutQuerier(input, layout);
         const start = EPOCH + BigInt(Math.min(one, other)) * 1_000_000n;
         const end = EPOCH + BigInt(Math.max(one, other)) * 1_000_000n;
-        const all = linesOf(await runRangeQuery(querier, query, { direction }));
-        const part = linesOf(await runRangeQuery(querier, query, { direction, start, end }));
+        const all = flattenLines(await runRangeQuery(querier, query, { direction }));
+        const part = flattenLines(await runRangeQuery(querier, query, { direction, start, end }));
         const want = all.filter(({ time }) => time >= start && time < end);
         assert.deepEqual(part, want, query);
       },
@@ -157,28 +156,28 @@ test("a log query over a stretch of time is that stretch of a longer one", () =>
     { seed: SEED, numRuns: rounds(80) },
   ));
 
-test("asked for piece by piece, at any bounds, the lines are those of one query", () =>
+test("log queries over adjacent ranges together return the full result", () =>
   fc.assert(
     fc.asyncProperty(
       entries,
-      cuts,
+      layouts,
       fc.constantFrom(...LOGS),
       fc.array(fc.nat(60_000), { maxLength: 5 }),
-      async (given, cut, query, bounds) => {
-        const querier = await createLayoutQuerier(given, cut);
-        const moments = [0, ...bounds.toSorted((a, b) => a - b), 60_001];
+      async (input, layout, query, bounds) => {
+        const querier = await createLayoutQuerier(input, layout);
+        const boundariesMs = [0, ...bounds.toSorted((a, b) => a - b), 60_001];
         const pieces = [];
-        for (let index = 1; index < moments.length; index++) {
-          const [start, end] = [moments[index - 1]!, moments[index]!].map(
+        for (let index = 1; index < boundariesMs.length; index++) {
+          const [start, end] = [boundariesMs[index - 1]!, boundariesMs[index]!].map(
             (ms) => EPOCH + BigInt(ms) * 1_000_000n,
           );
           pieces.push(
-            ...linesOf(await runRangeQuery(querier, query, { start: start!, end: end! })),
+            ...flattenLines(await runRangeQuery(querier, query, { start: start!, end: end! })),
           );
         }
         assert.deepEqual(
-          inOrder(pieces),
-          inOrder(linesOf(await runRangeQuery(querier, query))),
+          sortLines(pieces),
+          sortLines(flattenLines(await runRangeQuery(querier, query))),
           query,
         );
       },
@@ -192,14 +191,14 @@ interface Line {
   readonly line: string;
 }
 
-function linesOf(result: QueryResult): Line[] {
+function flattenLines(result: QueryResult): Line[] {
   assert.ok(result.kind === "streams");
   return result.streams.flatMap(({ labels, entries: rows }) =>
     rows.map(({ time, line }) => ({ labels: printLabels(labels), time, line })),
   );
 }
 
-function inOrder(lines: readonly Line[]): Line[] {
+function sortLines(lines: readonly Line[]): Line[] {
   const key = ({ time, labels, line }: Line) => `${time} ${labels} ${line}`;
   return lines.toSorted((a, b) => (key(a) < key(b) ? -1 : 1));
 }

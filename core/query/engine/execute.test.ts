@@ -1,7 +1,6 @@
 /**
- * Equivalences of whole queries over random lines: blocks of any length give the same answer, a
- * backward query is a forward one turned round, and a limited answer is the start of an unlimited one.
- * Then the promises that are not about answers: bounded memory, stopping early, being stopped.
+ * Tests query execution on random lines: independence from block size, direction and limits, then
+ * memory bounds, early termination and cancellation.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -19,8 +18,8 @@ import { NS_PER_SECOND } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { QueryParams } from "./plan/params.ts";
 import { MemoryScanner, type TestEntry } from "./scan/memory-scanner.ts";
-import { isClose } from "./testing/close.ts";
 import { evaluate } from "./testing/evaluate.ts";
+import { isClose } from "./testing/float-equality.ts";
 
 const SEED = 3076;
 const BASE = 1_700_002_800n * NS_PER_SECOND;
@@ -45,7 +44,11 @@ interface Options {
   readonly signal?: AbortSignal;
 }
 
-function ask(query: string, scanner: MemoryScanner, options: Options = {}): Promise<QueryResult> {
+function runQuery(
+  query: string,
+  scanner: MemoryScanner,
+  options: Options = {},
+): Promise<QueryResult> {
   const params = {
     ...PARAMS,
     ...options.params,
@@ -79,15 +82,15 @@ const entries: fc.Arbitrary<TestEntry[]> = fc
     })),
   );
 
-/** Every line of an answer by itself, in the order of the sequence. */
-function linesOf(result: QueryResult): string[] {
+/** Flattens a result into its lines, in order. */
+function flattenLines(result: QueryResult): string[] {
   assert.equal(result.kind, "streams");
   return result.streams
     .flatMap(({ entries }) => entries)
     .map(({ time, line }) => `${time} ${line}`);
 }
 
-test("a log query gives what sorting, filtering and cutting give", () =>
+test("a log query equals filtering, sorting and truncating the entries", () =>
   fc.assert(
     fc.asyncProperty(
       entries,
@@ -96,7 +99,7 @@ test("a log query gives what sorting, filtering and cutting give", () =>
       fc.integer({ min: 1, max: 12 }),
       async (given, limit, direction, blockRows) => {
         const sign = direction === "forward" ? 1 : -1;
-        const wanted = given
+        const expected = given
           .filter(({ time }) => time >= PARAMS.start && time < PARAMS.end)
           .filter(({ line }) => !line.includes("level=info"))
           .map((entry) => ({ entry, index: given.indexOf(entry) }))
@@ -108,31 +111,31 @@ test("a log query gives what sorting, filtering and cutting give", () =>
           })
           .slice(0, limit)
           .map(({ entry: { time, line } }) => `${time} ${line}`);
-        const got = await ask(
+        const got = await runQuery(
           '{app="x"} != "info" | keep app',
           new MemoryScanner(given, blockRows),
           {
             params: { limit, direction },
           },
         );
-        assert.deepEqual(linesOf(got), wanted);
+        assert.deepEqual(flattenLines(got), expected);
         assert.ok(got.kind === "streams" && got.streams.length <= 1);
       },
     ),
     { seed: SEED, numRuns: 200 },
   ));
 
-test("a backward query is the forward one turned round, but for ties between streams", () =>
+test("without ties, a backward query is the reverse of the forward one", () =>
   fc.assert(
     fc.asyncProperty(entries, fc.integer({ min: 1, max: 9 }), async (given, blockRows) => {
-      // One entry of each moment, so that there are no ties.
+      // Keep one entry per timestamp, so that there are no ties.
       const times = new Set<bigint>();
-      const apart = given.filter(({ time }) => !times.has(time) && times.add(time) !== undefined);
-      const scanner = new MemoryScanner(apart, blockRows);
+      const unique = given.filter(({ time }) => !times.has(time) && times.add(time) !== undefined);
+      const scanner = new MemoryScanner(unique, blockRows);
       const query = '{app="x"} | logfmt | v > 10 | keep app';
-      const forward = await ask(query, scanner);
-      const backward = await ask(query, scanner, { params: { direction: "backward" } });
-      assert.deepEqual(linesOf(backward), linesOf(forward).toReversed());
+      const forward = await runQuery(query, scanner);
+      const backward = await runQuery(query, scanner, { params: { direction: "backward" } });
+      assert.deepEqual(flattenLines(backward), flattenLines(forward).toReversed());
     }),
     { seed: SEED, numRuns: 100 },
   ));
@@ -153,7 +156,7 @@ const METRICS = [
   'absent_over_time({app="x", stream="b"}[10s])',
 ];
 
-test("the bounds of blocks do not show in the answer of a metric query", () =>
+test("block boundaries do not affect a metric result", () =>
   fc.assert(
     fc.asyncProperty(
       entries,
@@ -162,7 +165,11 @@ test("the bounds of blocks do not show in the answer of a metric query", () =>
       async (given, query, sizes) => {
         let turn = 0;
         const cut = new MemoryScanner(given, () => sizes[turn++ % sizes.length]!);
-        assertClose(await ask(query, cut), await ask(query, new MemoryScanner(given, 1000)), query);
+        assertClose(
+          await runQuery(query, cut),
+          await runQuery(query, new MemoryScanner(given, 1000)),
+          query,
+        );
       },
     ),
     { seed: SEED, numRuns: 300 },
@@ -172,10 +179,10 @@ test("each step of a range query is the instant query at its time", () =>
   fc.assert(
     fc.asyncProperty(entries, fc.constantFrom(...METRICS), async (given, query) => {
       const scanner = new MemoryScanner(given, 6);
-      const matrix = await ask(query, scanner);
+      const matrix = await runQuery(query, scanner);
       assert.equal(matrix.kind, "matrix");
       for (let time = PARAMS.start; time <= PARAMS.end; time += PARAMS.step) {
-        const vector = await ask(query, scanner, {
+        const vector = await runQuery(query, scanner, {
           params: { start: time, end: time, instant: true },
         });
         assert.equal(vector.kind, "vector");
@@ -207,9 +214,12 @@ function assertClose(got: QueryResult, want: QueryResult, query: string): void {
   });
 }
 
-function entriesOf(count: number, labelOf: (index: number) => Record<string, string>): TestEntry[] {
+function generateEntries(
+  count: number,
+  getLabels: (index: number) => Record<string, string>,
+): TestEntry[] {
   return Array.from({ length: count }, (_, index) => ({
-    labels: createLabels({ app: "x", ...labelOf(index) }),
+    labels: createLabels({ app: "x", ...getLabels(index) }),
     time: BASE + BigInt(index) * 10_000_000n,
     line: `v=${index} text`,
     metadata: [],
@@ -218,19 +228,19 @@ function entriesOf(count: number, labelOf: (index: number) => Record<string, str
 
 test("a limited log query stops reading when it has enough", async () => {
   const scanner = new MemoryScanner(
-    entriesOf(1000, () => ({})),
+    generateEntries(1000, () => ({})),
     10,
   );
   const stats = newScanStats();
-  await ask('{app="x"}', scanner, { params: { limit: 15 }, stats });
-  assert.ok(scanner.handedOut <= 3, `${scanner.handedOut} blocks`);
+  await runQuery('{app="x"}', scanner, { params: { limit: 15 }, stats });
+  assert.ok(scanner.blocksRead <= 3, `${scanner.blocksRead} blocks`);
   assert.ok(stats.postFilterLines <= 30, `${stats.postFilterLines} lines`);
 });
 
 test("`last` reads from the end and stops, whatever the direction", async () => {
   const query = { kind: "log", matchers: [{ name: "app", op: "=", value: "x" }] } as const;
   const scanner = new MemoryScanner(
-    entriesOf(1000, () => ({})),
+    generateEntries(1000, () => ({})),
     10,
   );
   const result = await evaluate({ ...query, stages: [{ kind: "last", count: 2 }] }, PARAMS, {
@@ -240,44 +250,47 @@ test("`last` reads from the end and stops, whatever the direction", async () => 
     stats: newScanStats(),
   });
   assert.deepEqual(
-    linesOf(result).map((line) => line.split(" ")[1]),
+    flattenLines(result).map((line) => line.split(" ")[1]),
     ["v=998", "v=999"],
   );
-  assert.ok(scanner.handedOut <= 2, `${scanner.handedOut} blocks`);
+  assert.ok(scanner.blocksRead <= 2, `${scanner.blocksRead} blocks`);
 });
 
-test("an answer of too many series is refused in Loki's words", async () => {
-  const scanner = new MemoryScanner(entriesOf(30, (index) => ({ id: `${index}` })));
+test("a result with too many series is rejected with Loki's error", async () => {
+  const scanner = new MemoryScanner(generateEntries(30, (index) => ({ id: `${index}` })));
   const limits = { maxQuerySeries: 10 };
   const message = "maximum of series (10) reached for a single query";
   const query = 'count_over_time({app="x"}[1m])';
-  await assert.rejects(ask(query, scanner, { limits }), { message, limit: "max_query_series" });
+  await assert.rejects(runQuery(query, scanner, { limits }), {
+    message,
+    limit: "max_query_series",
+  });
   const time = PARAMS.start + PARAMS.step;
   const params = { start: time, end: time, instant: true };
-  await assert.rejects(ask(query, scanner, { limits, params }), { message, status: 400 });
-  await ask(`sum(${query})`, scanner, { limits });
-  await ask(query, scanner, { limits: { maxQuerySeries: 30 } });
+  await assert.rejects(runQuery(query, scanner, { limits, params }), { message, status: 400 });
+  await runQuery(`sum(${query})`, scanner, { limits });
+  await runQuery(query, scanner, { limits: { maxQuerySeries: 30 } });
 });
 
-test("it is refused at the first series too many, where each that is found is one of the answer", async () => {
-  const entries = entriesOf(1000, () => ({}));
+test("the series limit stops the scan early when every series reaches the result", async () => {
+  const entries = generateEntries(1000, () => ({}));
   const limits = { maxQuerySeries: 10 };
   const each = 'count_over_time({app="x"} | logfmt [1m])';
   for (const query of [each, `sum by (v) (${each})`, `max by (v, app) (${each})`]) {
     const scanner = new MemoryScanner(entries, 10);
-    await assert.rejects(ask(query, scanner, { limits }), { limit: "max_query_series" });
-    assert.ok(scanner.handedOut <= 2, `${query}: ${scanner.handedOut} blocks`);
+    await assert.rejects(runQuery(query, scanner, { limits }), { limit: "max_query_series" });
+    assert.ok(scanner.blocksRead <= 2, `${query}: ${scanner.blocksRead} blocks`);
   }
   const few = [`max by (app) (${each})`, `max without (v) (${each})`, `${each} > 1`];
   for (const query of [...few, `topk by (v) (1, ${each}) > 1`, `count(sum by (v) (${each}))`])
-    await ask(query, new MemoryScanner(entries), { limits });
+    await runQuery(query, new MemoryScanner(entries), { limits });
 });
 
-test("a query that holds too much ends with the numbers", async () => {
-  const scanner = new MemoryScanner(entriesOf(5000, () => ({})));
+test("the memory limit error states the requested and the allowed bytes", async () => {
+  const scanner = new MemoryScanner(generateEntries(5000, () => ({})));
   const limits = { maxQueryMemoryBytes: 30_000 };
   const given = (query: string) =>
-    assert.rejects(ask(query, scanner, { limits, params: { limit: 5000 } }), (error) => {
+    assert.rejects(runQuery(query, scanner, { limits, params: { limit: 5000 } }), (error) => {
       assert.ok(error instanceof LimitExceeded);
       assert.equal(error.limit, "max_query_memory_bytes");
       assert.match(error.message, /\d+ bytes wanted, max_query_memory_bytes allows 30000/);
@@ -286,53 +299,53 @@ test("a query that holds too much ends with the numbers", async () => {
   await given('{app="x"}');
   await given('quantile_over_time(0.5, {app="x"} | logfmt | unwrap v [1m])');
   await given('count(count_over_time({app="x"} | logfmt [1m]))');
-  await ask('sum(count_over_time({app="x"}[1m]))', scanner, { limits });
+  await runQuery('sum(count_over_time({app="x"}[1m]))', scanner, { limits });
 });
 
 test("an aborted query rejects with the reason at the next block", async () => {
   const scanner = new MemoryScanner(
-    entriesOf(1000, () => ({})),
+    generateEntries(1000, () => ({})),
     10,
   );
   const controller = new AbortController();
   const reason = new Error("gone");
   const stats = newScanStats();
-  const clock = { ...CLOCK, ticksMs: () => (scanner.handedOut >= 3 ? 1000 : 0) };
-  // Long work gives others their turn; here they use it to abort.
+  const clock = { ...CLOCK, ticksMs: () => (scanner.blocksRead >= 3 ? 1000 : 0) };
+  // The query sleeps to yield, and this test aborts it at that point.
   const sleep = async () => controller.abort(reason);
-  const run = ask('count_over_time({app="x"}[1m])', scanner, {
+  const run = runQuery('count_over_time({app="x"}[1m])', scanner, {
     clock: { ...clock, sleep },
     signal: controller.signal,
     stats,
   });
   await assert.rejects(run, (error) => error === reason);
-  assert.equal(scanner.handedOut, 3);
+  assert.equal(scanner.blocksRead, 3);
 });
 
-test("templates' now is the clock's", async () => {
-  const scanner = new MemoryScanner(entriesOf(1, () => ({})));
+test("`now` in a template reads the injected clock", async () => {
+  const scanner = new MemoryScanner(generateEntries(1, () => ({})));
   const clock = { ...CLOCK, now: () => 1_234_567_890_123_456_789n };
   const format = "`{{ unixEpochNanos now }}`";
-  const got = await ask(`{app="x"} | line_format ${format}`, scanner, { clock });
-  assert.match(linesOf(got)[0]!, / 1234567890123456789$/);
+  const got = await runQuery(`{app="x"} | line_format ${format}`, scanner, { clock });
+  assert.match(flattenLines(got)[0]!, / 1234567890123456789$/);
   const counted = `count_over_time({app="x"} | label_format t=${format} [1m])`;
-  const series = await ask(counted, scanner, { clock });
+  const series = await runQuery(counted, scanner, { clock });
   assert.equal(series.kind, "matrix");
   const [labels] = series.series.map((each) => printLabels(each.labels));
   assert.match(labels!, /t="1234567890123456789"/);
 });
 
 test("lines that are left after the stages are counted", async () => {
-  const scanner = new MemoryScanner(entriesOf(100, () => ({})));
+  const scanner = new MemoryScanner(generateEntries(100, () => ({})));
   const stats = newScanStats();
-  await ask('sum(count_over_time({app="x"} |= "v=9" [10s]))', scanner, { stats });
+  await runQuery('sum(count_over_time({app="x"} |= "v=9" [10s]))', scanner, { stats });
   assert.equal(stats.postFilterLines, 11);
 });
 
-test("the index is asked for the streams that label filters leave", async () => {
-  const scanner = new MemoryScanner(entriesOf(100, (index) => ({ pod: `p${index % 10}` })));
+test("label filters narrow the streams selected from the index", async () => {
+  const scanner = new MemoryScanner(generateEntries(100, (index) => ({ pod: `p${index % 10}` })));
   const stats = newScanStats();
-  const got = await ask('{app="x"} | pod="p3" | drop pod', scanner, { stats });
-  assert.equal(linesOf(got).length, 10);
-  assert.equal(scanner.handedOut, 1);
+  const got = await runQuery('{app="x"} | pod="p3" | drop pod', scanner, { stats });
+  assert.equal(flattenLines(got).length, 10);
+  assert.equal(scanner.blocksRead, 1);
 });

@@ -6,11 +6,11 @@ import { groupLines } from "./operators/group-by-stream.ts";
 import { LogQuery } from "./operators/log-query.ts";
 import { collectLines } from "./operators/ordered-rows.ts";
 import { openLeaves } from "./operators/partial-aggregate.ts";
-import { limitedLeaves } from "./operators/range/series-limit.ts";
-import { fromLeaves } from "./operators/vector/result.ts";
+import { attachSeriesLimit } from "./operators/range/series-limit.ts";
+import { buildMetricResult } from "./operators/vector/result.ts";
 import { planMetricScan } from "./plan/physical.ts";
 import type { LogPlan, MetricPlan, Plan } from "./plan/plan.ts";
-import { spansPieces } from "./plan/time-splits.ts";
+import { spansSplits } from "./plan/time-splits.ts";
 import { Budget } from "./runtime/budget.ts";
 import type { QueryContext } from "./runtime/context.ts";
 
@@ -21,16 +21,16 @@ export function runPlan(plan: Plan, limits: Limits, context: QueryContext): Prom
 
 async function runLogs(plan: LogPlan, limits: Limits, context: QueryContext): Promise<QueryResult> {
   const query = new LogQuery(plan, limits, context, { ignoresRest: true });
-  return fromLines(plan, await collectLines(query.lines(), query.budget));
+  return buildLogResult(plan, await collectLines(query.lines(), query.budget));
 }
 
 /** The result of a log query, from its lines in query order. */
-export function fromLines(plan: LogPlan, lines: readonly LineEntry[]): QueryResult {
+export function buildLogResult(plan: LogPlan, lines: readonly LineEntry[]): QueryResult {
   const { from: start, through: end, direction, splitMs, limit } = plan;
   const isSorted = plan.log.stages.some(({ kind }) => kind === "sort");
   const streams = groupLines(lines, !isSorted);
   // Loki reverses the streams when it merges the time splits of a backward query.
-  const isSplit = spansPieces({ start, end, direction }, splitMs, lines[limit - 1]?.time);
+  const isSplit = spansSplits({ start, end, direction }, splitMs, lines[limit - 1]?.time);
   if (!isSorted && direction === "backward" && isSplit) streams.reverse();
   return { kind: "streams", streams };
 }
@@ -38,10 +38,10 @@ export function fromLines(plan: LogPlan, lines: readonly LineEntry[]): QueryResu
 async function runMetrics(plan: MetricPlan, limits: Limits, context: QueryContext) {
   const { steps } = plan;
   const budget = new Budget(limits.maxQueryMemoryBytes, context.memory);
-  const leaves = context.partialSeries ? plan.leaves : limitedLeaves(plan);
+  const leaves = context.partialSeries ? plan.leaves : attachSeriesLimit(plan);
   const runs = openLeaves({ leaves, steps }, budget);
   for (const scan of plan.scans)
     await context.scanner.aggregate(planMetricScan({ scan, leaves, steps }), runs, context);
   const pacer = new Pacer(context.clock, context.signal);
-  return await fromLeaves(plan, runs, { budget, context, pacer });
+  return await buildMetricResult(plan, runs, { budget, context, pacer });
 }

@@ -10,8 +10,8 @@ import { addStats, newScanStats, type ScanStats } from "../../model/stats.ts";
 import type { Explanation, IndexStats } from "../../ports/query-service.ts";
 import { rowsWithin } from "../../storage/chunk/merge.ts";
 import { runPlan } from "./execute.ts";
-import { planWithin } from "./limits/admission.ts";
-import { checkBytesRead, estimate, readingsOf } from "./limits/estimate.ts";
+import { planWithinLimits } from "./limits/admission.ts";
+import { checkBytesRead, estimate, listScans } from "./limits/estimate.ts";
 import { lokiDifferences } from "./loki-differences.ts";
 import { LinePipeline } from "./operators/pipeline.ts";
 import type { LeafRun } from "./operators/range/leaf.ts";
@@ -19,7 +19,7 @@ import { partialPipeline } from "./plan/distribution.ts";
 import type { MetricScan } from "./plan/physical.ts";
 import type { LogPlan, Plan } from "./plan/plan.ts";
 import { explainPlan, planToJson } from "./plan/print.ts";
-import type { Asked } from "./prepare-query.ts";
+import type { ValidatedQuery } from "./prepare-query.ts";
 import type { QueryContext, ScanContext, Scanner, ScanRequest } from "./runtime/context.ts";
 
 /** Every prefix of a pipeline is run, so the work grows with the square of its length. */
@@ -31,14 +31,14 @@ interface WrittenScan extends Pick<ScanRequest, "matchers" | "from" | "through">
 }
 
 export async function explainQuery(
-  { expr, params, scope }: Asked,
+  { expr, params, scope }: ValidatedQuery,
   analyze: boolean,
   context: QueryContext & { readonly signal: AbortSignal },
 ): Promise<Explanation> {
   const { clock, signal } = context;
-  const plan = planWithin(expr, params, clock.now());
+  const plan = planWithinLimits(expr, params, clock.now());
   const estimates: IndexStats[] = [];
-  for (const scan of readingsOf(plan)) estimates.push(await estimate(scan, { ...scope, signal }));
+  for (const scan of listScans(plan)) estimates.push(await estimate(scan, { ...scope, signal }));
   const notes = estimates.map((each) => [printEstimate(each)]);
   const differences = await lokiDifferences(expr, new Pacer(clock, signal));
   const footnotes = differences.map((difference) => `differs from Loki: ${difference}`);
@@ -49,7 +49,7 @@ export async function explainQuery(
   };
   if (!analyze) return { text: [explainPlan(plan, notes), ...footnotes].join("\n"), json };
 
-  await checkBytesRead(readingsOf(plan), params.limits, { ...scope, signal });
+  await checkBytesRead(listScans(plan), params.limits, { ...scope, signal });
   const written = writtenScans(plan);
   const scanner = new MeasuringScanner(context.scanner);
   const startMs = clock.ticksMs();

@@ -1,4 +1,4 @@
-/** Metric queries over the fields of lines: by columns beside the chunks they give what the lines give. */
+/** Metric queries over parsed fields must return the same from index columns as from the text. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -12,8 +12,8 @@ import {
   MEMORY,
   runRangeQuery,
 } from "../../server/routes/testing/storage-layouts.ts";
+import type { Querier } from "./querier.ts";
 import type { TestEntry } from "./scan/memory-scanner.ts";
-import type { Querier } from "./service.ts";
 
 const SEED = 20261222;
 
@@ -30,12 +30,12 @@ const fields = fc.record(
   { requiredKeys: ["took"] },
 );
 
-type Line = (given: Record<string, unknown>) => string;
+type LineFormatter = (given: Record<string, unknown>) => string;
 
-const json: Line = (given) => JSON.stringify(given);
+const json: LineFormatter = (given) => JSON.stringify(given);
 
 /** Pairs as people write them: quoted where they must be. */
-const logfmt: Line = (given) =>
+const logfmt: LineFormatter = (given) =>
   Object.entries(given)
     .map(([key, value]) => {
       const text = typeof value === "string" ? value : JSON.stringify(value);
@@ -43,11 +43,11 @@ const logfmt: Line = (given) =>
     })
     .join(" ");
 
-function linesBy(print: Line): fc.Arbitrary<TestEntry[]> {
+function arbitraryEntries(print: LineFormatter): fc.Arbitrary<TestEntry[]> {
   const row = fc.record({
     given: fields,
     ms: fc.nat(60_000),
-    /** One line in nine is cut. */
+    /** One line in nine is truncated. */
     cut: fc.integer({ min: 0, max: 8 }),
     level: fc.constantFrom(undefined, "info", "error"),
   });
@@ -64,7 +64,7 @@ function linesBy(print: Line): fc.Arbitrary<TestEntry[]> {
   );
 }
 
-const queriesOf = (parser: string) => [
+const buildQueries = (parser: string) => [
   `sum by (level) (count_over_time({app="x"} | ${parser} [15s]))`,
   `sum by (level) (count_over_time({app="x"} | ${parser} | __error__="" [15s]))`,
   `sum by (http_status) (count_over_time({app="x"} | ${parser} | __error__="" | level="info" [15s]))`,
@@ -81,8 +81,8 @@ const queriesOf = (parser: string) => [
   `sum(count_over_time({app="x"} | ${parser} [15s]))`,
 ];
 
-/** The answer, or in which words it fails. */
-function answer(querier: Querier, query: string): Promise<QueryResult | string> {
+/** Returns the result, or the error message. */
+function runOrGetError(querier: Querier, query: string): Promise<QueryResult | string> {
   return runRangeQuery(querier, query).catch((error: Error) => error.message);
 }
 
@@ -90,16 +90,16 @@ for (const [parser, print] of [
   ["json", json],
   ["logfmt", logfmt],
 ] as const) {
-  test(`${parser}: columns of fields give what the lines give`, () =>
+  test(`${parser}: field columns give the same results as the text`, () =>
     fc.assert(
       fc.asyncProperty(
-        linesBy(print),
-        fc.constantFrom(...queriesOf(parser)),
+        arbitraryEntries(print),
+        fc.constantFrom(...buildQueries(parser)),
         fc.integer({ min: 100, max: 3000 }),
         async (given, query, blockSize) => {
           const cut = { blockSize, targetSize: 1 << 20, flushed: 10, twice: false, skips: true };
-          const want = await answer(await createLayoutQuerier(given, MEMORY), query);
-          const got = await answer(await createLayoutQuerier(given, cut, 1 << 20), query);
+          const want = await runOrGetError(await createLayoutQuerier(given, MEMORY), query);
+          const got = await runOrGetError(await createLayoutQuerier(given, cut, 1 << 20), query);
           if (typeof want === "string") assert.equal(got, want);
           else assert.ok(typeof got === "object" && isSameMatrix(got, want), query);
         },
@@ -108,7 +108,7 @@ for (const [parser, print] of [
     ));
 }
 
-test("of two fields that come to one name, the first of the line counts", async () => {
+test("the first field in the line wins when two map to the same label", async () => {
   for (const [parser, print] of [
     ["json", json],
     ["logfmt", logfmt],
@@ -137,7 +137,7 @@ test("of two fields that come to one name, the first of the line counts", async 
   }
 });
 
-test("streams that are counted alike keep the labels that a query asks for, and rows with an error all", async () => {
+test("streams that share evaluation state keep the queried labels, and error rows keep all labels", async () => {
   const given = Array.from({ length: 12 }, (_, index) => ({
     labels: createLabels({ app: "x", pod: `p${index % 3}`, ...(index % 3 === 2 && { n: "7" }) }),
     metadata: [],
@@ -154,5 +154,5 @@ test("streams that are counted alike keep the labels that a query asks for, and 
     'sum(count_over_time({app="x"} | json | __error__="" | pod="p1" or n="0" [15s]))',
     'max_over_time({app="x"} | json | unwrap n [15s]) by (__error__)',
   ])
-    assert.deepEqual(await answer(got, query), await answer(want, query), query);
+    assert.deepEqual(await runOrGetError(got, query), await runOrGetError(want, query), query);
 });

@@ -1,6 +1,6 @@
 /**
- * Asks what was asked of Loki 2.9.1 and 3.7.6 (fixtures/golden, compared by its own rules), over the
- * same lines in blocks of 500 rows. Requests that need no execution, such as labels, are left out.
+ * Replays the queries recorded from Loki 2.9.1 and 3.7.6 over the same lines, in blocks of 500
+ * rows. Requests that need no execution, such as labels, are omitted.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -30,13 +30,13 @@ for (const [file, withMetadata] of [
   ["answers-3x.json", true],
 ] as const) {
   for (const [group, requests] of recordedGroups(file)) {
-    test(`${file}: the queries of ${group} give Loki's answers`, {
+    test(`${file}: the queries of ${group} match Loki's responses`, {
       timeout: 120_000,
     }, async () => {
-      const scanner = scannerOf(withMetadata);
+      const scanner = getScanner(withMetadata);
       const failed: string[] = [];
       for (const request of requests) {
-        const difference = diffWithRecording(request, await answer(request, scanner));
+        const difference = diffWithRecording(request, await handleRequest(request, scanner));
         if (difference !== null) {
           failed.push(`${request.id} ${request.params["query"]}\n   ${difference}`);
         }
@@ -49,15 +49,15 @@ for (const [file, withMetadata] of [
 
 const scanners = new Map<boolean, MemoryScanner>();
 
-function scannerOf(withMetadata: boolean): MemoryScanner {
-  const known = scanners.get(withMetadata);
-  if (known !== undefined) return known;
+function getScanner(withMetadata: boolean): MemoryScanner {
+  const cached = scanners.get(withMetadata);
+  if (cached !== undefined) return cached;
   const scanner = new MemoryScanner(readCorpus(withMetadata), 500);
   scanners.set(withMetadata, scanner);
   return scanner;
 }
 
-async function answer(request: Recorded, scanner: MemoryScanner): Promise<Answer> {
+async function handleRequest(request: Recorded, scanner: MemoryScanner): Promise<Answer> {
   const limits: Limits = { ...DEFAULT_LIMITS, maxQueryLengthMs: 0 };
   try {
     const instant = request.path.endsWith("/query");

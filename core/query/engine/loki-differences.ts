@@ -35,14 +35,14 @@ function* regexFilters(expr: Expr): Generator<RegexFilter> {
     for (const group of groups)
       yield { text: `${stage.op} ${group.map(quote).join(" or ")}`, patterns: group, mode: "line" };
   }
-  for (const { name, op, value } of collectLabelFilters(expr).flatMap(matchersOf)) {
+  for (const { name, op, value } of collectLabelFilters(expr).flatMap(collectMatchers)) {
     if (op.endsWith("~"))
       yield { text: `| ${name}${op}${quote(value)}`, patterns: [value], mode: "label" };
   }
 }
 
-function matchersOf(filter: LabelFilter): Matcher[] {
-  if ("left" in filter) return [filter.left, filter.right].flatMap(matchersOf);
+function collectMatchers(filter: LabelFilter): Matcher[] {
+  if ("left" in filter) return [filter.left, filter.right].flatMap(collectMatchers);
   return filter.kind === "string" ? [filter.matcher] : [];
 }
 

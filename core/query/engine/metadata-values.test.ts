@@ -1,4 +1,7 @@
-/** Queries for one value of metadata that has very many, such as a trace id: index segments tell which chunks lack it. */
+/**
+ * Tests filters on high-cardinality metadata, such as trace IDs, for which index segments prune
+ * chunks.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createLabels } from "../../lib/labels/labels.ts";
@@ -35,7 +38,7 @@ const LINES: TestEntry[] = Array.from({ length: STREAMS * ROWS }, (_, number) =>
   };
 });
 
-const OF_LAST = Array.from({ length: ROWS }, (_, row) => STREAMS * row + STREAMS - 1);
+const LAST_STREAM_LINES = Array.from({ length: ROWS }, (_, row) => STREAMS * row + STREAMS - 1);
 
 /** Stages, and the numbers of the lines that they leave. */
 const CASES: readonly [string, readonly number[]][] = [
@@ -44,10 +47,10 @@ const CASES: readonly [string, readonly number[]][] = [
   ['| span_id="t42"', []],
   ['| trace_id="t42" or span_id="s43"', [42, 43]],
   ['| trace_id="t42" or span_id=~"s4[45]"', [42, 44, 45]],
-  ['| trace_id="t42" or pod="7"', [42, ...OF_LAST]],
+  ['| trace_id="t42" or pod="7"', [42, ...LAST_STREAM_LINES]],
   ['|= "n=" | even="true", trace_id="t42"', [42]],
   ['| even="false" | trace_id="t42"', []],
-  ['| trace_id="own"', OF_LAST],
+  ['| trace_id="own"', LAST_STREAM_LINES],
   ['| trace_id="t7"', []],
   ['| trace_id_extracted="t7"', [7]],
   ['| logfmt | parsed="p42"', [42]],
@@ -55,13 +58,13 @@ const CASES: readonly [string, readonly number[]][] = [
   ['| other="" | span_id="s42"', [42]],
 ];
 
-for (const [name, cut, taskBytes] of [
+for (const [name, layout, taskBytes] of [
   ["in memory", MEMORY, undefined],
   ["in memory in small tasks", { ...STORED, flushed: 0 }, 1 << 14],
   ["stored", STORED, 1 << 14],
 ] as const) {
   test(`${name}: filters on metadata find their lines, and count them`, async () => {
-    const querier = await createLayoutQuerier(LINES, cut, taskBytes);
+    const querier = await createLayoutQuerier(LINES, layout, taskBytes);
     for (const [stages, numbers] of CASES) {
       const lines = await runRangeQuery(querier, `{app="x"} ${stages}`);
       assert.ok(lines.kind === "streams");
@@ -74,7 +77,7 @@ for (const [name, cut, taskBytes] of [
   });
 }
 
-test("of the chunks that lack a trace id none is fetched", async () => {
+test("chunks that lack the trace ID are not fetched", async () => {
   const querier = await createLayoutQuerier(LINES, STORED, 1 << 14);
   const selected = '{app="x", pod!="7"} | trace_id="t42"';
   for (const query of [selected, `sum(count_over_time(${selected} [1m]))`]) {

@@ -1,4 +1,4 @@
-/** Pages that end after so many bytes give every line once, in order, and always go on. */
+/** Tests that byte-limited pages return every line once, in order, and always make progress. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newScanStats } from "../../model/stats.ts";
@@ -11,13 +11,15 @@ import type {
 } from "../../ports/query-service.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { parseCursor, printCursor } from "./cursor.ts";
-import { shortPages } from "./pagination.ts";
+import { limitPageBytes } from "./pagination.ts";
 
 const SET = { labels: [["app", "x"]], metadata: [], parsed: [] } as const;
 const NEVER = new AbortController().signal;
 
-/** Lines by their moments, each read at a price; `lines()` as the querier has it. */
-function storeOf(times: readonly bigint[], bytesEach: number): QueryService {
+/**
+ * A fake query service with a line at each timestamp. Every call reports `bytesEach` bytes read.
+ */
+function createFakeService(times: readonly bigint[], bytesEach: number): QueryService {
   const lines = (_tenants: unknown, request: LinesRequest) => {
     const isForward = request.direction === "forward";
     const after = request.cursor ? parseCursor(request.cursor, request) : undefined;
@@ -28,17 +30,17 @@ function storeOf(times: readonly bigint[], bytesEach: number): QueryService {
       .sort((a, b) => Number(isForward ? a - b : b - a))
       .filter((time) => !(time === after?.time && skip-- > 0));
     const scan = { ...newScanStats(), decompressedBytes: bytesEach };
-    const given = within.slice(0, request.limit);
-    const last = given.at(-1) ?? 0n;
-    const count = given.filter((time) => time === last).length;
+    const returned = within.slice(0, request.limit);
+    const last = returned.at(-1) ?? 0n;
+    const count = returned.filter((time) => time === last).length;
     const seen = last === after?.time ? after.count : 0;
     return {
       scan,
       batches: (async function* () {
-        yield given.map((time): LineEntry => ({ time, line: `${time}`, labels: SET }));
+        yield returned.map((time): LineEntry => ({ time, line: `${time}`, labels: SET }));
       })(),
       cursor: () =>
-        within.length > given.length
+        within.length > returned.length
           ? printCursor({ time: last, count: count + seen }, request)
           : undefined,
     };
@@ -49,9 +51,14 @@ function storeOf(times: readonly bigint[], bytesEach: number): QueryService {
   } as unknown as QueryService;
 }
 
-async function pages(times: readonly bigint[], direction: Direction, limit: number, bytes: number) {
-  const prepare = shortPages({
-    query: storeOf(times, bytes),
+async function readAllPages(
+  times: readonly bigint[],
+  direction: Direction,
+  limit: number,
+  bytes: number,
+) {
+  const prepare = limitPageBytes({
+    query: createFakeService(times, bytes),
     clock: new SimClock(),
     bytesMax: 1000,
   });
@@ -60,7 +67,7 @@ async function pages(times: readonly bigint[], direction: Direction, limit: numb
   let count = 0;
   while (cursor !== undefined) {
     assert.ok(++count < 200, "it comes to an end");
-    const answer = await prepare([SINGLE_TENANT], {
+    const response = await prepare([SINGLE_TENANT], {
       kind: "range",
       query: '{app="x"}',
       start: 0n,
@@ -71,30 +78,30 @@ async function pages(times: readonly bigint[], direction: Direction, limit: numb
       direction,
       cursor,
     } as const).run(NEVER);
-    assert.equal(answer.result.kind, "streams");
-    const lines = answer.result.streams.flatMap(({ entries }) => entries);
+    assert.equal(response.result.kind, "streams");
+    const lines = response.result.streams.flatMap(({ entries }) => entries);
     assert.ok(lines.length <= limit);
     found.push(...lines.map(({ line }) => line));
-    cursor = answer.cursor;
+    cursor = response.cursor;
   }
   return { found, count };
 }
 
-test("every line comes once, whatever a page may have and read", async () => {
+test("every line is returned once for any line and byte limit", async () => {
   const times = [0n, 1n, 5n, 5n, 5n, 156n, 157n, 158n, 5000n, 5000n, 9998n, 9999n];
   const forward = times.map(String);
   for (const limit of [1, 2, 3, 100]) {
     for (const bytes of [1, 400, 5000]) {
-      assert.deepEqual((await pages(times, "forward", limit, bytes)).found, forward);
-      const backward = await pages(times, "backward", limit, bytes);
+      assert.deepEqual((await readAllPages(times, "forward", limit, bytes)).found, forward);
+      const backward = await readAllPages(times, "backward", limit, bytes);
       assert.deepEqual(backward.found, forward.toReversed());
     }
   }
 });
 
-test("a search that finds nothing ends its pages too, the more it reads the sooner", async () => {
-  assert.equal((await pages([], "backward", 10, 1)).count, 1);
-  const { found, count } = await pages([], "backward", 10, 600);
+test("a search without matches still ends its pages at the byte limit", async () => {
+  assert.equal((await readAllPages([], "backward", 10, 1)).count, 1);
+  const { found, count } = await readAllPages([], "backward", 10, 600);
   assert.deepEqual(found, []);
   assert.ok(count > 1);
 });

@@ -2,8 +2,8 @@ import { addStats, newScanStats } from "../../model/stats.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { QueryOutput, QueryService, RangeRequest } from "../../ports/query-service.ts";
-import { collectPage } from "./answer.ts";
 import { parseCursor, printCursor } from "./cursor.ts";
+import { collectPage } from "./response.ts";
 
 interface PageOptions {
   readonly query: QueryService;
@@ -15,7 +15,7 @@ interface PageOptions {
 /** The first slice of a page is the range divided by this. Each next one is twice as long. */
 const FIRST_SLICE_DIVISOR = 64n;
 
-export function shortPages(options: PageOptions): QueryService["prepare"] {
+export function limitPageBytes(options: PageOptions): QueryService["prepare"] {
   return (tenants, request) => {
     const prepared = options.query.prepare(tenants, request);
     const isPage = request.kind === "range" && request.cursor !== undefined;

@@ -1,4 +1,4 @@
-/** A query as this process will run it: parsed, its tenants known, held against what Loki's frontend refuses. */
+/** Parses a query request and validates it against the tenants' limits, as Loki's frontend does. */
 
 import type { Expr } from "../../logql/syntax/ast.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
@@ -10,43 +10,42 @@ import { allowedRange, checkQuery } from "./limits/admission.ts";
 import type { QueryParams } from "./plan/params.ts";
 import type { Scope } from "./scope.ts";
 
-export interface Asked<E extends Expr = Expr> {
+export interface ValidatedQuery<E extends Expr = Expr> {
   readonly expr: E;
   readonly params: QueryParams;
   readonly scope: Scope;
-  /** All of its time is before what may be looked back to. */
-  readonly outside: boolean;
+  /** Whether the whole range is older than `max_query_lookback`. */
+  readonly isBeyondLookback: boolean;
 }
 
-/** Bounds in which there is nothing. */
-const NOTHING = { start: 0n, end: 0n };
+const EMPTY_RANGE = { start: 0n, end: 0n };
 
 /** `entriesMax` replaces the tenants' own limit. */
-export function askedOf(
+export function validateQuery(
   scope: Scope,
   request: QueryRequest,
   {
     entriesMax = scope.limits.maxEntriesLimitPerQuery,
     now,
   }: { entriesMax?: number | undefined; now: bigint },
-): Asked {
+): ValidatedQuery {
   const { limits } = scope;
   const approxTopk = limits.shardAggregations.includes("approx_topk");
   const expr = parseQuery(request.query, { approxTopk });
-  const params = paramsOf(request, limits);
+  const params = toQueryParams(request, limits);
   checkQuery(expr, params, { ...limits, maxEntriesLimitPerQuery: entriesMax });
   const window = allowedRange(params, scope.limits, now);
-  const outside = window === undefined;
-  return { expr, params: { ...params, ...(window ?? NOTHING) }, scope, outside };
+  const isBeyondLookback = window === undefined;
+  return { expr, params: { ...params, ...(window ?? EMPTY_RANGE) }, scope, isBeyondLookback };
 }
 
-/** What a query gives that may not look at anything. */
-export function nothingOf({ expr, params }: Asked): QueryResult {
+/** Returns the result of a query that is entirely beyond the lookback. */
+export function createEmptyResult({ expr, params }: ValidatedQuery): QueryResult {
   if (expr.kind === "log") return { kind: "streams", streams: [] };
   return params.instant ? { kind: "vector", samples: [] } : { kind: "matrix", series: [] };
 }
 
-function paramsOf(request: QueryRequest, limits: Limits): QueryParams {
+function toQueryParams(request: QueryRequest, limits: Limits): QueryParams {
   const { limit, direction } = request;
   if (request.kind === "instant") {
     const { time } = request;

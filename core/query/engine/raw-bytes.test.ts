@@ -1,4 +1,4 @@
-/** `|=` and `!=` look for bytes, also for those that are no UTF-8 by themselves. */
+/** `|=` and `!=` match bytes, including sequences that are not valid UTF-8. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createLabels } from "../../lib/labels/labels.ts";
@@ -20,7 +20,7 @@ const ENTRIES = LINES.map((line, index) => ({
   metadata: [],
 }));
 
-/** With the places of the lines that pass. */
+/** Maps each filter to the indexes of the lines that pass. */
 const FILTERS: Readonly<Record<string, readonly number[]>> = {
   '|= "\\xc3"': [0],
   '|= "the order of the caf\\xc3"': [0],
@@ -29,23 +29,23 @@ const FILTERS: Readonly<Record<string, readonly number[]>> = {
   '|= "\\xff"': [],
 };
 
-test("a line filter finds a part of a character, in memory and past the index", async () => {
-  for (const cut of [MEMORY, { ...MEMORY, flushed: 10, skips: true }]) {
-    const querier = await createLayoutQuerier(ENTRIES, cut, 10);
-    for (const [filter, places] of Object.entries(FILTERS)) {
+test("a line filter matches part of a character, in memory and with the index", async () => {
+  for (const layout of [MEMORY, { ...MEMORY, flushed: 10, skips: true }]) {
+    const querier = await createLayoutQuerier(ENTRIES, layout, 10);
+    for (const [filter, indexes] of Object.entries(FILTERS)) {
       const result = await runRangeQuery(querier, `{app="x"} ${filter}`);
       assert.ok(result.kind === "streams");
       const lines = result.streams.flatMap(({ entries }) => entries.map(({ line }) => line));
       assert.deepEqual(
         lines,
-        places.map((place) => LINES[place]),
+        indexes.map((index) => LINES[index]),
         filter,
       );
     }
   }
 });
 
-test("such a filter is printed as it came, for whoever gets the query next", () => {
+test("a filter with invalid UTF-8 round-trips through the printer", () => {
   for (const filter of Object.keys(FILTERS))
     assert.equal(printExpr(parseQuery(`{app="x"} ${filter}`)), `{app="x"} ${filter}`);
 });

@@ -1,7 +1,4 @@
-/**
- * No answer depends on index segments: what Loki was asked gets Loki's answers with those that were made at the flush, with
- * damaged ones, and without any.
- */
+/** Replays the queries recorded from Loki with intact, corrupt and missing index segments. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -38,7 +35,7 @@ for (const [file, withMetadata] of [
   ["answers.json", false],
   ["answers-3x.json", true],
 ] as const) {
-  test(`${file}: index segments change no answer, whatever becomes of them`, {
+  test(`${file}: results are the same with intact, corrupt and missing index segments`, {
     timeout: 120_000,
   }, async () => {
     const requests = [...recordedGroups(file).values()].flat();
@@ -49,34 +46,34 @@ for (const [file, withMetadata] of [
         segments: { startBuild: () => startInlineBuild(portableCodecs) },
       }),
     );
-    const made = await segments(objects);
-    assert.ok(made.size > 0);
+    const built = await readSegments(objects);
+    assert.ok(built.size > 0);
 
-    /** Gives how many chunks were fetched for all answers. */
-    const ask = async (place: string) => {
+    /** Returns the number of chunks fetched for all queries. */
+    const replayAll = async (scenario: string) => {
       objects.chunks = 0;
       const { source } = openCorpusBucket(objects);
       await assertRecordedResponses(
         requests,
         createCorpusQuerier(source, { inParts: true }),
-        place,
+        scenario,
       );
       return objects.chunks;
     };
-    const fetched = await ask("made at the flush");
+    const fetched = await replayAll("made at the flush");
 
-    [...made].forEach(([key, bytes], index) => {
+    [...built].forEach(([key, bytes], index) => {
       void objects.put(key, DAMAGES[index % DAMAGES.length]!(bytes));
     });
-    const fetchedOfDamaged = await ask("damaged");
+    const fetchedOfDamaged = await replayAll("damaged");
     assert.ok(fetched < fetchedOfDamaged, `${fetched} chunks fetched, ${fetchedOfDamaged} without`);
 
-    for (const key of made.keys()) await objects.delete(key);
-    assert.ok((await ask("deleted")) >= fetchedOfDamaged);
+    for (const key of built.keys()) await objects.delete(key);
+    assert.ok((await replayAll("deleted")) >= fetchedOfDamaged);
   });
 }
 
-async function segments(objects: MemoryObjectStore): Promise<Map<string, Uint8Array>> {
+async function readSegments(objects: MemoryObjectStore): Promise<Map<string, Uint8Array>> {
   const found = new Map<string, Uint8Array>();
   for await (const { key } of objects.list(SEGMENTS_PREFIX))
     found.set(key, (await objects.get(key))!);

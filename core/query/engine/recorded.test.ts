@@ -1,8 +1,6 @@
 /**
- * Asks what was asked of Loki 2.9.1 (fixtures/golden) of lines that went the whole way: pushed to an
- * ingester, flushed into a bucket, and read from that bucket alone by a querier, as `query --store`
- * does; of the ingester alone, before it flushes; and of the bucket once its index was lost and made
- * again from the chunks.
+ * Replays the queries recorded from Loki against an ingester before it flushes, against the bucket
+ * alone, and against the bucket after its index is rebuilt from the chunks.
  */
 
 import assert from "node:assert/strict";
@@ -24,7 +22,7 @@ for (const [file, withMetadata] of [
   ["answers.json", false],
   ["answers-3x.json", true],
 ] as const) {
-  test(`${file}: a bucket alone, memory alone, and a rebuilt index give Loki's answers`, {
+  test(`${file}: results from memory, a bucket and a rebuilt index match Loki's`, {
     timeout: 120_000,
   }, async () => {
     const requests = [...recordedGroups(file).values()].flat();
@@ -38,7 +36,7 @@ for (const [file, withMetadata] of [
     );
     await flush(ingester, bucket);
     await assertRecordedResponses(requests, createCorpusQuerier(bucket.source), "store");
-    await loseIndex(objects);
+    await deleteAndRebuildIndex(objects);
     await assertRecordedResponses(
       requests,
       createCorpusQuerier(openCorpusBucket(objects).source),
@@ -47,8 +45,7 @@ for (const [file, withMetadata] of [
   });
 }
 
-/** Deletes the whole index, and makes it again from the chunks. */
-async function loseIndex(objects: MemoryObjectStore): Promise<void> {
+async function deleteAndRebuildIndex(objects: MemoryObjectStore): Promise<void> {
   const lost = (await Array.fromAsync(objects.list("index/"))).map(({ key }) => key);
   assert.ok(lost.length > 0);
   for (const key of lost) await objects.delete(key);

@@ -21,7 +21,7 @@ import {
 } from "../../server/routes/testing/storage-layouts.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
-import { CompiledQuery } from "../../storage/deletes/compiled.ts";
+import { CompiledQuery } from "../../storage/deletes/compiled-query.ts";
 import { hasRow } from "../../storage/segment/row-set.ts";
 import { access, indexChunks, toEntries } from "../../storage/segment/testing/segments.ts";
 import { compilePrefilter } from "./files/prefilter.ts";

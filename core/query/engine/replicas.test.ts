@@ -1,4 +1,7 @@
-/** Replicas cut their blocks in other places, and each may lack lines: a scan gives all once, and holds little at a time. */
+/**
+ * Tests that a scan deduplicates replicas with different block boundaries and missing lines, in
+ * bounded memory.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
@@ -11,7 +14,7 @@ import type { Span } from "../../ports/log-source.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { getRowPairs, pairsToStrings } from "../../storage/chunk/entry-equality.ts";
-import { handleOf } from "../../storage/store/open-span.ts";
+import { toBlockHandle } from "../../storage/store/open-span.ts";
 import { blockOf, type TestEntry } from "./scan/memory-scanner.ts";
 import { SourceScanner } from "./scan/scanner.ts";
 
@@ -19,7 +22,7 @@ const stream = { labels: createLabels({ app: "x" }), fingerprint: 1n };
 const BLOCK_ROWS_MAX = 20;
 
 /** Neighbours may differ in nothing but a byte of their line, or of their metadata. */
-function entriesOf(random: Random): TestEntry[] {
+function generateEntries(random: Random): TestEntry[] {
   let time = 1n;
   return Array.from({ length: 400 }, (_, index) => ({
     labels: stream.labels,
@@ -29,14 +32,14 @@ function entriesOf(random: Random): TestEntry[] {
   }));
 }
 
-function replicaOf(entries: TestEntry[], random: Random): Span {
+function createReplica(entries: TestEntry[], random: Random): Span {
   const bounds = { minTime: entries[0]!.time, maxTime: entries.at(-1)!.time };
   const blocks: Block[] = [];
   while (entries.length > 0) blocks.push(blockOf(entries.splice(0, random.int(1, BLOCK_ROWS_MAX))));
-  return { ...bounds, bytes: 0, open: async () => blocks.map(handleOf) };
+  return { ...bounds, bytes: 0, open: async () => blocks.map(toBlockHandle) };
 }
 
-function printed({ times, text, starts, ends, metadata }: Block): string[] {
+function formatRows({ times, text, starts, ends, metadata }: Block): string[] {
   return Array.from(times, (time, row) =>
     [
       time,
@@ -50,11 +53,11 @@ for (const direction of ["forward", "backward"] as const) {
   test(`three replicas are read as one, a few blocks at a time, ${direction}`, async () => {
     for (let seed = 1; seed <= 60; seed++) {
       const random = new Random(seed);
-      const all = entriesOf(random);
+      const all = generateEntries(random);
       const hasGaps = seed % 2 === 0;
       const lacking = all.map(() => (hasGaps ? random.int(0, seed) : -1));
       const spans = [0, 1, 2].map((replica) =>
-        replicaOf(
+        createReplica(
           all.filter((_, index) => lacking[index] !== replica),
           random,
         ),
@@ -67,11 +70,15 @@ for (const direction of ["forward", "backward"] as const) {
       const context = { search: portableSearch, clock: new SimClock(0n), stats: newScanStats() };
       for await (const { block } of scanner.scan(request, context)) blocks.push(block);
       if (direction === "backward") blocks.reverse();
-      const found = blocks.flatMap(printed);
-      const wanted = printed(blockOf(all));
-      assert.deepEqual(found.map(Number.parseFloat), wanted.map(Number.parseFloat), `seed ${seed}`);
-      // Which of two lines of one moment came first is only known where the first replica has both.
-      assert.deepEqual(hasGaps ? found.sort() : found, hasGaps ? wanted.sort() : wanted);
+      const found = blocks.flatMap(formatRows);
+      const expected = formatRows(blockOf(all));
+      assert.deepEqual(
+        found.map(Number.parseFloat),
+        expected.map(Number.parseFloat),
+        `seed ${seed}`,
+      );
+      // The order of equal timestamps is known only if the first replica has both lines.
+      assert.deepEqual(hasGaps ? found.sort() : found, hasGaps ? expected.sort() : expected);
       assert.ok(
         blocks.every(({ rows }) => rows <= 3 * BLOCK_ROWS_MAX),
         `seed ${seed}`,

@@ -11,7 +11,7 @@ import {
   runRangeQuery,
   SECOND,
 } from "../../server/routes/testing/storage-layouts.ts";
-import { CompiledQuery } from "../../storage/deletes/compiled.ts";
+import { CompiledQuery } from "../../storage/deletes/compiled-query.ts";
 
 const NAMES = {
   stored: ["http.method", "x-request-id", "2xx.bytes", "k8s.pod", "서울", "a__b"],
@@ -19,7 +19,7 @@ const NAMES = {
 };
 
 /** The first row has `otherNames` names of its own. */
-function entriesOf(namesOf: (row: number) => readonly string[], otherNames = 0) {
+function generateEntries(getNames: (row: number) => readonly string[], otherNames = 0) {
   return Array.from({ length: 300 }, (_, row) => {
     const values = [
       row % 3 ? "GET" : "PUT",
@@ -32,7 +32,7 @@ function entriesOf(namesOf: (row: number) => readonly string[], otherNames = 0) 
     const pairs =
       row === 0
         ? Array.from({ length: otherNames }, (_, at) => [`other${at}`, "x"])
-        : namesOf(row).map((name, at) => [name, values[at]!]);
+        : getNames(row).map((name, at) => [name, values[at]!]);
     return {
       labels: createLabels({ app: "x", k8s_pod: "outer" }),
       time: EPOCH + SECOND + BigInt(row) * 1_000_000n,
@@ -62,7 +62,7 @@ const stored = () => NAMES.stored;
 const normalized = () => NAMES.normalized;
 const mixed = (row: number) => (row % 2 ? NAMES.stored : NAMES.normalized);
 
-for (const [title, layout, namesOf, otherNames] of [
+for (const [title, layout, getNames, otherNames] of [
   ["in memory", MEMORY, stored, 0],
   ["in a segment", INDEXED, stored, 0],
   ["in a segment with both spellings", INDEXED, mixed, 0],
@@ -70,8 +70,8 @@ for (const [title, layout, namesOf, otherNames] of [
   ["in a segment with columns for one spelling only", INDEXED, mixed, 506],
 ] as const) {
   test(`stored metadata names are normalized ${title}`, async () => {
-    const querier = await createLayoutQuerier(entriesOf(namesOf, otherNames), layout);
-    const reference = await createLayoutQuerier(entriesOf(normalized, otherNames), MEMORY);
+    const querier = await createLayoutQuerier(generateEntries(getNames, otherNames), layout);
+    const reference = await createLayoutQuerier(generateEntries(normalized, otherNames), MEMORY);
     for (const query of QUERIES) {
       const expected = await runRangeQuery(reference, query);
       assert.ok(Object.values(expected).some((it) => Array.isArray(it) && it.length > 0));
@@ -81,7 +81,7 @@ for (const [title, layout, namesOf, otherNames] of [
 }
 
 test("a delete request finds stored metadata by its normalized name", () => {
-  const block = blockOf(entriesOf(stored));
+  const block = blockOf(generateEntries(stored));
   const rows: number[] = [];
   new CompiledQuery('{app="x"} | x_request_id="r41"', portableSearch)
     .forStream([])!

@@ -1,4 +1,6 @@
-/** The beginning of a tail: the past in order, and what comes in meanwhile once. */
+/**
+ * Tests the start of a tail: history comes in order, and lines that arrive meanwhile appear once.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rowsToBlock } from "../../../fixtures/chunk/rows.ts";
@@ -10,13 +12,13 @@ import { parseQuery } from "../../logql/syntax/parse.ts";
 import type { ResultStream } from "../../model/result.ts";
 import { checkTenant } from "../../model/tenant.ts";
 import { SimClock } from "../../sim/clock.ts";
-import { type Follower, tail } from "./tail.ts";
+import { type TailSubscription, tail } from "./tail.ts";
 
 const A = createLabels({ app: "a" });
 const B = createLabels({ app: "b" });
 
-/** A stream of a backward query's answer. */
-const past = (labels: typeof A, ...lines: [bigint, string][]): ResultStream => ({
+/** Builds a stream of a backward query's result. */
+const createHistory = (labels: typeof A, ...lines: [bigint, string][]): ResultStream => ({
   labels,
   entries: lines.map(([time, line]) => ({ time, line })),
 });
@@ -26,14 +28,17 @@ const live = (labels: typeof A, time: bigint, line: string) => ({
   block: rowsToBlock([[time, line]]),
 });
 
-/** What a tail shows of a past, and of one round of lines that came in while it was read. */
-async function shown(streams: ResultStream[], rows: ReturnType<typeof live>[]): Promise<string[]> {
-  const over = new AbortController();
+/** Returns the output of a tail with this history and one batch of live lines. */
+async function runTail(
+  streams: ResultStream[],
+  rows: ReturnType<typeof live>[],
+): Promise<string[]> {
+  const stop = new AbortController();
   let rounds = 0;
-  const follower: Follower = {
+  const subscription: TailSubscription = {
     take: () => ({ rows, dropped: [] }),
     wait: async () => {
-      if (++rounds > 1) over.abort();
+      if (++rounds > 1) stop.abort();
     },
     close: () => {},
   };
@@ -41,11 +46,11 @@ async function shown(streams: ResultStream[], rows: ReturnType<typeof live>[]): 
     tenant: checkTenant("t"),
     expr: parseQuery('{app=~".+"}') as LogExpr,
     request: { query: "", start: 0n, limit: 100, delayMs: 0 },
-    follow: () => follower,
+    follow: () => subscription,
     history: async () => ({ kind: "streams", streams }),
     search: portableSearch,
     clock: new SimClock(),
-    signal: over.signal,
+    signal: stop.signal,
   });
   const lines: string[] = [];
   for await (const { entries } of batches)
@@ -53,13 +58,16 @@ async function shown(streams: ResultStream[], rows: ReturnType<typeof live>[]): 
   return lines;
 }
 
-test("the past is oldest first, lines of one moment as they came in", async () => {
-  // A backward answer has a stream's lines of equal time in exactly the reverse order.
-  const answer = [past(A, [3n, "last"], [2n, "two"], [2n, "one"]), past(B, [1n, "first"])];
-  assert.deepEqual(await shown(answer, []), ["b first", "a one", "a two", "a last"]);
+test("history is oldest first, with equal timestamps in arrival order", async () => {
+  // A backward result has a stream's equal timestamps in reverse arrival order.
+  const backwardResult = [
+    createHistory(A, [3n, "last"], [2n, "two"], [2n, "one"]),
+    createHistory(B, [1n, "first"]),
+  ];
+  assert.deepEqual(await runTail(backwardResult, []), ["b first", "a one", "a two", "a last"]);
 });
 
-test("what the past had comes once, the same text of another stream all the same", async () => {
+test("a live line is deduplicated against the history of its own stream only", async () => {
   const rows = [live(A, 2n, "x"), live(B, 2n, "x")];
-  assert.deepEqual(await shown([past(A, [2n, "x"])], rows), ["a x", "b x"]);
+  assert.deepEqual(await runTail([createHistory(A, [2n, "x"])], rows), ["a x", "b x"]);
 });

@@ -1,6 +1,6 @@
 /**
- * Follows a log query: first the newest lines of the past, then what comes in. Live lines are held
- * back for a moment when asked to, so that slow senders come out in order.
+ * Tails a log query: first the newest historical lines, then live ones. An optional delay lets
+ * lines from slow senders be sorted into order.
  */
 import { labelsKey } from "../../lib/labels/labels.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
@@ -13,52 +13,52 @@ import { NS_PER_MS } from "../../model/time.ts";
 import type { TailBatch, TailEntry, TailRequest } from "../../ports/tail.ts";
 import { LinePipeline, type PipelineContext } from "./operators/pipeline.ts";
 
-/** Somebody who hands out lines as they come in. */
-export type Follow = (tenant: Tenant, matchers: readonly Matcher[]) => Follower;
+/** Subscribes to the incoming lines of matching streams. */
+export type SubscribeToTail = (tenant: Tenant, matchers: readonly Matcher[]) => TailSubscription;
 
-export interface Follower {
+export interface TailSubscription {
   take(): {
     rows: StreamBlock[];
     dropped: { stream: StreamId; time: bigint }[];
-    /** Dropped beside those. */
+    /** The number of dropped lines beyond those listed. */
     droppedMore?: number;
   };
   wait(signal: AbortSignal): Promise<void>;
   close(): void;
 }
 
-interface TailParts extends PipelineContext {
+interface TailDeps extends PipelineContext {
   readonly tenant: Tenant;
   readonly expr: LogExpr;
   readonly request: TailRequest;
-  readonly follow: Follow;
-  /** The lines of the past, as a backward query gives them. */
+  readonly follow: SubscribeToTail;
+  /** Runs a backward query for the historical lines. */
   readonly history: (start: bigint, end: bigint) => Promise<QueryResult>;
   readonly signal: AbortSignal;
 }
 
-export async function* tail(parts: TailParts): AsyncGenerator<TailBatch> {
-  const { tenant, expr, request, follow, clock, signal } = parts;
-  const pipeline = new LinePipeline(expr, parts);
-  // Following starts before the past is read, so nothing falls between the two.
-  const follower = follow(tenant, expr.matchers);
+export async function* tail(deps: TailDeps): AsyncGenerator<TailBatch> {
+  const { tenant, expr, request, follow, clock, signal } = deps;
+  const pipeline = new LinePipeline(expr, deps);
+  // Subscribe before reading the history, so that no line falls between the two.
+  const subscription = follow(tenant, expr.matchers);
   try {
     const now = clock.now();
-    const past = entriesOf(await parts.history(request.start, now));
+    const past = toTailEntries(await deps.history(request.start, now));
     const shown = new EmittedLines();
-    for (const entry of past) shown.add(keyOf(entry));
+    for (const entry of past) shown.add(getEntryKey(entry));
     if (past.length > 0) yield { entries: past };
     while (!signal.aborted) {
-      await follower.wait(signal);
+      await subscription.wait(signal);
       if (request.delayMs > 0) await clock.sleep(request.delayMs, signal);
       if (signal.aborted) return;
-      const { rows, dropped, droppedMore = 0 } = follower.take();
+      const { rows, dropped, droppedMore = 0 } = subscription.take();
       const entries = rows
         .flatMap((block) => run(pipeline, block))
-        .filter((entry) => entry.time > now || !shown.consume(keyOf(entry)))
+        .filter((entry) => entry.time > now || !shown.consume(getEntryKey(entry)))
         .sort((a, b) => (a.time < b.time ? -1 : a.time > b.time ? 1 : 0));
-      // After one round nothing of the past can come again.
-      if (clock.now() > now + SHOWN_FOR) shown.clear();
+      // After this window, no historical line can arrive again.
+      if (clock.now() > now + DEDUPLICATION_WINDOW_NS) shown.clear();
       if (entries.length === 0 && dropped.length === 0 && droppedMore === 0) continue;
       yield {
         entries,
@@ -69,12 +69,12 @@ export async function* tail(parts: TailParts): AsyncGenerator<TailBatch> {
       };
     }
   } finally {
-    follower.close();
+    subscription.close();
   }
 }
 
-/** How long a line that was shown as past may still come out of the follower. */
-const SHOWN_FOR = 60_000n * NS_PER_MS;
+/** How long a line from the history may still arrive through the subscription. */
+const DEDUPLICATION_WINDOW_NS = 60_000n * NS_PER_MS;
 
 function run(pipeline: LinePipeline, { stream, block }: StreamBlock): TailEntry[] {
   const passed = pipeline.runSync({ stream, block });
@@ -84,14 +84,14 @@ function run(pipeline: LinePipeline, { stream, block }: StreamBlock): TailEntry[
   });
 }
 
-/** Of a backward answer: turned round, so that lines of one moment stand as they came in. */
-function entriesOf(result: QueryResult): TailEntry[] {
+/** Reverses a backward result, so that equal timestamps are in arrival order. */
+function toTailEntries(result: QueryResult): TailEntry[] {
   if (result.kind !== "streams") return [];
   return result.streams
     .flatMap(({ labels, entries }) => entries.toReversed().map((entry) => ({ labels, ...entry })))
     .sort((a, b) => (a.time < b.time ? -1 : a.time > b.time ? 1 : 0));
 }
 
-function keyOf({ time, labels, line }: TailEntry): string {
+function getEntryKey({ time, labels, line }: TailEntry): string {
   return `${time} ${labelsKey(labels)} ${line}`;
 }

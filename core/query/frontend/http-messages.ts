@@ -1,4 +1,6 @@
-/** HTTP requests and answers as messages of calls, and back: queries reach queriers as if over HTTP. */
+/**
+ * Converts HTTP requests and responses to and from the gRPC messages that carry them to queriers.
+ */
 import type { HTTP_REQUEST, HTTP_RESPONSE } from "../../cluster/rpc/httpgrpc.ts";
 import type { MessageInit, MessageOf } from "../../cluster/rpc/message.ts";
 
@@ -6,28 +8,33 @@ export type HttpRequestMessage = MessageOf<typeof HTTP_REQUEST>;
 export type HttpRequestDraft = MessageInit<typeof HTTP_REQUEST>;
 export type HttpResponseMessage = MessageOf<typeof HTTP_RESPONSE>;
 
-/** Answers requests in this process: the HTTP API of a querier. */
+/** The in-process handler of a querier's HTTP API. */
 export type Fetch = (request: Request) => Response | Promise<Response>;
 
-/** The host is nobody's: the request does not leave this process. */
-const HERE = "http://localhost";
+/** A placeholder: the request never leaves this process. */
+const LOCAL_ORIGIN = "http://localhost";
 
-/** Of the connection that a request came over, which is not that of its message. */
+/** Connection-specific headers, which are not forwarded. */
 export const HOP_HEADERS: ReadonlySet<string> = new Set([
   ...["connection", "keep-alive", "transfer-encoding", "upgrade", "te", "trailer"],
   ...["content-length", "host", "accept-encoding"],
 ]);
 
-export function requestOf(
+export function toFetchRequest(
   { method, url, headers, body }: HttpRequestMessage,
   signal: AbortSignal,
 ): Request {
   const hasBody = body.length > 0 && method !== "GET" && method !== "HEAD";
   const sent = hasBody ? (body as Uint8Array<ArrayBuffer>) : null;
-  return new Request(HERE + url, { method, headers: headerPairs(headers), body: sent, signal });
+  return new Request(LOCAL_ORIGIN + url, {
+    method,
+    headers: headerPairs(headers),
+    body: sent,
+    signal,
+  });
 }
 
-export async function messageOfResponse(response: Response): Promise<HttpResponseMessage> {
+export async function toResponseMessage(response: Response): Promise<HttpResponseMessage> {
   // As Go writes the names: `X-Scope-Orgid`.
   const canonical = (name: string) => name.replace(/(^|-)[a-z]/g, (start) => start.toUpperCase());
   const headers = [...response.headers]

@@ -2,18 +2,18 @@
 import { printLabels } from "../../lib/labels/labels.ts";
 import type { QueryResult } from "../../model/result.ts";
 import type { Fetch } from "./http-messages.ts";
-import { API, OURS } from "./querier-api.ts";
-import { readAnswer } from "./read-answer.ts";
-import { sketchOf } from "./sketch.ts";
+import { encodeSketch } from "./hyperloglog.ts";
+import { parseQuerierResponse } from "./parse-response.ts";
+import { API, LOKITS_FRONTEND_HEADER } from "./querier-api.ts";
 
 interface DetectedLabels {
   readonly detectedLabels?: readonly { readonly label: string; readonly cardinality: number }[];
 }
 
 /** Our own frontends get the responses unchanged. */
-export function forFrontends(fetch: Fetch): Fetch {
+export function adaptForLokiFrontends(fetch: Fetch): Fetch {
   return async (request) => {
-    if (request.headers.has(OURS)) return await fetch(request);
+    if (request.headers.has(LOKITS_FRONTEND_HEADER)) return await fetch(request);
     switch (new URL(request.url).pathname) {
       case `${API}/index/volume`:
       case `${API}/index/volume_range`:
@@ -24,8 +24,8 @@ export function forFrontends(fetch: Fetch): Fetch {
         return await scalarInSeconds(await fetch(request));
       case `${API}/patterns`: {
         // Pattern detection may be off.
-        const answer = await fetch(request);
-        return answer.status === 404 ? json({ status: "success", data: [] }) : answer;
+        const response = await fetch(request);
+        return response.status === 404 ? json({ status: "success", data: [] }) : response;
       }
       default:
         return await fetch(request);
@@ -35,10 +35,10 @@ export function forFrontends(fetch: Fetch): Fetch {
 
 const SCALAR = /^(\{"status":"success","data":\{"resultType":"scalar","result":\[)(\d+)/;
 
-/** It is Loki's frontend that makes milliseconds of a scalar's time. */
-async function scalarInSeconds(answer: Response): Promise<Response> {
-  const text = (await answer.text()).replace(SCALAR, (_, start, ms) => `${start}${ms / 1000}`);
-  return new Response(text, { status: answer.status, headers: answer.headers });
+/** Loki's frontend expects a scalar's time in seconds, and converts it to milliseconds itself. */
+async function scalarInSeconds(response: Response): Promise<Response> {
+  const text = (await response.text()).replace(SCALAR, (_, start, ms) => `${start}${ms / 1000}`);
+  return new Response(text, { status: response.status, headers: response.headers });
 }
 
 /** The totals of the range: a frontend requests each step separately. */
@@ -46,10 +46,10 @@ async function volumes(fetch: Fetch, request: Request): Promise<Response> {
   const url = new URL(request.url);
   url.pathname = `${API}/index/volume`;
   url.searchParams.delete("step");
-  const answer = await fetch(new Request(url, request));
-  if (!answer.ok) return answer;
+  const response = await fetch(new Request(url, request));
+  if (!response.ok) return response;
   const found = namedVolumes(
-    readAnswer(await answer.json()).result,
+    parseQuerierResponse(await response.json()).result,
     url.searchParams.get("aggregateBy"),
   );
   return json({ volumes: found, limit: Number(url.searchParams.get("limit") ?? 100) });
@@ -65,15 +65,15 @@ export function namedVolumes(result: QueryResult, aggregateBy: string | null) {
 
 /** Adds a sketch of the values, because cardinalities cannot be merged. */
 async function detectedLabels(fetch: Fetch, request: Request): Promise<Response> {
-  const answer = await fetch(request);
-  if (!answer.ok) return answer;
-  const { detectedLabels: found = [] } = (await answer.json()) as DetectedLabels;
+  const response = await fetch(request);
+  if (!response.ok) return response;
+  const { detectedLabels: found = [] } = (await response.json()) as DetectedLabels;
   const sketched = found.map(async ({ label, cardinality }) => {
     const url = new URL(request.url);
     url.pathname = `${API}/label/${encodeURIComponent(label)}/values`;
     const values = await fetch(new Request(url, request));
     const { data = [] } = values.ok ? ((await values.json()) as { data?: string[] }) : {};
-    return { label, cardinality, sketch: sketchOf(data) };
+    return { label, cardinality, sketch: encodeSketch(data) };
   });
   return json({ detectedLabels: await Promise.all(sketched) });
 }

@@ -19,12 +19,12 @@ import type { LogPlan } from "../engine/plan/plan.ts";
 
 /** The lines of log responses in query order, up to the limit. */
 export async function mergeLines(
-  answers: readonly QueryOutput[],
+  responses: readonly QueryOutput[],
   { direction, limit }: Pick<LogPlan, "direction" | "limit">,
 ): Promise<LineEntry[]> {
   // The runs come in no order, so nothing may be emitted before all are added.
   const watermark = direction === "forward" ? -(2n ** 63n) : 2n ** 63n;
-  const runs = answers
+  const runs = responses
     .flatMap(({ result }) => (result.kind === "streams" ? result.streams : []))
     .map((stream) => {
       const batches = [sortedBatch(stream)];
@@ -76,13 +76,13 @@ export function resultSeries(result: QueryResult): readonly MatrixSeries[] {
 }
 
 /** A merged result with the statistics and warnings of the responses behind it. */
-export function mergedAnswer(
+export function buildMergedResponse(
   result: QueryResult,
-  answers: readonly QueryOutput[] = [],
+  responses: readonly QueryOutput[] = [],
   overrides: Partial<QueryStats> = {},
 ): QueryOutput {
   const sum = { scan: newScanStats(), execMs: 0, queueMs: 0, subqueries: 0, splits: 0, shards: 0 };
-  for (const { stats } of answers) {
+  for (const { stats } of responses) {
     addStats(sum.scan, stats.scan);
     sum.execMs = Math.max(sum.execMs, stats.execMs);
     sum.queueMs += stats.queueMs;

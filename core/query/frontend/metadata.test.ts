@@ -1,4 +1,4 @@
-/** With caches a frontend says of the index what the querier says, and asks less. */
+/** Tests that the frontend's metadata caches save requests and change no result. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -20,17 +20,17 @@ import type { TimeRange } from "./results-cache.ts";
 
 const OLD = { start: START, end: START + msToNs(1_200_000) };
 
-function cached(generationOf = () => "") {
+function createCachingFrontend(getGeneration = () => "") {
   const cache = new EmbeddedCache({ bytesMax: 1 << 24, ttlMs: 0, clock: new SimClock() });
   const indexCaches = { labels: cache, series: cache, stats: cache, volume: cache };
   return createTestFrontend(0, {
     results: cache,
     limits: { maxMetadataCacheFreshnessMs: 0, splitMetadataQueriesByIntervalMs: 300_000 },
-    parts: { indexCaches, generation: async () => generationOf() },
+    parts: { indexCaches, generation: async () => getGeneration() },
   });
 }
 
-async function knows(service: QueryService, time: TimeRange) {
+async function queryAll(service: QueryService, time: TimeRange) {
   const matchers = [{ name: "cluster", op: "=", value: "myeks" }] as const;
   const request = { matchers, ...time };
   const volume = { ...request, limit: 3, targetLabels: ["app"], aggregateBy: "series" } as const;
@@ -45,36 +45,40 @@ async function knows(service: QueryService, time: TimeRange) {
   ];
 }
 
-test("cached = uncached, for windows by chance", async () => {
-  const { frontend, querier } = cached();
+test("cached and uncached results are equal for random ranges", async () => {
+  const { frontend, querier } = createCachingFrontend();
   const random = new Random(1);
   for (let round = 0; round < 15; round++) {
     const start = START + msToNs(random.int(-2, 12) * 150_000);
     const time = { start, end: start + msToNs(random.int(1, 8) * 150_000) };
-    assert.deepEqual(await knows(frontend, time), await knows(querier, time), `round ${round}`);
+    assert.deepEqual(
+      await queryAll(frontend, time),
+      await queryAll(querier, time),
+      `round ${round}`,
+    );
   }
 });
 
-test("old times are asked for once, the newest each time", async () => {
-  const { frontend, asked } = cached();
-  for (const [time, again] of [
+test("old ranges are requested once, and recent ones every time", async () => {
+  const { frontend, asked } = createCachingFrontend();
+  for (const [time, expectedRequests] of [
     [OLD, 0],
     [{ start: START, end: END }, 5],
   ] as const) {
-    const first = await knows(frontend, time);
+    const first = await queryAll(frontend, time);
     asked.length = 0;
-    assert.deepEqual(await knows(frontend, time), first);
-    assert.equal(asked.length, again);
+    assert.deepEqual(await queryAll(frontend, time), first);
+    assert.equal(asked.length, expectedRequests);
   }
 });
 
-test("a delete makes answers void, and nothing is kept of a querier that has not heard of it", async () => {
+test("a new generation invalidates the cache, and responses of a stale querier are not cached", async () => {
   let generation = "";
-  const { frontend, asked } = cached(() => generation);
-  await knows(frontend, OLD);
+  const { frontend, asked } = createCachingFrontend(() => generation);
+  await queryAll(frontend, OLD);
   const once = asked.length;
   generation = "7";
-  await knows(frontend, OLD);
-  await knows(frontend, OLD);
+  await queryAll(frontend, OLD);
+  await queryAll(frontend, OLD);
   assert.equal(asked.length, 3 * once);
 });

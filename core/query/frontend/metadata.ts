@@ -14,10 +14,11 @@ import type { Cache } from "../../ports/cache.ts";
 import type { QueryService, SelectorRequest, Warn } from "../../ports/query-service.ts";
 import { sortByBytes } from "../../storage/tsdb/strings.ts";
 import { allowedRange } from "../engine/limits/admission.ts";
-import { volumeAnswer } from "../engine/metadata/volume.ts";
-import { scopeOf } from "../engine/scope.ts";
-import { Generation } from "./generation.ts";
-import { mergedAnswer } from "./merge.ts";
+import { computeVolume } from "../engine/metadata/volume.ts";
+import { createQueryScope } from "../engine/scope.ts";
+import { Generation } from "./cache-generation.ts";
+import { buildMergedResponse } from "./merge.ts";
+import { parseQuerierResponse, type QuerierJsonResponse } from "./parse-response.ts";
 import {
   API,
   type Params,
@@ -26,7 +27,6 @@ import {
   type RequestContext,
   seconds,
 } from "./querier-api.ts";
-import { type JsonAnswer, readAnswer } from "./read-answer.ts";
 import type { CacheOptions, TimeRange } from "./results-cache.ts";
 import { splitRange } from "./time-splits.ts";
 
@@ -55,7 +55,8 @@ export function metadataService(
   options: MetadataOptions,
 ): Pick<QueryService, "labelNames" | "labelValues" | "series" | "indexStats" | "volume"> {
   const { api, clock } = options;
-  const tenantScope = (tenants: readonly Tenant[]) => scopeOf(tenants, { ...options, sources: [] });
+  const tenantScope = (tenants: readonly Tenant[]) =>
+    createQueryScope(tenants, { ...options, sources: [] });
   return {
     labelNames: (tenants, request, signal) => labels("labels", request, { tenants, signal }),
 
@@ -83,11 +84,14 @@ export function metadataService(
         stepMs === undefined
           ? total
           : ["volume", "index/volume_range", { ...params, step: seconds(stepMs) }];
-      const found = await get<JsonAnswer | NamedVolumes>(whole, request, { tenants, signal });
-      if ("data" in found) return readAnswer(found);
+      const found = await get<QuerierJsonResponse | NamedVolumes>(whole, request, {
+        tenants,
+        signal,
+      });
+      if ("data" in found) return parseQuerierResponse(found);
       // Loki's queriers only return the totals of one range. Each name is ranked like a stream.
       const limits = { ...tenantScope(tenants).limits, volumeMaxSeries: 0 };
-      const result = await volumeAnswer(request, limits, async (range) => {
+      const result = await computeVolume(request, limits, async (range) => {
         const { volumes } = await get<NamedVolumes>(total, range, { tenants, signal });
         return (volumes ?? []).map(({ name, volume: bytes }) => {
           const pairs = aggregateBy === "labels" ? [{ name, value: name }] : parseSelector(name);
@@ -95,7 +99,7 @@ export function metadataService(
           return { stream: { labels, fingerprint: 0n }, chunks: 0, entries: 0, bytes };
         });
       });
-      return mergedAnswer(result);
+      return buildMergedResponse(result);
     },
   };
 
@@ -143,7 +147,10 @@ export function metadataService(
     } catch {
       // An unreadable entry is a miss.
     }
-    const body = await api.get<T & Partial<JsonAnswer>>(path, params, { ...context, generation });
+    const body = await api.get<T & Partial<QuerierJsonResponse>>(path, params, {
+      ...context,
+      generation,
+    });
     for (const text of body.warnings ?? []) range.warn?.(text);
     if (generation?.isAgreed && !body.warnings?.length)
       void cache?.put(key, utf8(JSON.stringify(body)));

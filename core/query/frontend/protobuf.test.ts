@@ -1,4 +1,4 @@
-/** Questions in protobuf of which there is no recording are answered as they are in JSON. */
+/** Tests the protobuf request types for which there is no recording from Loki. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { testServices } from "../../../fixtures/http/fakes.ts";
@@ -7,52 +7,53 @@ import type { MessageInit } from "../../cluster/rpc/message.ts";
 import { TYPED_REQUEST, TYPED_RESPONSE } from "../../cluster/rpc/query-range.ts";
 import { nsToMs } from "../../model/time.ts";
 import { createHttpApp } from "../../server/routes/app.ts";
-import { messageOfResponse, requestOf } from "./http-messages.ts";
-import { forFrontends } from "./loki-responses.ts";
+import { toFetchRequest, toResponseMessage } from "./http-messages.ts";
+import { adaptForLokiFrontends } from "./loki-responses.ts";
 import { toHttpRequest, toTypedResponse } from "./protobuf.ts";
 
-const ASKED = { query: '{app="auth"}', start: START, end: END };
+const BASE_REQUEST = { query: '{app="auth"}', start: START, end: END };
 
-async function ask(draft: MessageInit<typeof TYPED_REQUEST>) {
+async function send(draft: MessageInit<typeof TYPED_REQUEST>) {
   const app = createHttpApp(testServices({ query: createTestFrontend(0).querier }));
   const metadata = { ...draft.metadata, "X-Scope-OrgID": "fake" };
   const typed = TYPED_REQUEST.decode(TYPED_REQUEST.encode({ ...draft, metadata }));
-  const answer = await forFrontends((request) => app.fetch(request))(
-    requestOf(toHttpRequest(typed)!, signal),
+  const response = await adaptForLokiFrontends((request) => app.fetch(request))(
+    toFetchRequest(toHttpRequest(typed)!, signal),
   );
   return TYPED_RESPONSE.decode(
-    TYPED_RESPONSE.encode(toTypedResponse(typed, await messageOfResponse(answer))),
+    TYPED_RESPONSE.encode(toTypedResponse(typed, await toResponseMessage(response))),
   );
 }
 
 test("shards keep all 64 bits of their bounds", async () => {
   const shardsRequest = {
-    ...ASKED,
+    ...BASE_REQUEST,
     from: nsToMs(START),
     through: nsToMs(END),
     targetBytesPerShard: 4000,
   };
-  const { shards } = (await ask({ shardsRequest })).shardsResponse!.response!;
+  const { shards } = (await send({ shardsRequest })).shardsResponse!.response!;
   assert.equal(shards.at(-1)?.bounds?.max, 2n ** 64n - 1n);
 });
 
-test("detected labels have sketches, fields their parsers, and patterns may be none", async () => {
-  const { detectedLabels } = (await ask({ detectedLabels: ASKED })).detectedLabels!.response!;
+test("detected labels have sketches, fields have parsers, and patterns may be empty", async () => {
+  const { detectedLabels } = (await send({ detectedLabels: BASE_REQUEST })).detectedLabels!
+    .response!;
   assert.equal(detectedLabels.find(({ label }) => label === "app")?.sketch.length, 24);
-  const { fields } = (await ask({ detectedFields: ASKED })).detectedFields!.response!;
+  const { fields } = (await send({ detectedFields: BASE_REQUEST })).detectedFields!.response!;
   assert.deepEqual(fields.find(({ label }) => label === "level")?.parsers, ["logfmt"]);
-  assert.deepEqual((await ask({ patternsRequest: ASKED })).patterns?.response?.series, []);
+  assert.deepEqual((await send({ patternsRequest: BASE_REQUEST })).patterns?.response?.series, []);
 });
 
-test("a scalar is one sample at the moment asked for", async () => {
-  const { prom } = await ask({ instant: { query: "1 + 2", timeTs: END } });
+test("a scalar becomes one sample at the requested time", async () => {
+  const { prom } = await send({ instant: { query: "1 + 2", timeTs: END } });
   const result = [{ labels: [], samples: [{ value: 3, timestampMs: nsToMs(END) }] }];
   assert.deepEqual(prom?.response?.data, { resultType: "scalar", result });
 });
 
-test("parsed labels leave a stream whole where the client wants them apart", async () => {
+test("parsed labels do not split a stream under categorize-labels", async () => {
   const streams = { query: '{app="auth"} | logfmt', startTs: START, endTs: END, limit: 5 };
   const metadata = { "X-Loki-Response-Encoding-Flags": "categorize-labels" };
-  assert.equal((await ask({ streams })).streams?.data?.result.length, 5);
-  assert.equal((await ask({ streams, metadata })).streams?.data?.result.length, 1);
+  assert.equal((await send({ streams })).streams?.data?.result.length, 5);
+  assert.equal((await send({ streams, metadata })).streams?.data?.result.length, 1);
 });

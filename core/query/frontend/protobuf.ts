@@ -13,15 +13,15 @@ import { groupBy } from "../../model/maps.ts";
 import type { ResultEntry } from "../../model/result.ts";
 import { streamLabels } from "../../model/result.ts";
 import { msToNs } from "../../model/time.ts";
-import { GENERATION_HEADER } from "./generation.ts";
+import { GENERATION_HEADER } from "./cache-generation.ts";
 import {
   type HttpRequestMessage,
   type HttpResponseMessage,
   headerMessages,
 } from "./http-messages.ts";
 import { resultSeries } from "./merge.ts";
+import { parseQuerierResponse, type QuerierJsonResponse } from "./parse-response.ts";
 import { API, ENCODING_FLAGS, type Params, queryString } from "./querier-api.ts";
-import { type JsonAnswer, readAnswer } from "./read-answer.ts";
 
 type TypedRequest = MessageOf<typeof TYPED_REQUEST>;
 type TypedResponse = MessageInit<typeof TYPED_RESPONSE>;
@@ -122,8 +122,12 @@ function responseBody(typed: TypedRequest, text: string, headers: Headers): Type
   return { patterns: { response: { series: json.data }, headers } };
 }
 
-function queryResponse(typed: TypedRequest, json: JsonAnswer, headers: Headers): TypedResponse {
-  const { result, warnings } = readAnswer(json, typed.instant?.timeTs);
+function queryResponse(
+  typed: TypedRequest,
+  json: QuerierJsonResponse,
+  headers: Headers,
+): TypedResponse {
+  const { result, warnings } = parseQuerierResponse(json, typed.instant?.timeTs);
   const { resultType, stats: statistics } = json.data;
   const common = { status: "success", headers, warnings };
   if (result.kind !== "streams") {

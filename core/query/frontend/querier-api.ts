@@ -6,14 +6,14 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { CountRequest, Counts } from "../../ports/counts.ts";
 import type { PatternRequest, PatternSource } from "../../ports/patterns.ts";
 import type { QueryOutput, QueryRequest } from "../../ports/query-service.ts";
-import type { Generation } from "./generation.ts";
+import type { Generation } from "./cache-generation.ts";
 import { type HttpResponseMessage, headerMessages } from "./http-messages.ts";
+import { parseQuerierResponse } from "./parse-response.ts";
 import { ACTOR_HEADER, type Queriers } from "./queriers.ts";
-import { readAnswer } from "./read-answer.ts";
 
 export const API = "/loki/api/v1";
 /** Marks the requests of lokits frontends. */
-export const OURS = "X-Lokits-Frontend";
+export const LOKITS_FRONTEND_HEADER = "X-Lokits-Frontend";
 export const ENCODING_FLAGS = "X-Loki-Response-Encoding-Flags";
 
 export type Params = Readonly<
@@ -45,11 +45,11 @@ export class QuerierApi implements PatternSource {
   async query(request: QueryRequest, context: RequestContext): Promise<QueryOutput> {
     const params = { ...queryParams(request), shards: request.shards };
     if (request.kind === "instant")
-      return readAnswer(await this.get(`${API}/query`, params, context), request.time);
+      return parseQuerierResponse(await this.get(`${API}/query`, params, context), request.time);
     const interval = request.interval > 0n ? seconds(Number(request.interval) / 1e6) : undefined;
     const cursor = request.cursor === "" ? "true" : request.cursor;
     const range = { ...params, ...request.around, interval, cursor };
-    return readAnswer(await this.get(`${API}/query_range`, range, context));
+    return parseQuerierResponse(await this.get(`${API}/query_range`, range, context));
   }
 
   count(request: CountRequest, context: RequestContext) {
@@ -87,7 +87,7 @@ export class QuerierApi implements PatternSource {
     const headers = headerMessages({
       "X-Query-Tags": context.tags,
       [ACTOR_HEADER]: context.actor,
-      [OURS]: "1",
+      [LOKITS_FRONTEND_HEADER]: "1",
       [ENCODING_FLAGS]: "categorize-labels",
       "X-Scope-Orgid": tenant,
     });
@@ -119,8 +119,8 @@ export function queryParams(request: QueryRequest): Params {
   return { ...params, start: request.start, end: request.end, step: seconds(request.stepMs) };
 }
 
-export function seconds(ms: number): string {
-  return (ms / 1000).toFixed(6);
+export function seconds(durationMs: number): string {
+  return (durationMs / 1000).toFixed(6);
 }
 
 /** Sorted by name, as Go writes it. */

@@ -1,33 +1,36 @@
-/** Whoever answers queries for a frontend: it gives a request away and gets an HTTP answer. */
+/** The transport through which a frontend sends HTTP requests to queriers. */
 
 import { LimitExceeded, Unavailable } from "../../model/errors.ts";
 import {
   type HttpRequestDraft,
   type HttpResponseMessage,
   headerPairs,
-  messageOfResponse,
+  toResponseMessage,
 } from "./http-messages.ts";
 
 export interface Queriers {
   /**
-   * `tenant` may be several, joined by `|`. Throws LimitExceeded when the tenant has too many queries waiting, and
-   * Unavailable when nobody can be asked. What queriers answer, errors too, is an answer.
+   * `tenant` may list several tenants, separated by `|`. Throws LimitExceeded if the tenant's queue
+   * is full, and Unavailable if no querier is reachable. A querier's error response is returned,
+   * not thrown.
    */
   ask(tenant: string, request: HttpRequestDraft, signal: AbortSignal): Promise<HttpResponseMessage>;
 }
 
-/** In Loki's words; `limit` is the setting that says how many may wait. */
-export function queueIsFull(limit: string): LimitExceeded {
-  const manner = { status: 429, atFrontend: true, retryAfter: 1 };
-  return new LimitExceeded(limit, "too many outstanding requests", manner);
+/** Uses Loki's error text. `limit` names the setting for the queue size. */
+export function createQueueFullError(limit: string): LimitExceeded {
+  const options = { status: 429, atFrontend: true, retryAfter: 1 };
+  return new LimitExceeded(limit, "too many outstanding requests", options);
 }
 
 export const ACTOR_HEADER = "X-Loki-Actor-Path";
-/** Loki's schedulers take no more by default. */
+/** The default maximum queue depth of Loki's schedulers. */
 const LEVELS_MAX = 3;
 
-/** Where in its tenant's queue a request waits: `users|joe`. */
-export function queuePathOf({ headers = [] }: HttpRequestDraft): string[] {
+/**
+ * Returns the request's path in its tenant's queue hierarchy, from a header such as `users|joe`.
+ */
+export function parseQueuePath({ headers = [] }: HttpRequestDraft): string[] {
   const actor = headers.find((header) => header?.key === ACTOR_HEADER)?.values?.[0];
   return actor?.split("|", LEVELS_MAX) ?? [];
 }
@@ -43,7 +46,7 @@ export function httpQueriers(
       const url = base.replace(/\/$/, "") + request.url;
       const headers = [...headerPairs(request.headers), ...Object.entries(credentials())];
       try {
-        return await messageOfResponse(await send(url, { headers, signal }));
+        return await toResponseMessage(await send(url, { headers, signal }));
       } catch (cause) {
         signal.throwIfAborted();
         throw new Unavailable("no querier answers at frontend.downstream_url", { cause });

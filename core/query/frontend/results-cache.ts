@@ -10,8 +10,8 @@ import type { Cache } from "../../ports/cache.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { QueryOutput, QueryRequest, RangeRequest } from "../../ports/query-service.ts";
 import { floorTo } from "../engine/plan/steps.ts";
-import { pieceOf } from "../engine/plan/time-splits.ts";
-import { Generation, type GenerationOf } from "./generation.ts";
+import { getSplitIndex } from "../engine/plan/time-splits.ts";
+import { Generation, type GenerationLookup } from "./cache-generation.ts";
 import { concatSeries, resultEntries, resultSeries } from "./merge.ts";
 import type { RequestContext } from "./querier-api.ts";
 
@@ -19,7 +19,7 @@ export interface CacheOptions {
   readonly clock: Clock;
   /** Undefined where `cache_results` is off. */
   readonly results?: Cache | undefined;
-  readonly generation?: GenerationOf;
+  readonly generation?: GenerationLookup;
 }
 
 /** Unix nanoseconds, both inclusive. */
@@ -62,7 +62,7 @@ export async function lookUpSplits(
   const keys = splits.map(({ start }) => {
     // On another grid the same query has other steps.
     const grid = isLog ? "lines" : `${request.stepMs} ${start % step}`;
-    return `${PREFIX}${tenants.join("|")} ${generation.number} ${grid} ${pieceOf(start, splitMs)} ${splitMs} ${request.query}`;
+    return `${PREFIX}${tenants.join("|")} ${generation.number} ${grid} ${getSplitIndex(start, splitMs)} ${splitMs} ${request.query}`;
   });
   const entries = (await cache.get(keys)).map(decodeExtents);
   return {

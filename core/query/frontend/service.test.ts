@@ -1,4 +1,4 @@
-/** A frontend that asks a querier over HTTP answers as the querier does, in pieces or not. */
+/** Tests that a frontend returns the same results as its querier, with and without time splits. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -38,17 +38,17 @@ const QUERIES = [
 ] as const;
 
 for (const minutes of [0, 5, 15]) {
-  test(`answers are those of the querier, in pieces of ${minutes} minutes`, async () => {
+  test(`results match the querier's with splits of ${minutes} minutes`, async () => {
     const { frontend, querier, asked } = createTestFrontend(minutes * 60_000);
     for (const request of QUERIES) {
-      const wanted = await queryResult(querier, request);
-      assert.deepEqual(await queryResult(frontend, request), wanted, request.query);
+      const expected = await queryResult(querier, request);
+      assert.deepEqual(await queryResult(frontend, request), expected, request.query);
     }
     assert.equal(asked.length > QUERIES.length, minutes > 0);
   });
 }
 
-test("what is known is not asked for again, and answers stay the same", async () => {
+test("the results cache saves requests and changes no result", async () => {
   const clock = new SimClock(END);
   const cache = new EmbeddedCache({ bytesMax: 64 << 20, ttlMs: 0, clock });
   const { frontend, querier, asked } = createTestFrontend(15 * 60_000, { results: cache });
@@ -71,13 +71,13 @@ test("what is known is not asked for again, and answers stay the same", async ()
     for (const window of windows) {
       for (const query of queries) {
         const request = { ...range(query), ...window } as QueryRequest;
-        const wanted = await queryResult(querier, request);
-        assert.deepEqual(await queryResult(frontend, request), wanted, query);
+        const expected = await queryResult(querier, request);
+        assert.deepEqual(await queryResult(frontend, request), expected, query);
       }
     }
     counts.push(asked.length);
   }
-  // Lines that were found are asked for again, and what is too young to be kept.
+  // Non-empty log results and recent ranges are not cached.
   assert.ok(counts[1]! < 0.7 * counts[0]!, counts.join());
   asked.length = 0;
   const fresh = { ...range(queries[0]!), isFresh: true } as QueryRequest;
@@ -86,12 +86,12 @@ test("what is known is not asked for again, and answers stay the same", async ()
 });
 
 for (const asLoki of [false, true]) {
-  test(`labels, series, sizes and volumes are those of the querier, one of Loki's: ${asLoki}`, async () => {
+  test(`labels, series, stats and volumes match the querier's (Loki querier: ${asLoki})`, async () => {
     const { frontend, querier } = createTestFrontend(0, { asLoki });
     const matchers = [{ name: "namespace", op: "=", value: "shop" }] as const;
     const request = { matchers, start: START, end: END };
     const volume = { ...request, limit: 10, targetLabels: ["app"], aggregateBy: "series" } as const;
-    const knows = async (service: QueryService) => [
+    const queryMetadata = async (service: QueryService) => [
       await service.labelNames(TENANTS, { ...request, matchers: [] }, signal),
       await service.labelValues(TENANTS, "pod", request, signal),
       await service.series(TENANTS, { groups: [matchers], start: START, end: END }, signal),
@@ -106,17 +106,17 @@ for (const asLoki of [false, true]) {
       ).result,
       (await service.volume(TENANTS, { ...volume, stepMs: 600_000 }, signal)).result,
     ];
-    assert.deepEqual(await knows(frontend), await knows(querier));
+    assert.deepEqual(await queryMetadata(frontend), await queryMetadata(querier));
   });
 }
 
-test("a scalar has its moment also from one of Loki's queriers, which say it in seconds", async () => {
+test("a scalar keeps its timestamp when a Loki querier reports it in seconds", async () => {
   const { frontend, querier } = createTestFrontend(0, { asLoki: true });
   const request = QUERIES.at(-1)!;
   assert.deepEqual(await queryResult(frontend, request), await queryResult(querier, request));
 });
 
-test("pieces together read no more than a query may", async () => {
+test("max_query_bytes_read applies to all splits together", async () => {
   const { frontend } = createTestFrontend(60_000, { limits: { maxQueryBytesRead: 40_000 } });
   await assert.rejects(
     queryResult(frontend, QUERIES[0]),
@@ -124,19 +124,19 @@ test("pieces together read no more than a query may", async () => {
   );
 });
 
-test("pieces together have no more series than a query may have", async () => {
+test("max_query_series applies to all splits together", async () => {
   const query = 'sum by (user) (count_over_time({app="auth"} | logfmt [1m]))';
-  const ask = async (maxQuerySeries: number, more: Partial<QueryRequest> = {}) => {
+  const runQuery = async (maxQuerySeries: number, more: Partial<QueryRequest> = {}) => {
     const { frontend } = createTestFrontend(5 * 60_000, { maxQuerySeries });
     const { result, warnings } = await frontend.prepare(TENANTS, range(query, more)).run(signal);
     assert.equal(result.kind, "matrix");
     return { count: result.series.length, warnings };
   };
-  const { count } = await ask(500);
+  const { count } = await runQuery(500);
   assert.ok(count > 20);
-  await assert.rejects(ask(count - 1), /^LimitExceeded: maximum of series/);
+  await assert.rejects(runQuery(count - 1), /^LimitExceeded: maximum of series/);
   const partial = { tags: "Source=grafana-lokiexplore-app", partialSeries: true };
-  const found = await ask(count - 1, partial);
+  const found = await runQuery(count - 1, partial);
   assert.equal(found.count, count - 1);
   assert.match(found.warnings.join(), /returning partial results/);
 });
@@ -151,7 +151,7 @@ test("all lines of a query come page by page", async () => {
   assert.deepEqual(await read(frontend), await read(querier));
 });
 
-test("an error of the user comes through as it is, one of a querier is tried again", async () => {
+test("client errors pass through, and querier errors are retried", async () => {
   let failures = 0;
   const failing =
     (left: number) =>
@@ -162,14 +162,17 @@ test("an error of the user comes through as it is, one of a querier is tried aga
         return await queriers.ask(...asked);
       },
     });
-  const ask = (query: string, through?: (queriers: Queriers) => Queriers) =>
+  const runQuery = (query: string, through?: (queriers: Queriers) => Queriers) =>
     createTestFrontend(0, through && { through })
       .frontend.prepare(TENANTS, range(query))
       .run(signal);
-  await ask('{app="auth"}', failing(4));
+  await runQuery('{app="auth"}', failing(4));
   failures = 0;
-  await assert.rejects(ask('{app="auth"}', failing(5)), { name: "Unavailable", message: "oh" });
-  const wrong = ask('count_over_time({app="gateway"} | json [10m])');
+  await assert.rejects(runQuery('{app="auth"}', failing(5)), {
+    name: "Unavailable",
+    message: "oh",
+  });
+  const wrong = runQuery('count_over_time({app="gateway"} | json [10m])');
   await assert.rejects(wrong, (error: BadRequest) => {
     assert.equal(error.status, 400);
     assert.match(error.message, /^pipeline error: 'JSONParserErr' for series/);

@@ -14,15 +14,15 @@ import type {
   QueryRequest,
   QueryService,
 } from "../../ports/query-service.ts";
-import { kindOf } from "../engine/limits/admission.ts";
-import { checkWhole, readingsOf } from "../engine/limits/estimate.ts";
+import { classifyQuery } from "../engine/limits/admission.ts";
+import { checkTotalBytes, listScans } from "../engine/limits/estimate.ts";
 import { makePlan } from "../engine/plan/plan.ts";
-import { type Asked, askedOf, nothingOf } from "../engine/prepare-query.ts";
-import { scopeOf } from "../engine/scope.ts";
-import { mergedAnswer, mergeLines } from "./merge.ts";
+import { createEmptyResult, type ValidatedQuery, validateQuery } from "../engine/prepare-query.ts";
+import { createQueryScope } from "../engine/scope.ts";
+import { buildMergedResponse, mergeLines } from "./merge.ts";
 import { type MetadataOptions, metadataService } from "./metadata.ts";
+import { parseQuerierResponse } from "./parse-response.ts";
 import { API, queryParams, type RequestContext } from "./querier-api.ts";
-import { readAnswer } from "./read-answer.ts";
 import { type FrontendQuery, runSharded } from "./sharding.ts";
 import { runSplits } from "./time-splits.ts";
 
@@ -41,11 +41,11 @@ export function createFrontend(options: FrontendOptions): QueryService {
     ...metadataService(options),
 
     prepare(tenants, request) {
-      const scope = scopeOf(tenants, { sources: [], limits });
-      const prepared = askedOf(scope, request, { now: clock.now() });
+      const scope = createQueryScope(tenants, { sources: [], limits });
+      const prepared = validateQuery(scope, request, { now: clock.now() });
       const { tags, actor } = request;
       return {
-        kind: kindOf(prepared.expr),
+        kind: classifyQuery(prepared.expr),
         run: (signal) => run(prepared, request, { tenants, signal, tags, actor }),
       };
     },
@@ -53,7 +53,7 @@ export function createFrontend(options: FrontendOptions): QueryService {
     lines(tenants, request, signal) {
       if (request.around !== undefined)
         throw new BadRequest("lines around matches are not given through a query frontend");
-      const { maxEntriesLimitPerQuery } = scopeOf(tenants, { sources: [], limits }).limits;
+      const { maxEntriesLimitPerQuery } = createQueryScope(tenants, { sources: [], limits }).limits;
       const pageLines = Math.min(PAGE_LINES, maxEntriesLimitPerQuery || PAGE_LINES);
       return pagedLines(request, pageLines, (page) => service.prepare(tenants, page).run(signal));
     },
@@ -75,7 +75,7 @@ export function createFrontend(options: FrontendOptions): QueryService {
     async context(tenants, { matchers, time, line, lineHash, before, after }, signal) {
       const query = printMatchers(matchers);
       const params = { query, time, line, line_hash: lineHash?.toString(16), before, after };
-      return readAnswer(await api.get(`${API}/context`, params, { tenants, signal }));
+      return parseQuerierResponse(await api.get(`${API}/context`, params, { tenants, signal }));
     },
 
     tail() {
@@ -84,9 +84,9 @@ export function createFrontend(options: FrontendOptions): QueryService {
   };
   return service;
 
-  async function run(prepared: Asked, request: QueryRequest, context: RequestContext) {
-    const { expr, params, outside } = prepared;
-    if (outside) return mergedAnswer(nothingOf(prepared));
+  async function run(prepared: ValidatedQuery, request: QueryRequest, context: RequestContext) {
+    const { expr, params, isBeyondLookback } = prepared;
+    if (isBeyondLookback) return buildMergedResponse(createEmptyResult(prepared));
     const { maxQueryParallelism, maxQueryBytesRead } = params.limits;
     const permits = new Semaphore(Math.max(1, maxQueryParallelism));
     let totalBytes: Promise<number> | undefined;
@@ -97,7 +97,7 @@ export function createFrontend(options: FrontendOptions): QueryService {
       isSharding,
       send: (part, context) => permits.run(() => api.query(part, context), context.signal),
       async estimate(plan, signal) {
-        const stats = readingsOf(plan).map(({ matchers, from: start, through: end }) =>
+        const stats = listScans(plan).map(({ matchers, from: start, through: end }) =>
           service.indexStats(context.tenants, { matchers, start, end }, signal),
         );
         return (await Promise.all(stats)).reduce((sum, { bytes }) => sum + bytes, 0);
@@ -105,7 +105,7 @@ export function createFrontend(options: FrontendOptions): QueryService {
       totalBytes: () => (totalBytes ??= query.estimate(makePlan(expr, params), context.signal)),
     };
     // Queriers only see their own part.
-    if (maxQueryBytesRead > 0) checkWhole(await query.totalBytes(), maxQueryBytesRead);
+    if (maxQueryBytesRead > 0) checkTotalBytes(await query.totalBytes(), maxQueryBytesRead);
     if (request.kind === "instant") return await runSharded(query, request, context);
     // The neighbors of a match may lie in another split, and do not count toward the limit.
     if (expr.kind === "log" && request.around !== undefined)
@@ -123,12 +123,12 @@ function pagedLines(
   let cursor: string | undefined = request.cursor ?? "";
   async function* pages() {
     for (let left = request.limit; left > 0 && cursor !== undefined; ) {
-      const answer = await run({ ...request, cursor, limit: Math.min(left, pageLines) });
-      addStats(scan, answer.stats.scan);
-      const lines = await mergeLines([answer], request);
+      const response = await run({ ...request, cursor, limit: Math.min(left, pageLines) });
+      addStats(scan, response.stats.scan);
+      const lines = await mergeLines([response], request);
       left -= lines.length;
       if (lines.length > 0) yield lines;
-      cursor = answer.cursor;
+      cursor = response.cursor;
     }
   }
   return { scan, batches: pages(), cursor: () => cursor || undefined };

@@ -1,4 +1,4 @@
-/** A query that is asked of several queriers, of each for some streams, has the answer that one querier gives. */
+/** Compares sharded and unsharded execution of random queries. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -50,7 +50,7 @@ function randomMetric(random: Random, depth = 0): string {
 }
 
 /** Numbers that were added up in another order differ in their last digits. */
-function rounded(result: QueryResult): unknown {
+function roundValues(result: QueryResult): unknown {
   const round = (value: number) => (Number.isFinite(value) ? Number(value.toPrecision(10)) : value);
   if (result.kind === "vector") {
     return result.samples.map((sample) => ({ ...sample, value: round(sample.value) }));
@@ -59,12 +59,12 @@ function rounded(result: QueryResult): unknown {
   return result.series.map((series) => ({ ...series, values: [...series.values].map(round) }));
 }
 
-test("sharded = unsharded", async () => {
+test("sharded queries return the same results as unsharded ones", async () => {
   const limits = { maxQuerySeries: 10_000 };
   const [small, large] = [2_000, 40_000].map((shardBytes) =>
     createTestFrontend(0, { ...limits, shardBytes }),
   );
-  const cut = createTestFrontend(10 * 60_000, { ...limits, shardBytes: 5_000 });
+  const splitting = createTestFrontend(10 * 60_000, { ...limits, shardBytes: 5_000 });
   let shards = 0;
   for (let seed = 1; seed <= SEEDS; seed++) {
     const random = new Random(seed);
@@ -74,15 +74,15 @@ test("sharded = unsharded", async () => {
       : randomMetric(random);
     const direction = random.pick(["forward", "backward"] as const);
     const limit = random.pick([1, 30, 400, 5000]);
-    const { frontend, querier, asked } = random.pick([small!, large!, cut]);
+    const { frontend, querier, asked } = random.pick([small!, large!, splitting]);
     const from = START + BigInt(random.int(0, 900)) * 1_000_000_000n;
     const request =
       !isLog && random.chance(0.3)
         ? ({ kind: "instant", time: END, query, limit, direction } as const)
         : range(query, { direction, limit, start: from } as never);
-    const wanted = await queryResult(querier, request).then(rounded, String);
-    const found = await queryResult(frontend, request).then(rounded, String);
-    assert.deepEqual(found, wanted, `seed ${seed}: ${query}`);
+    const expected = await queryResult(querier, request).then(roundValues, String);
+    const actual = await queryResult(frontend, request).then(roundValues, String);
+    assert.deepEqual(actual, expected, `seed ${seed}: ${query}`);
     shards += asked.filter((url) => url.includes("shards=")).length;
     asked.length = 0;
   }

@@ -1,4 +1,4 @@
-/** Splits a request that reads much by stream, where core/query/engine/plan/distribution.ts allows it. */
+/** Shards large requests by stream, where the plan allows it. */
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import { printExpr } from "../../logql/syntax/print.ts";
@@ -10,21 +10,21 @@ import { newScanStats } from "../../model/stats.ts";
 import { msToNs, nsToMs } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { QueryOutput, QueryRequest } from "../../ports/query-service.ts";
-import { fromLines } from "../engine/execute.ts";
-import { readingsOf } from "../engine/limits/estimate.ts";
-import { sortInTurns } from "../engine/operators/sort-in-turns.ts";
-import { fromLeaves } from "../engine/operators/vector/result.ts";
+import { buildLogResult } from "../engine/execute.ts";
+import { listScans } from "../engine/limits/estimate.ts";
+import { sortCooperatively } from "../engine/operators/cooperative-sort.ts";
+import { buildMetricResult } from "../engine/operators/vector/result.ts";
 import { inBatches } from "../engine/operators/vector/series.ts";
 import { ADD, type Combine, planSplits, shardCombiner } from "../engine/plan/distribution.ts";
 import { type MetricPlan, makePlan, type Plan } from "../engine/plan/plan.ts";
 import { lastStep, stepTimeMs } from "../engine/plan/steps.ts";
-import type { Asked } from "../engine/prepare-query.ts";
+import type { ValidatedQuery } from "../engine/prepare-query.ts";
 import { Budget } from "../engine/runtime/budget.ts";
-import { mergedAnswer, mergeLines, resultSeries } from "./merge.ts";
+import { buildMergedResponse, mergeLines, resultSeries } from "./merge.ts";
 import type { RequestContext } from "./querier-api.ts";
 
 /** One query on its way through a frontend. */
-export interface FrontendQuery extends Asked {
+export interface FrontendQuery extends ValidatedQuery {
   readonly clock: Clock;
   readonly schema: Schema;
   readonly isSharding: boolean;
@@ -55,24 +55,24 @@ export async function runSharded(
   const scatter = (part: QueryRequest) =>
     Promise.all(shards.map((shards) => send({ ...part, shards }, context)));
   if (plan.kind === "log") {
-    const answers = await scatter(request);
-    const result = fromLines(plan, await mergeLines(answers, plan));
-    return mergedAnswer(result, answers, { shards: count });
+    const responses = await scatter(request);
+    const result = buildLogResult(plan, await mergeLines(responses, plan));
+    return buildMergedResponse(result, responses, { shards: count });
   }
   try {
     // With the exact bounds, a querier need not know how steps are aligned.
     const aligned = { ...request, start: plan.steps.first, end: lastStep(plan.steps) };
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       plan.leaves.map((_, leaf) => scatter({ ...aligned, query: leafQuery(plan, leaf) })),
     );
     const pacer = new Pacer(query.clock, context.signal);
     const budget = new Budget(params.limits.maxQueryMemoryBytes);
     const leaves = plan.leaves.map(({ op }, leaf) => ({
-      series: () => combineShards(answers[leaf]!, shardCombiner(op)!, plan, pacer),
+      series: () => combineShards(responses[leaf]!, shardCombiner(op)!, plan, pacer),
     }));
     const options = { context: { stats: newScanStats() }, budget, pacer };
-    const result = await fromLeaves(plan, leaves, options);
-    return mergedAnswer(result, answers.flat(), { shards: count * leaves.length });
+    const result = await buildMetricResult(plan, leaves, options);
+    return buildMergedResponse(result, responses.flat(), { shards: count * leaves.length });
   } catch (error) {
     // The input of a topk may exceed the series limit, which queriers apply to every response.
     if (!(error instanceof BadRequest && /^maximum of series/.test(error.message))) throw error;
@@ -102,7 +102,7 @@ async function shardCount(query: FrontendQuery, plan: Plan, signal: AbortSignal)
 }
 
 export function readsBolt(plan: Plan, schema: Schema): boolean {
-  return readingsOf(plan).some(({ from, through }) =>
+  return listScans(plan).some(({ from, through }) =>
     touchesBolt(schema, nsToMs(from), nsToMs(through)),
   );
 }
@@ -121,13 +121,13 @@ function leafQuery({ leaves, scans }: MetricPlan, index: number): string {
 
 /** A series may be in several shards, because stages and grouping change labels. */
 async function* combineShards(
-  answers: readonly QueryOutput[],
+  responses: readonly QueryOutput[],
   combine: Combine,
   { steps }: MetricPlan,
   pacer: Pacer,
 ) {
   const byLabels = new Map<string, MatrixSeries[]>();
-  for (const series of answers.flatMap(({ result }) => resultSeries(result))) {
+  for (const series of responses.flatMap(({ result }) => resultSeries(result))) {
     getOrInsert(byLabels, printLabels(series.labels), () => []).push(series);
     await pacer.step();
   }
@@ -146,6 +146,6 @@ async function* combineShards(
     const values = Float64Array.from(steps, (step) => points.get(step)!);
     return { labels: parts[0]!.labels, key, steps, values };
   };
-  const sorted = await sortInTurns([...byLabels], ([a], [b]) => (a < b ? -1 : 1), pacer);
+  const sorted = await sortCooperatively([...byLabels], ([a], [b]) => (a < b ? -1 : 1), pacer);
   yield* inBatches(sorted, combined, pacer);
 }

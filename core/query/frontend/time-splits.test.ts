@@ -84,7 +84,7 @@ test("empty splits are cached, but not those that a limit kept from being read",
   assert.equal(await requests('{app="auth"}', minutes(0n, 10n)), 1);
 });
 
-test("a refused request is repeated split by split", async () => {
+test("a rejected request is retried split by split", async () => {
   let rangeRequests = 0;
   const requests = requestCounter({
     through: (queriers) => ({

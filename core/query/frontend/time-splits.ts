@@ -12,14 +12,20 @@ import { BadRequest, Unavailable } from "../../model/errors.ts";
 import type { MatrixSeries } from "../../model/result.ts";
 import { msToNs } from "../../model/time.ts";
 import type { QueryOutput, QueryRequest, RangeRequest } from "../../ports/query-service.ts";
-import { fromLines } from "../engine/execute.ts";
+import { buildLogResult } from "../engine/execute.ts";
 import { orderLines } from "../engine/operators/global-stages.ts";
-import { isOverSeries } from "../engine/operators/vector/result.ts";
+import { exceedsSeriesLimit } from "../engine/operators/vector/result.ts";
 import { planSplits } from "../engine/plan/distribution.ts";
 import type { LogPlan } from "../engine/plan/plan.ts";
 import { makePlan, type Plan } from "../engine/plan/plan.ts";
 import { floorTo, lastStep } from "../engine/plan/steps.ts";
-import { concatSeries, mergedAnswer, mergeLines, resultEntries, resultSeries } from "./merge.ts";
+import {
+  buildMergedResponse,
+  concatSeries,
+  mergeLines,
+  resultEntries,
+  resultSeries,
+} from "./merge.ts";
 import type { RequestContext } from "./querier-api.ts";
 import type { CacheOptions, TimeRange } from "./results-cache.ts";
 import { coalesce, lookUpSplits } from "./results-cache.ts";
@@ -41,12 +47,12 @@ export async function runSplits(
   const step = isLog ? 1n : plan.steps.step;
   const run = ({ start, end }: TimeRange, context: RequestContext) =>
     runSharded(query, { ...request, start, end: isLog ? end + 1n : end }, context);
-  const mergeLogs = async (plan: LogPlan, answers: readonly QueryOutput[]) => {
+  const mergeLogs = async (plan: LogPlan, responses: readonly QueryOutput[]) => {
     // A querier groups its response by stored stream, which loses the order of `sort`.
     const sorts = plan.log.stages.filter((stage) => stage.kind === "sort");
     const pacer = new Pacer(clock, context.signal);
     const order = { scanned: plan.direction, wanted: plan.direction, pacer };
-    return fromLines(plan, await orderLines(await mergeLines(answers, plan), sorts, order));
+    return buildLogResult(plan, await orderLines(await mergeLines(responses, plan), sorts, order));
   };
 
   const whole = isLog
@@ -58,8 +64,8 @@ export async function runSplits(
     ? await lookUpSplits({ request, splits, step, isLog, limits }, context, caching)
     : undefined;
   if (splits.length === 1 && !cached) {
-    const answer = await run(whole, context);
-    return isLog ? { ...answer, result: await mergeLogs(plan, [answer]) } : answer;
+    const response = await run(whole, context);
+    return isLog ? { ...response, result: await mergeLogs(plan, [response]) } : response;
   }
 
   const startMs = clock.ticksMs();
@@ -69,46 +75,46 @@ export async function runSplits(
   const runAll = async (ranges: readonly TimeRange[], perRequest: number) => {
     const groups = coalesce(ranges, step, perRequest);
     if (isLog && plan.direction === "backward") groups.reverse();
-    const answers: SplitAnswer[] = [];
+    const responses: SplitResponse[] = [];
     let lines = 0;
-    for await (const [, some] of mapWithLookahead(groups, width - 1, runGroup)) {
-      answers.push(...some);
-      lines += some.flatMap(({ result }) => resultEntries(result)).length;
+    for await (const [, groupResponses] of mapWithLookahead(groups, width - 1, runGroup)) {
+      responses.push(...groupResponses);
+      lines += groupResponses.flatMap(({ result }) => resultEntries(result)).length;
       if (isLog && lines >= plan.limit) break;
     }
-    return answers;
+    return responses;
   };
-  const runGroup = async (group: readonly TimeRange[]): Promise<SplitAnswer[]> => {
+  const runGroup = async (group: readonly TimeRange[]): Promise<SplitResponse[]> => {
     const range = { start: group[0]!.start, end: group.at(-1)!.end };
     try {
-      const answer = await run(range, { ...context, signal, generation: cached?.generation });
-      cached?.store(range, answer);
-      return [{ ...answer, start: range.start, series: resultSeries(answer.result) }];
+      const response = await run(range, { ...context, signal, generation: cached?.generation });
+      cached?.store(range, response);
+      return [{ ...response, start: range.start, series: resultSeries(response.result) }];
     } catch (error) {
       // Limits on message size, memory and bytes per querier were chosen for single splits.
-      if (group.length === 1 || !isRefusal(error)) throw error;
+      if (group.length === 1 || !isRejection(error)) throw error;
       return await runAll(group, 1);
     }
   };
   const gaps = cached?.gaps ?? splits;
   // Two requests cost no more than one for the size and one for both.
   const share = gaps.length > 2 ? await sharePerRequest(query, plan) : 0;
-  const answers = await runAll(gaps, Math.floor(share * splits.length)).finally(() =>
+  const responses = await runAll(gaps, Math.floor(share * splits.length)).finally(() =>
     done.abort(new Error("the query does not need this split")),
   );
 
-  const stats = { execMs: clock.ticksMs() - startMs, splits: answers.length };
-  if (isLog) return mergedAnswer(await mergeLogs(plan, answers), answers, stats);
-  const extents = [...(cached?.hits ?? []), ...answers].sort((a, b) => Number(a.start - b.start));
+  const stats = { execMs: clock.ticksMs() - startMs, splits: responses.length };
+  if (isLog) return buildMergedResponse(await mergeLogs(plan, responses), responses, stats);
+  const extents = [...(cached?.hits ?? []), ...responses].sort((a, b) => Number(a.start - b.start));
   const series = concatSeries(extents.flatMap((extent) => extent.series));
-  const answer = mergedAnswer({ kind: "matrix", series }, answers, stats);
+  const response = buildMergedResponse({ kind: "matrix", series }, responses, stats);
   // Each split is within the series limit, but their union may not be.
-  if (isOverSeries(series.length, plan.seriesMax, { ...request, stats: answer.stats.scan }))
+  if (exceedsSeriesLimit(series.length, plan.seriesMax, { ...request, stats: response.stats.scan }))
     series.length = plan.seriesMax;
-  return answer;
+  return response;
 }
 
-interface SplitAnswer extends QueryOutput {
+interface SplitResponse extends QueryOutput {
   readonly start: bigint;
   readonly series: readonly MatrixSeries[];
 }
@@ -141,12 +147,12 @@ async function sharePerRequest(query: FrontendQuery, plan: Plan): Promise<number
   try {
     return Math.min(1, targetBytes / (await query.totalBytes()));
   } catch (error) {
-    if (isRefusal(error)) return 0;
+    if (isRejection(error)) return 0;
     throw error;
   }
 }
 
 /** A full queue (429) would only get fuller with more requests. */
-function isRefusal(error: unknown): boolean {
+function isRejection(error: unknown): boolean {
   return error instanceof BadRequest ? error.status !== 429 : error instanceof Unavailable;
 }

@@ -14,10 +14,10 @@ import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { SCHEMA_V13, TestIngesters } from "../../server/grpc/testing/ingesters.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../../storage/store/bucket.ts";
-import { withNamedChunks } from "../../storage/store/chunks/named-chunks.ts";
+import { withIngesterChunks } from "../../storage/store/chunks/ingester-chunks.ts";
 import { UploadedChunks } from "../../storage/store/index/uploaded-chunks.ts";
 import { Buckets } from "../../storage/store/objects/buckets.ts";
-import { Querier } from "../engine/service.ts";
+import { Querier } from "../engine/querier.ts";
 import { StreamCache } from "./stream-cache.ts";
 
 const START = 1_700_000_000_000_000_000n;
@@ -58,7 +58,7 @@ async function setup(indexSeenMs: number, { within = false } = {}) {
   };
   const buckets = within ? all[0]! : openBuckets("querier", clock);
   const names = (select: Select) => source.chunkNames(select);
-  const store = withNamedChunks({ buckets, index: buckets.source, names });
+  const store = withIngesterChunks({ buckets, index: buckets.source, names });
   const querier = new Querier({
     sources: [source, store],
     limits: { of: () => limits },

@@ -14,7 +14,7 @@ import { msToNs, nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Select, StreamVolume } from "../../ports/log-source.ts";
 import type { IndexStats } from "../../ports/query-service.ts";
 import type { ServerCallContext } from "../../ports/rpc.ts";
-import { volumeAnswer } from "../engine/metadata/volume.ts";
+import { computeVolume } from "../engine/metadata/volume.ts";
 import { namedVolumes } from "../frontend/loki-responses.ts";
 import type { StreamCache } from "./stream-cache.ts";
 
@@ -86,6 +86,6 @@ export async function volumeResponse(
   // The volumes cover the whole range. With its bounds they would be added once for each day.
   const request = { matchers, start: 0n, end: 0n, limit, targetLabels, aggregateBy } as const;
   const limits = { ...DEFAULT_LIMITS, volumeMaxSeries: 0 };
-  const result = await volumeAnswer(request, limits, async () => volumes);
+  const result = await computeVolume(request, limits, async () => volumes);
   return { volumes: namedVolumes(result, aggregateBy), limit };
 }

@@ -11,7 +11,7 @@ import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
 import type { Journal } from "../../ports/logger.ts";
-import { refOf, streamOfChunks } from "../../storage/store/chunks/named-chunks.ts";
+import { readStreamFromChunks, toUnsizedRef } from "../../storage/store/chunks/ingester-chunks.ts";
 import type { Buckets } from "../../storage/store/objects/buckets.ts";
 import type { IndexedSeries } from "../../storage/tsdb/series-cache.ts";
 import { sortByBytes } from "../../storage/tsdb/strings.ts";
@@ -55,9 +55,12 @@ export class IndexGatewaysSource implements LogSource {
     const streams = new Map((await this.series(select)).map((it) => [it.fingerprint, it]));
     const groups = groupBy(found.refs, ({ fingerprint }) => fingerprint);
     const all = Array.from(groups, async ([fingerprint, sent]) => {
-      const refs = sent.map((it) => refOf({ ...it, fromMs: it.from, throughMs: it.through }));
+      const refs = sent.map((it) =>
+        toUnsizedRef({ ...it, fromMs: it.from, throughMs: it.through }),
+      );
       const stream =
-        streams.get(fingerprint) ?? (await streamOfChunks(buckets, select, { fingerprint, refs }));
+        streams.get(fingerprint) ??
+        (await readStreamFromChunks(buckets, select, { fingerprint, refs }));
       return stream ? [withSpans({ stream, chunks: refs })] : [];
     });
     return (await Promise.all(all)).flat();

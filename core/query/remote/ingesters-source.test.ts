@@ -18,7 +18,7 @@ import type { LogSource } from "../../ports/log-source.ts";
 import type { QueryRequest } from "../../ports/query-service.ts";
 import { TestIngesters } from "../../server/grpc/testing/ingesters.ts";
 import { createCloningWorkers } from "../../server/routes/testing/storage-layouts.ts";
-import { Querier } from "../engine/service.ts";
+import { Querier } from "../engine/querier.ts";
 import { StreamCache } from "./stream-cache.ts";
 
 const START = 1_698_807_600_000_000_000n;

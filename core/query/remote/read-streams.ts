@@ -25,7 +25,7 @@ import { mergeBlocks } from "../../storage/chunk/merge.ts";
 import { mergeReplicas, trimBlockText } from "../../storage/chunk/replicas.ts";
 import { sortedByTime } from "../../storage/chunk/sort.ts";
 import { LISTING_MS } from "../../storage/store/index/listings.ts";
-import { handleOf } from "../../storage/store/open-span.ts";
+import { toBlockHandle } from "../../storage/store/open-span.ts";
 import { escapeRegex } from "../engine/plan/stream-matchers.ts";
 import { decodeResponseStreams } from "./response-streams.ts";
 import { planSlices, type Slice, type SliceBounds } from "./slice-planner.ts";
@@ -80,7 +80,7 @@ export async function readStreams(read: Read): Promise<StreamSpans[]> {
 }
 
 function fetchedSpans({ stream, block }: StreamBlock): StreamSpans {
-  const handle = handleOf(block);
+  const handle = toBlockHandle(block);
   const { minTime, maxTime, bytes } = handle;
   const open = async () => [handle];
   return { stream, spans: [{ minTime, maxTime, bytes, slice: 0, isFilling: true, open }] };
@@ -117,7 +117,7 @@ async function slicedSpans(read: Read, bytes: number, deadlineMs: number): Promi
         const key = printLabels(stream.labels);
         const block = fetched.get(key)?.block;
         fetched.delete(key);
-        return block === undefined ? [] : [handleOf(block)];
+        return block === undefined ? [] : [toBlockHandle(block)];
       };
       spans.get(stream)!.push({ ...common, isFilling: true, open });
     }

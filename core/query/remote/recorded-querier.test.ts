@@ -25,15 +25,15 @@ import { RPC_CODES } from "../../ports/rpc.ts";
 import { TestIngesters } from "../../server/grpc/testing/ingesters.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../../server/http/services.ts";
 import { createHttpApp } from "../../server/routes/app.ts";
-import { Querier } from "../engine/service.ts";
-import { withGeneration } from "../frontend/generation.ts";
+import { Querier } from "../engine/querier.ts";
+import { withGeneration } from "../frontend/cache-generation.ts";
 import {
   type HttpRequestMessage,
   type HttpResponseMessage,
-  messageOfResponse,
-  requestOf,
+  toFetchRequest,
+  toResponseMessage,
 } from "../frontend/http-messages.ts";
-import { forFrontends } from "../frontend/loki-responses.ts";
+import { adaptForLokiFrontends } from "../frontend/loki-responses.ts";
 import { toHttpRequest, toTypedResponse } from "../frontend/protobuf.ts";
 import { StreamCache } from "./stream-cache.ts";
 
@@ -100,11 +100,11 @@ async function startQuerier(isDeleted = (_app: string, _line: string) => false) 
   const settings = { ...DEFAULT_HTTP_SETTINGS, authEnabled: true, multiTenantQueries: true };
   const app = createHttpApp(testServices({ query, limits, clock }), settings);
   const fetch = withGeneration(
-    forFrontends((request) => app.fetch(request)),
+    adaptForLokiFrontends((request) => app.fetch(request)),
     async () => "1797608640364335576",
   );
   return async (request: HttpRequestMessage) =>
-    await messageOfResponse(await fetch(requestOf(request, signal)));
+    await toResponseMessage(await fetch(toFetchRequest(request, signal)));
 }
 
 interface Json {

@@ -23,8 +23,8 @@ import {
 } from "../../server/routes/testing/storage-layouts.ts";
 import { settle } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
+import type { Querier } from "../engine/querier.ts";
 import type { TestEntry } from "../engine/scan/memory-scanner.ts";
-import type { Querier } from "../engine/service.ts";
 
 const COUNT = 'sum(count_over_time({app="x"}[1m]))';
 const QUERIES = [

@@ -32,8 +32,8 @@ import type {
 import type { CallOptions, RpcPeer } from "../../ports/rpc.ts";
 import { trimBlockText } from "../../storage/chunk/replicas.ts";
 import { decodeDigests } from "../../storage/segment/digests.ts";
-import { refOf } from "../../storage/store/chunks/named-chunks.ts";
-import { handleOf } from "../../storage/store/open-span.ts";
+import { toUnsizedRef } from "../../storage/store/chunks/ingester-chunks.ts";
+import { toBlockHandle } from "../../storage/store/open-span.ts";
 import { RESULT_BYTES_MAX } from "../engine/plan/message.ts";
 import type { StreamCache } from "./stream-cache.ts";
 
@@ -149,7 +149,7 @@ class Snapshot implements RemoteReader {
     const open = async () => {
       this.#batch ??= { windows: [], blocks: this.#fetchBatch() };
       const index = this.#batch.windows.push(window) - 1;
-      return ((await this.#batch.blocks)[index] ?? []).map(handleOf);
+      return ((await this.#batch.blocks)[index] ?? []).map(toBlockHandle);
     };
     return { minTime: window.minTime, maxTime: window.maxTime, bytes, isFilling: true, open };
   }
@@ -158,7 +158,8 @@ class Snapshot implements RemoteReader {
     const { minTime, maxTime, lineBytes, storedAs: ref } = message;
     return {
       ...this.windowSpan({ stream, minTime, maxTime }, lineBytes),
-      storedAs: ref && refOf({ fromMs: ref.from, throughMs: ref.through, checksum: ref.checksum }),
+      storedAs:
+        ref && toUnsizedRef({ fromMs: ref.from, throughMs: ref.through, checksum: ref.checksum }),
       digests: async () => decodeDigests(message.digests),
       remote: { reader: this, stream },
     };

@@ -11,7 +11,7 @@ import { SubscriberQueue } from "../../model/subscriber-queue.ts";
 import type { Ring } from "../../ports/ring.ts";
 import { getRowPairs, pairsToStrings } from "../../storage/chunk/entry-equality.ts";
 import { identityOrder, pickRows } from "../../storage/chunk/sort.ts";
-import type { Follow } from "../engine/tail.ts";
+import type { SubscribeToTail } from "../engine/tail.ts";
 import { decodeResponseStreams } from "./response-streams.ts";
 import { StreamCache } from "./stream-cache.ts";
 
@@ -20,7 +20,11 @@ const RECONNECT_MS = 5000;
 /** How long after one replica another may send the same line. */
 const SEEN_MS = 30_000;
 
-export function tailIngesters({ ring, peers, clock }: Network & { readonly ring: Ring }): Follow {
+export function tailIngesters({
+  ring,
+  peers,
+  clock,
+}: Network & { readonly ring: Ring }): SubscribeToTail {
   return (tenant, matchers) => {
     const lines = new SubscriberQueue();
     const streamCache = new StreamCache();

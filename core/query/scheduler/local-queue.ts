@@ -7,7 +7,7 @@ import { FRONTEND_TO_QUERIER_TYPE, type QUERIER_TO_FRONTEND } from "../../cluste
 import { Unavailable } from "../../model/errors.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
 import type { HttpRequestDraft } from "../frontend/http-messages.ts";
-import { type Queriers, queueIsFull, queuePathOf } from "../frontend/queriers.ts";
+import { createQueueFullError, parseQueuePath, type Queriers } from "../frontend/queriers.ts";
 import { type QueueLimits, RequestQueue } from "./request-queue.ts";
 
 /** A querier that does not know this message type treats it as a request. */
@@ -44,8 +44,8 @@ export class LocalQueue implements Queriers {
 
   async ask(tenant: string, httpRequest: HttpRequestDraft, signal: AbortSignal) {
     signal.throwIfAborted();
-    if (this.#queue.isFull(tenant)) throw queueIsFull("max_outstanding_per_tenant");
-    const path = [tenant, ...queuePathOf(httpRequest)] as const;
+    if (this.#queue.isFull(tenant)) throw createQueueFullError("max_outstanding_per_tenant");
+    const path = [tenant, ...parseQueuePath(httpRequest)] as const;
     const reply = await this.#queue.send(path, () => ({ httpRequest }), signal);
     if (reply?.httpResponse !== undefined) return reply.httpResponse;
     signal.throwIfAborted();

@@ -19,8 +19,8 @@ import {
   type Fetch,
   type HttpRequestMessage,
   type HttpResponseMessage,
-  messageOfResponse,
-  requestOf,
+  toFetchRequest,
+  toResponseMessage,
 } from "../frontend/http-messages.ts";
 import { toHttpRequest, toTypedResponse } from "../frontend/protobuf.ts";
 import type { DiscoveryOptions } from "./connections.ts";
@@ -127,7 +127,9 @@ async function execute(
   const respond = async () => {
     if (!message.httpRequest)
       return failure(400, "the request has no form that this querier reads");
-    const response = await messageOfResponse(await fetch(requestOf(message.httpRequest, signal)));
+    const response = await toResponseMessage(
+      await fetch(toFetchRequest(message.httpRequest, signal)),
+    );
     const size = response.body.length;
     if (size <= sendBytesMax) return response;
     return failure(413, `response larger than the max message size (${size} vs ${sendBytesMax})`);

@@ -13,8 +13,8 @@ import { createQueryResponse } from "../../server/routes/query-routes.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SimRpc } from "../../sim/rpc.ts";
 import type { HttpResponseMessage } from "../frontend/http-messages.ts";
+import { parseQuerierResponse } from "../frontend/parse-response.ts";
 import { QuerierApi } from "../frontend/querier-api.ts";
-import { readAnswer } from "../frontend/read-answer.ts";
 import { createFrontend } from "../frontend/service.ts";
 
 const parseBody = ({ body }: HttpResponseMessage) => JSON.parse(fromUtf8(body));
@@ -31,7 +31,9 @@ for (const version of RECORDED) {
     assert.ok(responses.length > 15, `${responses.length}`);
     for (const json of responses) {
       const categorize = json.data.encodingFlags !== undefined;
-      const ours = JSON.parse(await createQueryResponse(readAnswer(json), { categorize }).text());
+      const ours = JSON.parse(
+        await createQueryResponse(parseQuerierResponse(json), { categorize }).text(),
+      );
       assert.deepEqual(ours.data.result, json.data.result);
     }
   });

@@ -16,7 +16,7 @@ import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
 import type { HttpRequestDraft, HttpResponseMessage } from "../frontend/http-messages.ts";
-import { type Queriers, queueIsFull, queuePathOf } from "../frontend/queriers.ts";
+import { createQueueFullError, parseQueuePath, type Queriers } from "../frontend/queriers.ts";
 import type { DiscoveryOptions } from "./connections.ts";
 import { keepConnected } from "./connections.ts";
 
@@ -91,7 +91,7 @@ export class SchedulerClient implements Queriers {
       queryID,
       userID,
       httpRequest,
-      queuePath: queuePathOf(httpRequest),
+      queuePath: parseQueuePath(httpRequest),
     };
     const delivery = deferred<HttpResponseMessage | undefined>();
     this.#pending.set(queryID, delivery.resolve);
@@ -103,7 +103,7 @@ export class SchedulerClient implements Queriers {
         reply = await unlessAborted(signal, stream.send(message));
       }
       if (reply?.status === SCHEDULER_STATUS.tooManyRequests)
-        throw queueIsFull("max_outstanding_requests_per_tenant");
+        throw createQueueFullError("max_outstanding_requests_per_tenant");
       if (reply && reply.status !== SCHEDULER_STATUS.ok) throw new Unavailable(reply.error);
       // A scheduler's queue is lost with it, so the caller has to retry.
       const response = await unlessAborted(signal, unlessAborted(stream!.ended, delivery.promise));

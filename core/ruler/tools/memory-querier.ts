@@ -9,8 +9,8 @@ import { Bug } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { LogSource, StreamSpans } from "../../ports/log-source.ts";
+import { Querier } from "../../query/engine/querier.ts";
 import { blockOf } from "../../query/engine/scan/memory-scanner.ts";
-import { Querier } from "../../query/engine/service.ts";
 import type { RunQuery } from "../evaluation/queries.ts";
 
 export interface InputLine extends Entry {

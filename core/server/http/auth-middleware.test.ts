@@ -54,7 +54,7 @@ interface RequestOptions {
   readonly host?: string;
 }
 
-async function given(overrides: Partial<AuthMiddlewareOptions> = {}, peer = "9.9.9.9") {
+async function setup(overrides: Partial<AuthMiddlewareOptions> = {}, peer = "9.9.9.9") {
   const gate = createAuthMiddleware({
     tenants: { authEnabled: true, multiTenantQueries: true },
     openPaths: PAGES,
@@ -86,8 +86,8 @@ async function given(overrides: Partial<AuthMiddlewareOptions> = {}, peer = "9.9
 }
 
 async function status(pending: Promise<Response | string>): Promise<number | string> {
-  const answer = await pending;
-  return typeof answer === "string" ? answer : answer.status;
+  const reply = await pending;
+  return typeof reply === "string" ? reply : reply.status;
 }
 
 const QUERY = "/loki/api/v1/query_range";
@@ -95,7 +95,7 @@ const PUSH = "/loki/api/v1/push";
 const DELETE = "/loki/api/v1/delete";
 
 test("each credential reads, writes and administers its tenants and no others", async () => {
-  const ask = await given({ signIn: await createAuthenticator() });
+  const send = await setup({ signIn: await createAuthenticator() });
   const cases: [string, RequestOptions, number | string][] = [
     [QUERY, {}, 401],
     [QUERY, { tenant: "a" }, 401],
@@ -120,46 +120,46 @@ test("each credential reads, writes and administers its tenants and no others", 
     [DELETE, { token: "keeper", tenant: "b", method: "DELETE" }, 403],
   ];
   for (const [path, asked, want] of cases) {
-    assert.equal(await status(ask(path, asked)), want, `${path} ${JSON.stringify(asked)}`);
+    assert.equal(await status(send(path, asked)), want, `${path} ${JSON.stringify(asked)}`);
   }
 });
 
 test("without a header and without a default tenant there is no tenant, as in Loki", async () => {
-  const ask = await given({ signIn: await createAuthenticator() });
-  await assert.rejects(ask(QUERY, { token: "reader" }), { message: "no org id", status: 401 });
+  const send = await setup({ signIn: await createAuthenticator() });
+  await assert.rejects(send(QUERY, { token: "reader" }), { message: "no org id", status: 401 });
 });
 
 test("a single-tenant server authorizes against its own tenant and ignores the header", async () => {
   const single = { authEnabled: false, multiTenantQueries: false };
-  const ask = await given({ signIn: await createAuthenticator(), tenants: single });
-  assert.equal(await status(ask(QUERY, { token: "reader", tenant: "a" })), 403);
-  assert.equal(await status(ask(QUERY, { token: "all", tenant: "a" })), "in a");
+  const send = await setup({ signIn: await createAuthenticator(), tenants: single });
+  assert.equal(await status(send(QUERY, { token: "reader", tenant: "a" })), 403);
+  assert.equal(await status(send(QUERY, { token: "all", tenant: "a" })), "in a");
 });
 
 test("open paths need no credentials, and other pages accept any valid one", async () => {
-  const ask = await given({ signIn: await createAuthenticator() });
-  assert.equal(await status(ask("/ready")), "in");
-  assert.equal(await status(ask("/metrics")), "in");
-  assert.equal(await status(ask("/ring")), 401);
-  assert.equal(await status(ask("/ring", { token: "agent" })), "in");
+  const send = await setup({ signIn: await createAuthenticator() });
+  assert.equal(await status(send("/ready")), "in");
+  assert.equal(await status(send("/metrics")), "in");
+  assert.equal(await status(send("/ring")), 401);
+  assert.equal(await status(send("/ring", { token: "agent" })), "in");
 });
 
 test("operator routes need admin rights on all tenants and a local peer", async () => {
   for (const path of ["/flush", "/ingester/shutdown", "/config", "/debug/pprof/"]) {
-    const remote = await given({ signIn: await createAuthenticator() });
+    const remote = await setup({ signIn: await createAuthenticator() });
     assert.equal(await status(remote(path, { token: "root" })), 403, path);
-    const local = await given({ signIn: await createAuthenticator() }, "127.0.0.1");
+    const local = await setup({ signIn: await createAuthenticator() }, "127.0.0.1");
     assert.equal(await status(local(path)), 401, path);
     assert.equal(await status(local(path, { token: "keeper" })), 403, path);
     assert.equal(await status(local(path, { token: "root" })), "in", path);
-    const open = await given({ signIn: await createAuthenticator(), adminRoutes: "signed-in" });
+    const open = await setup({ signIn: await createAuthenticator(), adminRoutes: "signed-in" });
     assert.equal(await status(open(path, { token: "root" })), "in", path);
     assert.equal(await status(open(path)), 401, path);
   }
 });
 
 test("without authentication, operator routes are still restricted to loopback", async () => {
-  const remote = await given();
+  const remote = await setup();
   assert.equal(await status(remote(QUERY, { tenant: "x" })), "in x");
   assert.equal(await status(remote("/log_level")), "in");
   assert.equal(await status(remote("/ring")), "in");
@@ -172,33 +172,33 @@ test("without authentication, operator routes are still restricted to loopback",
     ["/compactor/ring", "POST"],
     ["/config", "GET"],
   ] as const) {
-    const answer = await remote(path, { method });
-    assert.ok(answer instanceof Response, path);
-    assert.equal(answer.status, 403);
-    assert.match(await answer.text(), /server\.admin_routes/);
-    assert.equal(await status((await given({}, "127.0.0.1"))(path, { method })), "in");
-    assert.equal(await status((await given({}, "::1"))(path, { method })), "in");
-    assert.equal(await status((await given({ adminRoutes: "open" }))(path, { method })), "in");
+    const reply = await remote(path, { method });
+    assert.ok(reply instanceof Response, path);
+    assert.equal(reply.status, 403);
+    assert.match(await reply.text(), /server\.admin_routes/);
+    assert.equal(await status((await setup({}, "127.0.0.1"))(path, { method })), "in");
+    assert.equal(await status((await setup({}, "::1"))(path, { method })), "in");
+    assert.equal(await status((await setup({ adminRoutes: "open" }))(path, { method })), "in");
   }
 });
 
 test("a proxied request is local only if a trusted proxy reports a loopback client", async () => {
   const headers = { "X-Forwarded-For": "127.0.0.1" };
-  const plain = await given({}, "127.0.0.1");
+  const plain = await setup({}, "127.0.0.1");
   assert.equal(await status(plain("/flush", { headers })), 403);
   assert.equal(await status(plain("/flush", { headers: { Forwarded: "for=127.0.0.1" } })), 403);
-  const trusting = await given({ trustedProxies: [parseNetwork("127.0.0.1")!] }, "127.0.0.1");
+  const trusting = await setup({ trustedProxies: [parseNetwork("127.0.0.1")!] }, "127.0.0.1");
   assert.equal(
     await status(trusting("/flush", { headers: { "X-Forwarded-For": "8.8.8.8" } })),
     403,
   );
   assert.equal(await status(trusting("/flush", { headers: { "X-Forwarded-For": "::1" } })), "in");
-  const spoofed = await given({ trustedProxies: [parseNetwork("10.0.0.1")!] });
+  const spoofed = await setup({ trustedProxies: [parseNetwork("10.0.0.1")!] });
   assert.equal(await status(spoofed("/flush", { headers })), 403);
 });
 
 test("a cross-site page in a local browser cannot reach operator routes", async () => {
-  const local = await given({}, "127.0.0.1");
+  const local = await setup({}, "127.0.0.1");
   const site = (value: string) => ({ headers: { "Sec-Fetch-Site": value } });
   assert.equal(await status(local("/flush", site("cross-site"))), 403);
   assert.equal(await status(local("/flush", site("same-site"))), 403);
@@ -209,17 +209,17 @@ test("a cross-site page in a local browser cannot reach operator routes", async 
 });
 
 test("rejections carry the authentication challenge and reveal no tenant", async () => {
-  const ask = await given({ signIn: await createAuthenticator() });
-  const unknown = (await ask(QUERY, { tenant: "acme" })) as Response;
+  const send = await setup({ signIn: await createAuthenticator() });
+  const unknown = (await send(QUERY, { tenant: "acme" })) as Response;
   assert.equal(unknown.headers.get("WWW-Authenticate"), 'Bearer realm="r"');
-  const other = (await ask(QUERY, { token: "reader", tenant: "acme" })) as Response;
+  const other = (await send(QUERY, { token: "reader", tenant: "acme" })) as Response;
   const text = `${await unknown.text()}${await other.text()}`;
   assert.doesNotMatch(text, /acme|reader|\ba\b.*\bb\b/);
   assert.match(text, /may not read the tenant/);
 });
 
 test("the access that a route requires can depend on the method", () => {
-  const given: [string, string, string][] = [
+  const setup: [string, string, string][] = [
     ["/loki/api/v1/push", "POST", "write"],
     ["/loki/api/v1/delete", "HEAD", "read"],
     ["/loki/api/v1/delete", "PUT", "admin"],
@@ -230,17 +230,17 @@ test("the access that a route requires can depend on the method", () => {
     ["/config", "GET", "operate"],
     ["/config/tenant/v1/limits", "GET", "read"],
   ];
-  for (const [path, method, access] of given)
+  for (const [path, method, access] of setup)
     assert.equal(requiredAccess(ROUTES.get(path)!, method), access, path);
 });
 
 test("the closed callback fires only for rejected operator requests", async () => {
   const reported: string[] = [];
   const closed = (path: string, peer: string) => void reported.push(`${path} ${peer}`);
-  const remote = await given({ closed });
+  const remote = await setup({ closed });
   await remote("/ingester/shutdown", { method: "POST" });
   await remote("/ready");
-  await (await given({ closed }, "127.0.0.1"))("/flush");
-  await (await given({ closed, adminRoutes: "open" }))("/flush");
+  await (await setup({ closed }, "127.0.0.1"))("/flush");
+  await (await setup({ closed, adminRoutes: "open" }))("/flush");
   assert.deepEqual(reported, ["/ingester/shutdown 9.9.9.9"]);
 });

@@ -168,7 +168,7 @@ async function* readPieces(stream: ReadableStream<Uint8Array>): AsyncGenerator<U
       if (next.value !== undefined) yield next.value;
     }
   } finally {
-    // A body that is refused is not read to its end.
+    // A body that is rejected is not read to its end.
     if (!done) await reader.cancel().catch(() => undefined);
   }
 }

@@ -23,16 +23,16 @@ export function gatewayAccess(method: string, path: string): RouteAccess {
   return reads ? "read" : "admin";
 }
 
-/** The returned function gives a refusal, or undefined when the request may be forwarded. */
+/** The returned function gives a rejection, or undefined when the request may be forwarded. */
 export function createGatewayAuth(gate: AuthMiddleware, settings: TenantSettings) {
   return async (request: Request, env: unknown): Promise<Response | undefined> => {
     const path = normalizeRequestPath(request);
     const access = gatewayAccess(request.method, path);
     try {
       if (request.headers.has("upgrade")) applySubprotocolHeaders(request);
-      const refusal = await gate(request, { path, access, env });
+      const rejection = await gate(request, { path, access, env });
       const grants = getCredential(request)?.grants;
-      if (refusal !== undefined || grants === undefined) return refusal;
+      if (rejection !== undefined || grants === undefined) return rejection;
       if (
         !settings.authEnabled &&
         (access === "read" || access === "write" || access === "admin")

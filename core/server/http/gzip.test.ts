@@ -1,4 +1,4 @@
-/** Compressed answers (`compress_responses`, from 1400 bytes). */
+/** Compressed responses (`compress_responses`, from 1400 bytes). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
@@ -10,7 +10,7 @@ import type { HttpSettings } from "./services.ts";
 
 const ON = { compressResponses: true };
 
-async function given(
+async function setup(
   lines: readonly string[],
   settings: Partial<HttpSettings> = ON,
   accept = "gzip",
@@ -43,11 +43,11 @@ async function given(
 
 const LONG = Array.from({ length: 200 }, (_, index) => `a line that repeats, ${index}`);
 
-test("long answers are compressed, short ones are not", async () => {
-  const long = await (await given(LONG))("labels");
+test("long responses are compressed, short ones are not", async () => {
+  const long = await (await setup(LONG))("labels");
   assert.deepEqual([long.encoding, long.vary, long.json.data], ["gzip", "Accept-Encoding", LONG]);
   assert.ok(long.size < 1400);
-  const short = await (await given(["one"]))("labels");
+  const short = await (await setup(["one"]))("labels");
   assert.deepEqual(
     [short.encoding, short.vary, short.json.data],
     [null, "Accept-Encoding", ["one"]],
@@ -59,7 +59,7 @@ test("a chunked response is compressed completely", async () => {
     { length: 20_000 },
     (_, index) => `line ${index} of an answer of pieces`,
   );
-  const { encoding, json } = await (await given(lines))("query_range?query=x");
+  const { encoding, json } = await (await setup(lines))("query_range?query=x");
   assert.equal(encoding, "gzip");
   const values = json.data.result[0].values as readonly (readonly string[])[];
   assert.deepEqual(
@@ -69,10 +69,10 @@ test("a chunked response is compressed completely", async () => {
 });
 
 test("a response is compressed only if compression is enabled and accepted", async () => {
-  assert.equal((await (await given(LONG, {}))("labels")).encoding, null);
-  assert.equal((await (await given(LONG, {}))("labels")).vary, null);
-  assert.equal((await (await given(LONG, ON, ""))("labels")).encoding, null);
-  assert.equal((await (await given(LONG, ON, "gzip;q=0, br"))("labels")).encoding, null);
+  assert.equal((await (await setup(LONG, {}))("labels")).encoding, null);
+  assert.equal((await (await setup(LONG, {}))("labels")).vary, null);
+  assert.equal((await (await setup(LONG, ON, ""))("labels")).encoding, null);
+  assert.equal((await (await setup(LONG, ON, "gzip;q=0, br"))("labels")).encoding, null);
 });
 
 test("/metrics is compressed for clients that accept gzip", async () => {
@@ -101,13 +101,13 @@ test("acceptsGzip() respects quality values", () => {
 });
 
 test("streamed lines are not compressed", async () => {
-  const served = await new InMemoryServer({ http: ON }).start();
-  await served.push(
+  const server = await new InMemoryServer({ http: ON }).start();
+  await server.push(
     { app: "x" },
     Array.from({ length: 100 }, (_, index) => [index, `a line of some length, ${index}`]),
   );
   const params = { query: '{app="x"}', stream: "true", limit: "0" };
-  const response = await served.get("query_range", params, { "Accept-Encoding": "gzip" });
+  const response = await server.get("query_range", params, { "Accept-Encoding": "gzip" });
   assert.equal(response.headers.get("content-encoding"), null);
   assert.equal((await response.text()).trimEnd().split("\n").length, 100);
 });

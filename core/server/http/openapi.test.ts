@@ -47,10 +47,10 @@ const operations = Object.entries(document.paths).flatMap(([path, all]) =>
 );
 
 test("every route is described, with all of its methods", () => {
-  for (const each of createAllRoutes()) {
-    const described = Object.keys(document.paths[toPathTemplate(each.path)] ?? {});
-    const methods = listMethods(each).map((method) => method.toLowerCase());
-    assert.deepEqual(described.sort(), methods.sort(), each.path);
+  for (const item of createAllRoutes()) {
+    const described = Object.keys(document.paths[toPathTemplate(item.path)] ?? {});
+    const methods = listMethods(item).map((method) => method.toLowerCase());
+    assert.deepEqual(described.sort(), methods.sort(), item.path);
   }
 });
 
@@ -58,10 +58,10 @@ test("operator-only routes are marked in the document and the reference", () => 
   const closed = operations
     .filter(({ operation }) => operation.responses["403"]?.description.includes("admin_routes"))
     .map(({ path, method }) => `${method} ${path}`);
-  for (const each of ["post /flush", "post /ingester/flush_shutdown", "get /config"])
-    assert.ok(closed.includes(each), each);
-  for (const each of ["get /ready", "get /log_level", "post /loki/api/v1/push"])
-    assert.ok(!closed.includes(each), each);
+  for (const item of ["post /flush", "post /ingester/flush_shutdown", "get /config"])
+    assert.ok(closed.includes(item), item);
+  for (const item of ["get /ready", "get /log_level", "post /loki/api/v1/push"])
+    assert.ok(!closed.includes(item), item);
   assert.match(
     renderApiReference(createAllRoutes()),
     /### `POST, PUT, GET, DELETE [^`]*delete`\n\n.*; parameters in the URL only\)/,
@@ -90,11 +90,11 @@ test("every operation has a unique id, a summary and responses", () => {
 test("parameters in a path are those of its template, no parameter comes twice", () => {
   for (const { path, method, operation } of operations) {
     const { parameters = [] } = operation;
-    const inPath = parameters.filter((each) => each.in === "path");
-    const wanted = [...path.matchAll(/\{(\w+)\}/g)].map(([, name]) => name);
+    const inPath = parameters.filter((item) => item.in === "path");
+    const expected = [...path.matchAll(/\{(\w+)\}/g)].map(([, name]) => name);
     assert.deepEqual(
       inPath.map(({ name }) => name),
-      wanted,
+      expected,
       path,
     );
     assert.ok(inPath.every(({ required }) => required === true));

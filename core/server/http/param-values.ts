@@ -23,9 +23,9 @@ export function parseTime(text: string): bigint | undefined {
     const value = parseInteger(text, "ParseInt");
     return text.length <= 10 ? clamp(value * NS_PER_SECOND) : value;
   }
-  const moment = parseRfc3339(text);
-  if (moment === undefined) parseInteger(text, "ParseInt");
-  return moment;
+  const timestamp = parseRfc3339(text);
+  if (timestamp === undefined) parseInteger(text, "ParseInt");
+  return timestamp;
 }
 
 /** The fraction is rounded to milliseconds. */

@@ -93,7 +93,7 @@ function parseRangeFields(
   const interval = parseSecondsOrDuration(form.get("interval")) ?? 0n;
   if (interval < 0n) throw new BadRequest("interval must be >= 0");
   const stepMs = Number(step / NS_PER_MS);
-  // Loki divides by zero here and answers 500.
+  // Loki divides by zero here and responds 500.
   if (stepMs === 0) throw stepNotPositive();
   return {
     kind: "range",

@@ -4,10 +4,10 @@ import { test } from "node:test";
 import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
 import type { Limits } from "../../model/limits.ts";
 
-async function given(limits: Partial<Limits>): Promise<InMemoryServer> {
-  const served = await new InMemoryServer({ limits }).start();
-  for (let app = 0; app < 8; app++) await served.push({ app: `a${app}` }, [[1, "x".repeat(100)]]);
-  return served;
+async function setup(limits: Partial<Limits>): Promise<InMemoryServer> {
+  const server = await new InMemoryServer({ limits }).start();
+  for (let app = 0; app < 8; app++) await server.push({ app: `a${app}` }, [[1, "x".repeat(100)]]);
+  return server;
 }
 
 const COUNTS = { query: 'sum by (app) (count_over_time({app=~"a.+"}[1h]))', step: "600" };
@@ -19,16 +19,16 @@ interface ResponseBody {
 }
 
 test("Logs Drilldown gets the first series and a warning where others get an error", async () => {
-  const served = await given({ maxQuerySeries: 5 });
+  const server = await setup({ maxQuerySeries: 5 });
   const now = { ...COUNTS, time: String(START + 60_000_000_000n) };
   for (const [path, params] of [
     ["query_range", COUNTS],
     ["query", now],
   ] as const) {
-    const refused = await served.get(path, params, { "X-Query-Tags": "Source=logvolhist" });
-    assert.equal(refused.status, 400);
-    assert.match(await refused.text(), /^maximum of series \(5\) reached for a single query/);
-    const response = await served.get(path, params, DRILLDOWN);
+    const rejected = await server.get(path, params, { "X-Query-Tags": "Source=logvolhist" });
+    assert.equal(rejected.status, 400);
+    assert.match(await rejected.text(), /^maximum of series \(5\) reached for a single query/);
+    const response = await server.get(path, params, DRILLDOWN);
     assert.equal(response.status, 200);
     const { warnings, data } = (await response.json()) as ResponseBody;
     assert.equal(data.result.length, 5);
@@ -36,7 +36,7 @@ test("Logs Drilldown gets the first series and a warning where others get an err
       "maximum number of series (5) reached for a single query; returning partial results",
     ]);
   }
-  const whole = await (await given({ maxQuerySeries: 8 })).get("query_range", COUNTS, DRILLDOWN);
+  const whole = await (await setup({ maxQuerySeries: 8 })).get("query_range", COUNTS, DRILLDOWN);
   assert.equal(((await whole.json()) as ResponseBody).warnings, undefined);
 });
 
@@ -49,29 +49,29 @@ test("limits apply to the parent query in X-Loki-Query-Limits-Context", async ()
     );
     return { "X-Loki-Query-Limits-Context": JSON.stringify({ expr, from, to }) };
   };
-  const ask = async (served: InMemoryServer, headers: Record<string, string>) => {
-    const response = await served.get("query_range", { query: '{app="a1"}' }, headers);
+  const send = async (server: InMemoryServer, headers: Record<string, string>) => {
+    const response = await server.get("query_range", { query: '{app="a1"}' }, headers);
     return [response.status, response.status === 200 ? "" : await response.text()] as const;
   };
-  const short = await given({ maxQueryLengthMs: 24 * hour });
-  assert.deepEqual(await ask(short, context(2)), [200, ""]);
-  const [status, text] = await ask(short, context(48));
+  const short = await setup({ maxQueryLengthMs: 24 * hour });
+  assert.deepEqual(await send(short, context(2)), [200, ""]);
+  const [status, text] = await send(short, context(48));
   assert.equal(status, 400);
   assert.match(
     text,
     /^the query time range exceeds the limit \(query length: 49h0m0s, limit: 1d\)/,
   );
-  const small = await given({ maxQueryBytesRead: 500 });
-  assert.deepEqual(await ask(small, {}), [200, ""]);
-  assert.deepEqual(await ask(small, context(0, '{app=~"a1|a2"}')), [200, ""]);
-  assert.match((await ask(small, context(0)))[1], /^the query would read too many bytes/);
+  const small = await setup({ maxQueryBytesRead: 500 });
+  assert.deepEqual(await send(small, {}), [200, ""]);
+  assert.deepEqual(await send(small, context(0, '{app=~"a1|a2"}')), [200, ""]);
+  assert.match((await send(small, context(0)))[1], /^the query would read too many bytes/);
 });
 
 test("an invalid limits context header is ignored", async () => {
-  const served = await given({ maxQueryLengthMs: 24 * 3_600_000 });
+  const server = await setup({ maxQueryLengthMs: 24 * 3_600_000 });
   for (const text of ["", "x", "[]", "null", '{"expr":""}', '{"expr":"{}","from":1,"to":"x"}']) {
     const headers = { "X-Loki-Query-Limits-Context": text };
-    const response = await served.get("query_range", { query: '{app="a1"}' }, headers);
+    const response = await server.get("query_range", { query: '{app="a1"}' }, headers);
     assert.equal(response.status, 200, text);
   }
 });

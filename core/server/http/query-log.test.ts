@@ -8,7 +8,7 @@ import { withTags } from "./query-log.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-async function given() {
+async function setup() {
   const logged: Fields[] = [];
   const metrics = new Metrics();
   const journal: Journal = {
@@ -16,8 +16,8 @@ async function given() {
       if (message === "query") logged.push({ level, ...fields });
     },
   };
-  const served = await new InMemoryServer({ own: { journal, metrics } }).start();
-  await served.push({ app: "x" }, [
+  const server = await new InMemoryServer({ own: { journal, metrics } }).start();
+  await server.push({ app: "x" }, [
     [1, "one"],
     [2, "two"],
   ]);
@@ -29,14 +29,14 @@ async function given() {
   ) => {
     const headers: Record<string, string> = tags === undefined ? {} : { "X-Query-Tags": tags };
     if (traceparent !== undefined) headers["traceparent"] = traceparent;
-    await (await served.get(path, params, headers)).text();
+    await (await server.get(path, params, headers)).text();
     return logged.pop() ?? {};
   };
   return { runQuery, metrics };
 }
 
 test("a query is one line with Loki's keys", async () => {
-  const { runQuery } = await given();
+  const { runQuery } = await setup();
   const line = await runQuery(
     "query_range",
     { query: '{app="x"}', step: "15s" },
@@ -84,7 +84,7 @@ test("a query is one line with Loki's keys", async () => {
 });
 
 test("a valid traceparent is logged as traceID and an invalid one is ignored", async () => {
-  const { runQuery } = await given();
+  const { runQuery } = await setup();
   const loggedTraceId = async (header: string) =>
     (await runQuery("query_range", { query: '{app="x"}' }, undefined, header))["traceID"];
   const id = "0af7651916cd43dd8448eb211c80319c";
@@ -95,7 +95,7 @@ test("a valid traceparent is logged as traceID and an invalid one is ignored", a
 });
 
 test("the query type, range type and status are logged", async () => {
-  const { runQuery, metrics } = await given();
+  const { runQuery, metrics } = await setup();
   const loggedOutcome = async (path: string, query: string) => {
     const { query_type: type, range_type: range, status } = await runQuery(path, { query });
     return [type, range, status];
@@ -126,15 +126,15 @@ test("the query type, range type and status are logged", async () => {
 
 test("tags become log fields without overwriting existing ones", () => {
   const fields = { query: "q" };
-  const given = (header: string | null, want: Fields) =>
+  const setup = (header: string | null, want: Fields) =>
     assert.deepEqual(withTags(fields, header), { query: "q", ...want });
-  given(null, {});
-  given("Source=logvolhist,Feature=beta", { source: "logvolhist", feature: "beta" });
-  given("query=mine,level=error,ts=1,msg=m", {});
-  given("a=1,a=2", { a: "1" });
-  given("novalue,=x, ,b=", { b: "" });
-  given("x y=1=2", { x_y: "1=2" });
-  given(`a=${"z".repeat(1000)}`, { a: "z".repeat(256) });
+  setup(null, {});
+  setup("Source=logvolhist,Feature=beta", { source: "logvolhist", feature: "beta" });
+  setup("query=mine,level=error,ts=1,msg=m", {});
+  setup("a=1,a=2", { a: "1" });
+  setup("novalue,=x, ,b=", { b: "" });
+  setup("x y=1=2", { x_y: "1=2" });
+  setup(`a=${"z".repeat(1000)}`, { a: "z".repeat(256) });
   assert.equal(
     Object.keys(withTags({}, Array.from({ length: 100 }, (_, i) => `t${i}=1`).join(","))).length,
     16,

@@ -16,7 +16,7 @@ import type {
   QueryRequest,
   QueryService,
 } from "../../ports/query-service.ts";
-import { hashOf } from "../../query/engine/limits/admission.ts";
+import { hashQueryText } from "../../query/engine/limits/admission.ts";
 import { countResultEntries } from "./encode-json.ts";
 import { toHttpError, unwrapDownstreamError } from "./errors.ts";
 
@@ -62,7 +62,7 @@ export function createQueryLog(deps: QueryLogDeps): QueryLog {
     const { http, tenants, request, kind: type } = info;
     const startMs = clock.ticksMs();
     count(1);
-    const record = (status: number, answer?: QueryOutput) => {
+    const record = (status: number, response?: QueryOutput) => {
       const tookMs = clock.ticksMs() - startMs;
       const fields = {
         caller: "metrics.go",
@@ -74,7 +74,7 @@ export function createQueryLog(deps: QueryLogDeps): QueryLog {
         query_type: type,
         duration: formatMs(tookMs),
         status,
-        ...responseFields(answer, tookMs),
+        ...responseFields(response, tookMs),
       };
       journal.log("info", "query", withTags(fields, http.headers.get("x-query-tags")));
       if (slowMs !== 0 && tookMs > slowMs) void logSlowQuery(info, tookMs, deps);
@@ -88,12 +88,12 @@ export function createQueryLog(deps: QueryLogDeps): QueryLog {
       // One process runs a query whole, and once.
       meter.observe("loki_query_frontend_partitions", 1);
       meter.observe("cortex_query_frontend_retries", 0);
-      if (answer !== undefined) recordScanMetrics(meter, answer, { tookMs, labels });
+      if (response !== undefined) recordScanMetrics(meter, response, { tookMs, labels });
     };
     try {
-      const answer = await run();
-      record(200, answer);
-      return answer;
+      const response = await run();
+      record(200, response);
+      return response;
     } catch (error) {
       record(toHttpError(unwrapDownstreamError(error)).status);
       throw error;
@@ -156,7 +156,7 @@ function requestFields(request: QueryRequest, now: bigint): Record<string, unkno
   const [start, end] = isRange ? [request.start, request.end] : [request.time, request.time];
   return {
     query: query.slice(0, QUERY_MAX),
-    query_hash: hashOf(query),
+    query_hash: hashQueryText(query),
     range_type: request.kind,
     length: printGoDuration(end - start),
     start_delta: printGoDuration(now - start),
@@ -166,21 +166,24 @@ function requestFields(request: QueryRequest, now: bigint): Record<string, unkno
   };
 }
 
-function responseFields(answer: QueryOutput | undefined, tookMs: number): Record<string, unknown> {
-  if (answer === undefined) return {};
-  const { scan, queueMs, splits, shards } = answer.stats;
+function responseFields(
+  response: QueryOutput | undefined,
+  tookMs: number,
+): Record<string, unknown> {
+  if (response === undefined) return {};
+  const { scan, queueMs, splits, shards } = response.stats;
   const bytes = scan.headBytes + scan.decompressedBytes;
   const lines = scan.headLines + scan.decompressedLines;
   const perSecond = (total: number) => (tookMs > 0 ? Math.trunc((total * 1000) / tookMs) : 0);
   return {
-    returned_lines: countLines(answer.result),
+    returned_lines: countLines(response.result),
     throughput: printByteSize(perSecond(bytes)),
     total_bytes: printByteSize(bytes),
     total_bytes_structured_metadata: printByteSize(scan.decompressedMetadataBytes),
     lines_per_second: perSecond(lines),
     total_lines: lines,
     post_filter_lines: scan.postFilterLines,
-    total_entries: countResultEntries(answer.result),
+    total_entries: countResultEntries(response.result),
     store_chunks_download_time: formatMs(scan.chunksDownloadMs),
     queue_time: formatMs(queueMs),
     splits,
@@ -189,7 +192,7 @@ function responseFields(answer: QueryOutput | undefined, tookMs: number): Record
     store_chunks_downloaded: scan.chunksDownloaded,
     ingester_chunk_refs: scan.ingesterChunks,
     duplicates: scan.duplicates,
-    warnings: answer.warnings.length,
+    warnings: response.warnings.length,
   };
 }
 

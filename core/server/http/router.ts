@@ -73,12 +73,12 @@ async function serve(
     const { path } = route;
     const access = requiredAccess(route, request.method);
     if (request.headers.has("upgrade")) applySubprotocolHeaders(request);
-    const refusal =
+    const rejection =
       rejectCrossSite(request, access) ??
       (await gate?.(request, { path, access, env: context.env }));
-    if (refusal !== undefined) {
-      done(refusal.status);
-      return refusal;
+    if (rejection !== undefined) {
+      done(rejection.status);
+      return rejection;
     }
     const call = { request, params, signal: request.signal, env: context.env };
     const response = await handler(call);

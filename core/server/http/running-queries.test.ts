@@ -15,7 +15,7 @@ interface ListResponse {
   readonly data: readonly { readonly id: string; readonly [name: string]: unknown }[];
 }
 
-function given(query: Partial<QueryService>, journal?: Journal) {
+function setup(query: Partial<QueryService>, journal?: Journal) {
   const clock = new SimClock(1_700_000_000_000_000_000n);
   const services = testServices({
     clock,
@@ -48,7 +48,7 @@ const ENDLESS: Partial<QueryService> = {
 };
 
 test("a running query is listed for its tenant alone, and ends when it is cancelled", async () => {
-  const { clock, send, listQueries } = given(ENDLESS);
+  const { clock, send, listQueries } = setup(ENDLESS);
   const running = send("one", QUERY);
   while ((await listQueries("one")).length === 0);
   await clock.advance(250);
@@ -85,7 +85,7 @@ test("a query that took longer than the setting has a line with its plan", async
     },
   };
   let tookMs = 1000;
-  const { clock, send } = given(
+  const { clock, send } = setup(
     {
       prepare: () => ({
         kind: "limited",

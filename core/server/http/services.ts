@@ -70,7 +70,7 @@ export interface SavedQuery {
   readonly query: string;
 }
 
-/** A tenant's limits as they stand in a configuration: keys of `limits_config`, secrets masked. */
+/** A tenant's limits as keys of `limits_config`, with secrets masked. */
 export interface LimitsPage {
   of(tenant: Tenant): Readonly<Record<string, unknown>>;
   /** Returns the subset that is published to Logs Drilldown. */
@@ -116,7 +116,10 @@ export interface IngesterAdmin {
    * background.
    */
   flush(): Promise<{ readonly stored: number; readonly due: number } | "done">;
-  /** Stops taking lines and, as asked, flushes and leaves the ring. False when it is stopping already. */
+  /**
+   * Stops ingestion, and optionally flushes and leaves the ring. Returns false if it is already
+   * stopping.
+   */
   shutdown(options: ShutdownOptions): Promise<boolean>;
   /** The marker that makes the next stop flush; undefined when no path for it is configured. */
   readonly shutdownMarker?: ShutdownMarker;
@@ -156,7 +159,7 @@ export interface HttpSettings {
   readonly noAuthTenant?: Tenant;
   /** Whether `index/volume_range` has its points at the ends of steps, as in Loki 3.x. */
   readonly volumeAtStepEnd?: boolean;
-  /** `querier.multi_tenant_queries_enabled`: `a|b` in the header asks several tenants at once. */
+  /** `querier.multi_tenant_queries_enabled`: `a|b` in the header queries several tenants. */
   readonly multiTenantQueries: boolean;
   /** `server.http_path_prefix`. */
   readonly pathPrefix: string;

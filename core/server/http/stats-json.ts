@@ -55,7 +55,7 @@ export function jsonStats(
   );
 }
 
-/** Loki's index cache stands for the sections of index segments here. */
+/** Loki's index cache fields report the index segment cache. */
 function encodeCaches(scan: QueryStats["scan"]): string {
   const chunk = encodeCache(scan.chunkCacheHits, scan.chunkRequests);
   const index = encodeCache(scan.segmentCacheHits, scan.segmentRequests);

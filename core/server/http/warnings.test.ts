@@ -12,26 +12,26 @@ import { throwOnWarnings, WARNINGS_HEADER, warningHeaders } from "./warnings.ts"
 const LINES = 12;
 
 /** Flushes streams `a` and `b`, then damages one chunk or index file. */
-async function given(
+async function setup(
   damage: (bytes: Uint8Array) => Uint8Array | undefined,
   target: "chunk" | "index",
 ): Promise<{ served: InMemoryServer; bad: string }> {
-  const served = await new InMemoryServer({ limits: { volumeEnabled: true } }).start();
+  const server = await new InMemoryServer({ limits: { volumeEnabled: true } }).start();
   for (const app of ["a", "b"]) {
     const at = (second: number) => [second, `${app} ${second}`] as const;
-    await served.push(
+    await server.push(
       { app },
       Array.from({ length: LINES }, (_, second) => at(second)),
     );
-    await served.flush();
+    await server.flush();
   }
-  const all = await Array.fromAsync(served.objects.list(""));
+  const all = await Array.fromAsync(server.objects.list(""));
   const keys = all.map(({ key }) => key).filter((key) => isIndex(key) === (target === "index"));
   const bad = keys[0]!;
-  const bytes = damage((await served.objects.get(bad))!);
-  if (bytes === undefined) await served.objects.delete(bad);
-  else await served.objects.put(bad, bytes);
-  return { served, bad };
+  const bytes = damage((await server.objects.get(bad))!);
+  if (bytes === undefined) await server.objects.delete(bad);
+  else await server.objects.put(bad, bytes);
+  return { served: server, bad };
 }
 
 const isIndex = (key: string) => key.startsWith("index/");
@@ -65,13 +65,13 @@ interface Body {
 
 for (const [name, damage] of DAMAGES) {
   test(`a chunk ${name} is skipped and named in the header, body and stats`, async () => {
-    const { served, bad } = await given(damage, "chunk");
+    const { served: server, bad } = await setup(damage, "chunk");
     for (const [path, params] of [
       ["query_range", RANGE],
       ["query", INSTANT],
       ["query_range", { query: COUNT, step: "3600" }],
     ] as const) {
-      const response = await served.get(path, params);
+      const response = await server.get(path, params);
       assert.equal(response.status, 200);
       const header = response.headers.get(WARNINGS_HEADER) ?? "";
       assert.match(header, /^\d+; /);
@@ -85,13 +85,13 @@ for (const [name, damage] of DAMAGES) {
   });
 
   test(`strict=true fails on a chunk ${name}`, async () => {
-    const { served, bad } = await given(damage, "chunk");
+    const { served: server, bad } = await setup(damage, "chunk");
     for (const [path, params] of [
       ["query_range", RANGE],
       ["query", INSTANT],
       ["query_range", { ...RANGE, limit: "0", stream: "true" }],
     ] as const) {
-      const response = await served.get(path, { ...params, strict: "true" });
+      const response = await server.get(path, { ...params, strict: "true" });
       const text = await response.text();
       if (response.status === 200) {
         const last = text.trimEnd().split("\n").at(-1)!;
@@ -104,8 +104,8 @@ for (const [name, damage] of DAMAGES) {
   });
 
   test(`a stream of lines ends with the name of a chunk ${name}`, async () => {
-    const { served, bad } = await given(damage, "chunk");
-    const response = await served.get("query_range", { ...RANGE, limit: "0", stream: "true" });
+    const { served: server, bad } = await setup(damage, "chunk");
+    const response = await server.get("query_range", { ...RANGE, limit: "0", stream: "true" });
     const lines = (await response.text()).trimEnd().split("\n");
     const last = JSON.parse(lines.at(-1)!) as { warnings: string[] };
     assert.ok(last.warnings[0]?.includes(bad));
@@ -115,7 +115,7 @@ for (const [name, damage] of DAMAGES) {
 
 for (const [name, damage] of DAMAGES.filter(([name]) => name !== "missing")) {
   test(`an index file ${name} is named by every endpoint that reads it`, async () => {
-    const { served, bad } = await given(damage, "index");
+    const { served: server, bad } = await setup(damage, "index");
     for (const [path, params] of [
       ["query_range", RANGE],
       ["query", INSTANT],
@@ -125,14 +125,14 @@ for (const [name, damage] of DAMAGES.filter(([name]) => name !== "missing")) {
       ["index/stats", RANGE],
       ["index/volume", RANGE],
     ] as const) {
-      const response = await served.get(path, params);
+      const response = await server.get(path, params);
       assert.equal(response.status, 200, path);
       const header = response.headers.get(WARNINGS_HEADER) ?? "";
       assert.ok(header.startsWith(`1; index ${bad}: `), `${path}: ${header}`);
       const text = await response.text();
       // The index/stats body has no warnings member.
       if (path !== "index/stats") assert.ok(text.includes(`"warnings":["index ${bad}`), text);
-      const strict = await served.get(path, { ...params, strict: "true" });
+      const strict = await server.get(path, { ...params, strict: "true" });
       assert.equal(strict.status, 500, path);
       assert.ok((await strict.text()).includes(bad), path);
     }
@@ -140,9 +140,9 @@ for (const [name, damage] of DAMAGES.filter(([name]) => name !== "missing")) {
 }
 
 test("a complete response has no warnings, strict or not", async () => {
-  const { served } = await given((bytes) => bytes, "chunk");
+  const { served: server } = await setup((bytes) => bytes, "chunk");
   for (const strict of ["", "true"]) {
-    const response = await served.get("query_range", { ...RANGE, strict });
+    const response = await server.get("query_range", { ...RANGE, strict });
     assert.equal(response.headers.get(WARNINGS_HEADER), null);
     const text = await response.text();
     assert.ok(!text.includes("warnings"), text);

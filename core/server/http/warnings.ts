@@ -14,7 +14,7 @@ import type { Headers } from "./responses.ts";
 
 export const WARNINGS_HEADER = "X-Lokits-Warnings";
 
-/** Proxies refuse headers much longer than this. */
+/** Proxies reject headers much longer than this. */
 const HEADER_BYTES_MAX = 4000;
 /** The most objects that an error names. */
 const NAMED_MAX = 20;

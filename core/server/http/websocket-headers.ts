@@ -16,7 +16,7 @@ const HEADERS: readonly (readonly [prefix: string, header: string])[] = [
 export function applySubprotocolHeaders({ headers }: Request): void {
   const protocols = (headers.get("sec-websocket-protocol") ?? "")
     .split(",")
-    .map((each) => each.trim());
+    .map((item) => item.trim());
   if (protocols[0] !== BASE_PROTOCOL) return;
   for (const protocol of protocols) {
     const mapping = HEADERS.find(([prefix]) => protocol.startsWith(prefix));

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { SimClock } from "../../sim/clock.ts";
-import { StoreCalls } from "../../storage/store/objects/calls.ts";
+import { StoreCalls } from "../../storage/store/objects/shutdown-timeout.ts";
 import { withShutdownTimeout } from "./shutdown-timeout.ts";
 
 function setUp(canRelyOnWal: boolean) {

@@ -3,7 +3,7 @@
  * because supervisors kill a slow process.
  */
 import type { Clock } from "../../ports/clock.ts";
-import type { StoreCalls } from "../../storage/store/objects/calls.ts";
+import type { StoreCalls } from "../../storage/store/objects/shutdown-timeout.ts";
 
 /**
  * How long an unresponsive store may delay a shutdown that does not need it. Docker kills after ten

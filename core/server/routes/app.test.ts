@@ -334,7 +334,7 @@ test("the legacy query route accepts a regexp and returns only streams", async (
   ]);
 });
 
-test("a form that is too large is refused", async () => {
+test("a form that is too large is rejected", async () => {
   const headers = { "Content-Type": "application/x-www-form-urlencoded" };
   const body = `query=${"x".repeat(10 * 1024 * 1024)}`;
   const large = await sendRequest(createTestApp(), "/loki/api/v1/query", {

@@ -63,12 +63,12 @@ export function createRoutes(
   ];
   if (pusher !== undefined) routes.push(...pushRoutes(pusher, services, settings));
   if (query !== undefined) {
-    const context = { query, services, settings };
-    const readRoutes = createReadRoutes(context);
+    const deps = { query, services, settings };
+    const readRoutes = createReadRoutes(deps);
     routes.push(
       ...(settings.compressResponses ? readRoutes.map((route) => withGzip(route)) : readRoutes),
     );
-    if (upgrade !== undefined) routes.push(...tailRoutes(context, upgrade));
+    if (upgrade !== undefined) routes.push(...tailRoutes(deps, upgrade));
   }
   if (ingester !== undefined)
     routes.push(...ingesterRoutes(ingester, { clock: services.clock, settings }));
@@ -92,20 +92,20 @@ export function createRoutes(
 }
 
 /** Creates the querier's routes, except for tail. */
-function createReadRoutes(context: ReadRouteDeps & { services: Services }): Route[] {
-  const { clock, journal, metrics: meter } = context.services;
-  const { slowQueryMs: slowMs } = context.settings;
-  const explain: QueryService["explain"] = (...args) => context.query.explain(...args);
+function createReadRoutes(deps: ReadRouteDeps & { services: Services }): Route[] {
+  const { clock, journal, metrics: meter } = deps.services;
+  const { slowQueryMs: slowMs } = deps.settings;
+  const explain: QueryService["explain"] = (...args) => deps.query.explain(...args);
   return [
-    ...queryRoutes(context, createQueryLog({ clock, journal, meter, slowMs, explain })),
-    ...labelRoutes(context),
-    ...indexRoutes(context),
-    ...explainRoutes(context),
-    ...contextRoutes(context),
-    ...histogramRoutes(context),
-    ...countRoutes(context),
-    ...detectedRoutes(context),
-    ...shardsRoutes(context),
-    ...patternsRoutes(context, context.services.patterns),
+    ...queryRoutes(deps, createQueryLog({ clock, journal, meter, slowMs, explain })),
+    ...labelRoutes(deps),
+    ...indexRoutes(deps),
+    ...explainRoutes(deps),
+    ...contextRoutes(deps),
+    ...histogramRoutes(deps),
+    ...countRoutes(deps),
+    ...detectedRoutes(deps),
+    ...shardsRoutes(deps),
+    ...patternsRoutes(deps, deps.services.patterns),
   ];
 }

@@ -31,12 +31,12 @@ test("cross-site writes are rejected, based on Sec-Fetch-Site or Origin", () => 
     ["POST", { origin: "http://proxy.example", "x-requested-with": "lokits" }, false],
     ["POST", { origin: "http://proxy.example", "x-forwarded-host": "proxy.example" }, false],
   ];
-  for (const [method, headers, refused] of cases) {
+  for (const [method, headers, rejected] of cases) {
     for (const access of ["write", "admin", "operate"] as const) {
       const what = `${method} ${access} ${JSON.stringify(headers)}`;
       assert.equal(
         rejectCrossSite(createRequest(method, headers), access)?.status === 403,
-        refused,
+        rejected,
         what,
       );
     }
@@ -53,7 +53,7 @@ test("a cross-origin tail is rejected", () => {
   assert.equal(tail({ origin: HOST, "sec-fetch-site": "same-site" }), 403);
 });
 
-test("every route that writes, deletes or operates refuses other sites", async () => {
+test("every route that writes, deletes or operates rejects other sites", async () => {
   const app = createFullApp({ authEnabled: false });
   const headers = { "sec-fetch-site": "cross-site" };
   for (const [method, path, status] of [

@@ -26,10 +26,10 @@ const LINE_HASH = parameter(
 /** The default number of lines before and after. */
 const LINES_DEFAULT = 10;
 
-export function contextRoutes(context: ReadRouteDeps): Route[] {
+export function contextRoutes(deps: ReadRouteDeps): Route[] {
   async function handleContext(call: RouteCall): Promise<Response> {
-    const asking = await parseReadRequest(context, call);
-    const { form, tenants } = asking;
+    const readRequest = await parseReadRequest(deps, call);
+    const { form, tenants } = readRequest;
     const expr = parseQuery(form.get("query"));
     if (expr.kind !== "log") throw new BadRequest("only log selector is supported");
     const line = form.get("line");
@@ -41,8 +41,8 @@ export function contextRoutes(context: ReadRouteDeps): Route[] {
       ...(hash === "" ? {} : { lineHash: parseHash(hash) }),
       ...parseAround(form, LINES_DEFAULT),
     };
-    const result = await asking.execute(
-      withStrictCheck(asking, (signal) => context.query.context(tenants, request, signal)),
+    const result = await readRequest.execute(
+      withStrictCheck(readRequest, (signal) => deps.query.context(tenants, request, signal)),
     );
     return createQueryResponse(result, {
       categorize: wantsCategorizedLabels(call.request),

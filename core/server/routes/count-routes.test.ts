@@ -9,7 +9,7 @@ import { ALL_STREAMS } from "../../model/matcher.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { CountSeries } from "../../ports/counts.ts";
 import { resultSeries } from "../../query/frontend/merge.ts";
-import { readAnswer } from "../../query/frontend/read-answer.ts";
+import { parseQuerierResponse } from "../../query/frontend/parse-response.ts";
 import { createHttpApp } from "./app.ts";
 
 const PARSED = `${ALL_STREAMS} | json | logfmt # both formats`;
@@ -25,17 +25,17 @@ const ROWS = fc
   .map((row, second) => ({ ...row, second, user: `u${row.user}` }));
 
 async function serve(maxQuerySeries: number): Promise<InMemoryServer> {
-  const served = await new InMemoryServer({ limits: { maxQuerySeries } }).start();
+  const server = await new InMemoryServer({ limits: { maxQuerySeries } }).start();
   for (const { format, user, level, second } of ROWS) {
     const lines: TestLine[] = [
       [second, JSON.stringify({ msg: "no debug", level, user })],
       [second, `${level.toUpperCase()} lost info of user=${user}`],
       [second, "debug text", { user, detected_level: level }],
     ];
-    await served.push({ [`label${format}`]: "x" }, [lines[format]!]);
-    if (second === 80) await served.flush();
+    await server.push({ [`label${format}`]: "x" }, [lines[format]!]);
+    if (second === 80) await server.flush();
   }
-  return served;
+  return server;
 }
 
 function tally(keys: readonly string[]): Record<string, number> {
@@ -46,7 +46,7 @@ function tally(keys: readonly string[]): Record<string, number> {
 
 for (const maxQuerySeries of [500, 2]) {
   test(`counts are exact at the bounds, with max_query_series ${maxQuerySeries}`, async () => {
-    const served = await serve(maxQuerySeries);
+    const server = await serve(maxQuerySeries);
     for (const [from, to] of [
       [0, 140],
       [7, 133],
@@ -56,7 +56,7 @@ for (const maxQuerySeries of [500, 2]) {
       const rows = ROWS.slice(from, to);
       const get = async (path: string, more: Record<string, string> = {}) => {
         const time = (second: number) => String(START + BigInt(second * 1e9));
-        const response = await served.get(path, {
+        const response = await server.get(path, {
           query: PARSED,
           start: time(from),
           end: time(to),
@@ -129,20 +129,20 @@ for (const ending of ["", "| distinct level", "| sort by level", "| first 30", "
 }
 
 test("max_query_range does not limit counts, since it does not limit their query", async () => {
-  const served = await new InMemoryServer({ limits: { maxQueryRangeMs: 60_000 } }).start();
-  await served.push({ app: "x" }, [[1, "a"]]);
-  const response = await served.get("top_values", { query: ALL_STREAMS, field: "app" });
+  const server = await new InMemoryServer({ limits: { maxQueryRangeMs: 60_000 } }).start();
+  await server.push({ app: "x" }, [[1, "a"]]);
+  const response = await server.get("top_values", { query: ALL_STREAMS, field: "app" });
   assert.match(await response.text(), /"lines":1,/);
 });
 
 test("the volume of all streams includes those without a label of the selector", async () => {
-  const served = await new InMemoryServer({ limits: { volumeEnabled: true } }).start();
-  await served.push({ app: "x", env: "a" }, [[1, "x".repeat(2048)]]);
-  await served.push({ app: "y" }, [[1, "y".repeat(4096)]]);
+  const server = await new InMemoryServer({ limits: { volumeEnabled: true } }).start();
+  await server.push({ app: "x", env: "a" }, [[1, "x".repeat(2048)]]);
+  await server.push({ app: "y" }, [[1, "y".repeat(4096)]]);
   for (const path of ["index/volume", "index/volume_range"]) {
     const total = async (query: string) => {
-      const response = await served.get(path, { query, step: "600" });
-      const series = resultSeries(readAnswer(JSON.parse(await response.text())).result);
+      const response = await server.get(path, { query, step: "600" });
+      const series = resultSeries(parseQuerierResponse(JSON.parse(await response.text())).result);
       return series.flatMap(({ values }) => [...values]).reduce((a, b) => a + b, 0);
     };
     const expected = await total('{app=~".+"}');
@@ -152,8 +152,8 @@ test("the volume of all streams includes those without a label of the selector",
   }
 });
 
-test("bad parameters are refused", async () => {
-  const served = await new InMemoryServer().start();
+test("bad parameters are rejected", async () => {
+  const server = await new InMemoryServer().start();
   for (const bad of [
     { field: "" },
     { field: "a) or (b" },
@@ -161,7 +161,7 @@ test("bad parameters are refused", async () => {
     { query: "vector(1)" },
     { query: '{app=~".*"}' },
   ]) {
-    const response = await served.get("top_values", { query: ALL_STREAMS, field: "a", ...bad });
+    const response = await server.get("top_values", { query: ALL_STREAMS, field: "a", ...bad });
     assert.equal(response.status, 400, await response.text());
   }
 });

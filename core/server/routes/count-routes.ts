@@ -21,16 +21,16 @@ import { warningHeaders } from "../http/warnings.ts";
 
 const VALUES_MAX = 10_000;
 
-export function countRoutes(context: ReadRouteDeps): Route[] {
-  function handler(readKind: (asking: ReadRequest) => CountKind): Handler {
+export function countRoutes(deps: ReadRouteDeps): Route[] {
+  function handler(readKind: (readRequest: ReadRequest) => CountKind): Handler {
     return async (call) => {
-      const asking = await parseReadRequest(context, call);
-      const { form, now, tenants } = asking;
+      const readRequest = await parseReadRequest(deps, call);
+      const { form, now, tenants } = readRequest;
       const request = { query: form.get("query"), ...parseBounds(form, now) };
-      const { found, warnings } = await asking.executeWithWarnings((warn, signal) =>
+      const { found, warnings } = await readRequest.executeWithWarnings((warn, signal) =>
         runCount(
-          { ...request, ...readKind(asking) },
-          { service: context.query, tenants, warn, signal },
+          { ...request, ...readKind(readRequest) },
+          { service: deps.query, tenants, warn, signal },
         ),
       );
       const body = { status: "success", data: found, ...(warnings.length > 0 && { warnings }) };

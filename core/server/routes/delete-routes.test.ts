@@ -12,7 +12,7 @@ import type { Tenant } from "../../model/tenant.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
-import { BucketDeleteRequests } from "../../storage/deletes/bucket-home.ts";
+import { BucketDeleteRequests } from "../../storage/deletes/bucket-request-store.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../http/services.ts";
 import { Metrics } from "../telemetry/metrics.ts";
 import { createHttpApp } from "./app.ts";
@@ -29,7 +29,7 @@ const RECEIPT = {
   chunksRewritten: 2,
 };
 
-function given(options: { intervalMaxMs?: number } = {}) {
+function setup(options: { intervalMaxMs?: number } = {}) {
   const clock = new SimClock(BigInt(NOW) * 1_000_000_000n + 815_000_000n);
   const metrics = new Metrics();
   const limits = {
@@ -70,7 +70,7 @@ function given(options: { intervalMaxMs?: number } = {}) {
 const DELETE_PARAMS = { query: '{app="x"} |= "<a>"', start: "1699990000" };
 
 test("POST and PUT store a delete request and GET lists it", async () => {
-  const { send, idOf: firstRequestId, changes, metrics, clock } = given();
+  const { send, idOf: firstRequestId, changes, metrics, clock } = setup();
   assert.deepEqual(await send("GET"), [200, JSON_CONTENT_TYPE, "[]\n"]);
   assert.deepEqual(await send("POST", DELETE_PARAMS), [204, null, ""]);
   await clock.advance(1000);
@@ -93,7 +93,7 @@ test("POST and PUT store a delete request and GET lists it", async () => {
 });
 
 test("an invalid delete request gets Loki's error message", async () => {
-  const { send, requests } = given({ intervalMaxMs: 3_600_000 });
+  const { send, requests } = setup({ intervalMaxMs: 3_600_000 });
   const check = async (params: object, text: string) =>
     assert.deepEqual(await send("POST", { ...DELETE_PARAMS, ...params }), [
       400,
@@ -113,14 +113,14 @@ test("an invalid delete request gets Loki's error message", async () => {
   // Parameters in the body are ignored.
   const body = new URLSearchParams(DELETE_PARAMS);
   const headers = { "X-Scope-OrgID": "t" };
-  const { app } = given();
+  const { app } = setup();
   assert.deepEqual(await sendRequest(app, PATH, { method: "POST", headers, body }), [
     ...[400, TEXT_CONTENT_TYPE, "query not set\n"],
   ]);
 });
 
 test("a missing tenant gets 401, and a tenant with deletion disabled 403", async () => {
-  const { app, send } = given();
+  const { app, send } = setup();
   for (const method of ["GET", "POST", "PUT", "DELETE"]) {
     assert.deepEqual(await send(method, {}, ""), [401, TEXT_CONTENT_TYPE, "no org id\n"]);
     assert.deepEqual(await send(method, {}, "off"), [
@@ -136,7 +136,7 @@ test("a missing tenant gets 401, and a tenant with deletion disabled 403", async
 });
 
 test("a split request is listed once, with its progress and receipt", async () => {
-  const { send, requests, idOf: firstRequestId } = given({ intervalMaxMs: 3_600_000 });
+  const { send, requests, idOf: firstRequestId } = setup({ intervalMaxMs: 3_600_000 });
   await send("POST", { ...DELETE_PARAMS, end: "1700000000" });
   assert.equal((await requests.list()).length, 3);
   const getFirstListed = async () => JSON.parse((await send("GET"))[2])[0];
@@ -168,7 +168,7 @@ test("a split request is listed once, with its progress and receipt", async () =
 });
 
 test("DELETE cancels a pending request", async () => {
-  const { send, idOf: firstRequestId, requests } = given();
+  const { send, idOf: firstRequestId, requests } = setup();
   const check = async (params: Record<string, string>, status: number, text: string) =>
     assert.deepEqual(await send("DELETE", params), [status, TEXT_CONTENT_TYPE, `${text}\n`]);
   await check({}, 400, "request_id not set");
@@ -182,7 +182,7 @@ test("DELETE cancels a pending request", async () => {
 });
 
 test("DELETE rejects a processed request, and a partly processed one unless forced", async () => {
-  const { send, idOf: firstRequestId, requests } = given({ intervalMaxMs: 3_600_000 });
+  const { send, idOf: firstRequestId, requests } = setup({ intervalMaxMs: 3_600_000 });
   await send("POST", { ...DELETE_PARAMS, end: "1700000000" });
   const request_id = await firstRequestId();
   await requests.process(TENANT, request_id, 0, RECEIPT);
@@ -200,8 +200,8 @@ test("DELETE rejects a processed request, and a partly processed one unless forc
   ]);
 });
 
-test("DELETE is refused once the chunks are rewritten, while the status is still received", async () => {
-  const { send, idOf: firstRequestId, requests } = given();
+test("DELETE is rejected once the chunks are rewritten, while the status is still received", async () => {
+  const { send, idOf: firstRequestId, requests } = setup();
   await send("POST", DELETE_PARAMS);
   for (const part of await requests.list()) await requests.markRewritten(part, RECEIPT);
   assert.equal((await send("DELETE", { request_id: await firstRequestId() }))[0], 400);
@@ -209,7 +209,7 @@ test("DELETE is refused once the chunks are rewritten, while the status is still
 });
 
 test("the generation is a JSON string, empty before the first request", async () => {
-  const { app, send } = given();
+  const { app, send } = setup();
   const generation = () =>
     sendRequest(app, "/loki/api/v1/cache/generation_numbers", {
       headers: { "X-Scope-OrgID": "t" },
@@ -220,7 +220,7 @@ test("the generation is a JSON string, empty before the first request", async ()
 });
 
 test("for_querytime_filtering lists active requests, and colliding ids are regenerated", async () => {
-  const { send } = given();
+  const { send } = setup();
   await send("POST", DELETE_PARAMS);
   await send("POST", DELETE_PARAMS);
   const all = JSON.parse((await send("GET"))[2]);
@@ -229,10 +229,10 @@ test("for_querytime_filtering lists active requests, and colliding ids are regen
 });
 
 test("a request is rejected when too many parts are pending", async () => {
-  const { send } = given({ intervalMaxMs: 1000 });
+  const { send } = setup({ intervalMaxMs: 1000 });
   // A thousand parts each.
   const params = { ...DELETE_PARAMS, end: "1699990999" };
-  for (let turn = 0; turn < 5; turn++) assert.equal((await send("POST", params))[0], 204);
+  for (let attempt = 0; attempt < 5; attempt++) assert.equal((await send("POST", params))[0], 204);
   assert.deepEqual(await send("POST", params), [
     ...[429, TEXT_CONTENT_TYPE],
     "5000 parts of delete requests are pending, 1000 more would pass 5000\n",

@@ -4,15 +4,15 @@ import { test } from "node:test";
 import { InMemoryServer, type TestLine } from "../../../fixtures/http/in-memory-server.ts";
 import type { Limits } from "../../model/limits.ts";
 
-async function given(
+async function setup(
   lines: readonly TestLine[],
   limits: Partial<Limits> = {},
 ): Promise<InMemoryServer> {
-  const served = await new InMemoryServer({ limits }).start();
-  await served.push({ app: "x", pod: "p1" }, lines);
-  await served.push({ app: "x", pod: "p2" }, [[1, "plain"]]);
-  await served.push({ app: "y", env: "prod" }, [[1, "plain"]]);
-  return served;
+  const server = await new InMemoryServer({ limits }).start();
+  await server.push({ app: "x", pod: "p1" }, lines);
+  await server.push({ app: "x", pod: "p2" }, [[1, "plain"]]);
+  await server.push({ app: "y", env: "prod" }, [[1, "plain"]]);
+  return server;
 }
 
 interface Field {
@@ -23,8 +23,8 @@ interface Field {
   readonly jsonPath?: readonly string[];
 }
 
-async function getFields(served: InMemoryServer, params: Record<string, string>): Promise<Field[]> {
-  const response = await served.get("detected_fields", params);
+async function getFields(server: InMemoryServer, params: Record<string, string>): Promise<Field[]> {
+  const response = await server.get("detected_fields", params);
   assert.equal(response.status, 200, await response.clone().text());
   return ((await response.json()) as { fields: Field[] }).fields;
 }
@@ -36,9 +36,9 @@ function formatField({ label, type, cardinality, parsers, jsonPath }: Field): st
 }
 
 test("detected_labels counts the values of each label", async () => {
-  const served = await given([[1, "a"]]);
+  const server = await setup([[1, "a"]]);
   const labels = async (params: Record<string, string>) =>
-    await (await served.get("detected_labels", params)).text();
+    await (await server.get("detected_labels", params)).text();
   assert.equal(
     await labels({}),
     '{"detectedLabels":[{"label":"app","cardinality":2},{"label":"env","cardinality":1},{"label":"pod","cardinality":2}]}\n',
@@ -49,19 +49,19 @@ test("detected_labels counts the values of each label", async () => {
   );
   assert.equal(await labels({ start: "1", end: "2" }), "{}\n");
   for (const query of ["{", "{}", '{app="x"} |= "a"']) {
-    assert.equal((await served.get("detected_labels", { query })).status, 400, query);
+    assert.equal((await server.get("detected_labels", { query })).status, 400, query);
   }
 });
 
 test("fields of JSON have their paths, those of logfmt do not", async () => {
-  const served = await given([
+  const server = await setup([
     [1, '{"level":"info","http":{"status":200,"took":"15ms"},"size":"1.5MB","ok":true,"v":0.5}'],
     [2, '{"level":"error","http":{"status":500},"list":[1],"none":null,"ok":false,"v":1}'],
     [3, 'caller=main.go msg="a b" took=1s'],
     [4, "GET /a?b=c HTTP/1.1"],
     [5, "clean.sh --quota=5% now"],
   ]);
-  const found = await getFields(served, { query: '{pod="p1"}' });
+  const found = await getFields(server, { query: '{pod="p1"}' });
   assert.deepEqual(found.map(formatField), [
     "__quota:string:1:logfmt",
     "caller:string:1:logfmt",
@@ -77,8 +77,8 @@ test("fields of JSON have their paths, those of logfmt do not", async () => {
 });
 
 test("the response matches Loki's byte for byte", async () => {
-  const served = await given([[1, "d=5s", { trace: "t" }]]);
-  const response = await served.get("detected_fields", { query: '{pod="p1"}' });
+  const server = await setup([[1, "d=5s", { trace: "t" }]]);
+  const response = await server.get("detected_fields", { query: '{pod="p1"}' });
   assert.equal(response.headers.get("content-type"), "application/json; charset=UTF-8");
   assert.equal(
     await response.text(),
@@ -88,11 +88,11 @@ test("the response matches Loki's byte for byte", async () => {
 });
 
 test("metadata has no parsers, and colliding names get the suffix _extracted", async () => {
-  const served = await given([
+  const server = await setup([
     [1, '{"app":"inner","trace":"x"}', { trace: "t1" }],
     [2, "plain", { trace: "t2", span: "7" }],
   ]);
-  const found = await getFields(served, { query: '{pod="p1"}' });
+  const found = await getFields(server, { query: '{pod="p1"}' });
   assert.deepEqual(found.map(formatField), [
     "app_extracted:string:1:json:app",
     "span:int:1:null",
@@ -102,12 +102,12 @@ test("metadata has no parsers, and colliding names get the suffix _extracted", a
 });
 
 test("fields of JSON and logfmt are there whatever else the query parses", async () => {
-  const served = await given([
+  const server = await setup([
     [1, '{"a":"1","b":"2"}'],
     [2, "a=3 c=4"],
     [3, "took 15ms"],
   ]);
-  const detect = async (query: string) => (await getFields(served, { query })).map(formatField);
+  const detect = async (query: string) => (await getFields(server, { query })).map(formatField);
   assert.deepEqual(await detect('{pod="p1"} | json | a="1"'), ["a:int:1:json:a", "b:int:1:json:b"]);
   assert.deepEqual(await detect('{pod="p1"} | json | logfmt | drop __error__, __error_details__'), [
     "a:int:2:json+logfmt:a",
@@ -134,22 +134,22 @@ test("fields of JSON and logfmt are there whatever else the query parses", async
 });
 
 test("filtering by a detected field finds the lines that contain it", async () => {
-  const served = await given([
+  const server = await setup([
     [1, '{"http":{"status":200},"u":"a b"}'],
     [2, "status=5 took=3ms"],
   ]);
-  const all = await getFields(served, { query: '{pod="p1"}' });
+  const all = await getFields(server, { query: '{pod="p1"}' });
   assert.equal(all.length, 4);
   for (const { label, parsers, cardinality } of all) {
     const query = `{pod="p1"} | ${parsers![0]} | ${label}!=""`;
-    const response = await served.get("query_range", { query });
+    const response = await server.get("query_range", { query });
     const { data } = (await response.json()) as { data: { result: { values: unknown[] }[] } };
     assert.equal(data.result.flatMap(({ values }) => values).length, cardinality, query);
   }
 });
 
 test("a field's values are sorted and within the limit", async () => {
-  const served = await given([
+  const server = await setup([
     [1, "a=3"],
     [2, "a=1"],
     [3, "a=2"],
@@ -157,7 +157,7 @@ test("a field's values are sorted and within the limit", async () => {
   ]);
   const values = async (name: string, params: Record<string, string> = {}) => {
     const query = { query: '{pod="p1"}', ...params };
-    return await (await served.get(`detected_field/${name}/values`, query)).text();
+    return await (await server.get(`detected_field/${name}/values`, query)).text();
   };
   assert.equal(await values("a"), '{"values":["1","2","3"],"limit":1000}\n');
   assert.equal(await values("a", { limit: "2" }), '{"values":["1","2"],"limit":2}\n');
@@ -166,21 +166,21 @@ test("a field's values are sorted and within the limit", async () => {
 });
 
 test("detected_fields enforces the field, line and query limits", async () => {
-  const served = await given([[1, "a=1 b=2 c=3"]], {
+  const server = await setup([[1, "a=1 b=2 c=3"]], {
     maxEntriesLimitPerQuery: 10,
     requiredLabels: ["app"],
   });
   const detect = async (params: Record<string, string>) => {
-    const response = await served.get("detected_fields", params);
+    const response = await server.get("detected_fields", params);
     return [response.status, await response.text()];
   };
   const query = '{app="x", pod="p1"}';
-  const two = await getFields(served, { query, line_limit: "5", limit: "2" });
+  const two = await getFields(server, { query, line_limit: "5", limit: "2" });
   assert.deepEqual(
     two.map(({ label }) => label),
     ["a", "b"],
   );
-  const one = await getFields(served, { query, line_limit: "5", field_limit: "1" });
+  const one = await getFields(server, { query, line_limit: "5", field_limit: "1" });
   assert.equal(one.length, 1);
   assert.deepEqual(await detect({ query, line_limit: "11" }), [
     400,
@@ -209,13 +209,13 @@ test("detected_fields enforces the field, line and query limits", async () => {
 });
 
 test("malformed JSON lines contribute no fields and cause no error", async () => {
-  const served = await given([
+  const server = await setup([
     [1, '{"a":1'],
     [2, `{"a":${"[".repeat(5000)}`],
     [3, "{}"],
     [4, '{"":1,"__proto__":{"x":1},"constructor":"c"}'],
   ]);
-  const found = await getFields(served, { query: '{pod="p1"}' });
+  const found = await getFields(server, { query: '{pod="p1"}' });
   assert.deepEqual(found.map(formatField), [
     "__proto___x:int:1:json:__proto__/x",
     "constructor:string:1:json:constructor",
@@ -223,10 +223,10 @@ test("malformed JSON lines contribute no fields and cause no error", async () =>
 });
 
 test("a JSON field with an empty value is listed, and the other values decide its type", async () => {
-  const served = await given([
+  const server = await setup([
     [1, '{"note":"","took":""}'],
     [2, '{"took":"5"}'],
   ]);
-  const found = await getFields(served, { query: '{pod="p1"}' });
+  const found = await getFields(server, { query: '{pod="p1"}' });
   assert.deepEqual(found.map(formatField), ["note:string:1:json:note", "took:int:2:json:took"]);
 });

@@ -42,17 +42,17 @@ const FIELD_LIMIT = parameter("limit", "Most items in the answer; also `field_li
 
 const FIELDS_DEFAULT = 1000;
 
-export function detectedRoutes(context: ReadRouteDeps): Route[] {
-  const { query, services } = context;
+export function detectedRoutes(deps: ReadRouteDeps): Route[] {
+  const { query, services } = deps;
 
   async function labels(call: RouteCall): Promise<Response> {
-    const asking = await parseReadRequest(context, call);
-    const text = asking.form.get("query");
+    const readRequest = await parseReadRequest(deps, call);
+    const text = readRequest.form.get("query");
     const matchers = text === "" ? [] : parseSelector(text, { checked: true });
     const groups = matchers.length === 0 ? [] : [matchers];
-    const request = { ...parseBounds(asking.form, asking.now), groups };
-    const { found, warnings } = await asking.executeWithWarnings((warn, signal) =>
-      query.series(asking.tenants, { ...request, warn }, signal),
+    const request = { ...parseBounds(readRequest.form, readRequest.now), groups };
+    const { found, warnings } = await readRequest.executeWithWarnings((warn, signal) =>
+      query.series(readRequest.tenants, { ...request, warn }, signal),
     );
     const items = cardinalities(found).map(
       ([name, count]) => `{"label":${quoteJson(name)},"cardinality":${count}}`,
@@ -62,13 +62,13 @@ export function detectedRoutes(context: ReadRouteDeps): Route[] {
   }
 
   /** Detects fields in the newest `line_limit` lines of the query. */
-  async function detect(asking: ReadRequest, fieldsMax: number): Promise<Detected> {
-    const { form, tenants } = asking;
+  async function detect(readRequest: ReadRequest, fieldsMax: number): Promise<Detected> {
+    const { form, tenants } = readRequest;
     // Reject metric queries, which have no fields.
     parseLogQuery(form.get("query"));
-    const prepared = query.prepare(tenants, buildSampleRequest(asking));
-    const run = withStrictCheck(asking, (signal) => prepared.run(signal));
-    return await asking.execute(async (signal) => {
+    const prepared = query.prepare(tenants, buildSampleRequest(readRequest));
+    const run = withStrictCheck(readRequest, (signal) => prepared.run(signal));
+    return await readRequest.execute(async (signal) => {
       const { result, warnings } = await run(signal);
       const pacer = new Pacer(services.clock, signal);
       const detector = new FieldDetector({ fieldsMax, pacer, search: portableSearch });
@@ -78,9 +78,9 @@ export function detectedRoutes(context: ReadRouteDeps): Route[] {
   }
 
   async function fields(call: RouteCall): Promise<Response> {
-    const asking = await parseReadRequest(context, call);
-    const limit = parseFieldLimit(asking.form);
-    const { fields, warnings } = await detect(asking, limit);
+    const readRequest = await parseReadRequest(deps, call);
+    const limit = parseFieldLimit(readRequest.form);
+    const { fields, warnings } = await detect(readRequest, limit);
     const items = [...fields.values()].sort((a, b) => compareText(a.label, b.label));
     const list = items.map(encodeField).join(",");
     return listResponse(
@@ -90,9 +90,9 @@ export function detectedRoutes(context: ReadRouteDeps): Route[] {
   }
 
   async function values(call: RouteCall): Promise<Response> {
-    const asking = await parseReadRequest(context, call);
-    const limit = parseFieldLimit(asking.form);
-    const { fields, warnings } = await detect(asking, Number.POSITIVE_INFINITY);
+    const readRequest = await parseReadRequest(deps, call);
+    const limit = parseFieldLimit(readRequest.form);
+    const { fields, warnings } = await detect(readRequest, Number.POSITIVE_INFINITY);
     const offered = Array.from(fields.get(call.params["name"]!)?.values ?? [], normalizeFieldValue);
     const found = [...new Set(offered)].sort(compareText);
     const list = found.slice(0, limit).map(quoteJson).join(",");

@@ -204,11 +204,11 @@ test("HEAD is GET without a body, where GET only reads", async () => {
 test("an unknown path gets 404 for any tenant", async () => {
   for (const url of ["/", "/loki", "/loki/api/v1", "/loki/api/v1/push/", "/LOKI/api/v1/labels"]) {
     for (const tenant of [undefined, "a", ".."]) {
-      const answer = await send("literal", row(url, "GET", "none", 404), {
+      const reply = await send("literal", row(url, "GET", "none", 404), {
         method: "GET",
         tenant,
       });
-      assert.deepEqual(answer, [404, "404 page not found\n"], url);
+      assert.deepEqual(reply, [404, "404 page not found\n"], url);
     }
   }
 });

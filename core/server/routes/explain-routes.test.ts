@@ -5,24 +5,24 @@ import { InMemoryServer, START, type TestLine } from "../../../fixtures/http/in-
 
 const AT = String(START + 100n * 10n ** 9n);
 
-async function given(flushed: boolean): Promise<InMemoryServer> {
-  const served = await new InMemoryServer().start();
+async function setup(flushed: boolean): Promise<InMemoryServer> {
+  const server = await new InMemoryServer().start();
   for (const app of ["a", "b"]) {
     const lines = Array.from(
       { length: 100 },
       (_, second): TestLine => [second, `level=${second % 4 === 0 ? "error" : "info"} n=${second}`],
     );
-    await served.push({ app }, lines);
+    await server.push({ app }, lines);
   }
-  if (flushed) await served.flush();
-  return served;
+  if (flushed) await server.flush();
+  return server;
 }
 
 async function explainLines(
-  served: InMemoryServer,
+  server: InMemoryServer,
   params: Record<string, string>,
 ): Promise<string[]> {
-  const response = await served.get("explain", params);
+  const response = await server.get("explain", params);
   const text = await response.text();
   assert.equal(response.status, 200, text);
   assert.equal(response.headers.get("content-type"), "text/plain; charset=utf-8");
@@ -30,9 +30,9 @@ async function explainLines(
 }
 
 test("explain prints the plan and what the index knows, and reads nothing", async () => {
-  const served = await given(true);
+  const server = await setup(true);
   const query = '{app="a"} |= "error" | logfmt';
-  const [head, ...lines] = await explainLines(served, { query, limit: "5" });
+  const [head, ...lines] = await explainLines(server, { query, limit: "5" });
   assert.equal(head, "5 lines backward");
   assert.deepEqual(lines.slice(0, 3), [
     "  | logfmt",
@@ -43,11 +43,11 @@ test("explain prints the plan and what the index knows, and reads nothing", asyn
   assert.equal(lines.length, 4);
 });
 
-test("analyze prints the lines that each stage left, and the answer's size", async () => {
+test("analyze prints the lines that each stage left, and the response's size", async () => {
   for (const flushed of [false, true]) {
-    const served = await given(flushed);
+    const server = await setup(flushed);
     const query = '{app=~".+"} |= "error" | logfmt | n >= 80';
-    const lines = await explainLines(served, { query, analyze: "true" });
+    const lines = await explainLines(server, { query, analyze: "true" });
     const seen = lines.map((line) => line.replace(/\d+\.\d+ms/g, "_ms"));
     assert.match(seen[6]!, /^ {4}did read 2 streams, [1-9]\d* chunks, \d+ blocks, 200 lines, /);
     assert.equal(
@@ -59,10 +59,10 @@ test("analyze prints the lines that each stage left, and the answer's size", asy
 });
 
 test("each scan of a metric query is reported separately", async () => {
-  const served = await given(true);
+  const server = await setup(true);
   const query =
     'sum(count_over_time({app="a"} |= "error" [1m])) / sum(count_over_time({app="b"}[1m]))';
-  const lines = await explainLines(served, { query, time: AT, analyze: "true" });
+  const lines = await explainLines(server, { query, time: AT, analyze: "true" });
   const scanLines = lines.filter((line) => /would read|did read|in time/.test(line));
   assert.deepEqual(
     scanLines.map((line) => (line.includes("in time") ? line : line.split(",")[0]!).trim()),
@@ -75,13 +75,13 @@ test("each scan of a metric query is reported separately", async () => {
 });
 
 test("explain responds in JSON on request", async () => {
-  const served = await given(false);
+  const server = await setup(false);
   const params = { query: 'rate({app="a"}[1m])', analyze: "true" };
   for (const [more, headers] of [
     [{ format: "json" }, {}],
     [{}, { Accept: "application/json" }],
   ] as const) {
-    const response = await served.get("explain", { ...params, ...more }, headers);
+    const response = await server.get("explain", { ...params, ...more }, headers);
     assert.match(response.headers.get("content-type")!, /^application\/json/);
     const { status, data } = (await response.json()) as { status: string; data: Explained };
     assert.equal(status, "success");
@@ -104,17 +104,17 @@ interface Explained {
 }
 
 test("an invalid query gets a parse error", async () => {
-  const served = await given(false);
-  const response = await served.get("explain", { query: "{" });
+  const server = await setup(false);
+  const response = await server.get("explain", { query: "{" });
   assert.equal(response.status, 400);
   assert.match(await response.text(), /^parse error at line 1, col 2: /);
 });
 
 test("explain names the regex filters that Loki evaluates differently", async () => {
-  const served = await given(false);
+  const server = await setup(false);
   const log = '{app=~"a.*"} |~ "level" !~ "GET.*(404|500)" | logfmt | level=~"info" or n=~"5.*"';
   for (const params of [{ query: log }, { query: `rate(${log} [1m])`, analyze: "true" }]) {
-    const lines = await explainLines(served, params);
+    const lines = await explainLines(server, params);
     assert.deepEqual(
       lines.filter((line) => line.includes("Loki")),
       [

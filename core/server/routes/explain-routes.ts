@@ -28,16 +28,16 @@ const ANALYZE = parameter(
 );
 const FORMAT = parameter("format", "`json`, or text for people.", { defaultValue: "text" });
 
-export function explainRoutes(context: ReadRouteDeps): Route[] {
+export function explainRoutes(deps: ReadRouteDeps): Route[] {
   async function explain(call: RouteCall): Promise<Response> {
-    const asking = await parseReadRequest(context, call);
-    const { form, tenants, now } = asking;
+    const readRequest = await parseReadRequest(deps, call);
+    const { form, tenants, now } = readRequest;
     // A `time` parameter makes it an instant query.
     const request =
       form.get("time") === "" ? parseRangeRequest(form, now) : parseInstantRequest(form, now);
     const analyze = form.get("analyze") === "true";
-    const { text, json } = await asking.execute((signal) =>
-      context.query.explain(tenants, request, { analyze, signal }),
+    const { text, json } = await readRequest.execute((signal) =>
+      deps.query.explain(tenants, request, { analyze, signal }),
     );
     if (!wantsJson(call.request, form)) return textResponse(200, `${text}\n`);
     const body = JSON.stringify({ status: "success", data: { text, ...json } });

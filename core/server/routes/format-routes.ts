@@ -9,9 +9,9 @@ import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
 import { jsonResponseDoc, QUERY } from "../http/route-docs.ts";
 
-export function formatRoutes(door: BodyReadDeps): Route[] {
+export function formatRoutes(bodyDeps: BodyReadDeps): Route[] {
   async function format({ request }: RouteCall): Promise<Response> {
-    const form = await readForm(request, door);
+    const form = await readForm(request, bodyDeps);
     try {
       const text = prettyExpr(parseQuery(form.get("query")));
       return jsonResponse(`{"status":"success","data":${quoteJson(text)}}\n`, JSON_TYPE.handler);

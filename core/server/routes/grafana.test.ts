@@ -48,28 +48,28 @@ const { push, cases } = JSON.parse(
 
 const LIMITS = { volumeEnabled: true, discoverLogLevels: true, logLevelFields: ["level"] };
 
-async function given(): Promise<InMemoryServer> {
+async function setup(): Promise<InMemoryServer> {
   const tenantLimits = () => ({ volume_enabled: true });
   const limitsPage = { of: tenantLimits, published: tenantLimits };
   const upgrade = () => undefined;
   const http = { compressResponses: true };
   const options = { limits: LIMITS, patterns: true, http, own: { limitsPage, upgrade } };
-  const served = await new InMemoryServer(options).start();
-  await served.clock.advance(60_000);
+  const server = await new InMemoryServer(options).start();
+  await server.clock.advance(60_000);
   for (const body of push) {
-    const response = await served.request("/loki/api/v1/push", {
+    const response = await server.request("/loki/api/v1/push", {
       method: "POST",
       headers: { "Content-Type": "application/json" },
       body: JSON.stringify(body),
     });
     assert.equal(response.status, 204, await response.text());
   }
-  return served;
+  return server;
 }
 
-async function check(served: InMemoryServer, { name, request, want }: Case): Promise<void> {
+async function check(server: InMemoryServer, { name, request, want }: Case): Promise<void> {
   const { url, ...init } = request;
-  const response = await served.request(url, init);
+  const response = await server.request(url, init);
   const encoding = response.headers.get("content-encoding") ?? "";
   const text = await readBodyText(response, encoding);
   assert.equal(response.status, want.status, `${name}: ${text}`);
@@ -108,12 +108,12 @@ function assertSubset(value: unknown, part: object, name: string): void {
 
 for (const testCase of cases) {
   test(`Grafana: ${testCase.name}`, async () => {
-    const served = await given();
+    const server = await setup();
     // Each case has its own server, so replay the earlier writes first.
     const index = cases.indexOf(testCase);
     for (const before of cases.slice(0, index)) {
-      if (before.request.method === "POST") await check(served, before);
+      if (before.request.method === "POST") await check(server, before);
     }
-    await check(served, testCase);
+    await check(server, testCase);
   });
 }

@@ -5,7 +5,7 @@ import { testServices } from "../../../fixtures/http/fakes.ts";
 import { createAllRoutes, createFullApp } from "../../../fixtures/http/routes.ts";
 
 /** Creates a server that records its side effects. */
-function given() {
+function setup() {
   const done: string[] = [];
   const record = (what: string) => async () => void done.push(what);
   const { admin } = testServices();
@@ -39,7 +39,7 @@ const PARAMS = new URLSearchParams({
 
 test("HEAD has no side effect on any route", async () => {
   for (const { path } of createAllRoutes()) {
-    const { app, done } = given();
+    const { app, done } = setup();
     const response = await app.request(`${path.replace(":name", "a")}?${PARAMS}`, {
       method: "HEAD",
     });
@@ -48,7 +48,7 @@ test("HEAD has no side effect on any route", async () => {
 });
 
 test("the same requests have side effects with the other methods", async () => {
-  const { app, done } = given();
+  const { app, done } = setup();
   for (const { path, methods } of createAllRoutes()) {
     for (const method of Object.keys(methods)) await app.request(`${path}?${PARAMS}`, { method });
   }

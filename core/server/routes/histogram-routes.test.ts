@@ -7,19 +7,19 @@ const LEVELS = ["info", "info", "error", "warn"];
 
 test("histogram counts every line by its level, newest step first", async () => {
   for (const flushed of [false, true]) {
-    const served = await new InMemoryServer({ limits: { logLevelFields: ["level"] } }).start();
+    const server = await new InMemoryServer({ limits: { logLevelFields: ["level"] } }).start();
     const lines = Array.from(
       { length: 240 },
       (_, second): TestLine => [second, `level=${LEVELS[second % 4]} n=${second}`],
     );
-    await served.push({ app: "a" }, lines);
-    await served.push({ app: "b", level: "fatal" }, [
+    await server.push({ app: "a" }, lines);
+    await server.push({ app: "b", level: "fatal" }, [
       [61, "level=info of a stream that says fatal"],
     ]);
-    await served.push({ app: "b" }, [[62, "nothing to tell"]]);
-    if (flushed) await served.flush();
+    await server.push({ app: "b" }, [[62, "nothing to tell"]]);
+    if (flushed) await server.flush();
     const getHistogram = async (query: string) => {
-      const response = await served.get("histogram", { query, step: "60" });
+      const response = await server.get("histogram", { query, step: "60" });
       assert.equal(response.headers.get("content-type"), "application/x-ndjson");
       const text = (await response.text()).trimEnd();
       return text === "" ? [] : text.split("\n").map((line) => JSON.parse(line));
@@ -47,9 +47,9 @@ test("histogram counts every line by its level, newest step first", async () => 
 });
 
 test("histogram rejects metric and invalid queries before streaming", async () => {
-  const served = await new InMemoryServer().start();
+  const server = await new InMemoryServer().start();
   for (const query of ["count_over_time({a=`b`}[1m])", "{a="]) {
-    const response = await served.get("histogram", { query });
+    const response = await server.get("histogram", { query });
     assert.equal(response.status, 400, await response.text());
   }
 });

@@ -16,9 +16,9 @@ import { type Route, type RouteCall, route } from "../http/route.ts";
 import { BOUNDS, QUERY, QUERY_ERROR_DOCS, READ_GROUP, STEP } from "../http/route-docs.ts";
 import { warningsMember } from "../http/warnings.ts";
 
-export function histogramRoutes(context: ReadRouteDeps): Route[] {
+export function histogramRoutes(deps: ReadRouteDeps): Route[] {
   async function histogram(call: RouteCall): Promise<Response> {
-    const { tenants, form, now } = await parseReadRequest(context, call);
+    const { tenants, form, now } = await parseReadRequest(deps, call);
     const { query, start, end, stepMs } = parseLinesRequest(form, now);
     const request: LinesRequest = {
       kind: "range",
@@ -33,8 +33,8 @@ export function histogramRoutes(context: ReadRouteDeps): Route[] {
     };
     const disconnected = new AbortController();
     const signal = deriveSignal(call.signal, disconnected.signal);
-    const lines = context.query.lines(tenants, request, signal);
-    const names = context.services.limits.of(tenants[0]!);
+    const lines = deps.query.lines(tenants, request, signal);
+    const names = deps.services.limits.of(tenants[0]!);
     const steps = countLevelsByStep(lines.batches, { step: BigInt(stepMs) * NS_PER_MS, names });
     // Wait for the first batch, so that an early failure gets a normal error status.
     const first = await steps.next().catch((error) => {

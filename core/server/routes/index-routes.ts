@@ -31,16 +31,16 @@ const VOLUME: readonly ParameterDoc[] = [
   }),
 ];
 
-export function indexRoutes(context: ReadRouteDeps): Route[] {
-  const { query, services } = context;
+export function indexRoutes(deps: ReadRouteDeps): Route[] {
+  const { query, services } = deps;
 
   async function stats(call: RouteCall): Promise<Response> {
-    const asking = await parseReadRequest(context, call);
-    const { form, now } = asking;
+    const readRequest = await parseReadRequest(deps, call);
+    const { form, now } = readRequest;
     const matchers = parseSelector(form.get("query"), { checked: true });
     const request = { ...parseBounds(form, now), matchers };
-    const { found, warnings } = await asking.executeWithWarnings((warn, signal) =>
-      query.indexStats(asking.tenants, { ...request, warn }, signal),
+    const { found, warnings } = await readRequest.executeWithWarnings((warn, signal) =>
+      query.indexStats(readRequest.tenants, { ...request, warn }, signal),
     );
     const { streams, chunks, bytes, entries } = found;
     return jsonResponse(
@@ -52,23 +52,23 @@ export function indexRoutes(context: ReadRouteDeps): Route[] {
   }
 
   async function volume(call: RouteCall, ranged: boolean): Promise<Response> {
-    const asking = await parseReadRequest(context, call);
-    if (!asking.tenants.every((tenant) => services.limits.of(tenant).volumeEnabled)) {
+    const readRequest = await parseReadRequest(deps, call);
+    if (!readRequest.tenants.every((tenant) => services.limits.of(tenant).volumeEnabled)) {
       throw new BadRequest("not found", { status: 404 });
     }
     const request = {
-      ...parseVolumeRequest(asking, ranged),
-      ...(context.settings.volumeAtStepEnd && { atStepEnd: true }),
+      ...parseVolumeRequest(readRequest, ranged),
+      ...(deps.settings.volumeAtStepEnd && { atStepEnd: true }),
     };
-    const answer = await asking.execute(
-      withStrictCheck(asking, (signal) => query.volume(asking.tenants, request, signal)),
+    const response = await readRequest.execute(
+      withStrictCheck(readRequest, (signal) => query.volume(readRequest.tenants, request, signal)),
     );
-    return createQueryResponse(emptyMatrixToVector(answer));
+    return createQueryResponse(emptyMatrixToVector(response));
   }
 
-  const both = ["GET", "POST"] as const;
+  const methods = ["GET", "POST"] as const;
   return [
-    route(both, "/loki/api/v1/index/stats", stats, {
+    route(methods, "/loki/api/v1/index/stats", stats, {
       newline: false,
       ...METADATA_GROUP,
       summary: "Index statistics for a selector.",
@@ -77,7 +77,7 @@ export function indexRoutes(context: ReadRouteDeps): Route[] {
         200: jsonResponseDoc("Sums.", '{"streams":1,"chunks":2,"bytes":3000,"entries":4}'),
       },
     }),
-    route(both, "/loki/api/v1/index/volume", (call) => volume(call, false), {
+    route(methods, "/loki/api/v1/index/volume", (call) => volume(call, false), {
       newline: false,
       ...METADATA_GROUP,
       summary: "Bytes by labels, the most first.",
@@ -87,7 +87,7 @@ export function indexRoutes(context: ReadRouteDeps): Route[] {
         404: textResponseDoc("`volume_enabled` is false."),
       },
     }),
-    route(both, "/loki/api/v1/index/volume_range", (call) => volume(call, true), {
+    route(methods, "/loki/api/v1/index/volume_range", (call) => volume(call, true), {
       newline: false,
       ...METADATA_GROUP,
       summary: "Bytes by labels at each step.",
@@ -101,14 +101,14 @@ export function indexRoutes(context: ReadRouteDeps): Route[] {
 }
 
 /** Loki returns an empty vector in place of an empty matrix. */
-function emptyMatrixToVector(answer: QueryOutput): QueryOutput {
-  const { result } = answer;
-  if (result.kind !== "matrix" || result.series.length > 0) return answer;
-  return { ...answer, result: { kind: "vector", samples: [] } };
+function emptyMatrixToVector(response: QueryOutput): QueryOutput {
+  const { result } = response;
+  if (result.kind !== "matrix" || result.series.length > 0) return response;
+  return { ...response, result: { kind: "vector", samples: [] } };
 }
 
-function parseVolumeRequest(asking: ReadRequest, ranged: boolean): VolumeRequest {
-  const { form, now } = asking;
+function parseVolumeRequest(readRequest: ReadRequest, ranged: boolean): VolumeRequest {
+  const { form, now } = readRequest;
   const { start, end } = parseBounds(form, now);
   const limit = parseVolumeLimit(form.get("limit"));
   const targets = form.get("targetLabels");

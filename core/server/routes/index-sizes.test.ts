@@ -6,34 +6,34 @@ import { InMemoryServer } from "../../../fixtures/http/in-memory-server.ts";
 const LINE = "x".repeat(40);
 const SELECTOR = { query: '{app="a"}' };
 
-async function given(lines: number, maxQueryBytesRead = 0): Promise<InMemoryServer> {
-  const served = await new InMemoryServer({
+async function setup(lines: number, maxQueryBytesRead = 0): Promise<InMemoryServer> {
+  const server = await new InMemoryServer({
     limits: { volumeEnabled: true, maxQueryBytesRead },
   }).start();
   if (lines > 0) {
-    await served.push(
+    await server.push(
       { app: "a" },
       Array.from({ length: lines }, (_, second) => [second, LINE] as const),
     );
   }
-  return served;
+  return server;
 }
 
 async function getJson(
-  served: InMemoryServer,
+  server: InMemoryServer,
   path: string,
   params: Readonly<Record<string, string>> = {},
 ) {
-  const response = await served.get(path, { ...SELECTOR, ...params });
+  const response = await server.get(path, { ...SELECTOR, ...params });
   assert.equal(response.status, 200);
   return (await response.json()) as { data: { resultType: string; result: unknown[] } };
 }
 
 test("the size of a small in-memory stream is the size of its lines", async () => {
-  const served = await given(2);
-  const stats: unknown = await getJson(served, "index/stats");
+  const server = await setup(2);
+  const stats: unknown = await getJson(server, "index/stats");
   assert.deepEqual(stats, { streams: 1, chunks: 1, bytes: 80, entries: 2 });
-  const [sample] = (await getJson(served, "index/volume")).data.result as { value: unknown[] }[];
+  const [sample] = (await getJson(server, "index/volume")).data.result as { value: unknown[] }[];
   assert.equal(sample!.value[1], "80");
 });
 
@@ -41,33 +41,36 @@ test("a stream that is partly outside the range is counted proportionally", asyn
   // Three lines span two seconds, and the request covers the first second.
   const end = String(1_700_000_001_000_000_000n);
   const start = String(1_699_999_000_000_000_000n);
-  const stats: unknown = await getJson(await given(3), "index/stats", { start, end });
+  const stats: unknown = await getJson(await setup(3), "index/stats", { start, end });
   assert.deepEqual(stats, { streams: 1, chunks: 1, bytes: 60, entries: 1 });
 });
 
 test("max_query_bytes_read looks at the bytes of small streams", async () => {
-  const ask = async (limit: number) => (await given(2, limit)).get("query_range", SELECTOR);
-  const refused = await ask(79);
-  assert.equal(refused.status, 400);
-  assert.match(await refused.text(), /^the query would read too many bytes \(query: 80 B, limit: /);
-  assert.equal((await ask(80)).status, 200);
+  const send = async (limit: number) => (await setup(2, limit)).get("query_range", SELECTOR);
+  const rejected = await send(79);
+  assert.equal(rejected.status, 400);
+  assert.match(
+    await rejected.text(),
+    /^the query would read too many bytes \(query: 80 B, limit: /,
+  );
+  assert.equal((await send(80)).status, 200);
 });
 
 test("volumes of a time without data are a vector, with data a matrix", async () => {
   const range = { step: "60" };
-  const { data: none } = await getJson(await given(0), "index/volume_range", range);
+  const { data: none } = await getJson(await setup(0), "index/volume_range", range);
   assert.deepEqual([none.resultType, none.result], ["vector", []]);
-  const { data: some } = await getJson(await given(2), "index/volume_range", range);
+  const { data: some } = await getJson(await setup(2), "index/volume_range", range);
   assert.deepEqual([some.resultType, some.result.length], ["matrix", 1]);
 });
 
 /** Returns the byte counts of each app. */
 async function volumes(
-  served: InMemoryServer,
+  server: InMemoryServer,
   path: string,
   params: Readonly<Record<string, string>>,
 ): Promise<Record<string, readonly number[]>> {
-  const { data } = await getJson(served, path, { query: '{app=~".+"}', ...params });
+  const { data } = await getJson(server, path, { query: '{app=~".+"}', ...params });
   const result = data.result as {
     metric: { app: string };
     value?: [number, string];
@@ -85,20 +88,20 @@ function isClose(got: number, want: number): boolean {
 }
 
 test("volumes of small streams are accurate before and after a flush", async () => {
-  const served = await new InMemoryServer({ limits: { volumeEnabled: true } }).start();
+  const server = await new InMemoryServer({ limits: { volumeEnabled: true } }).start();
   const sizes = { a: 240, b: 1800, c: 5520, d: 26_400 };
   for (const [app, bytes] of Object.entries(sizes)) {
     // For half an hour, from the beginning of a step on.
     const line = "x".repeat(bytes / 120);
-    await served.push(
+    await server.push(
       { app },
       Array.from({ length: 120 }, (_, index) => [401 + index * 15, line] as const),
     );
   }
   for (const location of ["memory", "bucket"]) {
-    if (location === "bucket") await served.flush();
-    const whole = await volumes(served, "index/volume", { targetLabels: "app" });
-    const steps = await volumes(served, "index/volume_range", { step: "10m" });
+    if (location === "bucket") await server.flush();
+    const whole = await volumes(server, "index/volume", { targetLabels: "app" });
+    const steps = await volumes(server, "index/volume_range", { step: "10m" });
     for (const [app, bytes] of Object.entries(sizes)) {
       assert.ok(
         isClose(whole[app]![0]!, bytes),
@@ -113,13 +116,13 @@ test("volumes of small streams are accurate before and after a flush", async () 
 });
 
 test("volumes of short steps add up to the total", async () => {
-  const served = await new InMemoryServer({ limits: { volumeEnabled: true } }).start();
+  const server = await new InMemoryServer({ limits: { volumeEnabled: true } }).start();
   const lines = Array.from({ length: 3000 }, (_, second) => [second, "x".repeat(42)] as const);
-  await served.push({ app: "a" }, lines);
+  await server.push({ app: "a" }, lines);
   for (const location of ["memory", "bucket"]) {
-    if (location === "bucket") await served.flush();
+    if (location === "bucket") await server.flush();
     for (const step of ["5m", "1m", "12s"]) {
-      const { a } = await volumes(served, "index/volume_range", { step });
+      const { a } = await volumes(server, "index/volume_range", { step });
       const sum = a!.reduce((total, bytes) => total + bytes, 0);
       assert.ok(isClose(sum, 126_000), `${location}, steps of ${step}: ${sum}`);
     }
@@ -127,10 +130,10 @@ test("volumes of short steps add up to the total", async () => {
 });
 
 test("the first point is where the time begins, the others on the grid of the step", async () => {
-  const served = await given(3000);
+  const server = await setup(3000);
   const start = String(1_700_000_005_000_000_000n);
   const end = String(1_700_000_607_000_000_000n);
-  const { data } = await getJson(served, "index/volume_range", { start, end, step: "10m" });
+  const { data } = await getJson(server, "index/volume_range", { start, end, step: "10m" });
   const [{ values }] = data.result as [{ values: [number, string][] }];
   assert.deepEqual(
     values.map(([time]) => time),
@@ -139,10 +142,10 @@ test("the first point is where the time begins, the others on the grid of the st
 });
 
 test("volume counts only streams with all target labels, and {} matches every stream", async () => {
-  const served = await given(2);
-  await served.push({ app: "b", env: "x" }, [[1, LINE]]);
+  const server = await setup(2);
+  await server.push({ app: "b", env: "x" }, [[1, LINE]]);
   const countSeries = async (params: Record<string, string>) =>
-    (await getJson(served, "index/volume", params)).data.result.length;
+    (await getJson(server, "index/volume", params)).data.result.length;
   assert.equal(await countSeries({ query: '{app=~".+"}', targetLabels: "app" }), 2);
   assert.equal(await countSeries({ query: '{app=~".+"}', targetLabels: "app,env" }), 1);
   assert.equal(await countSeries({ query: '{app=~".+"}', targetLabels: "app,nothing" }), 0);
@@ -150,10 +153,10 @@ test("volume counts only streams with all target labels, and {} matches every st
 });
 
 test("index routes reject queries with more than a selector", async () => {
-  const served = await given(2);
+  const server = await setup(2);
   for (const path of ["index/stats", "index/volume", "index/volume_range"]) {
     for (const query of ['{app="a"} |= "login"', '{app="a"} | json', 'rate({app="a"}[1m])']) {
-      const response = await served.get(path, { query });
+      const response = await server.get(path, { query });
       assert.equal(response.status, 400, `${path} ${query}`);
       assert.equal((await response.text()).trim(), "only label matchers are supported");
     }

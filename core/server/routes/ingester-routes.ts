@@ -34,7 +34,7 @@ const MARKER_DOC: RouteDoc = {
   },
 };
 
-export function ingesterRoutes(ingester: IngesterAdmin, door: BodyReadDeps): Route[] {
+export function ingesterRoutes(ingester: IngesterAdmin, bodyDeps: BodyReadDeps): Route[] {
   async function flush(): Promise<Response> {
     const flushed = await ingester.flush();
     if (flushed === "done") return noContent();
@@ -43,7 +43,7 @@ export function ingesterRoutes(ingester: IngesterAdmin, door: BodyReadDeps): Rou
   }
 
   async function shutdown({ request }: RouteCall): Promise<Response> {
-    const form = await readForm(request, door);
+    const form = await readForm(request, bodyDeps);
     const flag = (name: string, defaultValue: boolean) => {
       const text = form.get(name);
       return text === "" ? defaultValue : text === "true";

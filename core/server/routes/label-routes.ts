@@ -43,38 +43,38 @@ const LEGACY_RESPONSE_DOC = jsonResponseDoc(
   '{"values":["app"]}',
 );
 
-export function labelRoutes(context: ReadRouteDeps): Route[] {
-  const { query } = context;
+export function labelRoutes(deps: ReadRouteDeps): Route[] {
+  const { query } = deps;
   const jsonCache = new LabelJsonCache();
 
   async function names(call: RouteCall): Promise<WithWarnings<readonly string[]>> {
-    const asking = await parseReadRequest(context, call);
-    const request = parseSelectorRequest(asking);
-    return asking.executeWithWarnings((warn, signal) =>
-      query.labelNames(asking.tenants, { ...request, warn }, signal),
+    const readRequest = await parseReadRequest(deps, call);
+    const request = parseSelectorRequest(readRequest);
+    return readRequest.executeWithWarnings((warn, signal) =>
+      query.labelNames(readRequest.tenants, { ...request, warn }, signal),
     );
   }
 
   async function values(call: RouteCall): Promise<WithWarnings<readonly string[]>> {
-    const asking = await parseReadRequest(context, call);
-    const request = parseSelectorRequest(asking, { checked: true });
+    const readRequest = await parseReadRequest(deps, call);
+    const request = parseSelectorRequest(readRequest, { checked: true });
     const name = call.params["name"]!;
-    return asking.executeWithWarnings((warn, signal) =>
-      query.labelValues(asking.tenants, name, { ...request, warn }, signal),
+    return readRequest.executeWithWarnings((warn, signal) =>
+      query.labelValues(readRequest.tenants, name, { ...request, warn }, signal),
     );
   }
 
   async function series(call: RouteCall): Promise<Response> {
-    const asking = await parseReadRequest(context, call);
-    const { form, now } = asking;
+    const readRequest = await parseReadRequest(deps, call);
+    const { form, now } = readRequest;
     const shards = form.all("shards");
     const request = {
       ...parseBounds(form, now),
       groups: parseMatcherGroups(form),
       ...(shards.length > 0 && { shards }),
     };
-    const { found, warnings } = await asking.executeWithWarnings((warn, signal) =>
-      query.series(asking.tenants, { ...request, warn }, signal),
+    const { found, warnings } = await readRequest.executeWithWarnings((warn, signal) =>
+      query.series(readRequest.tenants, { ...request, warn }, signal),
     );
     const data = found.map((labels) => jsonCache.of(labels)).join(",");
     const rest = trailingWarnings(warnings);
@@ -86,20 +86,20 @@ export function labelRoutes(context: ReadRouteDeps): Route[] {
     );
   }
 
-  const both = ["GET", "POST"] as const;
+  const methods = ["GET", "POST"] as const;
   const handleNames = async (call: RouteCall) => listResponse(await names(call));
   const handleValues = async (call: RouteCall) => listResponse(await values(call));
   const handleLegacyNames = async (call: RouteCall) => legacyResponse(await names(call));
   const handleLegacyValues = async (call: RouteCall) => legacyResponse(await values(call));
   return [
-    route(both, "/loki/api/v1/labels", handleNames, {
+    route(methods, "/loki/api/v1/labels", handleNames, {
       newline: false,
       ...METADATA_GROUP,
       summary: "Names of labels.",
       parameters: LABEL_NAMES,
       responses: { 200: LIST_RESPONSE_DOC },
     }),
-    route(both, "/loki/api/v1/label", handleNames, {
+    route(methods, "/loki/api/v1/label", handleNames, {
       newline: false,
       ...METADATA_GROUP,
       summary: "Names of labels.",
@@ -107,14 +107,14 @@ export function labelRoutes(context: ReadRouteDeps): Route[] {
       responses: { 200: LIST_RESPONSE_DOC },
       deprecated: "use /loki/api/v1/labels",
     }),
-    route(both, "/loki/api/v1/label/:name/values", handleValues, {
+    route(methods, "/loki/api/v1/label/:name/values", handleValues, {
       newline: false,
       ...METADATA_GROUP,
       summary: "Values of a label.",
       parameters: [NAME, ...LABEL_NAMES],
       responses: { 200: LIST_RESPONSE_DOC },
     }),
-    route(both, "/loki/api/v1/series", series, {
+    route(methods, "/loki/api/v1/series", series, {
       newline: false,
       ...METADATA_GROUP,
       summary: "Label sets of streams.",
@@ -123,7 +123,7 @@ export function labelRoutes(context: ReadRouteDeps): Route[] {
         200: jsonResponseDoc("In any order.", '{"status":"success","data":[{"app":"x"}]}'),
       },
     }),
-    route(both, "/api/prom/label", handleLegacyNames, {
+    route(methods, "/api/prom/label", handleLegacyNames, {
       newline: false,
       ...LEGACY_GROUP,
       summary: "Names of labels.",
@@ -131,7 +131,7 @@ export function labelRoutes(context: ReadRouteDeps): Route[] {
       responses: { 200: LEGACY_RESPONSE_DOC },
       deprecated: "use /loki/api/v1/labels",
     }),
-    route(both, "/api/prom/label/:name/values", handleLegacyValues, {
+    route(methods, "/api/prom/label/:name/values", handleLegacyValues, {
       newline: false,
       ...LEGACY_GROUP,
       summary: "Values of a label.",
@@ -139,7 +139,7 @@ export function labelRoutes(context: ReadRouteDeps): Route[] {
       responses: { 200: LEGACY_RESPONSE_DOC },
       deprecated: "use /loki/api/v1/label/{name}/values",
     }),
-    route(both, "/api/prom/series", series, {
+    route(methods, "/api/prom/series", series, {
       newline: false,
       ...LEGACY_GROUP,
       summary: "Label sets of streams.",

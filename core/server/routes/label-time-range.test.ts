@@ -8,17 +8,17 @@ const PATHS = ["label/ww/values", "labels", "series", "detected_labels"];
 
 const at = (second: number) => String(START + BigInt(second) * 1_000_000_000n);
 
-async function given(): Promise<InMemoryServer> {
-  const served = await new InMemoryServer().start();
-  await served.push({ c: "lv", ww: "old", was: "x" }, [[0, "one"]]);
-  await served.push({ c: "lv", ww: "new" }, [[10_000, "two"]]);
-  return served;
+async function setup(): Promise<InMemoryServer> {
+  const server = await new InMemoryServer().start();
+  await server.push({ c: "lv", ww: "old", was: "x" }, [[0, "one"]]);
+  await server.push({ c: "lv", ww: "new" }, [[10_000, "two"]]);
+  return server;
 }
 
 test("label results for a time range are the same before and after a flush", async () => {
-  const served = await given();
-  const ask = async (path: string, from: number, to: number, params = {}) => {
-    const response = await served.get(path, { start: at(from), end: at(to), ...params });
+  const server = await setup();
+  const send = async (path: string, from: number, to: number, params = {}) => {
+    const response = await server.get(path, { start: at(from), end: at(to), ...params });
     const text = await response.text();
     // The order of series is unspecified.
     return path === "series" ? text.match(/\{"c[^}]*\}/g)?.sort() : text;
@@ -33,7 +33,7 @@ test("label results for a time range are the same before and after a flush", asy
         [100, 200],
       ] as const) {
         for (const params of [{}, SELECTOR_PARAMS]) {
-          results[`${path} ${from} ${to} ${Object.keys(params)}`] = await ask(
+          results[`${path} ${from} ${to} ${Object.keys(params)}`] = await send(
             path,
             from,
             to,
@@ -47,38 +47,38 @@ test("label results for a time range are the same before and after a flush", asy
   const before = await queryAll();
   assert.equal(before["label/ww/values 9500 10600 "], '{"status":"success","data":["new"]}\n');
   assert.equal(before["labels 9500 10600 "], '{"status":"success","data":["c","ww"]}\n');
-  await served.flush();
+  await server.flush();
   assert.deepEqual(await queryAll(), before);
 });
 
-test("{} is every stream for names, and refused for values", async () => {
-  const served = await given();
+test("{} is every stream for names, and rejected for values", async () => {
+  const server = await setup();
   const whole = { query: "{}", end: at(20_000) };
-  const names = await served.get("labels", whole);
+  const names = await server.get("labels", whole);
   assert.equal(await names.text(), '{"status":"success","data":["c","was","ww"]}\n');
-  assert.equal((await served.get("label/ww/values", whole)).status, 400);
+  assert.equal((await server.get("label/ww/values", whole)).status, 400);
 });
 
 test("every route rejects an end before the start", async () => {
-  const served = await given();
+  const server = await setup();
   const paths = [...PATHS, "index/stats", "detected_fields", "query_range"];
   for (const path of paths) {
-    const response = await served.get(path, { ...SELECTOR_PARAMS, start: "1200", end: "600" });
+    const response = await server.get(path, { ...SELECTOR_PARAMS, start: "1200", end: "600" });
     assert.equal(response.status, 400, path);
     assert.match(await response.text(), /^end timestamp must not be before or equal to start time/);
   }
 });
 
 test("a stream is listed for the whole millisecond of its line, in memory as in the index", async () => {
-  const served = await new InMemoryServer().start();
-  await served.push({ c: "lv", ww: "job" }, [[1.0004, "crash"]]);
+  const server = await new InMemoryServer().start();
+  await server.push({ c: "lv", ww: "job" }, [[1.0004, "crash"]]);
   for (const location of ["memory", "store"]) {
     for (const path of PATHS) {
       for (const params of [{}, SELECTOR_PARAMS]) {
-        const response = await served.get(path, { start: at(1), end: at(1), ...params });
+        const response = await server.get(path, { start: at(1), end: at(1), ...params });
         assert.match(await response.text(), /"ww"|"job"/, `${path} in ${location}`);
       }
     }
-    await served.flush();
+    await server.flush();
   }
 });

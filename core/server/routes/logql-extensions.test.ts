@@ -10,19 +10,19 @@ import type { Limits } from "../../model/limits.ts";
 const AT = String(START + 60n * 10n ** 9n);
 
 /** Returns two servers with the same lines, one unflushed and one flushed. */
-async function given(limits: Partial<Limits> = {}): Promise<readonly InMemoryServer[]> {
+async function setup(limits: Partial<Limits> = {}): Promise<readonly InMemoryServer[]> {
   return await Promise.all(
     [false, true].map(async (flushed) => {
-      const served = await new InMemoryServer({ limits }).start();
-      await served.push({ app: "shop" }, [
+      const server = await new InMemoryServer({ limits }).start();
+      await server.push({ app: "shop" }, [
         [1, '{"user":"ann","cents":30,"items":["pen","ink"]}'],
         [2, '{"user":"bob","cents":5,"items":["pad"]}'],
         [3, '{"user":"ann","cents":7,"items":[]}'],
         [4, '{"user":"cid","cents":110,"items":["pen","pad","ink"]}'],
       ]);
-      await served.push({ app: "till" }, [[5, '{"user":"dan","cents":8,"items":[]}']]);
-      if (flushed) await served.flush();
-      return served;
+      await server.push({ app: "till" }, [[5, '{"user":"dan","cents":8,"items":[]}']]);
+      if (flushed) await server.flush();
+      return server;
     }),
   );
 }
@@ -47,12 +47,12 @@ async function readData(response: Response): Promise<Body["data"]> {
 
 /** Values of a label in the order of the stream of lines. */
 async function streamLabelValues(
-  served: InMemoryServer,
+  server: InMemoryServer,
   query: string,
   label: string,
 ): Promise<string> {
   const params = { query, stream: "true", limit: "0", direction: "forward" };
-  const response = await served.get("query_range", params);
+  const response = await server.get("query_range", params);
   const text = await response.text();
   assert.equal(response.status, 200, text);
   const lines = text.split("\n").filter((line) => line !== "");
@@ -64,42 +64,46 @@ async function streamLabelValues(
 }
 
 test("distinct, sort, first and last work in buffered and streamed responses", async () => {
-  const f = async (query: string, label: string, want: string) => {
-    for (const served of await given()) {
-      assert.equal(await streamLabelValues(served, query, label), want, query);
+  const check = async (query: string, label: string, want: string) => {
+    for (const server of await setup()) {
+      assert.equal(await streamLabelValues(server, query, label), want, query);
       const params = { query, limit: "100", direction: "forward" };
-      const { result } = await readData(await served.get("query_range", params));
+      const { result } = await readData(await server.get("query_range", params));
       const values = result.flatMap(({ stream, values: { length } }) =>
         Array.from({ length }, () => stream[label]!),
       );
       assert.deepEqual(values.sort(), want.split(" ").sort(), query);
     }
   };
-  await f('{app="shop"} | json | distinct user', "user", "ann bob cid");
-  await f('{app=~".+"} | json | distinct app', "app", "shop till");
-  await f('{app="shop"} | json | sort by cents', "cents", "5 7 30 110");
-  await f('{app="shop"} | json | sort by cents desc', "cents", "110 30 7 5");
-  await f('{app=~".+"} | json | sort by user desc, cents', "cents", "8 110 5 7 30");
-  await f('{app=~".+"} | json | first 2', "cents", "30 5");
-  await f('{app=~".+"} | json | last 2', "cents", "110 8");
-  await f('{app=~".+"} | json | distinct user | sort by cents desc | first 2', "cents", "110 30");
+  await check('{app="shop"} | json | distinct user', "user", "ann bob cid");
+  await check('{app=~".+"} | json | distinct app', "app", "shop till");
+  await check('{app="shop"} | json | sort by cents', "cents", "5 7 30 110");
+  await check('{app="shop"} | json | sort by cents desc', "cents", "110 30 7 5");
+  await check('{app=~".+"} | json | sort by user desc, cents', "cents", "8 110 5 7 30");
+  await check('{app=~".+"} | json | first 2', "cents", "30 5");
+  await check('{app=~".+"} | json | last 2', "cents", "110 8");
+  await check(
+    '{app=~".+"} | json | distinct user | sort by cents desc | first 2',
+    "cents",
+    "110 30",
+  );
 });
 
 test("json --arrays descends into arrays, plain json leaves them out", async () => {
-  for (const served of await given()) {
+  for (const server of await setup()) {
     const query = '{app="shop"} | json --arrays';
-    assert.equal(await streamLabelValues(served, query, "items_0"), "pen pad - pen");
-    assert.equal(await streamLabelValues(served, `${query} | items_2="ink"`, "user"), "cid");
-    assert.equal(await streamLabelValues(served, '{app="shop"} | json', "items_0"), "- - - -");
+    assert.equal(await streamLabelValues(server, query, "items_0"), "pen pad - pen");
+    assert.equal(await streamLabelValues(server, `${query} | items_2="ink"`, "user"), "cid");
+    assert.equal(await streamLabelValues(server, '{app="shop"} | json', "items_0"), "- - - -");
   }
 });
 
 test("approx_count_distinct of a label counts its values", async () => {
-  for (const served of await given()) {
-    const ask = (rest: string) =>
-      served.get("query", { query: `approx_count_distinct${rest}`, time: AT });
+  for (const server of await setup()) {
+    const send = (rest: string) =>
+      server.get("query", { query: `approx_count_distinct${rest}`, time: AT });
     const counts = async (rest: string) =>
-      (await readData(await ask(rest))).result.map(({ metric, value }) => [metric, value[1]]);
+      (await readData(await send(rest))).result.map(({ metric, value }) => [metric, value[1]]);
     const byApp = [
       [{ app: "shop" }, "3"],
       [{ app: "till" }, "1"],
@@ -108,17 +112,20 @@ test("approx_count_distinct of a label counts its values", async () => {
     assert.deepEqual(await counts('(user, {app=~".+"} | json | keep app, user [1m])'), byApp);
     assert.deepEqual(await counts('(app, {app=~".+"}[1m]) by ()'), [[{}, "2"]]);
     assert.deepEqual(await counts('(nobody, {app=~".+"} | json [1m]) by ()'), []);
-    assert.match(await (await ask('(user, {app="shop"} | unwrap cents [1m])')).text(), /no unwrap/);
-    assert.match(await (await ask('(user, {app="shop"}[1m]) without (a)')).text(), /not without/);
+    assert.match(
+      await (await send('(user, {app="shop"} | unwrap cents [1m])')).text(),
+      /no unwrap/,
+    );
+    assert.match(await (await send('(user, {app="shop"}[1m]) without (a)')).text(), /not without/);
   }
 });
 
 test("count_distinct and approx_count_distinct count series", async () => {
-  for (const served of await given()) {
+  for (const server of await setup()) {
     for (const op of ["count_distinct", "approx_count_distinct"]) {
       const inner = '(sum by (app, user) (count_over_time({app=~".+"} | json [1m])))';
       const { result } = await readData(
-        await served.get("query", { query: `${op} by (app) ${inner}`, time: AT }),
+        await server.get("query", { query: `${op} by (app) ${inner}`, time: AT }),
       );
       assert.deepEqual(
         result.map(({ metric, value }) => [metric["app"], value[1]]),
@@ -133,20 +140,20 @@ test("count_distinct and approx_count_distinct count series", async () => {
 
 test("approx_topk is available only if shard_aggregations lists it", async () => {
   const query = 'approx_topk(1, sum by (user) (count_over_time({app="shop"} | json [1m])))';
-  for (const served of await given({ shardAggregations: ["approx_topk"] })) {
-    const { result } = await readData(await served.get("query", { query, time: AT }));
+  for (const server of await setup({ shardAggregations: ["approx_topk"] })) {
+    const { result } = await readData(await server.get("query", { query, time: AT }));
     assert.deepEqual(
       result.map(({ metric, value }) => [metric["user"], value[1]]),
       [["ann", "2"]],
     );
-    const grouped = await served.get("query", {
+    const grouped = await server.get("query", {
       query: query.replace("approx_topk", "approx_topk by (app) "),
       time: AT,
     });
     assert.equal(grouped.status, 400);
   }
-  for (const served of await given()) {
-    const response = await served.get("query", { query, time: AT });
+  for (const server of await setup()) {
+    const response = await server.get("query", { query, time: AT });
     assert.deepEqual(
       [response.status, await response.text()],
       [400, "parse error at line 1, col 1: syntax error: unexpected IDENTIFIER"],
@@ -158,13 +165,13 @@ test("variants run only with enable_multi_variant_queries", async () => {
   const range = '({app="shop"} | json [1m])';
   const query = `variants(count_over_time${range}, sum(bytes_over_time${range})) of ${range}`;
 
-  for (const served of await given({ enableMultiVariantQueries: true })) {
-    const { result } = await readData(await served.get("query", { query, time: AT }));
+  for (const server of await setup({ enableMultiVariantQueries: true })) {
+    const { result } = await readData(await server.get("query", { query, time: AT }));
     const names = new Set(result.map(({ metric }) => metric["__variant__"]));
     assert.deepEqual([...names].sort(), ["0", "1"]);
   }
-  for (const served of await given()) {
-    const response = await served.get("query", { query, time: AT });
+  for (const server of await setup()) {
+    const response = await server.get("query", { query, time: AT });
     assert.deepEqual(
       [response.status, (await response.text()).trimEnd()],
       [400, "multi variant queries are disabled for this instance"],
@@ -172,19 +179,19 @@ test("variants run only with enable_multi_variant_queries", async () => {
   }
 });
 
-test("categorize-labels tells structured metadata and parsed labels from those of the stream", async () => {
+test("categorize-labels separates structured metadata and parsed labels from stream labels", async () => {
   for (const flushed of [false, true]) {
-    const served = await new InMemoryServer().start();
-    await served.push({ app: "shop" }, [
+    const server = await new InMemoryServer().start();
+    await server.push({ app: "shop" }, [
       [1, "user=ann", { trace: "t1" }],
       [2, "user=bob"],
       [3, "user=cid app=x", { trace: "t3", pod: "p" }],
     ]);
-    if (flushed) await served.flush();
+    if (flushed) await server.flush();
     const query = '{app="shop"} | logfmt';
     const params = { query, direction: "forward" };
     const flags = { "X-Loki-Response-Encoding-Flags": "categorize-labels" };
-    const data = await readData(await served.get("query_range", params, flags));
+    const data = await readData(await server.get("query_range", params, flags));
     assert.deepEqual(data.encodingFlags, ["categorize-labels"]);
     assert.equal(data.result.length, 1);
     assert.deepEqual(data.result[0]!.stream, { app: "shop" });
@@ -202,7 +209,7 @@ test("categorize-labels tells structured metadata and parsed labels from those o
         ],
       ],
     );
-    const plain = await readData(await served.get("query_range", params));
+    const plain = await readData(await server.get("query_range", params));
     assert.equal(plain.encodingFlags, undefined);
     assert.deepEqual(
       plain.result
@@ -210,7 +217,7 @@ test("categorize-labels tells structured metadata and parsed labels from those o
         .sort(),
       ["ann 2", "bob 2", "cid 2"],
     );
-    const stream = await served.get(
+    const stream = await server.get(
       "query_range",
       { ...params, stream: "true", limit: "1" },
       flags,

@@ -12,22 +12,22 @@ import {
 
 const SELECTOR = '{app=~"a.+"}';
 
-async function given(options: InMemoryServerOptions = {}): Promise<InMemoryServer> {
-  const served = await new InMemoryServer({ limits: { volumeEnabled: true }, ...options }).start();
+async function setup(options: InMemoryServerOptions = {}): Promise<InMemoryServer> {
+  const server = await new InMemoryServer({ limits: { volumeEnabled: true }, ...options }).start();
   for (let pod = 0; pod < 18; pod++) {
-    await served.push({ app: `a${pod % 3}`, pod: `p${pod}` }, [[pod, `line ${pod}`]]);
+    await server.push({ app: `a${pod % 3}`, pod: `p${pod}` }, [[pod, `line ${pod}`]]);
   }
-  return served;
+  return server;
 }
 
-async function getJson(served: InMemoryServer, path: string, params: Record<string, string> = {}) {
-  const response = await served.get(path, params);
+async function getJson(server: InMemoryServer, path: string, params: Record<string, string> = {}) {
+  const response = await server.get(path, params);
   assert.equal(response.status, 200, path);
   return (await response.json()) as Record<string, unknown>;
 }
 
 test("a start near 1970 succeeds, whereas Loki scans every day since", async () => {
-  const served = await given({ limits: { maxQueryLengthMs: 0 } });
+  const server = await setup({ limits: { maxQueryLengthMs: 0 } });
   // Users often send milliseconds, which are read as nanoseconds.
   for (const start of ["1699999200000", "0", "-1"]) {
     for (const [path, params] of [
@@ -37,28 +37,28 @@ test("a start near 1970 succeeds, whereas Loki scans every day since", async () 
       ["label/app/values", {}],
       ["index/stats", { query: SELECTOR }],
     ] as const) {
-      const response = await served.get(path, { ...params, start });
+      const response = await server.get(path, { ...params, start });
       assert.equal(response.status, 200, `${path} ${start}: ${await response.text()}`);
     }
   }
 });
 
 test("multi-tenant label and series requests succeed, whereas Loki 3.7.6 hangs", async () => {
-  const served = await given({ http: { authEnabled: true, multiTenantQueries: true } });
-  for (const tenant of ["t1", "t2"]) await served.push({ app: tenant }, [[1, "x"]], tenant);
-  const values = await served.getText("label/app/values", {}, "t1|t2");
+  const server = await setup({ http: { authEnabled: true, multiTenantQueries: true } });
+  for (const tenant of ["t1", "t2"]) await server.push({ app: tenant }, [[1, "x"]], tenant);
+  const values = await server.getText("label/app/values", {}, "t1|t2");
   assert.equal(values.text, '{"status":"success","data":["t1","t2"]}\n');
-  const { text } = await served.getText("series", {}, "t1|t2");
+  const { text } = await server.getText("series", {}, "t1|t2");
   assert.equal((JSON.parse(text) as { data: unknown[] }).data.length, 2);
 });
 
 test("recent lines count in index/stats and detected_labels, where Loki finds some or none", async () => {
-  const served = await given();
+  const server = await setup();
   for (const location of ["memory", "bucket"]) {
-    if (location === "bucket") await served.flush();
-    const stats = await getJson(served, "index/stats", { query: SELECTOR });
+    if (location === "bucket") await server.flush();
+    const stats = await getJson(server, "index/stats", { query: SELECTOR });
     assert.deepEqual([stats["streams"], stats["entries"]], [18, 18], location);
-    assert.deepEqual(await getJson(served, "detected_labels"), {
+    assert.deepEqual(await getJson(server, "detected_labels"), {
       detectedLabels: [
         { label: "app", cardinality: 3 },
         { label: "pod", cardinality: 18 },
@@ -68,27 +68,27 @@ test("recent lines count in index/stats and detected_labels, where Loki finds so
 });
 
 test("index/shards works with and without a size, whereas Loki 3.7.6 returns 400 and 500", async () => {
-  const served = await given();
+  const server = await setup();
   for (const params of [{}, { targetBytesPerShard: "1MB" }] as Record<string, string>[]) {
-    const { shards } = await getJson(served, "index/shards", { query: SELECTOR, ...params });
+    const { shards } = await getJson(server, "index/shards", { query: SELECTOR, ...params });
     assert.equal((shards as unknown[]).length, 1);
   }
 });
 
 test("/api/prom/label/NAME/values has values, where Loki has names or nothing", async () => {
-  const served = await given();
+  const server = await setup();
   const path = `/api/prom/label/app/values?start=${START}&end=${START + 60_000_000_000n}`;
-  assert.equal(await (await served.request(path)).text(), '{"values":["a0","a1","a2"]}\n');
+  assert.equal(await (await server.request(path)).text(), '{"values":["a0","a1","a2"]}\n');
 });
 
 test("an interval with a limit gives as many lines as there are, where Loki loses recent ones", async () => {
-  const served = await given();
-  await served.push(
+  const server = await setup();
+  await server.push(
     { app: "b" },
     Array.from({ length: 60 }, (_, second) => [second, `n=${second}`] as const),
   );
   const params = { query: '{app="b"}', interval: "20s", limit: "3", direction: "forward" };
-  const { data } = await getJson(served, "query_range", params);
+  const { data } = await getJson(server, "query_range", params);
   const [stream] = (data as { result: { values: [string, string][] }[] }).result;
   assert.deepEqual(
     stream!.values.map(([, line]) => line),
@@ -97,7 +97,7 @@ test("an interval with a limit gives as many lines as there are, where Loki lose
 });
 
 test("volumes over one step are a matrix, as over several", async () => {
-  const served = await given();
-  const { data } = await getJson(served, "index/volume_range", { query: SELECTOR, step: "1d" });
+  const server = await setup();
+  const { data } = await getJson(server, "index/volume_range", { query: SELECTOR, step: "1d" });
   assert.equal((data as { resultType: string }).resultType, "matrix");
 });

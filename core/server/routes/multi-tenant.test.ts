@@ -8,9 +8,9 @@ import {
 
 const HTTP = { authEnabled: true, multiTenantQueries: true };
 
-async function given(options: InMemoryServerOptions = {}): Promise<InMemoryServer> {
-  const served = await new InMemoryServer({ http: HTTP, ...options }).start();
-  await served.push(
+async function setup(options: InMemoryServerOptions = {}): Promise<InMemoryServer> {
+  const server = await new InMemoryServer({ http: HTTP, ...options }).start();
+  await server.push(
     { app: "x" },
     [
       [1, "one"],
@@ -18,19 +18,19 @@ async function given(options: InMemoryServerOptions = {}): Promise<InMemoryServe
     ],
     "a",
   );
-  await served.push({ app: "x" }, [[1, "uno"]], "b");
-  await served.flush();
-  await served.push({ app: "y", __tenant_id__: "own" }, [[3, "tre"]], "b");
-  return served;
+  await server.push({ app: "x" }, [[1, "uno"]], "b");
+  await server.flush();
+  await server.push({ app: "y", __tenant_id__: "own" }, [[3, "tre"]], "b");
+  return server;
 }
 
 async function getData(
-  served: InMemoryServer,
+  server: InMemoryServer,
   path: string,
   params: Readonly<Record<string, string>>,
   tenants = "a|b",
 ): Promise<unknown> {
-  const response = await served.get(path, params, { "X-Scope-OrgID": tenants });
+  const response = await server.get(path, params, { "X-Scope-OrgID": tenants });
   const text = await response.text();
   if (response.status !== 200) return [response.status, text.trimEnd()];
   return (JSON.parse(text) as { data: unknown }).data;
@@ -45,33 +45,33 @@ interface Streams {
   }[];
 }
 
-async function lines(served: InMemoryServer, query: string, tenants?: string): Promise<unknown> {
-  const data = (await getData(served, "query_range", { query }, tenants)) as Streams;
+async function lines(server: InMemoryServer, query: string, tenants?: string): Promise<unknown> {
+  const data = (await getData(server, "query_range", { query }, tenants)) as Streams;
   return data.result
     .flatMap(({ stream, values }) => values.map(([, line]) => [stream["__tenant_id__"], line]))
     .sort();
 }
 
 test("each line has a __tenant_id__ label that selectors can match", async () => {
-  const served = await given();
-  assert.deepEqual(await lines(served, '{app="x"}'), [
+  const server = await setup();
+  assert.deepEqual(await lines(server, '{app="x"}'), [
     ["a", "one"],
     ["a", "two"],
     ["b", "uno"],
   ]);
-  assert.deepEqual(await lines(served, '{app="x", __tenant_id__="b"}'), [["b", "uno"]]);
-  assert.deepEqual(await lines(served, '{app="x", __tenant_id__!~"a.*"}'), [["b", "uno"]]);
-  assert.deepEqual(await lines(served, '{__tenant_id__="a"}'), [
+  assert.deepEqual(await lines(server, '{app="x", __tenant_id__="b"}'), [["b", "uno"]]);
+  assert.deepEqual(await lines(server, '{app="x", __tenant_id__!~"a.*"}'), [["b", "uno"]]);
+  assert.deepEqual(await lines(server, '{__tenant_id__="a"}'), [
     ["a", "one"],
     ["a", "two"],
   ]);
-  assert.deepEqual(await lines(served, '{app="x", __tenant_id__="c"}'), []);
-  assert.deepEqual(await lines(served, '{app="x"}', "b"), [[undefined, "uno"]]);
+  assert.deepEqual(await lines(server, '{app="x", __tenant_id__="c"}'), []);
+  assert.deepEqual(await lines(server, '{app="x"}', "b"), [[undefined, "uno"]]);
 });
 
 test("a stream's own __tenant_id__ label is renamed", async () => {
-  const served = await given();
-  const data = (await getData(served, "query_range", { query: '{app="y"}' })) as Streams;
+  const server = await setup();
+  const data = (await getData(server, "query_range", { query: '{app="y"}' })) as Streams;
   assert.deepEqual(data.result[0]!.stream, {
     __tenant_id__: "b",
     app: "y",
@@ -80,10 +80,10 @@ test("a stream's own __tenant_id__ label is renamed", async () => {
 });
 
 test("metrics keep tenants apart and add them up", async () => {
-  const served = await given();
+  const server = await setup();
   const time = String(1_700_000_060n * 10n ** 9n);
   const values = async (query: string) => {
-    const data = (await getData(served, "query", { query, time })) as Streams;
+    const data = (await getData(server, "query", { query, time })) as Streams;
     return data.result.map(({ metric, value }) => [metric["__tenant_id__"], value[1]]);
   };
   assert.deepEqual(await values('count_over_time({app="x"}[1m])'), [
@@ -94,26 +94,26 @@ test("metrics keep tenants apart and add them up", async () => {
 });
 
 test("the label and series routes cover all requested tenants", async () => {
-  const served = await given();
-  assert.deepEqual(await getData(served, "labels", {}), [
+  const server = await setup();
+  assert.deepEqual(await getData(server, "labels", {}), [
     "__tenant_id__",
     "app",
     "original___tenant_id__",
   ]);
-  assert.deepEqual(await getData(served, "label/__tenant_id__/values", {}), ["a", "b"]);
-  assert.deepEqual(await getData(served, "label/app/values", {}), ["x", "y"]);
-  assert.deepEqual(await getData(served, "series", { "match[]": '{app="x"}' }), [
+  assert.deepEqual(await getData(server, "label/__tenant_id__/values", {}), ["a", "b"]);
+  assert.deepEqual(await getData(server, "label/app/values", {}), ["x", "y"]);
+  assert.deepEqual(await getData(server, "series", { "match[]": '{app="x"}' }), [
     { __tenant_id__: "a", app: "x" },
     { __tenant_id__: "b", app: "x" },
   ]);
-  assert.deepEqual(await getData(served, "labels", {}, "a"), ["app"]);
+  assert.deepEqual(await getData(server, "labels", {}, "a"), ["app"]);
 });
 
 test("the strictest limits of the tenants hold", async () => {
-  const served = await given({
+  const server = await setup({
     tenants: { a: { maxEntriesLimitPerQuery: 50 }, b: { maxEntriesLimitPerQuery: 10 } },
   });
-  assert.deepEqual(await getData(served, "query_range", { query: '{app="x"}', limit: "11" }), [
+  assert.deepEqual(await getData(server, "query_range", { query: '{app="x"}', limit: "11" }), [
     400,
     "max entries limit per query exceeded, limit > max_entries_limit (11 > 10)",
   ]);

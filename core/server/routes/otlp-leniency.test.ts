@@ -18,17 +18,17 @@ interface PushInput {
 async function pushRecord({ resource, record, type = "application/json", body }: PushInput) {
   const tenants = { none: { otlp: { ...DEFAULT_LIMITS.otlp, resource: [] } } };
   const limits = { rejectOldSamples: false, maxQueryLengthMs: 0 };
-  const served = await new InMemoryServer({ tenants, limits, http: { authEnabled: true } }).start();
+  const server = await new InMemoryServer({ tenants, limits, http: { authEnabled: true } }).start();
   const logRecords = [{ timeUnixNano: "1700000000000000000", ...record }];
   const request = { resourceLogs: [{ resource, scopeLogs: [{ logRecords }] }] };
   const found = [];
   for (const tenant of ["all", "none"]) {
-    const response = await served.request("/otlp/v1/logs", {
+    const response = await server.request("/otlp/v1/logs", {
       method: "POST",
       headers: { "Content-Type": type, "X-Scope-OrgID": tenant },
       body: body ?? JSON.stringify(request),
     });
-    const entries = await queryAllEntries(served, tenant);
+    const entries = await queryAllEntries(server, tenant);
     found.push({ status: response.status, entries: entries.length, ...entries[0] });
   }
   return { found: found[0]!, withoutLabels: found[1]! };

@@ -5,7 +5,7 @@ import { testQuery } from "../../../fixtures/http/fakes.ts";
 import { createTestApp, sendRequest } from "../../../fixtures/http/test-app.ts";
 
 /** Creates an app whose label values route echoes the label name. */
-function given(pathPrefix = "") {
+function setup(pathPrefix = "") {
   const query = testQuery({
     labelNames: async () => ["app"],
     labelValues: async (_tenants, name) => [name],
@@ -16,12 +16,12 @@ function given(pathPrefix = "") {
 const NAMES = '{"status":"success","data":["app"]}\n';
 
 async function assertReaches(path: string, want: string, prefix?: string): Promise<void> {
-  const [status, , text] = await sendRequest(given(prefix), path);
+  const [status, , text] = await sendRequest(setup(prefix), path);
   assert.deepEqual([status, text], [200, want], path);
 }
 
 async function assertNotFound(path: string): Promise<void> {
-  const [status, , text] = await sendRequest(given(), path);
+  const [status, , text] = await sendRequest(setup(), path);
   assert.deepEqual([status, text], [404, "404 page not found\n"], path);
 }
 

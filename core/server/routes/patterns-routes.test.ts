@@ -18,25 +18,25 @@ interface Pattern {
   readonly samples: readonly (readonly [number, number])[];
 }
 
-async function given(): Promise<InMemoryServer> {
-  const served = await new InMemoryServer({ patterns: true }).start();
-  await served.push({ app: "x" }, LINES);
-  return served;
+async function setup(): Promise<InMemoryServer> {
+  const server = await new InMemoryServer({ patterns: true }).start();
+  await server.push({ app: "x" }, LINES);
+  return server;
 }
 
 async function patterns(
-  served: InMemoryServer,
+  server: InMemoryServer,
   params: Record<string, string>,
 ): Promise<Pattern[]> {
-  const response = await served.get("patterns", params);
+  const response = await server.get("patterns", params);
   const text = await response.text();
   assert.equal(response.status, 200, text);
   return (JSON.parse(text) as { data: Pattern[] }).data;
 }
 
 test("the response matches Loki's byte for byte", async () => {
-  const served = await given();
-  const response = await served.get("patterns", { query: '{app="x"}', step: "10s" });
+  const server = await setup();
+  const response = await server.get("patterns", { query: '{app="x"}', step: "10s" });
   assert.equal(response.headers.get("content-type"), "application/json; charset=UTF-8");
   assert.equal(
     await response.text(),
@@ -50,10 +50,10 @@ test("the response matches Loki's byte for byte", async () => {
 });
 
 test("the filter of each pattern finds as many lines as were counted", async () => {
-  const served = await given();
-  for (const { pattern, samples } of await patterns(served, { query: '{app="x"}' })) {
+  const server = await setup();
+  for (const { pattern, samples } of await patterns(server, { query: '{app="x"}' })) {
     const query = `{app="x"} |> ${quote(pattern)}`;
-    const response = await served.get("query_range", { query });
+    const response = await server.get("query_range", { query });
     const { data } = (await response.json()) as { data: { result: { values: unknown[] }[] } };
     const lines = data.result.flatMap(({ values }) => values).length;
     assert.equal(
@@ -65,9 +65,9 @@ test("the filter of each pattern finds as many lines as were counted", async () 
 });
 
 test("patterns respect the step, bounds and selector", async () => {
-  const served = await given();
+  const server = await setup();
   const samples = async (params: Record<string, string>) =>
-    (await patterns(served, { query: '{app="x"}', ...params })).map((series) => series.samples);
+    (await patterns(server, { query: '{app="x"}', ...params })).map((series) => series.samples);
   assert.deepEqual(await samples({ step: "60s" }), [
     [[1_699_999_980, 2]],
     [[1_699_999_980, 1]],
@@ -78,13 +78,13 @@ test("patterns respect the step, bounds and selector", async () => {
     [[1_700_000_000, 1]],
     [[1_700_000_000, 1]],
   ]);
-  assert.deepEqual(await patterns(served, { query: '{app="y"}' }), []);
-  assert.deepEqual(await patterns(served, { query: '{app="x"}', start: "2", end: "1" }), []);
+  assert.deepEqual(await patterns(server, { query: '{app="y"}' }), []);
+  assert.deepEqual(await patterns(server, { query: '{app="x"}', start: "2", end: "1" }), []);
 });
 
 test("invalid queries get 400, and a server without patterns responds 404", async () => {
-  const served = await given();
-  const send = async (params: Record<string, string>, from = served) => {
+  const server = await setup();
+  const send = async (params: Record<string, string>, from = server) => {
     const response = await from.get("patterns", params);
     return [response.status, await response.text()];
   };
@@ -98,13 +98,13 @@ test("invalid queries get 400, and a server without patterns responds 404", asyn
 });
 
 test("steps without lines are 0 between the first line and the last", async () => {
-  const served = await new InMemoryServer({ patterns: true }).start();
-  await served.push({ app: "x" }, [
+  const server = await new InMemoryServer({ patterns: true }).start();
+  await server.push({ app: "x" }, [
     [1, "job 1 done"],
     [41, "job 2 done"],
   ]);
   const samples = async (step: string) =>
-    (await patterns(served, { query: '{app="x"}', step })).map((series) => series.samples);
+    (await patterns(server, { query: '{app="x"}', step })).map((series) => series.samples);
   assert.deepEqual(await samples("20s"), [
     [
       [1_700_000_000, 1],
@@ -115,18 +115,18 @@ test("steps without lines are 0 between the first line and the last", async () =
   assert.equal((await samples("10s"))[0]!.length, 2);
 });
 
-test("lines that were refused make no patterns", async () => {
-  const served = await new InMemoryServer({
+test("lines that were rejected make no patterns", async () => {
+  const server = await new InMemoryServer({
     patterns: true,
     limits: { perStreamRateLimit: 10, perStreamRateLimitBurst: 10 },
   }).start();
   await assert.rejects(
-    served.push({ app: "x" }, [
+    server.push({ app: "x" }, [
       [1, "one"],
       [2, "this is far too much"],
     ]),
   );
-  const found = await patterns(served, { query: '{app="x"}' });
+  const found = await patterns(server, { query: '{app="x"}' });
   assert.deepEqual(
     found.map(({ pattern }) => pattern),
     ["one"],

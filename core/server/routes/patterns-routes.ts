@@ -19,14 +19,14 @@ import {
 } from "../http/route-docs.ts";
 
 /** Without a source, pattern detection is disabled and the route responds 404. */
-export function patternsRoutes(context: ReadRouteDeps, source: PatternSource | undefined): Route[] {
+export function patternsRoutes(deps: ReadRouteDeps, source: PatternSource | undefined): Route[] {
   async function patterns(call: RouteCall): Promise<Response> {
-    const asking = await parseReadRequest(context, call);
+    const readRequest = await parseReadRequest(deps, call);
     if (source === undefined) throw new BadRequest("not found", { status: 404 });
-    const request = parsePatternRequest(asking);
-    const found = await asking.execute(async (signal) => {
+    const request = parsePatternRequest(readRequest);
+    const found = await readRequest.execute(async (signal) => {
       const all: PatternSeries[] = [];
-      for (const tenant of asking.tenants)
+      for (const tenant of readRequest.tenants)
         all.push(...(await source.patterns(tenant, request, signal)));
       return all;
     });

@@ -17,7 +17,7 @@ const STACKS = [
   { frames: [OTHER, OUTER], count: 300 },
 ];
 
-function given(own: Partial<Profiler> = {}) {
+function setup(own: Partial<Profiler> = {}) {
   const clock = new SimClock(5_000_000_000n);
   const calls: unknown[] = [];
   const profiler: Profiler = {
@@ -103,7 +103,7 @@ async function fetchProfile(app: ReturnType<typeof createTestApp>, path: string)
 }
 
 test("the CPU profile reports samples and time per stack", async () => {
-  const { app, calls } = given();
+  const { app, calls } = setup();
   assert.deepEqual(await fetchProfile(app, "/debug/pprof/profile?seconds=2"), {
     types: ["samples/count", "cpu/nanoseconds"],
     samples: [
@@ -120,7 +120,7 @@ test("the CPU profile reports samples and time per stack", async () => {
 });
 
 test("profile takes 30 seconds unless a whole number of them is given, and at most 600", async () => {
-  const { app, calls } = given();
+  const { app, calls } = setup();
   for (const query of [
     "",
     "?seconds=",
@@ -150,7 +150,7 @@ test("only one CPU profile runs at a time, and a failure does not block the next
   const waitForRuns = async (count: number) => {
     while (runs.length < count) await new Promise((resolve) => setTimeout(resolve));
   };
-  const { app } = given({ cpu });
+  const { app } = setup({ cpu });
   const first = sendRequest(app, "/debug/pprof/profile");
   await waitForRuns(1);
   const text = "Could not enable CPU profiling: cpu profiling already in use\n";
@@ -164,7 +164,7 @@ test("only one CPU profile runs at a time, and a failure does not block the next
 });
 
 test("heap counts objects by their kind, the most first", async () => {
-  const { app, calls } = given();
+  const { app, calls } = setup();
   const { types, samples } = await fetchProfile(app, "/debug/pprof/heap");
   assert.deepEqual(types, ["inuse_objects/count"]);
   assert.deepEqual(samples, [
@@ -182,11 +182,11 @@ test("heap counts objects by their kind, the most first", async () => {
 
 test("cmdline is the command line, as Go writes it", async () => {
   const want = [200, TEXT_CONTENT_TYPE, "lokits\0serve\0-target=all"];
-  assert.deepEqual(await sendRequest(given().app, "/debug/pprof/cmdline"), want);
+  assert.deepEqual(await sendRequest(setup().app, "/debug/pprof/cmdline"), want);
 });
 
 test("Go-only profiles get 501 and unknown profiles 404", async () => {
-  const { app } = given();
+  const { app } = setup();
   for (const name of ["allocs", "block", "goroutine", "mutex", "symbol", "threadcreate", "trace"]) {
     const [status, type, text] = await sendRequest(app, `/debug/pprof/${name}`);
     assert.deepEqual([status, type], [501, TEXT_CONTENT_TYPE], name);

@@ -284,11 +284,11 @@ const INVALID_BODIES: Readonly<Record<string, PushInput & { readonly text: RegEx
 };
 
 for (const [name, { text, ...input }] of Object.entries(INVALID_BODIES)) {
-  test(`${name} is refused with 400`, async () => {
+  test(`${name} is rejected with 400`, async () => {
     const { push, stored } = serve();
-    const answer = await push(input);
-    assert.equal(answer.status, 400, answer.text);
-    assert.match(answer.text, text);
+    const reply = await push(input);
+    assert.equal(reply.status, 400, reply.text);
+    assert.match(reply.text, text);
     assert.equal(stored.length, 0);
   });
 }
@@ -338,7 +338,7 @@ const ZSTD_OF_ZEROS = [
   ...[((65_536 << 3) & 0xff) | 0x03, (65_536 >> 5) & 0xff, (65_536 >> 13) & 0xff, 0x00],
 ];
 
-test("a hundred thousand labels are refused in a second, with an answer of some kilobytes", async () => {
+test("a hundred thousand labels are rejected in a second, with a response of some kilobytes", async () => {
   const labels = Object.fromEntries(Array.from({ length: 100_000 }, (_, i) => [`label_${i}`, "v"]));
   const body = JSON.stringify({ streams: [{ stream: labels, values: [["1", "x"]] }] });
   const { push } = serve();
@@ -351,7 +351,7 @@ test("a hundred thousand labels are refused in a second, with an answer of some 
   assert.ok(user + system < 5_000_000, `${user + system} µs`);
 });
 
-test("a hundred thousand attributes of a record are refused, and the record beside it is stored", async () => {
+test("a hundred thousand attributes of a record are rejected, and the record beside it is stored", async () => {
   const value = { stringValue: "v" };
   const attributes = Array.from({ length: 100_000 }, (_, i) => ({ key: `attribute.${i}`, value }));
   const record = JSON.stringify({ timeUnixNano: "1", body: { stringValue: "x" }, attributes });
@@ -368,7 +368,7 @@ test("a hundred thousand attributes of a record are refused, and the record besi
   );
 });
 
-test("a hundred thousand streams, most of them bad, are one answer of bounded size", async () => {
+test("a hundred thousand streams, most of them bad, are one response of bounded size", async () => {
   const streams = Array.from({ length: 100_000 }, (_, i) => {
     return {
       stream: { app: `a${i}`, [i === 5 ? "ok" : "x".repeat(20)]: "v" },
@@ -384,8 +384,8 @@ test("a hundred thousand streams, most of them bad, are one answer of bounded si
 
 test("randomly corrupted bodies never cause a server error", async () => {
   const stream = new ProtoWriter().string(1, '{a="b"}');
-  const moment = new ProtoWriter().uint(1, 1_700_000_000);
-  stream.message(2, new ProtoWriter().message(1, moment).string(2, "a line of some length"));
+  const timestamp = new ProtoWriter().uint(1, 1_700_000_000);
+  stream.message(2, new ProtoWriter().message(1, timestamp).string(2, "a line of some length"));
   const bodies: PushInput[] = [
     { body: '{"streams":[{"stream":{"a":"b"},"values":[["1700000000000000000","x",{"k":"v"}]]}]}' },
     { type: PROTO_TYPE, body: snappy(encodePush(stream)) },
@@ -444,11 +444,11 @@ test("a client that stops sending is cut off, and its connection closed", async 
         controller.enqueue(utf8('{"streams":['));
       },
     });
-    const answer = push({ path, type, body });
+    const reply = push({ path, type, body });
     // Wait for the timeout to be scheduled before advancing the clock.
     while (clock.sleepers === 0) await new Promise((resolve) => setImmediate(resolve));
     await clock.advance(5000);
-    const { status, text, response } = await answer;
+    const { status, text, response } = await reply;
     assert.equal(status, 503);
     assert.match(
       text,
@@ -489,7 +489,7 @@ test("in-flight bytes are limited for plain, compressed and chunked bodies", asy
   });
   const first = [push({ body }), push({ body })];
   await new Promise((resolve) => setTimeout(resolve, 0));
-  const refused = new RegExp(
+  const rejected = new RegExp(
     `^pushes in flight use too much memory: ${2 * body.length} bytes and \\d+ more, limit ${max} \\(distributor.max_inflight_push_bytes\\)`,
   );
   const piece = new ReadableStream<Uint8Array>({
@@ -503,7 +503,7 @@ test("in-flight bytes are limited for plain, compressed and chunked bodies", asy
   for (const input of [{ body }, { body: piece }, { path: OTLP, body }]) {
     const { status, text } = await push(input);
     assert.equal(status, 503, text);
-    assert.match(text, refused);
+    assert.match(text, rejected);
   }
   // This body fits only while it is compressed.
   const bomb = await push({ body: compressed, encoding: "gzip" });

@@ -144,7 +144,7 @@ const FORMATS: Readonly<Record<string, BodyFormat>> = {
 };
 
 for (const [name, format] of Object.entries(FORMATS)) {
-  test(`${name}, cut at every byte, is refused and stores nothing`, async () => {
+  test(`${name}, cut at every byte, is rejected and stores nothing`, async () => {
     const { push, lines } = serve();
     for (let size = 0; size < format.bytes.length; size++) {
       const { status, text } = await push(format, format.bytes.subarray(0, size));

@@ -30,23 +30,23 @@ const RUNS = ["push-1", "push-2"].map((name): Recorded => {
   return JSON.parse(readFileSync(url, "utf8"));
 });
 
-async function given(options: InMemoryServerOptions = {}): Promise<InMemoryServer> {
+async function setup(options: InMemoryServerOptions = {}): Promise<InMemoryServer> {
   const limits = { rejectOldSamples: false, maxEntriesLimitPerQuery: 0, ...options.limits };
   return await new InMemoryServer({ ...options, limits }).start();
 }
 
 async function send(
-  served: InMemoryServer,
+  server: InMemoryServer,
   { body, status }: Recorded["pushes"][number],
 ): Promise<void> {
   const headers = { "Content-Type": "application/json" };
   const init = { method: "POST", headers, body: JSON.stringify(body) };
-  const response = await served.request("/loki/api/v1/push", init);
+  const response = await server.request("/loki/api/v1/push", init);
   assert.equal(response.status, status, await response.text());
 }
 
 /** Every entry as a text, sorted. */
-async function queryEntries(served: InMemoryServer, direction: string): Promise<string[]> {
+async function queryEntries(server: InMemoryServer, direction: string): Promise<string[]> {
   const params = {
     query: '{run=~".+"}',
     limit: "100000",
@@ -55,7 +55,7 @@ async function queryEntries(served: InMemoryServer, direction: string): Promise<
     end: "1698463000000000000",
   };
   const headers = { "X-Loki-Response-Encoding-Flags": "categorize-labels" };
-  const { data } = await (await served.get("query_range", params, headers)).json();
+  const { data } = await (await server.get("query_range", params, headers)).json();
   const streams: { stream: Entry["labels"]; values: [string, string, Categories][] }[] =
     data.result;
   return streams
@@ -77,21 +77,21 @@ function entryKey({ time, labels, line, metadata = {} }: Entry): string {
 }
 
 async function check(
-  served: InMemoryServer,
+  server: InMemoryServer,
   { entries }: Pick<Recorded, "entries">,
   where: string,
 ): Promise<void> {
   const want = entries.map(entryKey).sort();
   for (const direction of ["forward", "backward"]) {
-    assert.deepEqual(await queryEntries(served, direction), want, `${where}, ${direction}`);
+    assert.deepEqual(await queryEntries(server, direction), want, `${where}, ${direction}`);
   }
-  assert.equal(await countEntries(served), want.length, `${where}, counted`);
+  assert.equal(await countEntries(server), want.length, `${where}, counted`);
 }
 
-async function countEntries(served: InMemoryServer): Promise<number> {
+async function countEntries(server: InMemoryServer): Promise<number> {
   const query = 'sum(count_over_time({run=~".+"}[1000s]))';
-  const answer = await served.get("query", { query, time: "1698462999" });
-  const { data } = (await answer.json()) as { data: { result: { value: [number, string] }[] } };
+  const reply = await server.get("query", { query, time: "1698462999" });
+  const { data } = (await reply.json()) as { data: { result: { value: [number, string] }[] } };
   return Number(data.result[0]?.value[1] ?? 0);
 }
 
@@ -108,31 +108,31 @@ const SIZES = {
 for (const [sizes, ingester] of Object.entries(SIZES)) {
   for (const [index, run] of RUNS.entries()) {
     test(`run ${index + 1}, ${sizes}: the entries are Loki's in memory, after a restart, after a flush`, async () => {
-      const served = await given({ ingester });
-      for (const push of run.pushes) await send(served, push);
-      await check(served, run, "in memory");
-      await served.restart();
-      await check(served, run, "after a restart");
-      await served.clock.advance(CHECKPOINT_MS);
-      await served.restart();
-      await check(served, run, "after a restart from a checkpoint");
+      const server = await setup({ ingester });
+      for (const push of run.pushes) await send(server, push);
+      await check(server, run, "in memory");
+      await server.restart();
+      await check(server, run, "after a restart");
+      await server.clock.advance(CHECKPOINT_MS);
+      await server.restart();
+      await check(server, run, "after a restart from a checkpoint");
       // Agents resend unacknowledged pushes.
-      for (const push of run.pushes) await send(served, push);
-      await check(served, run, "sent twice");
-      await served.flush();
-      await check(served, run, "after a flush");
+      for (const push of run.pushes) await send(server, push);
+      await check(server, run, "sent twice");
+      await server.flush();
+      await check(server, run, "after a flush");
     });
 
-    test(`run ${index + 1}, ${sizes}: the entries are Loki's when they lie in several places`, async () => {
-      const served = await given({ ingester });
+    test(`run ${index + 1}, ${sizes}: the entries match Loki's when spread over memory and store`, async () => {
+      const server = await setup({ ingester });
       for (const [at, push] of run.pushes.entries()) {
-        if (at % 7 === 6) await served.flush();
-        if (at % 11 === 10) await served.restart();
-        await send(served, push);
+        if (at % 7 === 6) await server.flush();
+        if (at % 11 === 10) await server.restart();
+        await send(server, push);
         // Resend entries that may have been flushed already.
-        if (at % 5 === 4) await send(served, run.pushes[at - 3]!);
+        if (at % 5 === 4) await send(server, run.pushes[at - 3]!);
       }
-      await check(served, run, "in store and memory");
+      await check(server, run, "in store and memory");
     });
   }
 }
@@ -157,11 +157,11 @@ test("entries are deduplicated by timestamp, line and metadata across flushes an
   const sizes = fc.constantFrom(...Object.values(SIZES), { chunkBlockSize: 8, chunkTargetSize: 0 });
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 14 }), sizes, async (steps, ingester) => {
-      const served = await given({ ingester });
+      const server = await setup({ ingester });
       const want = new Map<string, Entry>();
       for (const action of steps) {
-        if (action === "flush") await served.flush();
-        else if (action === "restart") await served.restart();
+        if (action === "flush") await server.flush();
+        else if (action === "restart") await server.restart();
         else {
           const labels = { run: "x" };
           const values = action.map(({ second, line, pairs }) => {
@@ -171,10 +171,10 @@ test("entries are deduplicated by timestamp, line and metadata across flushes an
             want.set(entryKey(entry), entry);
             return [time, line, metadata];
           });
-          await send(served, { body: { streams: [{ stream: labels, values }] }, status: 204 });
+          await send(server, { body: { streams: [{ stream: labels, values }] }, status: 204 });
         }
       }
-      await check(served, { entries: [...want.values()] }, JSON.stringify(steps));
+      await check(server, { entries: [...want.values()] }, JSON.stringify(steps));
     }),
     { seed: 11, numRuns: rounds(60) },
   );

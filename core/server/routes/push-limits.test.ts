@@ -25,7 +25,7 @@ interface Case {
   readonly limits: Partial<Limits>;
   readonly cluster?: Parameters<typeof createPushServer>[1];
   /** Runs before the push under test. */
-  readonly before?: (served: PushServer) => Promise<unknown>;
+  readonly before?: (server: PushServer) => Promise<unknown>;
   readonly push: (size: number) => PushedStream[];
   /** The largest accepted size. */
   readonly at: number;
@@ -298,18 +298,18 @@ const CASES: Readonly<Record<string, Case>> = {
 for (const [name, testCase] of Object.entries(CASES)) {
   const { limits, cluster, before, push, at, status, text, reason, discarded } = testCase;
   test(`${name}: under, at, over`, async () => {
-    const ask = async (size: number) => {
-      const served = createPushServer(limits, cluster);
-      await before?.(served);
-      const answer = await served.push(...push(size));
-      return { answer, discards: served.samples(/^loki_discarded/) };
+    const send = async (size: number) => {
+      const server = createPushServer(limits, cluster);
+      await before?.(server);
+      const response = await server.push(...push(size));
+      return { answer: response, discards: server.samples(/^loki_discarded/) };
     };
-    for (const size of [at - 1, at].filter((each) => each >= 0)) {
-      const { answer, discards } = await ask(size);
-      assert.deepEqual([answer, discards], [{ status: 204, text: "" }, []], `of ${size}`);
+    for (const size of [at - 1, at].filter((item) => item >= 0)) {
+      const { answer: response, discards } = await send(size);
+      assert.deepEqual([response, discards], [{ status: 204, text: "" }, []], `of ${size}`);
     }
-    const { answer, discards } = await ask(at + 1);
-    assert.deepEqual(answer, { status, text: `${text}\n` });
+    const { answer: response, discards } = await send(at + 1);
+    assert.deepEqual(response, { status, text: `${text}\n` });
     const labels = `{reason="${reason}",tenant="t"}`;
     assert.deepEqual(discards, [
       `loki_discarded_bytes_total${labels} ${discarded[1]}`,
@@ -338,29 +338,29 @@ test("a limit of 0 means unlimited", async () => {
   const metadata = Object.fromEntries(
     Array.from({ length: 200 }, (_, i) => [`k${i}`, filler(500)]),
   );
-  const answer = await createPushServer(none).push(
+  const response = await createPushServer(none).push(
     stream(labels, ["1", filler(300_000), metadata]),
     ...streams(6000),
   );
-  assert.deepEqual(answer, { status: 204, text: "" });
+  assert.deepEqual(response, { status: 204, text: "" });
 });
 
 test("max_line_size_truncate: lines are cut, stored and counted", async () => {
-  const served = createPushServer({ maxLineSize: 10, maxLineSizeTruncate: true });
-  const answer = await served.push(
+  const server = createPushServer({ maxLineSize: 10, maxLineSizeTruncate: true });
+  const response = await server.push(
     stream({ app: "x" }, [now, filler(10)], [now, filler(13)], [now, filler(30)]),
   );
-  assert.equal(answer.status, 204);
+  assert.equal(response.status, 204);
   const labels = '{reason="line_too_long",truncated="t"}';
-  assert.deepEqual(served.samples(/^loki_(mutated|discarded)/), [
+  assert.deepEqual(server.samples(/^loki_(mutated|discarded)/), [
     `loki_mutated_bytes_total${labels} 23`,
     `loki_mutated_samples_total${labels} 2`,
   ]);
 });
 
 test("ingester and validation rejections are reported together", async () => {
-  const served = createPushServer({ maxLineSize: 8, maxStreamsPerUser: 1 });
-  const { status, text } = await served.push(
+  const server = createPushServer({ maxLineSize: 8, maxStreamsPerUser: 1 });
+  const { status, text } = await server.push(
     stream({ app: "good" }, [now, "good"]),
     stream({ app: "long" }, [now, filler(9)]),
     stream({ app: "many" }, [now, "one"]),
@@ -374,14 +374,14 @@ test("ingester and validation rejections are reported together", async () => {
 
 test("block_ingestion_until rejects pushes until that time, or silently discards them with status 200", async () => {
   const until = { blockIngestionUntilMs: Number(START / 1_000_000n) + 60_000 };
-  const served = createPushServer(until);
+  const server = createPushServer(until);
   const text = `ingestion blocked for user 't' until '2023-11-14T22:14:20Z' with status code '260'\n`;
-  assert.deepEqual(await served.push(...line(7)), { status: 260, text });
-  await served.clock.advance(59_999);
-  assert.equal((await served.push(...line(7))).status, 260);
-  await served.clock.advance(1);
-  assert.equal((await served.push(...line(7))).status, 204);
-  assert.deepEqual(served.samples(/^loki_discarded_bytes/), [
+  assert.deepEqual(await server.push(...line(7)), { status: 260, text });
+  await server.clock.advance(59_999);
+  assert.equal((await server.push(...line(7))).status, 260);
+  await server.clock.advance(1);
+  assert.equal((await server.push(...line(7))).status, 204);
+  assert.deepEqual(server.samples(/^loki_discarded_bytes/), [
     'loki_discarded_bytes_total{reason="blocked_ingestion",tenant="t"} 14',
   ]);
   const silent = createPushServer({ ...until, blockIngestionStatusCode: 200 });
@@ -392,43 +392,43 @@ test("block_ingestion_until rejects pushes until that time, or silently discards
 test("simulated_push_latency delays the response", async () => {
   const { push, clock } = createPushServer({ simulatedPushLatencyMs: 500 });
   let responded = false;
-  const answer = push(...line(1)).then(() => {
+  const response = push(...line(1)).then(() => {
     responded = true;
   });
   await clock.advance(499);
   assert.equal(responded, false);
   await clock.advance(1);
-  await answer;
+  await response;
 });
 
 test("good streams of a push are stored, and each bad one is reported", async () => {
-  const served = createPushServer({
+  const server = createPushServer({
     maxLineSize: 8,
     maxStreamsPerUser: 2,
     perStreamRateLimit: 1,
     perStreamRateLimitBurst: 12,
   });
   const bad = { "bad-1": filler(9), "bad-2": filler(10) };
-  const answer = await served.push(
+  const response = await server.push(
     stream({ app: "bad-1" }, [now, bad["bad-1"]]),
     stream({ app: "good" }, [now, "good"]),
     stream({}, [now, "none"]),
     stream({ app: "bad-2" }, [now, bad["bad-2"]], [now, "kept"]),
   );
-  assert.equal(answer.status, 400);
+  assert.equal(response.status, 400);
   const tooLong = (name: string, size: number) =>
     `Max entry size '8' bytes exceeded for stream '{app="${name}"}' while adding an entry with length '${size}' bytes`;
   const NONE = "error at least one label pair is required per stream";
   assert.equal(
-    answer.text,
+    response.text,
     `1 errors like: ${tooLong("bad-1", 9)}; 1 errors like: ${NONE}; 1 errors like: ${tooLong("bad-2", 10)}\n`,
   );
-  assert.deepEqual(served.samples(/^loki_ingester_streams_created/), [
+  assert.deepEqual(server.samples(/^loki_ingester_streams_created/), [
     'loki_ingester_streams_created_total{tenant="t"} 2',
   ]);
   // Both ingester rejections are reported. The last comes first, because Loki reports only that
   // one.
-  const later = await served.push(
+  const later = await server.push(
     stream({ app: "third" }, [now, "new"]),
     stream({ app: "good" }, [now, "aaaaaaaa"], [now, "bbbbbbbb"]),
   );
@@ -438,7 +438,7 @@ test("good streams of a push are stored, and each bad one is reported", async ()
     /^entry with timestamp .*'Per stream rate limit exceeded .*\nuser 't', total ignored: 1 out of 2 for stream: \{app="good"\}\nMaximum active stream limit exceeded/s,
   );
   const count = (reason: string) =>
-    served.samples(new RegExp(`^loki_discarded_samples_total\\{reason="${reason}"`));
+    server.samples(new RegExp(`^loki_discarded_samples_total\\{reason="${reason}"`));
   assert.match(count("line_too_long")[0]!, / 2$/);
   assert.match(count("missing_labels")[0]!, / 1$/);
   assert.match(count("stream_limit")[0]!, / 1$/);

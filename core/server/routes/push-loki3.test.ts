@@ -27,13 +27,18 @@ const MAPPING = [
   policy("audit", 2, { name: "audit", value: "yes" }),
   policy("beta", 1, { op: "=~", value: "mon.*" }),
 ];
-const policies = (own: Partial<StreamPolicies>): Partial<Limits> => ({
-  policies: { mapping: MAPPING, enforcedLabels: new Map(), blockedUntilMs: new Map(), ...own },
+const policies = (overrides: Partial<StreamPolicies>): Partial<Limits> => ({
+  policies: {
+    mapping: MAPPING,
+    enforcedLabels: new Map(),
+    blockedUntilMs: new Map(),
+    ...overrides,
+  },
 });
 
-test("block_ingestion_policy_until: streams of the policy are refused until then, others stored", async () => {
+test("block_ingestion_policy_until: streams of the policy are rejected until then, others stored", async () => {
   const until = Number(START / 1_000_000n) + MINUTE_MS;
-  const served = createPushServer(policies({ blockedUntilMs: new Map([["audit", until]]) }));
+  const server = createPushServer(policies({ blockedUntilMs: new Map([["audit", until]]) }));
   const streams = [
     stream({ team: "money" }, [now, "ok"]),
     // This stream matches several policies, and the highest priority wins.
@@ -42,38 +47,38 @@ test("block_ingestion_policy_until: streams of the policy are refused until then
   ];
   const blocked =
     "ingestion blocked for user 't' until '2023-11-14T22:14:20Z' with status code '260' (policy: 'audit')\n";
-  assert.deepEqual(await served.push(...streams), { status: 260, text: blocked });
-  assert.deepEqual(served.stored(), { '{team="money"}': 1, '{team="other"}': 1 });
-  assert.deepEqual(served.samples(/^loki_discarded/), [
+  assert.deepEqual(await server.push(...streams), { status: 260, text: blocked });
+  assert.deepEqual(server.stored(), { '{team="money"}': 1, '{team="other"}': 1 });
+  assert.deepEqual(server.samples(/^loki_discarded/), [
     'loki_discarded_bytes_total{reason="blocked_ingestion_policy",tenant="t"} 6',
     'loki_discarded_samples_total{reason="blocked_ingestion_policy",tenant="t"} 2',
   ]);
   // A validation error in the same push determines the status.
-  const { status, text } = await served.push(...streams, stream({}, [now, "none"]));
+  const { status, text } = await server.push(...streams, stream({}, [now, "none"]));
   assert.equal(status, 400);
   assert.match(
     text,
     /^1 errors like: ingestion blocked .*; 1 errors like: error at least one label/,
   );
-  await served.clock.advance(MINUTE_MS - 1);
-  assert.equal((await served.push(streams[1]!)).status, 260);
-  await served.clock.advance(1);
-  assert.equal((await served.push(streams[1]!)).status, 204);
+  await server.clock.advance(MINUTE_MS - 1);
+  assert.equal((await server.push(streams[1]!)).status, 260);
+  await server.clock.advance(1);
+  assert.equal((await server.push(streams[1]!)).status, 204);
 });
 
 test("block_ingestion_policy_until with status 200 discards silently", async () => {
   const blockedUntilMs = new Map([["*", Date.UTC(9999, 11, 31)]]);
-  const served = createPushServer({
+  const server = createPushServer({
     ...policies({ blockedUntilMs }),
     blockIngestionStatusCode: 200,
   });
-  const answer = await served.push(
+  const reply = await server.push(
     stream({ team: "other" }, [now, "gone"]),
     stream({ team: "money" }, [now, "kept"]),
   );
-  assert.deepEqual(answer, { status: 204, text: "" });
-  assert.deepEqual(served.stored(), { '{team="money"}': 1 });
-  assert.equal(served.samples(/^loki_discarded_samples/).length, 1);
+  assert.deepEqual(reply, { status: 204, text: "" });
+  assert.deepEqual(server.stored(), { '{team="money"}': 1 });
+  assert.equal(server.samples(/^loki_discarded_samples/).length, 1);
 });
 
 test("policy_enforced_labels: those of all streams, and those of the policy", async () => {
@@ -81,9 +86,9 @@ test("policy_enforced_labels: those of all streams, and those of the policy", as
     ["*", ["team"]],
     ["beta", ["zone"]],
   ]);
-  const served = createPushServer({ ...policies({ enforcedLabels }), enforcedLabels: ["app"] });
+  const server = createPushServer({ ...policies({ enforcedLabels }), enforcedLabels: ["app"] });
   const pushError = async (labels: Record<string, string>) =>
-    (await served.push(stream(labels, [now, "l"]))).text;
+    (await server.push(stream(labels, [now, "l"]))).text;
   const missing = (names: string, labelText: string, name: string) =>
     `missing required labels '${names}' for user 't' for stream '${labelText}' (policy: '${name}')\n`;
   assert.equal(await pushError({ a: "1" }), missing("app,team", '{a="1"}', ""));
@@ -104,12 +109,12 @@ test("shard_streams.time_sharding_enabled: old lines and new ones come in any or
   const at = (minutes: number) => String(START - BigInt(minutes) * 60n * SECOND);
   const order = [0, 300, 40, 41, 100, 5];
   const push = async (limits: Partial<Limits>) => {
-    const served = createPushServer(limits);
+    const server = createPushServer(limits);
     const statuses: number[] = [];
     for (const minutes of order) {
-      statuses.push((await served.push(stream({ app: "x" }, [at(minutes), "line"]))).status);
+      statuses.push((await server.push(stream({ app: "x" }, [at(minutes), "line"]))).status);
     }
-    return { statuses, stored: served.stored() };
+    return { statuses, stored: server.stored() };
   };
   assert.deepEqual((await push({})).statuses, [204, 400, 204, 204, 400, 204]);
   const { statuses, stored } = await push({ shardStreams });
@@ -140,7 +145,7 @@ test("divideByTime() keeps every line once, and a stream that has nothing old as
   const bounds = { recentMs: 9_000_000, lengthMs: 3_600_000 };
   const divided = shardByTime(example, bounds);
   assert.deepEqual(
-    divided.map((each) => [each.labelText, toRowTuples(each).map(([, line]) => line)]),
+    divided.map((item) => [item.labelText, toRowTuples(item).map(([, line]) => line)]),
     [
       ['{__time_shard__="0_3600", app="x"}', ["l0", "l1"]],
       ['{__time_shard__="3600_7200", app="x"}', ["l2"]],
@@ -162,7 +167,7 @@ test("divideByTime() keeps every line once, and a stream that has nothing old as
 });
 
 test("discover_generic_fields: from labels, metadata, JSON or logfmt, under one name", () => {
-  const wanted = [
+  const fields = [
     { name: "org", names: ["org_id", "orgId"] },
     { name: "trace", names: ["trace_id"] },
   ];
@@ -173,7 +178,7 @@ test("discover_generic_fields: from labels, metadata, JSON or logfmt, under one 
     want: Record<string, string> | undefined,
   ) => {
     const pushed = pushStream(labels, [[1n, line, metadata]]);
-    const rows = runStepsSync(withFields(pushed.rows, pushed.labels, wanted));
+    const rows = runStepsSync(withFields(pushed.rows, pushed.labels, fields));
     const [[, , found] = []] = toRowTuples({ ...pushed, rows });
     assert.deepEqual(found, want, line);
   };
@@ -231,10 +236,10 @@ test("the OpenTelemetry severity number takes precedence over the line's text", 
 test("OTLP pushes have the same limits and get OTLP error responses", async () => {
   const until = Number(START / 1_000_000n) + MINUTE_MS;
   const send = async (limits: Partial<Limits>, body: string) => {
-    const served = createPushServer({ allowStructuredMetadata: true, ...limits });
+    const server = createPushServer({ allowStructuredMetadata: true, ...limits });
     const record = { timeUnixNano: now, body: { stringValue: body } };
     const attributes = [{ key: "service.name", value: { stringValue: "shop" } }];
-    const response = await served.request("/otlp/v1/logs", {
+    const response = await server.request("/otlp/v1/logs", {
       method: "POST",
       headers: { "Content-Type": "application/json", "X-Scope-OrgID": "t" },
       body: JSON.stringify({
@@ -244,7 +249,7 @@ test("OTLP pushes have the same limits and get OTLP error responses", async () =
     const bytes = new Uint8Array(await response.arrayBuffer());
     // Field 2 of a status is its message; below 128 bytes its size is one byte.
     const text = new TextDecoder().decode(bytes.subarray(bytes[1]! < 128 ? 2 : 3));
-    const discarded = served.samples(/^loki_discarded_samples/).join();
+    const discarded = server.samples(/^loki_discarded_samples/).join();
     return { status: response.status, text, discarded };
   };
   const counted = (reason: string) =>

@@ -23,23 +23,23 @@ const NO_LABELS_MESSAGE = "error at least one label pair is required per stream"
 const COUNTED = /^loki_(discarded|distributor_(lines|bytes))/;
 
 test("unparsable labels reject the whole push before anything is counted", async () => {
-  const served = createPushServer({});
+  const server = createPushServer({});
   assert.deepEqual(
-    await served.push(stream({ app: "x" }, [now, "good"]), stream({ "a-b": "x" }, [now, "bad"])),
+    await server.push(stream({ app: "x" }, [now, "good"]), stream({ "a-b": "x" }, [now, "bad"])),
     {
       status: 400,
       text: "couldn't parse labels: 1:3: parse error: unexpected character inside braces: '-'\n",
     },
   );
-  assert.deepEqual([served.stored(), served.samples(COUNTED)], [{}, []]);
+  assert.deepEqual([server.stored(), server.samples(COUNTED)], [{}, []]);
 });
 
 test("an empty push succeeds, as do empty streams with any labels", async () => {
-  const served = createPushServer({ maxLabelNamesPerSeries: 1 });
+  const server = createPushServer({ maxLabelNamesPerSeries: 1 });
   for (const streams of [[], [stream({})], [stream({ a: "1", b: "2" })]]) {
-    assert.deepEqual(await served.push(...streams), { status: 204, text: "" });
+    assert.deepEqual(await server.push(...streams), { status: 204, text: "" });
   }
-  assert.deepEqual([served.stored(), served.samples(COUNTED)], [{}, []]);
+  assert.deepEqual([server.stored(), server.samples(COUNTED)], [{}, []]);
 });
 
 /** Input that violates several limits, and the reason that must be reported. */
@@ -104,16 +104,16 @@ const PRECEDENCE_CASES: Readonly<
 
 for (const [name, [limits, pushed, reason]] of Object.entries(PRECEDENCE_CASES)) {
   test(`validation order: ${name}`, async () => {
-    const served = createPushServer(limits);
-    assert.equal((await served.push(pushed)).status, 400);
-    assert.deepEqual(served.samples(/^loki_discarded_samples/), [
+    const server = createPushServer(limits);
+    assert.equal((await server.push(pushed)).status, 400);
+    assert.deepEqual(server.samples(/^loki_discarded_samples/), [
       `loki_discarded_samples_total{reason="${reason}",tenant="t"} 1`,
     ]);
   });
 }
 
 test("equal errors are grouped across streams in order of first occurrence", async () => {
-  const served = createPushServer({ maxLineSize: 8 });
+  const server = createPushServer({ maxLineSize: 8 });
   const bad = stream(
     { app: "a" },
     [now, filler(9)],
@@ -121,31 +121,31 @@ test("equal errors are grouped across streams in order of first occurrence", asy
     [now, filler(10)],
     [now, filler(9)],
   );
-  assert.deepEqual(await served.push(bad, stream({}, [now, "a"], [now, "b"]), bad), {
+  assert.deepEqual(await server.push(bad, stream({}, [now, "a"], [now, "b"]), bad), {
     status: 400,
     text: `4 errors like: ${tooLongMessage("a", 9)}; 2 errors like: ${tooLongMessage("a", 10)}; 1 errors like: ${NO_LABELS_MESSAGE}\n`,
   });
   assert.deepEqual(
-    (await served.push(stream({ app: "a" }, [now, filler(9)]))).text,
+    (await server.push(stream({ app: "a" }, [now, filler(9)]))).text,
     `${tooLongMessage("a", 9)}\n`,
   );
 });
 
 test("discarded lines and bytes are counted by reason and tenant", async () => {
-  const served = createPushServer({ maxLineSize: 8, maxStreamsPerUser: 1, maxLabelValueLength: 4 });
+  const server = createPushServer({ maxLineSize: 8, maxStreamsPerUser: 1, maxLabelValueLength: 4 });
   const streams = [
     stream({ app: "a" }, [now, "good"], [now, filler(9)], [before(8 * 86_400), "old"]),
     stream({ app: "value" }, [now, "12"], [now, "345"]),
     stream({ app: "more" }, [now, "one"]),
   ];
-  assert.equal((await served.pushAs("t", ...streams)).status, 429);
-  assert.equal((await served.pushAs("u", streams[1]!)).status, 400);
+  assert.equal((await server.pushAs("t", ...streams)).status, 429);
+  assert.equal((await server.pushAs("u", streams[1]!)).status, 400);
   const counted = (reason: string, tenant: string, bytes: number, lines: number) => [
     `loki_discarded_bytes_total{reason="${reason}",tenant="${tenant}"} ${bytes}`,
     `loki_discarded_samples_total{reason="${reason}",tenant="${tenant}"} ${lines}`,
   ];
   assert.deepEqual(
-    served.samples(/^loki_discarded/).sort(),
+    server.samples(/^loki_discarded/).sort(),
     [
       ...counted("line_too_long", "t", 9, 1),
       ...counted("greater_than_max_sample_age", "t", 3, 1),
@@ -154,21 +154,21 @@ test("discarded lines and bytes are counted by reason and tenant", async () => {
       ...counted("label_value_too_long", "u", 5, 2),
     ].sort(),
   );
-  assert.deepEqual([served.stored("t"), served.stored("u")], [{ '{app="a"}': 1 }, {}]);
+  assert.deepEqual([server.stored("t"), server.stored("u")], [{ '{app="a"}': 1 }, {}]);
 });
 
 test("received bytes are counted before validation, by retention period", async () => {
   const selector = [{ name: "app", op: "=", value: "short" }] as const;
-  const served = createPushServer({
+  const server = createPushServer({
     maxLineSize: 8,
     retentionPeriodMs: 744 * 3_600_000,
     retentionStream: [{ selector, priority: 1, periodMs: 24 * 3_600_000 }],
   });
-  await served.push(
+  await server.push(
     stream({ app: "short" }, [now, "1234"], [now, filler(9)]),
     stream({ app: "long" }, [now, "12"]),
   );
-  assert.deepEqual(served.samples(/^loki_distributor_(lines|bytes)/).sort(), [
+  assert.deepEqual(server.samples(/^loki_distributor_(lines|bytes)/).sort(), [
     'loki_distributor_bytes_received_total{tenant="t",retention_hours="24"} 13',
     'loki_distributor_bytes_received_total{tenant="t",retention_hours="744"} 2',
     'loki_distributor_lines_received_total{tenant="t"} 3',
@@ -176,34 +176,34 @@ test("received bytes are counted before validation, by retention period", async 
 });
 
 test("only valid lines consume the rate limit, and a rate-limited push stores nothing", async () => {
-  const served = createPushServer({
+  const server = createPushServer({
     ingestionRateBytes: 1,
     ingestionBurstBytes: 8,
     maxLineSize: 8,
   });
   const bad = stream({ app: "bad" }, [now, filler(1000)]);
-  assert.equal((await served.push(stream({ app: "a" }, [now, filler(6)]), bad)).status, 400);
-  const over = await served.push(stream({ app: "b" }, [now, "a"], [now, "bc"]), bad);
+  assert.equal((await server.push(stream({ app: "a" }, [now, filler(6)]), bad)).status, 400);
+  const over = await server.push(stream({ app: "b" }, [now, "a"], [now, "bc"]), bad);
   assert.deepEqual(over, {
     status: 429,
     text: "Ingestion rate limit exceeded for user t (limit: 1 bytes/sec) while attempting to ingest '2' lines totaling '3' bytes, reduce log volume or contact your Loki administrator to see if the limit can be increased\n",
   });
-  assert.deepEqual(served.stored(), { '{app="a"}': 1 });
-  assert.deepEqual(served.samples(/^loki_discarded_bytes/), [
+  assert.deepEqual(server.stored(), { '{app="a"}': 1 });
+  assert.deepEqual(server.samples(/^loki_discarded_bytes/), [
     'loki_discarded_bytes_total{reason="line_too_long",tenant="t"} 2000',
     'loki_discarded_bytes_total{reason="rate_limited",tenant="t"} 3',
   ]);
   // Another tenant has a rate of its own.
-  assert.equal((await served.pushAs("u", stream({ app: "b" }, [now, "abc"]))).status, 204);
+  assert.equal((await server.pushAs("u", stream({ app: "b" }, [now, "abc"]))).status, 204);
 });
 
-test("an ingester lists ten of a stream's refusals, and says how many there are", async () => {
-  const served = createPushServer({ perStreamRateLimit: 1, perStreamRateLimitBurst: 20 });
+test("an ingester lists ten of a stream's rejections, and says how many there are", async () => {
+  const server = createPushServer({ perStreamRateLimit: 1, perStreamRateLimitBurst: 20 });
   const lines = Array.from(
     { length: 14 },
     (_, i) => [String(START + BigInt(i)), filler(10)] as const,
   );
-  const { status, text } = await served.push(stream({ app: "x" }, ...lines));
+  const { status, text } = await server.push(stream({ app: "x" }, ...lines));
   assert.equal(status, 429);
   const listed = text.split("\n").filter((line) => line.startsWith("entry with timestamp"));
   assert.equal(listed.length, 10);
@@ -212,12 +212,12 @@ test("an ingester lists ten of a stream's refusals, and says how many there are"
     /^entry with timestamp 2023-11-14 22:13:20.000000002 \+0000 UTC ignored/,
   );
   assert.match(text, /user 't', total ignored: 12 out of 14 for stream: \{app="x"\}\n$/);
-  assert.deepEqual(served.stored(), { '{app="x"}': 2 });
+  assert.deepEqual(server.stored(), { '{app="x"}': 2 });
 });
 
 test("every stream that the ingester rejects is reported, last first", async () => {
-  const served = createPushServer({ perStreamRateLimit: 1, perStreamRateLimitBurst: 4 });
-  const { status, text } = await served.push(
+  const server = createPushServer({ perStreamRateLimit: 1, perStreamRateLimitBurst: 4 });
+  const { status, text } = await server.push(
     stream({ app: "a" }, [now, filler(5)]),
     stream({ app: "good" }, [now, "good"]),
     stream({ app: "c" }, [now, filler(6)]),
@@ -227,20 +227,20 @@ test("every stream that the ingester rejects is reported, last first", async () 
     text,
     /^entry [^\n]* totaling 6B[^\n]*\n[^\n]*\{app="c"\}\nentry [^\n]* totaling 5B[^\n]*\n[^\n]*\{app="a"\}\n$/,
   );
-  assert.deepEqual(served.stored()['{app="good"}'], 1);
+  assert.deepEqual(server.stored()['{app="good"}'], 1);
 });
 
 test("max_line_size_truncate: what is cut ends with the identifier", async () => {
-  const served = createPushServer({
+  const server = createPushServer({
     maxLineSize: 8,
     maxLineSizeTruncate: true,
     maxLineSizeTruncateIdentifier: "[cut]",
   });
   assert.equal(
-    (await served.push(stream({ app: "a" }, [now, filler(8)], [now, filler(9)]))).status,
+    (await server.push(stream({ app: "a" }, [now, filler(8)], [now, filler(9)]))).status,
     204,
   );
-  assert.deepEqual(served.samples(/^loki_mutated/), [
+  assert.deepEqual(server.samples(/^loki_mutated/), [
     'loki_mutated_bytes_total{reason="line_too_long",truncated="t"} 1',
     'loki_mutated_samples_total{reason="line_too_long",truncated="t"} 1',
   ]);
@@ -277,13 +277,13 @@ test("the error points out timestamps that are not in nanoseconds", async () => 
 test("the error for JSON without its content type names the header", async () => {
   const body = JSON.stringify({ streams: [stream({ app: "x" }, [now, "l"])] });
   const headers = { "Content-Type": "application/x-www-form-urlencoded", "X-Scope-OrgID": "t" };
-  const answer = await createPushServer({}).request("/loki/api/v1/push", {
+  const reply = await createPushServer({}).request("/loki/api/v1/push", {
     method: "POST",
     headers,
     body,
   });
   assert.equal(
-    await answer.text(),
+    await reply.text(),
     "snappy: corrupt input, the body is JSON: it needs the header Content-Type: application/json\n",
   );
 });
@@ -295,15 +295,15 @@ test("a partly rejected OTLP push is a partial success", async () => {
     });
     return JSON.stringify({ resourceLogs: [{ scopeLogs: [{ logRecords }] }] });
   };
-  const served = createPushServer({ maxLineSize: 4 });
+  const server = createPushServer({ maxLineSize: 4 });
   const push = async (...records: [string, string][]) => {
     const headers = { "Content-Type": "application/json", "X-Scope-OrgID": "t" };
     const init = { method: "POST", headers, body: otlp(...records) };
-    const response = await served.request("/otlp/v1/logs", init);
+    const response = await server.request("/otlp/v1/logs", init);
     return [response.status, await response.text()] as const;
   };
   assert.deepEqual(await push([now, "new"]), [204, ""]);
-  // The distributor refuses the long one, the ingester the late ones.
+  // The distributor rejects the long one, the ingester the late ones.
   const late = before(2 * 3600);
   const [status, text] = await push([now, "more"], [late, "a"], [now, "too long"], [late, "b"]);
   const { partialSuccess } = JSON.parse(text);
@@ -312,7 +312,7 @@ test("a partly rejected OTLP push is a partial success", async () => {
     partialSuccess.errorMessage,
     /too far behind[\s\S]*\nMax entry size '4' bytes exceeded/,
   );
-  assert.deepEqual(served.stored(), { '{service_name="unknown_service"}': 2 });
+  assert.deepEqual(server.stored(), { '{service_name="unknown_service"}': 2 });
   // The push fails if all records are rejected.
   assert.equal((await push([late, "a"]))[0], 400);
   assert.equal((await push([now, "too long"]))[0], 400);
@@ -325,11 +325,11 @@ test("the detected level does not count towards the metadata limits", async () =
     0,
   );
   const limits = { allowStructuredMetadata: true, discoverLogLevels: true };
-  const served = createPushServer({ ...limits, maxStructuredMetadataSize: size });
-  assert.deepEqual(await served.push(stream({ app: "x" }, [now, "l", pairs])), {
+  const server = createPushServer({ ...limits, maxStructuredMetadataSize: size });
+  assert.deepEqual(await server.push(stream({ app: "x" }, [now, "l", pairs])), {
     status: 204,
     text: "",
   });
-  const { text } = await served.push(stream({ app: "x" }, [now, "l", { ...pairs, one: "more" }]));
+  const { text } = await server.push(stream({ app: "x" }, [now, "l", { ...pairs, one: "more" }]));
   assert.match(text, new RegExp(`too large: '${size + 7}' bytes, limit: '${size}' bytes`));
 });

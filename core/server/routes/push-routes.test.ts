@@ -111,10 +111,10 @@ test("an ingester error determines the status and precedes validation errors", a
   const app = (error: Error) =>
     createHttpApp(testServices({ clock, pusher: { push: () => Promise.reject(error) } }));
   const limit = new LimitExceeded("max_global_streams_per_user", "too many", { status: 429 });
-  const refused = await push(app(limit), body);
-  assert.equal(refused.status, 429);
+  const rejected = await push(app(limit), body);
+  assert.equal(rejected.status, 429);
   assert.match(
-    refused.text,
+    rejected.text,
     /^too many\nentry for stream '\{app="x"\}' has timestamp too old: .*\n$/,
   );
   assert.deepEqual(await push(app(new Unavailable("disk is gone")), body), {
@@ -127,7 +127,7 @@ test("an ingester error determines the status and precedes validation errors", a
   });
 });
 
-test("a push that is too large is refused before it is read, or as soon as it is too long", async () => {
+test("a push that is too large is rejected before it is read, or as soon as it is too long", async () => {
   const settings = { ...DEFAULT_HTTP_SETTINGS, pushBytesMax: 10 };
   const app = createHttpApp(testServices({ pusher: { push: async () => {} } }), settings);
   const text = "request body too large: 14 bytes, limit 10 (distributor.max_recv_msg_size)\n";

@@ -31,19 +31,19 @@ interface Case {
 }
 
 /** Eight streams of one line of 512 bytes each, one a second. */
-async function given(
+async function setup(
   limits: Partial<Limits>,
   { stored = false, tenants = {} }: { stored?: boolean; tenants?: Record<string, Partial<Limits>> },
 ): Promise<InMemoryServer> {
   const http = { authEnabled: true, multiTenantQueries: true };
-  const served = await new InMemoryServer({ limits, tenants, http }).start();
+  const server = await new InMemoryServer({ limits, tenants, http }).start();
   for (const tenant of ["a", "b"]) {
     for (let at = 0; at < STREAMS; at++) {
-      await served.push({ app: `a${at}`, zone: "z" }, [[at, LINE]], tenant);
+      await server.push({ app: `a${at}`, zone: "z" }, [[at, LINE]], tenant);
     }
   }
-  if (stored) await served.flush();
-  return served;
+  if (stored) await server.flush();
+  return server;
 }
 
 const range = (query: string, limits: Partial<Limits>, params = {}): TestRequest => ({
@@ -289,9 +289,9 @@ for (const [name, { buildRequest, at, status, text, stored = false }] of Object.
   test(`${name}: under, at, over`, async () => {
     const send = async (size: number) => {
       const { limits, path, params } = buildRequest(size);
-      return await (await given(limits, { stored })).getText(path, params);
+      return await (await setup(limits, { stored })).getText(path, params);
     };
-    for (const size of [at - 1, at].filter((each) => each >= 0)) {
+    for (const size of [at - 1, at].filter((item) => item >= 0)) {
       const passed = await send(size);
       assert.equal(passed.status, 200, `of ${size}: ${passed.text}`);
     }
@@ -316,7 +316,7 @@ test("a limit of 0 means unlimited", async () => {
     splitQueriesByIntervalMs: 0,
     minimumLabelsNumber: 0,
   };
-  const served = await given(none, { stored: true });
+  const server = await setup(none, { stored: true });
   const year = { start: "0" };
   const requests: [string, Record<string, string>][] = [
     ["query_range", { query: '{zone="z"}', limit: "100000", ...year }],
@@ -325,7 +325,7 @@ test("a limit of 0 means unlimited", async () => {
     ["index/volume", { query: '{zone="z"}', ...year }],
   ];
   for (const [path, params] of requests) {
-    const { status, text } = await served.getText(path, params);
+    const { status, text } = await server.getText(path, params);
     assert.equal(status, 200, text);
   }
 });

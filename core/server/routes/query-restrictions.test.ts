@@ -9,8 +9,8 @@ import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.t
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Limits } from "../../model/limits.ts";
-import { hashOf } from "../../query/engine/limits/admission.ts";
-import { Querier } from "../../query/engine/service.ts";
+import { hashQueryText } from "../../query/engine/limits/admission.ts";
+import { Querier } from "../../query/engine/querier.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
 import type { Services } from "../http/services.ts";
 import { createHttpApp } from "./app.ts";
@@ -21,16 +21,19 @@ type PerTenant = Record<string, Partial<Limits>>;
 
 const at = (second: number) => String(START + BigInt(second) * SECOND);
 
-/** Ten lines a tenant, one every ten seconds, each in a stream of its own. The clock stands at 100 s. */
-async function given(limits: Partial<Limits>, tenants: PerTenant = {}): Promise<InMemoryServer> {
-  const served = await new InMemoryServer({ limits, tenants, http }).start();
+/**
+ * Pushes ten lines per tenant, ten seconds apart and each in its own stream, then advances the
+ * clock to 100 s.
+ */
+async function setup(limits: Partial<Limits>, tenants: PerTenant = {}): Promise<InMemoryServer> {
+  const server = await new InMemoryServer({ limits, tenants, http }).start();
   for (const tenant of ["a", "b"]) {
     for (let line = 0; line < 10; line++) {
-      await served.push({ app: `a${line}`, all: "yes" }, [[line * 10, `line ${line}`]], tenant);
+      await server.push({ app: `a${line}`, all: "yes" }, [[line * 10, `line ${line}`]], tenant);
     }
   }
-  await served.clock.advance(100_000);
-  return served;
+  await server.clock.advance(100_000);
+  return server;
 }
 
 const LINES = { query: '{all="yes"}', end: at(100), direction: "forward" };
@@ -102,31 +105,31 @@ for (const [name, path, params, read, want] of LOOKBACK_CASES) {
       [49_999, 4],
       [10_000, 1],
     ] as const) {
-      const served = await given({ maxQueryLookbackMs: lookbackMs, volumeEnabled: true });
-      const { status, text } = await served.getText(path, params);
+      const server = await setup({ maxQueryLookbackMs: lookbackMs, volumeEnabled: true });
+      const { status, text } = await server.getText(path, params);
       assert.equal(status, 200, text);
       assert.deepEqual(read(JSON.parse(text) as never), want(lines), `of ${lookbackMs} ms`);
     }
   });
 
   test(`max_query_lookback: ${name} from before it are an empty success`, async () => {
-    const served = await given({ maxQueryLookbackMs: 40_000, volumeEnabled: true });
+    const server = await setup({ maxQueryLookbackMs: 40_000, volumeEnabled: true });
     const before = { ...params, end: at(59), time: at(59) };
-    const { status, text } = await served.getText(path, before);
+    const { status, text } = await server.getText(path, before);
     assert.equal(status, 200, text);
     assert.deepEqual(read(JSON.parse(text) as never), want(0));
   });
 }
 
 test("max_query_lookback: an offset beyond the lookback is rejected", async () => {
-  const ask = async (offset: number) => {
-    const served = await given({ maxQueryLookbackMs: 40_000 });
+  const send = async (offset: number) => {
+    const server = await setup({ maxQueryLookbackMs: 40_000 });
     const query = `sum(count_over_time({all="yes"}[10s] offset ${offset}s))`;
-    return await served.getText("query", { query, time: at(100) });
+    return await server.getText("query", { query, time: at(100) });
   };
-  assert.equal((await ask(39)).status, 200);
-  assert.equal((await ask(40)).status, 200);
-  assert.deepEqual(await ask(41), {
+  assert.equal((await send(39)).status, 200);
+  assert.equal((await send(40)).status, 200);
+  assert.deepEqual(await send(41), {
     status: 400,
     text: "this data is no longer available, it is past now - max_query_lookback (40s)\n",
   });
@@ -135,13 +138,13 @@ test("max_query_lookback: an offset beyond the lookback is rejected", async () =
 test("max_query_length applies after max_query_lookback has clamped the range", async () => {
   const limits = { maxQueryLookbackMs: 60_000, maxQueryLengthMs: 60_000 };
   const year = { ...LINES, start: "0" };
-  assert.equal((await (await given(limits)).getText("query_range", year)).status, 200);
+  assert.equal((await (await setup(limits)).getText("query_range", year)).status, 200);
   assert.equal(
-    (await (await given(limits)).getText("series", { start: "0", end: at(100) })).status,
+    (await (await setup(limits)).getText("series", { start: "0", end: at(100) })).status,
     200,
   );
   const shorter = { ...limits, maxQueryLengthMs: 59_000 };
-  assert.deepEqual(await (await given(shorter)).getText("query_range", year), {
+  assert.deepEqual(await (await setup(shorter)).getText("query_range", year), {
     status: 400,
     text: "the query time range exceeds the limit (query length: 1m0s, limit: 59s); shorten the range or raise limits_config.max_query_length",
   });
@@ -153,10 +156,10 @@ test("blocked_queries: by text, by pattern, by hash, and by kind", async () => {
   const filter = '{app="a1"} |= "x"';
   const metric = 'rate({app="a1"}[1m])';
   const blocked = async (own: Partial<Limits["blockedQueries"][number]>) => {
-    const served = await given({ blockedQueries: [{ ...rule, ...own }] });
+    const server = await setup({ blockedQueries: [{ ...rule, ...own }] });
     const found: string[] = [];
     for (const query of [limited, filter, metric]) {
-      const { status, text } = await served.getText("query_range", { query, end: at(100) });
+      const { status, text } = await server.getText("query_range", { query, end: at(100) });
       if (status === 200) continue;
       assert.deepEqual({ status, text }, { status: 400, text: "query blocked by policy\n" });
       found.push(query);
@@ -170,13 +173,13 @@ test("blocked_queries: by text, by pattern, by hash, and by kind", async () => {
   assert.deepEqual(await blocked({ pattern: limited }), [limited]);
   assert.deepEqual(await blocked({ pattern: '{app="a1"' }), []);
   assert.deepEqual(await blocked({ pattern: "^rate", regex: true }), [metric]);
-  assert.deepEqual(await blocked({ hash: hashOf(filter) }), [filter]);
-  assert.deepEqual(await blocked({ hash: hashOf(filter), types: ["metric"] }), []);
+  assert.deepEqual(await blocked({ hash: hashQueryText(filter) }), [filter]);
+  assert.deepEqual(await blocked({ hash: hashQueryText(filter), types: ["metric"] }), []);
 });
 
 test("a multi-tenant query gets the strictest non-zero limit", async () => {
   const queryBoth = async (tenants: PerTenant, path: string, params: Record<string, string>) =>
-    await (await given({}, tenants)).getText(path, params, "a|b");
+    await (await setup({}, tenants)).getText(path, params, "a|b");
   const series = { query: 'count_over_time({app="a9"}[1m])', time: at(100) };
   const cases = [
     [5, 0, 200],
@@ -217,13 +220,13 @@ test("a multi-tenant query gets the strictest non-zero limit", async () => {
 
 test("limits are per tenant, and a change applies to the next request", async () => {
   const tenants: PerTenant = { a: { maxEntriesLimitPerQuery: 5 } };
-  const served = await given({}, tenants);
-  const ask = async (tenant: string) =>
-    (await served.getText("query_range", { ...LINES, limit: "6" }, tenant)).status;
-  assert.deepEqual([await ask("a"), await ask("b")], [400, 200]);
+  const server = await setup({}, tenants);
+  const send = async (tenant: string) =>
+    (await server.getText("query_range", { ...LINES, limit: "6" }, tenant)).status;
+  assert.deepEqual([await send("a"), await send("b")], [400, 200]);
   tenants["a"] = { maxEntriesLimitPerQuery: 6 };
   tenants["b"] = { maxEntriesLimitPerQuery: 5 };
-  assert.deepEqual([await ask("a"), await ask("b")], [200, 400]);
+  assert.deepEqual([await send("a"), await send("b")], [200, 400]);
 });
 
 test("query_timeout: under, at, over", async () => {
@@ -303,20 +306,20 @@ test("max_concurrent_tail_requests: under, at, over, and free again when one goe
 });
 
 test("a tail enforces the matcher limit", async () => {
-  const served = await given({});
+  const server = await setup({});
   const limits = { maxStreamsMatchersPerQuery: 1 };
   const of = () => ({ ...DEFAULT_LIMITS, ...limits });
   const follow = () => ({
     take: () => ({ rows: [], dropped: [] }),
-    wait: (signal: AbortSignal) => served.clock.sleep(3_600_000, signal),
+    wait: (signal: AbortSignal) => server.clock.sleep(3_600_000, signal),
     close: () => {},
   });
-  const parts = { sources: [], follow, search: portableSearch, clock: served.clock };
+  const parts = { sources: [], follow, search: portableSearch, clock: server.clock };
   const query = new Querier({ ...parts, limits: { of } });
-  const { follow: ask, closes } = setupTails({ query, clock: served.clock }, limits);
-  await ask("a", '{app="a1"}');
+  const { follow: send, closes } = setupTails({ query, clock: server.clock }, limits);
+  await send("a", '{app="a1"}');
   assert.deepEqual(closes, []);
-  await ask("a", '{app="a1", all="yes"}');
+  await send("a", '{app="a1", all="yes"}');
   assert.deepEqual(closes, [
     "1011 max streams matchers per query exceeded, matchers-count > limit (2 > 1)",
   ]);

@@ -50,36 +50,36 @@ const SILENT_LOG: QueryLog = (_, run) => run();
 
 const ENCODING_FLAGS = "X-Loki-Response-Encoding-Flags";
 
-export function queryRoutes(context: ReadRouteDeps, log: QueryLog = SILENT_LOG): Route[] {
-  const { query, services, settings } = context;
+export function queryRoutes(deps: ReadRouteDeps, log: QueryLog = SILENT_LOG): Route[] {
+  const { query, services, settings } = deps;
   const running = new RunningQueries(services.clock);
 
   /** Runs a query with logging, and registers it so that it can be listed and cancelled. */
   const runTracked = (
     info: QueryInfo,
-    asking: ReadRequest,
+    readRequest: ReadRequest,
     run: (signal: AbortSignal) => Promise<QueryOutput>,
   ) =>
     log(info, () =>
       running.run(info, (cancelled) =>
-        asking.execute((signal) => run(deriveSignal(signal, cancelled))),
+        readRequest.execute((signal) => run(deriveSignal(signal, cancelled))),
       ),
     );
 
   async function runQuery(
     call: RouteCall,
-    asking: ReadRequest,
+    readRequest: ReadRequest,
     parsed: QueryRequest,
   ): Promise<Response> {
-    let request = { ...parsed, ...parseQueryHints(call.request, asking.form) };
-    let prepared = query.prepare(asking.tenants, request);
+    let request = { ...parsed, ...parseQueryHints(call.request, readRequest.form) };
+    let prepared = query.prepare(readRequest.tenants, request);
     if (settings.alignQueries && request.kind === "range" && prepared.kind === "metric") {
       request = { ...request, ...alignToStep(request) };
-      prepared = query.prepare(asking.tenants, request);
+      prepared = query.prepare(readRequest.tenants, request);
     }
-    const run = withStrictCheck(asking, (signal) => prepared.run(signal));
-    const info = { http: call.request, tenants: asking.tenants, request, kind: prepared.kind };
-    const result = await runTracked(info, asking, run);
+    const run = withStrictCheck(readRequest, (signal) => prepared.run(signal));
+    const info = { http: call.request, tenants: readRequest.tenants, request, kind: prepared.kind };
+    const result = await runTracked(info, readRequest, run);
     return createQueryResponse(result, {
       categorize: wantsCategorizedLabels(call.request),
       instant: request.kind === "instant",
@@ -88,19 +88,19 @@ export function queryRoutes(context: ReadRouteDeps, log: QueryLog = SILENT_LOG):
   }
 
   async function handleLegacy(call: RouteCall): Promise<Response> {
-    const asking = await parseReadRequest(context, call);
-    const request = parseRangeRequest(asking.form, asking.now);
-    const regexp = asking.form.get("regexp");
+    const readRequest = await parseReadRequest(deps, call);
+    const request = parseRangeRequest(readRequest.form, readRequest.now);
+    const regexp = readRequest.form.get("regexp");
     const text = regexp === "" ? request.query : `${request.query} |~ ${quote(regexp)}`;
-    const prepared = query.prepare(asking.tenants, { ...request, query: text });
+    const prepared = query.prepare(readRequest.tenants, { ...request, query: text });
     if (prepared.kind === "metric") {
       throw new DownstreamError(
         new BadRequest("legacy endpoints only support streams result type"),
       );
     }
-    const run = withStrictCheck(asking, (signal) => prepared.run(signal));
-    const info = { http: call.request, tenants: asking.tenants, request, kind: prepared.kind };
-    const response = await runTracked(info, asking, run);
+    const run = withStrictCheck(readRequest, (signal) => prepared.run(signal));
+    const info = { http: call.request, tenants: readRequest.tenants, request, kind: prepared.kind };
+    const response = await runTracked(info, readRequest, run);
     const { result, warnings } = response;
     if (result.kind !== "streams") throw new TypeError(`log query gave a ${result.kind}`);
     const pieces = encodeLegacyResponse(result, response);
@@ -108,35 +108,42 @@ export function queryRoutes(context: ReadRouteDeps, log: QueryLog = SILENT_LOG):
   }
 
   /** Handles `stream=true`, a lokits extension that sends NDJSON during the scan. */
-  async function stream(call: RouteCall, asking: ReadRequest): Promise<Response> {
+  async function stream(call: RouteCall, readRequest: ReadRequest): Promise<Response> {
     const tags = call.request.headers.get("x-query-tags");
-    const request = { ...parseLinesRequest(asking.form, asking.now), ...(tags && { tags }) };
+    const request = {
+      ...parseLinesRequest(readRequest.form, readRequest.now),
+      ...(tags && { tags }),
+    };
     const disconnected = new AbortController();
     const signal = deriveSignal(call.signal, disconnected.signal);
-    const lines = query.lines(asking.tenants, request, signal);
+    const lines = query.lines(readRequest.tenants, request, signal);
     const options = {
       categorize: wantsCategorizedLabels(call.request),
       cursor: request.cursor !== undefined,
-      strict: isStrict(asking.form),
+      strict: isStrict(readRequest.form),
     };
     return await linesResponse(lines, { ...options, onCancel: () => disconnected.abort() });
   }
 
   async function handleRange(call: RouteCall): Promise<Response> {
-    const asking = await parseReadRequest(context, call);
-    if (asking.form.get("stream") === "true") return await stream(call, asking);
-    return await runQuery(call, asking, parseRangeRequest(asking.form, asking.now));
+    const readRequest = await parseReadRequest(deps, call);
+    if (readRequest.form.get("stream") === "true") return await stream(call, readRequest);
+    return await runQuery(call, readRequest, parseRangeRequest(readRequest.form, readRequest.now));
   }
 
   async function handleInstant(call: RouteCall): Promise<Response> {
-    const asking = await parseReadRequest(context, call);
-    return await runQuery(call, asking, parseInstantRequest(asking.form, asking.now));
+    const readRequest = await parseReadRequest(deps, call);
+    return await runQuery(
+      call,
+      readRequest,
+      parseInstantRequest(readRequest.form, readRequest.now),
+    );
   }
 
-  const both = ["GET", "POST"] as const;
+  const methods = ["GET", "POST"] as const;
   return [
     ...runningQueryRoutes(running, { clock: services.clock, settings }),
-    route(both, "/loki/api/v1/query_range", handleRange, {
+    route(methods, "/loki/api/v1/query_range", handleRange, {
       newline: false,
       ...READ_GROUP,
       summary: "Range query: lines, or metric values at each step.",
@@ -149,7 +156,7 @@ export function queryRoutes(context: ReadRouteDeps, log: QueryLog = SILENT_LOG):
         ...QUERY_ERROR_DOCS,
       },
     }),
-    route(both, "/loki/api/v1/query", handleInstant, {
+    route(methods, "/loki/api/v1/query", handleInstant, {
       newline: false,
       ...READ_GROUP,
       summary: "Instant query.",
@@ -162,7 +169,7 @@ export function queryRoutes(context: ReadRouteDeps, log: QueryLog = SILENT_LOG):
         ...QUERY_ERROR_DOCS,
       },
     }),
-    route(both, "/api/prom/query", handleLegacy, {
+    route(methods, "/api/prom/query", handleLegacy, {
       newline: false,
       ...LEGACY_GROUP,
       summary: "Log query over a time range.",
@@ -178,17 +185,17 @@ export function queryRoutes(context: ReadRouteDeps, log: QueryLog = SILENT_LOG):
 
 /** Log and metric results differ in content type and trailing newline. */
 export function createQueryResponse(
-  answer: QueryOutput,
+  response: QueryOutput,
   options: EncodeOptions & { instant?: boolean } = {},
 ): Response {
   const { instant = false } = options;
-  const isLines = answer.result.kind === "streams";
+  const isLines = response.result.kind === "streams";
   const linesType = instant ? JSON_TYPE.handler : JSON_TYPE.data;
   const type = isLines ? linesType : JSON_TYPE.metric;
   return chunkedResponse(
-    encodeQueryResponse(answer, options),
+    encodeQueryResponse(response, options),
     type,
-    warningHeaders(answer.warnings),
+    warningHeaders(response.warnings),
   );
 }
 
@@ -199,9 +206,9 @@ export function withStrictCheck(
 ): (signal: AbortSignal) => Promise<QueryOutput> {
   if (!isStrict(form)) return work;
   return async (signal) => {
-    const answer = await work(signal);
-    throwOnWarnings(answer.warnings);
-    return answer;
+    const response = await work(signal);
+    throwOnWarnings(response.warnings);
+    return response;
   };
 }
 

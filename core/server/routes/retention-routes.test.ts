@@ -5,13 +5,13 @@ import { createAllServices } from "../../../fixtures/http/routes.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { runRetention } from "../../storage/compactor/pass.ts";
 import { createRetentionForecast } from "../../storage/compactor/retention-forecast.ts";
-import { DAY_0, HOUR_MS, World } from "../../storage/compactor/testing/world.ts";
+import { CompactorTestEnv, DAY_0, HOUR_MS } from "../../storage/compactor/testing/test-env.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../http/services.ts";
 import { createHttpApp } from "./app.ts";
 import { retentionRoutes } from "./retention-routes.ts";
 
-async function given(authEnabled = true) {
-  const world = new World({ nowMs: DAY_0 + 40 * DAY_MS + 12 * HOUR_MS });
+async function setup(authEnabled = true) {
+  const world = new CompactorTestEnv({ nowMs: DAY_0 + 40 * DAY_MS + 12 * HOUR_MS });
   for (const tenant of ["shop", "bank"]) {
     world.limit(tenant, { retentionPeriodMs: 20 * DAY_MS });
     const streamOnDay = (day: number) => ({
@@ -41,7 +41,7 @@ async function given(authEnabled = true) {
 }
 
 test("retention previews the tenant's deletions and writes nothing", async () => {
-  const { getJson, send, keys } = await given();
+  const { getJson, send, keys } = await setup();
   const before = await keys();
   assert.equal((await getJson("")).period_seconds, 20 * 86_400);
   assert.equal((await getJson("preview=0s")).would_go.lines, 1);
@@ -53,7 +53,7 @@ test("retention previews the tenant's deletions and writes nothing", async () =>
 });
 
 test("retention names the tenant's rules that wait to be confirmed", async () => {
-  const { world, getJson } = await given();
+  const { world, getJson } = await setup();
   await runRetention(world.options());
   for (const tenant of ["shop", "bank"]) world.limit(tenant, { retentionPeriodMs: DAY_MS });
   const { waiting, would_go, if_confirmed } = await getJson("preview=0s");
@@ -62,9 +62,9 @@ test("retention names the tenant's rules that wait to be confirmed", async () =>
 });
 
 test("retention hides the total store size from a tenant", async () => {
-  const { sizes: own } = await (await given()).getJson("sizes=true");
+  const { sizes: own } = await (await setup()).getJson("sizes=true");
   assert.deepEqual(Object.keys(own), ["tenant_bytes"]);
-  const { sizes: all } = await (await given(false)).getJson("sizes=true");
+  const { sizes: all } = await (await setup(false)).getJson("sizes=true");
   assert.ok(own.tenant_bytes > 0 && all.store_bytes > own.tenant_bytes);
   assert.equal(all.free_bytes, 7);
 });

@@ -52,8 +52,8 @@ export const NO_MEMBERLIST: Route = route(
   },
 );
 
-function unusedRingResponse(why: string): Response {
-  return htmlResponse(`<h1>Ring Status</h1><p>${escapeHtml(why)}</p>`);
+function unusedRingResponse(reason: string): Response {
+  return htmlResponse(`<h1>Ring Status</h1><p>${escapeHtml(reason)}</p>`);
 }
 
 function statusResponse(ring: RingView, request: Request, nowMs: number): Response {
@@ -77,9 +77,9 @@ function htmlResponse(body: string): Response {
 async function forget(
   ring: RingView,
   { request }: RouteCall,
-  door: BodyReadDeps,
+  bodyDeps: BodyReadDeps,
 ): Promise<Response> {
-  const id = (await readForm(request, door)).get("forget");
+  const id = (await readForm(request, bodyDeps)).get("forget");
   if (id !== "") await ring.forget?.(id);
   return new Response(null, { status: 302, headers: { Location: "#" } });
 }

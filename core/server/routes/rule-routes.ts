@@ -134,8 +134,8 @@ function parseFilter(request: Request): RuleFilter {
 const NO_RULER_MESSAGE =
   "this process has no ruler: it takes a place for rules (ruler.storage) and a target with the ruler";
 
-function rejectWith(status: number, why: string): () => Promise<never> {
-  return () => Promise.reject(new BadRequest(why, { status }));
+function rejectWith(status: number, reason: string): () => Promise<never> {
+  return () => Promise.reject(new BadRequest(reason, { status }));
 }
 
 /**

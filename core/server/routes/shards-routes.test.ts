@@ -30,10 +30,10 @@ test("splitIntoShards() caps the number of shards", () => {
 });
 
 test("index/shards returns bounds and sizes", async () => {
-  const served = await new InMemoryServer().start();
-  await served.push({ app: "x" }, [[1, "a".repeat(1000)]]);
+  const server = await new InMemoryServer().start();
+  await server.push({ app: "x" }, [[1, "a".repeat(1000)]]);
   const getShards = async (params: Record<string, string>) => {
-    const response = await served.get("index/shards", params);
+    const response = await server.get("index/shards", params);
     return [response.status, await response.text()];
   };
   const [status, text] = await getShards({ query: '{app="x"}' });

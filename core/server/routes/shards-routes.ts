@@ -21,16 +21,16 @@ const BYTES_DEFAULT = 600 * 2 ** 20;
 const SHARDS_MAX = 1 << 16;
 const FINGERPRINTS = 2n ** 64n;
 
-export function shardsRoutes(context: ReadRouteDeps): Route[] {
+export function shardsRoutes(deps: ReadRouteDeps): Route[] {
   async function shards(call: RouteCall): Promise<Response> {
-    const asking = await parseReadRequest(context, call);
-    const { form, tenants, now } = asking;
+    const readRequest = await parseReadRequest(deps, call);
+    const { form, tenants, now } = readRequest;
     const target = targetBytes(form.get("targetBytesPerShard"));
-    // Loki's frontends ask for metric queries, too.
+    // Loki's frontends also send metric queries here.
     const [matchers = []] = collectSelectors(parseQuery(form.get("query")));
     const request = { ...parseBounds(form, now), matchers };
-    const { found, warnings } = await asking.executeWithWarnings((warn, signal) =>
-      context.query.indexStats(tenants, { ...request, warn }, signal),
+    const { found, warnings } = await readRequest.executeWithWarnings((warn, signal) =>
+      deps.query.indexStats(tenants, { ...request, warn }, signal),
     );
     const list = splitIntoShards(found, target).map(encodeShard);
     const text = `{"shards":[${list.join(",")}]}\n`;

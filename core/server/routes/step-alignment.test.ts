@@ -11,9 +11,9 @@ interface ResponseBody {
   };
 }
 
-async function given(alignQueries: boolean) {
-  const served = await new InMemoryServer({ http: { alignQueries } }).start();
-  await served.push({ app: "x" }, [
+async function setup(alignQueries: boolean) {
+  const server = await new InMemoryServer({ http: { alignQueries } }).start();
+  await server.push({ app: "x" }, [
     [1, "one"],
     [70, "two"],
   ]);
@@ -21,8 +21,8 @@ async function given(alignQueries: boolean) {
     const start = START + 5_000_000_000n;
     const end = START + 135_000_000_000n;
     const params = { query, step: "60", start: `${start}`, end: `${end}`, limit: "10" };
-    const answer = (await (await served.get("query_range", params)).json()) as ResponseBody;
-    return answer.data.result.flatMap(({ values }) => values.map(([time]) => time));
+    const response = (await (await server.get("query_range", params)).json()) as ResponseBody;
+    return response.data.result.flatMap(({ values }) => values.map(([time]) => time));
   };
   return queryTimestamps;
 }
@@ -32,11 +32,11 @@ test("an aligned query has no step past its end", async () => {
   assert.equal(first % 60, 20);
   const metricQuery = 'count_over_time({app="x"}[5m])';
   // Without alignment, splitting by time may put the last step past the end.
-  assert.deepEqual(await (await given(false))(metricQuery), [first + 40, first + 100, first + 160]);
-  assert.deepEqual(await (await given(true))(metricQuery), [first + 40, first + 100]);
+  assert.deepEqual(await (await setup(false))(metricQuery), [first + 40, first + 100, first + 160]);
+  assert.deepEqual(await (await setup(true))(metricQuery), [first + 40, first + 100]);
 });
 
 test("a log query keeps its requested time range", async () => {
-  const queryTimestamps = await given(true);
+  const queryTimestamps = await setup(true);
   assert.deepEqual(await queryTimestamps('{app="x"}'), [`${START + 70_000_000_000n}`]);
 });

@@ -20,17 +20,17 @@ interface NdjsonRecord {
 const SECONDS = 400;
 
 /** Pushes two streams with one line per second, at equal timestamps. */
-async function given(flushed: boolean): Promise<InMemoryServer> {
-  const served = await new InMemoryServer().start();
+async function setup(flushed: boolean): Promise<InMemoryServer> {
+  const server = await new InMemoryServer().start();
   for (const app of ["a", "b"]) {
     const lines = Array.from(
       { length: SECONDS },
       (_, second): TestLine => [second, `${app} n=${String(second).padStart(3, "0")}`],
     );
-    await served.push({ app }, lines);
+    await server.push({ app }, lines);
   }
-  if (flushed) await served.flush();
-  return served;
+  if (flushed) await server.flush();
+  return server;
 }
 
 async function readNdjson(response: Response): Promise<NdjsonRecord[]> {
@@ -50,10 +50,10 @@ const PLACES = [
 
 for (const [place, flushed] of PLACES) {
   test(`stream=true gives every line in order from ${place}`, async () => {
-    const served = await given(flushed);
+    const server = await setup(flushed);
     for (const direction of ["forward", "backward"]) {
       const params = { query: '{app=~".+"}', limit: "0", stream: "true", direction };
-      const lines = await readNdjson(await served.get("query_range", params));
+      const lines = await readNdjson(await server.get("query_range", params));
       assert.equal(lines.length, 2 * SECONDS);
       const times = lines.map(({ timestamp }) => Date.parse(timestamp!));
       const sorted = times.toSorted((a, b) => (direction === "forward" ? a - b : b - a));
@@ -61,18 +61,18 @@ for (const [place, flushed] of PLACES) {
       assert.equal(new Set(lines.map(({ line }) => line)).size, 2 * SECONDS);
     }
     const few = { query: '{app="a"}', limit: "2", stream: "true", direction: "forward" };
-    assert.deepEqual(await readNdjson(await served.get("query_range", few)), [
+    assert.deepEqual(await readNdjson(await server.get("query_range", few)), [
       { labels: { app: "a" }, line: "a n=000", timestamp: "2023-11-14T22:13:20Z" },
       { labels: { app: "a" }, line: "a n=001", timestamp: "2023-11-14T22:13:21Z" },
     ]);
   });
 
   test(`cursor pages add up to the unpaged result, from ${place}`, async () => {
-    const served = await given(flushed);
+    const server = await setup(flushed);
     for (const direction of ["forward", "backward"]) {
       const query = { query: '{app=~".+"} |~ "[02468]$"', direction };
       const whole = { ...query, limit: "1000", stream: "true" };
-      const wanted = (await readNdjson(await served.get("query_range", whole))).map(
+      const expected = (await readNdjson(await server.get("query_range", whole))).map(
         ({ line }) => line,
       );
       // A limit of 7 ends pages between two lines with the same timestamp.
@@ -81,7 +81,7 @@ for (const [place, flushed] of PLACES) {
         let cursor: string | undefined = "true";
         while (cursor !== undefined) {
           const params = { ...query, limit, cursor };
-          const response = await served.get("query_range", params);
+          const response = await server.get("query_range", params);
           const body = (await response.json()) as PageBody;
           const page = body.data.result.flatMap(({ stream, values }) =>
             values.map(([time, line]) => ({ time: BigInt(time), app: stream["app"]!, line })),
@@ -90,24 +90,24 @@ for (const [place, flushed] of PLACES) {
           seen.push(...page.map(({ line }) => line));
           cursor = body.data.cursor;
         }
-        assert.deepEqual(seen.toSorted(), wanted.toSorted(), `${direction}, ${limit} a page`);
+        assert.deepEqual(seen.toSorted(), expected.toSorted(), `${direction}, ${limit} a page`);
       }
     }
   });
 
   test(`streams give cursors too, from ${place}`, async () => {
-    const served = await given(flushed);
+    const server = await setup(flushed);
     const query = { query: '{app=~".+"}', stream: "true", direction: "backward" };
     const seen: string[] = [];
     let cursor: string | undefined = "true";
     while (cursor !== undefined) {
       const lines = await readNdjson(
-        await served.get("query_range", { ...query, limit: "97", cursor }),
+        await server.get("query_range", { ...query, limit: "97", cursor }),
       );
       seen.push(...lines.flatMap(({ line }) => line ?? []));
       cursor = lines.at(-1)?.cursor;
     }
-    const all = await readNdjson(await served.get("query_range", { ...query, limit: "0" }));
+    const all = await readNdjson(await server.get("query_range", { ...query, limit: "0" }));
     assert.deepEqual(
       seen,
       all.map(({ line }) => line),
@@ -115,9 +115,9 @@ for (const [place, flushed] of PLACES) {
   });
 
   test(`context gives a line's neighbours of its stream, from ${place}`, async () => {
-    const served = await given(flushed);
-    const ask = async (params: Record<string, string>) => {
-      const response = await served.get("context", params);
+    const server = await setup(flushed);
+    const send = async (params: Record<string, string>) => {
+      const response = await server.get("context", params);
       if (response.status !== 200) return [response.status, await response.text()];
       const { data } = (await response.json()) as PageBody;
       return data.result.map(({ values }) => values.map(([, line]) => line));
@@ -125,44 +125,44 @@ for (const [place, flushed] of PLACES) {
     const at = (second: number) => String(START + BigInt(second) * 10n ** 9n);
     const query = '{app=~".+"}';
     const one = { query, time: at(100), line: "b n=100", before: "2", after: "1" };
-    assert.deepEqual(await ask(one), [["b n=098", "b n=099", "b n=100", "b n=101"]]);
+    assert.deepEqual(await send(one), [["b n=098", "b n=099", "b n=100", "b n=101"]]);
     const hash = fnv1(new TextEncoder().encode(one.line)).toString(16);
     const byHash = { ...one, line: "", line_hash: hash };
-    assert.deepEqual(await ask(byHash), await ask(one));
-    assert.deepEqual(await ask({ ...byHash, line_hash: "1" }), [
+    assert.deepEqual(await send(byHash), await send(one));
+    assert.deepEqual(await send({ ...byHash, line_hash: "1" }), [
       404,
       `no such line at ${at(100)}\n`,
     ]);
-    assert.deepEqual(await ask({ ...byHash, line_hash: "0x1" }), [
+    assert.deepEqual(await send({ ...byHash, line_hash: "0x1" }), [
       400,
       'line_hash "0x1" is not a hexadecimal number of 32 bits',
     ]);
     const both = { query, time: at(0), before: "2", after: "1" };
-    assert.deepEqual(await ask(both), [
+    assert.deepEqual(await send(both), [
       ["a n=000", "a n=001"],
       ["b n=000", "b n=001"],
     ]);
     for (const time of [at(100).slice(0, -9), `${at(100).slice(0, -9)}.000`])
-      assert.deepEqual(await ask({ ...one, time }), await ask(one), `time=${time}`);
+      assert.deepEqual(await send({ ...one, time }), await send(one), `time=${time}`);
     const last = { query: '{app="a"}', time: at(SECONDS - 1) };
-    const [lines] = (await ask(last)) as string[][];
+    const [lines] = (await send(last)) as string[][];
     assert.deepEqual([lines!.length, lines![0], lines!.at(-1)], [11, "a n=389", "a n=399"]);
-    assert.deepEqual(await ask({ query, time: at(1000) }), [404, `no such line at ${at(1000)}\n`]);
-    assert.deepEqual(await ask({ ...one, before: "1001" }), [
+    assert.deepEqual(await send({ query, time: at(1000) }), [404, `no such line at ${at(1000)}\n`]);
+    assert.deepEqual(await send({ ...one, before: "1001" }), [
       400,
       "too many lines of context (before: 1001, limit: 1000)\n",
     ]);
-    assert.deepEqual(await ask({ query }), [
+    assert.deepEqual(await send({ query }), [
       400,
       "time is missing, want the nanoseconds of a line",
     ]);
   });
 
   test(`before and after give groups as grep does, from ${place}`, async () => {
-    const served = await given(flushed);
+    const server = await setup(flushed);
     const groups = async (params: Record<string, string>) => {
       const records = await readNdjson(
-        await served.get("query_range", { stream: "true", limit: "0", ...params }),
+        await server.get("query_range", { stream: "true", limit: "0", ...params }),
       );
       const byGroup = new Map<number, string[]>();
       for (const { group, match, line } of records) {
@@ -209,13 +209,13 @@ interface PageBody {
 }
 
 test("a slow client pauses the scan and a disconnect aborts it", async () => {
-  const served = await new InMemoryServer().start();
+  const server = await new InMemoryServer().start();
   const lines = Array.from(
     { length: 600 },
     (_, second): TestLine => [second, `${second} ${"x".repeat(4096)}`],
   );
-  await served.push({ app: "a" }, lines);
-  await served.flush();
+  await server.push({ app: "a" }, lines);
+  await server.flush();
   const request: LinesRequest = {
     kind: "range",
     query: '{app="a"}',
@@ -227,7 +227,7 @@ test("a slow client pauses the scan and a disconnect aborts it", async () => {
     direction: "forward",
   };
   const controller = new AbortController();
-  const { batches, scan } = served.querier.lines([SINGLE_TENANT], request, controller.signal);
+  const { batches, scan } = server.querier.lines([SINGLE_TENANT], request, controller.signal);
   const iterator = batches[Symbol.asyncIterator]();
   assert.equal(scan.decompressedLines, 0);
   const { length } = (await iterator.next()).value!;
@@ -238,74 +238,74 @@ test("a slow client pauses the scan and a disconnect aborts it", async () => {
   await assert.rejects(iterator.next(), /gone/);
 
   const params = { query: '{app="a"}', limit: "0", stream: "true" };
-  const reader = (await served.get("query_range", params)).body!.getReader();
+  const reader = (await server.get("query_range", params)).body!.getReader();
   assert.ok((await reader.read()).value!.length > 100_000);
   await reader.cancel();
 });
 
 test("invalid stream and cursor parameters are rejected", async () => {
-  const served = await given(false);
-  const refusal = async (params: Record<string, string>) => {
-    const response = await served.get("query_range", { query: '{app="a"}', ...params });
+  const server = await setup(false);
+  const rejection = async (params: Record<string, string>) => {
+    const response = await server.get("query_range", { query: '{app="a"}', ...params });
     return [response.status, (await response.text()).trimEnd()];
   };
-  assert.deepEqual(await refusal({ limit: "0" }), [400, "limit must be a positive value"]);
-  assert.deepEqual(await refusal({ limit: "-1", stream: "true" }), [
+  assert.deepEqual(await rejection({ limit: "0" }), [400, "limit must be a positive value"]);
+  assert.deepEqual(await rejection({ limit: "-1", stream: "true" }), [
     400,
     "limit must be a positive value",
   ]);
-  assert.deepEqual(await refusal({ query: "1+1", stream: "true" }), [
+  assert.deepEqual(await rejection({ query: "1+1", stream: "true" }), [
     400,
     "only log queries have lines",
   ]);
-  assert.deepEqual(await refusal({ cursor: "zzz" }), [400, 'cursor "zzz" is not one of ours']);
-  assert.deepEqual(await refusal({ cursor: "x".repeat(200) }), [
+  assert.deepEqual(await rejection({ cursor: "zzz" }), [400, 'cursor "zzz" is not one of ours']);
+  assert.deepEqual(await rejection({ cursor: "x".repeat(200) }), [
     400,
     "cursor has 200 characters, want at most 128",
   ]);
-  const page = await served.get("query_range", { query: '{app="a"}', limit: "5", cursor: "true" });
+  const page = await server.get("query_range", { query: '{app="a"}', limit: "5", cursor: "true" });
   const { cursor } = ((await page.json()) as PageBody).data;
-  assert.deepEqual(await refusal({ cursor: cursor!, direction: "forward" }), [
+  assert.deepEqual(await rejection({ cursor: cursor!, direction: "forward" }), [
     400,
     "cursor is not of a forward query",
   ]);
-  assert.deepEqual(await refusal({ cursor: cursor!, query: '{app="b"}' }), [
+  assert.deepEqual(await rejection({ cursor: cursor!, query: '{app="b"}' }), [
     400,
     "cursor is of another query",
   ]);
-  assert.deepEqual(await refusal({ cursor: cursor!, end: String(START + 10n) }), [
+  assert.deepEqual(await rejection({ cursor: cursor!, end: String(START + 10n) }), [
     400,
     `cursor is at ${START + 395n * 10n ** 9n}, outside of the time asked for`,
   ]);
-  assert.deepEqual(await refusal({ cursor: "true", interval: "5s" }), [
+  assert.deepEqual(await rejection({ cursor: "true", interval: "5s" }), [
     400,
     "a cursor cannot go with an interval",
   ]);
-  assert.deepEqual(await refusal({ cursor: "true", query: '{app="a"} | first 3' }), [
+  assert.deepEqual(await rejection({ cursor: "true", query: '{app="a"} | first 3' }), [
     400,
     "a cursor cannot go with | first",
   ]);
-  assert.deepEqual(await refusal({ before: "1", stream: "true", query: '{app="a"} | first 3' }), [
+  assert.deepEqual(await rejection({ before: "1", stream: "true", query: '{app="a"} | first 3' }), [
     400,
     "lines of context cannot go with | first",
   ]);
 });
 
 test("a response has no cursor unless one was requested", async () => {
-  const served = await given(false);
-  const response = await served.get("query_range", { query: '{app="a"}', limit: "5" });
+  const server = await setup(false);
+  const response = await server.get("query_range", { query: '{app="a"}', limit: "5" });
   const { data } = (await response.json()) as PageBody;
   assert.deepEqual(Object.keys(data), ["resultType", "result", "stats"]);
 });
 
 test("before and after add neighbors to a response that is not streamed", async () => {
-  const served = await new InMemoryServer().start();
-  await served.push(
+  const server = await new InMemoryServer().start();
+  await server.push(
     { app: "x" },
     [..."abXcdefXg"].map((line, second) => [second, line]),
   );
   const get = (more: Record<string, string>) =>
-    served.get("query_range", { query: '{app="x"} |= "X"', before: "2", after: "1", ...more });
+    server.get("query_range", { query: '{app="x"} |= "X"', before: "2", after: "1", ...more });
   const text = async (more: Record<string, string>) => {
     const { data } = JSON.parse(await (await get(more)).text());
     return data.result[0].values.map(([, line]: string[]) => line).join("");

@@ -32,8 +32,8 @@ const DELAY_FOR = parameter("delay_for", "Seconds that entries are held back, 0 
 
 const DEFAULT_LOOKBACK = 3600n * NS_PER_SECOND;
 
-export function tailRoutes(context: ReadRouteDeps, upgrade: Upgrade): Route[] {
-  const { query, services, settings } = context;
+export function tailRoutes(deps: ReadRouteDeps, upgrade: Upgrade): Route[] {
+  const { query, services, settings } = deps;
   const { clock, limits, metrics } = services;
   const active = new Map<Tenant, number>();
   const tails = new TailMetrics(metrics);
@@ -90,10 +90,10 @@ export function tailRoutes(context: ReadRouteDeps, upgrade: Upgrade): Route[] {
     return response;
   }
 
-  const both = ["GET", "POST"] as const;
+  const methods = ["GET", "POST"] as const;
   return [
     route(
-      both,
+      methods,
       "/loki/api/v1/tail",
       (call) => {
         const categorize = wantsCategorizedLabels(call.request);
@@ -112,7 +112,7 @@ export function tailRoutes(context: ReadRouteDeps, upgrade: Upgrade): Route[] {
         },
       },
     ),
-    route(both, "/api/prom/tail", (call) => tail(call, encodeLegacyTailFrame), {
+    route(methods, "/api/prom/tail", (call) => tail(call, encodeLegacyTailFrame), {
       ...LEGACY_GROUP,
       tenants: "one",
       summary: "Lines as they come, over a WebSocket.",

@@ -73,20 +73,20 @@ const OTHER_HEADERS: readonly Readonly<Record<string, string>>[] = [
 const START = "1700000000000000000";
 const END = "1700003600000000000";
 
-async function given(http: { multiTenantQueries?: boolean } = {}): Promise<InMemoryServer> {
+async function setup(http: { multiTenantQueries?: boolean } = {}): Promise<InMemoryServer> {
   const limitsOf = (tenant: string) => (tenant === VICTIM ? { SECRET } : {});
   const limitsPage = { of: limitsOf, published: limitsOf };
-  const served = await new InMemoryServer({
+  const server = await new InMemoryServer({
     http: { authEnabled: true, ...http },
     limits: { volumeEnabled: true },
     own: { limitsPage, upgrade: () => undefined },
   }).start();
   const labels = { app: SECRET, [SECRET]: "1" };
-  await served.push(labels, [[1, `${SECRET}=1 stored`]], VICTIM);
-  await served.flush();
-  await served.push(labels, [[2, `${SECRET}=2 in memory`, { trace: SECRET }]], VICTIM);
-  await served.push({ app: "mine" }, [[1, "mine=1"]], "attacker");
-  return served;
+  await server.push(labels, [[1, `${SECRET}=1 stored`]], VICTIM);
+  await server.flush();
+  await server.push(labels, [[2, `${SECRET}=2 in memory`, { trace: SECRET }]], VICTIM);
+  await server.push({ app: "mine" }, [[1, "mine=1"]], "attacker");
+  return server;
 }
 
 const QUERIES = [
@@ -115,11 +115,11 @@ function assertNoLeak(text: string, what: string): void {
 }
 
 test("control: the victim can read its own secret", async () => {
-  const served = await given();
+  const server = await setup();
   const headers = { "X-Scope-OrgID": VICTIM };
   const seen = new Set<string>();
   for (const url of readUrls()) {
-    const text = await (await served.request(url, { headers })).text();
+    const text = await (await server.request(url, { headers })).text();
     if (text.includes(SECRET)) seen.add(url.replace(/\?.*/, ""));
   }
   for (const path of ["query_range", "labels", "label/app/values", "series", "detected_fields"]) {
@@ -131,10 +131,10 @@ test("control: the victim can read its own secret", async () => {
 for (const multiTenantQueries of [false, true]) {
   const mode = multiTenantQueries ? "multi-tenant queries" : "one tenant a query";
   test(`${mode}: no spelling of a foreign tenant's name is that tenant`, async () => {
-    const served = await given({ multiTenantQueries });
+    const server = await setup({ multiTenantQueries });
     for (const tenant of SPELLINGS) {
       for (const url of readUrls()) {
-        const response = await served.request(url, { headers: { "X-Scope-OrgID": tenant } });
+        const response = await server.request(url, { headers: { "X-Scope-OrgID": tenant } });
         assertNoLeak(await response.text(), `${tenant} at ${url}`);
       }
     }
@@ -142,14 +142,14 @@ for (const multiTenantQueries of [false, true]) {
 }
 
 test("only X-Scope-OrgID selects the tenant", async () => {
-  const served = await given();
+  const server = await setup();
   for (const others of OTHER_HEADERS) {
     for (const url of readUrls()) {
-      const own = await served.request(url, {
+      const own = await server.request(url, {
         headers: { "X-Scope-OrgID": "attacker", ...others },
       });
       assertNoLeak(await own.text(), `${JSON.stringify(others)} at ${url}`);
-      const anonymous = await served.request(url, { headers: others });
+      const anonymous = await server.request(url, { headers: others });
       const text = await anonymous.text();
       assertNoLeak(text, `${JSON.stringify(others)} alone at ${url}`);
       // These routes expose no tenant data.
@@ -163,17 +163,17 @@ test("only X-Scope-OrgID selects the tenant", async () => {
 
 test("a repeated tenant header does not expose the second tenant", async () => {
   for (const multiTenantQueries of [false, true]) {
-    const served = await given({ multiTenantQueries });
+    const server = await setup({ multiTenantQueries });
     const headers = new Headers({ "X-Scope-OrgID": "attacker" });
     headers.append("X-Scope-OrgID", VICTIM);
     for (const url of readUrls(QUERIES)) {
-      assertNoLeak(await (await served.request(url, { headers })).text(), url);
+      assertNoLeak(await (await server.request(url, { headers })).text(), url);
     }
   }
 });
 
 test("nothing in a path or a parameter names a tenant", async () => {
-  const served = await given();
+  const server = await setup();
   const headers = { "X-Scope-OrgID": "attacker" };
   const inPath = ["..%2fvictim", "%2e%2e%2fvictim", "%252e%252e%252fvictim", "victim", "%00victim"];
   const paths = inPath.flatMap((name) => [
@@ -190,12 +190,12 @@ test("nothing in a path or a parameter names a tenant", async () => {
     .join("&");
   for (const path of [...paths, "/loki/api/v1/labels", "/loki/api/v1/series"]) {
     const url = `${path}?start=${START}&end=${END}&query=%7Bapp%3D~%22.%2B%22%7D&${params}`;
-    assertNoLeak(await (await served.request(url, { headers })).text(), url);
+    assertNoLeak(await (await server.request(url, { headers })).text(), url);
   }
 });
 
 test("data pushed under a hostile tenant id stays under its own prefix", async () => {
-  const served = await given();
+  const server = await setup();
   const body = JSON.stringify({
     streams: [{ stream: { app: "evil" }, values: [[START, "evil"]] }],
   });
@@ -203,13 +203,13 @@ test("data pushed under a hostile tenant id stays under its own prefix", async (
   for (const tenant of SPELLINGS) {
     const headers = { "X-Scope-OrgID": tenant, "Content-Type": "application/json" };
     const init = { method: "POST", headers, body };
-    const { status } = await served.request("/loki/api/v1/push", init);
+    const { status } = await server.request("/loki/api/v1/push", init);
     assert.ok(status === 204 || status === 400, `${tenant}: ${status}`);
     if (status === 204) accepted.push(tenant);
   }
-  await served.flush();
+  await server.flush();
   const folders = new Set<string>();
-  for await (const { key } of served.objects.list("")) {
+  for await (const { key } of server.objects.list("")) {
     const parts = key.split("/");
     assert.ok(!parts.includes("..") && !parts.includes(".") && !parts.includes(""), key);
     folders.add(parts[0]!);
@@ -218,8 +218,8 @@ test("data pushed under a hostile tenant id stays under its own prefix", async (
     assert.ok(["index", "attacker", VICTIM, ...accepted].includes(folder), folder);
   }
   // None of the pushed data reached the victim.
-  const answer = await served.get("labels", {}, { "X-Scope-OrgID": VICTIM });
-  assert.deepEqual(((await answer.json()) as { data: unknown }).data, ["app", SECRET]);
-  const evil = await served.get("label/app/values", {}, { "X-Scope-OrgID": VICTIM });
+  const reply = await server.get("labels", {}, { "X-Scope-OrgID": VICTIM });
+  assert.deepEqual(((await reply.json()) as { data: unknown }).data, ["app", SECRET]);
+  const evil = await server.get("label/app/values", {}, { "X-Scope-OrgID": VICTIM });
   assert.deepEqual(((await evil.json()) as { data: unknown }).data, [SECRET]);
 });

@@ -41,7 +41,7 @@ test("every file has a strict Content-Security-Policy", async () => {
   }
 });
 
-test("a server without the page answers / as Loki does", async () => {
+test("a server without the web UI responds 404 at /, as Loki does", async () => {
   const { createHttpApp } = await import("./app.ts");
   const { createAllServices } = await import("../../../fixtures/http/routes.ts");
   const { page: _, ...services } = createAllServices();

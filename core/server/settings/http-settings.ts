@@ -8,7 +8,7 @@ import { DEFAULT_HTTP_SETTINGS, type HttpSettings } from "../http/services.ts";
 
 export type ListenerSettings = HttpSettings & { readonly address: string; readonly port: number };
 
-/** Push limits that nobody has set shrink to fit `memoryBytes`, the memory limit of the process. */
+/** Default push limits shrink to fit `memoryBytes`, the memory limit of the process. */
 export function httpSettings(
   { config, target, isSet }: LoadedConfig,
   memoryBytes = Number.POSITIVE_INFINITY,

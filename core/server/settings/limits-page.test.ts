@@ -14,7 +14,7 @@ limits_config: {volume_enabled: true, metric_aggregation_enabled: true, pattern_
 runtime_config: {file: o.yaml}
 `;
 
-async function given(more = "") {
+async function setup(more = "") {
   const loaded = await loadConfig({
     args: ["-config.file=c.yaml"],
     readFile: async () => CONFIG + more,
@@ -30,7 +30,7 @@ const A = checkTenant("a");
 const B = checkTenant("b");
 
 test("published limits are a per-tenant subset that includes the OTLP label attributes", async () => {
-  const page = await given();
+  const page = await setup();
   const { otlp_config: otlp, ...shown } = page.published(A);
   assert.equal(shown["max_query_series"], 7);
   assert.equal(page.published(B)["max_query_series"], 500);
@@ -41,12 +41,12 @@ test("published limits are a per-tenant subset that includes the OTLP label attr
 });
 
 test("tenant_limits_allow_publish selects the published limits", async () => {
-  const page = await given("tenant_limits_allow_publish: [query_timeout, nothing]\n");
+  const page = await setup("tenant_limits_allow_publish: [query_timeout, nothing]\n");
   assert.deepEqual(Object.keys(page.published(A)), ["query_timeout"]);
 });
 
 test("features that lokits lacks are published as disabled", async () => {
-  const published = (await given()).published(A);
+  const published = (await setup()).published(A);
   assert.equal(published["metric_aggregation_enabled"], false);
   assert.equal(published["pattern_persistence_enabled"], false);
 });

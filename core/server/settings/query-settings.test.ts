@@ -24,7 +24,7 @@ async function serve(text: string): Promise<InMemoryServer> {
 }
 
 test("blocked_queries takes comma-separated types and query tags", async () => {
-  const served = await serve(`limits_config:
+  const server = await serve(`limits_config:
   blocked_queries:
     - {pattern: '.*payroll.*', regex: true, types: "filter,limited"}
     - {types: metric, query_tags: {source: grafana, Panel: 7}}`);
@@ -35,20 +35,20 @@ test("blocked_queries takes comma-separated types and query tags", async () => {
     ['rate({a="b"}[1m])', "x=y,Source=Grafana, panel=7", 400],
     ['{a="b"}', "Source=Grafana,panel=7", 200],
   ] as const) {
-    const response = await served.get("query_range", { query }, { "X-Query-Tags": tags });
+    const response = await server.get("query_range", { query }, { "X-Query-Tags": tags });
     assert.equal(response.status, status, `${query} ${tags}`);
   }
   await assert.rejects(serve("limits_config: {blocked_queries: [{query_tags: a}]}"), /query_tags/);
 });
 
 test("with compatibility 3, volume_range has its points at the ends of steps", async () => {
-  const served = await serve('compatibility: "3"');
-  await served.push(
+  const server = await serve('compatibility: "3"');
+  await server.push(
     { a: "b" },
     Array.from({ length: 30 }, (_, second) => [second, "line"] as const),
   );
   const range = { query: '{a="b"}', start: "1700000000", end: "1700000030", step: "10" };
-  const { data } = (await (await served.get("index/volume_range", range)).json()) as {
+  const { data } = (await (await server.get("index/volume_range", range)).json()) as {
     data: { result: { values: [number][] }[] };
   };
   assert.deepEqual(

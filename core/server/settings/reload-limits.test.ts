@@ -25,7 +25,7 @@ async function load(more = "") {
 }
 
 /** Runs with a file that a test writes to. */
-async function given(first: string, more = "runtime_config: {file: o.yaml}\n") {
+async function setup(first: string, more = "runtime_config: {file: o.yaml}\n") {
   const file = { text: first };
   const limits = new TenantLimits(await load(more), async () => file.text);
   await limits.reload();
@@ -70,12 +70,13 @@ async function given(first: string, more = "runtime_config: {file: o.yaml}\n") {
 
 /** Polls, because a reload does real asynchronous work outside the simulated clock. */
 async function until(condition: () => boolean): Promise<void> {
-  for (let turn = 0; turn < 10_000 && !condition(); turn++) await new Promise(setImmediate);
+  for (let attempt = 0; attempt < 10_000 && !condition(); attempt++)
+    await new Promise(setImmediate);
   assert.ok(condition());
 }
 
 test("a reloaded limit applies to the next push of that tenant only", async () => {
-  const { file, clock, limits, push, logged, metrics, stop } = await given(
+  const { file, clock, limits, push, logged, metrics, stop } = await setup(
     "overrides: {a: {max_line_size: 9}}",
   );
   const status = async (tenant: string) => (await push(tenant, "123456789"))[0];
@@ -100,7 +101,7 @@ test("a reloaded limit applies to the next push of that tenant only", async () =
 });
 
 test("an invalid file is logged and ignored until it is corrected", async () => {
-  const { file, clock, limits, push, logged, metrics, stop } = await given(
+  const { file, clock, limits, push, logged, metrics, stop } = await setup(
     "overrides: {a: {max_line_size: 9}}",
   );
   file.text = "overrides: {a: {max_line_size: many}}";
@@ -122,7 +123,7 @@ test("an invalid file is logged and ignored until it is corrected", async () => 
 
 test("a warning about an ineffective override is logged once", async () => {
   const text = "overrides: {a: {ingestion_rate_strategy: local}, b: }";
-  const { clock, limits, logged, stop } = await given(text);
+  const { clock, limits, logged, stop } = await setup(text);
   const want = [
     "warn limits_config.ingestion_rate_strategy of tenant a has no effect: all tenants share their rates in the same way",
     "warn the overrides of tenant b are empty and skipped",
@@ -136,7 +137,7 @@ test("a warning about an ineffective override is logged once", async () => {
 
 test("per_tenant_override_config is the older name of the file", async () => {
   const text = "overrides: {a: {max_line_size: 9}}";
-  const { push, stop } = await given(text, "");
+  const { push, stop } = await setup(text, "");
   // Without either key there is no file.
   assert.equal((await push("a", "123456789"))[0], 400);
   stop();
@@ -148,7 +149,7 @@ test("per_tenant_override_config is the older name of the file", async () => {
 });
 
 test("overrides configure policies, field discovery and time sharding", async () => {
-  const { push, limits, stop } = await given(`overrides:
+  const { push, limits, stop } = await setup(`overrides:
   a:
     policy_stream_mapping:
       finance: [{selector: '{team="money"}', priority: 2}, {selector: '{team=~"m.*", app="x"}'}]
@@ -172,7 +173,7 @@ test("overrides configure policies, field discovery and time sharding", async ()
 
 test("invalid policies and fields are rejected with the name of their key", async () => {
   const assertRejected = async (text: string, want: RegExp) => {
-    const { limits, file, stop } = await given("");
+    const { limits, file, stop } = await setup("");
     file.text = `overrides: {a: {${text}}}`;
     await assert.rejects(limits.reload(), want);
     stop();

@@ -11,18 +11,18 @@ import {
   type SchemaVersion,
 } from "../../model/schema.ts";
 import {
-  isRead,
-  type UnreadPeriod,
-  unreadPeriods,
-  writtenSchema,
-} from "../../storage/store/index/unread-periods.ts";
+  findUnsupportedPeriods,
+  isSupportedIndex,
+  schemaForWrites,
+  type UnsupportedPeriod,
+} from "../../storage/store/index/unsupported-periods.ts";
 
 export function readSchemaConfig(config: Config): Schema {
-  return writtenSchema(readPeriods(config));
+  return schemaForWrites(readPeriods(config));
 }
 
-export function findUnreadablePeriods(config: Config): readonly UnreadPeriod[] {
-  return unreadPeriods(readPeriods(config));
+export function findUnreadablePeriods(config: Config): readonly UnsupportedPeriod[] {
+  return findUnsupportedPeriods(readPeriods(config));
 }
 
 function readPeriods(config: Config): Schema {
@@ -61,13 +61,13 @@ const OLDER_STORES = [
 export function findSchemaWriteProblem(config: Config, nowMs: number): string | undefined {
   const schema = readPeriods(config);
   const unrecognized = schema.find(
-    (period) => !isRead(period) && !OLDER_STORES.includes(period.store),
+    (period) => !isSupportedIndex(period) && !OLDER_STORES.includes(period.store),
   );
   if (unrecognized !== undefined) {
     return `Unrecognized storage client ${unrecognized.store}, choose one of: boltdb-shipper, tsdb`;
   }
   const active = periodAt(schema, nowMs);
-  if (active === undefined || isRead(active)) return undefined;
+  if (active === undefined || isSupportedIndex(active)) return undefined;
   const item = config.items("schema_config.configs")[schema.indexOf(active)]!;
   return `not implemented yet: index store ${active.store}, which is written to now; ${suggestFix(schema, { active, item, nowMs })}`;
 }
@@ -97,7 +97,7 @@ function suggestFix(
 ): string {
   const today = formatDay(nowMs);
   const next = schema.find((period) => period.fromMs > nowMs);
-  if (next !== undefined && isRead(next)) {
+  if (next !== undefined && isSupportedIndex(next)) {
     return `the period from ${formatDay(next.fromMs)} on is tsdb: start lokits then, or set its date to ${today}`;
   }
   if (formatDay(active.fromMs) === today)

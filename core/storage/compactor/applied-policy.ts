@@ -14,7 +14,7 @@ import type { RetentionRule } from "../../model/limits.ts";
 import type { MatchOp } from "../../model/matcher.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
-import { type RetentionRules, shrinks } from "../deletes/cutoffs.ts";
+import { type RetentionRules, reducesRetention } from "../deletes/retention-cutoffs.ts";
 import { RETENTION_POLICY_KEY } from "./keys.ts";
 
 export interface AppliedPolicy {
@@ -65,7 +65,7 @@ export function describeReductions(
   const reductions: string[] = [];
   for (const [tenant, rules] of current.tenants) {
     const before = old.tenants.get(tenant) ?? (stored.has(tenant) ? old.defaults : undefined);
-    if (before === undefined || !shrinks(before, rules)) continue;
+    if (before === undefined || !reducesRetention(before, rules)) continue;
     reductions.push(`tenant ${tenant}: ${formatRules(before)} becomes ${formatRules(rules)}`);
   }
   const size = (bytes: number) => (bytes > 0 ? bytes : Infinity);

@@ -10,15 +10,19 @@ import { literalTenant } from "../../model/tenant.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { RETENTION_POLICY_KEY } from "./keys.ts";
 import { runPass } from "./pass.ts";
-import { DAY_0, World } from "./testing/world.ts";
+import { CompactorTestEnv, DAY_0 } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + 3 * DAY_MS;
 
-function store(env: World, tenant: string): Promise<void> {
+function store(env: CompactorTestEnv, tenant: string): Promise<void> {
   return env.store([{ tenant, labels: { app: "x" }, lines: [{ timeMs: DAY_0, line: "line" }] }]);
 }
 
-function retain(env: World, days: number, { confirmed = false, oneDayFor = "nobody" } = {}) {
+function retain(
+  env: CompactorTestEnv,
+  days: number,
+  { confirmed = false, oneDayFor = "nobody" } = {},
+) {
   const of = (tenant: string) => ({
     ...DEFAULT_LIMITS,
     retentionPeriodMs: DAY_MS * (tenant === oneDayFor ? 1 : days),
@@ -33,7 +37,7 @@ function retain(env: World, days: number, { confirmed = false, oneDayFor = "nobo
 
 for (const record of ["this release", "this release, in an empty bucket", "an earlier release"]) {
   test(`shorter retention is held back for a new tenant, after a pass of ${record}`, async () => {
-    const env = new World({ nowMs: NOW });
+    const env = new CompactorTestEnv({ nowMs: NOW });
     if (!record.includes("empty")) await store(env, "old");
     await retain(env, 31);
     if (record.includes("earlier")) {
@@ -55,7 +59,7 @@ for (const record of ["this release", "this release, in an empty bucket", "an ea
 }
 
 test("an override that was there before a tenant's first line needs no confirmation", async () => {
-  const env = new World({ nowMs: NOW });
+  const env = new CompactorTestEnv({ nowMs: NOW });
   await retain(env, 31);
   await retain(env, 31, { oneDayFor: "new" });
   await store(env, "new");
@@ -64,7 +68,7 @@ test("an override that was there before a tenant's first line needs no confirmat
 });
 
 test("a pass deletes the skip file of a chunk that another compactor removed", async () => {
-  const env = new World({ nowMs: NOW });
+  const env = new CompactorTestEnv({ nowMs: NOW });
   await store(env, "t");
   const key = `lokits/skip/t/1/${DAY_0.toString(16)}:${DAY_0.toString(16)}:1`;
   await env.objects.put(key, Uint8Array.of(1));
@@ -75,7 +79,7 @@ test("a pass deletes the skip file of a chunk that another compactor removed", a
 });
 
 test("a delete request waits for earlier pushes to an edge worker", async () => {
-  const env = new World({ nowMs: NOW });
+  const env = new CompactorTestEnv({ nowMs: NOW });
   const { objects } = env;
   const options = env.options();
   const push = () => new Inbox({ ...options, objects }).push(literalTenant("t"), []);

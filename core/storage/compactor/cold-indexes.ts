@@ -8,11 +8,11 @@ import type { Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Random } from "../../ports/clock.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
-import type { ChunkStore } from "../store/chunks/chunks.ts";
+import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import type { Table } from "../tsdb/table.ts";
+import { listSchemaTables } from "./compact-table.ts";
 import type { IndexDeps } from "./index-io.ts";
 import { listTable } from "./list-table.ts";
-import { tablesOf } from "./run.ts";
 
 export interface ColdOptions extends IndexDeps {
   readonly schema: Schema;
@@ -47,7 +47,7 @@ export async function visitColdIndexes(
   options: ColdOptions,
 ): Promise<TableFailure[]> {
   const { objects, prefix, clock, journal, signal, dryRun, untilMs = Infinity } = options;
-  const tables = await tablesOf(options);
+  const tables = await listSchemaTables(options);
   const records = job.records + prefix.replaceAll("/", "-");
   const known = new Set(tables.map(({ name }) => records + name));
   for await (const { key } of objects.list(records)) {

@@ -9,11 +9,14 @@ import { DAY_MS } from "../../model/schema.ts";
 import type { Journal } from "../../ports/logger.ts";
 import { DELETE_BATCH_KEY, DELETE_PROGRESS_PREFIX, RETENTION_POLICY_KEY } from "./keys.ts";
 import { runPass } from "./pass.ts";
-import { DAY_0, HOUR_MS, World } from "./testing/world.ts";
+import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + 41 * DAY_MS;
 
-async function pass(env: World, retention: { enabled?: boolean; confirmed?: boolean } = {}) {
+async function pass(
+  env: CompactorTestEnv,
+  retention: { enabled?: boolean; confirmed?: boolean } = {},
+) {
   const errors: string[] = [];
   const journal: Journal = {
     log: (level, message, fields) => {
@@ -31,8 +34,8 @@ const line = (day: number, text: string) => ({
 });
 
 /** Applies 30 days of retention, then configures 10 days. */
-async function setUpReducedRetention(): Promise<World> {
-  const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 30 * DAY_MS });
+async function setUpReducedRetention(): Promise<CompactorTestEnv> {
+  const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 30 * DAY_MS });
   await env.store([line(20, "old"), line(39, "secret"), line(40, "new")]);
   await pass(env);
   return env.limit("t", { retentionPeriodMs: 10 * DAY_MS });
@@ -85,7 +88,7 @@ test("deletes continue if their progress is corrupt, and wait if a later release
     [`${DELETE_PROGRESS_PREFIX}1700000000000-0123456789abcdef`, '{"chunk":7}\n\0\n', 1],
     [DELETE_BATCH_KEY, '{"version":2,"runs":[]}', 0],
   ] as const) {
-    const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 30 * DAY_MS });
+    const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 30 * DAY_MS });
     await env.store([line(1, "old"), line(39, "secret"), line(40, "new")]);
     await env.delete({
       tenant: "t",

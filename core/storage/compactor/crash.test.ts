@@ -10,7 +10,7 @@ import { DAY_MS } from "../../model/schema.ts";
 import { Faults } from "../../sim/faults.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { runPass } from "./pass.ts";
-import { DAY_0, HOUR_MS, type Line, World } from "./testing/world.ts";
+import { CompactorTestEnv, DAY_0, HOUR_MS, type Line } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + 20 * DAY_MS + HOUR_MS;
 const DELAY_MS = 2 * HOUR_MS;
@@ -24,8 +24,8 @@ function lines(fromMs: number, count: number, text: string): Line[] {
 }
 
 /** Creates a bucket that needs compaction, retention and deletes. */
-async function setUp(): Promise<World> {
-  const env = new World({ nowMs: NOW });
+async function setUp(): Promise<CompactorTestEnv> {
+  const env = new CompactorTestEnv({ nowMs: NOW });
   const day = (number: number) => DAY_0 + number * DAY_MS;
   const x = { tenant: "t", labels: { app: "x" } };
   await env.store([
@@ -57,27 +57,27 @@ async function setUp(): Promise<World> {
   return env;
 }
 
-async function cloneEnv(env: World, faults = new Faults()): Promise<World> {
+async function cloneEnv(env: CompactorTestEnv, faults = new Faults()): Promise<CompactorTestEnv> {
   const objects = new MemoryObjectStore({ faults });
   for await (const { key } of env.objects.list("")) {
     await objects.put(key, (await env.objects.get(key))!);
   }
-  return new World({ nowMs: env.clock.nowMs(), objects }).limit("t", LIMITS);
+  return new CompactorTestEnv({ nowMs: env.clock.nowMs(), objects }).limit("t", LIMITS);
 }
 
 /** Reopens the bucket as a new process would. */
-function restart(env: World): World {
+function restart(env: CompactorTestEnv): CompactorTestEnv {
   env.objects.faults.clear();
   env.objects.restart();
   const { objects, clock } = env;
-  return new World({ nowMs: clock.nowMs(), objects }).limit("t", LIMITS);
+  return new CompactorTestEnv({ nowMs: clock.nowMs(), objects }).limit("t", LIMITS);
 }
 
-function pass(env: World) {
+function pass(env: CompactorTestEnv) {
   return runPass(env.options({}, { sweeping: { delayMs: DELAY_MS, workers: 3 } }));
 }
 
-async function receipts(env: World): Promise<unknown> {
+async function receipts(env: CompactorTestEnv): Promise<unknown> {
   const requests = await env.requests.list();
   return requests.map(({ id, status, receipt }) => [
     ...[id, status, receipt?.linesMatched, receipt?.linesRemoved],
@@ -100,7 +100,7 @@ test("a crash at any store call of a pass or sweep loses no lines and leaks no c
     ["00000002", "processed", 10, 10, 1, 0],
   ]);
   const objectsLeft = (await reference.chunkKeys()).length;
-  assert.equal(objectsLeft, (await reference.named()).length);
+  assert.equal(objectsLeft, (await reference.indexedChunks()).length);
 
   const calls = await recordCalls(origin);
   assert.ok(calls.length > 100, `only ${calls.length} calls`);
@@ -133,7 +133,7 @@ test("a crash at any store call of a pass or sweep loses no lines and leaks no c
 });
 
 /** Returns the store calls of two uninterrupted runs. */
-async function recordCalls(origin: World): Promise<string[]> {
+async function recordCalls(origin: CompactorTestEnv): Promise<string[]> {
   const calls: string[] = [];
   const faults = new (class extends Faults {
     override match(op: string, path: string) {
@@ -148,7 +148,7 @@ async function recordCalls(origin: World): Promise<string[]> {
 }
 
 /** A run, and after the delay another that sweeps. */
-async function runTwice(env: World): Promise<void> {
+async function runTwice(env: CompactorTestEnv): Promise<void> {
   // Table failures are reported in the result instead of being thrown.
   const report = await pass(env);
   if (report.retention!.failures.length + report.compaction.failures.length > 0) {

@@ -16,9 +16,9 @@ import { getIndexVersion, type Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
 import type { ChunkName } from "../chunk/keys.ts";
-import type { Cutoffs } from "../deletes/cutoffs.ts";
 import type { DeleteFilter } from "../deletes/filter.ts";
-import type { ChunkStore } from "../store/chunks/chunks.ts";
+import type { Cutoffs } from "../deletes/retention-cutoffs.ts";
+import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import type { StoredChunk } from "../store/sink.ts";
 import type { IndexReader } from "../tsdb/reader.ts";
 import type { Table } from "../tsdb/table.ts";
@@ -183,7 +183,8 @@ class TenantRun {
     const streamDeletes = this.#filter!.of(labels, from, through)!;
     const name = { tenant, fingerprint, ...ref };
     // If the index has no entry count, the chunk must be read to count its lines.
-    const request = ref.entries === 0 ? undefined : streamDeletes.takesAll(from, through);
+    const request =
+      ref.entries === 0 ? undefined : streamDeletes.findCoveringRequest(from, through);
     if (request !== undefined) {
       deletes!.record(name, "removed", new Map([[request, ref.entries]]));
       this.#drop(labels, fingerprint, ref);

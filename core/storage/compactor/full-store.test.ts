@@ -8,22 +8,22 @@ import type { ObjectStore } from "../../ports/object-store.ts";
 import { isStoreFull } from "./full-store.ts";
 import { LEASE_PREFIX, MARKS_PREFIX } from "./keys.ts";
 import { runPass, runRetention } from "./pass.ts";
-import { underLease } from "./service.ts";
-import { DAY_0, HOUR_MS, World } from "./testing/world.ts";
+import { withLease } from "./service.ts";
+import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + 40 * DAY_MS;
 const DELAY_MS = 2 * HOUR_MS;
 
 /** Wraps a store and limits its object count. */
 class BoundedStore implements ObjectStore {
-  readonly #store: World["objects"];
+  readonly #store: CompactorTestEnv["objects"];
   countMax = Infinity;
   readonly get: ObjectStore["get"];
   readonly list: ObjectStore["list"];
   readonly folders: ObjectStore["folders"];
   readonly delete: ObjectStore["delete"];
 
-  constructor(store: World["objects"]) {
+  constructor(store: CompactorTestEnv["objects"]) {
     this.#store = store;
     this.get = store.get.bind(store);
     this.list = store.list.bind(store);
@@ -45,7 +45,9 @@ class BoundedStore implements ObjectStore {
 
 /** Stores three chunks: one marked `agoMs` ago and two indexed. `fill` makes the store full. */
 async function setUp({ agoMs }: { agoMs: number }) {
-  const env = new World({ nowMs: NOW - agoMs }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
+  const env = new CompactorTestEnv({ nowMs: NOW - agoMs }).limit("t", {
+    retentionPeriodMs: 5 * DAY_MS,
+  });
   const chunk = (day: number) => ({
     tenant: "t",
     labels: { app: "x" },
@@ -60,7 +62,7 @@ async function setUp({ agoMs }: { agoMs: number }) {
   const options = env.options({}, { store, journal, sweeping: { delayMs: DELAY_MS, workers: 1 } });
   const fill = async () => void (store.countMax = await store.count(""));
   const pass = () =>
-    underLease({ ...options, holder: "a" }, async (leased) => void (await runPass(leased)));
+    withLease({ ...options, holder: "a" }, async (leased) => void (await runPass(leased)));
   return { env, store, logs, fill, pass };
 }
 
@@ -94,9 +96,9 @@ test("the lease can be released on a full store", async () => {
   await fill();
   store.countMax++;
   const start = { ...env.options({}, { store }), holder: "b" };
-  const held = await underLease(start, async () => void (await fill()));
+  const held = await withLease(start, async () => void (await fill()));
   assert.equal(held, undefined);
-  const next = await underLease({ ...start, holder: "c" }, async () => {});
+  const next = await withLease({ ...start, holder: "c" }, async () => {});
   assert.equal(next, undefined);
 });
 

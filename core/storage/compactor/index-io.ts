@@ -11,7 +11,11 @@ import type { Codecs } from "../../ports/codecs.ts";
 import type { Journal } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { BoltTable } from "../boltdb/write-index.ts";
-import { fetchStoredIndex, named, packIndex } from "../store/index/stored-index.ts";
+import {
+  annotateIndexError,
+  encodeStoredIndex,
+  fetchStoredIndex,
+} from "../store/index/stored-index.ts";
 import type { MergedTenant } from "../tsdb/merged-tenant.ts";
 import { IndexReader } from "../tsdb/reader.ts";
 import {
@@ -52,7 +56,7 @@ export async function fetchIndexBytes(key: string, deps: IndexDeps): Promise<Uin
     if (bytes.buffer !== stored.buffer) release(stored);
     return bytes;
   } catch (error) {
-    throw named(key, error);
+    throw annotateIndexError(key, error);
   }
 }
 
@@ -130,7 +134,7 @@ export async function compressIndexFile(
 ): Promise<CompressedIndex> {
   // Opening the new file also validates it.
   const bounds = IndexReader.open(file);
-  return { stored: await packIndex(file, target, codecs), bounds };
+  return { stored: await encodeStoredIndex(file, target, codecs), bounds };
 }
 
 /** A file that replaces the files in `own`. Without a tenant it is a multi-tenant file. */
@@ -171,7 +175,7 @@ export function withFileContext<T>(key: string, read: () => T): T {
   try {
     return read();
   } catch (error) {
-    throw named(key, error);
+    throw annotateIndexError(key, error);
   }
 }
 

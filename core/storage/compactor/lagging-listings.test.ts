@@ -8,8 +8,8 @@ import { MemoryObjectStore } from "../../sim/store.ts";
 import { rebuildIndex } from "../repair/rebuild.ts";
 import { Lease } from "./lease.ts";
 import { type PassOptions, runPass, runSweep } from "./pass.ts";
-import { underLease } from "./service.ts";
-import { DAY_0, HOUR_MS, World } from "./testing/world.ts";
+import { withLease } from "./service.ts";
+import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + 3 * DAY_MS;
 
@@ -28,7 +28,7 @@ class LaggingStore extends MemoryObjectStore {
 
 async function setUp() {
   const objects: LaggingStore = new LaggingStore({ nowMs: () => env.clock.nowMs() });
-  const env: World = new World({ nowMs: NOW, objects });
+  const env: CompactorTestEnv = new CompactorTestEnv({ nowMs: NOW, objects });
   const store = (app: string, line: string) =>
     env.store([{ tenant: "t", labels: { app }, lines: [{ timeMs: DAY_0, line }] }]);
   for (const line of ["one", "two", "secret"]) await store("a", line);
@@ -42,7 +42,7 @@ async function setUp() {
   /** Runs under the lease while time passes. */
   const run = async (work: (options: PassOptions) => Promise<unknown> = runPass) => {
     let isDone = false;
-    const result = underLease(
+    const result = withLease(
       { ...options, holder: "a" },
       async (leased) => void (await work(leased)),
     );

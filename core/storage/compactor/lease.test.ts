@@ -10,7 +10,7 @@ import { LEASE_PREFIX } from "./keys.ts";
 import { Lease } from "./lease.ts";
 import { TERM_MS } from "./lease-terms.ts";
 import { runPass } from "./pass.ts";
-import { DAY_0, HOUR_MS, World } from "./testing/world.ts";
+import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 async function take(deps: { store: MemoryObjectStore; clock: SimClock }, holder: string) {
   const lease = await Lease.take({ ...deps, holder });
@@ -87,7 +87,9 @@ test("a holder that does not reach the store stops before its term ends", async 
 });
 
 test("only one of several concurrent compactors runs, and no lines are lost", async () => {
-  const env = new World({ nowMs: DAY_0 + 20 * DAY_MS }).limit("t", { retentionPeriodMs: DAY_MS });
+  const env = new CompactorTestEnv({ nowMs: DAY_0 + 20 * DAY_MS }).limit("t", {
+    retentionPeriodMs: DAY_MS,
+  });
   for (let day = 5; day < 20; day++) {
     await env.store([
       {

@@ -13,7 +13,7 @@ import { withoutDuplicates } from "../chunk/deduplicate.ts";
 import { getRowPairs, sameLine, samePairs } from "../chunk/entry-equality.ts";
 import { mergeBlocks, rowsWithin } from "../chunk/merge.ts";
 import { type ChunkObject, encodeObject, openObject } from "../chunk/object.ts";
-import { kbOf } from "../store/index/weigh.ts";
+import { roundToKb } from "../store/index/estimate-volume.ts";
 
 export interface DecodedChunk {
   readonly object: ChunkObject;
@@ -76,7 +76,7 @@ export async function mergeChunks(
     const { minTime, maxTime } = builder.bounds();
     const bounds = { fromMs: nsToMs(minTime), throughMs: nsToMsCeil(maxTime) };
     const object = encodeObject({ ...header, ...bounds, chunk });
-    const kb = kbOf(builder.uncompressedSize);
+    const kb = roundToKb(builder.uncompressedSize);
     merged.push({
       object,
       ref: { ...bounds, checksum: crc32c(object), kb, entries: builder.rows },

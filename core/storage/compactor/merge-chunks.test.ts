@@ -8,18 +8,18 @@ import { literalTenant } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { QueryService } from "../../ports/query-service.ts";
-import { Querier } from "../../query/engine/service.ts";
+import { Querier } from "../../query/engine/querier.ts";
 import { Random } from "../../sim/random.ts";
 import { planChunkMerges } from "./merge-chunks-plan.ts";
 import type { PassOptions } from "./pass.ts";
 import { runChunkMerge, runCompaction, runPass } from "./pass.ts";
-import { DAY_0, HOUR_MS, type Line, World } from "./testing/world.ts";
+import { CompactorTestEnv, DAY_0, HOUR_MS, type Line } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + 3 * DAY_MS;
 const DELAY_MS = 2 * HOUR_MS;
 const MERGE_SETTINGS = { afterMs: HOUR_MS, blockSize: 200, targetSize: 1 << 20 };
 
-function options(env: World, overrides: Partial<PassOptions> = {}): PassOptions {
+function options(env: CompactorTestEnv, overrides: Partial<PassOptions> = {}): PassOptions {
   return env.options(
     { enabled: false },
     { joining: MERGE_SETTINGS, sweeping: { delayMs: DELAY_MS, workers: 1 }, ...overrides },
@@ -30,8 +30,8 @@ function options(env: World, overrides: Partial<PassOptions> = {}): PassOptions 
  * Stores three mergeable chunks (one from a replica), one that crosses midnight, and one of another
  * stream.
  */
-async function setUp(): Promise<World> {
-  const env = new World({ nowMs: NOW });
+async function setUp(): Promise<CompactorTestEnv> {
+  const env = new CompactorTestEnv({ nowMs: NOW });
   const chunk = (app: string, ...seconds: number[]) => ({
     tenant: "t",
     labels: { app },
@@ -48,7 +48,7 @@ async function setUp(): Promise<World> {
   return env;
 }
 
-function newQuerier(env: World): Querier {
+function newQuerier(env: CompactorTestEnv): Querier {
   const limits = { of: () => DEFAULT_LIMITS };
   return new Querier({
     sources: [env.source()],
@@ -111,7 +111,7 @@ test("merging generated replicas with equal timestamps and metadata preserves qu
         metadata: at % 2 ? [["id", `${random.int(0, 5)}`]] : [],
       };
     });
-    const env = new World({ nowMs: NOW });
+    const env = new CompactorTestEnv({ nowMs: NOW });
     for (let replica = 0; replica <= seed % 3; replica++) {
       const left = lines.filter(() => replica === 0 || random.int(0, 10) > 0);
       const chunks = [];
@@ -128,7 +128,7 @@ test("merging generated replicas with equal timestamps and metadata preserves qu
     const joining = { ...MERGE_SETTINGS, targetSize: seed % 2 ? 1500 : MERGE_SETTINGS.targetSize };
     const { joined } = await runPass(options(env, { joining }));
     assert.equal(joined!.chunksAfter > 1, seed % 2 === 1, `seed ${seed}`);
-    assert.equal((await env.named()).length, joined!.chunksAfter, `seed ${seed}`);
+    assert.equal((await env.indexedChunks()).length, joined!.chunksAfter, `seed ${seed}`);
     assert.deepEqual(await runQueries(newQuerier(env)), before, `seed ${seed}`);
   }
 });
@@ -182,15 +182,15 @@ test("a delete request pending during a merge removes its lines from the merged 
 
 test("a corrupt chunk is kept and the others are merged", async () => {
   const env = await setUp();
-  const { key } = (await env.named()).find(({ name }) => name.fromMs === DAY_0 + 70_000)!;
+  const { key } = (await env.indexedChunks()).find(({ name }) => name.fromMs === DAY_0 + 70_000)!;
   await env.objects.put(key, (await env.objects.get(key))!.slice(0, -9));
   assert.equal((await runChunkMerge(options(env)))?.chunksBefore, 2);
-  assert.ok((await env.named()).some((chunk) => chunk.key === key));
+  assert.ok((await env.indexedChunks()).some((chunk) => chunk.key === key));
 });
 
 test("a result that is encoded or stored wrongly replaces nothing", async () => {
   const env = await setUp();
-  const before = await env.named();
+  const before = await env.indexedChunks();
   const codecs: Codecs = {
     ...options(env).codecs,
     compress: (_, bytes) => bytes.map((byte) => (byte === 0x6e ? 0x6d : byte)),
@@ -205,7 +205,7 @@ test("a result that is encoded or stored wrongly replaces nothing", async () => 
     String((await runChunkMerge(options(env)))?.failures[0]?.error),
     /does not read back/,
   );
-  assert.deepEqual(await env.named(), before);
+  assert.deepEqual(await env.indexedChunks(), before);
 });
 
 test("groups end at a large chunk unless it overlaps, and are bounded", () => {

@@ -15,7 +15,7 @@ import { Corrupt } from "../../model/errors.ts";
 import { getIndexVersion } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { ChunkName } from "../chunk/keys.ts";
-import type { ChunkPlace, StoredChunk } from "../store/sink.ts";
+import type { ChunkLocation, StoredChunk } from "../store/sink.ts";
 import type { SeriesRefs } from "../tsdb/reader.ts";
 import type { Table } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
@@ -169,7 +169,7 @@ class TenantChunkMerger {
   }
 
   /** Returns undefined for a chunk that must not be merged. */
-  async #read(location: ChunkPlace): Promise<DecodedChunk | undefined> {
+  async #read(location: ChunkLocation): Promise<DecodedChunk | undefined> {
     const { chunks, codecs, signal, journal } = this.#options;
     try {
       const object = await chunks.get(location, signal);
@@ -196,7 +196,7 @@ class TenantChunkMerger {
     );
     await mapConcurrent(pending, CONCURRENT_REQUESTS, async (chunk) => {
       await chunks.put(chunk);
-      const stored = await chunks.part(chunk, undefined, signal);
+      const stored = await chunks.readRange(chunk, undefined, signal);
       if (stored === undefined || crc32c(stored) !== chunk.ref.checksum) {
         throw new Corrupt(
           `joined chunk ${chunks.keyOf(chunk)} does not read back as it was written`,

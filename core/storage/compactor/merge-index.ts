@@ -13,7 +13,7 @@ import type { IndexVersion } from "../tsdb/layout.ts";
 import { MergedTenant } from "../tsdb/merged-tenant.ts";
 import { walkFile } from "../tsdb/series-walk.ts";
 import { TENANT_LABEL } from "../tsdb/table.ts";
-import { SymbolNumbers } from "./symbol-numbers.ts";
+import { SymbolInterner } from "./symbol-interner.ts";
 
 /** The number of series and chunk references in an added file. */
 export interface AddedFile {
@@ -24,7 +24,7 @@ export interface AddedFile {
 
 export class IndexMerge {
   readonly #tenants = new Map<Tenant, MergedTenant>();
-  readonly #symbols = new SymbolNumbers();
+  readonly #symbols = new SymbolInterner();
 
   /** The series whose tenant is not a valid folder name. They keep their tenant label. */
   readonly strays = new MergedTenant(this.#symbols.texts);
@@ -34,7 +34,7 @@ export class IndexMerge {
    * Adds a multi-tenant file. Throws Corrupt if a series has no tenant, because it would be lost.
    */
   addCommon(bytes: Uint8Array): void {
-    const label = this.#symbols.numberOf(TENANT_LABEL);
+    const label = this.#symbols.intern(TENANT_LABEL);
     const seen = new Map<number, MergedTenant>();
     this.#add(bytes, (pairs, count) => {
       const at = indexOfName(pairs, count, label);

@@ -6,7 +6,7 @@
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { type ChunkName, parseChunkKey } from "../chunk/keys.ts";
 import { LEGACY_SKIP_PREFIX } from "../store/segments/legacy-skip-files.ts";
-import { namedAmong, type SweepOptions } from "./sweep.ts";
+import { findIndexedChunks, type SweepOptions } from "./sweep.ts";
 
 const BATCH_SIZE = 200_000;
 
@@ -31,14 +31,14 @@ async function deleteOrphans(
   options: SweepOptions,
 ): Promise<number> {
   const { objects, chunks, workers, signal } = options;
-  const indexed = await namedAmong(batch, options);
+  const indexed = await findIndexedChunks(batch, options);
   const unindexed = [...batch].filter(([text]) => !indexed.has(text));
   let deleted = 0;
   await mapConcurrent(unindexed, workers, async ([text, name]) => {
     signal?.throwIfAborted();
     // A chunk that was just flushed is in no index yet.
     const place = { ...name, ref: { ...name, kb: 0, entries: 0 } };
-    if ((await chunks.namingOf(place)) !== undefined) return;
+    if ((await chunks.detectSchema(place)) !== undefined) return;
     await objects.delete(LEGACY_SKIP_PREFIX + text);
     deleted++;
   });

@@ -4,12 +4,12 @@ import { test } from "node:test";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { runPass } from "./pass.ts";
-import { DAY_0, HOUR_MS, World } from "./testing/world.ts";
+import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + DAY_MS + HOUR_MS;
 
 function setUp() {
-  const env = new World({ nowMs: NOW });
+  const env = new CompactorTestEnv({ nowMs: NOW });
   /** Stores a chunk that crosses midnight, and returns the index upload that was held back. */
   const orphan = async (...texts: string[]) => {
     const bucket = env.bucket("killed");
@@ -45,9 +45,9 @@ test("an orphan is indexed after an hour, and a late index upload changes nothin
   assert.deepEqual(await passAfter(0.5), []);
   assert.deepEqual(await passAfter(1), ["one", "two"]);
   assert.equal((await env.objects.folders("index/")).folders.length, 2);
-  const adopted = await env.named();
+  const adopted = await env.indexedChunks();
   await upload();
-  assert.deepEqual(await env.named(), adopted);
+  assert.deepEqual(await env.indexedChunks(), adopted);
 });
 
 test("retention removes an orphan", async () => {

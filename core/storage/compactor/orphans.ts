@@ -16,14 +16,15 @@ import type { Random } from "../../ports/clock.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { type ChunkName, hasFolders } from "../chunk/keys.ts";
-import { appliedRequests } from "../deletes/bucket-home.ts";
+import { appliedRequests } from "../deletes/bucket-request-store.ts";
 import { type DeleteFilter, filtersByTenant } from "../deletes/filter.ts";
 import { readChunkName } from "../repair/chunk-name.ts";
-import { openChunk, refOf } from "../repair/open-chunk.ts";
+import { computeChunkRef, openChunk } from "../repair/open-chunk.ts";
 import { buildHeadFile, IndexHead } from "../store/index/index-head.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
 import type { IndexEntry } from "../store/sink.ts";
 import { DELETE_REQUESTS, isIndexKey, type Table, tableNumber, tablesFor } from "../tsdb/table.ts";
+import { type IndexLocation, listSchemaTables } from "./compact-table.ts";
 import type { DeleteRun } from "./delete-run.ts";
 import { compressIndexFile, fetchIndex, uploadIndex } from "./index-io.ts";
 import {
@@ -36,11 +37,10 @@ import {
 import { decodeMarks, Marker } from "./marks.ts";
 import type { RetentionSettings } from "./retention.ts";
 import { rewriteSelected } from "./rewrite-chunk.ts";
-import { type Site, tablesOf } from "./run.ts";
-import { DAYS_MAX, indexFiles, type SweepOptions, wantedDays } from "./sweep.ts";
+import { DAYS_MAX, indexFiles, type SweepOptions, spannedDays } from "./sweep.ts";
 
 export interface OrphanOptions extends SweepOptions {
-  readonly indexes: readonly Site[];
+  readonly indexes: readonly IndexLocation[];
   readonly schema: Schema;
   readonly random: Random;
   readonly retention: RetentionSettings;
@@ -149,8 +149,8 @@ class OrphanScan {
     const { objects } = this.#options;
     const known = new ChunkSet();
     const tenants = this.#deletes?.tenants;
-    const days = this.#deletes && wantedDays(this.#deletes.ranges);
-    for await (const { key, tenant, parts: deps } of indexFiles(this.#options, days)) {
+    const days = this.#deletes && spannedDays(this.#deletes.ranges);
+    for await (const { key, tenant, deps } of indexFiles(this.#options, days)) {
       if (tenant !== undefined && tenants?.has(tenant) === false) continue;
       for (const series of (await fetchIndex(key, deps)).wholeSeries()) {
         for (const ref of series.chunks) known.add(series.fingerprint, ref.checksum);
@@ -174,7 +174,7 @@ class OrphanScan {
   #tablesForChunk({
     fromMs,
     throughMs,
-  }: Pick<ChunkName, "fromMs" | "throughMs">): { table: Table; site: Site }[] {
+  }: Pick<ChunkName, "fromMs" | "throughMs">): { table: Table; site: IndexLocation }[] {
     const { schema, indexes } = this.#options;
     if (throughMs - fromMs > DAYS_MAX * DAY_MS) return [];
     const tables = tablesFor(schema, fromMs, throughMs);
@@ -258,12 +258,12 @@ class OrphanScan {
     const chunk = await openChunk(bytes, codecs);
     if (chunk.checksum !== checksum || chunk.tenant !== tenant || chunk.fingerprint !== fingerprint)
       throw new Corrupt("its content does not match its key");
-    return { tenant, fingerprint, labels: chunk.labels, ref: await refOf(chunk, codecs) };
+    return { tenant, fingerprint, labels: chunk.labels, ref: await computeChunkRef(chunk, codecs) };
   }
 
   async #index(entries: readonly IndexEntry[]): Promise<void> {
     const { schema, codecs } = this.#options;
-    const heads = new Map<Site, IndexHead>();
+    const heads = new Map<IndexLocation, IndexHead>();
     for (const entry of entries) {
       for (const { table, site } of this.#tablesForChunk(entry.ref))
         getOrInsert(heads, site, () => new IndexHead()).add(table, entry);
@@ -351,7 +351,7 @@ async function externalRemovalsUntilMs({
     for await (const { modifiedMs = Infinity } of store.list(`${prefix}${DELETE_REQUESTS}/`))
       untilMs = Math.max(untilMs, modifiedMs);
     if (!retention.enabled && retention.sizeBytes <= 0)
-      tables.push(...(await tablesOf({ store, prefix, schema })));
+      tables.push(...(await listSchemaTables({ store, prefix, schema })));
   }
   if (tables.length === 0) return untilMs;
   return Math.max(untilMs, Math.min(...tables.map(({ fromMs }) => fromMs)));

@@ -14,6 +14,14 @@ import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Random } from "../../ports/clock.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
+import {
+  type CompactAllReport,
+  compactAll,
+  type IndexLocation,
+  listSchemaTables,
+  sumReports,
+  type TableSelection,
+} from "./compact-table.ts";
 import { hasUnfinishedDeletes } from "./delete-progress.ts";
 import {
   DeleteRun,
@@ -44,27 +52,19 @@ import {
   type RetentionSettings,
 } from "./retention.ts";
 import {
-  type CompactAllReport,
-  compactAll,
-  type Site,
-  sumReports,
-  type TableChoice,
-  tablesOf,
-} from "./run.ts";
-import {
   type MaintenanceOptions,
   purgeSegments,
   SegmentMaintenance,
   type SegmentReport,
 } from "./segments.ts";
 import { isSweepDue, type SweepOptions, type SweepReport, sweep } from "./sweep.ts";
-import { reportProcessed, tellOfRetention } from "./tell.ts";
+import { reportProcessed, reportRetention } from "./telemetry.ts";
 import { verifyUnknownTables } from "./verify-indexes.ts";
 
 export interface PassOptions extends MaintenanceOptions {
   readonly random: Random;
   readonly tenantLimits: LimitsProvider;
-  readonly choice: TableChoice;
+  readonly choice: TableSelection;
   readonly retention: RetentionSettings;
   readonly sweeping: { readonly delayMs: number; readonly workers: number };
   readonly joining?: ChunkMergeSettings;
@@ -206,7 +206,7 @@ export async function runRetention(options: PassOptions): Promise<PassRetention 
   }
   const finished = deletes === undefined || failures.length > 0 ? [] : await deletes.finish();
   const report = { ...sum, ...tally, failures, finished };
-  tellOfRetention(report, { ...options, tookMs: options.clock.ticksMs() - startMs });
+  reportRetention(report, { ...options, tookMs: options.clock.ticksMs() - startMs });
   for (const { request } of finished) {
     const fields = { user: request.tenant, id: request.id, part: request.part };
     options.journal.log(
@@ -335,7 +335,7 @@ export async function runSkipFileCleanup(options: PassOptions): Promise<void> {
 
 /** Returns the sweep options for one store, with every index that can reference its chunks. */
 export function createSweepOptions(
-  { objects, chunks }: Pick<Site, "objects" | "chunks">,
+  { objects, chunks }: Pick<IndexLocation, "objects" | "chunks">,
   options: PassOptions,
 ): SweepOptions {
   const indexes = options.sites.filter((site) => site.objects === objects);
@@ -364,7 +364,7 @@ async function addUnknownTableFailures(
   report: CompactAllReport,
   options: IndexDeps & { readonly schema: Schema },
 ): Promise<CompactAllReport> {
-  const known = new Set((await tablesOf(options)).map(({ name }) => name));
+  const known = new Set((await listSchemaTables(options)).map(({ name }) => name));
   return {
     ...report,
     failures: [...report.failures, ...(await verifyUnknownTables(known, options))],

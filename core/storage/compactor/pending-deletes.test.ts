@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Journal } from "../../ports/logger.ts";
 import { runPass, runSweep } from "./pass.ts";
-import { DAY_0, HOUR_MS, World } from "./testing/world.ts";
+import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + 3 * DAY_MS;
 
@@ -12,7 +12,7 @@ const NOW = DAY_0 + 3 * DAY_MS;
  * Stores two chunks, one spanning two tables, and a due request that matches some lines of each.
  */
 async function setUp() {
-  const env = new World({ nowMs: NOW });
+  const env = new CompactorTestEnv({ nowMs: NOW });
   const lines = (fromMs: number) =>
     ["secret a", "plain b", "secret c"].map((line, index) => ({ timeMs: fromMs + index, line }));
   const whole = lines(DAY_0 + HOUR_MS);
@@ -21,18 +21,18 @@ async function setUp() {
     { tenant: "t", labels: { app: "x" }, lines: whole },
     { tenant: "t", labels: { app: "y" }, lines: crossing },
   ]);
-  const named = await env.named();
+  const named = await env.indexedChunks();
   const { key } = named.find(({ name }) => name.fromMs === crossing[0]!.timeMs)!;
   await requestDelete(env, "00000001", '{app=~"x|y"} |= "secret"');
   await env.clock.advance(25 * HOUR_MS);
   return { world: env, key, object: (await env.objects.get(key))! };
 }
 
-function requestDelete(env: World, id: string, query: string): Promise<void> {
+function requestDelete(env: CompactorTestEnv, id: string, query: string): Promise<void> {
   return env.delete({ tenant: "t", id, query, startMs: 0, endMs: NOW });
 }
 
-async function pass(env: World) {
+async function pass(env: CompactorTestEnv) {
   const logs: string[] = [];
   const journal: Journal = {
     log: (level, message, fields) => {
@@ -43,7 +43,7 @@ async function pass(env: World) {
   return { logs, finished: report.retention!.finished };
 }
 
-async function statuses(env: World): Promise<Record<string, string>> {
+async function statuses(env: CompactorTestEnv): Promise<Record<string, string>> {
   return Object.fromEntries((await env.requests.list()).map(({ id, status }) => [id, status]));
 }
 

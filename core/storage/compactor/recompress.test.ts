@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { zstdCompressSync } from "node:zlib";
 import {
-  bucketOver,
-  copyOf,
-  linesOf,
+  cloneStore,
+  openTestBucket,
+  queryAllLines,
   smallBucket,
   WRITTEN_MS,
 } from "../../../fixtures/repair/small-bucket.ts";
@@ -17,9 +17,9 @@ import { NOOP_METER } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import type { MemoryObjectStore } from "../../sim/store.ts";
+import { compactAll } from "./compact-table.ts";
 import { RECOMPRESSED_PREFIX } from "./keys.ts";
 import { type RecompressOptions, recompressColdChunks } from "./recompress.ts";
-import { compactAll } from "./run.ts";
 import { sweep } from "./sweep.ts";
 
 const codecs: Codecs = {
@@ -39,7 +39,7 @@ function createOptions(objects: MemoryObjectStore, schema: Schema): RecompressOp
     objects,
     prefix: "index/",
     schema,
-    chunks: bucketOver(objects, { schema }).chunks,
+    chunks: openTestBucket(objects, { schema }).chunks,
     codecs: portableCodecs,
     clock: new SimClock(msToNs(WRITTEN_MS)),
     random,
@@ -55,8 +55,8 @@ async function setUp() {
 }
 
 async function allLines(objects: MemoryObjectStore, schema: Schema) {
-  const bucket = bucketOver(objects, { schema });
-  return [await linesOf(bucket, "team-a"), await linesOf(bucket, "team-b")];
+  const bucket = openTestBucket(objects, { schema });
+  return [await queryAllLines(bucket, "team-a"), await queryAllLines(bucket, "team-b")];
 }
 
 async function totalChunkBytes(objects: MemoryObjectStore): Promise<number> {
@@ -117,13 +117,13 @@ test("a corrupt chunk is not recompressed", async () => {
 test("a crash at any store call loses no lines and leaks no chunks", async () => {
   const { objects: origin, schema } = await setUp();
   const lines = await allLines(origin, schema);
-  const reference = await copyOf(origin);
+  const reference = await cloneStore(origin);
   await recompressColdChunks(createOptions(reference, schema));
   await sweepNow(reference, schema);
   const size = await totalChunkBytes(reference);
   let kills = 0;
   for (let nth = 1; ; nth++) {
-    const objects = await copyOf(origin);
+    const objects = await cloneStore(origin);
     objects.faults.add({ op: "*", nth, stop: true });
     await recompressColdChunks(createOptions(objects, schema)).catch(() => {});
     const wasKilled = await objects.get("any").then(

@@ -9,7 +9,13 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Journal } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
-import { bothOf, type Cutoffs, cutoffsOf, KEEP_ALL, rulesOf } from "../deletes/cutoffs.ts";
+import {
+  type Cutoffs,
+  computeCutoffs,
+  getRetentionRules,
+  intersectCutoffs,
+  KEEP_ALL,
+} from "../deletes/retention-cutoffs.ts";
 import {
   type AppliedPolicy,
   describeReductions,
@@ -74,7 +80,7 @@ export async function planRetention(
   const { store, clock, tenantLimits, dryRun } = deps;
   const forEver = { periodMs: 0, streams: [] };
   const rules = (tenant: Tenant) =>
-    configured.enabled ? rulesOf(tenantLimits.of(tenant)) : forEver;
+    configured.enabled ? getRetentionRules(tenantLimits.of(tenant)) : forEver;
   const nowMs = clock.nowMs() + (dryRun ? (deps.preview?.aheadMs ?? 0) : 0);
   const last = await readAppliedPolicy(store).catch((error) => {
     if (error instanceof Corrupt) return error;
@@ -86,7 +92,7 @@ export async function planRetention(
     const hint = isNewerVersion ? "it is left alone, no retention before it is removed" : "";
     return {
       of: () => KEEP_ALL,
-      withheld: (tenant) => cutoffsOf(rules(tenant), nowMs),
+      withheld: (tenant) => computeCutoffs(rules(tenant), nowMs),
       sizeBytes: 0,
       withheldSizeBytes: Math.max(0, configured.sizeBytes),
       isFirst: false,
@@ -113,7 +119,7 @@ export async function planRetention(
     if (!dryRun && (old === undefined || !isSamePolicy(old, current)))
       await writeAppliedPolicy(store, current);
     return {
-      of: (tenant) => cutoffsOf(rules(tenant), nowMs),
+      of: (tenant) => computeCutoffs(rules(tenant), nowMs),
       withheld: () => undefined,
       sizeBytes: current.sizeBytes,
       withheldSizeBytes: 0,
@@ -123,9 +129,10 @@ export async function planRetention(
   }
   // Until confirmation, only data that has expired under both policies is removed.
   const previousRules = (tenant: Tenant) => old!.tenants.get(tenant) ?? old!.defaults ?? forEver;
-  const newCutoffs = (tenant: Tenant) => cutoffsOf(rules(tenant), nowMs);
+  const newCutoffs = (tenant: Tenant) => computeCutoffs(rules(tenant), nowMs);
   return {
-    of: (tenant) => bothOf(newCutoffs(tenant), cutoffsOf(previousRules(tenant), nowMs)),
+    of: (tenant) =>
+      intersectCutoffs(newCutoffs(tenant), computeCutoffs(previousRules(tenant), nowMs)),
     withheld: newCutoffs,
     sizeBytes:
       old!.sizeBytes === 0 || current.sizeBytes === 0

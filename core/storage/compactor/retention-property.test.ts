@@ -6,7 +6,7 @@ import type { Matcher } from "../../model/matcher.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { Random } from "../../sim/random.ts";
 import { runPass } from "./pass.ts";
-import { DAY_0, HOUR_MS, World } from "./testing/world.ts";
+import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + 30 * DAY_MS;
 const LINES = 10_000;
@@ -40,7 +40,7 @@ for (const seed of [20261123, 7]) {
 
 async function checkSeed(seed: number): Promise<void> {
   const random = new Random(seed);
-  const env = new World({ nowMs: NOW - 25 * HOUR_MS });
+  const env = new CompactorTestEnv({ nowMs: NOW - 25 * HOUR_MS });
   const all = await fill(env, random);
   const rules = new Map(TENANTS.map((tenant) => [tenant, randomRules(random)]));
   for (const [tenant, { periodMs, streams }] of rules) {
@@ -77,12 +77,12 @@ async function checkSeed(seed: number): Promise<void> {
   }
   // With no sweep delay, only indexed chunks remain.
   await runPass(env.options());
-  assert.equal((await env.chunkKeys()).length, (await env.named()).length);
+  assert.equal((await env.chunkKeys()).length, (await env.indexedChunks()).length);
 }
 
-async function fill(world: World, random: Random): Promise<TestLine[]> {
+async function fill(world: CompactorTestEnv, random: Random): Promise<TestLine[]> {
   const all: TestLine[] = [];
-  let batch: Parameters<World["store"]>[0][number][] = [];
+  let batch: Parameters<CompactorTestEnv["store"]>[0][number][] = [];
   while (all.length < LINES) {
     const tenant = random.pick(TENANTS);
     const app = random.pick(APPS);

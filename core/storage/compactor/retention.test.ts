@@ -6,7 +6,7 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { Journal } from "../../ports/logger.ts";
 import type { PassOptions } from "./pass.ts";
 import { runRetention, runSweep } from "./pass.ts";
-import { DAY_0, HOUR_MS, type Line, World } from "./testing/world.ts";
+import { CompactorTestEnv, DAY_0, HOUR_MS, type Line } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + 40 * DAY_MS + 12 * HOUR_MS;
 
@@ -18,7 +18,7 @@ function lines(fromMs: number, count: number, text = "line"): Line[] {
   }));
 }
 
-async function sweepAll(env: World, delayMs = 0) {
+async function sweepAll(env: CompactorTestEnv, delayMs = 0) {
   return await runSweep(env.options({}, { sweeping: { delayMs, workers: 4 } }));
 }
 
@@ -27,7 +27,7 @@ async function applyRetention(options: PassOptions) {
 }
 
 test("a chunk expires when its last line is older than its stream's retention period", async () => {
-  const env = new World({ nowMs: NOW });
+  const env = new CompactorTestEnv({ nowMs: NOW });
   env.limit("t", {
     retentionPeriodMs: 20 * DAY_MS,
     retentionStream: [
@@ -70,7 +70,7 @@ test("a chunk expires when its last line is older than its stream's retention pe
 });
 
 test("a chunk is deleted after the delay and no sooner", async () => {
-  const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: DAY_MS });
+  const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: DAY_MS });
   await env.store([
     { tenant: "t", labels: { app: "x" }, lines: lines(DAY_0, 3) },
     { tenant: "t", labels: { app: "x" }, lines: lines(NOW - HOUR_MS, 3) },
@@ -86,7 +86,7 @@ test("a chunk is deleted after the delay and no sooner", async () => {
 });
 
 test("a chunk that crosses midnight stays in the later table until its last line expires", async () => {
-  const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 10 * DAY_MS });
+  const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 10 * DAY_MS });
   const midnight = DAY_0 + 31 * DAY_MS;
   await env.store([{ tenant: "t", labels: { app: "x" }, lines: lines(midnight - 5 * 60_000, 10) }]);
   const tables = async () => (await env.objects.folders("index/")).folders;
@@ -106,7 +106,9 @@ test("a chunk that crosses midnight stays in the later table until its last line
 
 test("a chunk whose oldest table is already deleted is counted once when it expires", async () => {
   for (const shorter of [false, true]) {
-    const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 9.5 * DAY_MS });
+    const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", {
+      retentionPeriodMs: 9.5 * DAY_MS,
+    });
     const midnight = DAY_0 + 31 * DAY_MS;
     await env.store([
       { tenant: "t", labels: { app: "x" }, lines: lines(midnight - 5 * 60_000, 10) },
@@ -144,7 +146,7 @@ test("a chunk whose oldest table is already deleted is counted once when it expi
 });
 
 test("delete requests remove whole chunks and single lines, with exact receipts", async () => {
-  const env = new World({ nowMs: NOW });
+  const env = new CompactorTestEnv({ nowMs: NOW });
   const day = DAY_0 + 38 * DAY_MS;
   await env.store([
     { tenant: "t", labels: { app: "x" }, lines: lines(day, 20, "a") },
@@ -195,7 +197,7 @@ test("delete requests remove whole chunks and single lines, with exact receipts"
 });
 
 test("the oldest days are removed until the bucket fits retention_size", async () => {
-  const env = new World({ nowMs: NOW });
+  const env = new CompactorTestEnv({ nowMs: NOW });
   for (let day = 30; day <= 40; day++) {
     await env.store([
       {
@@ -231,7 +233,7 @@ test("the oldest days are removed until the bucket fits retention_size", async (
 });
 
 test("reduced retention awaits confirmation and reports what it would remove", async () => {
-  const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 30 * DAY_MS });
+  const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 30 * DAY_MS });
   for (const day of [5, 20, 35]) {
     await env.store([
       { tenant: "t", labels: { app: "x" }, lines: lines(DAY_0 + day * DAY_MS, 10) },
@@ -254,7 +256,7 @@ test("reduced retention awaits confirmation and reports what it would remove", a
 });
 
 test("the oldest line kept is known before index files are merged, in a dry run too", async () => {
-  const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
+  const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
   const keptMs = DAY_0 + 38 * DAY_MS + 3 * HOUR_MS;
   for (const [tenant, fromMs] of [
     ...[["t", DAY_0] as const, ["t", keptMs + DAY_MS] as const, ["t", keptMs] as const],
@@ -272,7 +274,7 @@ test("the oldest line kept is known before index files are merged, in a dry run 
 });
 
 test("the first application of retention logs what it removes", async () => {
-  const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
+  const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
   await env.store([{ tenant: "t", labels: { app: "x" }, lines: lines(DAY_0, 10) }]);
   const logs: unknown[] = [];
   const journal: Journal = {
@@ -292,7 +294,7 @@ test("the first application of retention logs what it removes", async () => {
 });
 
 test("a dry run reports what would be removed and writes nothing", async () => {
-  const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
+  const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
   await env.store([
     { tenant: "t", labels: { app: "x" }, lines: lines(DAY_0, 10) },
     { tenant: "t", labels: { app: "y" }, lines: lines(DAY_0 + 38 * DAY_MS, 10) },
@@ -317,7 +319,7 @@ test("a dry run reports what would be removed and writes nothing", async () => {
 });
 
 test("a corrupt index file fails its table and keeps delete requests pending", async () => {
-  const env = new World({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
+  const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
   await env.store([{ tenant: "t", labels: { app: "x" }, lines: lines(DAY_0, 10) }]);
   await env.store([{ tenant: "t", labels: { app: "x" }, lines: lines(DAY_0 + 38 * DAY_MS, 10) }]);
   await env.delete({ tenant: "t", id: "00000001", query: '{app="x"}', startMs: 0, endMs: NOW });

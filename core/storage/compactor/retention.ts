@@ -9,9 +9,10 @@ import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { Random } from "../../ports/clock.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
-import { atLeast, type Cutoffs } from "../deletes/cutoffs.ts";
-import type { ChunkStore } from "../store/chunks/chunks.ts";
+import { type Cutoffs, withMinimumCutoff } from "../deletes/retention-cutoffs.ts";
+import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import { parseFileName, type Table, TENANT_LABEL } from "../tsdb/table.ts";
+import { type CompactOptions, compactTable, listSchemaTables } from "./compact-table.ts";
 import type { DeleteRun } from "./delete-run.ts";
 import { type ExpireResult, expireTenant } from "./expire-chunks.ts";
 import { fetchIndex, readTenantIndex } from "./index-io.ts";
@@ -21,8 +22,7 @@ import { OldestRetained } from "./oldest-retained.ts";
 import type { TableFiles } from "./plan.ts";
 import type { RemovalStats } from "./removal-stats.ts";
 import { planRetention } from "./retention-policy.ts";
-import { type CompactOptions, compactTable, tablesOf } from "./run.ts";
-import { sizeCutoff } from "./size-cutoff.ts";
+import { computeSizeCutoff } from "./retention-size.ts";
 
 export interface RetentionSettings {
   /** Whether the retention periods in the tenant limits are enforced. */
@@ -83,18 +83,18 @@ class RetentionRun {
   async run(): Promise<RetentionReport> {
     const { retention } = this.#options;
     const listed: ListedTable[] = [];
-    for (const table of await tablesOf(this.#options)) {
+    for (const table of await listSchemaTables(this.#options)) {
       await this.#tryTable(table, async () => listed.push(await this.#list(table)));
     }
     const tenants = new Set(listed.flatMap((entry) => entry.tenants));
     const stateOptions = { ...this.#options, store: this.#options.objects };
     const plan = await planRetention(tenants, retention, stateOptions);
-    const sizeMs = await sizeCutoff(plan.sizeBytes, stateOptions);
-    const withheldMs = await sizeCutoff(plan.withheldSizeBytes, stateOptions);
-    const cutoffs = (tenant: Tenant) => atLeast(plan.of(tenant), sizeMs);
+    const sizeMs = await computeSizeCutoff(plan.sizeBytes, stateOptions);
+    const withheldMs = await computeSizeCutoff(plan.withheldSizeBytes, stateOptions);
+    const cutoffs = (tenant: Tenant) => withMinimumCutoff(plan.of(tenant), sizeMs);
     const withheld = (tenant: Tenant) => {
       const rules = plan.withheld(tenant);
-      return rules && atLeast(rules, withheldMs);
+      return rules && withMinimumCutoff(rules, withheldMs);
     };
     const tenantCutoffs = { cutoffs, withheld };
     for (const [index, { table, files, tenants }] of listed.entries()) {

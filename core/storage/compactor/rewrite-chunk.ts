@@ -10,9 +10,9 @@ import { ChunkBuilder } from "../chunk/builder.ts";
 import { readBlock, readSymbols, readTable } from "../chunk/decode.ts";
 import { encodeObject } from "../chunk/object.ts";
 import type { DeleteCounts, DeleteFilter, StreamDeletes } from "../deletes/filter.ts";
-import type { ChunkStore } from "../store/chunks/chunks.ts";
-import { kbOf } from "../store/index/weigh.ts";
-import type { ChunkPlace, IndexEntry } from "../store/sink.ts";
+import type { ChunkStore } from "../store/chunks/chunk-store.ts";
+import { roundToKb } from "../store/index/estimate-volume.ts";
+import type { ChunkLocation, IndexEntry } from "../store/sink.ts";
 
 export type RewriteResult =
   | { readonly kind: "same" }
@@ -30,7 +30,7 @@ export type RewriteResult =
  * removing nothing, if any part of the chunk is unreadable.
  */
 export async function rewriteChunk(
-  location: ChunkPlace,
+  location: ChunkLocation,
   deletes: StreamDeletes,
   deps: { readonly chunks: ChunkStore; readonly codecs: Codecs; readonly signal?: AbortSignal },
 ): Promise<RewriteResult> {
@@ -73,7 +73,7 @@ export async function rewriteChunk(
     fromMs,
     throughMs,
     checksum: crc32c(bytes),
-    kb: kbOf(builder.uncompressedSize),
+    kb: roundToKb(builder.uncompressedSize),
     entries: builder.rows,
   };
   return { kind: "rewritten", counts, ref, object: bytes };

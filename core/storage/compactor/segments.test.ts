@@ -1,4 +1,4 @@
-/** The life of index segments: written by a bucket, found by its catalog, maintained by the compactor. */
+/** Tests the lifecycle of index segments: writing, lookup and maintenance by the compactor. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
@@ -12,8 +12,8 @@ import { startInlineBuild } from "../store/segments/build.ts";
 import { SEGMENTS_PREFIX } from "../store/segments/keys.ts";
 import { runPass } from "./pass.ts";
 import { type MaintenancePolicy, SegmentMaintenance } from "./segments.ts";
-import { Compactor, underLease } from "./service.ts";
-import { DAY_0, HOUR_MS, World } from "./testing/world.ts";
+import { Compactor, withLease } from "./service.ts";
+import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + DAY_MS + 12 * HOUR_MS;
 
@@ -25,7 +25,7 @@ function chunk(app: string, day = 0, tenant = "t") {
   return { tenant, labels: { app }, lines };
 }
 
-function given(settings: SegmentSettings = {}, env = new World({ nowMs: NOW })) {
+function setUp(settings: SegmentSettings = {}, env = new CompactorTestEnv({ nowMs: NOW })) {
   const base = env.options();
   const bucket = env.bucket("writer", {
     startBuild: () => startInlineBuild(base.codecs),
@@ -37,14 +37,14 @@ function given(settings: SegmentSettings = {}, env = new World({ nowMs: NOW })) 
   const access = { stats: newScanStats() };
   const keys = () => Array.fromAsync(env.objects.list(SEGMENTS_PREFIX), ({ key }) => key);
   const locate = async (reader: Bucket = env.bucket("reader")) => {
-    const places = (await env.named()).map(({ name }) => ({
+    const locations = (await env.indexedChunks()).map(({ name }) => ({
       ...name,
       ref: { ...name, kb: 0, entries: 0 },
     }));
-    return await reader.segments.locate(places, access);
+    return await reader.segments.locate(locations, access);
   };
   return {
-    world: env,
+    env,
     bucket,
     options,
     access,
@@ -55,7 +55,7 @@ function given(settings: SegmentSettings = {}, env = new World({ nowMs: NOW })) 
     flush: (...chunks: ReturnType<typeof chunk>[]) => env.store(chunks, bucket),
     maintain: (policy: Partial<MaintenancePolicy> = {}) =>
       maintenance.run(options, { graceMs: HOUR_MS, merges: true, catchUpDays: 7, ...policy }),
-    /** The codecs of the test world do not compress. */
+    /** A text search works because the test codecs do not compress. */
     mentions: async (word: string) => {
       for (const key of await keys())
         if (fromUtf8((await env.objects.get(key))!).includes(word)) return true;
@@ -65,7 +65,7 @@ function given(settings: SegmentSettings = {}, env = new World({ nowMs: NOW })) 
 }
 
 test("an index upload writes one segment per tenant and day, found with two requests", async () => {
-  const { world: env, flush, keys, rows, access } = given();
+  const { env, flush, keys, rows, access } = setUp();
   await flush(chunk("a"), chunk("b"), chunk("c", 1), chunk("a", 0, "u"));
   assert.equal((await keys()).length, 3);
   const reader = env.bucket("reader");
@@ -75,7 +75,7 @@ test("an index upload writes one segment per tenant and day, found with two requ
 });
 
 test("a reader notices segments that another process adds and merges", async () => {
-  const { world: env, flush, rows, locate, maintain, access, keys } = given();
+  const { env, flush, rows, locate, maintain, access, keys } = setUp();
   const reader = env.bucket("reader", { marksDamage: true });
   await flush(chunk("a"));
   const [before] = await locate(reader);
@@ -90,7 +90,7 @@ test("a reader notices segments that another process adds and merges", async () 
 });
 
 test("a damaged section is noticed by a query and repaired by another process", async () => {
-  const { world: env, flush, rows, locate, maintain, access, keys } = given();
+  const { env, flush, rows, locate, maintain, access, keys } = setUp();
   await flush(chunk("a"));
   await maintain();
   const reader = env.bucket("reader", { marksDamage: true });
@@ -106,7 +106,7 @@ test("a damaged section is noticed by a query and repaired by another process", 
 });
 
 test("a trickle of flushes yields few segments, and all of it is covered in the end", async () => {
-  const { world: env, bucket, flush, keys, rows, maintain } = given({ inBackground: true });
+  const { env, bucket, flush, keys, rows, maintain } = setUp({ inBackground: true });
   for (let i = 0; i < 20; i++) await flush(chunk(`app${i}`));
   assert.equal((await maintain()).written, 0, "catch-up leaves pending chunks to the writer");
   await env.clock.advance(15 * 60_000);
@@ -116,9 +116,9 @@ test("a trickle of flushes yields few segments, and all of it is covered in the 
 });
 
 test("a server catches up after a crash and after a failed build, and reports coverage", async () => {
-  const { world: env, flush, rows, options } = given();
+  const { env, flush, rows, options } = setUp();
   await env.store([chunk("a"), chunk("b", 1)]);
-  await underLease({ ...options, holder: "crashed" }, async () => {});
+  await withLease({ ...options, holder: "crashed" }, async () => {});
   const meter = new Metrics();
   const compactor = new Compactor({
     ...options,
@@ -143,7 +143,7 @@ test("a server catches up after a crash and after a failed build, and reports co
 });
 
 test("catch-up goes newest first, within its days and its time", async () => {
-  const { world: env, rows, maintain } = given();
+  const { env, rows, maintain } = setUp();
   await env.store([chunk("a", -1), chunk("a"), chunk("a", 1)]);
   const { missing, made } = await maintain({ catchUpDays: 2, untilMs: 0 });
   assert.deepEqual([missing, made, await rows()], [2, 1, [0, 0, 4]]);
@@ -151,8 +151,8 @@ test("catch-up goes newest first, within its days and its time", async () => {
   assert.deepEqual(await rows(), [0, 4, 4]);
 });
 
-test("a pass indexes the tables that it merges, unless it is a dry run or told not to", async () => {
-  const { world: env, options, keys, rows } = given();
+test("a pass builds segments for the tables it merges, except in a dry run or when disabled", async () => {
+  const { env, options, keys, rows } = setUp();
   await env.store([chunk("a"), chunk("a", 0, "u")]);
   const { missing, made } = (await runPass({ ...options, dryRun: true })).segments;
   assert.deepEqual([missing, made], [2, 0]);
@@ -164,7 +164,7 @@ test("a pass indexes the tables that it merges, unless it is a dry run or told n
 });
 
 test("an open day is merged in tiers and a finished one whole; inputs stay for one more run", async () => {
-  const { world: env, flush, keys, maintain } = given();
+  const { env, flush, keys, maintain } = setUp();
   const afterRun = async () => (await maintain()) && (await keys()).length;
   for (let i = 0; i < 7; i++) await flush(chunk(`app${i}`, 1));
   assert.equal(await afterRun(), 7);
@@ -177,14 +177,14 @@ test("an open day is merged in tiers and a finished one whole; inputs stay for o
 });
 
 test("retention removes segments, also where none can be built", async () => {
-  const { world: env, flush, keys, rows } = given();
+  const { env, flush, keys, rows } = setUp();
   await flush(chunk("old", -5), chunk("new"));
   await runPass(env.limit("t", { retentionPeriodMs: 3 * DAY_MS }).options());
   assert.deepEqual([(await keys()).length, await rows()], [1, [4]]);
 });
 
 test("chunks that another compactor removed are purged after the grace period", async () => {
-  const { world: env, flush, mentions, maintain, rows } = given();
+  const { env, flush, mentions, maintain, rows } = setUp();
   await flush(chunk("secret"), chunk("kept"));
   for await (const { key } of env.objects.list("index/")) await env.objects.delete(key);
   await env.store([chunk("kept")]);
@@ -195,11 +195,11 @@ test("chunks that another compactor removed are purged after the grace period", 
   assert.deepEqual([await mentions("secret"), await rows()], [false, [4]]);
 });
 
-test("killed at any step, a merge uncovers nothing and a processed delete leaves no trace", async () => {
-  const origin = given();
+test("after a crash at any step, chunks stay covered and a processed delete leaves no trace", async () => {
+  const origin = setUp();
   await origin.flush(chunk("a"), chunk("secret", 1));
   await origin.flush(chunk("b"));
-  await origin.world.delete({
+  await origin.env.delete({
     tenant: "t",
     id: "00000001",
     query: '{app="secret"} |= "secret"',
@@ -210,15 +210,12 @@ test("killed at any step, a merge uncovers nothing and a processed delete leaves
   for (const op of ["put", "delete"]) {
     for (let nth = 1, isKilled = true; isKilled; nth++) {
       const objects = new MemoryObjectStore();
-      for await (const { key } of origin.world.objects.list(""))
-        await objects.put(key, (await origin.world.objects.get(key))!);
-      const {
-        world: env,
-        options,
-        rows,
-        keys,
-        mentions,
-      } = given({}, new World({ nowMs: NOW + 2 * DAY_MS, objects }));
+      for await (const { key } of origin.env.objects.list(""))
+        await objects.put(key, (await origin.env.objects.get(key))!);
+      const { env, options, rows, keys, mentions } = setUp(
+        {},
+        new CompactorTestEnv({ nowMs: NOW + 2 * DAY_MS, objects }),
+      );
       const isProcessed = async () => (await env.requests.list())[0]!.status === "processed";
       objects.faults.add({ op, nth, stop: true });
       await runPass(options).catch(() => {});

@@ -26,21 +26,21 @@ import {
   tenantMatcher,
   withoutTenant,
 } from "../tsdb/table.ts";
+import type { IndexLocation, OnTable } from "./compact-table.ts";
 import { fetchIndex } from "./index-io.ts";
 import { listTable } from "./list-table.ts";
 import type { TableFiles } from "./plan.ts";
-import type { OnTable, Site } from "./run.ts";
 
 export interface MaintenanceOptions {
-  /** At least one; that of the oldest period first. */
-  readonly sites: readonly Site[];
+  /** At least one location, ordered from the oldest schema period. */
+  readonly sites: readonly IndexLocation[];
   readonly schema: Schema;
   readonly codecs: Codecs;
   readonly clock: Clock;
   readonly journal: Journal;
   readonly meter: Meter;
   readonly signal?: AbortSignal;
-  /** Says what would be done and changes nothing. */
+  /** Reports the work without doing it. */
   readonly dryRun?: boolean;
   /** With false, index segments are only removed. */
   readonly buildsSegments?: boolean;
@@ -49,12 +49,12 @@ export interface MaintenanceOptions {
 
 export interface MaintenancePolicy extends ReconcilePolicy {
   /**
-   * So many of the newest days with data are indexed, besides those that have segments or whose
-   * table was just merged. Reading all of a large old bucket is for the operator to decide.
+   * How many of the newest days with data are indexed, in addition to days that have segments or
+   * were just compacted. Indexing all of a large old bucket is left to the operator.
    */
   readonly catchUpDays: number;
   readonly tenants?: ReadonlySet<string>;
-  /** Clock ticks after which no segment is begun, except the first. */
+  /** A monotonic-clock deadline for starting a segment. The first segment is always built. */
   readonly untilMs?: number;
 }
 
@@ -63,11 +63,11 @@ export interface SegmentReport extends SegmentCounts {
 }
 
 interface ListedTable extends TableFiles {
-  readonly site: Site;
+  readonly site: IndexLocation;
   readonly name: string;
 }
 
-/** What a store has of one day. */
+/** The index tables and segments of one day. */
 interface Day {
   readonly number: number;
   readonly tables: ListedTable[];
@@ -101,13 +101,13 @@ export class SegmentMaintenance {
   };
 
   /** Whether chunks may be uncovered: after a start, a run that ran out of time, damage or a failed build. */
-  hasBacklog(sites: readonly Site[]): boolean {
+  hasBacklog(sites: readonly IndexLocation[]): boolean {
     return (
       sites.some((site) => site.segmentWriter) && this.#handledProblems !== problemCount(sites)
     );
   }
 
-  /** A failure ends its day and is reported; the other days go on. */
+  /** A failure aborts only its own day and is reported. */
   async run(options: MaintenanceOptions, policy: MaintenancePolicy): Promise<SegmentReport> {
     const { sites, journal, signal } = options;
     const run: Run = {
@@ -140,7 +140,7 @@ export class SegmentMaintenance {
     return run.report;
   }
 
-  async #chooseDays(site: Site, { options, policy }: Run): Promise<Day[]> {
+  async #chooseDays(site: IndexLocation, { options, policy }: Run): Promise<Day[]> {
     const { objects } = site;
     const listed = await listSegments(SEGMENTS_PREFIX, { objects, signal: options.signal });
     const segments = listed.filter(({ tenant }) => policy.tenants?.has(tenant) ?? true);
@@ -227,11 +227,11 @@ export async function purgeSegments(
   return await new SegmentMaintenance().run(options, policy);
 }
 
-function builder(site: Site, { buildsSegments = true }: MaintenanceOptions) {
+function builder(site: IndexLocation, { buildsSegments = true }: MaintenanceOptions) {
   return buildsSegments ? site.segmentWriter?.startBuild : undefined;
 }
 
-function problemCount(sites: readonly Site[]): number {
+function problemCount(sites: readonly IndexLocation[]): number {
   return sites.reduce(
     (sum, site) =>
       sum + (site.segments?.damagedCount ?? 0) + (site.segmentWriter?.droppedChunks ?? 0),
@@ -243,8 +243,8 @@ function addCounts(sum: SegmentCounts, counts: SegmentCounts): void {
   for (const name of Object.keys(counts) as (keyof SegmentCounts)[]) sum[name] += counts[name];
 }
 
-/** Also those that the schema does not know: their chunks are still stored. */
-async function listTables(site: Site): Promise<ListedTable[]> {
+/** Includes tables outside the schema, because their chunks are still stored. */
+async function listTables(site: IndexLocation): Promise<ListedTable[]> {
   const { folders } = await site.store.folders(site.prefix);
   const names = folders.filter((name) => tableNumber(name) !== undefined);
   return await mapConcurrent(names, CONCURRENT_REQUESTS, async (name) => {

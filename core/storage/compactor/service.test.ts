@@ -1,4 +1,4 @@
-/** The compactor of a server: when it works, that several take turns, that it stops. */
+/** Tests the scheduling, failover and shutdown of the compactor service. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DAY_MS } from "../../model/schema.ts";
@@ -6,12 +6,14 @@ import type { Journal } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { Metrics } from "../../server/telemetry/metrics.ts";
 import { Compactor, type CompactorOptions } from "./service.ts";
-import { DAY_0, HOUR_MS, World } from "./testing/world.ts";
+import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 const MINUTE_MS = 60_000;
 
-function given() {
-  const env = new World({ nowMs: DAY_0 + 20 * DAY_MS }).limit("t", { retentionPeriodMs: DAY_MS });
+function setUp() {
+  const env = new CompactorTestEnv({ nowMs: DAY_0 + 20 * DAY_MS }).limit("t", {
+    retentionPeriodMs: DAY_MS,
+  });
   const logs: string[] = [];
   const gauges = new Map<string, number>();
   const journal: Journal = { log: (level, message) => void logs.push(`${level} ${message}`) };
@@ -20,24 +22,24 @@ function given() {
     observe: () => {},
     gauge: (name, value) => void gauges.set(name, value),
   };
-  const make = (holder: string, more: Partial<CompactorOptions> = {}) =>
+  const make = (holder: string, overrides: Partial<CompactorOptions> = {}) =>
     new Compactor({
       ...env.options({}, { journal, meter, sweeping: { delayMs: 2 * HOUR_MS, workers: 2 } }),
       holder,
       compactionIntervalMs: 10 * MINUTE_MS,
       retentionIntervalMs: 0,
-      ...more,
+      ...overrides,
     });
   const line = (day: number, text: string) => ({
     tenant: "t",
     labels: { app: "x" },
     lines: [{ timeMs: DAY_0 + day * DAY_MS - HOUR_MS, line: text }],
   });
-  return { world: env, said: logs, gauges, make, line };
+  return { env, logs, gauges, make, line };
 }
 
-test("the first pass is after one interval, then retention has its own, and the sweep its delay", async () => {
-  const { world: env, make, line, gauges } = given();
+test("compaction, retention and the sweep each follow their own schedule", async () => {
+  const { env, make, line, gauges } = setUp();
   await env.store([line(20, "kept"), line(5, "old")]);
   const compactor = make("a", { retentionIntervalMs: 20 * MINUTE_MS });
   compactor.start();
@@ -62,8 +64,8 @@ test("the first pass is after one interval, then retention has its own, and the 
   assert.equal(env.clock.sleepers, 0);
 });
 
-test("of two servers one works, and the other when that one is gone", async () => {
-  const { world: env, make, line, said: logs } = given();
+test("only one of two servers compacts, and the other takes over when it stops", async () => {
+  const { env, make, line, logs } = setUp();
   const a = make("a");
   const b = make("b");
   a.start();
@@ -86,8 +88,8 @@ test("of two servers one works, and the other when that one is gone", async () =
   await b.stop();
 });
 
-test("after an orderly stop the next server works with its first pass", async () => {
-  const { world: env, make, line, said: logs } = given();
+test("after a graceful stop the next server compacts on its first pass", async () => {
+  const { env, make, line, logs } = setUp();
   const a = make("a");
   const b = make("b");
   a.start();
@@ -103,8 +105,8 @@ test("after an orderly stop the next server works with its first pass", async ()
   await b.stop();
 });
 
-test("a store that fails is tried again with the next pass", async () => {
-  const { world: env, make, line, said: logs } = given();
+test("a pass that hits a store failure is retried at the next interval", async () => {
+  const { env, make, line, logs } = setUp();
   await env.store([line(20, "kept"), line(5, "old")]);
   const compactor = make("a");
   compactor.start();
@@ -118,7 +120,7 @@ test("a store that fails is tried again with the next pass", async () => {
 });
 
 test("a retention pass reports the marker metrics of Loki's dashboard", async () => {
-  const { world: env, make, line } = given();
+  const { env, make, line } = setUp();
   await env.store([line(5, "old")]);
   const meter = new Metrics();
   const compactor = make("a", { meter });

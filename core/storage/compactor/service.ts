@@ -1,9 +1,10 @@
 /**
- * The compactor of a server: passes at their intervals and sweeps between them, each under the lease. Of
- * several servers on one bucket one works, and another when that one is gone. Nothing here ends the server: what fails is logged
- * and tried again with the next pass.
+ * The compactor's background loop: periodic passes with sweeps in between, each under the lease. Of
+ * several servers on one bucket, one compacts and another takes over if it dies. Failures are
+ * logged and retried on the next pass; they never stop the server.
  */
 import type { ObjectStore } from "../../ports/object-store.ts";
+import type { IndexLocation } from "./compact-table.ts";
 import { ConsistentListingStore } from "./consistent-listing.ts";
 import { acquireLeaseOnFullStore } from "./full-store.ts";
 import { Lease, type LeaseHolder } from "./lease.ts";
@@ -21,15 +22,17 @@ import {
   runSweep,
   withSweepOnFullStore,
 } from "./pass.ts";
-import type { Site } from "./run.ts";
 import { SegmentMaintenance } from "./segments.ts";
 import { isSweepDue } from "./sweep.ts";
 
-/** How often marks are looked at. */
+/** How often to check for due marks. */
 const SWEEP_MS = 60_000;
-/** Looking for orphaned skip files reads the whole index, so only one pass in so many does it. */
+/** Finding orphaned skip files reads the whole index, so it runs once per this many passes. */
 const CLEANUP_PASSES = 36;
-/** Uncovered chunks are first looked for so long after a start, and in so many of the newest days. */
+/**
+ * The delay before the first search for chunks without a segment, and the number of recent days
+ * searched.
+ */
 const FIRST_CATCH_UP_MS = 20_000;
 const CATCH_UP_DAYS = 14;
 /** With the default interval this outlasts the period of an ingester's index uploads. */
@@ -38,12 +41,15 @@ const SEGMENT_GRACE_PASSES = 3;
 const RUNNING = "loki_boltdb_shipper_compactor_running";
 
 export interface CompactorOptions extends Omit<PassOptions, "signal" | "dryRun" | "provesAll"> {
-  /** Whether the others leave the work to this one; Loki's compactors know of no lease. */
+  /**
+   * Whether this instance is the elected compactor. Needed because Loki's compactors ignore the
+   * lease.
+   */
   readonly isChosen?: () => boolean;
-  /** Names this process to others that wait. */
+  /** Identifies this process in the lease. */
   readonly holder: string;
   readonly compactionIntervalMs: number;
-  /** 0 for every pass. */
+  /** 0 applies retention on every pass. */
   readonly retentionIntervalMs: number;
 }
 
@@ -51,10 +57,10 @@ export class Compactor {
   readonly #options: CompactorOptions;
   readonly #stopping = new AbortController();
   #loop: Promise<void> | undefined;
-  #retainedMs = -Infinity;
-  #scannedMs = -Infinity;
-  /** Files that need no merging are read once in the life of a process. */
-  #hasProved = false;
+  #lastRetentionMs = -Infinity;
+  #lastOrphanScanMs = -Infinity;
+  /** Files that need no merging are verified once per process. */
+  #hasVerified = false;
   #hasWorked = false;
   #passes = 0;
   readonly #segments = new SegmentMaintenance();
@@ -69,8 +75,8 @@ export class Compactor {
   }
 
   /**
-   * Ends what is under way at its next step; that is safe wherever it is. Another server need not wait
-   * for this one to come back.
+   * Aborts the current work at its next step, which is always safe, and lets another server take
+   * over immediately.
    */
   async stop(): Promise<void> {
     this.#stopping.abort();
@@ -107,19 +113,25 @@ export class Compactor {
       if (!sweeps && !catchesUp) return;
       const twoPassesMs = 2 * compactionIntervalMs;
       // After a crash the last holder is this server's predecessor, so a catch-up does not defer to it.
-      const turns = { yieldMs: catchesUp && !isPass ? 0 : twoPassesMs, unreadMs: twoPassesMs };
-      const held = await underLease({ ...this.#options, signal, ...turns }, async (options) => {
-        this.#hasWorked = true;
-        meter.gauge(RUNNING, 1);
-        if (isPass) return await this.#pass(options);
-        if (sweeps) await runSweep(options);
-        if (catchesUp) await this.#updateSegments(options, { merges: false });
-      });
-      if (held === undefined) return;
+      const leaseOptions = {
+        yieldMs: catchesUp && !isPass ? 0 : twoPassesMs,
+        unreadMs: twoPassesMs,
+      };
+      const otherHolder = await withLease(
+        { ...this.#options, signal, ...leaseOptions },
+        async (options) => {
+          this.#hasWorked = true;
+          meter.gauge(RUNNING, 1);
+          if (isPass) return await this.#pass(options);
+          if (sweeps) await runSweep(options);
+          if (catchesUp) await this.#updateSegments(options, { merges: false });
+        },
+      );
+      if (otherHolder === undefined) return;
       meter.gauge(RUNNING, 0);
       journal.log(sweeps ? "info" : "debug", "another compactor is at work", {
-        holder: held.holder,
-        until: new Date(held.endMs).toISOString(),
+        holder: otherHolder.holder,
+        until: new Date(otherHolder.endMs).toISOString(),
       });
     } catch (error) {
       if (signal.aborted) return;
@@ -136,19 +148,19 @@ export class Compactor {
 
   async #pass(options: PassOptions): Promise<void> {
     const { clock, retentionIntervalMs, journal, compactionIntervalMs } = this.#options;
-    if (clock.ticksMs() - this.#scannedMs >= ORPHAN_AGE_MS) {
-      this.#scannedMs = clock.ticksMs();
+    if (clock.ticksMs() - this.#lastOrphanScanMs >= ORPHAN_AGE_MS) {
+      this.#lastOrphanScanMs = clock.ticksMs();
       await runOrphanScan(options);
     }
     const untilMs = clock.ticksMs() + compactionIntervalMs / 2;
     await withSweepOnFullStore(options, async () => {
       const { onMerged } = this.#segments;
-      await runCompaction({ ...options, onMerged, provesAll: !this.#hasProved });
-      this.#hasProved = true;
+      await runCompaction({ ...options, onMerged, provesAll: !this.#hasVerified });
+      this.#hasVerified = true;
       const nowMs = clock.ticksMs();
-      if (nowMs - this.#retainedMs < retentionIntervalMs) return;
+      if (nowMs - this.#lastRetentionMs < retentionIntervalMs) return;
       const report = await runRetention(options);
-      if (report?.failures.length === 0) this.#retainedMs = nowMs;
+      if (report?.failures.length === 0) this.#lastRetentionMs = nowMs;
     });
     const { chunksDeleted } = await runSweep(options);
     if (chunksDeleted > 0) journal.log("info", "deleted marked chunks", { count: chunksDeleted });
@@ -183,38 +195,38 @@ export class Compactor {
 }
 
 /**
- * Works with the leases of all stores, through stores that refuse writes once one is lost. Gives back who
- * holds a lease when that is somebody else; then nothing was done.
+ * Runs `work` while holding the lease of every store; writes fail once any lease is lost. If
+ * another process holds a lease, returns that holder without running `work`.
  */
-export async function underLease(
+export async function withLease(
   options: PassOptions & Pick<LeaseDeps, "holder" | "yieldMs" | "unreadMs">,
   work: (options: PassOptions) => Promise<void>,
 ): Promise<LeaseHolder | undefined> {
   const { clock, journal, holder, yieldMs = 0, unreadMs } = options;
   const leases: Lease[] = [];
-  let deletedForRoom = 0;
+  let deletedForSpace = 0;
   try {
     for (const site of onePerStore(options.sites)) {
-      const turns = { holder, yieldMs, ...(unreadMs !== undefined && { unreadMs }) };
-      const deps = { store: site.objects, clock, journal, ...turns };
+      const leaseOptions = { holder, yieldMs, ...(unreadMs !== undefined && { unreadMs }) };
+      const deps = { store: site.objects, clock, journal, ...leaseOptions };
       const { lease, deleted } = await acquireLeaseOnFullStore(
         deps,
         createSweepOptions(site, options),
       );
       if (!(lease instanceof Lease)) return lease;
       leases.push(lease);
-      deletedForRoom += deleted;
+      deletedForSpace += deleted;
     }
-    const own = { ...options, sites: guarded(options, leases) };
-    if (deletedForRoom > 0) await makeRoom(own, deletedForRoom);
-    await work(own);
+    const leasedOptions = { ...options, sites: guardLocations(options, leases) };
+    if (deletedForSpace > 0) await freeSpace(leasedOptions, deletedForSpace);
+    await work(leasedOptions);
     return undefined;
   } finally {
     for (const lease of leases) await lease.release();
   }
 }
 
-/** Says in all stores that this holder, which has no lease now, will not come back for one. */
+/** Gives up this holder's reservation in every store. The leases must already be released. */
 export async function leaveLeases(
   options: Pick<PassOptions, "sites" | "clock" | "journal"> & Pick<LeaseDeps, "holder">,
 ): Promise<void> {
@@ -225,12 +237,12 @@ export async function leaveLeases(
   }
 }
 
-function onePerStore(sites: readonly Site[]): Site[] {
+function onePerStore(sites: readonly IndexLocation[]): IndexLocation[] {
   return [...new Map(sites.map((site) => [site.objects, site])).values()];
 }
 
-/** A store that had no room for the lease has none for a pass either: what is marked goes first. */
-async function makeRoom(options: PassOptions, objects: number): Promise<void> {
+/** A store that was too full for the lease is too full for a pass, so it is swept first. */
+async function freeSpace(options: PassOptions, objects: number): Promise<void> {
   const { chunksDeleted } = await runSweep(options);
   options.journal.log("warn", "store is full: deleted to have room for the lease, then swept", {
     objects,
@@ -238,21 +250,26 @@ async function makeRoom(options: PassOptions, objects: number): Promise<void> {
   });
 }
 
-/** Sites of one store have one guard of it, so that they still are of one store. */
-function guarded(options: PassOptions, leases: readonly Lease[]): Site[] {
+/** Locations that share a store get the same wrapper, because stores are compared by identity. */
+function guardLocations(options: PassOptions, leases: readonly Lease[]): IndexLocation[] {
   const guards = new Map<ObjectStore, ObjectStore>();
   const guard = (store: ObjectStore): ObjectStore => {
-    const known =
+    const wrapper =
       guards.get(store) ??
       new ConsistentListingStore(
         leases.reduce((inner, lease) => lease.guard(inner), store),
         options,
       );
-    guards.set(store, known);
-    return known;
+    guards.set(store, wrapper);
+    return wrapper;
   };
   return options.sites.map(({ store, objects, chunks, ...rest }) => {
-    const own = guard(objects);
-    return { ...rest, store: guard(store), objects: own, chunks: chunks.over(own) };
+    const guardedObjects = guard(objects);
+    return {
+      ...rest,
+      store: guard(store),
+      objects: guardedObjects,
+      chunks: chunks.withStore(guardedObjects),
+    };
   });
 }

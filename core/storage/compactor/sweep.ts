@@ -1,8 +1,7 @@
 /**
- * The sweep: chunks that were marked long enough ago are deleted, unless an index names them. That is
- * asked of the index files as they are now, since a mark is written before anything else happens: the
- * compactor may have been killed after it, a chunk that crosses midnight has two tables, and a chunk
- * that was written again is marked before it is put.
+ * Deletes the chunks whose marks are older than the delay, unless the current index references
+ * them. A mark alone is not enough: the compactor may have crashed after writing it, a chunk that
+ * crosses midnight is in two tables, and new chunks are marked before upload.
  */
 
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
@@ -13,7 +12,7 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkName } from "../chunk/keys.ts";
-import type { ChunkStore } from "../store/chunks/chunks.ts";
+import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import { tableNumber, tenantMatcher } from "../tsdb/table.ts";
 import { fetchIndex, type IndexDeps } from "./index-io.ts";
 import { MARKS_PREFIX, parseKeyTimestamp } from "./keys.ts";
@@ -21,31 +20,31 @@ import { listTable } from "./list-table.ts";
 import { decodeMarks, formatChunkName } from "./marks.ts";
 
 export interface SweepOptions extends Omit<IndexDeps, "store" | "prefix"> {
-  /** Where the marks and the chunks lie. */
+  /** Holds the marks and the chunks. */
   readonly objects: ObjectStore;
   readonly chunks: ChunkStore;
-  /** Every index that can name a chunk of this store. */
+  /** Every index that can reference a chunk in this store. */
   readonly indexes: readonly Pick<IndexDeps, "store" | "prefix">[];
   readonly meter: Meter;
   /** How long a chunk stays after it was marked: readers may still have the old index. */
   readonly delayMs: number;
-  /** Chunks that are deleted at a time. */
+  /** The number of concurrent chunk deletions. */
   readonly workers: number;
 }
 
 export interface SweepReport {
-  /** Objects with marks that were done, and that are left for later. */
+  /** The numbers of mark files processed and remaining. */
   readonly markFiles: number;
   readonly left: number;
   readonly chunksDeleted: number;
-  /** Chunks that an index names, and so stay. */
+  /** The number of marked chunks kept because they are still indexed. */
   readonly chunksNamed: number;
 }
 
-/** Marks that are held against the index at once. */
-const MARKS_AT_ONCE = 200_000;
-const MARK_READS_AT_ONCE = 4;
-/** A chunk longer than that is looked for in every table. */
+/** The number of marks checked against the index per batch. */
+const MARKS_PER_BATCH = 200_000;
+const CONCURRENT_MARK_READS = 4;
+/** A chunk that spans more days is searched for in every table. */
 export const DAYS_MAX = 400;
 /** A listing may omit a file, so a chunk is unindexed only if this many agree. */
 const LISTINGS = 2;
@@ -55,13 +54,13 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
   const listed = await listDue(options);
   let left = listed.young.length;
   const report = { markFiles: 0, chunksDeleted: 0, chunksNamed: 0 };
-  for await (const { keys, gone, named, damaged } of batchesOf(listed, options)) {
+  for await (const { keys, deletable, indexed, damaged } of readDueBatches(listed, options)) {
     left += damaged;
-    await mapConcurrent(gone, options.workers, (name) => deleteChunk(name, options));
+    await mapConcurrent(deletable, options.workers, (name) => deleteChunk(name, options));
     for (const key of keys) await objects.delete(key);
     report.markFiles += keys.length;
-    report.chunksDeleted += gone.length;
-    report.chunksNamed += named;
+    report.chunksDeleted += deletable.length;
+    report.chunksNamed += indexed;
   }
   meter.gauge("loki_boltdb_shipper_retention_sweeper_marker_files_current", left);
   return { ...report, left };
@@ -69,10 +68,11 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
 
 /** The chunks that a sweep would delete. */
 export async function* dueChunks(options: SweepOptions): AsyncGenerator<ChunkName> {
-  for await (const { gone } of batchesOf(await listDue(options), options)) yield* gone;
+  for await (const { deletable } of readDueBatches(await listDue(options), options))
+    yield* deletable;
 }
 
-/** Keys of the objects with marks that are old enough, and of the others. */
+/** The keys of mark files that are due, and not yet due. */
 interface MarkKeys {
   readonly due: string[];
   readonly young: readonly string[];
@@ -92,25 +92,25 @@ async function listDue({ objects, clock, delayMs }: SweepOptions): Promise<MarkK
 }
 
 interface DueBatch {
-  /** Objects with marks. */
+  /** The keys of the mark files. */
   readonly keys: readonly string[];
-  readonly gone: readonly ChunkName[];
-  /** How many an index names, and how many objects with marks are damaged. */
-  readonly named: number;
+  readonly deletable: readonly ChunkName[];
+  /** The numbers of chunks that are still indexed and of corrupt mark files. */
+  readonly indexed: number;
   readonly damaged: number;
 }
 
-async function* batchesOf(
+async function* readDueBatches(
   { due, young }: MarkKeys,
   options: SweepOptions,
 ): AsyncGenerator<DueBatch> {
   while (due.length > 0) {
     options.signal?.throwIfAborted();
     const { keys, chunks, damaged } = await nextBatch(due, options);
-    const named = await namedAmong(chunks, options);
-    if (named.size < chunks.size) await dropMarkedAgain(chunks, young, options.objects);
-    const gone = [...chunks].filter(([text]) => !named.has(text)).map(([, name]) => name);
-    yield { keys, gone, named: named.size, damaged };
+    const indexed = await findIndexedChunks(chunks, options);
+    if (indexed.size < chunks.size) await dropMarkedAgain(chunks, young, options.objects);
+    const deletable = [...chunks].filter(([text]) => !indexed.has(text)).map(([, name]) => name);
+    yield { keys, deletable, indexed: indexed.size, damaged };
   }
 }
 
@@ -123,7 +123,7 @@ async function dropMarkedAgain(
   young: readonly string[],
   objects: ObjectStore,
 ): Promise<void> {
-  await mapConcurrent(young, MARK_READS_AT_ONCE, async (key) => {
+  await mapConcurrent(young, CONCURRENT_MARK_READS, async (key) => {
     const bytes = await objects.get(key);
     try {
       for (const name of bytes === undefined ? [] : decodeMarks(bytes))
@@ -135,7 +135,7 @@ async function dropMarkedAgain(
   });
 }
 
-/** Whether there is anything to sweep: one listing tells, since marks are named in the order of time. */
+/** Checks only the first mark file, because their keys sort by time. */
 export async function isSweepDue(objects: ObjectStore, dueMs: number): Promise<boolean> {
   for await (const { key } of objects.list(MARKS_PREFIX)) {
     const stampMs = parseKeyTimestamp(MARKS_PREFIX, key);
@@ -144,7 +144,7 @@ export async function isSweepDue(objects: ObjectStore, dueMs: number): Promise<b
   return false;
 }
 
-/** Takes keys off the front of `due`. A damaged object stays where it is, and what it marks with it. */
+/** Consumes keys from the front of `due`. A corrupt mark file and its chunks are kept. */
 async function nextBatch(
   due: string[],
   { objects, journal, meter }: SweepOptions,
@@ -152,7 +152,7 @@ async function nextBatch(
   const keys: string[] = [];
   const chunks = new Map<string, ChunkName>();
   let damaged = 0;
-  while (due.length > 0 && chunks.size < MARKS_AT_ONCE) {
+  while (due.length > 0 && chunks.size < MARKS_PER_BATCH) {
     const key = due.shift()!;
     const bytes = await objects.get(key);
     if (bytes === undefined) continue;
@@ -194,33 +194,33 @@ export async function deleteChunk(
   observe("success");
 }
 
-/** Those that an index file names. Throws when a file that could name one cannot be read: then nobody knows. */
-export async function namedAmong(
+/** Returns the chunks that an index references. Throws if a relevant index file is unreadable. */
+export async function findIndexedChunks(
   chunks: ReadonlyMap<string, ChunkName>,
   options: SweepOptions,
 ): Promise<Set<string>> {
-  const named = new Set<string>();
-  if (chunks.size === 0) return named;
-  const wanted = wantedDays(chunks.values());
+  const indexed = new Set<string>();
+  if (chunks.size === 0) return indexed;
+  const days = spannedDays(chunks.values());
   const tenants = new Set([...chunks.values()].map(({ tenant }) => tenant as Tenant));
-  const see = (text: string) => chunks.has(text) && named.add(text);
+  const recordIfCandidate = (text: string) => chunks.has(text) && indexed.add(text);
   const read = new Map<ObjectStore, Set<string>>();
-  for (let round = 0; round < LISTINGS && named.size < chunks.size; round++) {
-    for await (const { key, tenant, parts: deps } of indexFiles(options, wanted)) {
+  for (let round = 0; round < LISTINGS && indexed.size < chunks.size; round++) {
+    for await (const { key, tenant, deps } of indexFiles(options, days)) {
       const keys = getOrInsert(read, deps.store, () => new Set());
       if (keys.has(key) || (tenant !== undefined && !tenants.has(tenant))) continue;
       keys.add(key);
-      await eachNamed(key, tenant ?? tenants, deps, see);
+      await forEachIndexedChunk(key, tenant ?? tenants, deps, recordIfCandidate);
     }
   }
-  return named;
+  return indexed;
 }
 
 /** The files of the tables that may cover one of the days, or of all tables. A common file has no tenant. */
 export async function* indexFiles(
   options: SweepOptions,
   days?: ReadonlySet<number>,
-): AsyncGenerator<{ key: string; tenant?: Tenant; parts: IndexDeps }> {
+): AsyncGenerator<{ key: string; tenant?: Tenant; deps: IndexDeps }> {
   // Older indexes also have tables of a week.
   const numbers = days && new Set([...days].flatMap((day) => [day, Math.floor(day / 7)]));
   for (const index of options.indexes) {
@@ -230,15 +230,14 @@ export async function* indexFiles(
       const number = tableNumber(table);
       if (number === undefined || numbers?.has(number) === false) continue;
       const files = await listTable(index.store, index.prefix, table, options.journal);
-      for (const [tenant, keys] of files.own)
-        for (const key of keys) yield { key, tenant, parts: deps };
-      for (const key of files.common) yield { key, parts: deps };
+      for (const [tenant, keys] of files.own) for (const key of keys) yield { key, tenant, deps };
+      for (const key of files.common) yield { key, deps };
     }
   }
 }
 
-/** Days whose tables can name one of the chunks; undefined for all. */
-export function wantedDays(
+/** Returns the days that the chunks span, or undefined if all tables must be searched. */
+export function spannedDays(
   chunks: Iterable<Pick<ChunkName, "fromMs" | "throughMs">>,
 ): Set<number> | undefined {
   const days = new Set<number>();
@@ -251,9 +250,9 @@ export function wantedDays(
   return days;
 }
 
-async function eachNamed(
+async function forEachIndexedChunk(
   key: string,
-  of: Tenant | ReadonlySet<Tenant>,
+  tenants: Tenant | ReadonlySet<Tenant>,
   deps: IndexDeps,
   visit: (text: string) => void,
 ): Promise<void> {
@@ -263,6 +262,6 @@ async function eachNamed(
       for (const ref of chunks) visit(formatChunkName({ tenant, fingerprint, ...ref }));
     }
   };
-  if (typeof of === "string") visitAll(of, []);
-  else for (const tenant of of) visitAll(tenant, [tenantMatcher(tenant)]);
+  if (typeof tenants === "string") visitAll(tenants, []);
+  else for (const tenant of tenants) visitAll(tenant, [tenantMatcher(tenant)]);
 }

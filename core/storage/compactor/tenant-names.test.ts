@@ -15,7 +15,7 @@ import { MemoryObjectStore } from "../../sim/store.ts";
 import { IndexReader } from "../tsdb/reader.ts";
 import { indexKey, ingesterFileName, TENANT_LABEL, withTenant } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
-import { compactAll } from "./run.ts";
+import { compactAll } from "./compact-table.ts";
 
 const DAY = 19_658;
 /** A common file in which every tenant has one series. */

@@ -4,13 +4,13 @@ import { DAY_MS } from "../../model/schema.ts";
 import type { Journal } from "../../ports/logger.ts";
 import { runPass } from "./pass.ts";
 import { Compactor } from "./service.ts";
-import { DAY_0, World } from "./testing/world.ts";
+import { CompactorTestEnv, DAY_0 } from "./testing/test-env.ts";
 
 const MINUTE_MS = 60_000;
 
 /** Creates a table with one file for each of two tenants, and corrupts the file of `t`. */
 async function setUp(damage: (bytes: Uint8Array) => Uint8Array) {
-  const env = new World({ nowMs: DAY_0 + DAY_MS });
+  const env = new CompactorTestEnv({ nowMs: DAY_0 + DAY_MS });
   const chunk = (tenant: string) => ({
     tenant,
     labels: { app: "x" },

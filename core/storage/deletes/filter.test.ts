@@ -1,4 +1,3 @@
-/** What delete requests take away: against the definition, line by line. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -24,63 +23,63 @@ function request(query: string, startMs: number, endMs: number, id = "00000001")
   };
 }
 
-/** The lines that stay of lines at 1000 ms, 1001 ms, … */
-function given(lines: readonly string[], ...requests: DeleteRequest[]): string {
+/** Returns the lines that survive the requests. Their timestamps are 1000 ms, 1001 ms and so on. */
+function applyRequests(lines: readonly string[], ...requests: DeleteRequest[]): string {
   const entries = lines.map((line, index) => ({ time: BigInt(1000 + index) * MS, line }));
   const deletes = new DeleteFilter(requests).of(APP, 0n, 10_000n * MS);
   const block = blockOf(entries);
-  return linesOf(deletes?.apply(block) ?? block).join(" ");
+  return decodeLines(deletes?.apply(block) ?? block).join(" ");
 }
 
-function linesOf({ rows, text, starts, ends }: Block): string[] {
+function decodeLines({ rows, text, starts, ends }: Block): string[] {
   const decoder = new TextDecoder();
   return Array.from({ length: rows }, (_, row) =>
     decoder.decode(text.subarray(starts[row], ends[row])),
   );
 }
 
-test("apply() takes what the request's query yields in its time, bounds included", () => {
+test("apply() removes matching lines within the request's inclusive time range", () => {
   const lines = ["a=1", "b=2", "a=3", "b=4", "a=5"];
-  const f = (query: string, startMs: number, endMs: number, want: string) =>
-    assert.equal(given(lines, request(query, startMs, endMs)), want, query);
-  f('{app="shop"}', 0, 9999, "");
-  f('{app="shop"}', 1001, 1003, "a=1 a=5");
-  f('{app="shop"}', 1004, 1004, "a=1 b=2 a=3 b=4");
-  f('{app="other"}', 0, 9999, "a=1 b=2 a=3 b=4 a=5");
-  f('{app=~"sh.*", env!="dev"} |= "a"', 0, 9999, "b=2 b=4");
-  f('{app="shop"} != "a"', 0, 9999, "a=1 a=3 a=5");
-  f('{app="shop"} | logfmt | a > 1', 0, 1003, "a=1 b=2 b=4 a=5");
-  f('{app="shop"} | env="prod" |= "3"', 0, 9999, "a=1 b=2 b=4 a=5");
-  f('{app="shop"} | env="dev"', 0, 9999, "a=1 b=2 a=3 b=4 a=5");
-  f('{app="shop"} | line_format "x{{.env}}" |= "xprod"', 1000, 1001, "a=3 b=4 a=5");
+  const check = (query: string, startMs: number, endMs: number, want: string) =>
+    assert.equal(applyRequests(lines, request(query, startMs, endMs)), want, query);
+  check('{app="shop"}', 0, 9999, "");
+  check('{app="shop"}', 1001, 1003, "a=1 a=5");
+  check('{app="shop"}', 1004, 1004, "a=1 b=2 a=3 b=4");
+  check('{app="other"}', 0, 9999, "a=1 b=2 a=3 b=4 a=5");
+  check('{app=~"sh.*", env!="dev"} |= "a"', 0, 9999, "b=2 b=4");
+  check('{app="shop"} != "a"', 0, 9999, "a=1 a=3 a=5");
+  check('{app="shop"} | logfmt | a > 1', 0, 1003, "a=1 b=2 b=4 a=5");
+  check('{app="shop"} | env="prod" |= "3"', 0, 9999, "a=1 b=2 b=4 a=5");
+  check('{app="shop"} | env="dev"', 0, 9999, "a=1 b=2 a=3 b=4 a=5");
+  check('{app="shop"} | line_format "x{{.env}}" |= "xprod"', 1000, 1001, "a=3 b=4 a=5");
 });
 
-test("apply() takes lines to the end of the last millisecond and none before the first", () => {
+test("apply() covers the whole last millisecond and nothing before the first", () => {
   const entries = [999_999_999n, 1_000_000_000n, 1_000_999_999n, 1_001_000_000n].map((time) => ({
     time,
     line: String(time),
   }));
   const deletes = new DeleteFilter([request('{app="shop"}', 1000, 1000)]).of(APP, 0n, 2n ** 62n)!;
-  assert.deepEqual(linesOf(deletes.apply(blockOf(entries))), ["999999999", "1001000000"]);
+  assert.deepEqual(decodeLines(deletes.apply(blockOf(entries))), ["999999999", "1001000000"]);
 });
 
-test("apply() filters by structured metadata and keeps that of the rows that stay", () => {
+test("apply() filters by structured metadata and preserves it on the remaining rows", () => {
   const entries = ["x", "y", "z"].map((id, index) => ({
     time: BigInt(1000 + index) * MS,
     line: id,
     metadata: [["id", id]] as const,
   }));
   const deletes = new DeleteFilter([request('{app="shop"} | id="y"', 0, 9999)]);
-  const left = deletes.of(APP, 0n, 2n ** 62n)!.apply(blockOf(entries));
-  assert.deepEqual(linesOf(left), ["x", "z"]);
-  const { symbols, firsts, pairs } = left.metadata!;
+  const remaining = deletes.of(APP, 0n, 2n ** 62n)!.apply(blockOf(entries));
+  assert.deepEqual(decodeLines(remaining), ["x", "z"]);
+  const { symbols, firsts, pairs } = remaining.metadata!;
   assert.deepEqual(
     [0, 1].map((row) => symbols[pairs[2 * firsts[row]! + 1]!]),
     ["x", "z"],
   );
 });
 
-test("apply() gives the block itself when nothing goes, and counts a line for the first request only", () => {
+test("apply() returns an unmatched block as is, and counts a line for the first request only", () => {
   const block = blockOf(["a", "b", "ab"].map((line) => ({ time: 1000n * MS, line })));
   const first = request('{app="shop"} |= "a"', 0, 9999, "00000001");
   const second = request('{app="shop"} |= "b"', 0, 9999, "00000002");
@@ -99,29 +98,29 @@ test("apply() gives the block itself when nothing goes, and counts a line for th
   assert.equal(none.apply(block), block);
 });
 
-test("of() knows the requests that select the stream and overlap the time", () => {
+test("of() returns the requests that select the stream and overlap the time range", () => {
   const filter = new DeleteFilter([
     request('{app="shop"}', 1000, 2000, "00000001"),
     request('{app="shop"} |= "x"', 3000, 4000, "00000002"),
     request('{app="other"}', 0, 9999, "00000003"),
   ]);
-  const f = (from: bigint, through: bigint) =>
+  const check = (from: bigint, through: bigint) =>
     filter.of(APP, from * MS, through * MS)?.requests.map(({ id }) => Number(id));
-  assert.deepEqual(f(0n, 999n), undefined);
-  assert.deepEqual(f(0n, 1000n), [1]);
-  assert.deepEqual(f(2000n, 3000n), [1, 2]);
-  assert.deepEqual(f(4001n, 9000n), undefined);
+  assert.deepEqual(check(0n, 999n), undefined);
+  assert.deepEqual(check(0n, 1000n), [1]);
+  assert.deepEqual(check(2000n, 3000n), [1, 2]);
+  assert.deepEqual(check(4001n, 9000n), undefined);
   const deletes = filter.of(APP, 0n, 9999n * MS)!;
-  assert.equal(deletes.takesAll(1000n * MS, 2000n * MS)?.id, "00000001");
-  assert.equal(deletes.takesAll(1000n * MS, 2001n * MS), undefined);
-  assert.equal(deletes.takesAll(999n * MS, 1500n * MS), undefined);
-  // A filter on lines takes nothing unseen.
-  assert.equal(deletes.takesAll(3000n * MS, 3500n * MS), undefined);
+  assert.equal(deletes.findCoveringRequest(1000n * MS, 2000n * MS)?.id, "00000001");
+  assert.equal(deletes.findCoveringRequest(1000n * MS, 2001n * MS), undefined);
+  assert.equal(deletes.findCoveringRequest(999n * MS, 1500n * MS), undefined);
+  // A request with a line filter never deletes a range without reading it.
+  assert.equal(deletes.findCoveringRequest(3000n * MS, 3500n * MS), undefined);
   assert.equal(deletes.touches(3000n * MS, 3500n * MS), true);
   assert.equal(deletes.touches(2001n * MS, 2999n * MS), false);
 });
 
-test("a request that cannot be read takes nothing and is told", () => {
+test("an invalid request deletes nothing and is reported", () => {
   const filter = new DeleteFilter([
     request('{app="shop"} | distinct a', 0, 9999),
     request("{", 0, 9999),
@@ -134,9 +133,9 @@ test("a request that cannot be read takes nothing and is told", () => {
   );
 });
 
-test("apply() keeps and counts what the definition says, for random requests over random lines", () => {
+test("apply() agrees with a reference model on random requests and lines", () => {
   const word = fc.constantFrom("a", "b", "c", "ab", "ca");
-  const lineOf = fc.record({ time: fc.integer({ min: 0, max: 50 }), line: word });
+  const lineArbitrary = fc.record({ time: fc.integer({ min: 0, max: 50 }), line: word });
   const rule = fc.record({
     needle: fc.option(word, { nil: undefined }),
     app: fc.constantFrom("shop", "other"),
@@ -145,10 +144,10 @@ test("apply() keeps and counts what the definition says, for random requests ove
   });
   fc.assert(
     fc.property(
-      fc.array(lineOf, { maxLength: 40 }),
+      fc.array(lineArbitrary, { maxLength: 40 }),
       fc.array(rule, { maxLength: 5 }),
       (lines, rules) => {
-        // Half milliseconds: times between the bounds' own.
+        // Half milliseconds exercise timestamps between the bounds.
         const entries: TestEntry[] = lines
           .map(({ time, line }) => ({ time: (BigInt(time) * MS) / 2n, line }))
           .sort((a, b) => Number(a.time - b.time));
@@ -159,7 +158,7 @@ test("apply() keeps and counts what the definition says, for random requests ove
             String(index),
           ),
         );
-        const takes = ({ time, line }: TestEntry, index: number) => {
+        const matches = ({ time, line }: TestEntry, index: number) => {
           const { needle, app, start, length } = rules[index]!;
           const ms = Number(time) / 1e6;
           return (
@@ -169,17 +168,17 @@ test("apply() keeps and counts what the definition says, for random requests ove
             (needle === undefined || String(line).includes(needle))
           );
         };
-        const first = entries.map((entry) => rules.findIndex((_, index) => takes(entry, index)));
+        const first = entries.map((entry) => rules.findIndex((_, index) => matches(entry, index)));
         const counts: DeleteCounts = new Map();
         const block = blockOf(entries);
-        const left =
+        const remaining =
           new DeleteFilter(requests).of(APP, 0n, 2n ** 62n)?.apply(block, counts) ?? block;
         assert.deepEqual(
-          linesOf(left),
+          decodeLines(remaining),
           entries.filter((_, at) => first[at] === -1).map(({ line }) => line),
         );
-        for (const [index, each] of requests.entries()) {
-          assert.equal(counts.get(each) ?? 0, first.filter((one) => one === index).length);
+        for (const [index, deleteRequest] of requests.entries()) {
+          assert.equal(counts.get(deleteRequest) ?? 0, first.filter((one) => one === index).length);
         }
       },
     ),

@@ -1,10 +1,9 @@
 /**
- * What the delete requests of one tenant take away: which streams they select, which spans go whole,
- * which rows of a block. Queries look through it at once, the compactor makes it last; both decide here,
- * so what a query hides is what goes.
+ * Decides which streams, spans and rows a tenant's delete requests remove. Queries and the
+ * compactor share this filter, so the hidden lines are exactly those that get deleted.
  *
- * A row goes when its time is in [startMs, endMs], to the end of that millisecond, and the request's
- * query yields it. So parts that end and start a millisecond apart leave nothing between them.
+ * A row is deleted if the query matches it and its time is in [startMs, endMs], including the whole
+ * last millisecond. Parts that are one millisecond apart therefore leave no gap.
  */
 
 import { portableSearch } from "../../lib/bytes/search.ts";
@@ -18,33 +17,33 @@ import { msToNs } from "../../model/time.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import { rowsWithin } from "../chunk/merge.ts";
 import { pickRows } from "../chunk/sort.ts";
-import { CompiledQuery, type RowTest } from "./compiled.ts";
+import { CompiledQuery, type RowMatcher } from "./compiled-query.ts";
 
 /** Lines that a request matched. A line that several match counts for the first of them. */
 export type DeleteCounts = Map<DeleteRequest, number>;
 
-interface Known {
+interface CompiledRequest {
   readonly request: DeleteRequest;
   readonly query: CompiledQuery;
-  /** Unix nanoseconds: the first that goes, the first that does not. */
+  /** The half-open range in Unix nanoseconds. */
   readonly start: bigint;
   readonly end: bigint;
 }
 
 export class DeleteFilter {
-  /** What is wrong with requests that cannot be read. They take nothing away. */
+  /** An error message for each invalid request. Invalid requests delete nothing. */
   readonly problems: readonly string[];
-  /** Those requests. */
+  /** The invalid requests. */
   readonly broken: readonly DeleteRequest[];
-  /** What it was made of. */
+  /** All requests, valid or not. */
   readonly requests: readonly DeleteRequest[];
-  readonly #known: readonly Known[];
+  readonly #compiled: readonly CompiledRequest[];
 
   constructor(requests: readonly DeleteRequest[], options: { search?: ByteSearch } = {}) {
     const search = options.search ?? portableSearch;
-    // The parts of a wish share their query, and so its memory.
+    // The parts of a request share one compiled query.
     const queries = new Map<string, CompiledQuery | string>();
-    const known: Known[] = [];
+    const compiled: CompiledRequest[] = [];
     const problems: string[] = [];
     const broken: DeleteRequest[] = [];
     for (const request of requests) {
@@ -56,20 +55,23 @@ export class DeleteFilter {
       } else {
         const start = msToNs(request.startMs);
         const end = msToNs(request.endMs + 1);
-        known.push({ request, query, start, end });
+        compiled.push({ request, query, start, end });
       }
     }
     this.problems = problems;
     this.broken = broken;
     this.requests = requests;
-    this.#known = known;
+    this.#compiled = compiled;
   }
 
-  /** The requests that take lines of the stream between two moments, both included; undefined when none does. */
+  /**
+   * Returns the requests that select the stream in the inclusive range, or undefined if there are
+   * none.
+   */
   of(labels: Labels, from: bigint, through: bigint): StreamDeletes | undefined {
     const found: StreamRequest[] = [];
-    const tests = new Map<CompiledQuery, RowTest | undefined>();
-    for (const { request, query, start, end } of this.#known) {
+    const tests = new Map<CompiledQuery, RowMatcher | undefined>();
+    for (const { request, query, start, end } of this.#compiled) {
       if (start > through || end <= from) continue;
       if (!tests.has(query)) {
         if (!query.selects(labels)) continue;
@@ -83,15 +85,17 @@ export class DeleteFilter {
 
 export function filtersByTenant(requests: readonly DeleteRequest[]): Map<Tenant, DeleteFilter> {
   const byTenant = grouped(requests, ({ tenant }) => tenant);
-  return new Map(Array.from(byTenant, ([tenant, own]) => [tenant, new DeleteFilter(own)]));
+  return new Map(
+    Array.from(byTenant, ([tenant, tenantRequests]) => [tenant, new DeleteFilter(tenantRequests)]),
+  );
 }
 
 interface StreamRequest {
   readonly request: DeleteRequest;
   readonly start: bigint;
   readonly end: bigint;
-  /** Undefined when every row goes. */
-  readonly test: RowTest | undefined;
+  /** Undefined if every row matches. */
+  readonly test: RowMatcher | undefined;
 }
 
 export class StreamDeletes {
@@ -105,31 +109,36 @@ export class StreamDeletes {
     return this.#requests.map(({ request }) => request);
   }
 
-  /** Whether a line between two moments, both included, may go. */
+  /** Whether any request overlaps the inclusive range. */
   touches(from: bigint, through: bigint): boolean {
     return this.#requests.some(({ start, end }) => start <= through && end > from);
   }
 
-  /** The first request that takes every line between two moments, both included, without a look at one. */
-  takesAll(from: bigint, through: bigint): DeleteRequest | undefined {
+  /**
+   * Returns the first request that deletes the whole inclusive range regardless of line content.
+   */
+  findCoveringRequest(from: bigint, through: bigint): DeleteRequest | undefined {
     return this.#requests.find(
       ({ start, end, test }) => test === undefined && start <= from && through < end,
     )?.request;
   }
 
-  /** Whether a line may be deleted of which only the text is known, and not its time or metadata. */
+  /** Whether a line with this text may be deleted, whatever its time and metadata. */
   mayMatch(line: Uint8Array): boolean {
     return this.#requests.some(({ test }) => test?.mayMatch(line) ?? true);
   }
 
-  /** The rows that stay: the block itself when all do, else one over the same text. Adds to `counts` what goes. */
+  /**
+   * Returns the remaining rows, sharing the block's text, or the block itself if none is deleted.
+   * Adds deletions to `counts`.
+   */
   apply(block: Block, counts?: DeleteCounts): Block {
-    let gone: Uint8Array | undefined;
+    let deleted: Uint8Array | undefined;
     let total = 0;
     for (const { request, start, end, test } of this.#requests) {
       const range = rowsWithin(block, start, end);
       if (range.first === range.end) continue;
-      const marks = (gone ??= new Uint8Array(block.rows));
+      const marks = (deleted ??= new Uint8Array(block.rows));
       const before = total;
       const mark = (row: number) => {
         if (marks[row] === 0) total++;
@@ -139,18 +148,18 @@ export class StreamDeletes {
       else for (let row = range.first; row < range.end; row++) mark(row);
       if (total > before) counts?.set(request, (counts.get(request) ?? 0) + total - before);
     }
-    return gone === undefined || total === 0 ? block : without(block, gone, total);
+    return deleted === undefined || total === 0 ? block : dropRows(block, deleted, total);
   }
 }
 
-function without(block: Block, gone: Uint8Array, total: number): Block {
+function dropRows(block: Block, deleted: Uint8Array, total: number): Block {
   const rows = new Uint32Array(block.rows - total);
   let count = 0;
-  for (let row = 0; row < block.rows; row++) if (gone[row] === 0) rows[count++] = row;
+  for (let row = 0; row < block.rows; row++) if (deleted[row] === 0) rows[count++] = row;
   return pickRows(block, rows);
 }
 
-/** The query, or why it cannot be read. */
+/** Returns the compiled query or an error message. */
 function compile(query: string, search: ByteSearch): CompiledQuery | string {
   try {
     return new CompiledQuery(query, search);

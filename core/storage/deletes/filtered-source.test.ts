@@ -1,5 +1,3 @@
-/** Queries through delete requests: what is asked for after a deletion is what is there without those lines. */
-
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -17,7 +15,7 @@ import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { LogSource, Span } from "../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
-import { Querier } from "../../query/engine/service.ts";
+import { Querier } from "../../query/engine/querier.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
@@ -42,7 +40,7 @@ interface Rule {
   readonly endMs: number;
 }
 
-/** No two at one moment: lines of several streams have no order there. */
+/** Timestamps are unique, because ties between streams have no defined order. */
 const lines: fc.Arbitrary<Line[]> = fc
   .uniqueArray(
     fc.record({
@@ -70,44 +68,47 @@ const rules: fc.Arbitrary<Rule[]> = fc.array(
   { maxLength: 4 },
 );
 
-function requestOf({ stream, needle, startMs, endMs }: Rule, part: number): DeleteRequest {
+function toRequest({ stream, needle, startMs, endMs }: Rule, part: number): DeleteRequest {
   const selector = stream === undefined ? '{app="x"}' : `{app="x", stream="${stream}"}`;
   const query = needle === undefined ? selector : `${selector} | logfmt | word="${needle}"`;
   const bounds = { startMs: EPOCH_MS + startMs, endMs: EPOCH_MS + endMs };
-  const who = { tenant: SINGLE_TENANT, id: "a", part, createdMs: 0 };
-  return { ...who, ...bounds, query, status: "received" };
+  const identity = { tenant: SINGLE_TENANT, id: "a", part, createdMs: 0 };
+  return { ...identity, ...bounds, query, status: "received" };
 }
 
-function takes({ stream, needle, startMs, endMs }: Rule, line: Line): boolean {
+function matches({ stream, needle, startMs, endMs }: Rule, line: Line): boolean {
   const isSelected = stream === undefined || stream === line.stream;
   const isInTime = line.ms >= startMs && line.ms <= endMs;
   return isSelected && isInTime && (needle === undefined || line.line.endsWith(`=${needle}`));
 }
 
-/** Lines half in a bucket, half in memory, in small blocks; seen through the rules. */
-async function querierOf(all: readonly Line[], given: readonly Rule[]): Promise<Querier> {
+/**
+ * Stores half the lines in a bucket and half in an ingester, in small blocks, and filters both by
+ * the rules.
+ */
+async function createQuerier(all: readonly Line[], deleteRules: readonly Rule[]): Promise<Querier> {
   const clock = new SimClock(BigInt(EPOCH_MS + 1000) * 1_000_000n);
-  const parts = {
+  const deps = {
     schema: SIM_SCHEMA,
     limits: LIMITS,
     codecs: portableCodecs,
     clock,
     journal: NOOP_LOGGER,
   };
-  const place = { form: "plain", indexPrefix: "index/", uploader: "m-1" } as const;
-  const bucket = new Bucket({ ...parts, ...place, objects: new MemoryObjectStore() });
+  const layout = { form: "plain", indexPrefix: "index/", uploader: "m-1" } as const;
+  const bucket = new Bucket({ ...deps, ...layout, objects: new MemoryObjectStore() });
   const settings = { ...DEFAULT_INGESTER, chunkBlockSize: 200, chunkTargetSize: 500 };
-  const ingester = new Ingester({ ...parts, settings, meter: NOOP_METER });
+  const ingester = new Ingester({ ...deps, settings, meter: NOOP_METER });
   const half = all.length >> 1;
   await push(ingester, all.slice(0, half));
   await new Flusher(ingester, bucket).sweep({ force: true });
   await push(ingester, all.slice(half));
-  const filter = new DeleteFilter(given.map(requestOf));
-  const through = (source: LogSource) =>
+  const filter = new DeleteFilter(deleteRules.map(toRequest));
+  const withFilter = (source: LogSource) =>
     new FilteredSource(source, { of: async () => filter, problemsOf: async () => [] });
   const sources = [new IngesterSource(ingester), bucket.source];
   return new Querier({
-    sources: given.length === 0 ? sources : sources.map(through),
+    sources: deleteRules.length === 0 ? sources : sources.map(withFilter),
     limits: LIMITS,
     clock,
     search: portableSearch,
@@ -135,8 +136,8 @@ const EVERYTHING = {
   limit: 1000,
 } as const;
 
-/** Everything that can be asked, as text. */
-async function answers(querier: Querier): Promise<string[]> {
+/** Runs every kind of query and serializes the results. */
+async function runQueries(querier: Querier): Promise<string[]> {
   const tenants = [SINGLE_TENANT];
   const texts: string[] = [];
   for (const query of ['{app="x"}', '{app="x"} |= "green"']) {
@@ -164,18 +165,18 @@ function print(value: unknown): string {
   return JSON.stringify(value, (_, item) => (typeof item === "bigint" ? `${item}` : item));
 }
 
-test("every kind of query answers as if the lines that requests take had never come", () =>
+test("every kind of query behaves as if the deleted lines had never been pushed", () =>
   fc.assert(
-    fc.asyncProperty(lines, rules, async (all, given) => {
-      const left = all.filter((line) => !given.some((rule) => takes(rule, line)));
-      const got = await querierOf(all, given);
-      const want = await querierOf(left, []);
-      assert.deepEqual(await answers(got), await answers(want));
+    fc.asyncProperty(lines, rules, async (all, deleteRules) => {
+      const left = all.filter((line) => !deleteRules.some((rule) => matches(rule, line)));
+      const got = await createQuerier(all, deleteRules);
+      const want = await createQuerier(left, []);
+      assert.deepEqual(await runQueries(got), await runQueries(want));
     }),
     { seed: 5, numRuns: 30 },
   ));
 
-test("spans that go whole are not opened, those that no request touches are passed on as they are", async () => {
+test("fully deleted spans are not opened, and unaffected spans pass through unchanged", async () => {
   const opened: number[] = [];
   const span = (ms: number): Span => ({
     minTime: BigInt(EPOCH_MS + ms) * 1_000_000n,
@@ -190,10 +191,13 @@ test("spans that go whole are not opened, those that no request touches are pass
   const spans = [span(0), span(10), span(20), span(30)];
   const source = { streams: async () => [{ stream, spans }] } as unknown as LogSource;
   const rule = { stream: undefined, needle: undefined, startMs: 10, endMs: 25 };
-  const filter = new DeleteFilter([requestOf(rule, 0)]);
-  const seen = new FilteredSource(source, { of: async () => filter, problemsOf: async () => [] });
+  const filter = new DeleteFilter([toRequest(rule, 0)]);
+  const filtered = new FilteredSource(source, {
+    of: async () => filter,
+    problemsOf: async () => [],
+  });
   const select = { tenant: SINGLE_TENANT, matchers: [], from: 0n, through: 2n ** 62n };
-  const [found] = await seen.streams(select);
+  const [found] = await filtered.streams(select);
   assert.deepEqual(
     found?.spans.map(({ minTime }) => minTime),
     [0, 2, 3].map((at) => spans[at]!.minTime),
@@ -202,7 +206,10 @@ test("spans that go whole are not opened, those that no request touches are pass
   assert.equal(found?.spans[2], spans[3]);
   for (const one of found!.spans) await one.open();
   assert.deepEqual(opened, [0, 20, 30]);
-  // Of what is not asked for nothing matters: within these bounds all of the third goes.
-  const [narrow] = await seen.streams({ ...select, through: BigInt(EPOCH_MS + 25) * 1_000_000n });
+  // Within this narrower query range, the third span is fully deleted.
+  const [narrow] = await filtered.streams({
+    ...select,
+    through: BigInt(EPOCH_MS + 25) * 1_000_000n,
+  });
   assert.equal(narrow?.spans.length, 2);
 });

@@ -1,7 +1,6 @@
 /**
- * A source of lines seen through the delete requests: what they take is not there any more, whether
- * or not the compactor has been at it. Spans that go whole are not opened. Label names, series and
- * volumes are the index's, which forgets when the compactor does.
+ * Wraps a log source to hide deleted lines before the compactor removes them. Fully deleted spans
+ * are not opened. Labels, series and volumes come from the index and change only after compaction.
  */
 import type { StreamId } from "../../model/block.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
@@ -19,10 +18,10 @@ import type {
 import { deriveSpan } from "../../ports/log-source.ts";
 import type { DeleteFilter, StreamDeletes } from "./filter.ts";
 
-/** The filter of a tenant; undefined when nothing of its is to go. */
+/** Provides each tenant's filter, or undefined if it has no active requests. */
 export interface DeleteFilters {
   of(tenant: Tenant): Promise<DeleteFilter | undefined>;
-  /** Why requests of a tenant are not in its filter: lines that were deleted may then be there again. */
+  /** Describes the requests missing from the tenant's filter, whose lines may be visible. */
   problemsOf(tenant: Tenant): Promise<readonly string[]>;
 }
 
@@ -52,8 +51,8 @@ export class FilteredSource implements LogSource {
       const deletes = filter.of(stream.labels, select.from, select.through - 1n);
       if (deletes === undefined) return [{ stream, spans }];
       const view = new StreamView(deletes, select, filter.requests);
-      const left = spans.flatMap((span) => view.span(span) ?? []);
-      return left.length === 0 ? [] : [{ stream, spans: left }];
+      const remaining = spans.flatMap((span) => view.span(span) ?? []);
+      return remaining.length === 0 ? [] : [{ stream, spans: remaining }];
     });
   }
 
@@ -79,14 +78,17 @@ interface TimeBounds {
   readonly maxTime: bigint;
 }
 
-/** What is left of a stream in the time that is asked for. */
+/** Filters the spans of one stream within the queried time range. */
 export class StreamView {
   readonly #deletes: StreamDeletes;
   readonly #requests: readonly DeleteRequest[];
   readonly #from: bigint;
   readonly #last: bigint;
 
-  /** `requests` go with data that is read elsewhere: all of the tenant's, so that its streams share them. */
+  /**
+   * `requests` accompany span data that is decoded elsewhere. They are all of the tenant's, so
+   * streams can share them.
+   */
   constructor(
     deletes: StreamDeletes,
     { from, through }: Pick<Select, "from" | "through">,
@@ -98,7 +100,7 @@ export class StreamView {
     this.#last = through - 1n;
   }
 
-  /** Undefined when nothing is left of it. */
+  /** Returns undefined if the whole span is deleted. */
   span(span: Span): Span | undefined {
     const effect = this.#effectOn(span);
     if (effect === "all") return undefined;
@@ -109,7 +111,7 @@ export class StreamView {
       const found = await span.data!(selection);
       return found === undefined ? undefined : { ...found, deletes: this.#requests };
     };
-    // Only the text tells which lines go, so no ingester may aggregate the span by itself.
+    // Filtering needs the lines, so an ingester must not aggregate this span remotely.
     return deriveSpan(span, { open, data: span.data && data, hasDeletes: true, remote: undefined });
   }
 
@@ -121,17 +123,17 @@ export class StreamView {
     const read = () => {
       const block = handle.read();
       return block instanceof Promise
-        ? block.then((own) => this.#deletes.apply(own))
+        ? block.then((loaded) => this.#deletes.apply(loaded))
         : this.#deletes.apply(block);
     };
     return { minTime, maxTime, rows, bytes, read };
   }
 
-  /** What is outside of the time asked for is not shown, so it does not matter. */
+  /** Only the part inside the queried range matters. */
   #effectOn({ minTime, maxTime }: TimeBounds): "all" | "some" | "none" {
     const from = minTime > this.#from ? minTime : this.#from;
     const last = maxTime < this.#last ? maxTime : this.#last;
     if (from > last || !this.#deletes.touches(from, last)) return "none";
-    return this.#deletes.takesAll(from, last) === undefined ? "some" : "all";
+    return this.#deletes.findCoveringRequest(from, last) === undefined ? "some" : "all";
   }
 }

@@ -1,13 +1,13 @@
 /**
- * Delete requests as objects of a bucket. Each object is written once and never changed, so whoever
- * writes at the same time, or dies in between, leaves nothing half done:
+ * The keys and encoding of delete requests in a bucket. Objects are immutable, so concurrent
+ * writers and crashes leave no partial state. Under `<prefix><tenant>/<id>/`:
  *
- *   <prefix><tenant>/<id>/request.json    the wish with the bounds of its parts
- *   <prefix><tenant>/<id>/rewritten-<part>.json  a part's receipt, while its replaced chunks wait for the sweep
- *   <prefix><tenant>/<id>/done-<part>.json  a part was processed, and its receipt
- *   <prefix><tenant>/<id>/cancelled.json  the parts that are not processed are forgotten
+ * - `request.json`: the query and the time range of each part.
+ * - `rewritten-<part>.json`: a part's receipt while its replaced chunks await the sweep.
+ * - `done-<part>.json`: the receipt of a processed part.
+ * - `cancelled.json`: cancels all unprocessed parts.
  *
- * Each has `at`, the moment of its writing in Unix nanoseconds as decimal text.
+ * Each has an `at` field: its write time in Unix nanoseconds, as a decimal string.
  */
 import {
   decodeVersionedJson,
@@ -18,7 +18,7 @@ import type { DeleteReceipt, DeleteRequest } from "../../model/delete-request.ts
 import { Corrupt } from "../../model/errors.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 
-/** Where the objects lie in a bucket: beside index and chunks, in a folder that Loki does not look into. */
+/** Loki ignores this prefix. */
 export const DELETES_PREFIX = "lokits/deletes/";
 
 export type ObjectName =
@@ -26,19 +26,19 @@ export type ObjectName =
   | { readonly kind: "cancelled" }
   | { readonly kind: "rewritten" | "done"; readonly part: number };
 
-export interface RequestPlace {
+export interface RequestKey {
   readonly tenant: Tenant;
   readonly id: string;
   readonly name: ObjectName;
 }
 
-export function keyOf({ tenant, id, name }: RequestPlace): string {
+export function formatRequestKey({ tenant, id, name }: RequestKey): string {
   const file = "part" in name ? `${name.kind}-${name.part}` : name.kind;
   return `${DELETES_PREFIX}${tenant}/${id}/${file}.json`;
 }
 
-/** Undefined for a key that is none of ours. */
-export function placeOf(key: string): RequestPlace | undefined {
+/** Returns undefined if the key is not that of a request object. */
+export function parseRequestKey(key: string): RequestKey | undefined {
   const parts = key.slice(DELETES_PREFIX.length).split("/");
   const file = /^(request|cancelled|(rewritten|done)-(\d{1,9}))\.json$/.exec(parts[2] ?? "");
   if (parts.length !== 3 || file === null) return undefined;
@@ -50,7 +50,7 @@ export function placeOf(key: string): RequestPlace | undefined {
   return tenant && { tenant, id: parts[1]!, name };
 }
 
-export interface StoredWish {
+export interface StoredRequest {
   readonly at: bigint;
   readonly parts: readonly DeleteRequest[];
 }
@@ -60,22 +60,22 @@ export interface StoredReceipt {
   readonly receipt: DeleteReceipt;
 }
 
-export function encodeWish(parts: readonly DeleteRequest[], at: bigint): Uint8Array {
+export function encodeRequest(parts: readonly DeleteRequest[], at: bigint): Uint8Array {
   const { query, createdMs } = parts[0]!;
   const bounds = parts.map(({ part, startMs, endMs }) => [part, startMs, endMs]);
   return encodeVersionedJson({ at: `${at}`, query, createdMs, parts: bounds });
 }
 
 /** Throws Corrupt. */
-export function decodeWish({ tenant, id }: RequestPlace, bytes: Uint8Array): StoredWish {
+export function decodeRequest({ tenant, id }: RequestKey, bytes: Uint8Array): StoredRequest {
   const { at, query, createdMs, parts } = decodeVersionedJson(bytes);
-  if (typeof query !== "string" || !isWhole(createdMs) || !Array.isArray(parts)) {
+  if (typeof query !== "string" || !isInteger(createdMs) || !Array.isArray(parts)) {
     throw new Corrupt("no delete request: query, createdMs or parts is missing");
   }
   return {
-    at: momentOf(at),
+    at: parseTimestamp(at),
     parts: (parts as unknown[]).map((bounds): DeleteRequest => {
-      if (!Array.isArray(bounds) || bounds.length !== 3 || !bounds.every(isWhole)) {
+      if (!Array.isArray(bounds) || bounds.length !== 3 || !bounds.every(isInteger)) {
         throw new Corrupt(`a part of a delete request is ${JSON.stringify(bounds)}`);
       }
       const [part, startMs, endMs] = bounds as [number, number, number];
@@ -99,23 +99,23 @@ export function decodeReceipt(bytes: Uint8Array): StoredReceipt {
     chunksRemoved: number("chunksRemoved"),
     chunksRewritten: number("chunksRewritten"),
   };
-  return { at: momentOf(fields["at"]), receipt };
+  return { at: parseTimestamp(fields["at"]), receipt };
 }
 
-export function encodeMoment(at: bigint): Uint8Array {
+export function encodeTimestamp(at: bigint): Uint8Array {
   return encodeVersionedJson({ at: `${at}` });
 }
 
 /** Throws Corrupt. */
-export function decodeMoment(bytes: Uint8Array): bigint {
-  return momentOf(decodeVersionedJson(bytes)["at"]);
+export function decodeTimestamp(bytes: Uint8Array): bigint {
+  return parseTimestamp(decodeVersionedJson(bytes)["at"]);
 }
 
-function momentOf(value: unknown): bigint {
+function parseTimestamp(value: unknown): bigint {
   if (typeof value === "string" && /^\d{1,19}$/.test(value)) return BigInt(value);
   throw new Corrupt(`at is ${JSON.stringify(value)}, want decimal nanoseconds`);
 }
 
-function isWhole(value: unknown): value is number {
+function isInteger(value: unknown): value is number {
   return Number.isSafeInteger(value);
 }

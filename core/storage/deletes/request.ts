@@ -1,5 +1,6 @@
 /**
- * A new delete request: what was asked, held against Loki's rules and refused in its words, then split in time so that one part is no more than a run's work.
+ * Validates a new delete request, with Loki's rules and error messages, and splits it by time into
+ * parts small enough for one compactor run.
  */
 import { fnv1 } from "../../lib/bytes/fnv1.ts";
 import { portableSearch } from "../../lib/bytes/search.ts";
@@ -10,9 +11,9 @@ import type { DeleteRequest } from "../../model/delete-request.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { msToNs, nsToMs } from "../../model/time.ts";
-import { CompiledQuery } from "./compiled.ts";
+import { CompiledQuery } from "./compiled-query.ts";
 
-/** The parameters as they were sent, "" for those that were not. */
+/** The raw parameters; a missing one is "". */
 export interface DeleteParams {
   readonly query: string;
   readonly start: string;
@@ -20,7 +21,7 @@ export interface DeleteParams {
   readonly maxInterval: string;
 }
 
-export interface NewRequest {
+export interface NewRequestContext {
   readonly tenant: Tenant;
   /** Unix nanoseconds. */
   readonly now: bigint;
@@ -28,21 +29,21 @@ export interface NewRequest {
   readonly intervalMaxMs: number;
 }
 
-/** Parts of one request: each costs a little in every query and every run. */
+/** The limit per request, because each part adds work to every query and compactor run. */
 const PARTS_MAX = 1000;
 
 const SECOND_MS = 1000;
 
 /** The parts of a new request, in the order of time. Throws BadRequest. */
-export function newRequest(params: DeleteParams, given: NewRequest): DeleteRequest[] {
-  const { tenant, now } = given;
+export function newRequest(params: DeleteParams, context: NewRequestContext): DeleteRequest[] {
+  const { tenant, now } = context;
   checkQuery(params.query);
-  const [startMs, endMs] = boundsOf(params, now);
-  const intervalMs = intervalOf(params.maxInterval, endMs - startMs, given.intervalMaxMs);
+  const [startMs, endMs] = parseBounds(params, now);
+  const intervalMs = resolveInterval(params.maxInterval, endMs - startMs, context.intervalMaxMs);
   const id = requestId(tenant, now, params.query);
-  const wish = { tenant, id, query: params.query, createdMs: nsToMs(now) } as const;
+  const base = { tenant, id, query: params.query, createdMs: nsToMs(now) } as const;
   return split(startMs, endMs, intervalMs).map(([start, end], part) => ({
-    ...wish,
+    ...base,
     part,
     startMs: start,
     endMs: end,
@@ -50,7 +51,7 @@ export function newRequest(params: DeleteParams, given: NewRequest): DeleteReque
   }));
 }
 
-/** FNV-1 over tenant, moment and query: eight hex digits. */
+/** Returns the FNV-1 hash of the tenant, timestamp and query as eight hex digits. */
 export function requestId(tenant: string, now: bigint, query: string): string {
   const out = new ByteWriter(256);
   out.text(tenant);
@@ -72,33 +73,33 @@ function checkQuery(query: string): void {
   }
 }
 
-function boundsOf({ start, end }: DeleteParams, now: bigint): [number, number] {
+function parseBounds({ start, end }: DeleteParams, now: bigint): [number, number] {
   if (start === "") throw new BadRequest("start time not set");
-  const startMs = timeOf(start, "start");
-  const endMs = end === "" ? nsToMs(now) : timeOf(end, "end");
+  const startMs = parseTime(start, "start");
+  const endMs = end === "" ? nsToMs(now) : parseTime(end, "end");
   if (endMs > nsToMs(now)) throw new BadRequest("deletes in the future are not allowed");
   if (startMs > endMs) throw new BadRequest("start time can't be greater than end time");
   return [startMs, endMs];
 }
 
 /** Ten digits are seconds; everything else has to be RFC 3339. */
-function timeOf(text: string, which: "start" | "end"): number {
+function parseTime(text: string, which: "start" | "end"): number {
   if (/^\d{10}$/.test(text)) return Number(text) * SECOND_MS;
   const ns = parseRfc3339(text);
   if (ns !== undefined) return nsToMs(ns);
   throw new BadRequest(`invalid ${which} time: require unix seconds or RFC3339 format`);
 }
 
-/** Milliseconds of a part; 0 for one part. */
-function intervalOf(text: string, spanMs: number, mostMs: number): number {
-  // What nobody asked for must not refuse a wish: parts are then as long as their number demands.
-  if (text === "") return mostMs === 0 ? 0 : Math.max(mostMs, Math.ceil((spanMs + 1) / PARTS_MAX));
-  const ns = durationOf(text);
+/** Returns the length of a part in milliseconds, or 0 for no splitting. */
+function resolveInterval(text: string, spanMs: number, maxMs: number): number {
+  // The default interval must not cause a rejection, so it grows to stay within PARTS_MAX.
+  if (text === "") return maxMs === 0 ? 0 : Math.max(maxMs, Math.ceil((spanMs + 1) / PARTS_MAX));
+  const ns = tryParseDuration(text);
   if (ns === undefined || ns < msToNs(SECOND_MS)) {
     throw new BadRequest("invalid max_interval: valid time units are 's', 'm', 'h'");
   }
-  if (mostMs !== 0 && ns > msToNs(mostMs)) {
-    throw new BadRequest(`max_interval can't be greater than ${printGoDuration(msToNs(mostMs))}`);
+  if (maxMs !== 0 && ns > msToNs(maxMs)) {
+    throw new BadRequest(`max_interval can't be greater than ${printGoDuration(msToNs(maxMs))}`);
   }
   if (spanMs < SECOND_MS) {
     throw new BadRequest("difference between start time and end time must be at least one second");
@@ -118,11 +119,11 @@ function intervalOf(text: string, spanMs: number, mostMs: number): number {
   return intervalMs;
 }
 
-function durationOf(text: string): bigint | undefined {
+function tryParseDuration(text: string): bigint | undefined {
   try {
     return parseGoDuration(text);
   } catch {
-    // What is no duration is refused in the words for all of them.
+    // The caller reports the error.
     return undefined;
   }
 }

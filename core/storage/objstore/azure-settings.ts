@@ -1,8 +1,11 @@
-/** How to reach a container of Azure Blob Storage: what Loki's `storage_config.azure` says, read once and checked. */
+/** Parses and validates `storage_config.azure`. */
 import { BadRequest } from "../../model/errors.ts";
 import type { RemoteSettings } from "./open.ts";
 
-/** The block of the configuration under Loki's names; durations in milliseconds. What is "" is not set. */
+/**
+ * The configuration block, with Loki's key names. Durations are in milliseconds, and "" means
+ * unset.
+ */
 export interface AzureOptions {
   readonly environment?: string;
   readonly account_name?: string;
@@ -28,10 +31,10 @@ export interface AzureOptions {
 
 export interface AzureSettings extends RemoteSettings {
   readonly account: string;
-  /** Of the account, with its scheme and without a slash at the end. */
+  /** The account's URL, without a trailing slash. */
   readonly endpoint: string;
   readonly identity: AzureIdentity;
-  /** Stands for the colons in the names of chunks. */
+  /** Replaces the colons in chunk names. */
   readonly chunkDelimiter: string;
 }
 
@@ -51,7 +54,7 @@ export type AzureIdentity =
       readonly clientSecret: string;
     };
 
-/** Where each of Azure's clouds has its blobs and its directory. */
+/** The blob host suffix and login authority of each Azure cloud. */
 const CLOUDS: Readonly<Record<string, readonly [suffix: string, authority: string]>> = {
   AzureGlobal: ["blob.core.windows.net", "https://login.microsoftonline.com"],
   AzureChinaCloud: ["blob.core.chinacloudapi.cn", "https://login.chinacloudapi.cn"],
@@ -59,14 +62,14 @@ const CLOUDS: Readonly<Record<string, readonly [suffix: string, authority: strin
   AzureUSGovernment: ["blob.core.usgovcloudapi.net", "https://login.microsoftonline.us"],
 };
 
-/** The account of Azurite and its like, which everybody knows. */
+/** The well-known account of Azurite and other emulators. */
 const DEVELOPMENT =
   "AccountName=devstoreaccount1;AccountKey=Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw==;BlobEndpoint=http://127.0.0.1:10000/devstoreaccount1";
 
 const SILENCE_MS = 30_000;
 const TRIES_MAX = 10;
 
-/** Throws BadRequest. No message holds a key. */
+/** Throws BadRequest. Error messages never contain a secret. */
 export function readAzureSettings(options: AzureOptions): AzureSettings {
   const environment = options.environment || "AzureGlobal";
   const cloud = CLOUDS[environment];
@@ -75,17 +78,18 @@ export function readAzureSettings(options: AzureOptions): AzureSettings {
       `the environment of azure is "${environment}", want one of: ${Object.keys(CLOUDS).join(", ")}`,
     );
   }
-  const parts = partsOf(options.connection_string ?? "");
-  const account = options.account_name || parts.get("AccountName") || accountOf(parts) || "";
+  const connection = parseConnectionString(options.connection_string ?? "");
+  const account =
+    options.account_name || connection.get("AccountName") || parseAccountName(connection) || "";
   if (account === "")
     throw new BadRequest("the object store azure has no account: set account_name");
   const container = options.container_name || "loki";
-  const suffix = options.endpoint_suffix || suffixOf(parts) || cloud[0];
+  const suffix = options.endpoint_suffix || parseEndpointSuffix(connection) || cloud[0];
   return {
     buckets: [container],
     account,
-    endpoint: (parts.get("BlobEndpoint") ?? `https://${account}.${suffix}`).replace(/\/$/, ""),
-    identity: identityOf(options, parts, options.active_directory_endpoint || cloud[1]),
+    endpoint: (connection.get("BlobEndpoint") ?? `https://${account}.${suffix}`).replace(/\/$/, ""),
+    identity: selectIdentity(options, connection, options.active_directory_endpoint || cloud[1]),
     chunkDelimiter: options.chunk_delimiter || "-",
     http: { timeoutMs: options.request_timeout || Infinity, silenceMs: SILENCE_MS },
     backoff: {
@@ -97,29 +101,29 @@ export function readAzureSettings(options: AzureOptions): AzureSettings {
 }
 
 /** `AccountName=…;AccountKey=…`, whose values may have a "=" too. */
-function partsOf(text: string): ReadonlyMap<string, string> {
+function parseConnectionString(text: string): ReadonlyMap<string, string> {
   const whole = /^UseDevelopmentStorage=true/i.test(text) ? DEVELOPMENT : text;
   const pairs = whole.split(";").map((part) => /^([^=]+)=(.*)$/s.exec(part.trim()));
   return new Map(pairs.flatMap((pair) => (pair === null ? [] : [[pair[1]!, pair[2]!] as const])));
 }
 
-function accountOf(parts: ReadonlyMap<string, string>): string | undefined {
-  return /^https?:\/\/([^./]+)\./.exec(parts.get("BlobEndpoint") ?? "")?.[1];
+function parseAccountName(connection: ReadonlyMap<string, string>): string | undefined {
+  return /^https?:\/\/([^./]+)\./.exec(connection.get("BlobEndpoint") ?? "")?.[1];
 }
 
-function suffixOf(parts: ReadonlyMap<string, string>): string | undefined {
-  const suffix = parts.get("EndpointSuffix");
+function parseEndpointSuffix(connection: ReadonlyMap<string, string>): string | undefined {
+  const suffix = connection.get("EndpointSuffix");
   return suffix && `blob.${suffix}`;
 }
 
-function identityOf(
+function selectIdentity(
   options: AzureOptions,
-  parts: ReadonlyMap<string, string>,
+  connection: ReadonlyMap<string, string>,
   directory: string,
 ): AzureIdentity {
   const authority = directory.replace(/\/$/, "");
-  const key = options.account_key || parts.get("AccountKey");
-  const sas = parts.get("SharedAccessSignature");
+  const key = options.account_key || connection.get("AccountKey");
+  const sas = connection.get("SharedAccessSignature");
   if (key) return { kind: "key", key };
   if (sas) return { kind: "sas", query: sas.replace(/^\?/, "") };
   if (options.use_federated_token) return { kind: "federated", authority };

@@ -1,10 +1,10 @@
-/** Reads a body whole, into one array of the size that was announced. */
-import { NO_ANSWER, RemoteFailure } from "./failure.ts";
+/** Reads a response body into one array of its declared size. */
+import { NO_RESPONSE, RemoteFailure } from "./failure.ts";
 
-/** An announced size above this is no reason to allocate; what is larger is read in ranges. */
+/** Larger bodies are rejected before allocation; such objects are read in ranges. */
 const SIZE_MAX = 2 * 1024 ** 3;
 
-/** With `size` the bytes may be fewer, when the body ended early, and never more. */
+/** Returns at most `size` bytes, and fewer if the body ended early. */
 export async function readBody(
   chunks: AsyncIterable<Uint8Array>,
   size: number | undefined,
@@ -42,5 +42,5 @@ async function readUnsized(chunks: AsyncIterable<Uint8Array>, progress: () => vo
 }
 
 function incomplete(text: string): RemoteFailure {
-  return new RemoteFailure("IncompleteBody", NO_ANSWER, text);
+  return new RemoteFailure("IncompleteBody", NO_RESPONSE, text);
 }

@@ -1,6 +1,7 @@
 /**
- * Chunk names under `chunk_delimiter`, which is always set on Azure:
- * `fake/c3a8d9abf646ef12/18bcfe56800-18bcfe56be8-bfe03d54`. Names start with the tenant; those of other objects stay.
+ * Translates chunk names under `chunk_delimiter`, which Azure always uses:
+ * `fake/c3a8d9abf646ef12/18bcfe56800-18bcfe56be8-bfe03d54`. Names must start with the tenant. Other
+ * object names are unchanged.
  */
 
 const CHUNK = /^([^/]+\/[0-9a-f]{1,16})([/:])(-?[0-9a-f]+):(-?[0-9a-f]+):([0-9a-f]{1,8})$/;

@@ -1,11 +1,11 @@
-/** A request that failed: what the service called it, and whether another try may do better. */
+/** Object store request failures, and the decision whether to retry them. */
 import { LimitExceeded } from "../../model/errors.ts";
 
-/** No answer came, so no status: the connection failed, or the server was silent. */
-export const NO_ANSWER = 0;
+/** The status when the connection failed or timed out. */
+export const NO_RESPONSE = 0;
 
-/** The code of bytes that came whole and wrong. */
-export const DAMAGED = "ChecksumMismatch";
+/** The code for a complete body with a wrong checksum. */
+export const CHECKSUM_MISMATCH = "ChecksumMismatch";
 
 /** The store itself said that there is no such object. Adapters translate their service's code to this one. */
 export const ABSENT = "NoSuchKey";
@@ -15,9 +15,9 @@ export const NO_CREDENTIALS = "NoCredentials";
 
 export class RemoteFailure extends Error {
   override readonly name = "RemoteFailure";
-  /** The service's word, such as `SlowDown`, or the system's, such as `ECONNRESET`. */
+  /** The service's error code, such as `SlowDown`, or the system's, such as `ECONNRESET`. */
   readonly code: string;
-  /** Of HTTP, or NO_ANSWER. */
+  /** The HTTP status, or NO_RESPONSE. */
   readonly status: number;
 
   constructor(code: string, status: number, message = "", options: { cause?: unknown } = {}) {
@@ -27,10 +27,10 @@ export class RemoteFailure extends Error {
   }
 }
 
-/** `slow` is another try at a lower rate. */
-export type Cure = "retry" | "slow" | "none";
+/** `slow` means retry at a lower rate. */
+export type RetryDecision = "retry" | "slow" | "none";
 
-const SLOW = new Set([
+const THROTTLING_CODES = new Set([
   "SlowDown",
   "Throttling",
   "ThrottlingException",
@@ -42,8 +42,11 @@ const SLOW = new Set([
   "BandwidthLimitExceeded",
 ]);
 
-/** Codes with a status below 500 that pass: damage on the way, a clock set right, keys made anew, a race. */
-const PASSING = new Set([
+/**
+ * Transient errors below status 500: corruption in transit, clock skew, expired credentials and
+ * races.
+ */
+const TRANSIENT_CODES = new Set([
   "BadDigest",
   "ConditionalRequestConflict",
   "ExpiredToken",
@@ -59,9 +62,9 @@ const PASSING = new Set([
   "XAmzContentSHA256Mismatch",
 ]);
 
-export function cureOf({ code, status }: RemoteFailure): Cure {
-  if (SLOW.has(code) || status === 429 || status === 503) return "slow";
-  if (status === NO_ANSWER || status === 408 || PASSING.has(code)) return "retry";
+export function decideRetry({ code, status }: RemoteFailure): RetryDecision {
+  if (THROTTLING_CODES.has(code) || status === 429 || status === 503) return "slow";
+  if (status === NO_RESPONSE || status === 408 || TRANSIENT_CODES.has(code)) return "retry";
   return status >= 500 && status !== 501 ? "retry" : "none";
 }
 
@@ -77,14 +80,14 @@ export function codeForStatus(method: string, status: number): string {
 
 /** Hides a token service's code and status, which must never be read as a statement about an object. */
 export function credentialFailure(message: string, isTransient: boolean): RemoteFailure {
-  return new RemoteFailure(NO_CREDENTIALS, isTransient ? NO_ANSWER : 401, message);
+  return new RemoteFailure(NO_CREDENTIALS, isTransient ? NO_RESPONSE : 401, message);
 }
 
-export function isTaken(error: unknown): boolean {
+export function isPreconditionFailed(error: unknown): boolean {
   return error instanceof RemoteFailure && error.status === 412;
 }
 
-/** Another write of the same name came between. */
+/** A concurrent write to the same key interfered. */
 export function isConflict(error: unknown): error is RemoteFailure {
   return error instanceof RemoteFailure && error.status === 409;
 }

@@ -3,61 +3,65 @@ import { test } from "node:test";
 import { md5 } from "../../lib/bytes/md5.ts";
 import { toHex } from "../../lib/bytes/text.ts";
 import { Random } from "../../sim/random.ts";
-import { DAMAGED, RemoteFailure } from "./failure.ts";
-import { crcBase64, Integrity, partOf, WHOLE_CRC } from "./integrity.ts";
-import type { ReadObject } from "./wire.ts";
+import type { ReadObject } from "./driver.ts";
+import { CHECKSUM_MISMATCH, RemoteFailure } from "./failure.ts";
+import { crcBase64, createPayload, IntegrityChecker, WHOLE_CRC } from "./integrity.ts";
 
 const BYTES = new Random(1).bytes(100);
 const ETAG = toHex(md5(BYTES));
 
-function found(rest: Partial<ReadObject> = {}): ReadObject {
+function response(rest: Partial<ReadObject> = {}): ReadObject {
   return { bytes: BYTES.slice(), size: 100, opaqueEtag: false, metadata: {}, ...rest };
 }
 
 const fails = (code: string) => (error: unknown) =>
   error instanceof RemoteFailure && error.code === code;
 
-/** Every flip of one bit of BYTES, in an answer that has this to prove them. */
-function assertFlipsFound(integrity: Integrity, rest: Partial<ReadObject>): void {
+/** Asserts that every single-bit flip is detected in a response with these headers. */
+function assertFlipsFound(integrity: IntegrityChecker, rest: Partial<ReadObject>): void {
   for (let bit = 0; bit < 8 * BYTES.length; bit++) {
     const bytes = BYTES.slice();
     bytes[bit >> 3]! ^= 1 << (bit & 7);
-    assert.throws(() => integrity.read(found({ bytes, ...rest })), fails(DAMAGED), `bit ${bit}`);
+    assert.throws(
+      () => integrity.verifyRead(response({ bytes, ...rest })),
+      fails(CHECKSUM_MISMATCH),
+      `bit ${bit}`,
+    );
   }
 }
 
-test("read() finds every flipped bit by the CRC, whoever gave it", () => {
-  const integrity = new Integrity();
+test("verifyRead() detects bit flips by the CRC from a header or from metadata", () => {
+  const integrity = new IntegrityChecker();
   const crc32c = crcBase64(BYTES);
-  assert.deepEqual(integrity.read(found({ crc32c })), BYTES);
+  assert.deepEqual(integrity.verifyRead(response({ crc32c })), BYTES);
   assertFlipsFound(integrity, { crc32c });
   assertFlipsFound(integrity, { metadata: { [WHOLE_CRC]: crc32c } });
 });
 
-test("read() finds every flipped bit by the ETag, once an ETag was an MD5", () => {
-  const integrity = new Integrity();
+test("verifyRead() detects bit flips by the ETag, once ETags are known to be MD5s", () => {
+  const integrity = new IntegrityChecker();
   const other = "0".repeat(32);
-  assert.deepEqual(integrity.read(found({ etag: other })), BYTES);
-  assert.deepEqual(integrity.read(found({ etag: ETAG })), BYTES);
+  assert.deepEqual(integrity.verifyRead(response({ etag: other })), BYTES);
+  assert.deepEqual(integrity.verifyRead(response({ etag: ETAG })), BYTES);
   assertFlipsFound(integrity, { etag: ETAG });
-  assert.throws(() => integrity.read(found({ etag: other })), fails(DAMAGED));
-  assert.deepEqual(integrity.read(found({ etag: other, opaqueEtag: true })), BYTES);
-  assert.deepEqual(integrity.read(found({ etag: `${other}-2` })), BYTES);
+  assert.throws(() => integrity.verifyRead(response({ etag: other })), fails(CHECKSUM_MISMATCH));
+  assert.deepEqual(integrity.verifyRead(response({ etag: other, opaqueEtag: true })), BYTES);
+  assert.deepEqual(integrity.verifyRead(response({ etag: `${other}-2` })), BYTES);
 });
 
-test("read() finds a body that ended early", () => {
-  const short = found({ bytes: BYTES.subarray(0, 99) });
-  assert.throws(() => new Integrity().read(short), fails("IncompleteBody"));
+test("verifyRead() detects a truncated body", () => {
+  const short = response({ bytes: BYTES.subarray(0, 99) });
+  assert.throws(() => new IntegrityChecker().verifyRead(short), fails("IncompleteBody"));
 });
 
-test("read() of a range wants that range, or all of the object", () => {
-  const integrity = new Integrity();
+test("verifyRead() accepts only the requested range or the whole object", () => {
+  const integrity = new IntegrityChecker();
   const wanted = { offset: 90, size: 20 };
   const bytes = BYTES.subarray(90);
   const part = (range: string, rest = {}) =>
-    integrity.read(found({ bytes, size: 10, range, ...rest }), wanted);
+    integrity.verifyRead(response({ bytes, size: 10, range, ...rest }), wanted);
   assert.deepEqual(part("bytes 90-99/100"), bytes);
-  assert.deepEqual(integrity.read(found(), wanted), bytes);
+  assert.deepEqual(integrity.verifyRead(response(), wanted), bytes);
   for (const range of [
     "bytes 91-99/100",
     "bytes 90-99/101",
@@ -69,33 +73,33 @@ test("read() of a range wants that range, or all of the object", () => {
   }
 });
 
-test("written() wants the MD5 that was sent, where ETags are MD5s", () => {
-  const integrity = new Integrity();
-  const part = partOf(BYTES);
+test("verifyWrite() checks the MD5 if ETags are MD5s", () => {
+  const integrity = new IntegrityChecker();
+  const part = createPayload(BYTES);
   const other = { etag: "0".repeat(32), opaqueEtag: false };
-  integrity.written(part, other);
-  integrity.written(part, { etag: ETAG, opaqueEtag: false });
-  assert.throws(() => integrity.written(part, other), fails(DAMAGED));
-  integrity.written(part, { ...other, opaqueEtag: true });
-  integrity.written(part, { opaqueEtag: false });
+  integrity.verifyWrite(part, other);
+  integrity.verifyWrite(part, { etag: ETAG, opaqueEtag: false });
+  assert.throws(() => integrity.verifyWrite(part, other), fails(CHECKSUM_MISMATCH));
+  integrity.verifyWrite(part, { ...other, opaqueEtag: true });
+  integrity.verifyWrite(part, { opaqueEtag: false });
 });
 
-test("written() wants the CRC that was sent, whatever the ETag is", () => {
-  const integrity = new Integrity();
-  const part = partOf(BYTES);
+test("verifyWrite() checks the CRC regardless of the ETag", () => {
+  const integrity = new IntegrityChecker();
+  const part = createPayload(BYTES);
   const written = { etag: "0".repeat(32), opaqueEtag: true };
-  integrity.written(part, { ...written, crc32c: part.crc32c });
+  integrity.verifyWrite(part, { ...written, crc32c: part.crc32c });
   const wrong = { ...written, crc32c: crcBase64(BYTES.subarray(1)) };
-  assert.throws(() => integrity.written(part, wrong), fails(DAMAGED));
+  assert.throws(() => integrity.verifyWrite(part, wrong), fails(CHECKSUM_MISMATCH));
 });
 
-test("an ETag that disagrees twice with the same bytes is no MD5, and one that agrees is proof again", () => {
-  const integrity = new Integrity();
-  const wrong = found({ etag: "0".repeat(32) });
-  integrity.read(found({ etag: ETAG }));
-  assert.throws(() => integrity.read(wrong), fails(DAMAGED));
-  assert.deepEqual(integrity.read(wrong), BYTES);
-  assert.deepEqual(integrity.read(wrong), BYTES);
-  integrity.read(found({ etag: ETAG }));
-  assert.throws(() => integrity.read(wrong), fails(DAMAGED));
+test("ETags are ignored after two mismatches on the same bytes, until one matches again", () => {
+  const integrity = new IntegrityChecker();
+  const wrong = response({ etag: "0".repeat(32) });
+  integrity.verifyRead(response({ etag: ETAG }));
+  assert.throws(() => integrity.verifyRead(wrong), fails(CHECKSUM_MISMATCH));
+  assert.deepEqual(integrity.verifyRead(wrong), BYTES);
+  assert.deepEqual(integrity.verifyRead(wrong), BYTES);
+  integrity.verifyRead(response({ etag: ETAG }));
+  assert.throws(() => integrity.verifyRead(wrong), fails(CHECKSUM_MISMATCH));
 });

@@ -1,21 +1,21 @@
-/** Puts a store together from its settings and an adapter's wire. */
+/** Builds an object store client from its settings and a driver. */
 
 import type { Fetch } from "../../lib/net/transport.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
 import type { Digests } from "../../ports/digests.ts";
 import { type Journal, NOOP_LOGGER } from "../../ports/logger.ts";
-import { Caller, type ObserveRequest } from "./caller.ts";
+import type { StoreDriver } from "./driver.ts";
 import { RemoteStore } from "./remote-store.ts";
-import type { Wire } from "./wire.ts";
+import { type ObserveRequest, Retrier } from "./retry.ts";
 
-/** Requests on the way at once, unless the world says otherwise. */
+/** The default limit of concurrent requests. */
 export const REQUESTS_MAX = 128;
 
-/** What the settings of every such store say. */
+/** Settings common to all providers. */
 export interface RemoteSettings {
-  /** One at least. */
+  /** Never empty. */
   readonly buckets: readonly string[];
-  /** What replaces the colons in the names of chunks. */
+  /** Replaces the colons in chunk names. */
   readonly chunkDelimiter?: string | undefined;
   readonly http: {
     /** For a whole request; infinite for no limit. */
@@ -26,39 +26,42 @@ export interface RemoteSettings {
   readonly backoff: { readonly minMs: number; readonly maxMs: number; readonly triesMax: number };
 }
 
-export interface RemoteWorld {
+export interface RemoteStoreDeps {
   readonly clock: Clock;
   readonly random: Random;
-  /** Told of every request. */
   readonly observe?: ObserveRequest;
   readonly requestsMax?: number;
   /** Overrides the settings. */
   readonly triesMax?: number;
-  /** The runtime's own when left out. */
+  /** Defaults to the global `fetch`. */
   readonly fetch?: Fetch;
   /** Native ones, where the runtime has them. */
   readonly digests?: Digests;
-  /** Told what the service turns out not to take. */
+  /** Logs features that the service turns out not to support. */
   readonly journal?: Journal;
 }
 
-export function openRemote(wire: Wire, settings: RemoteSettings, world: RemoteWorld): RemoteStore {
+export function openRemote(
+  driver: StoreDriver,
+  settings: RemoteSettings,
+  deps: RemoteStoreDeps,
+): RemoteStore {
   const { http, backoff, buckets } = settings;
   const policy = {
-    requestsMax: world.requestsMax ?? REQUESTS_MAX,
+    requestsMax: deps.requestsMax ?? REQUESTS_MAX,
     delayMinMs: backoff.minMs,
     delayMaxMs: backoff.maxMs,
-    triesMax: world.triesMax ?? backoff.triesMax,
-    patience: { silenceMs: http.silenceMs, totalMs: http.timeoutMs },
+    triesMax: deps.triesMax ?? backoff.triesMax,
+    timeouts: { silenceMs: http.silenceMs, totalMs: http.timeoutMs },
   };
   return new RemoteStore({
-    wire,
-    caller: new Caller({ ...world, policy }),
+    driver,
+    retrier: new Retrier({ ...deps, policy }),
     buckets,
-    digests: world.digests,
+    digests: deps.digests,
     chunkDelimiter: settings.chunkDelimiter,
-    clock: world.clock,
-    random: world.random,
-    journal: world.journal ?? NOOP_LOGGER,
+    clock: deps.clock,
+    random: deps.random,
+    journal: deps.journal ?? NOOP_LOGGER,
   });
 }

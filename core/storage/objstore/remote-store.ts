@@ -1,9 +1,9 @@
 /**
- * An object store over a bucket service. Requests go through the Caller, which tries again; every read
- * and write is checked; an object above 8 MiB is sent in parts and is there at once when they are joined.
+ * The object store client shared by all providers. It retries requests, verifies every transfer,
+ * and writes objects above 8 MiB by atomic multipart upload.
  *
- * ListBucket, GetObject, PutObject and DeleteObject are all the rights it needs. A fifth,
- * AbortMultipartUpload, is used where it is given, to remove the parts of a write that failed.
+ * It needs only the ListBucket, GetObject, PutObject and DeleteObject permissions.
+ * AbortMultipartUpload, if granted, cleans up failed uploads.
  */
 
 import { compareText } from "../../lib/bytes/text.ts";
@@ -20,21 +20,21 @@ import type {
   ObjectStore,
   PutOptions,
 } from "../../ports/object-store.ts";
-import { bucketOf, merge } from "./bucket-of.ts";
-import { type Caller, explain } from "./caller.ts";
+import { mergeListings, selectBucket } from "./bucket-sharding.ts";
+import { ProviderCapabilities } from "./capabilities.ts";
 import { ChunkNames } from "./chunk-names.ts";
-import { isAbsent, isPastEnd, NO_ANSWER, RemoteFailure } from "./failure.ts";
-import { Integrity } from "./integrity.ts";
-import { Manners } from "./manners.ts";
-import type { Attempt, ListPage, ListQuery, ObjectPlace, Wire } from "./wire.ts";
+import type { Attempt, ListPage, ListQuery, ObjectLocation, StoreDriver } from "./driver.ts";
+import { isAbsent, isPastEnd, NO_RESPONSE, RemoteFailure } from "./failure.ts";
+import { IntegrityChecker } from "./integrity.ts";
+import { type Retrier, toStoreError } from "./retry.ts";
 import { Writer } from "./writer.ts";
 
-/** How often an object is looked for that something names. */
-const LOOKS_MAX = 4;
+/** How many times to read an object that is referenced but not found. */
+const NOT_FOUND_TRIES_MAX = 4;
 
 export interface RemoteStoreOptions {
-  readonly wire: Wire;
-  readonly caller: Caller;
+  readonly driver: StoreDriver;
+  readonly retrier: Retrier;
   readonly buckets: readonly string[];
   readonly clock: Clock;
   readonly random: Random;
@@ -44,141 +44,145 @@ export interface RemoteStoreOptions {
 }
 
 export class RemoteStore implements ObjectStore {
-  readonly #wire: Wire;
-  readonly #caller: Caller;
+  readonly #driver: StoreDriver;
+  readonly #retrier: Retrier;
   readonly #buckets: readonly string[];
-  readonly #integrity: Integrity;
+  readonly #integrity: IntegrityChecker;
   readonly #names: ChunkNames | undefined;
-  readonly #manners: Manners;
+  readonly #capabilities: ProviderCapabilities;
   readonly #writer: Writer;
 
   constructor(options: RemoteStoreOptions) {
-    const { wire, caller, buckets, clock, random, journal, digests, chunkDelimiter } = options;
+    const { driver, retrier, buckets, clock, random, journal, digests, chunkDelimiter } = options;
     assert(buckets.length > 0, "a store of no buckets");
-    this.#wire = wire;
-    this.#caller = caller;
+    this.#driver = driver;
+    this.#retrier = retrier;
     this.#buckets = buckets;
-    this.#integrity = new Integrity(digests?.md5);
+    this.#integrity = new IntegrityChecker(digests?.md5);
     this.#names = chunkDelimiter ? new ChunkNames(chunkDelimiter) : undefined;
-    this.#manners = new Manners(journal);
-    const parts = { integrity: this.#integrity, manners: this.#manners, clock, random };
-    this.#writer = new Writer({ wire, caller, ...parts });
+    this.#capabilities = new ProviderCapabilities(journal);
+    const deps = { integrity: this.#integrity, capabilities: this.#capabilities, clock, random };
+    this.#writer = new Writer({ driver, retrier, ...deps });
   }
 
   async get(key: string, options: GetOptions = {}): Promise<Uint8Array | undefined> {
     const { signal, named = false } = options;
     signal?.throwIfAborted();
-    const place = this.#place(key);
-    for (let look = 1; ; look++) {
-      const bytes = await this.#get(place, options);
-      if (bytes !== undefined || !named || look === LOOKS_MAX) return bytes;
-      await this.#caller.pause(look, signal);
+    const location = this.#locate(key);
+    for (let tries = 1; ; tries++) {
+      const bytes = await this.#get(location, options);
+      if (bytes !== undefined || !named || tries === NOT_FOUND_TRIES_MAX) return bytes;
+      await this.#retrier.backOff(tries, signal);
       signal?.throwIfAborted();
     }
   }
 
-  async #get(place: ObjectPlace, options: GetOptions): Promise<Uint8Array | undefined> {
+  async #get(location: ObjectLocation, options: GetOptions): Promise<Uint8Array | undefined> {
     const { range } = options;
     if (range?.size === 0) {
       // HTTP has no empty range, and HEAD cannot tell the store's 404 from a proxy's.
       // Two bytes, because some servers mishandle `bytes=0-0`.
-      const first = await this.#get(place, { ...options, range: { offset: 0, size: 2 } });
+      const first = await this.#get(location, { ...options, range: { offset: 0, size: 2 } });
       return first && new Uint8Array(0);
     }
     const bytes = range && `bytes=${range.offset}-${range.offset + range.size - 1}`;
     const request = async (attempt: Attempt) => {
       const read = (checksum: boolean) =>
-        this.#wire.get(place, { range: bytes, checksum }, attempt);
-      return this.#integrity.read(await this.#manners.withChecksum(read), range);
+        this.#driver.get(location, { range: bytes, checksum }, attempt);
+      return this.#integrity.verifyRead(await this.#capabilities.withChecksum(read), range);
     };
     try {
-      return await this.#caller.call("get", place, request, options);
+      return await this.#retrier.call("get", location, request, options);
     } catch (error) {
       if (isAbsent(error)) return undefined;
       if (range !== undefined && isPastEnd(error)) return new Uint8Array(0);
-      throw explain(error, "get", place);
+      throw toStoreError(error, "get", location);
     }
   }
 
   async put(key: string, bytes: Uint8Array, options: PutOptions = {}): Promise<boolean> {
     options.signal?.throwIfAborted();
-    const place = this.#place(key);
+    const location = this.#locate(key);
     try {
-      return await this.#writer.put(place, bytes, options);
+      return await this.#writer.put(location, bytes, options);
     } catch (error) {
-      throw explain(error, "put", place);
+      throw toStoreError(error, "put", location);
     }
   }
 
   async *list(
     prefix: string,
-    { startAfter, ...how }: ListOptions = {},
+    { startAfter, ...options }: ListOptions = {},
   ): AsyncGenerator<ObjectInfo> {
-    how.signal?.throwIfAborted();
+    options.signal?.throwIfAborted();
     const query = startAfter ? { prefix, startAfter } : { prefix };
-    yield* merge(this.#buckets.map((bucket) => this.#listOne(bucket, query, how)));
+    yield* mergeListings(this.#buckets.map((bucket) => this.#listOne(bucket, query, options)));
   }
 
-  async folders(prefix: string, how: CallOptions = {}): Promise<Folders> {
-    how.signal?.throwIfAborted();
+  async folders(prefix: string, options: CallOptions = {}): Promise<Folders> {
+    options.signal?.throwIfAborted();
     assert(prefix === "" || prefix.endsWith("/"), `prefix ${prefix} does not end in /`);
     const folders = new Set<string>();
     const objects: ObjectInfo[] = [];
     for (const bucket of this.#buckets) {
-      for await (const page of this.#pages(bucket, { prefix, delimiter: "/" }, how)) {
+      for await (const page of this.#pages(bucket, { prefix, delimiter: "/" }, options)) {
         for (const folder of page.prefixes) folders.add(folder.slice(prefix.length, -1));
         objects.push(...page.objects);
       }
     }
     return {
       folders: [...folders].sort(compareText),
-      objects: [...inOrder(objects)],
+      objects: [...sortByKey(objects)],
     };
   }
 
   async delete(key: string, { signal }: CallOptions = {}): Promise<void> {
     signal?.throwIfAborted();
-    const place = this.#place(key);
-    const request = (attempt: Attempt) => this.#wire.delete(place, attempt);
+    const location = this.#locate(key);
+    const request = (attempt: Attempt) => this.#driver.delete(location, attempt);
     try {
-      await this.#caller.call("delete", place, request, { signal });
+      await this.#retrier.call("delete", location, request, { signal });
     } catch (error) {
-      if (!isAbsent(error)) throw explain(error, "delete", place);
+      if (!isAbsent(error)) throw toStoreError(error, "delete", location);
     }
   }
 
-  #place(key: string): ObjectPlace {
+  #locate(key: string): ObjectLocation {
     assert(key !== "" && !key.startsWith("/"), `key "${key}" names no object`);
     // Loki chooses the bucket before it replaces the colons.
-    return { bucket: bucketOf(this.#names?.keyWithPrefix(key) ?? key, this.#buckets), key };
+    return { bucket: selectBucket(this.#names?.keyWithPrefix(key) ?? key, this.#buckets), key };
   }
 
-  async *#listOne(bucket: string, query: ListQuery, how: CallOptions): AsyncGenerator<ObjectInfo> {
-    for await (const page of this.#pages(bucket, query, how)) {
+  async *#listOne(
+    bucket: string,
+    query: ListQuery,
+    options: CallOptions,
+  ): AsyncGenerator<ObjectInfo> {
+    for await (const page of this.#pages(bucket, query, options)) {
       for (const info of page.objects) {
-        how.signal?.throwIfAborted();
+        options.signal?.throwIfAborted();
         yield info;
       }
     }
   }
 
-  async *#pages(bucket: string, query: ListQuery, how: CallOptions): AsyncGenerator<ListPage> {
-    const place = { bucket, key: query.prefix };
+  async *#pages(bucket: string, query: ListQuery, options: CallOptions): AsyncGenerator<ListPage> {
+    const location = { bucket, key: query.prefix };
     const { startAfter } = query;
     // Azure and old S3 services cannot start in the middle. Consoles create empty objects to stand for folders.
     const isWanted = ({ key, size }: ObjectInfo) =>
       (size > 0 || !key.endsWith("/")) && (!startAfter || compareText(key, startAfter) > 0);
     for (let next: ListQuery | undefined = query; next !== undefined; ) {
-      const asked: ListQuery = next;
-      const request = (attempt: Attempt) => this.#wire.list(bucket, asked, attempt);
+      const pageQuery: ListQuery = next;
+      const request = (attempt: Attempt) => this.#driver.list(bucket, pageQuery, attempt);
       let page: ListPage;
       try {
-        page = await this.#caller.call("list", place, request, how);
-        next = nextQuery(asked, page);
+        page = await this.#retrier.call("list", location, request, options);
+        next = nextQuery(pageQuery, page);
       } catch (error) {
-        throw explain(error, "list", place);
+        throw toStoreError(error, "list", location);
       }
-      yield { ...page, objects: inOrder(page.objects.filter(isWanted)) };
+      yield { ...page, objects: sortByKey(page.objects.filter(isWanted)) };
     }
   }
 }
@@ -195,13 +199,13 @@ function nextQuery(
   if (!page.token && compareText(last, marker) > 0) return { ...query, marker: last };
   throw new RemoteFailure(
     "IncompleteListing",
-    NO_ANSWER,
+    NO_RESPONSE,
     "the listing is truncated and does not advance",
   );
 }
 
-/** S3 lists in key order. Its directory buckets and some servers like it do not: a page is put in order here. */
-function inOrder(objects: readonly ObjectInfo[]): readonly ObjectInfo[] {
+/** S3 lists in key order, but its directory buckets and some compatible servers do not. */
+function sortByKey(objects: readonly ObjectInfo[]): readonly ObjectInfo[] {
   const isSorted = objects.every(
     ({ key }, index) => index === 0 || compareText(objects[index - 1]!.key, key) < 0,
   );

@@ -4,10 +4,10 @@ import { BadRequest } from "../../model/errors.ts";
 import { readS3Settings, type S3Options } from "./s3-settings.ts";
 
 const KEYS = { accessKeyId: "KEY", secretAccessKey: "SECRET" };
-const given = (options: S3Options, region?: string) => readS3Settings(options, region);
+const parse = (options: S3Options, region?: string) => readS3Settings(options, region);
 
-test("readS3Settings() takes the chart's block: AWS, keys from elsewhere", () => {
-  const settings = given({
+test("readS3Settings() accepts the Helm chart's block, which has no endpoint or keys", () => {
+  const settings = parse({
     region: "ap-northeast-2",
     bucketnames: "my-logs",
     s3forcepathstyle: false,
@@ -20,7 +20,7 @@ test("readS3Settings() takes the chart's block: AWS, keys from elsewhere", () =>
 });
 
 test("readS3Settings() takes a URL of a region", () => {
-  const { endpoint, region, buckets, keys } = given({ s3: "s3://KEY:SECRET@eu-west-1/logs" });
+  const { endpoint, region, buckets, keys } = parse({ s3: "s3://KEY:SECRET@eu-west-1/logs" });
   assert.deepEqual(
     { endpoint, region, buckets, keys },
     {
@@ -34,7 +34,7 @@ test("readS3Settings() takes a URL of a region", () => {
 
 test("readS3Settings() takes a URL of an endpoint, over http unless it says https", () => {
   const read = (s3: string, defaultRegion?: string) => {
-    const { endpoint, region, buckets } = given({ s3 }, defaultRegion);
+    const { endpoint, region, buckets } = parse({ s3 }, defaultRegion);
     return [endpoint, region, ...buckets];
   };
   assert.deepEqual(read("s3://KEY:SECRET@minio.local:9000/logs"), [
@@ -56,13 +56,13 @@ test("readS3Settings() takes a URL of an endpoint, over http unless it says http
 });
 
 test("readS3Settings() undoes the escapes of keys in a URL, and takes a bare slash", () => {
-  const keys = (s3: string) => given({ s3 }).keys?.secretAccessKey;
+  const keys = (s3: string) => parse({ s3 }).keys?.secretAccessKey;
   assert.equal(keys("s3://KEY:a%2Fb%2Bc%40@eu-west-1/logs"), "a/b+c@");
   assert.equal(keys("s3://KEY:a/b+c@eu-west-1/logs"), "a/b+c");
 });
 
 test("readS3Settings() lets the other settings win over the URL", () => {
-  const settings = given({
+  const settings = parse({
     s3: "s3://KEY:SECRET@eu-west-1/logs",
     bucketnames: "one, two",
     endpoint: "s3.example.org",
@@ -83,7 +83,7 @@ test("readS3Settings() lets the other settings win over the URL", () => {
 });
 
 test("readS3Settings() puts the bucket in the path where a host cannot have its name", () => {
-  const pathStyle = (options: S3Options) => given({ bucketnames: "logs", ...options }).pathStyle;
+  const pathStyle = (options: S3Options) => parse({ bucketnames: "logs", ...options }).pathStyle;
   assert.equal(pathStyle({}), false);
   assert.equal(pathStyle({ s3forcepathstyle: true }), true);
   assert.equal(pathStyle({ endpoint: "s3.example.org" }), false);
@@ -95,7 +95,7 @@ test("readS3Settings() puts the bucket in the path where a host cannot have its 
 });
 
 test("readS3Settings() reads encryption", () => {
-  const encryption = (options: S3Options) => given({ bucketnames: "logs", ...options }).encryption;
+  const encryption = (options: S3Options) => parse({ bucketnames: "logs", ...options }).encryption;
   assert.equal(encryption({}), undefined);
   assert.deepEqual(encryption({ sse_encryption: true }), { kind: "s3" });
   assert.deepEqual(encryption({ sse: { type: "SSE-S3" } }), { kind: "s3" });
@@ -103,14 +103,14 @@ test("readS3Settings() reads encryption", () => {
   assert.deepEqual(encryption({ sse }), { kind: "kms", keyId: "id", context: btoa('{"a":"b"}') });
 });
 
-test("readS3Settings() takes 0 of a limit as none, but never waits for ever on a silent server", () => {
-  const { http, backoff } = given({ bucketnames: "logs", http_config: { timeout: 0 } });
+test("readS3Settings() treats a timeout of 0 as none, but keeps the stall timeout", () => {
+  const { http, backoff } = parse({ bucketnames: "logs", http_config: { timeout: 0 } });
   assert.equal(http.timeoutMs, Number.POSITIVE_INFINITY);
   assert.equal(http.silenceMs, 30_000);
   assert.deepEqual(backoff, { minMs: 100, maxMs: 3000, triesMax: 10 });
 });
 
-test("readS3Settings() refuses what cannot be, in Loki's words", () => {
+test("readS3Settings() rejects invalid settings with Loki's messages", () => {
   const cases: [S3Options, string][] = [
     [{}, "at least one bucket name must be specified"],
     [{ s3: "s3://KEY:SECRET@eu-west-1" }, "at least one bucket name must be specified"],
@@ -134,7 +134,7 @@ test("readS3Settings() refuses what cannot be, in Loki's words", () => {
   ];
   for (const [options, message] of cases) {
     assert.throws(
-      () => given(options),
+      () => parse(options),
       (error: unknown) => error instanceof BadRequest && error.message === message,
       message,
     );

@@ -1,10 +1,13 @@
-/** How to reach a bucket: what Loki's `storage_config.aws` says, in all its forms, read once and checked. */
+/** Parses and validates `storage_config.aws`. */
 import { toBase64, utf8 } from "../../lib/bytes/text.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { S3_STORAGE_CLASSES } from "../../model/object-stores.ts";
 import { readS3Url, type S3Url, type StaticKeys } from "./s3-url.ts";
 
-/** The block of the configuration under Loki's names; durations in milliseconds. What is "" is not set. */
+/**
+ * The configuration block, with Loki's key names. Durations are in milliseconds, and "" means
+ * unset.
+ */
 export interface S3Options {
   readonly s3?: string;
   readonly bucketnames?: string;
@@ -35,7 +38,7 @@ export interface S3Options {
 }
 
 export interface S3Settings {
-  /** One at least. */
+  /** Never empty. */
   readonly buckets: readonly string[];
   /** With its scheme, without a path; undefined for AWS itself. */
   readonly endpoint: string | undefined;
@@ -43,12 +46,12 @@ export interface S3Settings {
   readonly region: string | undefined;
   /** The bucket is in the path, not in the host's name. */
   readonly pathStyle: boolean;
-  /** http, not https, where the endpoint does not say. */
+  /** Use HTTP if the endpoint has no scheme. */
   readonly insecure: boolean;
   /** Undefined: look for them in the environment. */
   readonly keys: StaticKeys | undefined;
   readonly encryption: Encryption | undefined;
-  /** Undefined: the bucket's own. */
+  /** Undefined uses the bucket's default. */
   readonly storageClass: string | undefined;
   /** What replaces the colons in the names of chunks. */
   readonly chunkDelimiter?: string;
@@ -79,36 +82,36 @@ export interface HttpClientSettings {
   readonly serverName?: string;
 }
 
-/** What Loki leaves without a limit would hang for ever on a lost connection. */
+/** Loki sets no limit, which would hang forever on a lost connection. */
 const SILENCE_MS = 30_000;
 const IDLE_MS = 90_000;
-/** Loki tries a read five times and nothing else twice. A few more outlast a bad minute. */
+/** Loki tries reads five times and retries nothing else. More attempts survive a short outage. */
 const TRIES_MAX = 10;
 
-/** Throws BadRequest in Loki's words. No message holds a key or a token. */
+/** Throws BadRequest with Loki's messages, which never contain a secret. */
 export function readS3Settings(options: S3Options, defaultRegion?: string): S3Settings {
-  checkWords(options);
+  validateEnums(options);
   const url = options.s3 ? readS3Url(options.s3, defaultRegion) : undefined;
   const insecure = options.insecure ?? false;
   const endpoint = options.endpoint ? withScheme(options.endpoint, insecure) : url?.endpoint;
-  const buckets = bucketsOf(options.bucketnames, url);
+  const buckets = parseBuckets(options.bucketnames, url);
   const delimiter = chunkDelimiter(options);
   return {
     buckets,
     endpoint,
-    region: options.region || url?.region || amazonEndpoint(endpoint)?.region || defaultRegion,
-    pathStyle: (options.s3forcepathstyle ?? false) || needsPath(endpoint, buckets, insecure),
+    region: options.region || url?.region || parseAmazonEndpoint(endpoint)?.region || defaultRegion,
+    pathStyle: (options.s3forcepathstyle ?? false) || needsPathStyle(endpoint, buckets, insecure),
     insecure,
-    keys: keysOf(options, url),
-    encryption: encryptionOf(options),
+    keys: parseKeys(options, url),
+    encryption: parseEncryption(options),
     storageClass: options.storage_class || undefined,
     ...(delimiter && { chunkDelimiter: delimiter }),
     ...(options.sts_endpoint && { stsEndpoint: withScheme(options.sts_endpoint, insecure) }),
-    http: httpOf(options),
+    http: parseHttpSettings(options),
     backoff: {
       minMs: options.backoff_config?.min_period ?? 100,
       maxMs: options.backoff_config?.max_period ?? 3000,
-      // 0 is for ever in Loki; here it is Loki's patience many times over.
+      // In Loki, 0 means unlimited; here it selects the default.
       triesMax: options.backoff_config?.max_retries || TRIES_MAX,
     },
   };
@@ -121,15 +124,15 @@ const AMAZON_ENDPOINT =
  * Parses Amazon's global and regional endpoints. Only the host of a bucket's region serves it reliably, so that host
  * replaces them. Undefined for other services, and for FIPS, PrivateLink and acceleration, which are used as written.
  */
-export function amazonEndpoint(endpoint = "") {
+export function parseAmazonEndpoint(endpoint = "") {
   const match = AMAZON_ENDPOINT.exec(endpoint.toLowerCase());
   if (match === null) return undefined;
   return { insecure: match[1] === "http", dualStack: match[2] !== undefined, region: match[3] };
 }
 
 /** The scheme and host that serve a bucket in this region. */
-export function originOf({ endpoint, insecure }: S3Settings, region: string): string {
-  const amazon = amazonEndpoint(endpoint);
+export function resolveS3Origin({ endpoint, insecure }: S3Settings, region: string): string {
+  const amazon = parseAmazonEndpoint(endpoint);
   // A placeholder such as "auto" names no host; Amazon's response corrects it.
   if (endpoint !== undefined && (amazon === undefined || !/-\d+$/.test(region))) return endpoint;
   const scheme = (amazon?.insecure ?? insecure) ? "http" : "https";
@@ -137,12 +140,15 @@ export function originOf({ endpoint, insecure }: S3Settings, region: string): st
   return `${scheme}://${service}.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
 }
 
-/** Loki ignores one of more than one character. */
+/** Like Loki, ignores a delimiter longer than one character. */
 export function chunkDelimiter({ chunk_delimiter: text }: S3Options): string | undefined {
   return text?.length === 1 ? text : undefined;
 }
 
-function checkWords({ signature_version: version, storage_class: storageClass }: S3Options): void {
+function validateEnums({
+  signature_version: version,
+  storage_class: storageClass,
+}: S3Options): void {
   if (version && version !== "v4" && version !== "v2") {
     throw new BadRequest("unsupported signature version");
   }
@@ -155,7 +161,7 @@ function checkWords({ signature_version: version, storage_class: storageClass }:
   }
 }
 
-function bucketsOf(names: string | undefined, url: S3Url | undefined): readonly string[] {
+function parseBuckets(names: string | undefined, url: S3Url | undefined): readonly string[] {
   const list = (names ?? "").split(",").map((name) => name.trim());
   const buckets = list.filter((name) => name !== "");
   if (buckets.length > 0) return buckets;
@@ -163,7 +169,7 @@ function bucketsOf(names: string | undefined, url: S3Url | undefined): readonly 
   throw new BadRequest("at least one bucket name must be specified");
 }
 
-function keysOf(options: S3Options, url: S3Url | undefined): StaticKeys | undefined {
+function parseKeys(options: S3Options, url: S3Url | undefined): StaticKeys | undefined {
   const { access_key_id: id = "", secret_access_key: secret = "", session_token: token } = options;
   if ((id === "") !== (secret === "")) {
     throw new BadRequest("must supply both an Access Key ID and Secret Access Key or neither");
@@ -172,7 +178,7 @@ function keysOf(options: S3Options, url: S3Url | undefined): StaticKeys | undefi
   return { accessKeyId: id, secretAccessKey: secret, ...(token && { sessionToken: token }) };
 }
 
-function encryptionOf({ sse, sse_encryption: old }: S3Options): Encryption | undefined {
+function parseEncryption({ sse, sse_encryption: old }: S3Options): Encryption | undefined {
   const type = sse?.type || (old ? "SSE-S3" : "");
   if (type === "") return undefined;
   if (type === "SSE-S3") return { kind: "s3" };
@@ -200,7 +206,7 @@ function contextHeader(json: string): string {
   return toBase64(utf8(text));
 }
 
-function httpOf({ http_config: http = {} }: S3Options): HttpClientSettings {
+function parseHttpSettings({ http_config: http = {} }: S3Options): HttpClientSettings {
   const { cert_file: certFile, key_file: keyFile } = http;
   if (!certFile !== !keyFile)
     throw new BadRequest("an S3 client certificate needs both the certificate and its key");
@@ -222,8 +228,15 @@ function withScheme(endpoint: string, insecure: boolean): string {
   return text.replace(/\/+$/, "");
 }
 
-/** A bucket's name goes before a host's name, not before a number or a bare word; over TLS it may hold no dot. */
-function needsPath(endpoint: string | undefined, buckets: readonly string[], insecure: boolean) {
+/**
+ * Virtual-hosted style does not work with an IP address, a single-label host, or a dotted bucket
+ * name over TLS.
+ */
+function needsPathStyle(
+  endpoint: string | undefined,
+  buckets: readonly string[],
+  insecure: boolean,
+) {
   const dotted = buckets.some((name) => name.includes("."));
   if (endpoint === undefined) return dotted && !insecure;
   const { hostname, protocol } = new URL(endpoint);

@@ -26,37 +26,39 @@ export interface S3Url {
 /** The region of an endpoint that has none. */
 const DUMMY_REGION = "dummy";
 
-/** The keys end at the last "@": a secret often holds a "/" that somebody left as it was. */
-const FORM = /^([a-z][a-z0-9+.-]*):\/\/(?:(.*)@)?([^@/?#]*)(?:\/([^?#]*))?/i;
+/** The credentials end at the last "@", because secrets often contain an unescaped "/". */
+const URL_PATTERN = /^([a-z][a-z0-9+.-]*):\/\/(?:(.*)@)?([^@/?#]*)(?:\/([^?#]*))?/i;
 
 /** Throws BadRequest, without the text: it may hold a secret. */
 export function readS3Url(text: string, defaultRegion?: string): S3Url {
-  const [, scheme = "", user, host = "", path = ""] = text.match(FORM) ?? [];
-  const word = scheme.toLowerCase();
-  if (word !== "s3" && word !== "http" && word !== "https") {
-    throw new BadRequest(`the URL of an S3 bucket has the scheme "${word}", want s3 or https`);
+  const [, scheme = "", user, host = "", path = ""] = text.match(URL_PATTERN) ?? [];
+  const lowerScheme = scheme.toLowerCase();
+  if (lowerScheme !== "s3" && lowerScheme !== "http" && lowerScheme !== "https") {
+    throw new BadRequest(
+      `the URL of an S3 bucket has the scheme "${lowerScheme}", want s3 or https`,
+    );
   }
-  const isEndpoint = word !== "s3" || /[.:]/.test(host);
-  const protocol = word === "https" ? "https" : "http";
+  const isEndpoint = lowerScheme !== "s3" || /[.:]/.test(host);
+  const protocol = lowerScheme === "https" ? "https" : "http";
   return {
     endpoint: isEndpoint ? `${protocol}://${host}` : undefined,
     region: isEndpoint ? (defaultRegion ?? DUMMY_REGION) : host || undefined,
-    bucket: unescaped(path.replace(/^\/+|\/+$/g, "")),
-    keys: user === undefined ? undefined : keysOf(user),
+    bucket: decodeComponent(path.replace(/^\/+|\/+$/g, "")),
+    keys: user === undefined ? undefined : parseKeys(user),
   };
 }
 
-function keysOf(user: string): StaticKeys | undefined {
+function parseKeys(user: string): StaticKeys | undefined {
   const colon = user.indexOf(":");
   const [id, secret] = colon < 0 ? [user, ""] : [user.slice(0, colon), user.slice(colon + 1)];
   if (id === "" && secret === "") return undefined;
   if (id === "" || secret === "") {
     throw new BadRequest("must supply both an Access Key ID and Secret Access Key or neither");
   }
-  return { accessKeyId: unescaped(id), secretAccessKey: unescaped(secret) };
+  return { accessKeyId: decodeComponent(id), secretAccessKey: decodeComponent(secret) };
 }
 
-function unescaped(text: string): string {
+function decodeComponent(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {

@@ -1,39 +1,46 @@
 /**
- * Several processes create one object on a service without conditional writes, each with delays and lost answers of
- * its own. Whatever happens, no two of them are told that the name is theirs.
+ * Several writers race to create one object on a service without conditional writes, with delays
+ * and lost responses. At most one may succeed.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
-import { Caller } from "./caller.ts";
-import { NO_ANSWER, RemoteFailure } from "./failure.ts";
+import type { StoreDriver } from "./driver.ts";
+import { NO_RESPONSE, RemoteFailure } from "./failure.ts";
 import { RemoteStore } from "./remote-store.ts";
-import type { Wire } from "./wire.ts";
+import { Retrier } from "./retry.ts";
 
-interface World {
+interface Scenario {
   readonly clock: SimClock;
   readonly random: Random;
   readonly objects: Map<string, Readonly<Record<string, string>>>;
-  /** Longest ways of a request, and of its answer; each process has one of them. */
+  /** Maximum one-way delays; each writer picks one. */
   readonly delaysMs: readonly number[];
-  /** Answers in a hundred that are lost. */
+  /** The percentage of responses that are lost. */
   readonly lost: number;
   readonly conditions: "refused" | "ignored";
 }
 
-/** What claims need of a service: PUT and HEAD. */
-function wireOf({ clock, random, objects, delaysMs, lost, conditions }: World): Wire {
+/** Implements only PUT and HEAD, which is all that claims use. */
+function createDriver({
+  clock,
+  random,
+  objects,
+  delaysMs,
+  lost,
+  conditions,
+}: Scenario): StoreDriver {
   const delayMaxMs = delaysMs[random.int(0, delaysMs.length)]!;
   const request = async <T>(effect: () => T): Promise<T> => {
     await clock.sleep(random.int(0, delayMaxMs));
-    const answer = effect();
+    const response = effect();
     await clock.sleep(random.int(0, delayMaxMs));
-    if (random.int(0, 100) < lost) throw new RemoteFailure("ECONNRESET", NO_ANSWER);
-    return answer;
+    if (random.int(0, 100) < lost) throw new RemoteFailure("ECONNRESET", NO_RESPONSE);
+    return response;
   };
-  const wire: Pick<Wire, "head" | "put"> = {
+  const driver: Pick<StoreDriver, "head" | "put"> = {
     head: ({ key }) =>
       request(() => {
         const metadata = objects.get(key);
@@ -47,28 +54,28 @@ function wireOf({ clock, random, objects, delaysMs, lost, conditions }: World): 
         return { opaqueEtag: true };
       }),
   };
-  return wire as Wire;
+  return driver as StoreDriver;
 }
 
-/** What each writer was told: true, false, or undefined when nobody could say. */
-async function race(world: World, writers: number): Promise<(boolean | undefined)[]> {
-  const { clock, random } = world;
+/** Returns each writer's result, or undefined if it threw. */
+async function race(scenario: Scenario, writers: number): Promise<(boolean | undefined)[]> {
+  const { clock, random } = scenario;
   const policy = {
     requestsMax: 4,
     delayMinMs: 100,
     delayMaxMs: 3000,
     triesMax: 10,
-    patience: { silenceMs: 30_000, totalMs: Number.POSITIVE_INFINITY },
+    timeouts: { silenceMs: 30_000, totalMs: Number.POSITIVE_INFINITY },
   };
-  const works = Array.from({ length: writers }, async () => {
-    const caller = new Caller({ clock, random, policy });
-    const parts = { wire: wireOf(world), caller, clock, random, journal: NOOP_LOGGER };
-    const store = new RemoteStore({ ...parts, buckets: ["b"] });
+  const writes = Array.from({ length: writers }, async () => {
+    const retrier = new Retrier({ clock, random, policy });
+    const deps = { driver: createDriver(scenario), retrier, clock, random, journal: NOOP_LOGGER };
+    const store = new RemoteStore({ ...deps, buckets: ["b"] });
     await clock.sleep(random.int(0, 4000));
     return await store.put("lease", new Uint8Array(10), { ifAbsent: true }).catch(() => undefined);
   });
   let done = false;
-  const all = Promise.all(works).finally(() => {
+  const all = Promise.all(writes).finally(() => {
     done = true;
   });
   while (!done) await clock.advance(5000);
@@ -76,22 +83,22 @@ async function race(world: World, writers: number): Promise<(boolean | undefined
 }
 
 for (const conditions of ["refused", "ignored"] as const) {
-  test(`of those who create an object where If-None-Match is ${conditions} one is told that it is his`, async () => {
+  test(`exactly one concurrent creator wins when If-None-Match is ${conditions}`, async () => {
     for (let seed = 1; seed <= 40; seed++) {
-      const parts = { clock: new SimClock(), random: new Random(seed), objects: new Map() };
-      const told = await race({ ...parts, delaysMs: [200], lost: 0, conditions }, 4);
-      assert.equal(told.filter(Boolean).length, 1, `seed ${seed}: ${told}`);
-      assert.ok(!told.includes(undefined), `seed ${seed}: ${told}`);
+      const deps = { clock: new SimClock(), random: new Random(seed), objects: new Map() };
+      const results = await race({ ...deps, delaysMs: [200], lost: 0, conditions }, 4);
+      assert.equal(results.filter(Boolean).length, 1, `seed ${seed}: ${results}`);
+      assert.ok(!results.includes(undefined), `seed ${seed}: ${results}`);
     }
   });
 
-  test(`where it is ${conditions}, no two have it, be requests slow and answers lost`, async () => {
+  test(`at most one creator wins despite delays and lost responses when If-None-Match is ${conditions}`, async () => {
     let won = 0;
     for (let seed = 1; seed <= 150; seed++) {
-      const parts = { clock: new SimClock(), random: new Random(seed), objects: new Map() };
-      const told = await race({ ...parts, delaysMs: [200, 8000], lost: 10, conditions }, 4);
-      const count = told.filter(Boolean).length;
-      assert.ok(count <= 1, `seed ${seed}: ${told}`);
+      const deps = { clock: new SimClock(), random: new Random(seed), objects: new Map() };
+      const results = await race({ ...deps, delaysMs: [200, 8000], lost: 10, conditions }, 4);
+      const count = results.filter(Boolean).length;
+      assert.ok(count <= 1, `seed ${seed}: ${results}`);
       won += count;
     }
     assert.ok(won > 0);

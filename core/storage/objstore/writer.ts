@@ -1,79 +1,82 @@
 /**
- * Writes objects: whole, or in parts above 8 MiB; with `ifAbsent` only where there is none. A service that keeps
- * If-None-Match sees to that by itself. For others a write is a claim:
+ * Writes objects, by multipart upload above 8 MiB. `ifAbsent` uses If-None-Match where the service
+ * enforces it, and otherwise a claim:
  *
- *     ask      is there an object? then the name is taken
- *     write    with a mark of our own
- *     wait     as long as anybody may take from asking to having written
- *     read     whose mark is it? The last one who wrote has the name, and all who wrote see the same one
+ * 1. Check that the object does not exist.
+ * 2. Write it with a unique write ID.
+ * 3. Wait for the longest time that any writer may take from check to write.
+ * 4. Read the ID back. The last writer wins, and all writers see the same winner.
  */
 import { toHex } from "../../lib/bytes/text.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
 import type { PutOptions } from "../../ports/object-store.ts";
-import type { Caller } from "./caller.ts";
-import { isAbsent, isTaken, NO_ANSWER, RemoteFailure } from "./failure.ts";
-import { type Integrity, WHOLE_CRC } from "./integrity.ts";
-import { isRefusal, type Manners } from "./manners.ts";
-import { PART_SIZE, putParts } from "./parts.ts";
-import type { Attempt, ObjectPlace, Wire } from "./wire.ts";
+import { isUnsupportedHeader, type ProviderCapabilities } from "./capabilities.ts";
+import type { Attempt, ObjectLocation, StoreDriver } from "./driver.ts";
+import { isAbsent, isPreconditionFailed, NO_RESPONSE, RemoteFailure } from "./failure.ts";
+import { type IntegrityChecker, WHOLE_CRC } from "./integrity.ts";
+import { PART_SIZE, uploadMultipart } from "./multipart.ts";
+import type { Retrier } from "./retry.ts";
 
-/** The metadata that tells which write made an object, to know our own again. */
+/** The metadata key that identifies which write created an object. */
 const WRITE_ID = "lokits-write";
 
-/** From asking whether there is an object to having written it. Who takes longer has not got the name. */
+/** The time limit from the existence check to the end of the write. A slower claim fails. */
 export const CLAIM_MS = 3000;
 
-export interface WriterParts {
-  readonly wire: Wire;
-  readonly caller: Caller;
+export interface WriterDeps {
+  readonly driver: StoreDriver;
+  readonly retrier: Retrier;
   readonly clock: Clock;
   readonly random: Random;
-  readonly integrity: Integrity;
-  readonly manners: Manners;
+  readonly integrity: IntegrityChecker;
+  readonly capabilities: ProviderCapabilities;
 }
 
 interface Write {
-  readonly place: ObjectPlace;
+  readonly place: ObjectLocation;
   readonly bytes: Uint8Array;
   readonly id: string;
   readonly signal: AbortSignal | undefined;
-  /** By the service's own refusal, or by a question right before. */
+  /**
+   * How overwriting is prevented: "refused" by If-None-Match, "asked" by a preceding existence
+   * check.
+   */
   readonly ifAbsent: "refused" | "asked" | undefined;
 }
 
 export class Writer {
-  readonly #parts: WriterParts;
+  readonly #deps: WriterDeps;
 
-  constructor(parts: WriterParts) {
-    this.#parts = parts;
+  constructor(deps: WriterDeps) {
+    this.#deps = deps;
   }
 
-  /** False when the name is taken. Throws RemoteFailure. */
-  async put(place: ObjectPlace, bytes: Uint8Array, options: PutOptions): Promise<boolean> {
-    const { manners, random, clock } = this.#parts;
-    const write = { place, bytes, id: toHex(random.bytes(16)), signal: options.signal };
+  /** Returns false if `ifAbsent` is set and the key exists. Throws RemoteFailure. */
+  async put(location: ObjectLocation, bytes: Uint8Array, options: PutOptions): Promise<boolean> {
+    const { capabilities, random, clock } = this.#deps;
+    const write = { place: location, bytes, id: toHex(random.bytes(16)), signal: options.signal };
     if (!options.ifAbsent) return await this.#send({ ...write, ifAbsent: undefined });
-    if (manners.conditions === false) return await this.#claim(write);
-    const askedMs = clock.ticksMs();
-    if (await this.exists(place, options.signal)) return false;
+    if (capabilities.conditionalWrites === false) return await this.#claim(write);
+    const checkedMs = clock.ticksMs();
+    if (await this.exists(location, options.signal)) return false;
     try {
-      const made = await this.#send({ ...write, ifAbsent: "refused" });
-      if (!made || (await this.#isKept(write))) return made;
+      const created = await this.#send({ ...write, ifAbsent: "refused" });
+      if (!created || (await this.#probeConditionalWrites(write))) return created;
     } catch (error) {
-      if (!isRefusal(error)) throw error;
-      // Another reason to refuse shows again without the header.
-      const made = await this.#claim(write);
-      if (made) manners.lacksConditions(error.message);
-      return made;
+      if (!isUnsupportedHeader(error)) throw error;
+      // If the rejection had another cause, it recurs without the header.
+      const created = await this.#claim(write);
+      if (created) capabilities.disableConditionalWrites(error.message);
+      return created;
     }
-    return await this.#settled(write, askedMs);
+    return await this.#confirmClaim(write, checkedMs);
   }
 
-  async exists(place: ObjectPlace, signal?: AbortSignal): Promise<boolean> {
-    const { caller, wire } = this.#parts;
-    const request = (attempt: Attempt) => wire.head(place, attempt);
+  async exists(location: ObjectLocation, signal?: AbortSignal): Promise<boolean> {
+    const { retrier, driver } = this.#deps;
+    const request = (attempt: Attempt) => driver.head(location, attempt);
     try {
-      await caller.call("get", place, request, { signal });
+      await retrier.call("get", location, request, { signal });
       return true;
     } catch (error) {
       if (isAbsent(error)) return false;
@@ -81,125 +84,135 @@ export class Writer {
     }
   }
 
-  /** Whether the service keeps its word: the first object made so must not be made again. Asked once. */
-  async #isKept(write: Omit<Write, "ifAbsent">): Promise<boolean> {
-    const { manners, caller, wire } = this.#parts;
-    if (manners.conditions !== undefined) return manners.conditions;
-    // Parts are not sent twice for this; the next small object will tell.
+  /**
+   * Tests once whether the service enforces If-None-Match: repeating the first conditional write
+   * must fail.
+   */
+  async #probeConditionalWrites(write: Omit<Write, "ifAbsent">): Promise<boolean> {
+    const { capabilities, retrier, driver } = this.#deps;
+    if (capabilities.conditionalWrites !== undefined) return capabilities.conditionalWrites;
+    // Do not repeat a multipart upload for this; the next small object runs the test.
     if (write.bytes.length > PART_SIZE) return true;
-    const part = this.#parts.integrity.payload(write.bytes);
+    const part = this.#deps.integrity.payload(write.bytes);
     const metadata = { [WHOLE_CRC]: part.crc32c, [WRITE_ID]: write.id };
-    const again = (attempt: Attempt) =>
-      manners.withChecksum((checksum) =>
-        wire.put(write.place, part, { ifAbsent: true, checksum, metadata }, attempt),
+    const repeatPut = (attempt: Attempt) =>
+      capabilities.withChecksum((checksum) =>
+        driver.put(write.place, part, { ifAbsent: true, checksum, metadata }, attempt),
       );
-    const how = { signal: write.signal, size: write.bytes.length };
+    const options = { signal: write.signal, size: write.bytes.length };
     try {
-      await caller.call("put", write.place, again, how);
+      await retrier.call("put", write.place, repeatPut, options);
     } catch (error) {
-      if (!isTaken(error)) throw error;
-      manners.keepsConditions();
+      if (!isPreconditionFailed(error)) throw error;
+      capabilities.confirmConditionalWrites();
       return true;
     }
-    manners.lacksConditions("200 to If-None-Match for an object that is there");
+    capabilities.disableConditionalWrites("200 to If-None-Match for an object that is there");
     return false;
   }
 
   async #claim(write: Omit<Write, "ifAbsent">): Promise<boolean> {
-    let askedMs = 0;
-    const asked = (ms: number) => {
-      askedMs = ms;
+    let checkedMs = 0;
+    const onChecked = (ms: number) => {
+      checkedMs = ms;
     };
     return (
-      (await this.#send({ ...write, ifAbsent: "asked" }, asked)) &&
-      (await this.#settled(write, askedMs))
+      (await this.#send({ ...write, ifAbsent: "asked" }, onChecked)) &&
+      (await this.#confirmClaim(write, checkedMs))
     );
   }
 
-  async #settled({ place, id, signal }: Omit<Write, "ifAbsent">, askedMs: number) {
-    const { caller, clock } = this.#parts;
-    const ms = clock.ticksMs() - askedMs;
+  async #confirmClaim({ place: location, id, signal }: Omit<Write, "ifAbsent">, checkedMs: number) {
+    const { retrier, clock } = this.#deps;
+    const ms = clock.ticksMs() - checkedMs;
     if (ms > CLAIM_MS) {
       const text = `it took ${Math.round(ms)} ms to claim a name, want ${CLAIM_MS} at most`;
-      throw new RemoteFailure("Timeout", NO_ANSWER, text);
+      throw new RemoteFailure("Timeout", NO_RESPONSE, text);
     }
     await clock.sleep(CLAIM_MS, signal);
-    const isOurs = (attempt: Attempt) => this.#isOurs(place, id, attempt);
-    return await caller.call("get", place, isOurs, { signal });
+    const isOurs = (attempt: Attempt) => this.#isOurs(location, id, attempt);
+    return await retrier.call("get", location, isOurs, { signal });
   }
 
-  /** `asked` is told when it was asked whether there is an object, before the write that counts. */
-  async #send(write: Write, asked: (ms: number) => void = () => {}): Promise<boolean> {
-    const { place, bytes, id, signal, ifAbsent } = write;
-    const { wire, caller, clock, integrity } = this.#parts;
-    const isOurs = (attempt: Attempt) => this.#isOurs(place, id, attempt);
+  /** `onChecked` receives the time of the existence check that preceded the effective write. */
+  async #send(write: Write, onChecked: (ms: number) => void = () => {}): Promise<boolean> {
+    const { place: location, bytes, id, signal, ifAbsent } = write;
+    const { driver, retrier, clock, integrity } = this.#deps;
+    const isOurs = (attempt: Attempt) => this.#isOurs(location, id, attempt);
     let firstMs: number | undefined;
-    const ask = async (attempt: Attempt) => {
+    const checkAbsent = async (attempt: Attempt) => {
       if (ifAbsent !== "asked") return;
       const nowMs = clock.ticksMs();
       firstMs ??= nowMs;
-      asked(nowMs);
-      if (!(await this.#isThere(place, attempt))) return;
-      // If it is ours after all, an earlier try has written it, who knows when.
-      asked(firstMs);
+      onChecked(nowMs);
+      if (!(await this.#existsNow(location, attempt))) return;
+      // If the object is ours, any earlier attempt may have written it, so use the first check's
+      // time.
+      onChecked(firstMs);
       throw new RemoteFailure("PreconditionFailed", 412);
     };
     if (bytes.length > PART_SIZE) {
-      const how = { ifAbsent: ifAbsent === "refused", metadata: { [WRITE_ID]: id } };
+      const options = { ifAbsent: ifAbsent === "refused", metadata: { [WRITE_ID]: id } };
       try {
-        return await putParts({ wire, caller, integrity, isOurs, ask }, place, bytes, how, signal);
+        return await uploadMultipart(
+          { driver, retrier, integrity, isOurs, checkAbsent },
+          location,
+          bytes,
+          options,
+          signal,
+        );
       } catch (error) {
         // Not every S3-compatible service has multipart uploads, and a single request takes up to 5 GB.
         if (!(error instanceof RemoteFailure) || error.status !== 501) throw error;
       }
     }
-    return await this.#sendWhole(write, ask, isOurs);
+    return await this.#sendWhole(write, checkAbsent, isOurs);
   }
 
   async #sendWhole(
-    { place, bytes, id, signal, ifAbsent }: Write,
-    ask: (attempt: Attempt) => Promise<void>,
+    { place: location, bytes, id, signal, ifAbsent }: Write,
+    checkAbsent: (attempt: Attempt) => Promise<void>,
     isOurs: (attempt: Attempt) => Promise<boolean>,
   ): Promise<boolean> {
-    const { wire, caller, integrity, manners } = this.#parts;
+    const { driver, retrier, integrity, capabilities } = this.#deps;
     const part = integrity.payload(bytes);
-    // Whoever reads it has something to hold it against, be the ETag no MD5 and the service's checksum none.
+    // Store a CRC, so that readers can verify the object without an MD5 ETag or a service checksum.
     const metadata = {
       [WHOLE_CRC]: part.crc32c,
       ...(ifAbsent !== undefined && { [WRITE_ID]: id }),
     };
-    const how = { ifAbsent: ifAbsent === "refused", metadata };
+    const options = { ifAbsent: ifAbsent === "refused", metadata };
     let tries = 0;
     const request = async (attempt: Attempt) => {
       tries = attempt.number;
-      await ask(attempt);
-      const written = await manners.withChecksum((checksum) =>
-        wire.put(place, part, { ...how, checksum }, attempt),
+      await checkAbsent(attempt);
+      const written = await capabilities.withChecksum((checksum) =>
+        driver.put(location, part, { ...options, checksum }, attempt),
       );
-      integrity.written(part, written);
+      integrity.verifyWrite(part, written);
     };
     try {
-      await caller.call("put", place, request, { signal, size: bytes.length });
+      await retrier.call("put", location, request, { signal, size: bytes.length });
       return true;
     } catch (error) {
-      if (!isTaken(error)) throw error;
-      // A try whose answer was lost may have been the one that took the name.
-      return tries > 1 && (await caller.call("get", place, isOurs, { signal }));
+      if (!isPreconditionFailed(error)) throw error;
+      // An earlier attempt whose response was lost may have created the object.
+      return tries > 1 && (await retrier.call("get", location, isOurs, { signal }));
     }
   }
 
-  async #isThere(place: ObjectPlace, attempt: Attempt): Promise<boolean> {
-    return (await this.#markOf(place, attempt)) !== undefined;
+  async #existsNow(location: ObjectLocation, attempt: Attempt): Promise<boolean> {
+    return (await this.#readWriteId(location, attempt)) !== undefined;
   }
 
-  async #isOurs(place: ObjectPlace, id: string, attempt: Attempt): Promise<boolean> {
-    return (await this.#markOf(place, attempt)) === id;
+  async #isOurs(location: ObjectLocation, id: string, attempt: Attempt): Promise<boolean> {
+    return (await this.#readWriteId(location, attempt)) === id;
   }
 
-  /** "" for an object without one, undefined where there is none. */
-  async #markOf(place: ObjectPlace, attempt: Attempt): Promise<string | undefined> {
+  /** Returns "" for an object without a write ID, and undefined if the object is missing. */
+  async #readWriteId(location: ObjectLocation, attempt: Attempt): Promise<string | undefined> {
     try {
-      const { metadata } = await this.#parts.wire.head(place, attempt);
+      const { metadata } = await this.#deps.driver.head(location, attempt);
       return metadata[WRITE_ID] ?? "";
     } catch (error) {
       if (isAbsent(error)) return undefined;

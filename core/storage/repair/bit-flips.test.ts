@@ -1,18 +1,17 @@
 /**
- * One random bit of every object is flipped, many times over (LOKITS_FLIPS says how often): is it seen,
- * is no line wrong, are the lines of everything else still there?
+ * Flips a random bit in each object, LOKITS_FLIPS times. The corruption must be detected, produce
+ * no wrong line, and leave other objects' lines readable.
  *
- * Some bits do not matter, and then nothing but verify may speak: it sees every flip in a chunk, whose
- * key carries the checksum of all its bytes. Of a compressed index file no checksum covers the gzip
- * header, which verify compares with the known ones, nor the bits that fill the last byte of a
- * compressed piece: a flip there leaves the same decompressed bytes, which the test asserts.
+ * Queries may miss harmless flips, but verify detects every flip in a chunk through the checksum in
+ * its key. In a compressed index file, no checksum covers the gzip header or the padding bits, so
+ * an undetected flip must leave the decompressed bytes unchanged.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
-  bucketOver,
-  copyOf,
-  linesOf,
+  cloneStore,
+  openTestBucket,
+  queryAllLines,
   smallBucket,
   WRITTEN_MS,
 } from "../../../fixtures/repair/small-bucket.ts";
@@ -40,61 +39,61 @@ const BUCKETS: readonly [SchemaVersion, EncodingName][] = [
   ["v11", "none"],
 ];
 
-test(`every flipped bit of a chunk is seen, and costs no line of another (seed ${SEED})`, async () => {
+test(`every bit flip in a chunk is detected and affects no other chunk (seed ${SEED})`, async () => {
   const random = new Random(SEED);
   for (const [schema, encoding] of BUCKETS) {
     const { objects, chunks } = await smallBucket({ schema, encoding });
-    const whole = await linesByTenant(objects);
+    const original = await linesByTenant(objects);
     const linesOfChunk = await linesByChunk(objects, chunks);
     for (let round = 0; round < ROUNDS / BUCKETS.length; round++) {
-      const store = await copyOf(objects);
+      const store = await cloneStore(objects);
       const bits = new Map<string, number>();
       for (const key of chunks) bits.set(key, await flip(store, key, random));
-      const about = `${schema} ${encoding} ${JSON.stringify([...bits])}`;
+      const context = `${schema} ${encoding} ${JSON.stringify([...bits])}`;
 
-      const found = new Set((await verified(store)).map(({ key }) => key));
-      assert.deepEqual([...found].sort(), [...chunks].sort(), about);
+      const found = new Set((await runVerify(store)).map(({ key }) => key));
+      assert.deepEqual([...found].sort(), [...chunks].sort(), context);
 
       for (const tenant of TENANTS) {
-        const { lines, warnings } = await linesOf(bucketOver(store), tenant);
-        const wrong = lines.filter((line) => !whole.get(tenant)!.has(line));
-        assert.deepEqual(wrong, [], about);
+        const { lines, warnings } = await queryAllLines(openTestBucket(store), tenant);
+        const wrong = lines.filter((line) => !original.get(tenant)!.has(line));
+        assert.deepEqual(wrong, [], context);
         const got = new Set(lines);
         for (const key of chunks.filter((chunk) => chunk.startsWith(`${tenant}/`))) {
-          // No word about a chunk means that all of its lines are there.
+          // A chunk without a warning must return all its lines.
           if (warnings.some((text) => text.includes(key))) continue;
-          for (const line of linesOfChunk.get(key)!) assert.ok(got.has(line), `${key}: ${about}`);
+          for (const line of linesOfChunk.get(key)!) assert.ok(got.has(line), `${key}: ${context}`);
         }
       }
     }
   }
 });
 
-test(`a flipped bit of an index file is seen, or changes nothing (seed ${SEED})`, async () => {
+test(`a bit flip in an index file is detected or harmless (seed ${SEED})`, async () => {
   const random = new Random(SEED);
   for (const schema of ["v12", "v13"] as const) {
     const { objects } = await smallBucket({ schema });
-    const whole = await linesByTenant(objects);
+    const original = await linesByTenant(objects);
     const keys: string[] = [];
     for await (const { key } of objects.list("index/")) keys.push(key);
     for (let round = 0; round < ROUNDS / 2; round++) {
       for (const key of keys) {
-        const store = await copyOf(objects);
+        const store = await cloneStore(objects);
         const bit = await flip(store, key, random);
-        const about = `${schema} ${key} bit ${bit}`;
-        const seen = (await verified(store)).some((finding) => finding.key === key);
+        const context = `${schema} ${key} bit ${bit}`;
+        const seen = (await runVerify(store)).some((finding) => finding.key === key);
         const same = await sameContent(objects, store, key);
-        assert.ok(seen || same, about);
+        assert.ok(seen || same, context);
         for (const tenant of TENANTS) {
-          const { lines, warnings } = await linesOf(bucketOver(store), tenant);
+          const { lines, warnings } = await queryAllLines(openTestBucket(store), tenant);
           assert.ok(
-            lines.every((line) => whole.get(tenant)!.has(line)),
-            about,
+            lines.every((line) => original.get(tenant)!.has(line)),
+            context,
           );
-          if (lines.length === whole.get(tenant)!.size) continue;
+          if (lines.length === original.get(tenant)!.size) continue;
           assert.ok(
             warnings.some((text) => text.includes(key)),
-            about,
+            context,
           );
         }
       }
@@ -102,54 +101,58 @@ test(`a flipped bit of an index file is seen, or changes nothing (seed ${SEED})`
   }
 });
 
-test("every bit of an index file that is not compressed is seen by verify", async () => {
+test("verify detects every bit flip in an uncompressed index file", async () => {
   const { objects } = await smallBucket();
   const keys: string[] = [];
   for await (const { key } of objects.list("index/")) keys.push(key);
-  const packed = keys[0]!;
-  const bytes = await unpacked(objects, packed);
-  const key = packed.slice(0, -".gz".length);
-  await objects.delete(packed);
+  const compressedKey = keys[0]!;
+  const bytes = await decompress(objects, compressedKey);
+  const key = compressedKey.slice(0, -".gz".length);
+  await objects.delete(compressedKey);
   await objects.put(key, bytes);
-  assert.deepEqual(await verified(objects), []);
+  assert.deepEqual(await runVerify(objects), []);
   const random = new Random(SEED);
   for (let round = 0; round < 2 * ROUNDS; round++) {
-    const store = await copyOf(objects);
+    const store = await cloneStore(objects);
     const bit = await flip(store, key, random);
     assert.ok(
-      (await verified(store)).some((finding) => finding.key === key),
+      (await runVerify(store)).some((finding) => finding.key === key),
       `bit ${bit}`,
     );
   }
 });
 
-test("a chunk that is read in another encoding than its own is damage, never lines", async () => {
+test("a chunk with the wrong encoding byte yields a warning and no wrong lines", async () => {
   for (const encoding of ["none", "snappy", "gzip", "flate", "lz4"] as const) {
     const { objects, chunks } = await smallBucket({ schema: "v12", encoding });
-    const whole = await linesByTenant(objects);
+    const original = await linesByTenant(objects);
     for (const key of chunks) {
       const bytes = (await objects.get(key))!;
       const at = bytes.findIndex((_, index) =>
         MAGIC.every((byte, next) => bytes[index + next] === byte),
       );
-      const own = bytes[at + ENCODING_AT]!;
+      const originalEncoding = bytes[at + ENCODING_AT]!;
       for (const other of Object.values(ENCODINGS)) {
-        if (other === own || (LZ4.has(own) === LZ4.has(other) && LZ4.has(own))) continue;
+        if (
+          other === originalEncoding ||
+          (LZ4.has(originalEncoding) === LZ4.has(other) && LZ4.has(originalEncoding))
+        )
+          continue;
         bytes[at + ENCODING_AT] = other;
         await objects.put(key, bytes);
         const tenant = key.split("/")[0]!;
-        const { lines, warnings } = await linesOf(bucketOver(objects), tenant);
+        const { lines, warnings } = await queryAllLines(openTestBucket(objects), tenant);
         assert.ok(
-          lines.every((line) => whole.get(tenant)!.has(line)),
+          lines.every((line) => original.get(tenant)!.has(line)),
           `${encoding} as ${other}`,
         );
-        assert.ok(lines.length < whole.get(tenant)!.size);
+        assert.ok(lines.length < original.get(tenant)!.size);
         assert.ok(
           warnings.some((text) => text.includes(key)),
           `${encoding} as ${other}`,
         );
       }
-      bytes[at + ENCODING_AT] = own;
+      bytes[at + ENCODING_AT] = originalEncoding;
       await objects.put(key, bytes);
     }
   }
@@ -157,7 +160,7 @@ test("a chunk that is read in another encoding than its own is damage, never lin
 
 const MAGIC = [0x01, 0x2e, 0xe5, 0x6a];
 const ENCODING_AT = 5;
-/** They differ in the size of the blocks that are written, and are read alike. */
+/** The LZ4 variants differ only in block size and decode identically. */
 const LZ4: ReadonlySet<number> = new Set([
   ENCODINGS["lz4-64k"],
   ENCODINGS["lz4-256k"],
@@ -173,7 +176,7 @@ async function flip(store: MemoryObjectStore, key: string, random: Random): Prom
   return bit;
 }
 
-async function verified(store: MemoryObjectStore): Promise<Finding[]> {
+async function runVerify(store: MemoryObjectStore): Promise<Finding[]> {
   const findings: Finding[] = [];
   await verifyBucket({
     store,
@@ -192,25 +195,25 @@ async function verified(store: MemoryObjectStore): Promise<Finding[]> {
 async function linesByTenant(store: MemoryObjectStore): Promise<Map<string, Set<string>>> {
   const lines = new Map<string, Set<string>>();
   for (const tenant of TENANTS) {
-    const answer = await linesOf(bucketOver(store), tenant);
-    assert.deepEqual(answer.warnings, []);
-    lines.set(tenant, new Set(answer.lines));
+    const result = await queryAllLines(openTestBucket(store), tenant);
+    assert.deepEqual(result.warnings, []);
+    lines.set(tenant, new Set(result.lines));
   }
   return lines;
 }
 
-/** What each chunk has, by taking all others away. */
+/** Finds each chunk's lines by deleting all other chunks. */
 async function linesByChunk(store: MemoryObjectStore, chunks: readonly string[]) {
   const lines = new Map<string, string[]>();
   for (const chunk of chunks) {
-    const alone = await copyOf(store);
+    const alone = await cloneStore(store);
     for (const other of chunks) if (other !== chunk) await alone.delete(other);
-    lines.set(chunk, (await linesOf(bucketOver(alone), chunk.split("/")[0]!)).lines);
+    lines.set(chunk, (await queryAllLines(openTestBucket(alone), chunk.split("/")[0]!)).lines);
   }
   return lines;
 }
 
-async function unpacked(store: MemoryObjectStore, key: string): Promise<Uint8Array> {
+async function decompress(store: MemoryObjectStore, key: string): Promise<Uint8Array> {
   return await portableCodecs.decompress(ENCODINGS.gzip, (await store.get(key))!, {
     sizeMax: 1 << 24,
   });
@@ -222,8 +225,8 @@ async function sameContent(
   key: string,
 ): Promise<boolean> {
   try {
-    const one = await unpacked(a, key);
-    const other = await unpacked(b, key);
+    const one = await decompress(a, key);
+    const other = await decompress(b, key);
     return one.length === other.length && one.every((byte, at) => byte === other[at]);
   } catch (error) {
     if (error instanceof Corrupt) return false;

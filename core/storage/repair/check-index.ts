@@ -1,4 +1,4 @@
-/** Holds one index file against its name, its checksums and the place that it lies in. */
+/** Checks an index file against its name, its checksums and its table's time range. */
 import { toHex } from "../../lib/bytes/text.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
@@ -8,68 +8,68 @@ import type { IndexReader } from "../tsdb/reader.ts";
 import { GZIP_SUFFIX, parseFileName } from "../tsdb/table.ts";
 import { verifyLayout } from "../tsdb/verify.ts";
 import type { Finding, FindingKind } from "./finding.ts";
-import { type IndexObject, seriesOf, type TenantSeries } from "./index-walk.ts";
+import { type IndexObject, readTenantSeries, type TenantSeries } from "./index-walk.ts";
 
 /**
- * How gzip streams of index files begin: flags, time, level, system. The first is Loki's, in which the
- * time is Go's zero cut to 32 bits, and ours; the others are Go without a time, and zlib.
+ * The known gzip headers (flags, time, level, OS). Loki and lokits write the first, whose time is
+ * Go's zero time truncated to 32 bits. The others come from Go without a time and from zlib.
  */
 const GZIP_HEADERS = ["1f8b080000096e8800ff", "1f8b08000000000000ff", "1f8b0800000000000003"];
 
 /**
- * What is wrong with the file. Its series are handed over as far as they can be read, also when other
- * parts of the file are damaged.
+ * Returns the file's problems. Readable series are passed to `onSeries` even if other sections are
+ * corrupt.
  */
 export async function checkIndex(
-  place: IndexObject,
+  indexFile: IndexObject,
   stored: Uint8Array,
   codecs: Codecs,
   onSeries: (series: TenantSeries) => void,
 ): Promise<Finding[]> {
-  const { key } = place;
+  const { key } = indexFile;
   const findings: Finding[] = [];
-  const found = (kind: FindingKind, what: string) => findings.push({ kind, key, what });
+  const report = (kind: FindingKind, what: string) => findings.push({ kind, key, what });
   if (stored.length === 0) {
-    found("truncated", "index file is empty");
+    report("truncated", "index file is empty");
     return findings;
   }
   try {
-    const reader = await openIndexFile(place, stored, codecs);
-    const stray = readSeries(reader, place, onSeries);
-    if (stray > 0) found("damaged", `${stray} chunks lie outside of the table's day`);
+    const reader = await openIndexFile(indexFile, stored, codecs);
+    const outOfRange = readSeries(reader, indexFile, onSeries);
+    if (outOfRange > 0) report("damaged", `${outOfRange} chunks lie outside of the table's day`);
     reader.prove();
     verifyLayout(reader.bytes);
-    const other = differenceOf(reader, place);
-    if (other !== undefined) found("damaged", other);
+    const mismatch = findNameMismatch(reader, indexFile);
+    if (mismatch !== undefined) report("damaged", mismatch);
   } catch (error) {
     if (!(error instanceof Corrupt)) throw error;
-    found("damaged", damageOf(error));
+    report("damaged", describeCorruption(error));
   }
   // The checksum of a gzip stream covers what is in it and not its header.
   if (findings.length === 0 && key.endsWith(GZIP_SUFFIX) && !hasKnownHeader(stored)) {
-    found("unusual", "the gzip header is not one that Loki writes; the content is whole");
+    report("unusual", "the gzip header is not one that Loki writes; the content is whole");
   }
   return findings;
 }
 
-/** The chunks that have no moment in the table's day. */
+/** Returns the number of chunks outside the table's time range. */
 function readSeries(
   reader: IndexReader,
-  place: IndexObject,
+  indexFile: IndexObject,
   onSeries: (series: TenantSeries) => void,
 ): number {
-  const startMs = place.day * DAY_MS;
-  let stray = 0;
-  for (const series of seriesOf(reader, place)) {
+  const startMs = indexFile.day * DAY_MS;
+  let outOfRange = 0;
+  for (const series of readTenantSeries(reader, indexFile)) {
     for (const { fromMs, throughMs } of series.chunks) {
-      if (throughMs < startMs || fromMs >= startMs + place.days * DAY_MS) stray++;
+      if (throughMs < startMs || fromMs >= startMs + indexFile.days * DAY_MS) outOfRange++;
     }
     onSeries(series);
   }
-  return stray;
+  return outOfRange;
 }
 
-function differenceOf(reader: IndexReader, { file }: IndexObject): string | undefined {
+function findNameMismatch(reader: IndexReader, { file }: IndexObject): string | undefined {
   const name = parseFileName(file);
   if (name?.kind !== "compacted") return undefined;
   const { fromMs, throughMs, checksum } = reader;
@@ -84,7 +84,7 @@ function hasKnownHeader(stored: Uint8Array): boolean {
   return GZIP_HEADERS.includes(toHex(stored.subarray(0, GZIP_HEADERS[0]!.length / 2)));
 }
 
-/** Without the key, which the finding has. */
-function damageOf(error: Corrupt): string {
+/** Returns the message without the key, which the finding already has. */
+function describeCorruption(error: Corrupt): string {
   return error.cause instanceof Corrupt ? error.cause.message : error.message;
 }

@@ -1,4 +1,6 @@
-/** Which objects of a bucket are chunks, whatever form their names have: Loki's keys, or what its filesystem client makes of them. */
+/**
+ * Recognizes chunk objects by name, both as plain keys and as encoded by Loki's filesystem client.
+ */
 
 import { Corrupt } from "../../model/errors.ts";
 import type { ObjectInfo, ObjectStore } from "../../ports/object-store.ts";
@@ -11,9 +13,9 @@ import {
 } from "../chunk/keys.ts";
 
 export interface NamedChunk {
-  /** What the object is called in the store. */
+  /** The object's name in the store. */
   readonly object: string;
-  /** The same as a key that people know: `fake/c3a8d9abf646ef12/18bcfe56800:18bcfe56be8:bfe03d54`. */
+  /** The decoded key, such as `fake/c3a8d9abf646ef12/18bcfe56800:18bcfe56be8:bfe03d54`. */
   readonly key: string;
   readonly name: ChunkName;
 }
@@ -36,7 +38,7 @@ export function readChunkName(object: string): NamedChunk | undefined {
   }
 }
 
-/** How chunks can be named: with a folder a stream or without, as keys or as files. */
+/** The naming schemes: with or without a folder per stream, and plain or filesystem-encoded. */
 const NAMINGS = [
   { schema: "v12", encoded: false },
   { schema: "v12", encoded: true },
@@ -44,15 +46,15 @@ const NAMINGS = [
   { schema: "v11", encoded: true },
 ] as const;
 
-/** A number for the form that a name has. */
-export function namingOf({ object, key, name }: NamedChunk): number {
+/** Returns the index of the chunk's scheme in NAMINGS. */
+export function detectNaming({ object, key, name }: NamedChunk): number {
   return NAMINGS.findIndex(
     ({ schema, encoded }) =>
       encoded === (object !== key) && chunkKey(schema, name.tenant, name.fingerprint, name) === key,
   );
 }
 
-/** The name of a chunk in the form that `namingOf` gave the number of. */
+/** Formats a chunk's name in the scheme that `detectNaming` returned. */
 export function objectName(naming: number, name: ChunkName): string {
   const { schema, encoded } = NAMINGS[naming]!;
   const key = chunkKey(schema, name.tenant, name.fingerprint, name);
@@ -60,7 +62,7 @@ export function objectName(naming: number, name: ChunkName): string {
 }
 
 /** Every name that the chunk of a key may have in a store, the one given first. */
-export function namesOf(key: string): string[] {
+export function candidateNames(key: string): string[] {
   const name = readChunkName(key)?.name;
   if (name === undefined) return [key];
   return [...new Set([key, ...NAMINGS.map((_, naming) => objectName(naming, name))])];
@@ -69,7 +71,7 @@ export function namesOf(key: string): string[] {
 export interface ListChunksOptions {
   readonly indexPrefix: string;
   readonly signal?: AbortSignal;
-  /** Told of what is neither a chunk nor below `indexPrefix`. */
+  /** Called for each object that is neither a chunk nor under `indexPrefix`. */
   readonly onOther?: (object: string) => Promise<void> | void;
 }
 
@@ -82,7 +84,7 @@ export async function* listChunks(
     signal === undefined ? {} : { signal };
   for await (const info of store.list("", options)) {
     const chunk = readChunkName(info.key);
-    // A tenant may be called as the folder of the index is.
+    // A tenant may have the same name as the index folder.
     if (chunk !== undefined) yield { ...chunk, ...sizeAndAge(info) };
     else if (!info.key.startsWith(indexPrefix)) await onOther?.(info.key);
   }

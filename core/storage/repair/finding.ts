@@ -1,13 +1,13 @@
-/** What verify finds wrong, one object each. */
+/** The problems that verify can report for an object. */
 
 /**
- * - `missing`: the index names the chunk and there is no such object.
- * - `truncated`: an object is shorter than it says, or empty.
- * - `damaged`: bytes of an object are not what they were.
- * - `differs`: a chunk is whole and the index says something else of it.
- * - `orphaned`: no index file names the chunk, so no query finds its lines.
- * - `foreign`: an object that is no part of a bucket: nobody reads it, and nothing of ours deletes it.
- * - `unusual`: nothing is lost, but no writer that we know leaves such bytes.
+ * - `missing`: an indexed chunk does not exist.
+ * - `truncated`: an object is empty or shorter than its declared length.
+ * - `damaged`: an object is corrupt.
+ * - `differs`: an intact chunk disagrees with its index entry.
+ * - `orphaned`: a chunk is not indexed, so queries cannot find it.
+ * - `foreign`: an unrelated object, which lokits neither reads nor deletes.
+ * - `unusual`: no data is lost, but no known writer produces these bytes.
  */
 export type FindingKind =
   | "missing"
@@ -24,7 +24,7 @@ export interface Finding {
   readonly what: string;
 }
 
-/** Whether a bucket with this finding is less than it should be. */
-export function isWrong({ kind }: Finding): boolean {
+/** Whether the finding makes verification fail. */
+export function isFailure({ kind }: Finding): boolean {
   return kind !== "unusual" && kind !== "foreign";
 }

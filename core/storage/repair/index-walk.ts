@@ -1,4 +1,4 @@
-/** The index files of a bucket, table by table, each opened when its turn comes. */
+/** Lists and reads the index files of a bucket, table by table. */
 
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -6,7 +6,7 @@ import type { Labels } from "../../model/labels.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
-import { fetchStoredIndex, named } from "../store/index/stored-index.ts";
+import { annotateIndexError, fetchStoredIndex } from "../store/index/stored-index.ts";
 import { IndexReader } from "../tsdb/reader.ts";
 import {
   parseFileName,
@@ -21,29 +21,29 @@ export interface IndexObject {
   readonly key: string;
   readonly size: number;
   readonly table: string;
-  /** Days since 1970, of a table of a week its first. */
+  /** The table's first day, in days since 1970. */
   readonly day: number;
-  /** How many the table has. */
+  /** The length of the table. */
   readonly days: 1 | 7;
   /** Undefined for a file of all tenants. */
   readonly tenant: string | undefined;
   /** The last part of the key. */
   readonly file: string;
-  /** As `StoredIndexPlace.isBolt`. */
+  /** Whether the file is BoltDB. By default this is inferred from the key. */
   readonly isBolt?: boolean;
 }
 
 export interface IndexFolder {
   readonly store: ObjectStore;
   readonly codecs: Codecs;
-  /** Where the tables lie: `index/`. */
+  /** The key prefix of the tables, such as `index/`. */
   readonly indexPrefix: string;
   readonly signal?: AbortSignal;
-  /** Told of what lies there and is not named like an index file. */
+  /** Called for each object under the prefix that is not an index file. */
   readonly onOther?: (object: string) => void;
 }
 
-/** A series of an index file as its tenant knows it. */
+/** A series with its tenant label moved to `tenant`. */
 export interface TenantSeries {
   readonly tenant: string;
   readonly labels: Labels;
@@ -51,14 +51,14 @@ export interface TenantSeries {
   readonly chunks: readonly ChunkRef[];
 }
 
-/** All index files in the order of their keys. What is not named like one is left out. */
+/** Lists all index files in key order. */
 export async function listIndex({
   store,
   indexPrefix,
   signal,
   onOther,
 }: IndexFolder): Promise<IndexObject[]> {
-  const places: IndexObject[] = [];
+  const indexFiles: IndexObject[] = [];
   for await (const { key, size } of store.list(
     indexPrefix,
     signal === undefined ? {} : { signal },
@@ -70,34 +70,38 @@ export async function listIndex({
       continue;
     }
     const days = tableDays(key, number);
-    places.push({ key, size, day: number * days, days, ...parts });
+    indexFiles.push({ key, size, day: number * days, days, ...parts });
   }
-  return places;
+  return indexFiles;
 }
 
-/** Places by their table, oldest table first. */
-export function byTable(places: readonly IndexObject[]): [table: string, places: IndexObject[]][] {
+/** Groups files by table, oldest first. */
+export function groupByTable(
+  indexFiles: readonly IndexObject[],
+): [table: string, places: IndexObject[]][] {
   const tables = new Map<string, IndexObject[]>();
-  for (const place of places) {
-    const known = tables.get(place.table);
-    if (known === undefined) tables.set(place.table, [place]);
-    else known.push(place);
+  for (const indexFile of indexFiles) {
+    const group = tables.get(indexFile.table);
+    if (group === undefined) tables.set(indexFile.table, [indexFile]);
+    else group.push(indexFile);
   }
   return [...tables].sort(([, a], [, b]) => a[0]!.day - b[0]!.day);
 }
 
-/** Tells which of the tables that there are has a chunk's first moment, or the first that is left of it. */
-export class TableHomes {
-  /** First day of the table by each of its days. */
+/**
+ * Assigns each chunk to the earliest existing table that it overlaps, so that it is handled once.
+ */
+export class PrimaryTables {
+  /** Maps each day to the first day of its table. */
   readonly #days = new Map<number, number>();
 
-  constructor(places: readonly IndexObject[]) {
-    for (const { day, days } of places) {
+  constructor(indexFiles: readonly IndexObject[]) {
+    for (const { day, days } of indexFiles) {
       for (let next = day; next < day + days; next++) this.#days.set(next, day);
     }
   }
 
-  /** The table's `day`; a day without a table when none is left. */
+  /** Returns the table's first day, or the chunk's last day if no table overlaps it. */
   of({ fromMs, throughMs }: Pick<ChunkRef, "fromMs" | "throughMs">): number {
     const last = Math.floor(throughMs / DAY_MS);
     let day = Math.floor(fromMs / DAY_MS);
@@ -106,27 +110,30 @@ export class TableHomes {
   }
 }
 
-/** Undefined when the file has gone since it was listed; Corrupt when it is damaged anywhere. */
+/** Returns undefined if the file was deleted after listing. Throws Corrupt. */
 export async function readIndex(
-  place: Pick<IndexObject, "key" | "tenant" | "isBolt">,
+  indexFile: Pick<IndexObject, "key" | "tenant" | "isBolt">,
   { store: objects, codecs, signal }: IndexFolder,
 ): Promise<IndexReader | undefined> {
   try {
-    const found = await fetchStoredIndex(place, { objects, codecs, signal });
+    const found = await fetchStoredIndex(indexFile, { objects, codecs, signal });
     if (found === undefined) return undefined;
     const reader = IndexReader.open(found.bytes);
     reader.prove();
     return reader;
   } catch (error) {
-    throw named(place.key, error);
+    throw annotateIndexError(indexFile.key, error);
   }
 }
 
-/** Corrupt when a series of a common file has no tenant. */
-export function* seriesOf(reader: IndexReader, place: IndexObject): Generator<TenantSeries> {
+/** Throws Corrupt if a series in a multi-tenant file has no tenant. */
+export function* readTenantSeries(
+  reader: IndexReader,
+  indexFile: IndexObject,
+): Generator<TenantSeries> {
   for (const { labels, fingerprint, chunks } of reader.wholeSeries()) {
-    if (place.tenant !== undefined) {
-      yield { tenant: place.tenant, labels, fingerprint, chunks };
+    if (indexFile.tenant !== undefined) {
+      yield { tenant: indexFile.tenant, labels, fingerprint, chunks };
       continue;
     }
     const tenant = labels.find(([name]) => name === TENANT_LABEL)?.[1];

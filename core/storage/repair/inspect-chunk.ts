@@ -1,4 +1,4 @@
-/** What one stored chunk says of itself, and what of it is damaged. */
+/** Reports the header, blocks and any corruption of one stored chunk. */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import type { Block } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -17,7 +17,6 @@ export interface BlockReport {
   readonly maxTime: bigint;
   readonly size: number;
   readonly uncompressedSize: number;
-  /** What is wrong with it. */
   readonly problem?: string;
 }
 
@@ -25,7 +24,7 @@ export interface ChunkReport {
   readonly key: string;
   readonly size: number;
   readonly checksum: number;
-  /** Everything from here on is missing when the object is too damaged to tell. */
+  /** The optional fields are absent if the object is too corrupt to parse. */
   readonly tenant?: string;
   readonly fingerprint?: bigint;
   readonly labels?: Labels;
@@ -38,7 +37,7 @@ export interface ChunkReport {
   readonly problems: readonly string[];
 }
 
-/** With `onBlock` the rows of each sound block are handed over in the order of the chunk. */
+/** `onBlock` receives each intact block in order. */
 export async function inspectChunk(
   key: string,
   bytes: Uint8Array,
@@ -47,13 +46,14 @@ export async function inspectChunk(
 ): Promise<ChunkReport> {
   const problems: string[] = [];
   const checksum = crc32c(bytes);
-  const wanted = readChunkName(key)?.name.checksum;
-  if (wanted !== undefined && wanted !== checksum) {
-    problems.push(`checksum is ${checksum.toString(16)}, the key says ${wanted.toString(16)}`);
+  const expected = readChunkName(key)?.name.checksum;
+  if (expected !== undefined && expected !== checksum) {
+    problems.push(`checksum is ${checksum.toString(16)}, the key says ${expected.toString(16)}`);
   }
-  const about = { key, size: bytes.length, checksum };
+  const summary = { key, size: bytes.length, checksum };
   const chunk = await attempt(problems, () => openChunk(bytes, codecs));
-  if (chunk === undefined) return { ...about, ...(await remains(bytes)), blocks: [], problems };
+  if (chunk === undefined)
+    return { ...summary, ...(await salvageHeader(bytes)), blocks: [], problems };
 
   const blocks: BlockReport[] = [];
   for (const { rows: entries, ...meta } of chunk.table.blocks) {
@@ -66,7 +66,7 @@ export async function inspectChunk(
   }
   const damaged = blocks.filter(({ problem }) => problem !== undefined).length;
   if (damaged > 0) problems.push(`${damaged} of ${blocks.length} blocks are damaged`);
-  return { ...about, ...headOf(chunk), blocks, problems };
+  return { ...summary, ...describeHeader(chunk), blocks, problems };
 }
 
 function encodingName(encoding: number): EncodingName {
@@ -74,7 +74,7 @@ function encodingName(encoding: number): EncodingName {
   return names.find((name) => ENCODINGS[name] === encoding)!;
 }
 
-function headOf({ tenant, fingerprint, labels, fromMs, throughMs, ...chunk }: OpenChunk) {
+function describeHeader({ tenant, fingerprint, labels, fromMs, throughMs, ...chunk }: OpenChunk) {
   const { format, encoding, symbols } = chunk.table;
   return {
     tenant,
@@ -90,8 +90,8 @@ function headOf({ tenant, fingerprint, labels, fromMs, throughMs, ...chunk }: Op
   };
 }
 
-/** Of a chunk that does not open, the parts that do. */
-async function remains(bytes: Uint8Array) {
+/** Returns the header fields that are still readable in a corrupt chunk. */
+async function salvageHeader(bytes: Uint8Array) {
   const object = await attempt([], () => openObject(bytes));
   if (object === undefined) return {};
   const { chunk, ...head } = object;

@@ -1,4 +1,4 @@
-/** What one index file says: bounds, tenants, cardinality of its labels, and the weight of its chunks. */
+/** Reports the time range, tenants, label cardinality and chunk totals of one index file. */
 
 import { Corrupt } from "../../model/errors.ts";
 import type { Codecs } from "../../ports/codecs.ts";
@@ -9,16 +9,16 @@ import { TENANT_LABEL } from "../tsdb/table.ts";
 export interface IndexReport {
   readonly key: string;
   readonly size: number;
-  /** Everything from here on is missing when the file does not open. */
+  /** The optional fields are absent if the file cannot be opened. */
   readonly uncompressedSize?: number;
   readonly version?: number;
-  /** That of the table of contents, which the names of compacted files carry. */
+  /** The checksum of the table of contents, which appears in compacted file names. */
   readonly checksum?: number;
   readonly fromMs?: number;
   readonly throughMs?: number;
   readonly series?: number;
   readonly symbols?: number;
-  /** None in a file of one tenant. */
+  /** Empty for a single-tenant file. */
   readonly tenants?: readonly string[];
   readonly labels?: readonly { readonly name: string; readonly values: number }[];
   readonly chunks?: number;
@@ -27,14 +27,14 @@ export interface IndexReport {
   readonly problems: readonly string[];
 }
 
-/** With `onSeries` the series are handed over in the order of the file. */
+/** `onSeries` receives each series in file order. */
 export async function inspectIndex(
   key: string,
   stored: Uint8Array,
   codecs: Codecs,
   onSeries?: (series: SeriesRefs) => Promise<void> | void,
 ): Promise<IndexReport> {
-  const about = { key, size: stored.length };
+  const summary = { key, size: stored.length };
   try {
     const reader = await openIndexFile({ key }, stored, codecs);
     const { version, checksum, fromMs, throughMs, bytes, symbolCount: symbols } = reader;
@@ -52,11 +52,11 @@ export async function inspectIndex(
         await onSeries?.(series);
       }
     } catch (error) {
-      problem = damageOf(error);
+      problem = describeCorruption(error);
     }
     const names = reader.labelNames().filter((name) => name !== TENANT_LABEL);
     return {
-      ...about,
+      ...summary,
       ...head,
       series: reader.seriesCount(),
       tenants: reader.labelValues(TENANT_LABEL),
@@ -67,11 +67,11 @@ export async function inspectIndex(
       problems: problem === undefined ? [] : [problem],
     };
   } catch (error) {
-    return { ...about, problems: [damageOf(error)] };
+    return { ...summary, problems: [describeCorruption(error)] };
   }
 }
 
-function damageOf(error: unknown): string {
+function describeCorruption(error: unknown): string {
   if (error instanceof Corrupt) return error.message;
   throw error;
 }

@@ -1,10 +1,9 @@
-/** An older index rewritten in place: the same lines before and after, and after a kill at any call. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
-  bucketOver,
-  copyOf,
-  linesOf,
+  cloneStore,
+  openTestBucket,
+  queryAllLines,
   type SmallBucketOptions,
   smallBucket,
 } from "../../../fixtures/repair/small-bucket.ts";
@@ -18,25 +17,25 @@ import { type MigrateIndexOptions, migrateIndex } from "./migrate-index.ts";
 
 const BOLT: SmallBucketOptions = { store: "boltdb-shipper", schema: "v11" };
 
-/** As the configuration has it afterwards. */
+/** Returns the schema as configured after the migration. */
 function asTsdb(schema: Schema): Schema {
   return schema.map((period) => ({ ...period, store: "tsdb", tableMs: DAY_MS }));
 }
 
-async function migrated(
+async function runMigration(
   store: MemoryObjectStore,
   schema: Schema,
-  more: Partial<MigrateIndexOptions> = {},
+  overrides: Partial<MigrateIndexOptions> = {},
 ) {
   const findings: Finding[] = [];
   const report = await migrateIndex({
     store,
     schema,
-    chunks: bucketOver(store, { schema }).chunks,
+    chunks: openTestBucket(store, { schema }).chunks,
     codecs: portableCodecs,
     indexPrefix: "index/",
     onFinding: (finding) => void findings.push(finding),
-    ...more,
+    ...overrides,
   });
   return { report, findings };
 }
@@ -48,16 +47,16 @@ async function indexKeys(store: MemoryObjectStore): Promise<string[]> {
 }
 
 async function allLines(store: MemoryObjectStore, schema: Schema | undefined) {
-  const bucket = bucketOver(store, schema && { schema });
-  const answers = [await linesOf(bucket, "team-a"), await linesOf(bucket, "team-b")];
+  const bucket = openTestBucket(store, schema && { schema });
+  const results = [await queryAllLines(bucket, "team-a"), await queryAllLines(bucket, "team-b")];
   assert.deepEqual(
-    answers.flatMap(({ warnings }) => warnings),
+    results.flatMap(({ warnings }) => warnings),
     [],
   );
-  return answers.map(({ lines }) => lines);
+  return results.map(({ lines }) => lines);
 }
 
-test("tables of a day and of a week become tsdb and give the same lines", async () => {
+test("daily and weekly BoltDB tables migrate to TSDB with the same lines", async () => {
   for (const tableDays of [1, 7] as const) {
     const { objects, schema } = await smallBucket({ ...BOLT, tableDays });
     assert.ok((await indexKeys(objects)).every(isBoltKey));
@@ -67,23 +66,23 @@ test("tables of a day and of a week become tsdb and give the same lines", async 
       [120, 60],
     );
     assert.deepEqual(await allLines(objects, undefined), before);
-    const { report, findings } = await migrated(objects, schema);
+    const { report, findings } = await runMigration(objects, schema);
     assert.deepEqual(findings, []);
     assert.deepEqual([report.complete, report.damaged], [true, 0]);
     assert.ok(!(await indexKeys(objects)).some(isBoltKey));
     assert.deepEqual(await allLines(objects, asTsdb(schema)), before);
-    const again = await migrated(objects, asTsdb(schema));
+    const again = await runMigration(objects, asTsdb(schema));
     assert.equal(again.report.tables, 0);
   }
 });
 
-test("a kill at any call changes no answer, and the next run ends the work", async () => {
+test("a crash at any store call preserves query results, and the next run finishes the migration", async () => {
   const { objects, schema } = await smallBucket(BOLT);
   const before = await allLines(objects, schema);
   for (let nth = 1, isKilled = true; isKilled; nth++) {
-    const store = await copyOf(objects);
+    const store = await cloneStore(objects);
     store.faults.add({ op: "*", nth, stop: true });
-    isKilled = await migrated(store, schema).then(
+    isKilled = await runMigration(store, schema).then(
       () => false,
       (error) => error instanceof Unavailable,
     );
@@ -92,29 +91,29 @@ test("a kill at any call changes no answer, and the next run ends the work", asy
     for (const known of [schema, asTsdb(schema)]) {
       assert.deepEqual(await allLines(store, known), before, `killed at call ${nth}`);
     }
-    await migrated(store, schema);
+    await runMigration(store, schema);
     assert.equal((await indexKeys(store)).length, 4);
     assert.deepEqual(await allLines(store, asTsdb(schema)), before);
     assert.ok(nth < 100);
   }
 });
 
-test("a chunk that is gone stays named and is told of in each of its tables; a damaged file keeps its table as it was", async () => {
+test("a missing chunk is reported for each table, and a table with a corrupt file is not migrated", async () => {
   const { objects, schema, chunks } = await smallBucket(BOLT);
   await objects.delete(chunks[0]!);
-  const { findings } = await migrated(await copyOf(objects), schema);
+  const { findings } = await runMigration(await cloneStore(objects), schema);
   assert.deepEqual(
     findings.map(({ kind }) => kind),
     ["missing", "missing"],
   );
   const [first] = await indexKeys(objects);
   await objects.put(first!, (await objects.get(first!))!.subarray(0, 500));
-  const damaged = await migrated(objects, schema);
+  const damaged = await runMigration(objects, schema);
   assert.deepEqual([damaged.report.damaged, damaged.report.tables], [1, 1]);
   assert.ok((await indexKeys(objects)).includes(first!));
 });
 
-test("the files of boltdb, which were never uploaded, become tables of the bucket", async () => {
+test("local BoltDB files are migrated into the bucket", async () => {
   const { objects, schema } = await smallBucket(BOLT);
   const before = await allLines(objects, schema);
   const folder = new MemoryObjectStore();
@@ -125,7 +124,7 @@ test("the files of boltdb, which were never uploaded, become tables of the bucke
     await objects.delete(key);
   }
   const local = { folder, tables: [{ prefix: "index_", days: 1 as const }] };
-  const { report } = await migrated(objects, asTsdb(schema), { local });
+  const { report } = await runMigration(objects, asTsdb(schema), { local });
   assert.equal(report.tables, 2);
   assert.deepEqual(await allLines(objects, asTsdb(schema)), before);
   assert.deepEqual((await folder.folders("")).objects, []);

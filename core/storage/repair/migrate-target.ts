@@ -1,4 +1,4 @@
-/** The bucket that migrate.ts copies into, and the index files that name what was put there. */
+/** Writes the index files of a migration's target bucket. */
 import { bytesEqual } from "../../lib/bytes/equal.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -6,12 +6,12 @@ import type { Labels } from "../../model/labels.ts";
 import { DAY_MS, getIndexVersion, type Schema } from "../../model/schema.ts";
 import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
-import type { ChunkStore } from "../store/chunks/chunks.ts";
+import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import type { SegmentWriter } from "../store/segments/writer.ts";
 import { IndexReader } from "../tsdb/reader.ts";
 import { compactedFileName, indexKey, tablesFor } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
-import { readIndex, seriesOf } from "./index-walk.ts";
+import { readIndex, readTenantSeries } from "./index-walk.ts";
 
 export interface MigrateTarget {
   readonly objects: ObjectStore;
@@ -21,22 +21,25 @@ export interface MigrateTarget {
   readonly schema: Schema;
 }
 
-export interface Written {
+export interface WrittenChunk {
   readonly labels: Labels;
   readonly fingerprint: bigint;
   readonly ref: ChunkRef;
 }
 
-interface Writing {
+interface WriteDeps {
   readonly target: MigrateTarget;
   readonly codecs: Codecs;
 }
 
-/** A file of the tenant for every table that the chunks touch. Gives the lines that these name, each once. */
+/**
+ * Writes the tenant's file in each table that the chunks overlap. Returns the number of indexed
+ * lines, counting each chunk once.
+ */
 export async function writeIndex(
   tenant: string,
-  written: readonly Written[],
-  { target, codecs }: Writing,
+  written: readonly WrittenChunk[],
+  { target, codecs }: WriteDeps,
 ): Promise<number> {
   const writers = new Map<string, { writer: IndexWriter; day: number }>();
   for (const { labels, fingerprint, ref } of written) {
@@ -53,9 +56,9 @@ export async function writeIndex(
   for (const [table, { writer, day }] of writers) {
     const bytes = writer.finish();
     const key = await putIndex(table, tenant, bytes, { target, codecs });
-    const place = { key, size: 0, table, tenant, day, days: 1 as const, file: key };
-    const reader = await readIndex(place, { ...target, store: target.objects, codecs });
-    for (const { chunks } of reader === undefined ? [] : seriesOf(reader, place)) {
+    const indexFile = { key, size: 0, table, tenant, day, days: 1 as const, file: key };
+    const reader = await readIndex(indexFile, { ...target, store: target.objects, codecs });
+    for (const { chunks } of reader === undefined ? [] : readTenantSeries(reader, indexFile)) {
       for (const { fromMs, entries } of chunks)
         if (Math.floor(fromMs / DAY_MS) === day) lines += entries;
     }
@@ -64,14 +67,14 @@ export async function writeIndex(
 }
 
 /**
- * The key of the file, which has its time from its content: a run that comes again finds what an
- * earlier one wrote. Another file of that name stays, and this one has the name of the next second.
+ * Uploads the file and returns its key. The key's timestamp comes from the content, so a rerun
+ * finds the existing file. If a different file has that key, the next second is tried.
  */
 async function putIndex(
   table: string,
   tenant: string,
   bytes: Uint8Array,
-  { target, codecs }: Writing,
+  { target, codecs }: WriteDeps,
 ): Promise<string> {
   const reader = IndexReader.open(bytes);
   for (let seconds = Math.floor(reader.throughMs / 1000); ; seconds++) {
@@ -81,11 +84,11 @@ async function putIndex(
       await target.objects.put(key, await codecs.compress(ENCODINGS.gzip, bytes));
       return key;
     }
-    if (await isOf(stored, bytes, codecs)) return key;
+    if (await hasContent(stored, bytes, codecs)) return key;
   }
 }
 
-async function isOf(stored: Uint8Array, bytes: Uint8Array, codecs: Codecs): Promise<boolean> {
+async function hasContent(stored: Uint8Array, bytes: Uint8Array, codecs: Codecs): Promise<boolean> {
   try {
     const limit = { sizeMax: bytes.length };
     const content = await codecs.decompress(ENCODINGS.gzip, stored, limit);

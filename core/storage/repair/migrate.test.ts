@@ -1,10 +1,9 @@
-/** Is what was copied what there was? In every encoding, under other tenants, in part, after kills. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
-  bucketOver,
   DAY,
-  linesOf,
+  openTestBucket,
+  queryAllLines,
   type SmallBucket,
   smallBucket,
   WRITTEN_MS,
@@ -21,14 +20,17 @@ import type { Finding } from "./finding.ts";
 import { type MigrateOptions, type MigrateState, migrateBucket } from "./migrate.ts";
 import { verifyBucket } from "./verify.ts";
 
-const EVER = { from: -(2n ** 62n), to: 2n ** 62n };
+const ALL_TIME = { from: -(2n ** 62n), to: 2n ** 62n };
 
-async function migrated(
+async function runMigration(
   { objects, schema }: Pick<SmallBucket, "objects" | "schema">,
-  more: Partial<MigrateOptions> & { version?: SchemaVersion; into?: MemoryObjectStore } = {},
+  overrides: Partial<MigrateOptions> & { version?: SchemaVersion; into?: MemoryObjectStore } = {},
 ) {
-  const { version, into = new MemoryObjectStore({ nowMs: () => WRITTEN_MS }), ...rest } = more;
-  const wanted: Schema = schema.map((period) => ({ ...period, schema: version ?? period.schema }));
+  const { version, into = new MemoryObjectStore({ nowMs: () => WRITTEN_MS }), ...rest } = overrides;
+  const targetSchema: Schema = schema.map((period) => ({
+    ...period,
+    schema: version ?? period.schema,
+  }));
   const findings: Finding[] = [];
   const report = await migrateBucket({
     store: objects,
@@ -36,11 +38,11 @@ async function migrated(
     indexPrefix: "index/",
     target: {
       objects: into,
-      chunks: bucketOver(into, { schema: wanted }).chunks,
+      chunks: openTestBucket(into, { schema: targetSchema }).chunks,
       indexPrefix: "index/",
-      schema: wanted,
+      schema: targetSchema,
     },
-    ...EVER,
+    ...ALL_TIME,
     onFinding: (finding) => {
       findings.push(finding);
     },
@@ -49,7 +51,7 @@ async function migrated(
   return { report, findings, target: into };
 }
 
-async function problemsOf(store: ObjectStore): Promise<Finding[]> {
+async function runVerify(store: ObjectStore): Promise<Finding[]> {
   const findings: Finding[] = [];
   await verifyBucket({
     store,
@@ -66,51 +68,55 @@ async function problemsOf(store: ObjectStore): Promise<Finding[]> {
 }
 
 async function lines(store: ObjectStore, tenant: string): Promise<string[]> {
-  const answer = await linesOf(bucketOver(store), tenant);
-  assert.deepEqual(answer.warnings, []);
-  return answer.lines;
+  const result = await queryAllLines(openTestBucket(store), tenant);
+  assert.deepEqual(result.warnings, []);
+  return result.lines;
 }
 
 test("migrateBucket() keeps every line in any encoding and schema that can keep them", async () => {
-  const given: [SchemaVersion, SchemaVersion, keyof typeof ENCODINGS | undefined][] = [
+  const cases: [SchemaVersion, SchemaVersion, keyof typeof ENCODINGS | undefined][] = [
     ["v13", "v13", undefined],
     ["v13", "v13", "gzip"],
     ["v11", "v12", undefined],
     ["v12", "v13", "lz4"],
     ["v12", "v11", "none"],
   ];
-  for (const [from, version, encoding] of given) {
+  for (const [from, version, encoding] of cases) {
     const source = await smallBucket({ schema: from });
-    const about = `${from} to ${version} ${encoding}`;
-    const { report, findings, target } = await migrated(source, {
+    const context = `${from} to ${version} ${encoding}`;
+    const { report, findings, target } = await runMigration(source, {
       version,
       encoding: encoding && ENCODINGS[encoding],
     });
-    assert.deepEqual(findings, [], about);
-    const wanted = { complete: true, isWhole: true, damaged: 0, chunks: 5 };
-    assert.deepEqual(report, { ...wanted, linesIn: 180, linesOut: 180, linesNamed: 180 }, about);
+    assert.deepEqual(findings, [], context);
+    const expected = { complete: true, isWhole: true, damaged: 0, chunks: 5 };
+    assert.deepEqual(
+      report,
+      { ...expected, linesIn: 180, linesOut: 180, linesNamed: 180 },
+      context,
+    );
     for (const tenant of ["team-a", "team-b"])
-      assert.deepEqual(await lines(target, tenant), await lines(source.objects, tenant), about);
-    assert.deepEqual(await problemsOf(target), [], about);
+      assert.deepEqual(await lines(target, tenant), await lines(source.objects, tenant), context);
+    assert.deepEqual(await runVerify(target), [], context);
   }
 });
 
-test("migrateBucket() copies objects as they are when nothing of them changes", async () => {
+test("migrateBucket() copies objects verbatim if no conversion is needed", async () => {
   const source = await smallBucket();
-  const { target } = await migrated(source);
+  const { target } = await runMigration(source);
   for (const key of source.chunks)
     assert.deepEqual(await target.get(key), await source.objects.get(key));
 });
 
-test("migrateBucket() renames tenants, leaves others out, and puts two into one", async () => {
+test("migrateBucket() renames, filters and merges tenants", async () => {
   const source = await smallBucket();
   const a = await lines(source.objects, "team-a");
   const b = await lines(source.objects, "team-b");
-  const one = await migrated(source, { tenants: new Map([["team-a", "ours"]]) });
+  const one = await runMigration(source, { tenants: new Map([["team-a", "ours"]]) });
   assert.deepEqual(await lines(one.target, "ours"), a);
   for (const gone of ["team-a", "team-b"]) assert.deepEqual(await lines(one.target, gone), []);
-  assert.deepEqual(await problemsOf(one.target), []);
-  const both = await migrated(source, {
+  assert.deepEqual(await runVerify(one.target), []);
+  const both = await runMigration(source, {
     tenants: new Map([
       ["team-a", "ours"],
       ["team-b", "ours"],
@@ -120,11 +126,11 @@ test("migrateBucket() renames tenants, leaves others out, and puts two into one"
   assert.equal(both.report.isWhole, true);
 });
 
-test("migrateBucket() cuts chunks at the bounds of time, to the nanosecond", async () => {
+test("migrateBucket() trims chunks to the time range with nanosecond precision", async () => {
   const source = await smallBucket();
-  const timeOf = (line: string) => BigInt(/\} (\d+) /.exec(line)![1]!);
+  const parseTime = (line: string) => BigInt(/\} (\d+) /.exec(line)![1]!);
   const all = await lines(source.objects, "team-a");
-  const times = all.map(timeOf).sort((x, y) => (x < y ? -1 : 1));
+  const times = all.map(parseTime).sort((x, y) => (x < y ? -1 : 1));
   for (const [first, end] of [
     [10, 11],
     [35, 75],
@@ -133,21 +139,21 @@ test("migrateBucket() cuts chunks at the bounds of time, to the nanosecond", asy
   ] as const) {
     const from = times[first]!;
     const to = times[end]!;
-    const { target, report } = await migrated(source, {
+    const { target, report } = await runMigration(source, {
       from,
       to,
       tenants: new Map([["team-a", "team-a"]]),
     });
-    const wanted = all.filter((line) => timeOf(line) >= from && timeOf(line) < to);
-    assert.deepEqual(await lines(target, "team-a"), wanted, `${first} to ${end}`);
-    assert.deepEqual([report.linesOut, report.isWhole], [wanted.length, true]);
-    assert.deepEqual(await problemsOf(target), []);
+    const expected = all.filter((line) => parseTime(line) >= from && parseTime(line) < to);
+    assert.deepEqual(await lines(target, "team-a"), expected, `${first} to ${end}`);
+    assert.deepEqual([report.linesOut, report.isWhole], [expected.length, true]);
+    assert.deepEqual(await runVerify(target), []);
   }
 });
 
 test("migrateBucket() refuses to lose structured metadata", async () => {
   await assert.rejects(
-    migrated(await smallBucket({ schema: "v13" }), { version: "v12" }),
+    runMigration(await smallBucket({ schema: "v13" }), { version: "v12" }),
     (error) => {
       return (
         error instanceof BadRequest &&
@@ -165,7 +171,7 @@ test("migrateBucket() reports what is missing or damaged, and copies the rest", 
   bytes[new TextDecoder("latin1").decode(bytes).indexOf(" n=12 ") + 3]! ^= 1;
   await objects.put(chunks[0]!, bytes);
   await objects.delete(chunks[1]!);
-  const { findings, report, target } = await migrated(source);
+  const { findings, report, target } = await runMigration(source);
   assert.deepEqual(findings.map(({ kind, key }) => [kind, key]).sort(), [
     ["damaged", chunks[0]],
     ["missing", chunks[1]],
@@ -174,7 +180,7 @@ test("migrateBucket() reports what is missing or damaged, and copies the rest", 
   const after = await lines(target, "team-a");
   assert.ok(after.length > 0 && after.length < before.length);
   assert.ok(after.every((line) => before.includes(line)));
-  assert.deepEqual(await problemsOf(target), []);
+  assert.deepEqual(await runVerify(target), []);
 });
 
 test("migrateBucket() killed at any write and run again gives the same lines, each once", async () => {
@@ -191,14 +197,14 @@ test("migrateBucket() killed at any write and run again gives the same lines, ea
         state = JSON.parse(JSON.stringify(reached));
       },
     };
-    const killed = await migrated(source, options).then(
+    const killed = await runMigration(source, options).then(
       () => false,
       () => true,
     );
     into.faults.clear();
     if (killed) {
       kills++;
-      const { report } = await migrated(source, { ...options, state });
+      const { report } = await runMigration(source, { ...options, state });
       assert.deepEqual([report.linesIn, report.linesOut, report.isWhole], [180, 180, true]);
     }
     for (const tenant of ["team-a", "team-b"])
@@ -207,42 +213,45 @@ test("migrateBucket() killed at any write and run again gives the same lines, ea
         await lines(source.objects, tenant),
         `put ${nth}`,
       );
-    assert.deepEqual(await problemsOf(into), []);
+    assert.deepEqual(await runVerify(into), []);
     if (!killed) break;
   }
   // Five chunks, and a file for each of: team-a on two days, team-b on two days.
   assert.equal(kills, 9);
 });
 
-test("migrateBucket() run again finds what is there and writes nothing twice", async () => {
+test("migrateBucket() is idempotent", async () => {
   const source = await smallBucket();
   const options = { encoding: ENCODINGS.gzip, version: "v13" } as const;
-  const { target: into } = await migrated(source, options);
+  const { target: into } = await runMigration(source, options);
   const keysIn = async () => (await Array.fromAsync(into.list(""))).map(({ key }) => key);
   const before = await keysIn();
-  const { report } = await migrated(source, { ...options, into });
+  const { report } = await runMigration(source, { ...options, into });
   assert.deepEqual(await keysIn(), before);
   assert.deepEqual([report.linesNamed, report.isWhole], [180, true]);
 });
 
-test("migrateBucket() never writes over the index of something else", async () => {
+test("migrateBucket() never overwrites a different index file", async () => {
   const source = await smallBucket();
   const one = new Map([["team-a", "ours"]]);
-  const { target: into } = await migrated(source, { tenants: one, encoding: ENCODINGS.gzip });
+  const { target: into } = await runMigration(source, { tenants: one, encoding: ENCODINGS.gzip });
   const [first] = await Array.fromAsync(into.list("index/"));
   await into.put(first!.key, new Uint8Array(9));
-  await migrated(source, { tenants: one, encoding: ENCODINGS.gzip, into });
+  await runMigration(source, { tenants: one, encoding: ENCODINGS.gzip, into });
   assert.equal((await into.get(first!.key))?.length, 9);
-  const lines = (await linesOf(bucketOver(into), "ours")).lines;
-  assert.equal(lines.length, (await linesOf(bucketOver(source.objects), "team-a")).lines.length);
+  const lines = (await queryAllLines(openTestBucket(into), "ours")).lines;
+  assert.equal(
+    lines.length,
+    (await queryAllLines(openTestBucket(source.objects), "team-a")).lines.length,
+  );
 });
 
-test("migrateBucket() ends at a signal and goes on where it was", async () => {
+test("migrateBucket() stops on abort and resumes from its saved state", async () => {
   const source = await smallBucket();
   const into = new MemoryObjectStore();
   const controller = new AbortController();
   let state: MigrateState | undefined;
-  const first = await migrated(source, {
+  const first = await runMigration(source, {
     into,
     signal: controller.signal,
     onState: (reached) => {
@@ -252,6 +261,6 @@ test("migrateBucket() ends at a signal and goes on where it was", async () => {
   });
   assert.equal(first.report.complete, false);
   assert.deepEqual(state!.done, [`index_${DAY}/team-a`]);
-  const second = await migrated(source, { into, state });
+  const second = await runMigration(source, { into, state });
   assert.deepEqual([second.report.linesOut, second.report.isWhole], [180, true]);
 });

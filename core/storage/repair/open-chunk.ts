@@ -1,4 +1,7 @@
-/** A stored chunk taken apart for those who mend buckets: every part is proven, and what it weighs is reckoned as its ingester did. */
+/**
+ * Parses and verifies a stored chunk for the repair tools, and computes its size as the ingester
+ * does.
+ */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { utf8Size } from "../../lib/bytes/text.ts";
 import type { Block } from "../../model/block.ts";
@@ -14,7 +17,7 @@ import {
 } from "../chunk/decode.ts";
 import { PAIR_SIZE } from "../chunk/layout.ts";
 import { type ChunkObject, openObject } from "../chunk/object.ts";
-import { kbOf } from "../store/index/weigh.ts";
+import { roundToKb } from "../store/index/estimate-volume.ts";
 
 export interface OpenChunk extends ChunkObject {
   /** CRC-32C of the whole object. */
@@ -25,7 +28,7 @@ export interface OpenChunk extends ChunkObject {
   readonly symbolBytes: number;
 }
 
-/** Reads all but the blocks. Corrupt when any of that is damaged. */
+/** Parses everything except the blocks. Throws Corrupt. */
 export async function openChunk(bytes: Uint8Array, codecs: Codecs): Promise<OpenChunk> {
   const object = openObject(bytes);
   const table = readTable(object.chunk);
@@ -34,7 +37,7 @@ export async function openChunk(bytes: Uint8Array, codecs: Codecs): Promise<Open
   return { ...object, checksum: crc32c(bytes), table, symbols, symbolBytes };
 }
 
-/** One block, its rows held against what its meta says. Corrupt when they disagree. */
+/** Decodes a block. Throws Corrupt if it disagrees with its metadata. */
 export async function openBlock(
   { chunk, table, symbols }: OpenChunk,
   meta: BlockMeta,
@@ -42,31 +45,36 @@ export async function openBlock(
 ): Promise<Block> {
   const read = readBlock(chunk, table, meta, symbols, codecs);
   const block = read instanceof Promise ? await read : read;
-  // Rows from before 1970 are counted and not stored, so only a whole block can be weighed.
-  const weight = weightOf(block);
-  if (table.format >= 3 && block.rows === meta.rows && weight !== meta.uncompressedSize) {
+  // Rows before 1970 are counted but not stored, so the size is comparable only if all rows are
+  // present.
+  const size = measureBlock(block);
+  if (table.format >= 3 && block.rows === meta.rows && size !== meta.uncompressedSize) {
     throw new Corrupt(
-      `block at ${meta.offset} has ${weight} bytes, its meta ${meta.uncompressedSize}`,
+      `block at ${meta.offset} has ${size} bytes, its meta ${meta.uncompressedSize}`,
     );
   }
   return block;
 }
 
-/** What the index says of a chunk. Chunks of formats 1 and 2 do not say what they weigh: their blocks are read. */
-export async function refOf(chunk: OpenChunk, codecs: Codecs): Promise<ChunkRef> {
+/**
+ * Computes a chunk's index entry. Formats 1 and 2 store no sizes, so their blocks must be decoded.
+ */
+export async function computeChunkRef(chunk: OpenChunk, codecs: Codecs): Promise<ChunkRef> {
   const { fromMs, throughMs, checksum, table } = chunk;
   let entries = 0;
   let bytes = chunk.symbolBytes;
   for (const meta of table.blocks) {
     entries += meta.rows;
     bytes +=
-      table.format >= 3 ? meta.uncompressedSize : weightOf(await openBlock(chunk, meta, codecs));
+      table.format >= 3
+        ? meta.uncompressedSize
+        : measureBlock(await openBlock(chunk, meta, codecs));
   }
-  return { fromMs, throughMs, checksum, kb: kbOf(bytes), entries };
+  return { fromMs, throughMs, checksum, kb: roundToKb(bytes), entries };
 }
 
-/** Bytes of lines, and eight a pair of metadata. */
-function weightOf({ rows, starts, ends, metadata }: Block): number {
+/** Counts the line bytes plus eight bytes per metadata pair. */
+function measureBlock({ rows, starts, ends, metadata }: Block): number {
   let bytes = 0;
   for (let row = 0; row < rows; row++) bytes += ends[row]! - starts[row]!;
   return bytes + (metadata === undefined ? 0 : (PAIR_SIZE * metadata.pairs.length) / 2);

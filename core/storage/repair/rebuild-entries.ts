@@ -1,24 +1,28 @@
-/** Reads the chunks of a rebuild for what an index says of each. One that reaches into the next table is read once. */
+/**
+ * Reads chunks to compute their index entries for a rebuild. A chunk that extends into the next
+ * table is read only once.
+ */
 import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
 import { labelsEqual } from "../../lib/labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import { readChunkName } from "./chunk-name.ts";
-import { openChunk, refOf } from "./open-chunk.ts";
+import { computeChunkRef, openChunk } from "./open-chunk.ts";
 import type { PlanOptions, RebuildJob, RebuildPlan } from "./rebuild-plan.ts";
 
-/** Objects read at a time, and their bytes. */
-const WIDTH = 8;
+const CONCURRENT_READS = 8;
 const BYTES_MAX = 64 << 20;
 
 export interface EntriesOptions extends PlanOptions {
-  /** For a chunk that no index names: itself, a stored copy without its deleted lines, or nothing. */
+  /**
+   * Applies deletes to an unindexed chunk. Returns its reference, that of a rewritten copy, or
+   * undefined if no line remains.
+   */
   readonly withoutDeleted?: (tenant: string, entry: IndexEntry) => Promise<ChunkRef | undefined>;
   readonly onObject?: (bytes: number, total: number) => void;
 }
 
-/** What a chunk becomes in an index. */
 export interface IndexEntry {
   readonly labels: Labels;
   readonly fingerprint: bigint;
@@ -30,7 +34,7 @@ export interface IndexEntry {
 export class EntryReader {
   readonly #options: EntriesOptions;
   readonly #plan: RebuildPlan;
-  /** Chunks that later tables want too, by row; undefined for those that cannot be read. */
+  /** The entries that the next table also needs, by row; undefined for unreadable chunks. */
   #carried = new Map<number, IndexEntry | undefined>();
   readonly #unreadable = new Set<number>();
 
@@ -39,37 +43,40 @@ export class EntryReader {
     this.#plan = plan;
   }
 
-  /** How many chunks were too damaged to be named. */
+  /** The number of chunks too corrupt to index. */
   get leftOut(): number {
     return this.#unreadable.size;
   }
 
-  /** Undefined when the signal ended it. */
-  async of(job: RebuildJob, next: RebuildJob | undefined): Promise<IndexEntry[] | undefined> {
+  /** Returns undefined if aborted. */
+  async readEntries(
+    job: RebuildJob,
+    next: RebuildJob | undefined,
+  ): Promise<IndexEntry[] | undefined> {
     const entries: IndexEntry[] = [];
-    const known = new KnownLabels();
+    const interner = new LabelInterner();
     const carried = new Map<number, IndexEntry | undefined>();
     const wantedNext = new Set(next?.tenant === job.tenant ? next.rows : []);
-    const ended = await forEachConcurrent(
+    const completed = await forEachConcurrent(
       job.rows,
       async (row) => {
         const entry = this.#carried.has(row) ? this.#carried.get(row) : await this.#read(row);
         if (wantedNext.has(row)) carried.set(row, entry);
-        if (entry !== undefined) entries.push({ ...entry, labels: known.same(entry) });
+        if (entry !== undefined) entries.push({ ...entry, labels: interner.intern(entry) });
       },
       {
-        width: WIDTH,
+        width: CONCURRENT_READS,
         bytesMax: BYTES_MAX,
-        sizeOf: () => BYTES_MAX / WIDTH,
+        sizeOf: () => BYTES_MAX / CONCURRENT_READS,
         signal: this.#options.signal,
       },
     );
-    if (!ended) return undefined;
+    if (!completed) return undefined;
     this.#carried = carried;
     return entries;
   }
 
-  /** Undefined when the object is gone, or too damaged to be named in an index. */
+  /** Returns undefined if the chunk is missing, too corrupt to index, or fully deleted. */
   async #read(row: number): Promise<IndexEntry | undefined> {
     const { codecs, onFinding, onObject, withoutDeleted } = this.#options;
     const { chunks } = this.#plan;
@@ -90,9 +97,10 @@ export class EntryReader {
       ) {
         throw new Corrupt(`object is of tenant ${tenant}, stream ${fingerprint.toString(16)}`);
       }
-      const ref = { ...(await refOf(chunk, codecs)), checksum: id.checksum };
+      const ref = { ...(await computeChunkRef(chunk, codecs)), checksum: id.checksum };
       if (chunk.checksum !== id.checksum) {
-        // Blocks have checksums of their own: queries give the sound ones and say what is damaged.
+        // Blocks have their own checksums, so queries return the intact ones and warn about the
+        // rest.
         const what =
           "some of its bytes are damaged; the index names it for the blocks that are not";
         await onFinding({ kind: "damaged", key, what });
@@ -110,14 +118,14 @@ export class EntryReader {
   }
 }
 
-/** One object for all chunks of a stream: a day may have a hundred chunks of each. */
-class KnownLabels {
-  readonly #known = new Map<bigint, Labels>();
+/** Shares one labels object among the many chunks of a stream. */
+class LabelInterner {
+  readonly #byFingerprint = new Map<bigint, Labels>();
 
-  same({ fingerprint, labels }: IndexEntry): Labels {
-    const known = this.#known.get(fingerprint);
-    if (known !== undefined && labelsEqual(known, labels)) return known;
-    this.#known.set(fingerprint, labels);
+  intern({ fingerprint, labels }: IndexEntry): Labels {
+    const existing = this.#byFingerprint.get(fingerprint);
+    if (existing !== undefined && labelsEqual(existing, labels)) return existing;
+    this.#byFingerprint.set(fingerprint, labels);
     return labels;
   }
 }

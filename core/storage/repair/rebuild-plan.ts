@@ -1,7 +1,6 @@
 /**
- * What a rebuild has to do: the tables that each tenant's chunks touch, which of them have an index, and
- * what that index leaves out. A chunk that no index names and no compactor has marked was lost by
- * whoever stored it; the others went on purpose.
+ * Plans an index rebuild by comparing the stored chunks with the existing index, per table and
+ * tenant. An unindexed chunk is considered lost unless the compactor has marked it for deletion.
  */
 import { growArray } from "../../lib/bytes/copy.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -9,10 +8,10 @@ import { DAY_MS, type Schema } from "../../model/schema.ts";
 import { storedTenant } from "../../model/tenant.ts";
 import { type Table, tablesFor } from "../tsdb/table.ts";
 import {
+  candidateNames,
+  detectNaming,
   listChunks,
   type NamedChunk,
-  namesOf,
-  namingOf,
   objectName,
   readChunkName,
 } from "./chunk-name.ts";
@@ -22,7 +21,7 @@ import {
   type IndexObject,
   listIndex,
   readIndex,
-  seriesOf,
+  readTenantSeries,
 } from "./index-walk.ts";
 import { type ChunkId, RefTable } from "./ref-table.ts";
 
@@ -31,13 +30,17 @@ export interface RebuildJob {
   readonly table: string;
   readonly day: number;
   readonly tenant: string;
-  /** Undefined when no schema says it: then it is one of ours, in the version that the chunks say. */
-  readonly home: Table | undefined;
-  /** Rows of the chunks that touch the table; where there is an index, of those that no index names. */
+  /**
+   * Undefined without a schema. The index is then TSDB, with its version inferred from the chunks.
+   */
+  readonly schemaTable: Table | undefined;
+  /**
+   * The ChunkList rows to index. If the table has an index, only the unindexed chunks are included.
+   */
   readonly rows: readonly number[];
 }
 
-/** The chunks of a bucket by their names, and how to ask for them. */
+/** A compact list of chunk IDs and their object names. */
 class ChunkList {
   readonly #refs = new RefTable();
   #namings = new Uint8Array(1024);
@@ -66,21 +69,21 @@ class ChunkList {
 }
 
 export interface PlanOptions extends IndexFolder {
-  /** Undefined when not known: tables are then named as those that are there, or with `tablePrefix`. */
+  /** Without a schema, table names follow the existing tables or `tablePrefix`. */
   readonly schema?: Schema | undefined;
   readonly tablePrefix: string;
-  /** Whether a table is this store's: of a schema in several stores each has the tables of its periods. */
+  /** Whether a table belongs to this store, for schemas that span several stores. */
   readonly owns?: (table: string) => boolean;
   readonly tenants?: readonly string[] | undefined;
-  /** Also tables that have an index. */
+  /** Also rebuilds tables that already have an index. */
   readonly replace: boolean;
   /** Chunks that a compactor has taken out of the index and will delete. */
   readonly marked?: AsyncIterable<ChunkId>;
-  /** Whether tables without an index are not to name them either. */
+  /** Excludes marked chunks even from tables that have no index. */
   readonly withoutMarked?: boolean;
   /**
-   * Tables that have an index are left as they are. For when marks are damaged: what no index names may
-   * then be deleted lines.
+   * Skips tables that have an index. Used when marks are corrupt, because unindexed chunks may then
+   * hold deleted lines.
    */
   readonly keepsIndexed?: boolean;
   readonly onFinding: (finding: Finding) => Promise<void> | void;
@@ -88,26 +91,26 @@ export interface PlanOptions extends IndexFolder {
 
 export interface RebuildPlan {
   readonly chunks: ChunkList;
-  /** What readable index files name. */
+  /** The chunks referenced by readable index files. */
   readonly named: RefTable;
-  /** Those of one tenant together, oldest table first, so that what crosses midnight is read once. */
+  /** Sorted by tenant and then by day, so that a chunk crossing midnight is read once. */
   readonly jobs: readonly RebuildJob[];
   /** Index files as they were listed. */
-  readonly places: readonly IndexObject[];
-  /** Tables of tenants that have a whole index and are left as they are. */
+  readonly indexFiles: readonly IndexObject[];
+  /** The number of tenant tables whose index is already complete. */
   readonly kept: number;
-  /** Index files that are damaged; a file beside them does not replace them. */
+  /** The number of corrupt index files, which adding a new file does not remove. */
   readonly damaged: number;
-  /** Whether nothing said what tables are called, so that they have the given prefix. */
+  /** Whether `tablePrefix` was used because there is neither a schema nor an existing table. */
   readonly isPrefixGuessed: boolean;
 }
 
-/** Longer chunks do not exist: a name that says so would touch tables without end. */
+/** No real chunk is longer. The limit stops a bad key from spanning countless tables. */
 const DAYS_MAX = 400;
 
 export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
-  const places = await listIndex(options);
-  const tables = new TableNames(options, places);
+  const indexFiles = await listIndex(options);
+  const tables = new TableNames(options, indexFiles);
   const chunks = new ChunkList();
   const jobs = new Map<string, RebuildJob & { rows: number[] }>();
   const marked = new RefTable();
@@ -116,8 +119,8 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
   const named = new RefTable();
   // Damaged files that are about to be replaced are not reported.
   const indexed = options.replace
-    ? await indexedJobs(places, { ...options, onFinding: () => {} }, { named, damaged: [] })
-    : await indexedJobs(places, options, { named, damaged });
+    ? await indexedJobs(indexFiles, { ...options, onFinding: () => {} }, { named, damaged: [] })
+    : await indexedJobs(indexFiles, options, { named, damaged });
   for await (const chunk of storedChunks(named, options)) {
     const { name, key } = chunk;
     const { tenant, fromMs, throughMs } = name;
@@ -131,12 +134,12 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
       });
       continue;
     }
-    const row = chunks.add(name, namingOf(chunk), chunk.size);
-    for (const { table, day, home } of tables.of(fromMs, throughMs)) {
+    const row = chunks.add(name, detectNaming(chunk), chunk.size);
+    for (const { table, day, schemaTable } of tables.of(fromMs, throughMs)) {
       if (options.owns?.(table) === false) continue;
       const job = jobs.get(`${table}/${tenant}`);
       if (job === undefined)
-        jobs.set(`${table}/${tenant}`, { table, day, tenant, home, rows: [row] });
+        jobs.set(`${table}/${tenant}`, { table, day, tenant, schemaTable, rows: [row] });
       // A copy under another form of its name is the same chunk.
       else if (job.rows.at(-1) !== row) job.rows.push(row);
     }
@@ -145,20 +148,20 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
     const id = chunks.idAt(row);
     return named.find(id) === undefined && marked.find(id) === undefined;
   };
-  const wanted = [...jobs].flatMap(([name, job]) => {
+  const needed = [...jobs].flatMap(([name, job]) => {
     if (options.replace || !indexed.has(name)) return [job];
     const rows = options.keepsIndexed ? [] : job.rows.filter(isLost);
     return rows.length === 0 ? [] : [{ ...job, rows }];
   });
-  wanted.sort((a, b) => (a.tenant === b.tenant ? a.day - b.day : a.tenant < b.tenant ? -1 : 1));
+  needed.sort((a, b) => (a.tenant === b.tenant ? a.day - b.day : a.tenant < b.tenant ? -1 : 1));
   return {
     chunks,
     named,
-    jobs: wanted,
-    places,
-    kept: jobs.size - wanted.length,
+    jobs: needed,
+    indexFiles,
+    kept: jobs.size - needed.length,
     damaged: damaged.length,
-    isPrefixGuessed: options.schema === undefined && places.length === 0,
+    isPrefixGuessed: options.schema === undefined && indexFiles.length === 0,
   };
 }
 
@@ -176,7 +179,7 @@ async function* storedChunks(
   for (let row = 0; row < named.count; row++) {
     if (named.isMarked(row)) continue;
     options.signal?.throwIfAborted();
-    for (const object of namesOf(objectName(0, named.idAt(row)))) {
+    for (const object of candidateNames(objectName(0, named.idAt(row)))) {
       const chunk = readChunkName(object);
       if (chunk === undefined || storedTenant(chunk.name.tenant) === undefined) continue;
       const bytes = await options.store.get(object);
@@ -186,74 +189,74 @@ async function* storedChunks(
 }
 
 /**
- * `table/tenant` of what readable index files name series of, and the chunks that they name. Damaged files
- * are reported and count for nothing.
+ * Returns the `table/tenant` pairs that have a readable index, and adds their chunks to `named`.
+ * Corrupt files are reported and ignored.
  */
 async function indexedJobs(
-  places: readonly IndexObject[],
+  indexFiles: readonly IndexObject[],
   options: PlanOptions,
   { named, damaged }: { named: RefTable; damaged: string[] },
 ): Promise<ReadonlySet<string>> {
   const indexed = new Set<string>();
-  for (const place of places) {
+  for (const indexFile of indexFiles) {
     options.signal?.throwIfAborted();
     try {
-      const reader = await readIndex(place, options);
+      const reader = await readIndex(indexFile, options);
       if (reader === undefined) continue;
-      for (const series of seriesOf(reader, place)) {
-        indexed.add(`${place.table}/${series.tenant}`);
+      for (const series of readTenantSeries(reader, indexFile)) {
+        indexed.add(`${indexFile.table}/${series.tenant}`);
         for (const ref of series.chunks) named.add({ ...series, ...ref }, ref);
       }
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
-      damaged.push(place.key);
-      await options.onFinding({ kind: "damaged", key: place.key, what: error.message });
+      damaged.push(indexFile.key);
+      await options.onFinding({ kind: "damaged", key: indexFile.key, what: error.message });
     }
   }
   return indexed;
 }
 
-/** Which tables a time touches, by the schema or by what is there. */
+/** Maps a time range to table names, using the schema or the existing tables. */
 class TableNames {
   readonly #schema: Schema | undefined;
   readonly #prefix: string;
-  /** Prefixes of the tables that there are, by day. */
-  readonly #known = new Map<number, string>();
+  /** The prefixes of existing tables, by day. */
+  readonly #prefixByDay = new Map<number, string>();
   readonly #days: readonly number[];
 
-  constructor({ schema, tablePrefix }: PlanOptions, places: readonly IndexObject[]) {
+  constructor({ schema, tablePrefix }: PlanOptions, indexFiles: readonly IndexObject[]) {
     this.#schema = schema;
     this.#prefix = tablePrefix;
-    for (const { table, day } of places)
-      this.#known.set(day, table.slice(0, table.length - String(day).length));
-    this.#days = [...this.#known.keys()];
+    for (const { table, day } of indexFiles)
+      this.#prefixByDay.set(day, table.slice(0, table.length - String(day).length));
+    this.#days = [...this.#prefixByDay.keys()];
   }
 
   *of(
     fromMs: number,
     throughMs: number,
-  ): Generator<{ table: string; day: number; home: Table | undefined }> {
+  ): Generator<{ table: string; day: number; schemaTable: Table | undefined }> {
     if (this.#schema !== undefined) {
-      for (const home of tablesFor(this.#schema, fromMs, throughMs)) {
-        yield { table: home.name, day: home.number, home };
+      for (const schemaTable of tablesFor(this.#schema, fromMs, throughMs)) {
+        yield { table: schemaTable.name, day: schemaTable.number, schemaTable };
       }
       return;
     }
     for (let day = Math.floor(fromMs / DAY_MS); day * DAY_MS <= throughMs; day++) {
-      yield { table: `${this.#prefixOf(day)}${day}`, day, home: undefined };
+      yield { table: `${this.#findPrefix(day)}${day}`, day, schemaTable: undefined };
     }
   }
 
-  /** That of the nearest table there is. */
-  #prefixOf(day: number): string {
-    const known = this.#known.get(day);
-    if (known !== undefined) return known;
+  /** Returns the prefix of the nearest existing table. */
+  #findPrefix(day: number): string {
+    const cached = this.#prefixByDay.get(day);
+    if (cached !== undefined) return cached;
     let nearest: number | undefined;
     for (const other of this.#days) {
       if (nearest === undefined || Math.abs(other - day) < Math.abs(nearest - day)) nearest = other;
     }
-    const prefix = nearest === undefined ? this.#prefix : this.#known.get(nearest)!;
-    this.#known.set(day, prefix);
+    const prefix = nearest === undefined ? this.#prefix : this.#prefixByDay.get(nearest)!;
+    this.#prefixByDay.set(day, prefix);
     return prefix;
   }
 }

@@ -1,11 +1,10 @@
 /**
- * Makes the index of a bucket again from its chunks alone: one file for each tenant and table, as a
- * compactor leaves them. Labels and times are in the chunk objects, lines and sizes in their tables of
- * blocks, so every chunk is read once.
+ * Rebuilds a bucket's index from its chunks, as one file per tenant and table. Each chunk is read
+ * once for its labels, time range, line count and size.
  *
- * A table of a tenant that has an index gets a file more, with the chunks that nothing names, unless all are to be replaced. Then the new
- * file is in the store before the old ones go; files that several tenants share go last, when each of
- * these has its new one. Killed at any moment, the bucket has an index at least as good as before.
+ * A table that already has an index gets an extra file with the unindexed chunks, unless `replace`
+ * is set. In that case the new file is uploaded before the old ones are deleted, and multi-tenant
+ * files are deleted last. A crash never leaves the index worse than before.
  */
 
 import { Corrupt } from "../../model/errors.ts";
@@ -13,21 +12,21 @@ import { getIndexVersion, isBolt } from "../../model/schema.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
-import { packIndex } from "../store/index/stored-index.ts";
+import { encodeStoredIndex } from "../store/index/stored-index.ts";
 import { IndexReader } from "../tsdb/reader.ts";
 import { boltCompactedName, compactedFileName, indexKey } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
-import { type IndexObject, readIndex, seriesOf } from "./index-walk.ts";
+import { type IndexObject, readIndex, readTenantSeries } from "./index-walk.ts";
 import { type EntriesOptions, EntryReader, type IndexEntry } from "./rebuild-entries.ts";
 import { planRebuild, type RebuildJob, type RebuildPlan } from "./rebuild-plan.ts";
 
 export interface RebuildOptions extends EntriesOptions {
   readonly clock: Clock;
-  /** Says what would be written and reads nothing. */
+  /** Reports what would be written without reading chunks. */
   readonly dryRun?: boolean;
-  /** `table/tenant` of what an earlier run did. */
+  /** The `table/tenant` pairs that an earlier run completed. */
   readonly done?: readonly string[] | undefined;
-  /** Told of all that is done after each table of a tenant. */
+  /** Called after each job with all pairs completed so far. */
   readonly onDone?: (done: readonly string[]) => Promise<void> | void;
   readonly onJob?: (job: RebuiltJob) => Promise<void> | void;
 }
@@ -47,11 +46,11 @@ export interface RebuildReport {
   /** Index files that were written, and that were removed. */
   readonly written: number;
   readonly removed: number;
-  /** Tables of tenants that had a whole index and were left as they were. */
+  /** The number of tenant tables whose index was already complete. */
   readonly kept: number;
-  /** Damaged index files that lie beside the new ones. */
+  /** The number of corrupt index files that remain. */
   readonly damagedFiles: number;
-  /** Whether tables have the given prefix because nothing else said what they are called. */
+  /** Whether `tablePrefix` was used because there is neither a schema nor an existing table. */
   readonly isPrefixGuessed: boolean;
   /** Chunks in the bucket, and those that could not be read and are in no index now. */
   readonly chunks: number;
@@ -83,12 +82,12 @@ class Rebuild {
     const { jobs, kept, chunks } = this.#plan;
     let complete = true;
     for (const [index, job] of jobs.entries()) {
-      if (this.#done.has(nameOf(job))) continue;
+      if (this.#done.has(jobKey(job))) continue;
       if (this.#options.signal?.aborted || !(await this.#rebuild(job, jobs[index + 1]))) {
         complete = false;
         break;
       }
-      this.#done.add(nameOf(job));
+      this.#done.add(jobKey(job));
       if (!this.#options.dryRun) await this.#options.onDone?.([...this.#done]);
     }
     if (complete && this.#options.replace && !this.#options.dryRun) await this.#removeCommon();
@@ -104,7 +103,7 @@ class Rebuild {
     };
   }
 
-  /** False when the signal ended it. */
+  /** Returns false if aborted. */
   async #rebuild(job: RebuildJob, next: RebuildJob | undefined): Promise<boolean> {
     const { table, tenant } = job;
     if (this.#options.dryRun) {
@@ -112,7 +111,7 @@ class Rebuild {
       await this.#options.onJob?.({ table, tenant, ...count, key: undefined });
       return true;
     }
-    const entries = await this.#entries.of(job, next);
+    const entries = await this.#entries.readEntries(job, next);
     if (entries === undefined) return false;
     await this.#write(job, entries);
     return true;
@@ -122,59 +121,67 @@ class Rebuild {
     const { table, tenant } = job;
     const { codecs, clock, indexPrefix, replace, onJob } = this.#options;
     if (entries.length === 0) return;
-    const { home } = job;
-    const version = home === undefined ? versionOf(entries) : getIndexVersion(home.period);
+    const { schemaTable } = job;
+    const version =
+      schemaTable === undefined ? inferIndexVersion(entries) : getIndexVersion(schemaTable.period);
     const writer = new IndexWriter({ version });
     for (const { labels, fingerprint, ref } of entries) writer.add(labels, fingerprint, [ref]);
     const series = writer.seriesCount;
     const bytes = writer.finish();
-    // Opening what was written proves it, and gives the bounds for its name.
+    // Opening the new file validates it and yields the bounds for its name.
     const reader = IndexReader.open(bytes);
-    const old = this.#plan.places.filter(
-      (place) => place.table === table && place.tenant === tenant,
+    const old = this.#plan.indexFiles.filter(
+      (indexFile) => indexFile.table === table && indexFile.tenant === tenant,
     );
     let seconds = Math.floor(clock.nowMs() / 1000);
     const nameAt = () =>
-      isBolt(home?.period) ? boltCompactedName(seconds) : compactedFileName(seconds, reader);
+      isBolt(schemaTable?.period) ? boltCompactedName(seconds) : compactedFileName(seconds, reader);
     const keyAt = () => indexKey(indexPrefix, table, nameAt(), tenant);
-    // Readers keep files by their name, so the new one has a name that none had.
+    // Readers cache files by name, so the name must be unused.
     while (old.some(({ key }) => key === keyAt())) seconds++;
     const key = keyAt();
-    const packed =
-      home === undefined
+    const compressed =
+      schemaTable === undefined
         ? await codecs.compress(ENCODINGS.gzip, bytes)
-        : await packIndex(bytes, { table: home, schema: this.#options.schema!, tenant }, codecs);
-    await this.#store.put(key, packed);
+        : await encodeStoredIndex(
+            bytes,
+            { table: schemaTable, schema: this.#options.schema!, tenant },
+            codecs,
+          );
+    await this.#store.put(key, compressed);
     this.#written++;
-    if (replace) for (const place of old) await this.#remove(place);
+    if (replace) for (const indexFile of old) await this.#remove(indexFile);
     const sum = entries.reduce((count, { ref }) => count + ref.entries, 0);
     await onJob?.({ table, tenant, chunks: entries.length, entries: sum, series, key });
   }
 
-  /** Files of several tenants go when each tenant that they name has been given its own. */
+  /** Deletes each multi-tenant file once all its tenants have their own file. */
   async #removeCommon(): Promise<void> {
-    for (const place of this.#plan.places) {
-      if (place.tenant !== undefined) continue;
-      const tenants = await this.#tenantsOf(place);
-      const written = tenants.every((tenant) => this.#done.has(`${place.table}/${tenant}`));
-      if (tenants.length > 0 && written) await this.#remove(place);
+    for (const indexFile of this.#plan.indexFiles) {
+      if (indexFile.tenant !== undefined) continue;
+      const tenants = await this.#readTenants(indexFile);
+      const written = tenants.every((tenant) => this.#done.has(`${indexFile.table}/${tenant}`));
+      if (tenants.length > 0 && written) await this.#remove(indexFile);
     }
   }
 
-  /** Of a damaged file those that the table's chunks have: what else it named is lost anyway. */
-  async #tenantsOf(place: IndexObject): Promise<string[]> {
+  /**
+   * For a corrupt file, returns the tenants that have chunks in its table. Any others are lost
+   * anyway.
+   */
+  async #readTenants(indexFile: IndexObject): Promise<string[]> {
     try {
-      const reader = await readIndex(place, this.#options);
+      const reader = await readIndex(indexFile, this.#options);
       if (reader === undefined) return [];
       const tenants = new Set<string>();
-      for (const { tenant } of seriesOf(reader, place)) tenants.add(tenant);
+      for (const { tenant } of readTenantSeries(reader, indexFile)) tenants.add(tenant);
       return [...tenants];
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
-      // Without all tenants we do not know that nobody needs the file.
+      // With a tenant filter, another tenant may still need the file.
       if (this.#options.tenants !== undefined) return [];
       return this.#plan.jobs
-        .filter(({ table }) => table === place.table)
+        .filter(({ table }) => table === indexFile.table)
         .map(({ tenant }) => tenant);
     }
   }
@@ -185,11 +192,11 @@ class Rebuild {
   }
 }
 
-/** Chunks with structured metadata come with the newer index. */
-function versionOf(entries: readonly IndexEntry[]): 2 | 3 {
+/** Chunks with structured metadata imply index version 3. */
+function inferIndexVersion(entries: readonly IndexEntry[]): 2 | 3 {
   return entries.some(({ format }) => format >= 4) ? 3 : 2;
 }
 
-function nameOf({ table, tenant }: { table: string; tenant: string }): string {
+function jobKey({ table, tenant }: { table: string; tenant: string }): string {
   return `${table}/${tenant}`;
 }

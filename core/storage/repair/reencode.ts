@@ -1,4 +1,4 @@
-/** A stored chunk as another bucket wants it: other tenant, encoding, format, or a part of its time. */
+/** Converts a stored chunk to another tenant, encoding, format or time range. */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import type { Block } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
@@ -8,12 +8,12 @@ import type { Codecs, Encoding } from "../../ports/codecs.ts";
 import { encodeChunk } from "../chunk/builder.ts";
 import type { WrittenFormat } from "../chunk/layout.ts";
 import { encodeObject } from "../chunk/object.ts";
-import { type OpenChunk, openBlock, openChunk, refOf } from "./open-chunk.ts";
+import { computeChunkRef, type OpenChunk, openBlock, openChunk } from "./open-chunk.ts";
 
-export interface ChunkForm {
+export interface ReencodeTarget {
   readonly tenant: string;
   readonly format: WrittenFormat;
-  /** Undefined keeps the chunk's own. */
+  /** Undefined keeps the chunk's encoding. */
   readonly encoding: Encoding | undefined;
   /** Unix nanoseconds, the end exclusive. */
   readonly from: bigint;
@@ -21,55 +21,62 @@ export interface ChunkForm {
 }
 
 export interface Reencoded {
-  /** Undefined when no line of the chunk is wanted. */
+  /** Undefined if no line is in the time range. */
   readonly object: Uint8Array | undefined;
   readonly ref: ChunkRef | undefined;
-  /** Lines that are wanted, of blocks that could be read. */
+  /** The number of readable lines in the time range. */
   readonly linesIn: number;
   readonly linesOut: number;
   /** Why blocks could not be read. */
   readonly damage: readonly string[];
 }
 
-/** `bytes` are those of the object, which is sound as a whole when `isSound`. */
+/** `bytes` is the stored object, and `isSound` says whether its checksum matches. */
 export async function reencode(
   { chunk, bytes, isSound }: { chunk: OpenChunk; bytes: Uint8Array; isSound: boolean },
-  form: ChunkForm,
+  target: ReencodeTarget,
   codecs: Codecs,
 ): Promise<Reencoded> {
   const { blocks, format, encoding } = chunk.table;
-  const isWhole = blocks.every(({ minTime, maxTime }) => minTime >= form.from && maxTime < form.to);
-  const isAlike = format === form.format && (form.encoding ?? encoding) === encoding;
+  const isInRange = blocks.every(
+    ({ minTime, maxTime }) => minTime >= target.from && maxTime < target.to,
+  );
+  const isSameFormat = format === target.format && (target.encoding ?? encoding) === encoding;
   // Fast path: the blocks stay as they are.
-  if (isSound && isWhole && isAlike) {
-    const isOwn = chunk.tenant === form.tenant;
-    const object = isOwn ? bytes : encodeObject({ ...chunk, tenant: form.tenant });
-    const ref = { ...(await refOf(chunk, codecs)), checksum: crc32c(object) };
+  if (isSound && isInRange && isSameFormat) {
+    const isSameTenant = chunk.tenant === target.tenant;
+    const object = isSameTenant ? bytes : encodeObject({ ...chunk, tenant: target.tenant });
+    const ref = { ...(await computeChunkRef(chunk, codecs)), checksum: crc32c(object) };
     return { object, ref, linesIn: ref.entries, linesOut: ref.entries, damage: [] };
   }
-  const { kept, damage } = await wantedBlocks(chunk, form, codecs);
+  const { kept, damage } = await readBlocksInRange(chunk, target, codecs);
   const linesIn = kept.reduce((sum, { rows }) => sum + rows, 0);
   if (linesIn === 0) return { object: undefined, ref: undefined, linesIn, linesOut: 0, damage };
-  if (form.format < 4 && kept.some(({ metadata }) => (metadata?.pairs.length ?? 0) > 0)) {
+  if (target.format < 4 && kept.some(({ metadata }) => (metadata?.pairs.length ?? 0) > 0)) {
     throw new BadRequest(
       `chunk of stream ${chunk.fingerprint.toString(16)} has structured metadata, which only schema v13 keeps`,
     );
   }
   const inner = await encodeChunk(kept, {
-    format: form.format,
-    encoding: form.encoding ?? encoding,
+    format: target.format,
+    encoding: target.encoding ?? encoding,
     codecs,
   });
-  const object = encodeObject({ ...chunk, tenant: form.tenant, ...timesOf(kept), chunk: inner });
-  // Reading what was written proves it, and says what the index has to.
-  const ref = await refOf(await openChunk(object, codecs), codecs);
+  const object = encodeObject({
+    ...chunk,
+    tenant: target.tenant,
+    ...computeBounds(kept),
+    chunk: inner,
+  });
+  // Reading the new chunk validates it and yields its index entry.
+  const ref = await computeChunkRef(await openChunk(object, codecs), codecs);
   assert(ref.entries <= linesIn, `${ref.entries} lines were made of ${linesIn}`);
   return { object, ref, linesIn, linesOut: ref.entries, damage };
 }
 
-async function wantedBlocks(
+async function readBlocksInRange(
   chunk: OpenChunk,
-  { from, to }: ChunkForm,
+  { from, to }: ReencodeTarget,
   codecs: Codecs,
 ): Promise<{ kept: Block[]; damage: string[] }> {
   const kept: Block[] = [];
@@ -77,7 +84,7 @@ async function wantedBlocks(
   for (const meta of chunk.table.blocks) {
     if (meta.maxTime < from || meta.minTime >= to) continue;
     try {
-      const block = between(await openBlock(chunk, meta, codecs), from, to);
+      const block = sliceByTime(await openBlock(chunk, meta, codecs), from, to);
       if (block.rows > 0) kept.push(block);
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
@@ -88,7 +95,7 @@ async function wantedBlocks(
 }
 
 /** The rows of [from, to), as views. */
-function between(block: Block, from: bigint, to: bigint): Block {
+function sliceByTime(block: Block, from: bigint, to: bigint): Block {
   const { times, starts, ends, metadata } = block;
   const first = lowerBound(times, from);
   const end = lowerBound(times, to);
@@ -117,7 +124,7 @@ function lowerBound(times: BigInt64Array, time: bigint): number {
   return low;
 }
 
-function timesOf(blocks: readonly Block[]): { fromMs: number; throughMs: number } {
+function computeBounds(blocks: readonly Block[]): { fromMs: number; throughMs: number } {
   let min = blocks[0]!.times[0]!;
   let max = blocks[0]!.times[0]!;
   for (const { times, rows } of blocks) {

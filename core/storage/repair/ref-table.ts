@@ -1,18 +1,18 @@
 /**
- * References of chunks, each once, in columns: about 60 bytes a chunk, so that a bucket of ten million
- * takes some hundreds of megabytes. What an index names can so be held against what a listing finds.
+ * A columnar hash set of chunk references, used to compare an index with a listing. It takes about
+ * 60 bytes per chunk, so ten million chunks fit in some hundreds of megabytes.
  */
 import { growArray } from "../../lib/bytes/copy.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 
-/** What a chunk is known by: the parts of its key. */
+/** The components of a chunk's key. */
 export interface ChunkId extends Pick<ChunkRef, "fromMs" | "throughMs" | "checksum"> {
   readonly tenant: string;
   readonly fingerprint: bigint;
 }
 
-const FIRST_ROWS = 1024;
-/** Numbers of a row: tenant, fingerprint high and low, checksum, KiB, entries. */
+const INITIAL_ROWS = 1024;
+/** The words of a row: tenant, fingerprint high and low, checksum, KiB, entries. */
 const WORDS = 6;
 const TENANT = 0;
 const HIGH = 1;
@@ -25,27 +25,30 @@ export class RefTable {
   readonly #tenants: string[] = [];
   readonly #tenantNumbers = new Map<string, number>();
   #count = 0;
-  #words = new Uint32Array(WORDS * FIRST_ROWS);
-  /** First and last moment of each row. */
-  #times = new Float64Array(2 * FIRST_ROWS);
-  #marks = new Uint8Array(FIRST_ROWS);
+  #words = new Uint32Array(WORDS * INITIAL_ROWS);
+  /** The start and end time of each row. */
+  #times = new Float64Array(2 * INITIAL_ROWS);
+  #marks = new Uint8Array(INITIAL_ROWS);
   /** Open addressing: row + 1, or 0. Twice as many slots as rows, at least. */
-  #slots = new Uint32Array(2 * FIRST_ROWS);
+  #slots = new Uint32Array(2 * INITIAL_ROWS);
 
   get count(): number {
     return this.#count;
   }
 
-  /** The row of a chunk; its number is `count` as it was before when it is new. Of one that is known the weight stays. */
-  add(id: ChunkId, weight: Pick<ChunkRef, "kb" | "entries">): number {
-    const tenant = this.#numberOf(id.tenant);
+  /**
+   * Returns the chunk's row, which equals the previous `count` if the chunk is new. An existing row
+   * keeps its size.
+   */
+  add(id: ChunkId, size: Pick<ChunkRef, "kb" | "entries">): number {
+    const tenant = this.#internTenant(id.tenant);
     const { high, low } = halves(id.fingerprint);
-    const slot = this.#slotOf(tenant, high, low, id);
-    const known = this.#slots[slot]!;
-    if (known > 0) return known - 1;
+    const slot = this.#findSlot(tenant, high, low, id);
+    const existing = this.#slots[slot]!;
+    if (existing > 0) return existing - 1;
     const row = this.#count++;
     this.#slots[slot] = row + 1;
-    const values = [tenant, high, low, id.checksum, weight.kb, weight.entries];
+    const values = [tenant, high, low, id.checksum, size.kb, size.entries];
     this.#words.set(values, WORDS * row);
     this.#times[2 * row] = id.fromMs;
     this.#times[2 * row + 1] = id.throughMs;
@@ -58,8 +61,8 @@ export class RefTable {
     const tenant = this.#tenantNumbers.get(id.tenant);
     if (tenant === undefined) return undefined;
     const { high, low } = halves(id.fingerprint);
-    const known = this.#slots[this.#slotOf(tenant, high, low, id)]!;
-    return known > 0 ? known - 1 : undefined;
+    const existing = this.#slots[this.#findSlot(tenant, high, low, id)]!;
+    return existing > 0 ? existing - 1 : undefined;
   }
 
   idAt(row: number): ChunkId {
@@ -74,7 +77,7 @@ export class RefTable {
     };
   }
 
-  weightAt(row: number): Pick<ChunkRef, "kb" | "entries"> {
+  sizeAt(row: number): Pick<ChunkRef, "kb" | "entries"> {
     return { kb: this.#words[WORDS * row + KB]!, entries: this.#words[WORDS * row + ENTRIES]! };
   }
 
@@ -86,7 +89,7 @@ export class RefTable {
     return this.#marks[row] === 1;
   }
 
-  #numberOf(tenant: string): number {
+  #internTenant(tenant: string): number {
     let number = this.#tenantNumbers.get(tenant);
     if (number === undefined) {
       number = this.#tenants.push(tenant) - 1;
@@ -95,8 +98,8 @@ export class RefTable {
     return number;
   }
 
-  /** Where the chunk is, or where it would be put. */
-  #slotOf(
+  /** Returns the chunk's slot, or the empty slot where it belongs. */
+  #findSlot(
     tenant: number,
     high: number,
     low: number,
@@ -135,7 +138,7 @@ export class RefTable {
       const low = this.#words[at + LOW]!;
       const times = { fromMs: this.#times[2 * row]!, throughMs: this.#times[2 * row + 1]! };
       const checksum = this.#words[at + CHECKSUM]!;
-      this.#slots[this.#slotOf(tenant, high, low, { ...times, checksum })] = row + 1;
+      this.#slots[this.#findSlot(tenant, high, low, { ...times, checksum })] = row + 1;
     }
   }
 }

@@ -1,33 +1,33 @@
 /**
- * What is in a bucket, by its index alone: lines, bytes, chunks, streams and the cardinality of labels,
- * by tenant and by table. One table is held at a time. A chunk that several files name counts once, in
- * the table of its first line, or in the next one that there is when that table has gone.
+ * Computes line, byte, chunk, stream and label counts per tenant and table from a bucket's index.
+ * One table is in memory at a time. Each chunk is counted once, in the earliest existing table that
+ * it overlaps.
  */
 
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
-import type { ChunkStore } from "../store/chunks/chunks.ts";
+import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import type { IndexReader } from "../tsdb/reader.ts";
 import { isBoltKey } from "../tsdb/table.ts";
-import { type SkipFilesWeight, weighSkipFiles } from "./check-skip-files.ts";
-import { DistinctCount } from "./distinct.ts";
+import { measureSegments, type SegmentUsage } from "./check-segments.ts";
+import { fillChunkSizes } from "./chunk-sizes.ts";
+import { DistinctCount } from "./distinct-count.ts";
 import {
-  byTable,
+  groupByTable,
   type IndexFolder,
   type IndexObject,
   listIndex,
+  PrimaryTables,
   readIndex,
-  seriesOf,
-  TableHomes,
+  readTenantSeries,
   type TenantSeries,
 } from "./index-walk.ts";
 import { RefTable } from "./ref-table.ts";
-import { weighSeries } from "./weigh-chunks.ts";
 
-export interface BucketWeight {
+export interface ChunkTotals {
   chunks: number;
-  /** As the index says it: an entry is a line. */
+  /** The entry count from the index. */
   lines: number;
   /** Bytes of lines, from the KiB that the index keeps of each chunk. */
   bytes: number;
@@ -40,20 +40,20 @@ export interface LabelStats {
   readonly exact: boolean;
 }
 
-export interface TenantStats extends Readonly<BucketWeight> {
+export interface TenantStats extends Readonly<ChunkTotals> {
   readonly tenant: string;
   readonly streams: number;
   readonly exact: boolean;
-  /** First and last moment, Unix milliseconds. */
+  /** The time range in Unix milliseconds. */
   readonly fromMs: number;
   readonly throughMs: number;
-  /** Those of most values first. */
+  /** Sorted by descending cardinality. */
   readonly labels: readonly LabelStats[];
 }
 
-export interface TableStats extends Readonly<BucketWeight> {
+export interface TableStats extends Readonly<ChunkTotals> {
   readonly table: string;
-  /** Midnight that it begins with, Unix milliseconds. */
+  /** The table's start in Unix milliseconds. */
   readonly dayMs: number;
   readonly streams: number;
   readonly exact: boolean;
@@ -63,37 +63,37 @@ export interface TableStats extends Readonly<BucketWeight> {
 }
 
 export interface BucketStats {
-  /** Those of most bytes first. */
+  /** Sorted by descending size. */
   readonly tenants: readonly TenantStats[];
   /** Oldest first. */
   readonly tables: readonly TableStats[];
-  /** Of all tenants. */
-  readonly skipFiles: SkipFilesWeight;
+  /** The index segments of all tenants. */
+  readonly skipFiles: SegmentUsage;
   /** Index files that could not be read, and why. */
   readonly problems: readonly { readonly key: string; readonly problem: string }[];
 }
 
 export interface StatsOptions extends IndexFolder {
-  /** Only these. */
+  /** Restricts the statistics to these tenants. */
   readonly tenants?: readonly string[];
-  /** Where chunks are weighed that an older index names. */
+  /** Used to measure chunks of a BoltDB index, which records no sizes. */
   readonly chunks: ChunkStore;
-  readonly onFile?: (place: IndexObject, total: number) => void;
+  readonly onFile?: (indexFile: IndexObject, total: number) => void;
 }
 
 export async function bucketStats(options: StatsOptions): Promise<BucketStats> {
-  const places = await listIndex(options);
-  const total = places.reduce((sum, { size }) => sum + size, 0);
-  const walk = new StatsWalk(options, new TableHomes(places));
+  const indexFiles = await listIndex(options);
+  const total = indexFiles.reduce((sum, { size }) => sum + size, 0);
+  const walk = new StatsWalk(options, new PrimaryTables(indexFiles));
   const tables: TableStats[] = [];
-  for (const [table, files] of byTable(places)) {
+  for (const [table, files] of groupByTable(indexFiles)) {
     tables.push(await walk.table(table, files, total));
   }
-  const skipFiles = await weighSkipFiles(options.store, options);
+  const skipFiles = await measureSegments(options.store, options);
   return { tenants: walk.tenants(), tables, skipFiles, problems: walk.problems };
 }
 
-interface TenantSum extends BucketWeight {
+interface TenantSum extends ChunkTotals {
   readonly streams: DistinctCount;
   readonly labels: Map<string, DistinctCount>;
   fromMs: number;
@@ -103,39 +103,43 @@ interface TenantSum extends BucketWeight {
 class StatsWalk {
   readonly problems: { key: string; problem: string }[] = [];
   readonly #options: StatsOptions;
-  readonly #homes: TableHomes;
+  readonly #primaryTables: PrimaryTables;
   readonly #tenants = new Map<string, TenantSum>();
 
-  constructor(options: StatsOptions, homes: TableHomes) {
+  constructor(options: StatsOptions, primaryTables: PrimaryTables) {
     this.#options = options;
-    this.#homes = homes;
+    this.#primaryTables = primaryTables;
   }
 
-  async table(table: string, places: readonly IndexObject[], total: number): Promise<TableStats> {
+  async table(
+    table: string,
+    indexFiles: readonly IndexObject[],
+    total: number,
+  ): Promise<TableStats> {
     const sum = { chunks: 0, lines: 0, bytes: 0 };
     const known = new RefTable();
     const streams = new DistinctCount();
     let files = 0;
     let indexBytes = 0;
-    for (const place of places) {
+    for (const indexFile of indexFiles) {
       this.#options.signal?.throwIfAborted();
-      if (!this.#wants(place.tenant)) continue;
+      if (!this.#includesTenant(indexFile.tenant)) continue;
       files++;
-      indexBytes += place.size;
+      indexBytes += indexFile.size;
       try {
-        const reader = await readIndex(place, this.#options);
+        const reader = await readIndex(indexFile, this.#options);
         if (reader !== undefined) {
-          const series = await this.#seriesOf(reader, place);
-          this.#file(series, place, { sum, known, streams });
+          const series = await this.#readSeries(reader, indexFile);
+          this.#addFile(series, indexFile, { sum, known, streams });
         }
       } catch (error) {
         if (!(error instanceof Corrupt)) throw error;
-        this.problems.push({ key: place.key, problem: error.message });
+        this.problems.push({ key: indexFile.key, problem: error.message });
       }
-      this.#options.onFile?.(place, total);
+      this.#options.onFile?.(indexFile, total);
     }
     const count = { streams: streams.count(), exact: streams.isExact };
-    return { table, dayMs: places[0]!.day * DAY_MS, ...sum, ...count, files, indexBytes };
+    return { table, dayMs: indexFiles[0]!.day * DAY_MS, ...sum, ...count, files, indexBytes };
   }
 
   tenants(): TenantStats[] {
@@ -151,59 +155,59 @@ class StatsWalk {
     return all.sort((a, b) => b.bytes - a.bytes || (a.tenant < b.tenant ? -1 : 1));
   }
 
-  async #seriesOf(reader: IndexReader, place: IndexObject): Promise<Iterable<TenantSeries>> {
-    const series = seriesOf(reader, place);
-    return isBoltKey(place.key) ? await weighSeries([...series], this.#options) : series;
+  async #readSeries(reader: IndexReader, indexFile: IndexObject): Promise<Iterable<TenantSeries>> {
+    const series = readTenantSeries(reader, indexFile);
+    return isBoltKey(indexFile.key) ? await fillChunkSizes([...series], this.#options) : series;
   }
 
-  #file(
+  #addFile(
     series: Iterable<TenantSeries>,
-    place: IndexObject,
-    { sum, known, streams }: { sum: BucketWeight; known: RefTable; streams: DistinctCount },
+    indexFile: IndexObject,
+    { sum, known, streams }: { sum: ChunkTotals; known: RefTable; streams: DistinctCount },
   ): void {
     for (const { tenant, labels, fingerprint, chunks } of series) {
-      if (!this.#wants(tenant)) continue;
-      const own = this.#sumOf(tenant);
+      if (!this.#includesTenant(tenant)) continue;
+      const tenantSum = this.#getTenantSum(tenant);
       const stream = fingerprint.toString(36);
-      own.streams.add(stream);
+      tenantSum.streams.add(stream);
       streams.add(`${tenant}/${stream}`);
-      for (const [name, value] of labels) valuesOf(own, name).add(value);
+      for (const [name, value] of labels) getValueCounter(tenantSum, name).add(value);
       for (const ref of chunks) {
-        if (this.#homes.of(ref) !== place.day) continue;
+        if (this.#primaryTables.of(ref) !== indexFile.day) continue;
         const before = known.count;
         if (known.add({ tenant, fingerprint, ...ref }, ref) < before) continue;
-        weigh(sum, ref);
-        weigh(own, ref);
-        own.fromMs = Math.min(own.fromMs, ref.fromMs);
-        own.throughMs = Math.max(own.throughMs, ref.throughMs);
+        addChunk(sum, ref);
+        addChunk(tenantSum, ref);
+        tenantSum.fromMs = Math.min(tenantSum.fromMs, ref.fromMs);
+        tenantSum.throughMs = Math.max(tenantSum.throughMs, ref.throughMs);
       }
     }
   }
 
-  #wants(tenant: string | undefined): boolean {
+  #includesTenant(tenant: string | undefined): boolean {
     const { tenants } = this.#options;
     return tenant === undefined || tenants === undefined || tenants.includes(tenant);
   }
 
-  #sumOf(tenant: string): TenantSum {
+  #getTenantSum(tenant: string): TenantSum {
     let sum = this.#tenants.get(tenant);
     if (sum === undefined) {
-      const weight = { chunks: 0, lines: 0, bytes: 0 };
+      const totals = { chunks: 0, lines: 0, bytes: 0 };
       const times = { fromMs: Number.POSITIVE_INFINITY, throughMs: Number.NEGATIVE_INFINITY };
-      sum = { ...weight, ...times, streams: new DistinctCount(), labels: new Map() };
+      sum = { ...totals, ...times, streams: new DistinctCount(), labels: new Map() };
       this.#tenants.set(tenant, sum);
     }
     return sum;
   }
 }
 
-function valuesOf({ labels }: TenantSum, name: string): DistinctCount {
+function getValueCounter({ labels }: TenantSum, name: string): DistinctCount {
   let values = labels.get(name);
   if (values === undefined) labels.set(name, (values = new DistinctCount()));
   return values;
 }
 
-function weigh(sum: BucketWeight, { kb, entries }: ChunkRef): void {
+function addChunk(sum: ChunkTotals, { kb, entries }: ChunkRef): void {
   sum.chunks++;
   sum.lines += entries;
   sum.bytes += kb * 1024;

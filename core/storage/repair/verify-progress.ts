@@ -1,13 +1,13 @@
-/** Which objects a verification reads, how far it has come, and the state from which a later run goes on. */
+/** Sampling, progress tracking and checkpoints for bucket verification. */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Finding } from "./finding.ts";
 
-/** The state is kept as often, in milliseconds: as much is read again after a kill. */
+/** The checkpoint interval, which bounds the work repeated after a crash. */
 const SAVE_MS = 1000;
 
-/** How far a run has come. Listings are made again by the next one, objects up to `after` not read again. */
+/** A checkpoint. A resumed run lists everything again but skips reading objects up to `after`. */
 export interface VerifyState {
   readonly seed: number;
   readonly after: string;
@@ -26,16 +26,18 @@ export interface ObjectCounts {
 
 export interface ProgressOptions {
   readonly clock: Clock;
-  /** Of the objects that are read, in (0, 1]. Which ones, the seed says. All are listed. */
+  /**
+   * The fraction of objects to read, in (0, 1], and the seed that selects them. All objects are
+   * listed.
+   */
   readonly sample: { readonly share: number; readonly seed: number };
-  /** Told of every object that was read; `total` is what is known of the bytes to read, 0 for nothing. */
+  /** Called for each object read. `total` estimates the bytes to read, or is 0 if unknown. */
   readonly onObject?: (bytes: number, total: number) => void;
   /** Where an earlier run ended. */
   readonly state?: VerifyState | undefined;
   readonly onState?: (state: VerifyState) => Promise<void> | void;
 }
 
-/** What reading an object gave. */
 export interface ObjectRead {
   readonly findings: readonly Finding[];
   readonly counts: ObjectCounts;
@@ -46,29 +48,28 @@ export interface ObjectRead {
 export class VerifyProgress {
   readonly counts: { -readonly [name in keyof ObjectCounts]: number };
   readonly #options: ProgressOptions;
-  /** Of objects that were passed, for the state. */
-  readonly #kept: Finding[];
-  /** Of objects that are not passed yet, by name. */
-  readonly #fresh = new Map<string, ObjectRead>();
+  /** The findings of objects up to the checkpoint position. */
+  readonly #findings: Finding[];
+  /** The results of objects beyond the checkpoint position, by name. */
+  readonly #pending = new Map<string, ObjectRead>();
   #after: string;
-  /** When the state was kept last. */
   #savedMs: number;
-  /** KiB of lines that the index knows, and that were read: they tell how much is left. */
+  /** The total and completed uncompressed KiB, used to estimate progress. */
   readonly #kb: { readonly all: number; read: number };
 
-  /** `kb` is what the index knows. */
+  /** `kb` is the total size according to the index. */
   constructor(options: ProgressOptions, kb: number) {
     this.#options = options;
     this.counts = { ...(options.state?.counts ?? { read: 0, bytes: 0, blocks: 0, lines: 0 }) };
-    this.#kept = [...(options.state?.findings ?? [])];
+    this.#findings = [...(options.state?.findings ?? [])];
     this.#after = options.state?.after ?? "";
     this.#savedMs = options.clock.ticksMs();
     this.#kb = { all: kb, read: 0 };
   }
 
-  /** Objects are read in any order. Keeps the state when it is time again. */
+  /** Records a result, in any order, and saves a checkpoint if one is due. */
   async read(object: string, read: ObjectRead): Promise<void> {
-    this.#fresh.set(object, read);
+    this.#pending.set(object, read);
     this.#kb.read += read.kb;
     this.#options.onObject?.(read.counts.bytes, this.#totalBytes());
     const nowMs = this.#options.clock.ticksMs();
@@ -77,14 +78,14 @@ export class VerifyProgress {
     await this.save();
   }
 
-  /** All objects up to this one have been read. */
+  /** Advances the checkpoint position. All objects up to this one must have been read. */
   pass(object: string): void {
-    const fresh = this.#fresh.get(object);
-    if (fresh !== undefined) {
-      this.#fresh.delete(object);
-      this.#kept.push(...fresh.findings);
+    const result = this.#pending.get(object);
+    if (result !== undefined) {
+      this.#pending.delete(object);
+      this.#findings.push(...result.findings);
       for (const name of ["read", "bytes", "blocks", "lines"] as const)
-        this.counts[name] += fresh.counts[name];
+        this.counts[name] += result.counts[name];
     }
     this.#after = object;
   }
@@ -92,20 +93,20 @@ export class VerifyProgress {
   async save(): Promise<void> {
     const { sample, onState } = this.#options;
     const counts = { ...this.counts };
-    const findings = [...this.#kept];
+    const findings = [...this.#findings];
     await onState?.({ seed: sample.seed, after: this.#after, counts, findings });
   }
 
-  /** What there is to read, if the rest is packed as what was read is. */
+  /** Estimates the total bytes from the compression ratio so far. */
   #totalBytes(): number {
     const { all, read } = this.#kb;
-    const bytes = [...this.#fresh.values()].reduce((sum, { counts }) => sum + counts.bytes, 0);
+    const bytes = [...this.#pending.values()].reduce((sum, { counts }) => sum + counts.bytes, 0);
     const ratio = read === 0 ? 0 : (this.counts.bytes + bytes) / read;
     return Math.round(ratio * all * Math.min(1, this.#options.sample.share));
   }
 }
 
-/** The same objects for the same seed, whatever else lies in the bucket. */
+/** The choice depends only on the key and the seed. */
 export function isSampled(object: string, { share, seed }: ProgressOptions["sample"]): boolean {
   if (share >= 1) return true;
   const hash = Math.imul(crc32c(utf8(object)) ^ seed, 0x9e3779b1) >>> 0;

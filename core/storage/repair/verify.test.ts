@@ -1,12 +1,10 @@
-/** Does verify see what is wrong with a bucket, and nothing that is not? Damage is done to a small bucket by hand. */
-
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
-  bucketOver,
-  copyOf,
+  cloneStore,
   DAY,
-  linesOf,
+  openTestBucket,
+  queryAllLines,
   type SmallBucketOptions,
   smallBucket,
   WRITTEN_MS,
@@ -27,7 +25,7 @@ import type { VerifyState } from "./verify-progress.ts";
 
 const HOUR_MS = 3_600_000;
 
-async function verified(store: ObjectStore, more: Partial<VerifyOptions> = {}) {
+async function runVerify(store: ObjectStore, overrides: Partial<VerifyOptions> = {}) {
   const findings: Finding[] = [];
   const report = await verifyBucket({
     store,
@@ -39,14 +37,14 @@ async function verified(store: ObjectStore, more: Partial<VerifyOptions> = {}) {
     onFinding: (finding) => {
       findings.push(finding);
     },
-    ...more,
+    ...overrides,
   });
   const kinds = findings.map(({ kind, key }) => [kind, key]);
   return { report, findings, kinds };
 }
 
-test("verifyBucket() finds nothing wrong with a sound bucket of any schema, encoding and form of keys", async () => {
-  const given: SmallBucketOptions[] = [
+test("verifyBucket() passes an intact bucket of any schema, encoding and key format", async () => {
+  const cases: SmallBucketOptions[] = [
     { schema: "v11", form: "filesystem" },
     { schema: "v11", form: "plain" },
     { schema: "v12", form: "filesystem", encoding: "gzip" },
@@ -54,17 +52,17 @@ test("verifyBucket() finds nothing wrong with a sound bucket of any schema, enco
     { schema: "v13", encoding: "none" },
     { schema: "v13", encoding: "lz4-256k" },
   ];
-  for (const options of given) {
+  for (const options of cases) {
     const { objects } = await smallBucket(options);
-    const { report, findings } = await verified(objects);
+    const { report, findings } = await runVerify(objects);
     assert.deepEqual(findings, [], JSON.stringify(options));
     const { read, listed, named, lines, sound, complete } = report;
-    const wanted = { read: 5, listed: 5, named: 5, lines: 180, sound: true, complete: true };
-    assert.deepEqual({ read, listed, named, lines, sound, complete }, wanted);
+    const expected = { read: 5, listed: 5, named: 5, lines: 180, sound: true, complete: true };
+    assert.deepEqual({ read, listed, named, lines, sound, complete }, expected);
   }
 });
 
-test("verifyBucket() names what is missing, truncated and damaged", async () => {
+test("verifyBucket() reports missing, truncated and damaged chunks", async () => {
   const { objects, chunks } = await smallBucket({ form: "filesystem" });
   const [missing, empty, short, flipped] = chunks as [string, string, string, string, string];
   await objects.delete(missing);
@@ -73,19 +71,19 @@ test("verifyBucket() names what is missing, truncated and damaged", async () => 
   const damaged = (await objects.get(flipped))!;
   damaged[damaged.length - 200]! ^= 4;
   await objects.put(flipped, damaged);
-  const { kinds, report } = await verified(objects);
+  const { kinds, report } = await runVerify(objects);
   const key = (name: string) => readChunkName(name)!.key;
-  const wanted = [
+  const expected = [
     ["truncated", key(empty)],
     ["truncated", key(short)],
     ["damaged", key(flipped)],
     ["missing", key(missing)],
   ];
-  assert.deepEqual(kinds.sort(), wanted.sort());
+  assert.deepEqual(kinds.sort(), expected.sort());
   assert.equal(report.sound, false);
 });
 
-test("verifyBucket() counts what is no part of a bucket, and takes it for no fault", async () => {
+test("verifyBucket() reports foreign objects without failing", async () => {
   const { objects } = await smallBucket();
   const foreign = ["fake/notes.txt", `index/index_${DAY}/foo.txt`, "index/weird/a.tsdb.gz"];
   const known = [
@@ -95,15 +93,15 @@ test("verifyBucket() counts what is no part of a bucket, and takes it for no fau
     "lokits/compactor/lease",
   ];
   for (const key of [...foreign, ...known]) await objects.put(key, new Uint8Array(1));
-  const { kinds, report } = await verified(objects);
+  const { kinds, report } = await runVerify(objects);
   assert.deepEqual(kinds.sort(), foreign.map((key) => ["foreign", key]).sort());
   assert.deepEqual([report.findings.foreign, report.sound], [3, true]);
 });
 
-test("verifyBucket() gives its state every second, however few objects that are", async () => {
+test("verifyBucket() saves a checkpoint every second", async () => {
   const { objects } = await smallBucket();
   const states: VerifyState[] = [];
-  await verified(objects, {
+  await runVerify(objects, {
     clock: new SlowClock(500, msToNs(WRITTEN_MS)),
     onState: (state) => void states.push(state),
   });
@@ -116,44 +114,45 @@ test("verifyBucket() says which block of a chunk is damaged, and counts the line
   const at = new TextDecoder("latin1").decode(bytes).indexOf(" n=12 ");
   bytes[at + 3]! ^= 1;
   await objects.put(chunks[0]!, bytes);
-  const { findings, report } = await verified(objects);
+  const { findings, report } = await runVerify(objects);
   assert.equal(findings.length, 1);
   assert.match(findings[0]!.what, /^block \d of \d: block of \d+ bytes at \d+ is damaged$/);
   assert.ok(report.lines > 140 && report.lines < 180, `${report.lines} lines`);
 });
 
-test("verifyBucket() takes chunks without an index for orphans once they are old enough", async () => {
+test("verifyBucket() reports unindexed chunks as orphans after the grace period", async () => {
   const { objects, chunks } = await smallBucket();
   for await (const { key } of objects.list("index/")) await objects.delete(key);
-  const old = await verified(objects);
+  const old = await runVerify(objects);
   assert.deepEqual(
     old.kinds,
     chunks.map((key) => ["orphaned", key]),
   );
-  const young = await verified(objects, { graceMs: 3 * HOUR_MS });
+  const young = await runVerify(objects, { graceMs: 3 * HOUR_MS });
   assert.deepEqual([young.kinds, young.report.young, young.report.sound], [[], 5, true]);
-  // Before the schema's first period nothing is on its way: an earlier release never named it.
-  const before = await verified(objects, {
+  // Chunks before the first schema period get no grace period, because earlier releases never
+  // indexed them.
+  const before = await runVerify(objects, {
     graceMs: 3 * HOUR_MS,
     schemaFromMs: (DAY + 1) * DAY_MS,
   });
   assert.deepEqual([before.report.findings.orphaned, before.report.young], [3, 2]);
 });
 
-test("verifyBucket() counts chunks apart that a compactor will delete, if nothing names them", async () => {
+test("verifyBucket() counts unindexed marked chunks separately from orphans", async () => {
   const { objects, chunks } = await smallBucket();
   const marks = chunks.slice(0, 2).map((key) => readChunkName(key)!.name);
   const marked = async function* () {
     yield* marks;
   };
-  const named = await verified(objects, { marked: marked() });
+  const named = await runVerify(objects, { marked: marked() });
   assert.deepEqual([named.report.marked, named.report.sound], [0, true]);
   for await (const { key } of objects.list("index/")) await objects.delete(key);
-  const gone = await verified(objects, { marked: marked() });
+  const gone = await runVerify(objects, { marked: marked() });
   assert.deepEqual([gone.report.marked, gone.kinds.length], [2, 3]);
 });
 
-test("verifyBucket() compares what the index says of a chunk with the chunk", async () => {
+test("verifyBucket() reports a chunk that differs from its index entry", async () => {
   const { objects } = await smallBucket();
   let key = "";
   for await (const info of objects.list("index/")) key ||= info.key;
@@ -169,7 +168,7 @@ test("verifyBucket() compares what the index says of a chunk with the chunk", as
     writer.add(labels, fingerprint, [other, ...chunks.slice(1)]);
   }
   await objects.put(key, await portableCodecs.compress(ENCODINGS.gzip, writer.finish()));
-  const { findings } = await verified(objects);
+  const { findings } = await runVerify(objects);
   assert.deepEqual(
     findings.map(({ kind }) => kind),
     ["differs"],
@@ -186,7 +185,7 @@ test("verifyBucket() reports damaged index files by their key", async () => {
   const bytes = (await objects.get(keys[1]!))!;
   bytes[bytes.length >> 1]! ^= 16;
   await objects.put(keys[1]!, bytes);
-  const { kinds } = await verified(objects, { graceMs: 3 * HOUR_MS });
+  const { kinds } = await runVerify(objects, { graceMs: 3 * HOUR_MS });
   assert.deepEqual(kinds, [
     ["truncated", keys[0]],
     ["damaged", keys[1]],
@@ -198,13 +197,13 @@ test("verifyBucket() with a sample lists everything and reads a part, the same f
   await objects.delete(chunks[0]!);
   const read = async (seed: number) => {
     const keys: string[] = [];
-    const spied = await copyOf(objects);
+    const spied = await cloneStore(objects);
     const get = spied.get.bind(spied);
     spied.get = (key, options) => {
       if (key.startsWith("team-") && options === undefined) keys.push(key);
       return get(key, options);
     };
-    const { kinds } = await verified(spied, { sample: { share: 0.5, seed } });
+    const { kinds } = await runVerify(spied, { sample: { share: 0.5, seed } });
     assert.deepEqual(kinds, [["missing", chunks[0]]]);
     return keys;
   };
@@ -214,13 +213,13 @@ test("verifyBucket() with a sample lists everything and reads a part, the same f
   assert.ok(total > 40 && total < 120, `half of 160 are ${total}`);
 });
 
-test("verifyBucket() goes on where it was interrupted, and reports what it had found", async () => {
+test("verifyBucket() resumes from a checkpoint and keeps its earlier findings", async () => {
   const { objects, chunks } = await smallBucket();
   await objects.put(chunks[0]!, new Uint8Array(3));
-  const whole = await verified(objects);
+  const whole = await runVerify(objects);
   const controller = new AbortController();
   let state: VerifyState | undefined;
-  const first = await verified(objects, {
+  const first = await runVerify(objects, {
     signal: controller.signal,
     onObject: () => controller.abort(),
     onState: (reached) => {
@@ -229,16 +228,16 @@ test("verifyBucket() goes on where it was interrupted, and reports what it had f
   });
   assert.equal(first.report.complete, false);
   assert.ok(first.report.read < 5);
-  const second = await verified(objects, { state: JSON.parse(JSON.stringify(state)) });
+  const second = await runVerify(objects, { state: JSON.parse(JSON.stringify(state)) });
   assert.deepEqual(second.kinds, whole.kinds);
   assert.deepEqual(second.report, whole.report);
 });
 
-test("smallBucket() is read whole by a query", async () => {
+test("a query returns every line of smallBucket()", async () => {
   for (const schema of ["v11", "v12", "v13"] as const) {
     const { objects } = await smallBucket({ schema, form: "filesystem" });
-    const bucket = bucketOver(objects);
-    assert.equal((await linesOf(bucket, "team-a")).lines.length, 120);
-    assert.equal((await linesOf(bucket, "team-b")).lines.length, 60);
+    const bucket = openTestBucket(objects);
+    assert.equal((await queryAllLines(bucket, "team-a")).lines.length, 120);
+    assert.equal((await queryAllLines(bucket, "team-b")).lines.length, 60);
   }
 });

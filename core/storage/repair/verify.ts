@@ -1,23 +1,23 @@
 /**
- * Verifies a bucket: the index is read first and held in columns, then the objects are listed, each one
- * that is wanted is read once and checked, and what was named and not seen is missing.
+ * Verifies a bucket: loads the index, lists the objects, checks each sampled chunk, and reports
+ * indexed chunks that are missing.
  *
- * A bucket may be written to meanwhile. Ingesters upload a chunk before the index that names it, so a
- * young chunk that nothing names is only counted; a compactor replaces index files, so what seems to
- * be missing is held against the index once more. Releases before this one never named what lies before
- * the schema's first period, and nobody else stores such chunks: those are lost, however young they are.
+ * The bucket may be in use. Ingesters upload a chunk before its index, so a recent unindexed chunk
+ * is only counted. A compactor replaces index files, so missing chunks are checked against the
+ * index again. Unindexed chunks from before the first schema period are orphans at any age, because
+ * the earlier releases that wrote them never indexed them.
  */
 import { compareText } from "../../lib/bytes/text.ts";
 import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { chunkKey } from "../chunk/keys.ts";
-import { checkObject } from "./check-object.ts";
-import { checkSkipFiles, type SkipFilesCheck } from "./check-skip-files.ts";
-import { listChunks, namesOf, readChunkName, type StoredChunkInfo } from "./chunk-name.ts";
-import { type Finding, isWrong } from "./finding.ts";
-import { isForeign } from "./foreign.ts";
+import { checkObject } from "./check-chunk.ts";
+import { checkSegments, type SegmentCheckResult } from "./check-segments.ts";
+import { candidateNames, listChunks, readChunkName, type StoredChunkInfo } from "./chunk-name.ts";
+import { type Finding, isFailure } from "./finding.ts";
+import { isForeign } from "./foreign-objects.ts";
 import { type IndexFolder, listIndex } from "./index-walk.ts";
-import { type NamedChunks, namedNow, readNamed } from "./named-chunks.ts";
+import { type IndexedChunks, readIndexedChunks, refreshIndexedChunks } from "./indexed-chunks.ts";
 import { type ChunkId, RefTable } from "./ref-table.ts";
 import {
   isSampled,
@@ -26,33 +26,32 @@ import {
   VerifyProgress,
 } from "./verify-progress.ts";
 
-/** Objects read at a time, and their bytes. */
-const WIDTH = 8;
+const CONCURRENT_READS = 8;
 const BYTES_MAX = 64 << 20;
 const ORPHANED = "no index file names it, so no query finds its lines; compact rebuild names it";
 
 export interface VerifyOptions extends IndexFolder, ProgressOptions {
-  /** Chunks that no index file names are orphans from this age on. */
+  /** The age at which an unindexed chunk counts as an orphan. */
   readonly graceMs: number;
-  /** First moment of the schema's first period, where the schema is known. */
+  /** The start of the first schema period, if known. */
   readonly schemaFromMs?: number | undefined;
-  /** Chunks that a compactor has taken out of the index and will delete: they are no orphans. */
+  /** The chunks marked for deletion, which are not orphans. */
   readonly marked?: AsyncIterable<ChunkId>;
   readonly onFinding: (finding: Finding) => Promise<void> | void;
 }
 
 export interface VerifyReport extends ObjectCounts {
-  /** False when the signal ended it. */
+  /** False if the run was aborted. */
   readonly complete: boolean;
   readonly indexFiles: number;
-  /** Chunks that the index names, and chunks that were listed. */
+  /** The numbers of indexed and of listed chunks. */
   readonly named: number;
   readonly listed: number;
-  /** Chunks that nothing names and that are too young to be orphans. */
+  /** The number of unindexed chunks within the grace period. */
   readonly young: number;
-  /** Chunks that nothing names and that a compactor is about to delete. */
+  /** The number of unindexed chunks that are marked for deletion. */
   readonly marked: number;
-  readonly skipFiles: SkipFilesCheck;
+  readonly skipFiles: SegmentCheckResult;
   readonly findings: Readonly<Record<Finding["kind"], number>>;
   readonly sound: boolean;
 }
@@ -63,8 +62,8 @@ export async function verifyBucket(options: VerifyOptions): Promise<VerifyReport
 
 class Verification {
   readonly #options: VerifyOptions;
-  #named: NamedChunks = { refs: new RefTable(), files: [] };
-  readonly #found: Record<Finding["kind"], number> = {
+  #indexed: IndexedChunks = { refs: new RefTable(), files: [] };
+  readonly #findingCounts: Record<Finding["kind"], number> = {
     missing: 0,
     truncated: 0,
     damaged: 0,
@@ -75,11 +74,14 @@ class Verification {
   };
   #listed = 0;
   #young = 0;
-  /** Young, but older than the schema: held against the index once more at the end. */
+  /**
+   * Recent uploads whose lines predate the schema. They are checked against the index again at the
+   * end.
+   */
   readonly #beforeSchema: StoredChunkInfo[] = [];
   readonly #marks = new RefTable();
   #marked = 0;
-  #skipFiles: SkipFilesCheck = { files: 0, bytes: 0, outdated: 0, strays: 0 };
+  #skipFiles: SegmentCheckResult = { files: 0, bytes: 0, outdated: 0, strays: 0 };
 
   constructor(options: VerifyOptions) {
     this.#options = options;
@@ -88,22 +90,24 @@ class Verification {
   async run(): Promise<VerifyReport> {
     for (const finding of this.#options.state?.findings ?? []) await this.#report(finding);
     for await (const id of this.#options.marked ?? []) this.#marks.add(id, { kb: 0, entries: 0 });
-    this.#named = await readNamed(this.#options, (finding) => this.#report(finding));
-    const { refs, files } = this.#named;
+    this.#indexed = await readIndexedChunks(this.#options, (finding) => this.#report(finding));
+    const { refs, files } = this.#indexed;
     const others: string[] = [];
     await listIndex({ ...this.#options, onOther: (object) => others.push(object) });
-    for (const object of others) if (readChunkName(object) === undefined) await this.#other(object);
+    for (const object of others)
+      if (readChunkName(object) === undefined) await this.#reportIfForeign(object);
     let kb = 0;
-    for (let row = 0; row < refs.count; row++) kb += refs.weightAt(row).kb;
+    for (let row = 0; row < refs.count; row++) kb += refs.sizeAt(row).kb;
     const progress = new VerifyProgress(this.#options, kb);
     const complete = await this.#readObjects(progress);
     if (complete) {
       await this.#reportBeforeSchema();
       await this.#reportMissing();
-      await this.#checkSkipFiles();
+      await this.#checkSegments();
     } else await progress.save();
-    const wrong = Object.entries(this.#found).some(
-      ([kind, count]) => count > 0 && isWrong({ kind: kind as Finding["kind"], key: "", what: "" }),
+    const failed = Object.entries(this.#findingCounts).some(
+      ([kind, count]) =>
+        count > 0 && isFailure({ kind: kind as Finding["kind"], key: "", what: "" }),
     );
     return {
       complete,
@@ -114,20 +118,20 @@ class Verification {
       marked: this.#marked,
       skipFiles: this.#skipFiles,
       ...progress.counts,
-      findings: this.#found,
-      sound: !wrong,
+      findings: this.#findingCounts,
+      sound: !failed,
     };
   }
 
   async #report(finding: Finding): Promise<void> {
-    this.#found[finding.kind]++;
+    this.#findingCounts[finding.kind]++;
     await this.#options.onFinding(finding);
   }
 
   #readObjects(progress: VerifyProgress): Promise<boolean> {
     const { signal } = this.#options;
-    return forEachConcurrent(this.#wanted(), (chunk) => this.#readObject(chunk, progress), {
-      width: WIDTH,
+    return forEachConcurrent(this.#chunksToRead(), (chunk) => this.#readObject(chunk, progress), {
+      width: CONCURRENT_READS,
       bytesMax: BYTES_MAX,
       sizeOf: ({ size }) => size,
       signal,
@@ -135,26 +139,26 @@ class Verification {
     });
   }
 
-  /** Lists all chunks, notes what the listing itself says, and gives those that are to be read. */
-  async *#wanted(): AsyncGenerator<StoredChunkInfo> {
+  /** Lists all chunks, reports orphans and foreign objects, and yields the chunks to read. */
+  async *#chunksToRead(): AsyncGenerator<StoredChunkInfo> {
     const { state, sample } = this.#options;
-    const onOther = (object: string) => this.#other(object);
+    const onOther = (object: string) => this.#reportIfForeign(object);
     for await (const chunk of listChunks(this.#options.store, { ...this.#options, onOther })) {
       this.#listed++;
-      const row = this.#named.refs.find({ ...chunk.name });
-      if (row !== undefined) this.#named.refs.mark(row);
-      else await this.#orphan(chunk);
+      const row = this.#indexed.refs.find({ ...chunk.name });
+      if (row !== undefined) this.#indexed.refs.mark(row);
+      else await this.#handleUnindexed(chunk);
       if (state !== undefined && compareText(chunk.object, state.after) <= 0) continue;
       if (isSampled(chunk.object, sample)) yield chunk;
     }
   }
 
-  async #other(key: string): Promise<void> {
+  async #reportIfForeign(key: string): Promise<void> {
     if (isForeign(key, this.#options.indexPrefix))
       await this.#report({ kind: "foreign", key, what: "is no chunk and no index file" });
   }
 
-  async #orphan(chunk: StoredChunkInfo): Promise<void> {
+  async #handleUnindexed(chunk: StoredChunkInfo): Promise<void> {
     const { key, name, modifiedMs } = chunk;
     if (this.#marks.find(name) !== undefined) {
       this.#marked++;
@@ -171,9 +175,9 @@ class Verification {
 
   async #reportBeforeSchema(): Promise<void> {
     if (this.#beforeSchema.length === 0) return;
-    const named = await namedNow(this.#options, this.#named);
+    const indexed = await refreshIndexedChunks(this.#options, this.#indexed);
     for (const { key, name } of this.#beforeSchema) {
-      if (named.find(name) === undefined)
+      if (indexed.find(name) === undefined)
         await this.#report({ kind: "orphaned", key, what: ORPHANED });
     }
   }
@@ -181,42 +185,45 @@ class Verification {
   async #readObject(chunk: StoredChunkInfo, progress: VerifyProgress): Promise<void> {
     const { store, codecs } = this.#options;
     const bytes = await store.get(chunk.object);
-    // Gone since it was listed: retention goes on while we read.
+    // Retention may have deleted the chunk since the listing.
     if (bytes === undefined) return;
-    const row = this.#named.refs.find({ ...chunk.name });
-    const weight = row === undefined ? undefined : this.#named.refs.weightAt(row);
-    const { findings, lines, blocks } = await checkObject(chunk, bytes, weight, codecs);
+    const row = this.#indexed.refs.find({ ...chunk.name });
+    const indexedSize = row === undefined ? undefined : this.#indexed.refs.sizeAt(row);
+    const { findings, lines, blocks } = await checkObject(chunk, bytes, indexedSize, codecs);
     const counts = { read: 1, bytes: bytes.length, blocks, lines };
     for (const finding of findings) await this.#report(finding);
-    await progress.read(chunk.object, { findings, counts, kb: weight?.kb ?? 0 });
+    await progress.read(chunk.object, { findings, counts, kb: indexedSize?.kb ?? 0 });
   }
 
-  /** What is named and was not listed, if it is still named and truly not there. */
+  /**
+   * Reports the indexed chunks that were not listed, after confirming that they are absent and
+   * still indexed.
+   */
   async #reportMissing(): Promise<void> {
-    let named: RefTable | undefined;
-    for (let row = 0; row < this.#named.refs.count; row++) {
-      if (this.#named.refs.isMarked(row)) continue;
-      const id = this.#named.refs.idAt(row);
+    let indexed: RefTable | undefined;
+    for (let row = 0; row < this.#indexed.refs.count; row++) {
+      if (this.#indexed.refs.isMarked(row)) continue;
+      const id = this.#indexed.refs.idAt(row);
       const key = chunkKey("v12", id.tenant, id.fingerprint, id);
       if (await this.#exists(key)) continue;
-      named ??= await namedNow(this.#options, this.#named);
-      if (named.find(id) === undefined) continue;
+      indexed ??= await refreshIndexedChunks(this.#options, this.#indexed);
+      if (indexed.find(id) === undefined) continue;
       await this.#report({
         kind: "missing",
         key,
-        what: missingText(this.#named.refs.weightAt(row)),
+        what: describeMissing(this.#indexed.refs.sizeAt(row)),
       });
     }
   }
 
-  async #checkSkipFiles(): Promise<void> {
+  async #checkSegments(): Promise<void> {
     const { store, signal, sample } = this.#options;
-    this.#skipFiles = await checkSkipFiles(store, {
+    this.#skipFiles = await checkSegments(store, {
       ...(signal && { signal }),
       codecs: this.#options.codecs,
-      isThere: async (id) => {
-        const row = this.#named.refs.find(id);
-        if (row !== undefined && this.#named.refs.isMarked(row)) return true;
+      chunkExists: async (id) => {
+        const row = this.#indexed.refs.find(id);
+        if (row !== undefined && this.#indexed.refs.isMarked(row)) return true;
         return await this.#exists(chunkKey("v12", id.tenant, id.fingerprint, id));
       },
       isWanted: (key) => isSampled(key, sample),
@@ -225,7 +232,7 @@ class Verification {
   }
 
   async #exists(key: string): Promise<boolean> {
-    for (const name of namesOf(key)) {
+    for (const name of candidateNames(key)) {
       const range = { offset: 0, size: 1 };
       if ((await this.#options.store.get(name, { range })) !== undefined) return true;
     }
@@ -233,6 +240,6 @@ class Verification {
   }
 }
 
-function missingText({ entries, kb }: Pick<ChunkRef, "kb" | "entries">): string {
+function describeMissing({ entries, kb }: Pick<ChunkRef, "kb" | "entries">): string {
   return `the index names it, with ${entries} entries and ${kb} KiB, and there is no such object`;
 }

@@ -1,6 +1,6 @@
 /**
- * One bucket with everything to read it and, when its schema is known, to write it. Of a schema whose
- * periods lie in several stores it has those of its own; core/storage/store/objects/buckets.ts puts such buckets together.
+ * Combines the chunk store, index and segments of one bucket. It can be written only if its schema
+ * is known. If the schema spans several stores, each Bucket serves its own periods.
  */
 
 import { MemoryCache } from "../../lib/cache/cache.ts";
@@ -28,18 +28,18 @@ import {
   tableNumber,
   tablesFor,
 } from "../tsdb/table.ts";
-import { ChunkStore, type KeyForm } from "./chunks/chunks.ts";
-import { IndexFiles, type IndexKeeping } from "./index/index-files.ts";
+import { ChunkStore, type KeyForm } from "./chunks/chunk-store.ts";
+import { type IndexCacheSettings, IndexFiles } from "./index/index-files.ts";
 import { buildHeadFile, IndexHead } from "./index/index-head.ts";
-import { Indexes } from "./index/indexes.ts";
-import { packIndex } from "./index/stored-index.ts";
+import { Indexes } from "./index/index-lookup.ts";
+import { encodeStoredIndex } from "./index/stored-index.ts";
 import { counted, meteredSource, meteredStore } from "./metered.ts";
 import { failFastStore } from "./objects/fail-fast.ts";
 import type { StartBuild } from "./segments/build.ts";
 import { type CatalogSettings, SegmentCatalog } from "./segments/catalog.ts";
 import { SegmentWriter } from "./segments/writer.ts";
 import type { ChunkSink, IndexEntry, StoredChunk } from "./sink.ts";
-import { StoreSource } from "./source.ts";
+import { StoreSource } from "./store-source.ts";
 
 export interface SegmentSettings extends CatalogSettings {
   /** Without it segments are read and none are written. */
@@ -56,22 +56,22 @@ export interface BucketOptions {
   readonly clock: Clock;
   readonly limits: LimitsProvider;
   readonly journal: Journal;
-  /** Undefined for a bucket of which only the name is known: it can be read. */
+  /** Without a schema the bucket is read-only. */
   readonly schema?: Schema;
-  /** Those of the schema's periods that lie here; all of them when left out. */
+  /** The schema periods stored in this bucket; all by default. */
   readonly periods?: ReadonlySet<SchemaPeriod>;
   readonly form: KeyForm;
-  /** Where index tables lie: `index/`. */
+  /** The key prefix of the index tables, such as `index/`. */
   readonly indexPrefix: string;
-  /** How index files are kept. */
-  readonly keeping?: IndexKeeping;
+  /** The settings for caching index files. */
+  readonly keeping?: IndexCacheSettings;
   readonly segments?: SegmentSettings;
   readonly meter?: Meter;
   /** The cache of the process. Without it the bucket has its own. */
   readonly memory?: MemoryCache;
-  /** Queries do without what the store does not give while it is away. */
+  /** Makes query reads fail fast while the store is unavailable. */
   readonly impatient?: boolean;
-  /** Bytes of chunks that stay in memory for the next query; none when left out. */
+  /** The size of the in-memory chunk cache; disabled by default. */
   readonly cacheBytes?: number | undefined;
   /** Names this process in index files: `<instance>-<start in nanoseconds>`. */
   readonly uploader: string;
@@ -135,12 +135,15 @@ export class Bucket implements ChunkSink {
     this.span = source.span.bind(source);
   }
 
-  /** Whether a chunk of this time is to lie here, named by a table of this bucket. */
+  /** Whether a chunk with this time range belongs in this bucket. */
   takes(time: Pick<ChunkRef, "fromMs" | "throughMs">): boolean {
     return this.schema === undefined || periodsWithin(this.schema, time).some(this.#owns);
   }
 
-  /** Whether a table is this bucket's and overlaps the window. Without a schema all tables are its. */
+  /**
+   * Whether a table belongs to this bucket and overlaps the window. Without a schema, every table
+   * belongs to it.
+   */
   ownsTable(name: string, window = UNBOUNDED_WINDOW): boolean {
     if (this.schema !== undefined) {
       const table = tableNamed(this.schema, name);
@@ -165,13 +168,16 @@ export class Bucket implements ChunkSink {
     await this.segmentWriter?.add(chunk);
   }
 
-  /** Names a chunk that was put in the next index file, and to queries from now on. */
+  /**
+   * Adds an uploaded chunk to the index head, making it visible to queries and part of the next
+   * index file.
+   */
   remember(chunk: IndexEntry): void {
     if (this.schema === undefined) return;
     const tables = tablesFor(this.schema, chunk.ref.fromMs, chunk.ref.throughMs);
-    const own = tables.filter(({ period }) => this.#owns(period));
-    for (const table of own) this.#head.add(table, chunk);
-    this.#options.meter?.observe("loki_chunk_store_index_entries_per_chunk", own.length);
+    const ownedTables = tables.filter(({ period }) => this.#owns(period));
+    for (const table of ownedTables) this.#head.add(table, chunk);
+    this.#options.meter?.observe("loki_chunk_store_index_entries_per_chunk", ownedTables.length);
   }
 
   async uploadIndex(): Promise<void> {
@@ -184,9 +190,9 @@ export class Bucket implements ChunkSink {
       journal.log("info", "uploading tables", { count: files.length });
       for (const { table, bytes } of files) {
         const fileName = isBolt(table.period) ? boltIngesterName : ingesterFileName;
-        const packed = await packIndex(bytes, { table, schema }, codecs);
-        const name = fileName(this.#nextName(), uploader);
-        keys.push(await this.files.upload(table.name, name, bytes, packed));
+        const compressed = await encodeStoredIndex(bytes, { table, schema }, codecs);
+        const name = fileName(this.#nextUploadSeconds(), uploader);
+        keys.push(await this.files.upload(table.name, name, bytes, compressed));
       }
     });
     // The caller now drops its copy of the lines, or tells the compactor that it can find them.
@@ -194,8 +200,10 @@ export class Bucket implements ChunkSink {
     await this.segmentWriter?.flush();
   }
 
-  /** Whole seconds, never the same twice: a name that came again would replace the file before. */
-  #nextName(): number {
+  /**
+   * Returns strictly increasing seconds, because a repeated name would overwrite the previous file.
+   */
+  #nextUploadSeconds(): number {
     const seconds = Number(this.#options.clock.now() / NS_PER_SECOND);
     this.#lastUpload = Math.max(this.#lastUpload + 1, seconds);
     return this.#lastUpload;

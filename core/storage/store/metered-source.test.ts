@@ -7,21 +7,21 @@ import { meteredSource } from "./metered.ts";
 
 const SELECT = {} as Select;
 
-/** A source that takes 250 ms for everything and fails with what it is given. */
-function given(failure?: Error) {
+/** Creates a source whose calls take 250 ms and throw `failure` if it is set. */
+function setUp(failure?: Error) {
   const seen: string[] = [];
   const clock = new SimClock();
-  const answer = async () => {
+  const respond = async () => {
     await clock.sleep(250);
     if (failure !== undefined) throw failure;
     return [];
   };
   const source: LogSource = {
-    streams: answer,
-    labelNames: answer,
-    labelValues: answer,
-    series: answer,
-    volume: answer,
+    streams: respond,
+    labelNames: respond,
+    labelValues: respond,
+    series: respond,
+    volume: respond,
   };
   const meter: Meter = {
     ...NOOP_METER,
@@ -29,8 +29,8 @@ function given(failure?: Error) {
       void seen.push([name, value, ...Object.values(labels)].join(" ")),
   };
   const metered = meteredSource(source, { meter, clock });
-  const after = async (ask: Promise<unknown>) => {
-    const ended = ask.catch(() => {});
+  const after = async (request: Promise<unknown>) => {
+    const ended = request.catch(() => {});
     await clock.advance(250);
     await ended;
     return seen.pop();
@@ -38,8 +38,8 @@ function given(failure?: Error) {
   return { metered, after };
 }
 
-test("each question is timed under its name", async () => {
-  const { metered, after } = given();
+test("each index request is timed with its operation label", async () => {
+  const { metered, after } = setUp();
   const want = (operation: string) =>
     `loki_index_request_duration_seconds 0.25 ${operation} 200 index-store`;
   assert.equal(await after(metered.streams(SELECT)), want("chunk_refs"));
@@ -49,9 +49,9 @@ test("each question is timed under its name", async () => {
   assert.equal(await after(metered.volume(SELECT)), want("volume"));
 });
 
-test("a question that fails or is given up says so", async () => {
-  const failed = given(new Error("no disk"));
+test("failed and cancelled requests are recorded with their status", async () => {
+  const failed = setUp(new Error("no disk"));
   assert.match((await failed.after(failed.metered.streams(SELECT)))!, / chunk_refs 500 /);
-  const aborted = given(new DOMException("gone", "AbortError"));
+  const aborted = setUp(new DOMException("gone", "AbortError"));
   assert.match((await aborted.after(aborted.metered.volume(SELECT)))!, / volume cancel /);
 });

@@ -6,7 +6,7 @@ import { SimClock } from "../../sim/clock.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { meteredStore } from "./metered.ts";
 
-function given(store = new MemoryObjectStore()) {
+function setUp(store = new MemoryObjectStore()) {
   const seen: string[] = [];
   const meter: Meter = {
     count: () => {},
@@ -21,10 +21,10 @@ function given(store = new MemoryObjectStore()) {
   };
 }
 
-objectStoreContract("metered", async () => given().metered);
+objectStoreContract("metered", async () => setUp().metered);
 
-test("each request is counted by its operation and how it ended", async () => {
-  const { store, seen, metered } = given();
+test("each store request is recorded with its operation and status", async () => {
+  const { store, seen, metered } = setUp();
   await metered.put("a", new Uint8Array(1));
   await metered.get("a");
   await metered.get("b");

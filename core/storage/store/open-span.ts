@@ -1,4 +1,4 @@
-/** Opens what a span holds, wherever that came from: its blocks, each decoded when it is read. */
+/** Opens the data of a stored or in-memory span as block handles that decode on demand. */
 
 import { release } from "../../lib/bytes/release.ts";
 import type { Block } from "../../model/block.ts";
@@ -22,14 +22,14 @@ import { compactSymbols } from "../chunk/sort.ts";
 
 export interface OpenOptions {
   readonly codecs: Codecs;
-  /** Those that decode blocks, where they are others. */
+  /** Overrides `codecs` for decoding blocks. */
   readonly blockCodecs?: BlockCodecs;
   readonly stats?: ScanStats | undefined;
 }
 
-/** Damage costs its own lines, not the query: the statistics name it, and there are no blocks. */
+/** A corrupt chunk yields a warning and no blocks instead of failing the query. */
 export async function openSpan(data: SpanData, options: OpenOptions): Promise<BlockHandle[]> {
-  if (data.kind === "held") return data.blocks.map((block) => heldHandle(block, options));
+  if (data.kind === "held") return data.blocks.map((block) => inMemoryHandle(block, options));
   const { name } = data;
   try {
     return chunkHandles(data, options);
@@ -46,22 +46,23 @@ function chunkHandles(
 ): BlockHandle[] {
   const table = readTable(chunk);
   if (stats !== undefined) stats.chunksDownloaded++;
-  // Damage is told now, and once. They are decoded for the first block that is: a query with a limit opens more chunks than it reads.
+  // Verify the symbols now so that corruption is reported once. Decode them lazily, because a query
+  // with a limit opens more chunks than it reads.
   if (table.symbols !== undefined && table.blocks.length > 0)
     readCompressedSymbols(chunk, table.symbols);
   let symbols: ReturnType<typeof readSymbols> | undefined;
   let lookup: ReturnType<typeof openSymbols> | undefined;
   const decode = async (meta: BlockMeta, rows: RowSelection[number]): Promise<Block> => {
-    const own = rows === "all" ? blockCodecs : selecting(codecs, rows, chunk);
+    const rowCodecs = rows === "all" ? blockCodecs : withRowSelection(codecs, rows, chunk);
     if (rows !== "all" && rows.length <= SPARSE_SHARE * meta.rows) {
       lookup ??= openSymbols(chunk, table, codecs);
       const symbol = await lookup;
-      return compactSymbols(await readBlock(chunk, table, meta, [], own), symbol);
+      return compactSymbols(await readBlock(chunk, table, meta, [], rowCodecs), symbol);
     }
     symbols ??= readSymbols(chunk, table, codecs);
-    return await readBlock(chunk, table, meta, await symbols, own);
+    return await readBlock(chunk, table, meta, await symbols, rowCodecs);
   };
-  const blame = (error: unknown): never => {
+  const rethrowWithName = (error: unknown): never => {
     throw error instanceof Corrupt ? new Corrupt(`chunk ${name}: ${error.message}`) : error;
   };
   return table.blocks.flatMap((meta, index) => {
@@ -75,7 +76,7 @@ function chunkHandles(
         stats.decompressedLines += rows;
         stats.decompressedBytes += bytes;
       }
-      return decode(meta, selected).catch(blame);
+      return decode(meta, selected).catch(rethrowWithName);
     };
     return { minTime, maxTime, rows, bytes, read };
   });
@@ -85,7 +86,7 @@ function chunkHandles(
 const SPARSE_SHARE = 1 / 8;
 
 /** Codecs that keep only these rows of a block, and free the rest at once. */
-function selecting(codecs: Codecs, rows: readonly number[], chunk: Uint8Array): BlockCodecs {
+function withRowSelection(codecs: Codecs, rows: readonly number[], chunk: Uint8Array): BlockCodecs {
   return {
     ...codecs,
     sift({ text }, tail) {
@@ -96,7 +97,7 @@ function selecting(codecs: Codecs, rows: readonly number[], chunk: Uint8Array): 
   };
 }
 
-function heldHandle(
+function inMemoryHandle(
   block: InMemoryBlock,
   { codecs, blockCodecs = codecs, stats }: OpenOptions,
 ): BlockHandle {
@@ -116,7 +117,7 @@ function heldHandle(
   return { minTime, maxTime, rows, bytes, read };
 }
 
-/** A damaged block costs its own lines, not the query: the result names it. */
+/** A corrupt block yields a warning instead of failing the query. */
 export async function readOrWarn(
   handle: BlockHandle,
   stats: ScanStats,
@@ -130,15 +131,21 @@ export async function readOrWarn(
   }
 }
 
-/** Of a block that is decoded, and has rows. */
-export function handleOf(block: Block): BlockHandle {
+/** Wraps a decoded, non-empty block. */
+export function toBlockHandle(block: Block): BlockHandle {
   const { times, rows, text } = block;
   const minTime = times[0]!;
   const maxTime = times[rows - 1]!;
   return { minTime, maxTime, rows, bytes: text.length, read: () => block };
 }
 
-/** Of a block in memory, as plain data. */
-export function heldBlock({ minTime, maxTime, rows, bytes, content }: BlockHandle): InMemoryBlock {
+/** Converts the handle of an in-memory block to plain data. */
+export function toInMemoryBlock({
+  minTime,
+  maxTime,
+  rows,
+  bytes,
+  content,
+}: BlockHandle): InMemoryBlock {
   return { minTime, maxTime, rows, bytes, content: content!() };
 }

@@ -1,20 +1,20 @@
 /**
- * The interface through which an ingester stores chunks: the object first, the index after it, so that an index never
- * names what is not there.
+ * The interface through which an ingester stores chunks. The chunk is uploaded before its index, so
+ * an index never references a missing chunk.
  */
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Tenant } from "../../model/tenant.ts";
 
-/** What the key of a chunk is made of. */
-export interface ChunkPlace {
+/** The components of a chunk's key. */
+export interface ChunkLocation {
   readonly tenant: string;
   readonly fingerprint: bigint;
   readonly ref: ChunkRef;
 }
 
 /** What an index records of a chunk. */
-export interface IndexEntry extends ChunkPlace {
+export interface IndexEntry extends ChunkLocation {
   readonly tenant: Tenant;
   readonly labels: Labels;
 }
@@ -26,8 +26,8 @@ export interface StoredChunk extends IndexEntry {
 
 export interface ChunkSink {
   /**
-   * Stores the object and remembers it for the next index file. Queries of this process find it at once. When it
-   * resolves the object's bytes are the caller's again.
+   * Uploads the chunk and queues it for the next index file. Queries in this process see it
+   * immediately. The caller may reuse the bytes once this resolves.
    */
   put(chunk: StoredChunk): Promise<void>;
   /** Writes the index of everything put so far. When it resolves, other processes find it too. */

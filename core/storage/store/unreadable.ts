@@ -1,4 +1,4 @@
-/** A damaged or unreachable object costs its own lines, not the query, whose result names it. */
+/** Turns a corrupt or unreachable object into a query warning instead of a failure. */
 import { Corrupt, StoreUnreachable } from "../../model/errors.ts";
 import { addWarning, type ScanStats } from "../../model/stats.ts";
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryObjectStore } from "../../sim/store.ts";
-import { DAY_0, World } from "../compactor/testing/world.ts";
+import { CompactorTestEnv, DAY_0 } from "../compactor/testing/test-env.ts";
 
 class LaggingStore extends MemoryObjectStore {
   lags = true;
@@ -14,13 +14,13 @@ class LaggingStore extends MemoryObjectStore {
 
 async function pendingUpload() {
   const objects = new LaggingStore();
-  const world = new World({ nowMs: DAY_0, objects });
+  const env = new CompactorTestEnv({ nowMs: DAY_0, objects });
   const lines = [{ timeMs: DAY_0, line: "one" }];
   let isDone = false;
-  void world.store([{ tenant: "t", labels: { app: "a" }, lines }]).then(() => {
+  void env.store([{ tenant: "t", labels: { app: "a" }, lines }]).then(() => {
     isDone = true;
   });
-  const isDoneAfter = (ms: number) => world.clock.advance(ms).then(() => isDone);
+  const isDoneAfter = (ms: number) => env.clock.advance(ms).then(() => isDone);
   assert.equal(await isDoneAfter(10_000), false);
   return { objects, isDoneAfter };
 }

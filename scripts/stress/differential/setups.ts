@@ -11,7 +11,7 @@ import { program, testedRuntime } from "../../../cmd/testing/process.ts";
 import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { Random } from "../../../core/sim/random.ts";
-import { BucketDeleteRequests } from "../../../core/storage/deletes/bucket-home.ts";
+import { BucketDeleteRequests } from "../../../core/storage/deletes/bucket-request-store.ts";
 import { DELETES_PREFIX } from "../../../core/storage/deletes/request-objects.ts";
 import { SEGMENTS_PREFIX } from "../../../core/storage/store/segments/keys.ts";
 import { applyDeletions, SECOND, type Stream, timeSlice } from "./data.ts";

@@ -22,7 +22,7 @@ import type { LogSource } from "../../../core/ports/log-source.ts";
 import type { Journal } from "../../../core/ports/logger.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
 import type { RingMembers } from "../../../core/ports/ring.ts";
-import { Querier } from "../../../core/query/engine/service.ts";
+import { Querier } from "../../../core/query/engine/querier.ts";
 import { IngestersSource } from "../../../core/query/remote/ingesters-source.ts";
 import {
   type FlushForDeletes,
@@ -37,12 +37,12 @@ import { SimRpc } from "../../../core/sim/rpc.ts";
 import { MemoryObjectStore } from "../../../core/sim/store.ts";
 import type { FlushBarrier } from "../../../core/storage/compactor/delete-run.ts";
 import { type PassOptions, runPass } from "../../../core/storage/compactor/pass.ts";
-import { Compactor, leaveLeases, underLease } from "../../../core/storage/compactor/service.ts";
-import { ActiveDeletes } from "../../../core/storage/deletes/active.ts";
-import { BucketDeleteRequests } from "../../../core/storage/deletes/bucket-home.ts";
+import { Compactor, leaveLeases, withLease } from "../../../core/storage/compactor/service.ts";
+import { ActiveDeletes } from "../../../core/storage/deletes/active-deletes.ts";
+import { BucketDeleteRequests } from "../../../core/storage/deletes/bucket-request-store.ts";
 import { FilteredSource } from "../../../core/storage/deletes/filtered-source.ts";
 import { Bucket } from "../../../core/storage/store/bucket.ts";
-import { withNamedChunks } from "../../../core/storage/store/chunks/named-chunks.ts";
+import { withIngesterChunks } from "../../../core/storage/store/chunks/ingester-chunks.ts";
 import { LISTING_MS } from "../../../core/storage/store/index/listings.ts";
 import { keepCopy, recallCopies } from "../../../core/storage/store/index/local-copies.ts";
 import { UploadedChunks } from "../../../core/storage/store/index/uploaded-chunks.ts";
@@ -208,7 +208,7 @@ export class Deployment {
       provesAll: true,
       buildsSegments: true,
     };
-    await underLease(options, async (guarded) => {
+    await withLease(options, async (guarded) => {
       const { joined, packed } = await runPass(guarded);
       this.counts.joinedByCommand += joined?.chunksBefore ?? 0;
       this.counts.packedByCommand += packed?.packed ?? 0;
@@ -300,7 +300,7 @@ export class Deployment {
   #remoteSources({ clock, schema, buckets }: Context, peers: PeerPool): LogSource[] {
     const ingesters = new IngestersSource({ ring: this.#ring, peers, clock, schema });
     const names = ingesters.chunkNames.bind(ingesters);
-    return [ingesters, withNamedChunks({ buckets, index: buckets.source, names })];
+    return [ingesters, withIngesterChunks({ buckets, index: buckets.source, names })];
   }
 
   #barrier({ clock, journal }: Context, flushes: [string, FlushForDeletes][]): FlushBarrier {

@@ -4,8 +4,8 @@ import { createLabels, printLabels } from "../../../core/lib/labels/labels.ts";
 import { blockOf } from "../../../core/logql/stages/testing/blocks.ts";
 import { literalTenant, type Tenant } from "../../../core/model/tenant.ts";
 import { msToNs } from "../../../core/model/time.ts";
-import type { Querier } from "../../../core/query/engine/service.ts";
-import { placeOf } from "../../../core/storage/deletes/request-objects.ts";
+import type { Querier } from "../../../core/query/engine/querier.ts";
+import { parseRequestKey } from "../../../core/storage/deletes/request-objects.ts";
 import { Deployment, PASS_INTERVAL_MS, RETENTION_MS, type Setup } from "./deployment.ts";
 import {
   type FaultRates,
@@ -206,7 +206,7 @@ class StorageRun {
       }`,
     );
     this.#checkText(key);
-    const parsedKey = placeOf(key);
+    const parsedKey = parseRequestKey(key);
     const user = parsedKey && this.#users.find(({ name }) => name === parsedKey.id);
     if (parsedKey === undefined || user === undefined) return;
     if (parsedKey.name.kind === "request") user.state = "delete stored";

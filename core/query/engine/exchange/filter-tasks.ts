@@ -2,7 +2,7 @@
 import type { Block } from "../../../model/block.ts";
 import { addStats } from "../../../model/stats.ts";
 import { deriveSpan, type Span } from "../../../ports/log-source.ts";
-import { handleOf } from "../../../storage/store/open-span.ts";
+import { toBlockHandle } from "../../../storage/store/open-span.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import type { StreamSpan } from "../scan/ordered-scan.ts";
 import type { FilterResult, FilterTask, TaskStream, TaskWorkers } from "./tasks.ts";
@@ -50,7 +50,7 @@ export function filterInTasks(
       if (batch.blocks === undefined && !isSelective) return await span.open();
       batch.blocks ??= run(batch);
       // Spans live as long as the scan, so they must not keep their rows.
-      return (await batch.blocks)[position]!.splice(0).map(handleOf);
+      return (await batch.blocks)[position]!.splice(0).map(toBlockHandle);
     };
     return deriveSpan(span, { open });
   };

@@ -31,7 +31,7 @@ test("the plan with the most steps is accepted", () => {
   assert.deepEqual(decodeFragment(encodeMessage(fragment)), fragment);
 });
 
-test("a plan with a number out of range is refused", () => {
+test("a plan with a number out of range is rejected", () => {
   const reading = (leaves: unknown) => ({
     scan: { ...scan, reads: [{ ...scan.reads[0], leaves }] },
   });
@@ -50,7 +50,7 @@ test("a plan with a number out of range is refused", () => {
   }
 });
 
-test("a partial result whose counts exceed its columns is refused", () => {
+test("a partial result whose counts exceed its columns is rejected", () => {
   const decode = (leaf: number, change: object) => {
     const partials = [[leaf, { ...packSeries(new Map()), ...change }]];
     return decodeResult(encodeMessage({ partials, stats: newScanStats() }), 1);

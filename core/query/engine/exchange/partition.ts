@@ -81,9 +81,9 @@ export function* partitionSpans(
   // A slice stays in memory until all its ranges are read, so they must be adjacent.
   if (streams.some((stream) => sliceNumber(stream) >= 0))
     all = [...all].sort((a, b) => sliceNumber(a) - sliceNumber(b));
-  let left = 0;
+  let remainingBytes = 0;
   for (const { spans } of streams)
-    for (const { span } of spans) left += span.lineBytes ?? span.bytes;
+    for (const { span } of spans) remainingBytes += span.lineBytes ?? span.bytes;
   let ranges: ScanRange[] = [];
   let lineBytes = 0;
   let inMemory = 0;
@@ -96,12 +96,12 @@ export function* partitionSpans(
       if (span.bytes > 0 && span.slice === undefined) fetches++;
       else inMemory += bytes + IN_MEMORY_SPAN_BYTES;
     }
-    const fair = width === 1 ? Infinity : left / (4 * width);
+    const fair = width === 1 ? Infinity : remainingBytes / (4 * width);
     const bytesMax = Math.min(taskBytes, Math.max(fair, taskBytes / 4));
     const isSmall = lineBytes < bytesMax && inMemory < IN_MEMORY_SHARE * taskBytes;
     if (isSmall && fetches < PARTITION_SPANS) continue;
     yield { ranges, lineBytes };
-    left -= lineBytes;
+    remainingBytes -= lineBytes;
     ranges = [];
     [lineBytes, inMemory, fetches] = [0, 0, 0];
   }
@@ -109,7 +109,9 @@ export function* partitionSpans(
 }
 
 /** Fetches the partitions of one query, which must be passed in order. */
-export function taskFetcher(stats: ScanStats): (partition: Partition) => Promise<TaskStream[]> {
+export function createTaskFetcher(
+  stats: ScanStats,
+): (partition: Partition) => Promise<TaskStream[]> {
   // A span that crosses into the stream's next range is fetched once.
   const crossing = new Map<Span, Promise<SpanData | undefined>>();
   const fetchSpan = async (ordered: OrderedSpan, range: ScanRange): Promise<TaskSpan[]> => {

@@ -34,30 +34,26 @@ import type {
 } from "./tasks.ts";
 
 /** What a task needs from its thread. */
-export interface TaskTools extends Pick<ScanContext, "search" | "clock"> {
+export interface TaskDeps extends Pick<ScanContext, "search" | "clock"> {
   readonly codecs: Codecs;
   /** Requests a garbage collection, which nothing else does on a worker thread. */
   readonly collect?: () => void;
 }
 
-type TaskContext = TaskTools & ScanContext;
+type TaskContext = TaskDeps & ScanContext;
 
 /** After a task that held this much, its garbage is worth collecting. */
 const COLLECT_BYTES = 16 << 20;
 
-export function runTask(
-  task: QueryTask,
-  tools: TaskTools,
-  signal: AbortSignal,
-): Promise<TaskResult> {
-  const context = { ...tools, stats: newScanStats(), signal };
+export function runTask(task: QueryTask, deps: TaskDeps, signal: AbortSignal): Promise<TaskResult> {
+  const context = { ...deps, stats: newScanStats(), signal };
   if (task.kind === "text") return runTextTask(task, context);
   return task.kind === "metric" ? runMetricTask(task, context) : runFilterTask(task, context);
 }
 
 /** Runs tasks on the calling thread. */
-export function inlineExchange(tools: TaskTools): TaskWorkers {
-  return inlineWorkers((task, signal) => runTask(task, tools, signal));
+export function inlineExchange(deps: TaskDeps): TaskWorkers {
+  return inlineWorkers((task, signal) => runTask(task, deps, signal));
 }
 
 async function runMetricTask(task: MetricTask, context: TaskContext): Promise<MetricResult> {

@@ -4,10 +4,10 @@ import { blockToRows, rowsToBlock } from "../../../../fixtures/chunk/rows.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import { HeadBlock } from "../../../storage/chunk/head.ts";
 import { SymbolTable } from "../../../storage/chunk/symbols.ts";
-import { sharedTask } from "./shared-task.ts";
+import { toSharedTask } from "./shared-task.ts";
 import type { FilterTask } from "./tasks.ts";
 
-test("of a head that has room for a block, another thread gets the rows and not the room", () => {
+test("a task carries a head block's rows but not its unused capacity", () => {
   const head = new HeadBlock(4, new SymbolTable(), { textSize: 300_000, rows: 10, pairs: 0 });
   head.append(rowsToBlock([[5n, "one line"]]), 0);
   const times = { minTime: 5n, maxTime: 5n };
@@ -22,7 +22,7 @@ test("of a head that has room for a block, another thread gets the rows and not 
     lineBytes: head.size,
     streams: [{ stream: { labels: [["app", "x"]], fingerprint: 1n }, spans: [span] }],
   };
-  const { data } = (sharedTask(task) as FilterTask).streams[0]!.spans[0]!;
+  const { data } = (toSharedTask(task) as FilterTask).streams[0]!.spans[0]!;
   assert.ok(data.kind === "held");
   const { content } = data.blocks[0]!;
   assert.ok("text" in content);

@@ -11,19 +11,19 @@ import type { QueryTask, TaskSpan } from "./tasks.ts";
 const SHARED_MIN = 32 << 10;
 const SYMBOLS_MIN = 256;
 
-export function sharedTask(task: QueryTask): QueryTask {
+export function toSharedTask(task: QueryTask): QueryTask {
   if (task.kind === "text") return task;
-  const streams = task.streams.map((one) => ({ ...one, spans: one.spans.map(sharedSpan) }));
+  const streams = task.streams.map((one) => ({ ...one, spans: one.spans.map(toSharedSpan) }));
   return { ...task, streams };
 }
 
-function sharedSpan(span: TaskSpan): TaskSpan {
+function toSharedSpan(span: TaskSpan): TaskSpan {
   const { data } = span;
   if (data.kind !== "held") return span;
-  return { ...span, data: { ...data, blocks: data.blocks.map(sharedBlock) } };
+  return { ...span, data: { ...data, blocks: data.blocks.map(toSharedBlock) } };
 }
 
-function sharedBlock(block: InMemoryBlock): InMemoryBlock {
+function toSharedBlock(block: InMemoryBlock): InMemoryBlock {
   let { content } = block;
   if ("packed" in content) content = { ...content, packed: sharedIfLarge(content.packed) };
   else content = { ...content, text: sharedIfLarge(content.text) };

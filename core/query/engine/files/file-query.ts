@@ -7,8 +7,8 @@ import type { MatchedRows } from "../../../logql/stages/matched-rows.ts";
 import type { RowRange } from "../../../logql/stages/stage-runner.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { ContextSize } from "../../../ports/query-service.ts";
-import { ContextWindow, checkAround } from "../operators/context-of-matches.ts";
 import { LogQuery } from "../operators/log-query.ts";
+import { ContextWindow, checkContextSize } from "../operators/match-context.ts";
 import { mergeRuns, type Run, type SortedBatch } from "../operators/merge.ts";
 import {
   collectLines,
@@ -52,7 +52,7 @@ type Batches = AsyncGenerator<readonly FileLine[]>;
 export function queryFiles(all: readonly FileStream[], query: FileQuery, context: ScanContext) {
   const { expr, params, around } = query;
   const { limit } = params;
-  if (around !== undefined) checkAround(around, expr);
+  if (around !== undefined) checkContextSize(around, expr);
   const files = selectFiles(all, expr.matchers);
   const scan = (pipeline: LinePipeline) =>
     mergeFiles(files, (index) => searchFile(files, index, query, pipeline, context));

@@ -14,37 +14,40 @@ import { splitLineFilters } from "../plan/rewrite.ts";
 type Prefilter = (text: Uint8Array, bounds: LineBounds) => boolean;
 
 const NEWLINE = 10;
-/** Each is looked for by itself. */
+/** Each literal needs a separate search. */
 const NEEDLES_MAX = 8;
 
-/** Undefined where the filters tell nothing beforehand. */
+/** Returns undefined if the filters allow no prefiltering. */
 export function compilePrefilter(stages: readonly Stage[], context: PipelineContext) {
   const { filters } = splitLineFilters(stages);
-  const pattern = filters.flatMap((filter) => patternOf(filter) ?? [])[0];
-  const texts = filters.filter((filter) => patternOf(filter) === undefined);
+  const pattern = filters.flatMap((filter) => toBytePattern(filter) ?? [])[0];
+  const texts = filters.filter((filter) => toBytePattern(filter) === undefined);
   const [best] = requiredLiterals(linePredicate(texts))
-    .filter((some) => some.length > 0 && some.length <= NEEDLES_MAX && !some.some(isUseless))
+    .filter(
+      (literals) =>
+        literals.length > 0 && literals.length <= NEEDLES_MAX && !literals.some(isUseless),
+    )
     .sort((a, b) => a.length - b.length || shortest(b) - shortest(a));
-  if (best !== undefined) return byTexts(best, context.search);
-  return pattern === undefined ? undefined : byPattern(pattern, context);
+  if (best !== undefined) return createLiteralPrefilter(best, context.search);
+  return pattern === undefined ? undefined : createRegexPrefilter(pattern, context);
 }
 
-/** Of a filter that is more than some texts. */
-function patternOf({ op, match, ip, or }: LineFilterStage): BytePattern | undefined {
+/** Returns the byte pattern of a regex filter that does not reduce to literals. */
+function toBytePattern({ op, match, ip, or }: LineFilterStage): BytePattern | undefined {
   if (op !== "|~" || ip || or.length > 0) return undefined;
   const filters = simplifyRegex(match, "line");
   const isText = filters.every((filter) => filter.kind === "contains" && !filter.fold);
   return isText ? undefined : bytePattern(match);
 }
 
-function byTexts(texts: LiteralSet, search: ByteSearch): Prefilter {
+function createLiteralPrefilter(texts: LiteralSet, search: ByteSearch): Prefilter {
   const needles = texts.map(utf8);
   return (text, bounds) => {
     bounds.count = 0;
     const next = needles.map((needle) => search.indexOf(text, needle, 0));
     for (;;) {
       let hit = -1;
-      for (const each of next) if (each >= 0 && (hit < 0 || each < hit)) hit = each;
+      for (const offset of next) if (offset >= 0 && (hit < 0 || offset < hit)) hit = offset;
       if (hit < 0) return true;
       const stop = addLineAt(text, hit, bounds);
       for (let index = 0; index < next.length; index++) {
@@ -55,12 +58,14 @@ function byTexts(texts: LiteralSet, search: ByteSearch): Prefilter {
   };
 }
 
-/** Characters that are made at once: more would be new memory each time. */
-const CHARS = 1 << 16;
-/** A piece that takes longer, in milliseconds a megabyte, is the last that is searched so. */
+/**
+ * Text is decoded in windows of this size, since larger strings would need fresh memory each time.
+ */
+const WINDOW_CHARS = 1 << 16;
+/** The regex prefilter is disabled once it takes more than this many milliseconds per MiB. */
 const SLOW_MS = 100;
 
-function byPattern(
+function createRegexPrefilter(
   { source, lineBytesMax }: BytePattern,
   { search, clock }: PipelineContext,
 ): Prefilter | undefined {
@@ -70,23 +75,24 @@ function byPattern(
   let isSlow = false;
   return (text, bounds) => {
     if (isSlow || hasLongLine(text, lineBytesMax)) return false;
-    const began = clock.ticksMs();
+    const startMs = clock.ticksMs();
     bounds.count = 0;
     for (let from = 0; from < text.length; ) {
-      const end = text.indexOf(NEWLINE, Math.min(text.length, from + CHARS)) + 1 || text.length;
+      const end =
+        text.indexOf(NEWLINE, Math.min(text.length, from + WINDOW_CHARS)) + 1 || text.length;
       const chars = latin1(text.subarray(from, end));
       regex.lastIndex = 0;
-      // No match is empty or goes over a newline: its last byte is in the line.
+      // A match is never empty and never spans a newline, so its last byte is in the line.
       while (regex.test(chars))
         regex.lastIndex = addLineAt(text, from + regex.lastIndex - 1, bounds) - from;
       from = end;
     }
-    isSlow = (clock.ticksMs() - began) * (1 << 20) > SLOW_MS * Math.max(text.length, 1 << 20);
+    isSlow = (clock.ticksMs() - startMs) * (1 << 20) > SLOW_MS * Math.max(text.length, 1 << 20);
     return true;
   };
 }
 
-/** Gives where the line ends. */
+/** Adds the line that contains `at` and returns its end. */
 function addLineAt(text: Uint8Array, at: number, bounds: LineBounds): number {
   const start = at === 0 ? 0 : text.lastIndexOf(NEWLINE, at - 1) + 1;
   const newline = text.indexOf(NEWLINE, at);
@@ -95,9 +101,12 @@ function addLineAt(text: Uint8Array, at: number, bounds: LineBounds): number {
   return stop;
 }
 
-/** Whether any line may be longer: then no newline is in half of that. */
-function hasLongLine(text: Uint8Array, most: number): boolean {
-  const step = Math.max(1, most >> 1);
+/**
+ * Conservatively checks for a line over `maxBytes`, by looking for a window of half that size
+ * without a newline.
+ */
+function hasLongLine(text: Uint8Array, maxBytes: number): boolean {
+  const step = Math.max(1, maxBytes >> 1);
   for (let at = 0; at + step <= text.length; at += step) {
     const newline = text.indexOf(NEWLINE, at);
     if (newline < 0 || newline >= at + step) return true;
@@ -105,7 +114,7 @@ function hasLongLine(text: Uint8Array, most: number): boolean {
   return false;
 }
 
-/** A needle over two lines would be none; of an empty one all lines have some. */
+/** A literal with a newline matches no line, and an empty one matches all. */
 function isUseless(text: string): boolean {
   return text === "" || text.includes("\n");
 }

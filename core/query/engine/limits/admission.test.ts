@@ -1,6 +1,6 @@
 /**
- * Limits end one query: each with its name, the numbers that came and those allowed, and the querier
- * answers the next one as if nothing had been.
+ * Tests that each query limit fails a query with the limit's name and the actual and allowed
+ * values.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,7 +16,7 @@ import type { Limits } from "../../../model/limits.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import type { LogSource } from "../../../ports/log-source.ts";
 import type { RangeRequest } from "../../../ports/query-service.ts";
-import { Querier } from "../service.ts";
+import { Querier } from "../querier.ts";
 
 const SECOND = 10n ** 9n;
 
@@ -33,7 +33,7 @@ function range(query: string, limit = 100): RangeRequest {
   };
 }
 
-async function given(limits: Partial<Limits>): Promise<InMemoryServer> {
+async function startServer(limits: Partial<Limits>): Promise<InMemoryServer> {
   const served = await new InMemoryServer({ limits }).start();
   for (let app = 0; app < 8; app++) {
     const lines = Array.from(
@@ -49,7 +49,7 @@ async function given(limits: Partial<Limits>): Promise<InMemoryServer> {
 const run = ({ querier }: InMemoryServer, request: RangeRequest) =>
   querier.prepare([SINGLE_TENANT], request).run(new AbortController().signal);
 
-/** Limit as it is configured, its value, a query that wants too much, and what it is told. */
+/** Each case has a setting, its value, a query that exceeds it and the expected error. */
 const CASES: readonly (readonly [
   name: string,
   limits: Partial<Limits>,
@@ -149,8 +149,8 @@ const CASES: readonly (readonly [
 ];
 
 for (const [name, limits, request, message] of CASES) {
-  test(`${name} ends ${request.query}`, async () => {
-    const served = await given(limits);
+  test(`${name} rejects ${request.query}`, async () => {
+    const served = await startServer(limits);
     const error = await (async () => run(served, request))().catch((thrown: unknown) => thrown);
     assert.ok(error instanceof LimitExceeded, String(error));
     assert.equal(error.limit, name);
@@ -161,9 +161,9 @@ for (const [name, limits, request, message] of CASES) {
   });
 }
 
-test("the same limits hold for lines without end, except that of their number", async () => {
+test("streamed queries obey all limits except the entry limit", async () => {
   const lines = async (limits: Partial<Limits>, query: string) => {
-    const { querier } = await given(limits);
+    const { querier } = await startServer(limits);
     const request = range(query, Number.POSITIVE_INFINITY);
     const { signal } = new AbortController();
     const { batches } = querier.lines([SINGLE_TENANT], request, signal);
@@ -176,7 +176,7 @@ test("the same limits hold for lines without end, except that of their number", 
   await assert.rejects(lines({ maxQueryBytesRead: 50_000 }, all), /would read too many bytes/);
   await assert.rejects(lines({ maxQueryLengthMs: 60_000 }, all), /query length: 1h0m0s, limit: 1m/);
   await assert.rejects(lines({ maxQueryMemoryBytes: 1000 }, all), /allows 1000;/);
-  // What is held does not grow with the number of lines: this is a fifth of them.
+  // Memory does not grow with the line count: this limit is a fifth of the lines' size.
   assert.equal(await lines({ maxQueryMemoryBytes: 20_000 }, all), 8 * 64);
   await assert.rejects(
     lines({ maxQueryMemoryBytes: 20_000 }, `${all} | logfmt | sort by user`),
@@ -184,10 +184,10 @@ test("the same limits hold for lines without end, except that of their number", 
   );
 });
 
-test("neither context nor explain is a way around them", async () => {
+test("context and explain requests obey the query limits", async () => {
   const { signal } = new AbortController();
   const context = async (limits: Partial<Limits>) => {
-    const { querier } = await given(limits);
+    const { querier } = await startServer(limits);
     const matchers = [{ name: "app", op: "=", value: "a1" }] as const;
     const request = { matchers, time: START + 9n * SECOND, before: 20, after: 1 };
     const { result } = await querier.context([SINGLE_TENANT], request, signal);
@@ -195,12 +195,12 @@ test("neither context nor explain is a way around them", async () => {
   };
   assert.equal(await context({}), 11);
   assert.equal(await context({ maxQueryLengthMs: 6000 }), 5);
-  // The clock stands at the start, so all that is left to see is from four seconds before it on.
+  // The clock is at START, so the lookback covers every line.
   assert.equal(await context({ maxQueryLookbackMs: 4000 }), 11);
   await assert.rejects(context({ requiredLabels: ["zone"] }), /missing required matchers \[zone\]/);
 
   const explain = async (analyze: boolean, query = '{app=~".+"}', bytes = 50_000) => {
-    const { querier } = await given({ maxQueryBytesRead: bytes });
+    const { querier } = await startServer({ maxQueryBytesRead: bytes });
     return await querier.explain([SINGLE_TENANT], range(query), { analyze, signal });
   };
   assert.match((await explain(false)).text, /would read 8 streams/);
@@ -212,21 +212,21 @@ test("neither context nor explain is a way around them", async () => {
 });
 
 test("lines older than max_query_lookback have no context", async () => {
-  const served = await given({ maxQueryLookbackMs: 4000 });
+  const served = await startServer({ maxQueryLookbackMs: 4000 });
   await served.clock.advance(12_000);
-  const ask = async (second: bigint) => {
+  const countContextLines = async (second: bigint) => {
     const matchers = [{ name: "app", op: "=", value: "a1" }] as const;
     const request = { matchers, time: START + second * SECOND, before: 20, after: 0 };
     const { signal } = new AbortController();
     const { result } = await served.querier.context([SINGLE_TENANT], request, signal);
     return result.kind === "streams" ? result.streams[0]!.entries.length : -1;
   };
-  assert.equal(await ask(10n), 3);
-  await assert.rejects(ask(7n), /no such line at/);
+  assert.equal(await countContextLines(10n), 3);
+  await assert.rejects(countContextLines(7n), /no such line at/);
 });
 
 test("query_timeout ends a query that takes too long by the clock", async () => {
-  const served = await given({ queryTimeoutMs: 5000 });
+  const served = await startServer({ queryTimeoutMs: 5000 });
   const { querier, clock } = served;
   const { sleepers } = clock;
   const { batches } = querier.lines(
@@ -235,14 +235,14 @@ test("query_timeout ends a query that takes too long by the clock", async () => 
     new AbortController().signal,
   );
   const iterator = batches[Symbol.asyncIterator]();
-  // A reader that takes its time does not use up that of the query.
+  // Time spent by a slow consumer does not count toward the timeout.
   await iterator.next();
   await clock.advance(60_000);
   assert.equal(clock.sleepers, sleepers);
   await iterator.return?.();
 
   const slow = new Querier({
-    sources: [{ ...NOTHING, streams: () => clock.sleep(6000).then(() => []) }],
+    sources: [{ ...EMPTY_SOURCE, streams: () => clock.sleep(6000).then(() => []) }],
     limits: { of: () => ({ ...DEFAULT_LIMITS, queryTimeoutMs: 5000 }) },
     clock,
     search: portableSearch,
@@ -261,8 +261,7 @@ test("query_timeout ends a query that takes too long by the clock", async () => 
   }
 });
 
-/** A source that knows no stream. */
-const NOTHING: LogSource = {
+const EMPTY_SOURCE: LogSource = {
   streams: async () => [],
   labelNames: async () => [],
   labelValues: async () => [],

@@ -18,7 +18,7 @@ export interface QueryBounds {
   readonly end: bigint;
 }
 
-/** Throws what Loki answers with 400 before a query runs. */
+/** Checks the entry limit and the required labels before a query runs. */
 export function checkQuery(expr: Expr, request: { limit: number }, limits: Limits): void {
   const { maxEntriesLimitPerQuery: entriesMax } = limits;
   if (expr.kind === "log" && entriesMax > 0 && request.limit > entriesMax) {
@@ -30,7 +30,7 @@ export function checkQuery(expr: Expr, request: { limit: number }, limits: Limit
   checkLabels(expr, limits);
 }
 
-/** Throws for a tenant that may not ask for anything. */
+/** Throws if querying is disabled for the tenant. */
 export function checkEnabled(limits: Limits): void {
   if (limits.maxQueryParallelism < 1 || limits.tsdbMaxQueryParallelism < 1) {
     throw new LimitExceeded(
@@ -41,13 +41,16 @@ export function checkEnabled(limits: Limits): void {
   }
 }
 
-/** Clamps a range to the lookback and refuses one that is too long. Undefined if nothing is left. */
+/**
+ * Clamps a range to the lookback and rejects one that is too long. Returns undefined if nothing is
+ * left.
+ */
 export function allowedRange(
   { start, end }: QueryBounds,
   limits: Limits,
   now: bigint,
 ): QueryBounds | undefined {
-  const oldest = oldestOf(limits, now);
+  const oldest = getLookbackStart(limits, now);
   const isExpired = oldest !== undefined && end < oldest;
   const from = oldest !== undefined && start < oldest ? oldest : start;
   checkLength(end - from, limits, { atFrontend: true });
@@ -55,23 +58,25 @@ export function allowedRange(
   return isExpired ? undefined : { start: from, end };
 }
 
-/** The first moment that a tenant may look back to; undefined when it is any. */
-function oldestOf({ maxQueryLookbackMs }: Limits, now: bigint): bigint | undefined {
+/** Returns the earliest timestamp that a tenant may query, or undefined without a limit. */
+function getLookbackStart({ maxQueryLookbackMs }: Limits, now: bigint): bigint | undefined {
   return maxQueryLookbackMs > 0 ? now - msToNs(maxQueryLookbackMs) : undefined;
 }
 
-/** Throws when so many nanoseconds are too long for one query; 0 is no limit. */
+/**
+ * Throws if `length`, in nanoseconds, exceeds `max_query_length`. A limit of 0 disables the check.
+ */
 function checkLength(
   length: bigint,
   { maxQueryLengthMs }: Limits,
   options: { atFrontend: boolean },
 ): void {
-  const most = msToNs(maxQueryLengthMs);
-  if (most <= 0n || length <= most) return;
+  const max = msToNs(maxQueryLengthMs);
+  if (max <= 0n || length <= max) return;
   throw new LimitExceeded(
     "max_query_length",
     `the query time range exceeds the limit (query length: ${printGoDuration(length)}, ` +
-      `limit: ${printPromDuration(most)}); shorten the range or raise limits_config.max_query_length`,
+      `limit: ${printPromDuration(max)}); shorten the range or raise limits_config.max_query_length`,
     options,
   );
 }
@@ -98,67 +103,69 @@ function checkLabels(expr: Expr, { requiredLabels, minimumLabelsNumber }: Limits
   }
 }
 
-/** What operators block queries by, and find them by in the log. */
-export function kindOf(expr: Expr): QueryKind {
+/** Returns the query type that `blocked_queries` and the query log use. */
+export function classifyQuery(expr: Expr): QueryKind {
   if (expr.kind !== "log") return "metric";
   return expr.stages.length > 0 ? "filter" : "limited";
 }
 
 /** FNV-1 of the query text, as Loki prints it in its log for operators to copy. */
-export function hashOf(text: string): number {
+export function hashQueryText(text: string): number {
   return fnv1(utf8(text));
 }
 
-/** Throws when the query's selectors or its text are not for this tenant. */
-export function checkText(expr: Expr, text: string, limits: Limits, tags = ""): void {
+/** Throws if the query has too many matchers or matches `blocked_queries`. */
+export function checkQueryPolicy(expr: Expr, text: string, limits: Limits, tags = ""): void {
   checkMatchers(expr, limits);
   const pairs = tags.toLowerCase().split(",");
   const sent = pairs.map((pair) => pair.replace(/[^=]+/g, (part) => part.trim()));
   for (const rule of limits.blockedQueries) {
     if (rule.tags?.some((tag) => !sent.includes(tag))) continue;
-    if (rule.types.length > 0 && !rule.types.includes(kindOf(expr))) continue;
+    if (rule.types.length > 0 && !rule.types.includes(classifyQuery(expr))) continue;
     if (matchesText(rule, text)) throw new BadRequest("query blocked by policy");
   }
 }
 
 function matchesText({ pattern, regex, hash }: BlockedQuery, text: string): boolean {
-  if (hash !== 0) return hash === hashOf(text);
+  if (hash !== 0) return hash === hashQueryText(text);
   return regex ? compileRegex(pattern).test(text) : pattern === text;
 }
 
-export function checkMatchers(expr: Expr, { maxStreamsMatchersPerQuery: most }: Limits): void {
+export function checkMatchers(expr: Expr, { maxStreamsMatchersPerQuery: max }: Limits): void {
   for (const { length } of collectSelectors(expr)) {
-    if (most > 0 && length > most) {
+    if (max > 0 && length > max) {
       throw new LimitExceeded(
         "max_streams_matchers_per_query",
-        `max streams matchers per query exceeded, matchers-count > limit (${length} > ${most})`,
+        `max streams matchers per query exceeded, matchers-count > limit (${length} > ${max})`,
       );
     }
   }
 }
 
-/** The plan of a query, which reads only what is young enough, and not too much time at once. */
-export function planWithin(expr: Expr, params: QueryParams, now: bigint): Plan {
+/**
+ * Plans a query, enforcing `max_query_length` and `max_query_lookback` on the data that it reads.
+ */
+export function planWithinLimits(expr: Expr, params: QueryParams, now: bigint): Plan {
   const plan = makePlan(expr, params);
   if (plan.kind === "log" || expr.kind === "log" || plan.scans.length === 0) return plan;
   checkDataLength(expr, plan, params.limits);
-  return youngEnough(plan, params.limits, now);
+  return clampToLookback(plan, params.limits, now);
 }
 
-/** A range reaches back from each step, so more time is read than was asked for. */
+/** A range reaches back from each step, so the scan is longer than the requested time range. */
 function checkDataLength(expr: MetricExpr, { steps }: MetricPlan, limits: Limits): void {
   const range = longestRange(expr);
   const whole = lastStep(steps) - steps.first;
-  // Loki's querier sees a piece of the time at once, which is not shorter than a range or a step.
+  // Loki's querier sees one time split, which is at least as long as the range and the step.
   const split = msToNs(limits.splitQueriesByIntervalMs);
-  const piece = [split, range, steps.step].reduce((a, b) => (a > b ? a : b));
-  const length = (split > 0n && piece < whole ? piece : whole) + range;
+  const splitLength = [split, range, steps.step].reduce((a, b) => (a > b ? a : b));
+  const length = (split > 0n && splitLength < whole ? splitLength : whole) + range;
   checkLength(length, limits, { atFrontend: false });
 }
 
-/** Ranges and offsets reach back, too, but not beyond what may be looked at. */
-function youngEnough(plan: MetricPlan, limits: Limits, now: bigint): MetricPlan {
-  const oldest = oldestOf(limits, now);
+/** Ranges and offsets must not reach beyond the lookback either. */
+function clampToLookback(plan: MetricPlan, limits: Limits, now: bigint): MetricPlan {
+  const oldest = getLookbackStart(limits, now);
   if (oldest === undefined) return plan;
   const from = (time: bigint) => (time < oldest ? oldest : time);
   const scans = plan.scans.map((scan) => ({

@@ -1,4 +1,4 @@
-/** What a query would touch, from the index alone; and the limit on it. */
+/** Estimates the bytes that a query reads from the index alone, and enforces the limits on them. */
 
 import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
 import { printBinarySize } from "../../../lib/go/byte-size.ts";
@@ -8,22 +8,22 @@ import { msToNs } from "../../../model/time.ts";
 import type { LogSource, Select, StreamVolume } from "../../../ports/log-source.ts";
 import type { IndexStats } from "../../../ports/query-service.ts";
 import type { Plan } from "../plan/plan.ts";
-import { pieceOf } from "../plan/time-splits.ts";
+import { getSplitIndex } from "../plan/time-splits.ts";
 
-/** Lines that a plan reads in one go. */
-export type Reading = Pick<Select, "matchers" | "from" | "through">;
+/** The streams and time range of one scan. */
+export type ScanSelection = Pick<Select, "matchers" | "from" | "through">;
 
-/** In the order in which they are read. */
-export function readingsOf(plan: Plan): readonly Reading[] {
+/** Returns the plan's scans in execution order. */
+export function listScans(plan: Plan): readonly ScanSelection[] {
   if (plan.kind === "log") return plan.from < plan.through ? [plan] : [];
   return plan.root.kind === "constant" ? [] : plan.scans;
 }
 
-type EstimateParts = Pick<Select, "tenant" | "signal"> & { readonly source: LogSource };
+type EstimateDeps = Pick<Select, "tenant" | "signal"> & { readonly source: LogSource };
 
 export async function estimate(
-  { matchers, from, through }: Reading,
-  { source, tenant, signal }: EstimateParts,
+  { matchers, from, through }: ScanSelection,
+  { source, tenant, signal }: EstimateDeps,
 ): Promise<IndexStats> {
   const select = { tenant, matchers, from, through, ...(signal && { signal }) };
   return totalVolume(await source.volume(select));
@@ -36,40 +36,40 @@ export function totalVolume(volumes: readonly StreamVolume[]): IndexStats {
     sum.bytes += bytes;
     sum.entries += entries;
   }
-  // Shares of a whole number may add up to a little less than it.
+  // Fractions may sum to slightly less than the whole number.
   for (const key of ["chunks", "bytes", "entries"] as const) sum[key] = Math.floor(sum[key] + 1e-6);
   return sum;
 }
 
-/** Throws LimitExceeded when the readings weigh more than one query, or one querier at once, may read. */
+/** Throws LimitExceeded if the scans exceed `max_query_bytes_read` or `max_querier_bytes_read`. */
 export async function checkBytesRead(
-  readings: readonly Reading[],
+  selections: readonly ScanSelection[],
   limits: Limits,
-  parts: EstimateParts,
+  deps: EstimateDeps,
 ): Promise<void> {
   const { maxQueryBytesRead, maxQuerierBytesRead, splitQueriesByIntervalMs: splitMs } = limits;
   if (maxQueryBytesRead <= 0 && maxQuerierBytesRead <= 0) return;
-  const measure = async (scan: Reading) => ({ ...scan, ...(await estimate(scan, parts)) });
+  const measure = async (scan: ScanSelection) => ({ ...scan, ...(await estimate(scan, deps)) });
 
   /** Loki gives a querier one time split at once. Bisection skips ranges that are within the limit. */
-  async function checkSplits(scan: Reading & IndexStats): Promise<void> {
+  async function checkSplits(scan: ScanSelection & IndexStats): Promise<void> {
     if (scan.bytes <= maxQuerierBytesRead) return;
-    const first = pieceOf(scan.from, splitMs);
-    const last = pieceOf(scan.through - 1n, splitMs);
+    const first = getSplitIndex(scan.from, splitMs);
+    const last = getSplitIndex(scan.through - 1n, splitMs);
     if (first >= last) throw splitTooLarge(scan.bytes, maxQuerierBytesRead);
     const middle = ((first + last + 1n) / 2n) * msToNs(splitMs);
     await checkSplits(await measure({ ...scan, through: middle }));
     await checkSplits(await measure({ ...scan, from: middle }));
   }
 
-  const scans = await mapConcurrent(readings, 1, measure);
+  const scans = await mapConcurrent(selections, 1, measure);
   const bytes = scans.reduce((sum, scan) => sum + scan.bytes, 0);
-  checkWhole(bytes, maxQueryBytesRead);
+  checkTotalBytes(bytes, maxQueryBytesRead);
   if (maxQuerierBytesRead > 0) for (const scan of scans) await checkSplits(scan);
 }
 
 /** 0 is no limit. */
-export function checkWhole(bytes: number, bytesMax: number): void {
+export function checkTotalBytes(bytes: number, bytesMax: number): void {
   if (bytesMax <= 0 || bytes <= bytesMax) return;
   const query = printBinarySize(bytes);
   const limit = printBinarySize(bytesMax);

@@ -1,4 +1,4 @@
-/** The time that one query may take, `query_timeout`, counted by the clock and told in Loki's words. */
+/** Enforces `query_timeout`, with Loki's error text. */
 
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
 import { unlessAborted } from "../../../lib/concurrency/unless-aborted.ts";
@@ -6,28 +6,28 @@ import { LimitExceeded } from "../../../model/errors.ts";
 import type { Clock } from "../../../ports/clock.ts";
 
 export class TimeLimit {
-  /** Aborted when the time is over, or the caller's signal is. */
+  /** Aborted on timeout or when the caller's signal aborts. */
   readonly signal: AbortSignal;
   readonly #clock: Clock;
-  readonly #outer: AbortSignal;
-  readonly #over = new AbortController();
-  #leftMs: number;
+  readonly #callerSignal: AbortSignal;
+  readonly #expired = new AbortController();
+  #remainingMs: number;
 
   /** `ms` milliseconds; 0 is no limit. */
   constructor(ms: number, clock: Clock, signal: AbortSignal) {
-    this.#leftMs = ms > 0 ? ms : Number.POSITIVE_INFINITY;
+    this.#remainingMs = ms > 0 ? ms : Number.POSITIVE_INFINITY;
     this.#clock = clock;
-    this.#outer = signal;
-    this.signal = deriveSignal(signal, this.#over.signal);
+    this.#callerSignal = signal;
+    this.signal = deriveSignal(signal, this.#expired.signal);
   }
 
-  /** Does a piece of the work; only what passes meanwhile counts. */
+  /** Runs one step of the query. Only time spent inside such steps counts. */
   async run<T>(work: () => Promise<T>): Promise<T> {
     const started = this.#clock.ticksMs();
     const done = new AbortController();
-    if (Number.isFinite(this.#leftMs)) {
-      void this.#clock.sleep(this.#leftMs, done.signal).then(() => {
-        if (!done.signal.aborted) this.#over.abort();
+    if (Number.isFinite(this.#remainingMs)) {
+      void this.#clock.sleep(this.#remainingMs, done.signal).then(() => {
+        if (!done.signal.aborted) this.#expired.abort();
       });
     }
     try {
@@ -35,7 +35,7 @@ export class TimeLimit {
       this.signal.throwIfAborted();
       return result as T;
     } catch (error) {
-      if (this.#outer.aborted || !this.#over.signal.aborted) throw error;
+      if (this.#callerSignal.aborted || !this.#expired.signal.aborted) throw error;
       throw new LimitExceeded(
         "query_timeout",
         "Request timed out, decrease the duration of the request or add more label matchers (prefer exact " +
@@ -44,12 +44,12 @@ export class TimeLimit {
       );
     } finally {
       done.abort();
-      this.#leftMs -= this.#clock.ticksMs() - started;
+      this.#remainingMs -= this.#clock.ticksMs() - started;
     }
   }
 
-  /** Batches of somebody else, each within the time that is left. */
-  async *each<T>(batches: AsyncGenerator<T>): AsyncGenerator<T> {
+  /** Reads each batch within the remaining time. */
+  async *iterate<T>(batches: AsyncGenerator<T>): AsyncGenerator<T> {
     try {
       for (;;) {
         const next = await this.run(() => batches.next());
@@ -59,7 +59,7 @@ export class TimeLimit {
     } finally {
       const closed = batches.return(undefined);
       closed.catch(() => {});
-      // Who does not look at the signal is not waited for.
+      // After an abort, do not wait for a generator that ignores the signal.
       if (!this.signal.aborted) await closed;
     }
   }

@@ -8,11 +8,11 @@ import type { Tenant } from "../../../model/tenant.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { QueryService, SeriesRequest } from "../../../ports/query-service.ts";
 import { resolveShards } from "../../../storage/store/index/shard.ts";
-import { answerOf } from "../answer.ts";
 import { allowedRange } from "../limits/admission.ts";
 import { totalVolume } from "../limits/estimate.ts";
-import { type ScopeParts, scopeOf } from "../scope.ts";
-import { byDay, type VolumeRange, volumeAnswer } from "./volume.ts";
+import { runWithStats } from "../response.ts";
+import { createQueryScope, type ScopeDeps } from "../scope.ts";
+import { computeVolume, splitRangeByDay, type VolumeRange } from "./volume.ts";
 
 export type MetadataQueries = Pick<
   QueryService,
@@ -21,12 +21,16 @@ export type MetadataQueries = Pick<
 
 type MetadataRequest = Omit<SeriesRequest, "groups"> & { readonly matchers?: readonly Matcher[] };
 
-export function metadataQueries(parts: ScopeParts & { readonly clock: Clock }): MetadataQueries {
-  const { clock, schema } = parts;
+export function metadataQueries(deps: ScopeDeps & { readonly clock: Clock }): MetadataQueries {
+  const { clock, schema } = deps;
 
   /** Undefined when the whole range is beyond the tenants' lookback. */
   function prepare(tenants: readonly Tenant[], request: MetadataRequest, signal: AbortSignal) {
-    const scope = scopeOf(tenants, parts, resolveShards(request.shards, schema, request.start));
+    const scope = createQueryScope(
+      tenants,
+      deps,
+      resolveShards(request.shards, schema, request.start),
+    );
     const window = allowedRange(request, scope.limits, clock.now());
     if (window === undefined) return undefined;
     const { source, tenant, limits } = scope;
@@ -80,9 +84,10 @@ export function metadataQueries(parts: ScopeParts & { readonly clock: Clock }): 
       const query = prepare(tenants, request, signal);
       const sum = { streams: 0, chunks: 0, bytes: 0, entries: 0 };
       if (query === undefined) return sum;
-      for (const day of byDay(query.window)) {
-        const own = totalVolume(await query.volumes(day));
-        for (const key of ["streams", "chunks", "bytes", "entries"] as const) sum[key] += own[key];
+      for (const day of splitRangeByDay(query.window)) {
+        const dayStats = totalVolume(await query.volumes(day));
+        for (const key of ["streams", "chunks", "bytes", "entries"] as const)
+          sum[key] += dayStats[key];
       }
       return query.finish(sum);
     },
@@ -90,9 +95,9 @@ export function metadataQueries(parts: ScopeParts & { readonly clock: Clock }): 
     async volume(tenants, request, signal) {
       const query = prepare(tenants, request, signal);
       if (query === undefined)
-        return answerOf(clock, async () => ({ kind: "vector", samples: [] }));
-      const run = () => volumeAnswer({ ...request, ...query.window }, query.limits, query.volumes);
-      return await answerOf(clock, run, query.select.stats);
+        return runWithStats(clock, async () => ({ kind: "vector", samples: [] }));
+      const run = () => computeVolume({ ...request, ...query.window }, query.limits, query.volumes);
+      return await runWithStats(clock, run, query.select.stats);
     },
   };
 }

@@ -1,4 +1,4 @@
-/** Volumes against their definition: bytes added up by printed label set, all of them sorted, the first taken. */
+/** Compares volume results with a naive implementation that sums, sorts and truncates. */
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { test } from "node:test";
@@ -9,7 +9,7 @@ import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { LimitExceeded } from "../../../model/errors.ts";
 import type { StreamVolume } from "../../../ports/log-source.ts";
 import type { VolumeRequest } from "../../../ports/query-service.ts";
-import { volumeAnswer } from "./volume.ts";
+import { computeVolume } from "./volume.ts";
 
 const RUNS = { seed: 20231202, numRuns: 500 };
 
@@ -30,7 +30,7 @@ const volumes = fc.array(volume, { maxLength: 40 });
 const names = fc.uniqueArray(name, { maxLength: 3 });
 const limit = fc.integer({ min: 1, max: 12 });
 
-test("by set: the sums of what is left of each set when only the labels asked for are kept", async () => {
+test("volume by series sums bytes by the target labels", async () => {
   await fc.assert(
     fc.asyncProperty(volumes, names, limit, async (all, targetLabels, limit) => {
       const sums = new Map<string, number>();
@@ -40,14 +40,14 @@ test("by set: the sums of what is left of each set when only the labels asked fo
         );
         if (kept.length > 0) add(sums, printLabels(kept), bytes);
       }
-      const got = await ask(all, { targetLabels, limit, aggregateBy: "series" });
+      const got = await queryVolume(all, { targetLabels, limit, aggregateBy: "series" });
       assert.deepEqual(got, ranked(sums, limit));
     }),
     RUNS,
   );
 });
 
-test("by label: the sums of all streams that have a name", async () => {
+test("volume by labels sums the bytes of all streams that have each name", async () => {
   await fc.assert(
     fc.asyncProperty(volumes, names, limit, async (all, targetLabels, limit) => {
       const sums = new Map<string, number>();
@@ -56,7 +56,7 @@ test("by label: the sums of all streams that have a name", async () => {
           if (targetLabels.length === 0 || targetLabels.includes(name)) add(sums, name, bytes);
         }
       }
-      const got = await ask(all, { targetLabels, limit, aggregateBy: "labels" });
+      const got = await queryVolume(all, { targetLabels, limit, aggregateBy: "labels" });
       const wanted = ranked(sums, limit).map(([name, bytes]) => [`{${name}=""}`, bytes]);
       assert.deepEqual(got, wanted);
     }),
@@ -64,7 +64,7 @@ test("by label: the sums of all streams that have a name", async () => {
   );
 });
 
-test("more sets than volume_max_series are refused, so many are not", async () => {
+test("a volume request is rejected only above volume_max_series", async () => {
   const all = ["x", "y", "z"].map((value) => ({
     stream: { labels: createLabels({ a: value }), fingerprint: 0n },
     chunks: 1,
@@ -72,31 +72,31 @@ test("more sets than volume_max_series are refused, so many are not", async () =
     bytes: 1,
   }));
   const request = { targetLabels: ["a"], limit: 1, aggregateBy: "series" } as const;
-  assert.deepEqual(await ask(all, request, 3), [['{a="x"}', 1]]);
-  await assert.rejects(ask(all, request, 2), LimitExceeded);
+  assert.deepEqual(await queryVolume(all, request, 3), [['{a="x"}', 1]]);
+  await assert.rejects(queryVolume(all, request, 2), LimitExceeded);
 });
 
 function hasAll({ labels }: StreamId, names: readonly string[]): boolean {
   return names.every((name) => labels.some(([own]) => own === name));
 }
 
-async function ask(
+async function queryVolume(
   all: readonly StreamVolume[],
   request: Pick<VolumeRequest, "targetLabels" | "limit" | "aggregateBy">,
   volumeMaxSeries = 0,
 ): Promise<[string, number][]> {
   const bounds = { start: 0n, end: 1_000_000n, matchers: [] };
   const limits = { ...DEFAULT_LIMITS, volumeMaxSeries };
-  const answer = await volumeAnswer({ ...bounds, ...request }, limits, async () => all);
-  assert.ok(answer.kind === "vector");
-  return answer.samples.map(({ labels, value }) => [printLabels(labels), value]);
+  const result = await computeVolume({ ...bounds, ...request }, limits, async () => all);
+  assert.ok(result.kind === "vector");
+  return result.samples.map(({ labels, value }) => [printLabels(labels), value]);
 }
 
 function add(sums: Map<string, number>, key: string, bytes: number): void {
   sums.set(key, (sums.get(key) ?? 0) + bytes);
 }
 
-/** Largest first; of equal ones the text whose UTF-8 is less. */
+/** Sorts by descending size, then by UTF-8 bytes. */
 function ranked(sums: ReadonlyMap<string, number>, limit: number): [string, number][] {
   return [...sums].sort(([a, x], [b, y]) => y - x || compareBytes(a, b)).slice(0, limit);
 }

@@ -18,7 +18,7 @@ interface Sum {
   bytes: number;
 }
 
-/** Both ends are part of it, Unix nanoseconds. */
+/** Inclusive bounds in Unix nanoseconds. */
 export interface VolumeRange {
   readonly start: bigint;
   readonly end: bigint;
@@ -26,17 +26,17 @@ export interface VolumeRange {
   readonly wholeKb?: boolean;
 }
 
-/** Longer times are asked for at one go: Loki refuses them unless its limits are raised. */
+/** A longer range is not split by day. Loki rejects it unless its limits are raised. */
 const DAYS_MAX = 32;
 const DAY_NS = msToNs(DAY_MS);
-/** An index counts in milliseconds: with less between them, two times that follow one another would share one. */
+/** The index has millisecond resolution, so adjacent ranges must be a millisecond apart. */
 const MS = msToNs(1);
 
 /**
  * Sizes over several days are summed day by day, as in Loki, which counts a stream and a chunk that
  * crosses midnight once for each day, in whole KiB. Within a day they are as exact as the chunks allow.
  */
-export function byDay({ start, end }: VolumeRange): readonly VolumeRange[] {
+export function splitRangeByDay({ start, end }: VolumeRange): readonly VolumeRange[] {
   const midnightAfter = (time: bigint) => (time / DAY_NS + 1n) * DAY_NS;
   if (start < 0n || end < midnightAfter(start) || end - start > msToNs(DAYS_MAX * DAY_MS)) {
     return [{ start, end }];
@@ -49,27 +49,28 @@ export function byDay({ start, end }: VolumeRange): readonly VolumeRange[] {
   return days;
 }
 
-type Ask = (asked: VolumeRange) => Promise<readonly StreamVolume[]>;
+type VolumeReader = (range: VolumeRange) => Promise<readonly StreamVolume[]>;
 
 /**
- * Steps from this on are reckoned in Loki's whole KiB, so that both give the same numbers; in shorter ones
- * little would be left of small streams.
+ * Steps at least this long use whole KiB, to match Loki. In shorter steps, rounding would erase
+ * small streams.
  */
 const LONG_STEP_MS = 3_600_000;
 
 /**
- * A vector at the end of the time, or a matrix with a point for each step: the first where the time begins,
- * the others on the grid of the step.
+ * Returns a vector at the end of the range or, with a step, a matrix. Its first point is at the
+ * start, and the others are aligned to the step.
  */
-export async function volumeAnswer(
+export async function computeVolume(
   request: VolumeRequest,
   limits: Limits,
-  ask: Ask,
+  readVolumes: VolumeReader,
 ): Promise<QueryResult> {
   const { start, end, stepMs } = request;
   if (stepMs === undefined) {
     const volumes: StreamVolume[] = [];
-    for (const day of byDay({ start, end })) for (const one of await ask(day)) volumes.push(one);
+    for (const day of splitRangeByDay({ start, end }))
+      for (const one of await readVolumes(day)) volumes.push(one);
     const found = rank(volumes, request, limits);
     const timeMs = nsToMs(end);
     return {
@@ -83,7 +84,11 @@ export async function volumeAnswer(
   for (let at = start, next = start; at < end; at = next) {
     next = (at / step + 1n) * step;
     const through = next < end ? next - MS : end;
-    for (const sum of rank(await ask({ start: at, end: through, wholeKb }), request, limits)) {
+    for (const sum of rank(
+      await readVolumes({ start: at, end: through, wholeKb }),
+      request,
+      limits,
+    )) {
       const empty = () => ({ labels: sum.labels, times: [], values: [] });
       const points = getOrInsert(series, printLabels(sum.labels), empty);
       points.times.push(nsToMs(request.atStepEnd ? through : at));
@@ -103,10 +108,10 @@ function checkCount(found: readonly Sum[], seriesMax: number): void {
   );
 }
 
-/** The largest sums, in order. Those that can no longer be among them are not sorted. */
+/** Returns the largest sums in order, without sorting all of them. */
 function rank(volumes: readonly StreamVolume[], request: VolumeRequest, limits: Limits): Sum[] {
   const { aggregateBy, limit: count } = request;
-  const group = aggregateBy === "labels" ? byLabel : bySet;
+  const group = aggregateBy === "labels" ? sumByLabelName : sumByLabelSet;
   const found = group(volumes, request, limits.volumeMaxSeries);
   checkCount(found, limits.volumeMaxSeries);
   const first: Sum[] = [];
@@ -127,7 +132,7 @@ function compareSums(a: Sum, b: Sum): number {
 }
 
 /** Sums by label name, over the streams that have all target labels. */
-function byLabel(volumes: readonly StreamVolume[], { targetLabels }: VolumeRequest): Sum[] {
+function sumByLabelName(volumes: readonly StreamVolume[], { targetLabels }: VolumeRequest): Sum[] {
   const sums = new Map<string, Sum>();
   for (const { stream, bytes } of volumes) {
     if (!hasAll(stream.labels, targetLabels)) continue;
@@ -146,7 +151,11 @@ function hasAll(labels: Labels, names: readonly string[]): boolean {
 }
 
 /** Sums by the target labels, which a stream must all have, or else by those of the matchers. */
-function bySet(volumes: readonly StreamVolume[], request: VolumeRequest, seriesMax: number): Sum[] {
+function sumByLabelSet(
+  volumes: readonly StreamVolume[],
+  request: VolumeRequest,
+  seriesMax: number,
+): Sum[] {
   const { targetLabels, matchers } = request;
   const wanted = new Set(targetLabels.length > 0 ? targetLabels : matchers.map(({ name }) => name));
   const isWanted = (label: Label) => wanted.size === 0 || wanted.has(label[0]);
@@ -169,7 +178,7 @@ function bySet(volumes: readonly StreamVolume[], request: VolumeRequest, seriesM
     if (groups[number] === undefined) {
       groups[number] = { labels: values?.sets[number] ?? stream.labels.filter(isWanted), bytes: 0 };
       if (values || hasAll(stream.labels, targetLabels)) sums.push(groups[number]);
-      // Checked early, to spare the rest of a request that will be refused.
+      // Checking early avoids further work on a request that will be rejected.
       checkCount(sums, seriesMax);
     }
     groups[number].bytes += bytes;

@@ -11,7 +11,7 @@ import type { ExtensionStage } from "../../../logql/syntax/ast-stages.ts";
 import type { Direction } from "../../../ports/query-service.ts";
 import type { LogPlan } from "../plan/plan.ts";
 import type { Budget } from "../runtime/budget.ts";
-import { sortInTurns } from "./sort-in-turns.ts";
+import { sortCooperatively } from "./cooperative-sort.ts";
 
 interface Labelled {
   readonly labels: Pick<LabelSet, "labels">;
@@ -47,7 +47,7 @@ export async function orderLines<T extends Labelled>(
   let isAscending = wanted === "forward";
   for (const stage of stages) {
     if (stage.kind === "distinct") result = result.filter(distinctFilter(stage.names));
-    else if (stage.kind === "sort") result = await sorted(result, stage.by, pacer);
+    else if (stage.kind === "sort") result = await sortByLabels(result, stage.by, pacer);
     else if ((stage.kind === "first") === isAscending) result = result.slice(0, stage.count);
     else result = result.slice(Math.max(0, result.length - stage.count));
     isAscending ||= stage.kind === "sort";
@@ -58,7 +58,7 @@ export async function orderLines<T extends Labelled>(
 type SortKey = Extract<ExtensionStage, { kind: "sort" }>["by"][number];
 
 /** Each value is looked up and read once, not in every comparison. */
-async function sorted<T extends Labelled>(
+async function sortByLabels<T extends Labelled>(
   lines: readonly T[],
   by: readonly SortKey[],
   pacer: Pacer,
@@ -74,7 +74,7 @@ async function sorted<T extends Labelled>(
     }
     return 0;
   };
-  return (await sortInTurns([...lines.keys()], compare, pacer)).map((index) => lines[index]!);
+  return (await sortCooperatively([...lines.keys()], compare, pacer)).map((index) => lines[index]!);
 }
 
 /** Numbers by value and before other texts; texts by their bytes. */

@@ -1,6 +1,6 @@
 /**
- * Lines one by one against plain lists: random entries of a few streams with many at one moment, cut
- * into blocks of any size, must come in the one order there is, whole, by pages, and with neighbours.
+ * Compares log query order, pagination and context with naive implementations, on random entries
+ * with many equal timestamps and random block sizes.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -32,14 +32,17 @@ interface Case {
   readonly random: Random;
 }
 
-/** Entries in the order in which they came in; `moments` of them bound how many share a time. */
-function given(seed: number, moments: number): Case {
+/**
+ * Generates entries in arrival order over `timestampCount` timestamps. With 0, all timestamps
+ * differ.
+ */
+function generateCase(seed: number, timestampCount: number): Case {
   const random = new Random(seed);
   const streams = Array.from({ length: random.int(1, 5) }, (_, app) =>
     createLabels({ app: `${app}` }),
   );
   const times = Array.from({ length: random.int(0, 120) }, (_, index) =>
-    moments === 0 ? index : random.int(0, moments),
+    timestampCount === 0 ? index : random.int(0, timestampCount),
   );
   const entries = times.map((time, index) => ({
     labels: random.pick(streams),
@@ -67,13 +70,13 @@ function given(seed: number, moments: number): Case {
   return { entries, params, context, random };
 }
 
-/** The entries of the time asked for, in the order of an answer. */
-function inOrder({ entries, params }: Case): TestEntry[] {
+/** Returns the entries in the query's range, in result order. */
+function getExpectedEntries({ entries, params }: Case): TestEntry[] {
   const { start, end, direction } = params;
-  const wanted = entries.filter(({ time }) => time >= start && time < end);
+  const expected = entries.filter(({ time }) => time >= start && time < end);
   const sign = direction === "forward" ? 1 : -1;
-  // Of one stream the later of equal times comes first when going back.
-  const arrived = direction === "forward" ? wanted : wanted.toReversed();
+  // Within a stream, a backward query returns equal timestamps in reverse arrival order.
+  const arrived = direction === "forward" ? expected : expected.toReversed();
   const hash = ({ labels }: TestEntry) => fingerprint(labels);
   return arrived.toSorted((a, b) => {
     if (a.time !== b.time) return a.time < b.time ? -sign : sign;
@@ -81,7 +84,7 @@ function inOrder({ entries, params }: Case): TestEntry[] {
   });
 }
 
-async function all<T>(batches: AsyncIterable<readonly T[]>): Promise<T[]> {
+async function collect<T>(batches: AsyncIterable<readonly T[]>): Promise<T[]> {
   const items: T[] = [];
   for await (const batch of batches) items.push(...batch);
   return items;
@@ -91,78 +94,84 @@ function logQuery(log: LogExpr, params: QueryParams, context: QueryContext, opti
   return new LogQuery(logPlan(log, params), params.limits, context, options);
 }
 
-const textsOf = (lines: readonly { readonly line: string }[]) => lines.map(({ line }) => line);
+const getTexts = (lines: readonly { readonly line: string }[]) => lines.map(({ line }) => line);
 const ALL = parseLogQuery('{app=~".+"}');
 const HITS = parseLogQuery('{app=~".+"} |= "hit"');
 
-test("lines come in the order of time, hash and arrival, and up to the limit", async () => {
+test("lines are ordered by timestamp, fingerprint and arrival, up to the limit", async () => {
   for (let seed = 1; seed <= RUNS; seed++) {
-    const one = given(seed, 15);
-    const wanted = inOrder(one);
-    const run = logQuery(ALL, one.params, one.context());
-    assert.deepEqual(textsOf(await all(run.lines())), textsOf(wanted), `seed ${seed}`);
+    const testCase = generateCase(seed, 15);
+    const expected = getExpectedEntries(testCase);
+    const run = logQuery(ALL, testCase.params, testCase.context());
+    assert.deepEqual(getTexts(await collect(run.lines())), getTexts(expected), `seed ${seed}`);
     assert.equal(run.hasMore, false);
-    const limit = one.random.int(1, 40);
-    const hits = wanted.filter(({ line }) => line.endsWith("hit"));
-    const few = logQuery(HITS, { ...one.params, limit }, one.context());
+    const limit = testCase.random.int(1, 40);
+    const hits = expected.filter(({ line }) => line.endsWith("hit"));
+    const few = logQuery(HITS, { ...testCase.params, limit }, testCase.context());
     assert.deepEqual(
-      textsOf(await all(few.lines())),
-      textsOf(hits.slice(0, limit)),
+      getTexts(await collect(few.lines())),
+      getTexts(hits.slice(0, limit)),
       `seed ${seed}, limit ${limit}`,
     );
     assert.equal(few.hasMore, hits.length > limit, `seed ${seed}`);
   }
 });
 
-test("pages from position to position are the whole, however many lines share a moment", async () => {
+test("pagination returns every line once, however many share a timestamp", async () => {
   for (let seed = 1; seed <= RUNS; seed++) {
-    const one = given(seed, 6);
-    const limit = one.random.int(1, 9);
+    const testCase = generateCase(seed, 6);
+    const limit = testCase.random.int(1, 9);
     const found: LineEntry[] = [];
     let after: Position | undefined;
     do {
       const run = logQuery(
         HITS,
-        { ...one.params, limit },
-        one.context(),
+        { ...testCase.params, limit },
+        testCase.context(),
         after === undefined ? {} : { after },
       );
-      found.push(...(await all(run.lines())));
+      found.push(...(await collect(run.lines())));
       after = run.hasMore ? run.position : undefined;
     } while (after !== undefined);
-    const wanted = inOrder(one).filter(({ line }) => line.endsWith("hit"));
-    assert.deepEqual(textsOf(found), textsOf(wanted), `seed ${seed}, ${limit} a page`);
+    const expected = getExpectedEntries(testCase).filter(({ line }) => line.endsWith("hit"));
+    assert.deepEqual(getTexts(found), getTexts(expected), `seed ${seed}, ${limit} a page`);
   }
 });
 
 test("neighbours are those that grep would show, stream by stream", async () => {
   for (let seed = 1; seed <= RUNS; seed++) {
-    const one = given(seed, 15);
-    const around = { before: one.random.int(0, 4), after: one.random.int(0, 4) };
-    const found = await all(logQuery(HITS, one.params, one.context()).withContext(around));
-    const forward = one.params.direction === "forward";
+    const testCase = generateCase(seed, 15);
+    const around = { before: testCase.random.int(0, 4), after: testCase.random.int(0, 4) };
+    const found = await collect(
+      logQuery(HITS, testCase.params, testCase.context()).withContext(around),
+    );
+    const forward = testCase.params.direction === "forward";
     for (const app of ["0", "1", "2", "3", "4"]) {
-      const own = inOrder(one).filter(({ labels }) => labelValue(labels, "app") === app);
-      const wanted = grep(
-        textsOf(own),
+      const own = getExpectedEntries(testCase).filter(
+        ({ labels }) => labelValue(labels, "app") === app,
+      );
+      const expected = grep(
+        getTexts(own),
         forward ? around : { before: around.after, after: around.before },
       );
-      const got = groupsOf(found.filter(({ labels }) => labelValue(labels.labels, "app") === app));
-      assert.deepEqual(got, wanted, `seed ${seed}, stream ${app}`);
+      const got = formatGroups(
+        found.filter(({ labels }) => labelValue(labels.labels, "app") === app),
+      );
+      assert.deepEqual(got, expected, `seed ${seed}, stream ${app}`);
     }
   }
 });
 
-test("with a limit they are those of the first lines in time", async () => {
+test("with a limit, context is returned for the first matches in query order", async () => {
   for (let seed = 1; seed <= RUNS; seed++) {
-    const one = given(seed, 0);
-    const hits = inOrder(one).filter(({ line }) => line.endsWith("hit"));
-    const limit = one.random.int(1, 8);
-    const query = logQuery(HITS, { ...one.params, limit }, one.context());
-    const found = await all(query.withContext({ before: 2, after: 2 }));
+    const testCase = generateCase(seed, 0);
+    const hits = getExpectedEntries(testCase).filter(({ line }) => line.endsWith("hit"));
+    const limit = testCase.random.int(1, 8);
+    const query = logQuery(HITS, { ...testCase.params, limit }, testCase.context());
+    const found = await collect(query.withContext({ before: 2, after: 2 }));
     assert.deepEqual(
-      textsOf(found.filter(({ match }) => match)).toSorted(),
-      textsOf(hits.slice(0, limit)).toSorted(),
+      getTexts(found.filter(({ match }) => match)).toSorted(),
+      getTexts(hits.slice(0, limit)).toSorted(),
       `seed ${seed}, limit ${limit}`,
     );
   }
@@ -184,7 +193,7 @@ function grep(lines: readonly string[], { before, after }: { before: number; aft
   return groups;
 }
 
-function groupsOf(lines: readonly LineEntry[]): string[][] {
+function formatGroups(lines: readonly LineEntry[]): string[][] {
   const groups = new Map<number, string[]>();
   for (const { group, match, line } of lines) {
     groups.set(group!, [...(groups.get(group!) ?? []), `${match ? ":" : "-"}${line}`]);
@@ -192,20 +201,20 @@ function groupsOf(lines: readonly LineEntry[]): string[][] {
   return [...groups.values()];
 }
 
-test("a cursor is read back as it was printed, and nothing else is one", () => {
+test("a cursor round-trips, and a corrupted one throws nothing but BadRequest", () => {
   const random = new Random(1);
-  const of = { query: '{a="b"}', direction: "forward" } as const;
+  const scope = { query: '{a="b"}', direction: "forward" } as const;
   for (let run = 0; run < 500; run++) {
     const time = BigInt(random.int(-(2 ** 31), 2 ** 31)) * 1_000_000_007n;
     const position = { time, count: random.int(0, 2 ** 31) };
-    const token = printCursor(position, of);
+    const token = printCursor(position, scope);
     assert.match(token, /^[A-Za-z0-9_-]{1,128}$/);
-    assert.deepEqual(parseCursor(token, of), position);
+    assert.deepEqual(parseCursor(token, scope), position);
     const at = random.int(0, token.length);
     const damaged =
       token.slice(0, at) + String.fromCharCode(random.int(32, 127)) + token.slice(at + 1);
     try {
-      parseCursor(damaged, of);
+      parseCursor(damaged, scope);
     } catch (error) {
       assert.ok(error instanceof BadRequest, String(error));
     }

@@ -8,11 +8,11 @@ import type { ContextSize, LineEntry } from "../../../ports/query-service.ts";
 import type { Position } from "../cursor.ts";
 import { planLogScan } from "../plan/physical.ts";
 import type { LogPlan } from "../plan/plan.ts";
-import { pieceOf } from "../plan/time-splits.ts";
+import { getSplitIndex } from "../plan/time-splits.ts";
 import { Budget } from "../runtime/budget.ts";
 import type { QueryContext } from "../runtime/context.ts";
-import { linesAround } from "./context-of-matches.ts";
 import { distinctFilter, orderLines, scanOrder } from "./global-stages.ts";
+import { readMatchesWithContext } from "./match-context.ts";
 import {
   collectLines,
   type LinesInput,
@@ -26,7 +26,7 @@ type LineBatches = AsyncIterable<readonly OrderedLine[]>;
 type LineFilter = (line: OrderedLine) => boolean;
 
 interface LogQueryOptions {
-  /** Continues behind this position. */
+  /** The query resumes after this position. */
   readonly after?: Position | undefined;
   /** Replaces the merge by time, for a source with an order of its own. */
   readonly read?: (input: LinesInput) => LineBatches;
@@ -37,7 +37,7 @@ interface LogQueryOptions {
 const BATCH_LINES = 1024;
 
 export class LogQuery {
-  /** Behind the last line that was taken, in scan order. */
+  /** The position after the last returned line, in scan order. */
   position: Position | undefined;
   /** Whether the limit left lines out. Known once all lines have been taken. */
   hasMore = false;
@@ -95,7 +95,7 @@ export class LogQuery {
       if (this.position === undefined) return;
     }
     const options = { around, last: this.position, budget: this.budget };
-    yield* linesAround(this.#plan, options, this.#context);
+    yield* readMatchesWithContext(this.#plan, options, this.#context);
   }
 
   #range(): { from: bigint; through: bigint } {
@@ -107,7 +107,7 @@ export class LogQuery {
     return direction === "forward" ? { from: time, through } : { from, through: time + 1n };
   }
 
-  /** The first lines behind the cursor that pass the filters. */
+  /** Yields the first lines after the cursor that pass the filters. */
   async *#take(batches: LineBatches, filters: LineFilter[], limit: number, findsRest: boolean) {
     const { after } = this.#options;
     let skipped = 0;
@@ -139,7 +139,7 @@ function intervalFilter({ interval, splitMs }: LogPlan): LineFilter {
   let last: bigint | undefined;
   return ({ time }) => {
     const isNear = last !== undefined && time - last < interval && last - time < interval;
-    if (isNear && pieceOf(time, splitMs) === pieceOf(last!, splitMs)) return false;
+    if (isNear && getSplitIndex(time, splitMs) === getSplitIndex(last!, splitMs)) return false;
     last = time;
     return true;
   };

@@ -13,10 +13,10 @@ import type { RangeAggregation } from "../../../logql/syntax/ast.ts";
 import type { StreamBlock, StreamId } from "../../../model/block.ts";
 import type { LineEntry } from "../../../ports/query-service.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
+import { TENANT_ID } from "../multi-tenant.ts";
 import { scanMatchers } from "../plan/stream-matchers.ts";
 import type { Budget } from "../runtime/budget.ts";
 import type { QueryContext, ScanRequest } from "../runtime/context.ts";
-import { TENANT_ID } from "../tenants.ts";
 import { mergeRuns, type Run, type SortedBatch } from "./merge.ts";
 import { type LinePipeline, SamplePipeline } from "./pipeline.ts";
 

@@ -33,7 +33,7 @@ export async function aggregateBlocks(
       output,
       metadataNames,
       usedFields,
-      counts: (block, row) => leaves.some((leaf) => leaf.counts(block, row)),
+      counts: (block, row) => leaves.some((leaf) => leaf.isInWindow(block, row)),
     });
     return { pipeline, leaves, from, through };
   });
@@ -43,7 +43,7 @@ export async function aggregateBlocks(
       if (rows.first === rows.end) continue;
       const samples = await pipeline.run(input, rows);
       context.stats.postFilterLines += samples.count;
-      for (const leaf of leaves) leaf.take(input.stream, input.block, samples);
+      for (const leaf of leaves) leaf.addSamples(input.stream, input.block, samples);
       await pacer.step();
     }
   }
@@ -60,7 +60,7 @@ export function packResult(
   stats: ScanStats,
 ): MetricResult {
   const used = consumers.flatMap((consumer) => consumer.leaves);
-  return { partials: used.map((leaf) => [leaf, leaves[leaf]!.part()]), stats };
+  return { partials: used.map((leaf) => [leaf, leaves[leaf]!.pack()]), stats };
 }
 
 /** Floating-point sums depend on the order of these calls, so callers keep a fixed one. */
@@ -71,6 +71,6 @@ export async function mergeResult(
 ): Promise<void> {
   const pacer = new Pacer(clock, signal);
   addStats(stats, result.stats);
-  for (const [leaf, series] of result.partials) await leaves[leaf]!.join(series, pacer);
+  for (const [leaf, series] of result.partials) await leaves[leaf]!.merge(series, pacer);
   await pacer.step();
 }

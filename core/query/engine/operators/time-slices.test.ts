@@ -1,6 +1,6 @@
 /**
- * Blocks cut into stretches give what whole blocks give, and between stretches others have their turn.
- * Time is a clock that the work itself moves, so nothing depends on the machine.
+ * Tests that running a block in batches yields the event loop and changes no result. The work
+ * itself advances the clock, so nothing depends on the machine.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -23,22 +23,22 @@ import { TimeSlicer } from "./time-slices.ts";
 
 const BASE = 1_700_002_800_000_000_000n;
 
-/** Time passes when somebody says so. Notes how long others waited each time. */
+/** A manually advanced clock that records the time between yields. */
 class WorkClock implements Clock {
   ms = 0;
   readonly waits: number[] = [];
-  #turnMs = 0;
+  #lastYieldMs = 0;
 
   now = () => BASE;
   nowMs = () => this.ms;
   ticksMs = () => this.ms;
   async sleep(): Promise<void> {
-    this.waits.push(this.ms - this.#turnMs);
-    this.#turnMs = this.ms;
+    this.waits.push(this.ms - this.#lastYieldMs);
+    this.#lastYieldMs = this.ms;
   }
 }
 
-/** Stages of which each row takes so long. */
+/** Stages that take a given simulated time per row. */
 class SlowStages {
   readonly steps: number;
   readonly ranges: RowRange[] = [];
@@ -63,12 +63,12 @@ class SlowStages {
   }
 }
 
-function linesOf(count: number, size = 10): Block {
+function createBlock(count: number, size = 10): Block {
   const entry = (_: unknown, row: number) => ({ time: BASE + BigInt(row), line: "x".repeat(size) });
   return blockOf(Array.from({ length: count }, entry));
 }
 
-function stretchesOn(clock: WorkClock) {
+function createRunner(clock: WorkClock) {
   const slicer = new TimeSlicer(clock);
   return {
     survivors: async (stages: SlowStages, block: Block, rows: RowRange, options?: RunOptions) =>
@@ -76,20 +76,20 @@ function stretchesOn(clock: WorkClock) {
   };
 }
 
-test("quick work on a block is one stretch", async () => {
+test("fast stages process a block in one batch", async () => {
   const clock = new WorkClock();
-  const stretches = stretchesOn(clock);
+  const runner = createRunner(clock);
   const stages = new SlowStages(clock, { msOf: () => 0 });
   for (let round = 0; round < 5; round++) {
-    await stretches.survivors(stages, linesOf(5000), { first: 0, end: 5000 });
+    await runner.survivors(stages, createBlock(5000), { first: 0, end: 5000 });
   }
   assert.deepEqual(stages.ranges.at(-1), { first: 0, end: 5000 });
   assert.ok(stages.ranges.length < 20);
   assert.deepEqual(clock.waits, []);
 });
 
-test("others wait no longer than 50 ms, however long rows take, once it is learnt", async () => {
-  // Of rows that take so long, the stages are many, and nobody begins with a whole block of those.
+test("once the batch size has adapted, the event loop is blocked for at most 50 ms", async () => {
+  // Slow rows imply many stages, for which the first batch is already smaller than a block.
   for (const [msOfRow, steps, learning] of [
     [0.01, 1, 75],
     [0.1, 100, 60],
@@ -98,10 +98,10 @@ test("others wait no longer than 50 ms, however long rows take, once it is learn
   ] as const) {
     const clock = new WorkClock();
     const stages = new SlowStages(clock, { msOf: () => msOfRow, steps });
-    const stretches = stretchesOn(clock);
+    const runner = createRunner(clock);
     for (const backward of [false, true]) {
       const rows = { first: 100, end: 5000 };
-      const found = await stretches.survivors(stages, linesOf(5000), rows, { backward });
+      const found = await runner.survivors(stages, createBlock(5000), rows, { backward });
       assert.equal(found.count, 4900);
       assert.ok(found.rows.every((row, index) => row === 100 + index));
     }
@@ -111,34 +111,34 @@ test("others wait no longer than 50 ms, however long rows take, once it is learn
   }
 });
 
-test("many stages begin with short stretches, and nothing learnt makes them long", async () => {
+test("batches stay small for many stages, even after fast blocks", async () => {
   const clock = new WorkClock();
-  const stretches = stretchesOn(clock);
+  const runner = createRunner(clock);
   // The first blocks take no time: a filter drops all. Then each row takes 0.2 ms, as 1000 stages may.
   const idle = new SlowStages(clock, { msOf: () => 0, steps: 1000 });
   for (let round = 0; round < 20; round++) {
-    await stretches.survivors(idle, linesOf(5000, 200), { first: 0, end: 5000 });
+    await runner.survivors(idle, createBlock(5000, 200), { first: 0, end: 5000 });
   }
   const busy = new SlowStages(clock, { msOf: () => 0.2, steps: 1000 });
-  await stretches.survivors(busy, linesOf(5000, 200), { first: 0, end: 5000 });
+  await runner.survivors(busy, createBlock(5000, 200), { first: 0, end: 5000 });
   assert.ok(Math.max(...clock.waits) <= 50, `${Math.max(...clock.waits)} ms`);
 });
 
-test("a limit counts over all stretches", async () => {
+test("a limit applies across batches", async () => {
   const clock = new WorkClock();
   const rows = { first: 0, end: 3000 };
-  const given = async (limit: number, backward: boolean, first: number) => {
+  const checkLimit = async (limit: number, backward: boolean, first: number) => {
     const stages = new SlowStages(clock, { msOf: () => 1 });
-    const stretches = stretchesOn(clock);
-    await stretches.survivors(stages, linesOf(3000), rows);
+    const runner = createRunner(clock);
+    await runner.survivors(stages, createBlock(3000), rows);
     const before = stages.ranges.length;
-    const found = await stretches.survivors(stages, linesOf(3000), rows, { limit, backward });
+    const found = await runner.survivors(stages, createBlock(3000), rows, { limit, backward });
     assert.equal(found.count, limit);
     assert.deepEqual([found.rows[0], found.rows[limit - 1]], [first, first + limit - 1]);
     assert.ok(stages.ranges.length - before < limit, "it stops when there are enough");
   };
-  await given(100, false, 0);
-  await given(100, true, 2900);
+  await checkLimit(100, false, 0);
+  await checkLimit(100, true, 2900);
 });
 
 const PARAMS: QueryParams = {
@@ -152,7 +152,7 @@ const PARAMS: QueryParams = {
   limits: { ...DEFAULT_LIMITS, splitQueriesByIntervalMs: 0 },
 };
 
-test("a query over stretches gives what it gives over whole blocks", async () => {
+test("a query returns the same result in batches as over whole blocks", async () => {
   const line = fc.constantFrom(
     "a=1 b=x",
     "a=2.5 b=y",
@@ -185,7 +185,7 @@ test("a query over stretches gives what it gives over whole blocks", async () =>
           line: text,
           metadata: index % 5 === 0 ? createLabels({ trace: "t" }) : [],
         }));
-        const ask = (clock: Clock) =>
+        const runQuery = (clock: Clock) =>
           evaluate(
             parseQuery(query),
             { ...PARAMS, direction, limit },
@@ -196,17 +196,22 @@ test("a query over stretches gives what it gives over whole blocks", async () =>
               stats: newScanStats(),
             },
           );
-        // Each look at this clock finds a second gone: every stretch is as short as can be.
+        // Each reading advances this clock by a second, which forces the smallest batches.
         let ms = 0;
-        const late = { ...STILL, ticksMs: () => (ms += 1000) };
-        assert.deepEqual(await ask(late), await ask(STILL), query);
+        const late = { ...FROZEN_CLOCK, ticksMs: () => (ms += 1000) };
+        assert.deepEqual(await runQuery(late), await runQuery(FROZEN_CLOCK), query);
       },
     ),
     { seed: 61, numRuns: 150 },
   );
 });
 
-const STILL: Clock = { now: () => BASE, nowMs: () => 0, ticksMs: () => 0, sleep: async () => {} };
+const FROZEN_CLOCK: Clock = {
+  now: () => BASE,
+  nowMs: () => 0,
+  ticksMs: () => 0,
+  sleep: async () => {},
+};
 
 test("a query is stopped within a block", async () => {
   const lines = Array.from({ length: 20_000 }, (_, index) => ({
@@ -218,12 +223,12 @@ test("a query is stopped within a block", async () => {
   for (const query of ['{app="x"}', 'count_over_time({app="x"} | regexp "(?P<a>x+)" [1m])']) {
     const controller = new AbortController();
     let ms = 0;
-    let turns = 0;
+    let yields = 0;
     const clock = {
-      ...STILL,
+      ...FROZEN_CLOCK,
       ticksMs: () => (ms += 20),
       sleep: async () => {
-        if (scanner.handedOut > 0 && ++turns === 5) controller.abort(new Error("stopped"));
+        if (scanner.blocksRead > 0 && ++yields === 5) controller.abort(new Error("stopped"));
       },
     };
     const stats = newScanStats();
@@ -231,7 +236,7 @@ test("a query is stopped within a block", async () => {
     const context = { scanner, search: portableSearch, clock, stats, signal: controller.signal };
     const params = { ...PARAMS, limit: 100_000 };
     await assert.rejects(evaluate(parseQuery(query), params, context), /stopped/);
-    assert.equal(turns, 5);
-    assert.equal(scanner.handedOut, 1);
+    assert.equal(yields, 5);
+    assert.equal(scanner.blocksRead, 1);
   }
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import { planCount } from "./counts.ts";
-import { nodeOf } from "./nodes.ts";
+import { buildNode } from "./nodes.ts";
 import { planMetricScan } from "./physical.ts";
 import { LeafSet } from "./scans.ts";
 
@@ -27,7 +27,7 @@ test("common counts need one scan of one column, and no text", () => {
     assert.ok(aggregation?.kind === "top_values", query);
     const { expr, steps } = aggregation.query;
     const set = new LeafSet(steps);
-    nodeOf(expr, set);
+    buildNode(expr, set);
     assert.equal(set.leaves.length, 1, query);
     const { consumers } = planMetricScan({ scan: set.scans()[0]!, leaves: set.leaves, steps });
     const { usage, textReason, usedFields } = consumers[0]!;

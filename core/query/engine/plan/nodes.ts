@@ -1,4 +1,4 @@
-/** The part of a metric plan that puts numbers together: a tree whose ends are leaves and constants. */
+/** The operator tree of a metric plan. Its leaves are range aggregations and constants. */
 import { createLabels } from "../../../lib/labels/labels.ts";
 import { pushGrouping } from "../../../logql/stages/sample-extractor.ts";
 import { calculate, isSetOp, type NumberOp, type SetOp } from "../../../logql/syntax/arithmetic.ts";
@@ -21,7 +21,7 @@ import { type LeafSet, ONE_GROUP } from "./scans.ts";
 
 export type Node = VectorNode | ConstantNode;
 
-/** Gives series. */
+/** A node that produces series. */
 export type VectorNode =
   | { readonly kind: "leaf"; readonly leaf: number }
   /** 1 at each step at which the leaf has no samples at all. */
@@ -32,7 +32,7 @@ export type VectorNode =
   | SetNode
   | LabelReplaceNode
   | { readonly kind: "vector"; readonly value: number }
-  /** Each variant's series with its place as `__variant__`. */
+  /** Labels each variant's series with its index as `__variant__`. */
   | { readonly kind: "variants"; readonly variants: readonly VectorNode[] };
 
 /** A number, the same at every step. */
@@ -79,7 +79,7 @@ export interface LabelReplaceNode extends Omit<LabelReplaceExpr, "inner"> {
 }
 
 /** The node of an expression; its range aggregations go into `leaves`. */
-export function nodeOf(expr: MetricExpr, leaves: LeafSet): Node {
+export function buildNode(expr: MetricExpr, leaves: LeafSet): Node {
   switch (expr.kind) {
     case "range":
       return rangeNode(expr, leaves);
@@ -92,9 +92,9 @@ export function nodeOf(expr: MetricExpr, leaves: LeafSet): Node {
     case "vector":
       return { kind: "vector", value: expr.value };
     case "label-replace":
-      return { ...expr, inner: vectorOf(expr.inner, leaves) };
+      return { ...expr, inner: buildVectorNode(expr.inner, leaves) };
     case "variants":
-      return { kind: "variants", variants: expr.variants.map((it) => vectorOf(it, leaves)) };
+      return { kind: "variants", variants: expr.variants.map((it) => buildVectorNode(it, leaves)) };
   }
 }
 
@@ -104,7 +104,7 @@ function rangeNode(expr: RangeAggregation, leaves: LeafSet): VectorNode {
   return { kind: "absent", leaf, labels: absentLabels(expr.range.log.matchers) };
 }
 
-/** What the selector says the missing series would be called: names asked for by one `=` and nothing else. */
+/** The labels of `absent_over_time`: the names that have exactly one matcher, an equality. */
 function absentLabels(matchers: readonly Matcher[]): Labels {
   const isOnly = ({ name }: Matcher) => matchers.filter((it) => it.name === name).length === 1;
   const fixed = matchers.filter((matcher) => matcher.op === "=" && isOnly(matcher));
@@ -119,7 +119,7 @@ function aggregateNode(expr: VectorAggregation, leaves: LeafSet): VectorNode {
     ...(parameter === undefined ? {} : { parameter }),
     grouping,
     // Adding up by stream and then by group is adding up by group, which needs fewer labels.
-    inner: extremeLeaf(expr, leaves) ?? vectorOf(pushGrouping(expr) ?? expr.inner, leaves),
+    inner: extremeLeaf(expr, leaves) ?? buildVectorNode(pushGrouping(expr) ?? expr.inner, leaves),
   };
 }
 
@@ -136,8 +136,8 @@ function extremeLeaf(expr: VectorAggregation, leaves: LeafSet): VectorNode | und
 }
 
 function binaryNode({ op, bool, matching, ...sides }: BinaryExpr, leaves: LeafSet): Node {
-  const left = nodeOf(sides.left, leaves);
-  const right = nodeOf(sides.right, leaves);
+  const left = buildNode(sides.left, leaves);
+  const right = buildNode(sides.right, leaves);
   if (isSetOp(op)) {
     if (left.kind === "constant" || right.kind === "constant") {
       throw new Bug(`a number beside ${op} got past the parser`);
@@ -159,9 +159,9 @@ function binaryNode({ op, bool, matching, ...sides }: BinaryExpr, leaves: LeafSe
 /** Samples match when all their labels are equal. */
 const ALL_LABELS: VectorMatching = { on: false, names: [], card: "one-to-one", include: [] };
 
-/** A number where series are wanted has no streams to look for, and Loki says so. */
-function vectorOf(expr: MetricExpr, leaves: LeafSet): VectorNode {
-  const node = nodeOf(expr, leaves);
+/** Rejects a constant where a vector is required, with Loki's error. */
+function buildVectorNode(expr: MetricExpr, leaves: LeafSet): VectorNode {
+  const node = buildNode(expr, leaves);
   if (node.kind === "constant") throw new ParseError(NO_REAL_MATCHER);
   return node;
 }

@@ -1,4 +1,4 @@
-/** What comes with a query besides its text. */
+/** Query parameters and their validation. */
 
 import { BadRequest } from "../../../model/errors.ts";
 import type { Limits } from "../../../model/limits.ts";
@@ -6,25 +6,25 @@ import { NS_PER_MS } from "../../../model/time.ts";
 import type { Direction } from "../../../ports/query-service.ts";
 
 export interface QueryParams {
-  /** First moment, Unix nanoseconds. An instant query has its time in `start` and `end`. */
+  /** Unix nanoseconds. An instant query has its time in both `start` and `end`. */
   readonly start: bigint;
-  /** Last moment: not part of a log query any more, the last step of a metric query. */
+  /** Exclusive for a log query, and the last step for a metric query. */
   readonly end: bigint;
   /** Nanoseconds between two evaluations; whole milliseconds. */
   readonly step: bigint;
   /** Nanoseconds that entries of a log query must be apart; 0 gives every entry. */
   readonly interval: bigint;
-  /** Entries of a log query. */
+  /** The maximum number of entries of a log query. */
   readonly limit: number;
   readonly direction: Direction;
   readonly instant: boolean;
   readonly limits: Limits;
 }
 
-/** More points a series than this are refused, as Prometheus does: no screen can show them. */
+/** The maximum number of points per series, as in Prometheus. */
 export const STEPS_MAX = 11_000;
 
-/** Throws what Loki answers when the numbers make no sense together. */
+/** Throws BadRequest with Loki's text for an invalid range or step. */
 export function checkParams(params: QueryParams): void {
   if (params.instant) return;
   if (params.end < params.start) {

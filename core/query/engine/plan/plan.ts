@@ -1,7 +1,6 @@
 /**
- * A plan is a query made into work: which streams are read once and over what time, what is taken
- * from their lines, and how the numbers are put together. It is a plain value, so tests and
- * `explain` can look at it; physical.ts refines its scans, and ../execute.ts runs it.
+ * Builds the logical plan of a query: its scans, pipelines and operators. A plan is plain data that
+ * tests and `explain` can inspect. physical.ts refines its scans, and ../execute.ts runs it.
  */
 
 import { printPromDuration } from "../../../lib/go/duration.ts";
@@ -12,20 +11,20 @@ import { BadRequest, LimitExceeded } from "../../../model/errors.ts";
 import type { Matcher } from "../../../model/matcher.ts";
 import { msToNs } from "../../../model/time.ts";
 import type { Direction } from "../../../ports/query-service.ts";
-import { type Node, nodeOf } from "./nodes.ts";
+import { buildNode, type Node } from "./nodes.ts";
 import { checkParams, type QueryParams } from "./params.ts";
 import { type Leaf, LeafSet, type Scan } from "./scans.ts";
-import { type Steps, stepsOf } from "./steps.ts";
+import { computeSteps, type Steps } from "./steps.ts";
 import { scanMatchers } from "./stream-matchers.ts";
-import { stepsSpanPieces } from "./time-splits.ts";
+import { stepsSpanSplits } from "./time-splits.ts";
 
 export type Plan = LogPlan | MetricPlan;
 
 export interface LogPlan {
   readonly kind: "log";
-  /** The selector, narrowed by what the stages ask of stream labels. */
+  /** The selector, narrowed by the pipeline's filters on stream labels. */
   readonly matchers: readonly Matcher[];
-  /** First nanosecond wanted, and the first that is not any more. */
+  /** Unix nanoseconds, `through` exclusive. */
   readonly from: bigint;
   readonly through: bigint;
   readonly log: LogExpr;
@@ -33,7 +32,7 @@ export interface LogPlan {
   readonly limit: number;
   /** Nanoseconds that entries must be apart. */
   readonly interval: bigint;
-  /** Length of the pieces of time in which `interval` starts anew. */
+  /** The length of a time split. `interval` sampling restarts in each. */
   readonly splitMs: number;
 }
 
@@ -44,13 +43,16 @@ export interface MetricPlan {
   readonly scans: readonly Scan[];
   readonly leaves: readonly Leaf[];
   readonly root: Node;
-  /** Series of the answer by their labels, by the text of their labels, or as they come. */
+  /** Result series are ordered by labels, by printed labels, or as evaluated. */
   readonly order: "labels" | "text" | "evaluation";
-  /** More series than this in the answer end the query; 0 is no limit. */
+  /** The maximum number of result series; 0 is no limit. */
   readonly seriesMax: number;
 }
 
-/** Throws BadRequest and LimitExceeded in Loki's words for what can be refused before reading. */
+/**
+ * Throws BadRequest or LimitExceeded, with Loki's texts, for errors that are detectable before
+ * reading.
+ */
 export function makePlan(expr: Expr, params: QueryParams): Plan {
   checkParams(params);
   return expr.kind === "log" ? logPlan(expr, params) : metricPlan(expr, params);
@@ -77,9 +79,9 @@ export function logPlan(log: LogExpr, params: QueryParams): LogPlan {
 
 function metricPlan(expr: MetricExpr, params: QueryParams): MetricPlan {
   checkMetric(expr, params);
-  const steps = stepsOf(params);
+  const steps = computeSteps(params);
   const leaves = new LeafSet(steps);
-  const root = nodeOf(expr, leaves);
+  const root = buildNode(expr, leaves);
   return {
     kind: "metric",
     steps,
@@ -87,21 +89,21 @@ function metricPlan(expr: MetricExpr, params: QueryParams): MetricPlan {
     scans: leaves.scans(),
     leaves: leaves.leaves,
     root,
-    order: orderOf(expr, { ...params, steps }),
+    order: chooseSeriesOrder(expr, { ...params, steps }),
     seriesMax: params.limits.maxQuerySeries,
   };
 }
 
-/** What the tenant's limits and the shape of the query forbid. */
+/** Rejects disabled variants, global stages and ranges over `max_query_range`. */
 function checkMetric(expr: MetricExpr, { limits }: QueryParams): void {
   if (expr.kind === "variants" && !limits.enableMultiVariantQueries) {
     throw new BadRequest("multi variant queries are disabled for this instance");
   }
   const allowed = msToNs(limits.maxQueryRangeMs);
   for (const { log, range } of collectRanges(expr)) {
-    const beyond = log.stages.find(isExtensionStage);
-    if (beyond !== undefined) {
-      throw new BadRequest(`${beyond.kind} is for log queries, it has no meaning in a range`);
+    const globalStage = log.stages.find(isExtensionStage);
+    if (globalStage !== undefined) {
+      throw new BadRequest(`${globalStage.kind} is for log queries, it has no meaning in a range`);
     }
     if (allowed > 0n && range > allowed) {
       throw new LimitExceeded(
@@ -112,16 +114,18 @@ function checkMetric(expr: MetricExpr, { limits }: QueryParams): void {
   }
 }
 
-/** An instant answer that is sorted anywhere keeps its order; what Loki merges of pieces it orders as text. */
-function orderOf(
+/**
+ * An instant query with a sort keeps its order. Loki orders merged time splits by printed labels.
+ */
+function chooseSeriesOrder(
   expr: MetricExpr,
   { instant, steps, limits }: QueryParams & { steps: Steps },
 ): MetricPlan["order"] {
-  if (instant) return [...walk(expr)].some(sorts) ? "evaluation" : "labels";
+  if (instant) return [...walk(expr)].some(isSort) ? "evaluation" : "labels";
   const longest = longestRange(expr);
-  return stepsSpanPieces(steps, limits.splitQueriesByIntervalMs, longest) ? "text" : "labels";
+  return stepsSpanSplits(steps, limits.splitQueriesByIntervalMs, longest) ? "text" : "labels";
 }
 
-function sorts(part: Expr): boolean {
+function isSort(part: Expr): boolean {
   return part.kind === "vector-aggregation" && (part.op === "sort" || part.op === "sort_desc");
 }

@@ -1,6 +1,6 @@
 /**
- * Plans as text: fixtures/logql-plan/*.txt have a query, what it is asked with, and its plan. Run with
- * REWRITE=1 to renew the lower halves; the diff is what gets reviewed.
+ * Snapshot tests of printed plans in fixtures/logql-plan. Run with REWRITE=1 to update them, and
+ * review the diff.
  */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -27,18 +27,18 @@ const RANGE: QueryParams = {
 };
 
 for (const file of readdirSync(FOLDER).filter((name) => name.endsWith(".txt"))) {
-  test(`${file} has the plans that queries get`, () => {
+  test(`the plans match the snapshots in ${file}`, () => {
     const path = new URL(file, FOLDER);
     const text = readFileSync(path, "utf8");
     const got = text.split(/\n\n+/).filter((block) => block.trim() !== "");
-    const renewed = `${got.map(renew).join("\n\n")}\n`;
-    if (process.env["REWRITE"] === "1") writeFileSync(path, renewed);
-    else assert.equal(renewed, text);
+    const regenerated = `${got.map(regenerate).join("\n\n")}\n`;
+    if (process.env["REWRITE"] === "1") writeFileSync(path, regenerated);
+    else assert.equal(regenerated, text);
   });
 }
 
 /** `range` or `instant`, the query, a line of dashes, the plan. */
-function renew(block: string): string {
+function regenerate(block: string): string {
   const head = block.split("\n----")[0]!.trimEnd();
   const [, form, query] = /^(range|instant) (.*)$/s.exec(head) ?? [];
   const params = form === "instant" ? { ...RANGE, start: RANGE.end, instant: true } : RANGE;

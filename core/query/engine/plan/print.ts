@@ -1,4 +1,4 @@
-/** A plan as text, for `explain` and for tests: what is put together from what, then what is read for it. */
+/** Formats a plan for `explain` and tests: first the operator tree, then the scans. */
 import { printGoDuration, printPromDuration } from "../../../lib/go/duration.ts";
 import { quote } from "../../../lib/go/quote.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
@@ -16,23 +16,23 @@ import type { LogPlan, MetricPlan, Plan } from "./plan.ts";
 import type { Leaf, Read, Scan } from "./scans.ts";
 import { lastStep } from "./steps.ts";
 
-/** By scan, in the plan's order, what there is to say about it; its lines go below the scan's. */
+/** Extra lines to print below each scan, in plan order. */
 export type ScanNotes = readonly (readonly string[])[];
 
 export function explainPlan(plan: Plan, notes: ScanNotes = []): string {
   return plan.kind === "log" ? explainLog(plan, notes) : explainMetric(plan, notes);
 }
 
-/** The plan as JSON: moments as RFC 3339, lengths of time as Go prints them. */
+/** Converts a plan to JSON, with RFC 3339 timestamps and Go durations. */
 export function planToJson(plan: Plan): unknown {
   const text = JSON.stringify(plan, (key, value: unknown) => {
     if (typeof value !== "bigint") return value;
-    return MOMENTS.has(key) ? printNanos(value) : printGoDuration(value);
+    return TIMESTAMP_KEYS.has(key) ? printNanos(value) : printGoDuration(value);
   });
   return JSON.parse(text);
 }
 
-const MOMENTS: ReadonlySet<string> = new Set(["from", "through", "first"]);
+const TIMESTAMP_KEYS: ReadonlySet<string> = new Set(["from", "through", "first"]);
 
 function explainLog(plan: LogPlan, [notes = []]: ScanNotes): string {
   const { log, direction, limit, interval } = plan;
@@ -68,11 +68,14 @@ function explainRead({ aggregation, leaves }: Read): string {
 
 /** A node and, below it, the nodes that it takes. */
 function explainNode(node: Node, leaves: readonly Leaf[]): string[] {
-  const [text, ...below] = partsOf(node, leaves);
-  return [text, ...below.flatMap((part) => explainNode(part, leaves)).map((line) => `  ${line}`)];
+  const [text, ...children] = describeNode(node, leaves);
+  return [
+    text,
+    ...children.flatMap((part) => explainNode(part, leaves)).map((line) => `  ${line}`),
+  ];
 }
 
-function partsOf(node: Node, leaves: readonly Leaf[]): [text: string, ...below: Node[]] {
+function describeNode(node: Node, leaves: readonly Leaf[]): [text: string, ...below: Node[]] {
   switch (node.kind) {
     case "leaf":
       return [`leaf ${node.leaf}: ${printLeaf(leaves[node.leaf]!)}`];

@@ -22,7 +22,7 @@ export interface Leaf {
   /** Nanoseconds. The window of a step at t is (t − offset − range, t − offset]. */
   readonly range: bigint;
   readonly offset: bigint;
-  /** Where each of its series, or each group of them, will be one of the answer: how many that may have. */
+  /** The series limit, set if each of the leaf's series or groups becomes a result series. */
   readonly answer?: { readonly seriesMax: number; readonly grouping: Grouping | undefined };
 }
 
@@ -32,7 +32,7 @@ export interface Read {
   readonly aggregation: RangeAggregation;
   /** The only labels of the samples that the operator above uses. */
   readonly output?: Grouping;
-  /** First nanosecond wanted, and the first that is not any more. */
+  /** Unix nanoseconds, `through` exclusive. */
   readonly from: bigint;
   readonly through: bigint;
   /** Indexes into the plan's leaves. */

@@ -1,8 +1,8 @@
-/** The moments at which a metric query is evaluated. */
+/** The timestamps at which a metric query is evaluated. */
 import { NS_PER_MS } from "../../../model/time.ts";
 import type { QueryParams } from "./params.ts";
 
-/** `first`, `first + step`, … : `count` moments, Unix nanoseconds. */
+/** `count` timestamps in Unix nanoseconds: `first`, `first + step`, and so on. */
 export interface Steps {
   readonly first: bigint;
   readonly step: bigint;
@@ -10,11 +10,11 @@ export interface Steps {
 }
 
 /**
- * The steps of a metric query. A range query starts and ends at multiples of its step since the
- * epoch, so that the answer does not change with the second in which it is asked. When that leaves one moment, it is the one that was asked for. Where
- * queries are not split, Loki leaves the range as it is.
+ * A range query is aligned to multiples of its step since the epoch, so that its result does not
+ * depend on when it is sent. If that leaves one step, it is at the requested start. As in Loki,
+ * nothing is aligned when splitting is disabled.
  */
-export function stepsOf(params: QueryParams): Steps {
+export function computeSteps(params: QueryParams): Steps {
   if (params.instant) return { first: params.end, step: NS_PER_MS, count: 1 };
   const step = params.step - (params.step % NS_PER_MS);
   if (params.limits.splitQueriesByIntervalMs <= 0)
@@ -25,7 +25,6 @@ export function stepsOf(params: QueryParams): Steps {
   return { first, step, count: Number((last - first) / step) + 1 };
 }
 
-/** The last moment of the steps. */
 export function lastStep({ first, step, count }: Steps): bigint {
   return first + step * BigInt(count - 1);
 }

@@ -1,4 +1,4 @@
-/** What the index can answer of a query's stages. */
+/** Pushes label filters down into the stream selector. */
 
 import { printMatchers } from "../../../lib/labels/matcher.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
@@ -25,14 +25,15 @@ export function scanMatchers(logs: readonly LogExpr[]): Matcher[] {
 function indexMatchers(stages: readonly Stage[]): Matcher[] {
   const matchers: Matcher[] = [];
   for (const stage of stages) {
-    if (stage.kind === "label-filter") matchers.push(...matchersOf(stage.filter));
+    if (stage.kind === "label-filter") matchers.push(...toStreamMatchers(stage.filter));
     else if (!TRAITS[stage.kind].keepsStreamLabels) break;
   }
   return matchers;
 }
 
-function matchersOf(filter: LabelFilter): Matcher[] {
-  if (filter.kind === "and") return [...matchersOf(filter.left), ...matchersOf(filter.right)];
+function toStreamMatchers(filter: LabelFilter): Matcher[] {
+  if (filter.kind === "and")
+    return [...toStreamMatchers(filter.left), ...toStreamMatchers(filter.right)];
   if (filter.kind !== "string") return [];
   const { name, op, value } = filter.matcher;
   if (name.startsWith("__")) return [];

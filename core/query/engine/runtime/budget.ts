@@ -1,10 +1,10 @@
-/** The memory that one query holds, counted where it grows, so that a query ends before the process does. */
+/** Tracks one query's memory, so that the query fails before the process runs out. */
 import type { MemoryReservation } from "../../../lib/concurrency/memory-pool.ts";
 import { LimitExceeded } from "../../../model/errors.ts";
 
 export class Budget {
   readonly #allowed: number;
-  /** Where it counts as well, of what all queries may hold. */
+  /** The query's reservation in the shared pool, which is charged too. */
   readonly #share: MemoryReservation | undefined;
   #held = 0;
 
@@ -14,7 +14,9 @@ export class Budget {
     this.#share = share;
   }
 
-  /** Throws LimitExceeded when `bytes` more are too many, and MemoryShort when others leave no room for them. */
+  /**
+   * Throws LimitExceeded past the query's limit, and MemoryShort if the shared pool is exhausted.
+   */
   hold(bytes: number): void {
     this.#held += bytes;
     if (this.#allowed > 0 && this.#held > this.#allowed) {

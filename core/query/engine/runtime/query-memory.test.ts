@@ -9,7 +9,7 @@ import { QueryMemory } from "./query-memory.ts";
 const MB = 1 << 20;
 const never = new AbortController().signal;
 
-function given({ used = 0, limit = 256 * MB } = {}) {
+function setUp({ used = 0, limit = 256 * MB } = {}) {
   const clock = new SimClock(0n);
   const pool = new MemoryPool(64 * MB);
   let collected = 0;
@@ -19,7 +19,7 @@ function given({ used = 0, limit = 256 * MB } = {}) {
 }
 
 /** Holds one megabyte after the other, with a pause after each. */
-function growing(clock: SimClock, size: number) {
+function createGrowingQuery(clock: SimClock, size: number) {
   return async (share: MemoryReservation) => {
     for (let held = 0; held < size; held++) {
       share.hold(MB);
@@ -29,55 +29,60 @@ function growing(clock: SimClock, size: number) {
   };
 }
 
-test("queries that are too much together all have their answer, one after the other", async () => {
-  const { clock, pool, memory } = given();
+test("queries that together exceed the pool all complete in turn", async () => {
+  const { clock, pool, memory } = setUp();
   const sizes = [40, 40, 40, 1];
-  const answers = Promise.all(sizes.map((size) => memory.run(growing(clock, size), never)));
+  const results = Promise.all(
+    sizes.map((size) => memory.run(createGrowingQuery(clock, size), never)),
+  );
   for (let ms = 0; ms < 900; ms++) await clock.advance(1);
-  assert.deepEqual(await answers, sizes);
+  assert.deepEqual(await results, sizes);
   assert.equal(pool.held, 0);
 });
 
-test("a query that is too large alone is refused with what to do", async () => {
-  const { clock, pool, memory, collected } = given();
-  const refused = assert.rejects(memory.run(growing(clock, 70), never), (error) => {
+test("a query larger than the pool is rejected with advice", async () => {
+  const { clock, pool, memory, collected } = setUp();
+  const rejection = assert.rejects(memory.run(createGrowingQuery(clock, 70), never), (error) => {
     assert.ok(error instanceof LimitExceeded);
     assert.equal(error.status, 400);
     assert.match(error.message, /^the query holds too much in memory: \d+ bytes.* shorter time/);
     return true;
   });
   for (let ms = 0; ms < 100; ms++) await clock.advance(1);
-  await refused;
+  await rejection;
   assert.equal(pool.held, 0);
   assert.ok(collected() > 0);
 });
 
-test("who waits for too long is told in Loki's words to come again", async () => {
-  const { clock, pool, memory } = given();
+test("a query that waits too long for memory gets a 429 with a retry delay", async () => {
+  const { clock, pool, memory } = setUp();
   pool.share().hold(50 * MB);
-  const refused = assert.rejects(memory.run(growing(clock, 40), never), (error) => {
+  const rejection = assert.rejects(memory.run(createGrowingQuery(clock, 40), never), (error) => {
     assert.ok(error instanceof LimitExceeded);
     assert.deepEqual([error.status, error.message], [429, "too many outstanding requests"]);
     assert.ok(error.retryAfter! > 0);
     return true;
   });
   for (let ms = 0; ms < 1100; ms += 10) await clock.advance(10);
-  await refused;
+  await rejection;
 });
 
-test("a query that is called off while it waits leaves at once", async () => {
-  const { clock, pool, memory } = given();
+test("aborting a waiting query rejects it immediately", async () => {
+  const { clock, pool, memory } = setUp();
   pool.share().hold(50 * MB);
-  const gone = new AbortController();
-  const refused = assert.rejects(memory.run(growing(clock, 40), gone.signal), /gone/);
+  const controller = new AbortController();
+  const rejection = assert.rejects(
+    memory.run(createGrowingQuery(clock, 40), controller.signal),
+    /gone/,
+  );
   for (let ms = 0; ms < 100; ms++) await clock.advance(1);
-  gone.abort(new Error("gone"));
+  controller.abort(new Error("gone"));
   await clock.advance(30);
-  await refused;
+  await rejection;
 });
 
-test("a small query is not called too large because those who had the memory are gone by now", async () => {
-  const { pool, memory } = given();
+test("a small query is retried when competing queries have since released their memory", async () => {
+  const { pool, memory } = setUp();
   const other = pool.share();
   other.hold(50 * MB);
   const work = async (share: MemoryReservation) => {
@@ -91,9 +96,9 @@ test("a small query is not called too large because those who had the memory are
   assert.equal(await memory.run(work, never), "answer");
 });
 
-test("garbage of a query is collected where it is much for the process, and not after each in a large one", async () => {
+test("garbage is collected only after a relatively large query or when memory is nearly full", async () => {
   const collections = async (process: { used: number; limit: number }) => {
-    const { memory, collected } = given(process);
+    const { memory, collected } = setUp(process);
     await memory.run(async (share) => share.hold(40 * MB), never);
     return collected();
   };

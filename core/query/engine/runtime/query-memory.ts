@@ -9,7 +9,7 @@ import type { Clock } from "../../../ports/clock.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import type { ProcessMemory } from "../../../ports/process-memory.ts";
 
-export interface QueryMemoryParts {
+export interface QueryMemoryDeps {
   readonly pool: MemoryPool;
   readonly process: ProcessMemory;
   readonly clock: Clock;
@@ -18,62 +18,81 @@ export interface QueryMemoryParts {
   readonly waitMs: number;
 }
 
-/** When others hold less than this part of the pool, who has no room is too large by itself. */
-const OTHERS_PART = 1 / 4;
-const LOOK_MS = 25;
-/** After a query that held so much, bytes and part of the process, its garbage is worth the pause of a collection. */
+/**
+ * A query that runs out of memory while others hold at most this fraction of the pool is too large
+ * by itself.
+ */
+const OTHERS_FRACTION = 1 / 4;
+const POLL_MS = 25;
+/**
+ * Garbage is collected after a query that held at least this many bytes and this fraction of the
+ * process's memory.
+ */
 const COLLECT_BYTES = 32 << 20;
-const COLLECT_PART = 1 / 6;
-/** Of a process that uses more than this, no further large query begins, and garbage goes at once. */
-const FULL_PART = 3 / 4;
+const COLLECT_FRACTION = 1 / 6;
+/**
+ * Above this fraction of the process limit, no large query restarts and garbage is collected
+ * immediately.
+ */
+const FULL_FRACTION = 3 / 4;
 const RETRY = Symbol("retry");
 const RETRY_SECONDS = 10;
-/** What a part holds with three replicas of its chunks. One is fetched while two are read. */
-const PLACE_BYTES = 24 << 20;
-const PLACES_MIN = 3;
+/**
+ * The memory of one task with three replicas of its chunks. Three permits let one task fetch while
+ * two run.
+ */
+const BYTES_PER_PERMIT = 24 << 20;
+const PERMITS_MIN = 3;
 
 export class QueryMemory {
-  /** For parts of metric queries: the pieces of one that a frontend has cut would else take the room from each other. */
+  /**
+   * Bounds concurrent metric tasks. Otherwise the splits of one frontend query would starve each
+   * other of memory.
+   */
   readonly permits: Semaphore;
-  readonly #parts: QueryMemoryParts;
-  /** Whoever is inside has the first right. */
-  readonly #first = new Semaphore(1);
+  readonly #deps: QueryMemoryDeps;
+  /** The holder has priority in the pool. */
+  readonly #priorityLock = new Semaphore(1);
 
-  constructor(parts: QueryMemoryParts) {
-    this.#parts = parts;
-    const count = Math.max(PLACES_MIN, Math.floor(parts.pool.allowed / PLACE_BYTES));
+  constructor(deps: QueryMemoryDeps) {
+    this.#deps = deps;
+    const count = Math.max(PERMITS_MIN, Math.floor(deps.pool.allowed / BYTES_PER_PERMIT));
     this.permits = new Semaphore(count);
   }
 
-  /** For work that cannot start over, and needs little. Whoever asks closes it. */
+  /** Returns a reservation for small work that cannot restart. The caller must close it. */
   share(): MemoryReservation {
-    return this.#parts.pool.share();
+    return this.#deps.pool.share();
   }
 
-  /** Runs `work`, and runs it anew when others took the memory that it needs. */
+  /** Runs `work`, and restarts it if other queries hold the memory that it needs. */
   async run<T>(work: (share: MemoryReservation) => Promise<T>, signal: AbortSignal): Promise<T> {
     const first = await this.#attempt(work, false);
     if (first !== RETRY) return first;
-    const { clock, meter, waitMs } = this.#parts;
-    const refusal = new LimitExceeded("max_inflight_query_bytes", "too many outstanding requests", {
-      status: 429,
-      atFrontend: true,
-      retryAfter: RETRY_SECONDS,
-    });
+    const { clock, meter, waitMs } = this.#deps;
+    const rejection = new LimitExceeded(
+      "max_inflight_query_bytes",
+      "too many outstanding requests",
+      {
+        status: 429,
+        atFrontend: true,
+        retryAfter: RETRY_SECONDS,
+      },
+    );
     const timeout = new AbortController();
-    void clock.sleep(waitMs, timeout.signal).then(() => timeout.abort(refusal));
+    void clock.sleep(waitMs, timeout.signal).then(() => timeout.abort(rejection));
     const waiting = AbortSignal.any([signal, timeout.signal]);
     try {
-      return await this.#first.run(async () => {
+      return await this.#priorityLock.run(async () => {
         for (;;) {
-          while (this.#isFull() && !waiting.aborted) await clock.sleep(LOOK_MS, waiting);
+          while (this.#isFull() && !waiting.aborted) await clock.sleep(POLL_MS, waiting);
           waiting.throwIfAborted();
           const next = await this.#attempt(work, true);
           if (next !== RETRY) return next;
         }
       }, waiting);
     } catch (error) {
-      if (error === refusal) meter.count("lokits_queries_refused_total", 1, { reason: "memory" });
+      if (error === rejection) meter.count("lokits_queries_refused_total", 1, { reason: "memory" });
       throw error;
     } finally {
       timeout.abort();
@@ -81,7 +100,7 @@ export class QueryMemory {
   }
 
   async #attempt<T>(work: (share: MemoryReservation) => Promise<T>, isFirst: boolean) {
-    const { pool, process } = this.#parts;
+    const { pool, process } = this.#deps;
     const share = pool.share({ isFirst });
     let isShort = false;
     try {
@@ -91,23 +110,27 @@ export class QueryMemory {
       isShort = true;
       share.close();
       const wanted = Math.max(error.wanted, share.peak);
-      // Others may have left since it found no room: of a small one that is known only when it had the first right.
-      const isKnown = isFirst || wanted > pool.allowed / 2;
-      if (isKnown && pool.held <= OTHERS_PART * pool.allowed) throw tooLarge(wanted, pool.allowed);
+      // Other queries may have finished since the failure, so a small query is judged too large
+      // only if it had priority.
+      const isConclusive = isFirst || wanted > pool.allowed / 2;
+      if (isConclusive && pool.held <= OTHERS_FRACTION * pool.allowed)
+        throw tooLarge(wanted, pool.allowed);
       return RETRY;
     } finally {
       share.close();
       if (isShort || share.peak >= COLLECT_BYTES) {
         const used = process.used();
-        const isFull = used > FULL_PART * process.limit;
-        if (isShort || isFull || share.peak >= COLLECT_PART * used) process.collect(isFull);
+        const isFull = used > FULL_FRACTION * process.limit;
+        if (isShort || isFull || share.peak >= COLLECT_FRACTION * used) process.collect(isFull);
       }
     }
   }
 
   #isFull(): boolean {
-    const { pool, process } = this.#parts;
-    return pool.held > OTHERS_PART * pool.allowed || process.used() > FULL_PART * process.limit;
+    const { pool, process } = this.#deps;
+    return (
+      pool.held > OTHERS_FRACTION * pool.allowed || process.used() > FULL_FRACTION * process.limit
+    );
   }
 }
 

@@ -6,10 +6,10 @@
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import type { Semaphore } from "../../../lib/concurrency/semaphore.ts";
 import {
+  createTaskFetcher,
   type Partition,
   partitionSpans,
   type SpansInOrder,
-  taskFetcher,
 } from "../exchange/partition.ts";
 import { Pushdown } from "../exchange/pushdown.ts";
 import { type MetricTask, TASK_BYTES, type TaskWorkers } from "../exchange/tasks.ts";
@@ -189,7 +189,7 @@ async function* runTasks(
   { workers, memoryBytesMax, permits, taskBytes = TASK_BYTES }: AggregateOptions,
 ): AsyncGenerator<MetricResult> {
   const pacer = new Pacer(clock, signal);
-  const fetchPartition = taskFetcher(stats);
+  const fetchPartition = createTaskFetcher(stats);
   const run = async (partition: Partition, bytes: number) => {
     memory?.hold(bytes);
     const task: MetricTask = {

@@ -1,4 +1,4 @@
-/** Does a part of a query see every row that has what it looks for, whole, and few others? */
+/** Tests that the decoder's prefilter keeps every matching row intact and drops most others. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -18,14 +18,17 @@ import { BlockDecoder } from "./block-decoder.ts";
 
 const NOW = 1_700_000_000_000_000_000n;
 
-/** Reads blocks of these rows as one part does, each without its last `cut` bytes. */
-function reader(needles: readonly LiteralSet[], format: WrittenFormat = 4) {
+/**
+ * Returns a function that encodes rows, removes the last `cut` bytes, and decodes them as a task
+ * does.
+ */
+function createReader(needles: readonly LiteralSet[], format: WrittenFormat = 4) {
   const { codecs } = new BlockDecoder({ codecs: portableCodecs, search }, needles);
   return async (rows: readonly TestRow[], cut = 0) => {
     const symbols = new SymbolTable();
     const head = new HeadBlock(format, symbols);
-    const given = rowsToBlock(rows);
-    for (let row = 0; row < rows.length; row++) head.append(given, row);
+    const input = rowsToBlock(rows);
+    for (let row = 0; row < rows.length; row++) head.append(input, row);
     const payload = head.payload();
     const meta = { rows: head.rows, uncompressedSize: head.size };
     const options = { format, encoding: ENCODINGS.none, symbols: symbols.list, codecs };
@@ -51,14 +54,14 @@ const needles = fc.constantFrom<LiteralSet[]>(
 );
 
 for (const format of [3, 4] as const) {
-  test(`no row of format ${format} is lost that has the needles, and none is changed`, async () => {
+  test(`format ${format}: every row with the required literals is decoded unchanged`, async () => {
     const blocks = fc.array(fc.array(row, { maxLength: 120, size: "max" }), { maxLength: 3 });
     await fc.assert(
-      fc.asyncProperty(blocks, needles, async (each, wanted) => {
-        const read = reader(wanted, format);
+      fc.asyncProperty(blocks, needles, async (blockRows, wanted) => {
+        const read = createReader(wanted, format);
         const has = ([, line]: TestRow) =>
           wanted.every((some) => some.some((text) => line.includes(text)));
-        for (const rows of each) {
+        for (const rows of blockRows) {
           const { all, seen } = await read(rows);
           assert.deepEqual(seen.filter(has), all.filter(has));
         }
@@ -72,15 +75,15 @@ const lines = Array.from({ length: 100 }, (_, at): TestRow => {
   return [NOW + BigInt(at), `${at % 10 ? "GET /" : "POST /orders/7"} ${at % 50 ? 200 : 503} ok`];
 });
 
-test("of the texts that a pattern must have, the rarest decides which rows are split", async () => {
+test("the rarest required literal is used as the prefilter", async () => {
   const query = parseQuery('{app="a"} |~ "POST /orders/[0-9]+ 50[03] "');
   assert.ok(query.kind === "log");
-  const { seen } = await reader(planLogScan(query).literals)(lines);
+  const { seen } = await createReader(planLogScan(query).literals)(lines);
   assert.deepEqual(seen, [lines[0], lines[50]]);
-  assert.equal((await reader([["GET"]])(lines)).seen.length, lines.length);
+  assert.equal((await createReader([["GET"]])(lines)).seen.length, lines.length);
 });
 
-test("a wanted row that is cut short is damage", async () => {
-  const read = reader([["last"]]);
+test("a truncated matching row throws Corrupt", async () => {
+  const read = createReader([["last"]]);
   await assert.rejects(read([...lines, [NOW + 100n, "the last line"]], 4), Corrupt);
 });

@@ -8,7 +8,7 @@ import type { Block, Entry, StreamId } from "../../../model/block.ts";
 import type { Labels } from "../../../model/labels.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import type { InMemoryBlock, Select, StreamSpans } from "../../../ports/log-source.ts";
-import { handleOf, openSpan } from "../../../storage/store/open-span.ts";
+import { openSpan, toBlockHandle } from "../../../storage/store/open-span.ts";
 import type { Scanner } from "../runtime/context.ts";
 import { SourceScanner } from "./scanner.ts";
 
@@ -21,10 +21,9 @@ export class MemoryScanner implements Scanner {
   readonly #scanner = new SourceScanner(SINGLE_TENANT, [
     { streams: async (select) => this.#select(select) },
   ]);
-  /** What was asked for, in order. */
+  /** The selects received, in order. */
   readonly requests: Select[] = [];
-  /** Blocks read so far. */
-  handedOut = 0;
+  blocksRead = 0;
 
   /** Entries of one stream may come in any order; those of equal time keep theirs. */
   constructor(entries: readonly TestEntry[], blockRows: number | (() => number) = 500) {
@@ -46,7 +45,7 @@ export class MemoryScanner implements Scanner {
       const blocks: InMemoryBlock[] = [];
       for (let at = 0; at < rows.length; ) {
         const size = typeof blockRows === "number" ? blockRows : blockRows();
-        blocks.push(counted(blockOf(rows.slice(at, at + size)), () => this.handedOut++));
+        blocks.push(withReadCallback(blockOf(rows.slice(at, at + size)), () => this.blocksRead++));
         at += size;
       }
       const data = { kind: "held", blocks } as const;
@@ -71,9 +70,9 @@ export class MemoryScanner implements Scanner {
   }
 }
 
-function counted(block: Block, onRead: () => void): InMemoryBlock {
+function withReadCallback(block: Block, onRead: () => void): InMemoryBlock {
   return {
-    ...handleOf(block),
+    ...toBlockHandle(block),
     get content() {
       onRead();
       return block;

@@ -8,7 +8,7 @@ import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import type { Span, StreamSpans } from "../../../ports/log-source.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { Random } from "../../../sim/random.ts";
-import { handleOf } from "../../../storage/store/open-span.ts";
+import { toBlockHandle } from "../../../storage/store/open-span.ts";
 import { orderedLines } from "../operators/ordered-rows.ts";
 import { LinePipeline } from "../operators/pipeline.ts";
 import { planLogScan } from "../plan/physical.ts";
@@ -20,24 +20,29 @@ import { SourceScanner } from "./scanner.ts";
 const CHUNKS = 100;
 
 /**
- * How many chunks of 1.5 MB have been fetched as each block comes. Each stream has one in every ten nanoseconds, the last `held`
- * of them in memory.
+ * Returns the number of 1.5 MB chunks fetched by the time each block arrives. Each stream has a
+ * chunk every ten nanoseconds, and the last `inMemory` need no fetch.
  */
-async function fetched(query: string, direction: "forward" | "backward", streams = 1, held = 0) {
+async function countFetches(
+  query: string,
+  direction: "forward" | "backward",
+  streams = 1,
+  inMemory = 0,
+) {
   let count = 0;
-  const spanOf = (_: unknown, at: number): Span => {
+  const createSpan = (_: unknown, at: number): Span => {
     const minTime = BigInt(10 * at);
     const maxTime = BigInt(10 * at + 9);
     const lines = { text: new Uint8Array(0), starts: new Uint32Array(2), ends: new Uint32Array(2) };
     const open = async () => {
-      if (at < CHUNKS - held) count++;
-      return [handleOf({ rows: 2, times: BigInt64Array.of(minTime, maxTime), ...lines })];
+      if (at < CHUNKS - inMemory) count++;
+      return [toBlockHandle({ rows: 2, times: BigInt64Array.of(minTime, maxTime), ...lines })];
     };
-    return { minTime, maxTime, bytes: at < CHUNKS - held ? 1_500_000 : 0, open };
+    return { minTime, maxTime, bytes: at < CHUNKS - inMemory ? 1_500_000 : 0, open };
   };
   const found = Array.from({ length: streams }, (_, at) => ({
     stream: { labels: createLabels({ pod: `${at}` }), fingerprint: BigInt(at) },
-    spans: Array.from({ length: CHUNKS }, spanOf),
+    spans: Array.from({ length: CHUNKS }, createSpan),
   }));
   const scanner = new SourceScanner(SINGLE_TENANT, [{ streams: async () => found }]);
   const window = { from: 0n, through: BigInt(10 * CHUNKS), direction };
@@ -50,24 +55,24 @@ async function fetched(query: string, direction: "forward" | "backward", streams
 }
 
 for (const direction of ["forward", "backward"] as const) {
-  test(`a query that keeps every line fetches ahead by what it has read, ${direction}`, async () => {
-    const counts = await fetched('{app="x"}', direction);
+  test(`an unfiltered query prefetches in proportion to what it has read, ${direction}`, async () => {
+    const counts = await countFetches('{app="x"}', direction);
     assert.ok(counts[0]! <= 4, `${counts[0]} chunks for the first block`);
     assert.equal(counts[50], 50 + Math.floor(FETCH_BOUNDS.bytes / 1_500_000));
     assert.equal(counts.length, CHUNKS);
   });
 
   test(`chunks that reach over the start of a scan are fetched together, ${direction}`, async () => {
-    assert.ok((await fetched('{app="x"}', direction, 20))[0]! >= 20);
+    assert.ok((await countFetches('{app="x"}', direction, 20))[0]! >= 20);
   });
 
-  test(`a query that drops lines fetches all it may from the start, ${direction}`, async () => {
-    assert.equal((await fetched('{app="x"} |= "y"', direction))[0], 32);
+  test(`a filtered query prefetches a full window from the start, ${direction}`, async () => {
+    assert.equal((await countFetches('{app="x"} |= "y"', direction))[0], 32);
   });
 }
 
 test("nothing is fetched for the newest lines while those in memory are enough", async () => {
-  const counts = await fetched('{app="x"}', "backward", 1, 3);
+  const counts = await countFetches('{app="x"}', "backward", 1, 3);
   assert.deepEqual(counts.slice(0, 3), [0, 0, 0]);
   assert.ok(counts[3]! > 1, "the first chunk comes with others");
 });
@@ -80,7 +85,7 @@ function largeSpan(name: string, times: readonly number[]): Span {
     metadata: [],
   }));
   const blocks = entries.flatMap((_, at) => (at % 3 ? [] : [blockOf(entries.slice(at, at + 3))]));
-  const open = async () => blocks.map(handleOf);
+  const open = async () => blocks.map(toBlockHandle);
   return {
     minTime: entries[0]!.time,
     maxTime: entries.at(-1)!.time,

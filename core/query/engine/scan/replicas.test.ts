@@ -1,4 +1,7 @@
-/** Replicas that have cut their chunks in other places, in one bucket: each entry counts once, and little text is read. */
+/**
+ * Tests replicas with different chunk boundaries in one bucket: each entry counts once, and little
+ * text is read.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../../fixtures/rounds.ts";
@@ -27,14 +30,14 @@ import { SIM_SCHEMA } from "../../../sim/schema.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
 import { Bucket } from "../../../storage/store/bucket.ts";
 import { startInlineBuild } from "../../../storage/store/segments/build.ts";
-import { Querier } from "../service.ts";
+import { Querier } from "../querier.ts";
 import { blockOf, type TestEntry } from "./memory-scanner.ts";
 
 const labels = createLabels({ app: "x" });
 const COUNT = 'sum(count_over_time({app="x"}[1m]))';
 const SCAN = 'sum(count_over_time({app="x"} | pattern "n=<n> <_>" | n != "" [1m]))';
 
-function entriesOf(random: Random, count: number): TestEntry[] {
+function generateEntries(random: Random, count: number): TestEntry[] {
   const gapsNs = [0, 1, 700_000, 1_000_000, random.int(1, 60) * 1e6];
   let time = EPOCH + 1n;
   return Array.from({ length: count }, (_, index) => ({
@@ -46,15 +49,15 @@ function entriesOf(random: Random, count: number): TestEntry[] {
   }));
 }
 
-/** Each replica takes its entries in the order given, and has chunks of so many. */
-async function stored(replicas: readonly { entries: TestEntry[]; chunkRows: number }[]) {
+/** Each replica ingests its entries in order and flushes every `chunkRows` of them. */
+async function storeReplicas(replicas: readonly { entries: TestEntry[]; chunkRows: number }[]) {
   const clock = new SimClock(EPOCH + 120n * SECOND);
   const limits = {
     of: () => ({ ...DEFAULT_LIMITS, allowStructuredMetadata: true, splitQueriesByIntervalMs: 0 }),
   };
-  const parts = { schema: SIM_SCHEMA, limits, codecs, clock, journal: NOOP_LOGGER };
+  const deps = { schema: SIM_SCHEMA, limits, codecs, clock, journal: NOOP_LOGGER };
   const bucket = new Bucket({
-    ...parts,
+    ...deps,
     objects: new MemoryObjectStore(),
     form: "plain",
     indexPrefix: "index/",
@@ -63,7 +66,7 @@ async function stored(replicas: readonly { entries: TestEntry[]; chunkRows: numb
   });
   for (const { entries, chunkRows } of replicas) {
     const settings = { ...DEFAULT_INGESTER, chunkBlockSize: 2000, chunkEncoding: "none" } as const;
-    const ingester = new Ingester({ ...parts, settings, meter: NOOP_METER });
+    const ingester = new Ingester({ ...deps, settings, meter: NOOP_METER });
     for (let first = 0; first < entries.length; first += chunkRows) {
       const rows = blockOf(entries.slice(first, first + chunkRows));
       await ingester.push(SINGLE_TENANT, [{ labels, labelText: printLabels(labels), rows }]);
@@ -75,7 +78,7 @@ async function stored(replicas: readonly { entries: TestEntry[]; chunkRows: numb
   return new Querier({ sources: [bucket.source], limits, clock, search, workers, taskBytes: 9000 });
 }
 
-async function counted(querier: Querier, query: string, time = EPOCH + 60n * SECOND) {
+async function runCount(querier: Querier, query: string, time = EPOCH + 60n * SECOND) {
   const request = { kind: "instant", query, time, limit: 1, direction: "forward" } as const;
   const run = querier.prepare([SINGLE_TENANT], request);
   const { result, stats } = await run.run(new AbortController().signal);
@@ -83,29 +86,31 @@ async function counted(querier: Querier, query: string, time = EPOCH + 60n * SEC
 }
 
 test("three replicas are counted without their text, and scanned once", async () => {
-  const entries = entriesOf(new Random(1), 3000);
-  const querier = await stored([700, 800, 1100].map((chunkRows) => ({ entries, chunkRows })));
-  const count = await counted(querier, COUNT);
-  const scan = await counted(querier, SCAN);
+  const entries = generateEntries(new Random(1), 3000);
+  const querier = await storeReplicas(
+    [700, 800, 1100].map((chunkRows) => ({ entries, chunkRows })),
+  );
+  const count = await runCount(querier, COUNT);
+  const scan = await runCount(querier, SCAN);
   assert.deepEqual([count.count, scan.count], [3000, 3000]);
   assert.ok(count.decompressedBytes < scan.decompressedBytes / 5, `${count.blocksRead} blocks`);
   assert.ok(scan.decompressedLines < 4000, `${scan.decompressedLines} lines`);
 });
 
-test("a short time within chunks has no text read for their ends, which lie outside", async () => {
-  const entries = entriesOf(new Random(1), 3000);
-  const querier = await stored([2500, 2700].map((chunkRows) => ({ entries, chunkRows })));
+test("a short range inside overlapping chunks is counted without reading text", async () => {
+  const entries = generateEntries(new Random(1), 3000);
+  const querier = await storeReplicas([2500, 2700].map((chunkRows) => ({ entries, chunkRows })));
   const time = entries[1500]!.time - (entries[1500]!.time % 1_000_000n);
   const within = entries.filter((entry) => entry.time > time - SECOND && entry.time <= time);
-  const found = await counted(querier, 'sum(count_over_time({app="x"}[1s]))', time);
+  const found = await runCount(querier, 'sum(count_over_time({app="x"}[1s]))', time);
   assert.deepEqual(
     [found.count, found.indexedLines, found.chunksDownloaded],
     [within.length, within.length, 0],
   );
 });
 
-test("entries that differ in a nanosecond, a byte or a pair of metadata are not taken for copies", async () => {
-  const entries = entriesOf(new Random(2), 900);
+test("entries that differ by a nanosecond, a byte or a metadata pair are not deduplicated", async () => {
+  const entries = generateEntries(new Random(2), 900);
   const changes: ((entry: TestEntry) => Partial<TestEntry>)[] = [
     ({ time }) => ({ time: time + 1n }),
     ({ line }) => ({ line: `${line.slice(0, -1)}!` }),
@@ -115,18 +120,18 @@ test("entries that differ in a nanosecond, a byte or a pair of metadata are not 
   ];
   for (const change of changes) {
     const others = entries.with(450, { ...entries[450]!, ...change(entries[450]!) });
-    const querier = await stored([
+    const querier = await storeReplicas([
       { entries, chunkRows: 500 },
       { entries: others, chunkRows: 400 },
     ]);
-    assert.equal((await counted(querier, COUNT)).count, 901, String(change));
+    assert.equal((await runCount(querier, COUNT)).count, 901, String(change));
   }
 });
 
-test("whatever replicas lack, repeat or have in another order, answers are those of one copy of all", async () => {
+test("replicas with missing, repeated or reordered entries give the results of one complete copy", async () => {
   for (let seed = 1; seed <= rounds(24); seed++) {
     const random = new Random(seed);
-    const all = entriesOf(random, 1200);
+    const all = generateEntries(random, 1200);
     const lacking = all.map(() =>
       random.int(0, random.pick([4, 300, 5000]) * (1 + (seed % 3) * 99)),
     );
@@ -140,7 +145,7 @@ test("whatever replicas lack, repeat or have in another order, answers are those
     const start = EPOCH + BigInt(random.pick([0, random.int(0, 2e9)]));
     const times = { start, end: start + BigInt(random.pick([5, 61])) * SECOND };
     const whole = await createLayoutQuerier(all, MEMORY);
-    const copies = await stored(replicas);
+    const copies = await storeReplicas(replicas);
     for (const query of [
       'sum by (side) (bytes_over_time({app="x"}[2s]))',
       'sum by (level) (sum_over_time({app="x"} | logfmt | unwrap n [7s]))',

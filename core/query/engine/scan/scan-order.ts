@@ -11,7 +11,7 @@ import { msToNs, nsToMs, nsToMsCeil } from "../../../model/time.ts";
 import type { IndexedChunk } from "../../../ports/chunk-index.ts";
 import type { BlockHandle, Span, StreamSpans } from "../../../ports/log-source.ts";
 import { sliceRows, trimBlockText } from "../../../storage/chunk/replicas.ts";
-import { handleOf } from "../../../storage/store/open-span.ts";
+import { toBlockHandle } from "../../../storage/store/open-span.ts";
 
 export interface ScanBounds {
   readonly low: bigint;
@@ -181,7 +181,7 @@ export function takeUpTo(
   const late = sliceRows(block, cut, block.rows);
   const [taken, rest] = isForward ? [early, late] : [late, early];
   if (rest.rows === 0) return block;
-  const handle = handleOf(rest);
+  const handle = toBlockHandle(rest);
   if (isInside(handle, window)) {
     const left = { ...of, handle, ...scanBounds(handle, window) };
     const place = pending.findIndex((other) => byLow(left, other) <= 0);

@@ -73,8 +73,8 @@ export class SourceScanner implements Scanner {
   async aggregate(plan: MetricScan, leaves: readonly LeafRun[], outer: ScanContext): Promise<void> {
     const { matchers, from, through } = plan.scan;
     const { context, cancel } = cancellable(outer);
-    const tools = { codecs: portableCodecs, search: context.search, clock: context.clock };
-    const { workers = inlineExchange(tools), memoryBytesMax = 0 } = this.#options;
+    const deps = { codecs: portableCodecs, search: context.search, clock: context.clock };
+    const { workers = inlineExchange(deps), memoryBytesMax = 0 } = this.#options;
     const select = {
       matchers,
       from,

@@ -1,6 +1,6 @@
 /**
- * Cases of the language as text, after Prometheus' promqltest: lines to load, then queries and what
- * they give. fixtures/logql/eval/README.md shows the form. Times are relative to EPOCH.
+ * Parses LogQL test cases in a format like Prometheus's promqltest, described in
+ * fixtures/logql/eval/README.md. Times are relative to EPOCH.
  */
 import { byName } from "../../../lib/labels/labels.ts";
 import type { Label, Labels } from "../../../model/labels.ts";
@@ -33,7 +33,7 @@ export interface CaseOptions {
 export function readCases(text: string): Case[] {
   const cases: Case[] = [];
   let entries: TestEntry[] = [];
-  for (const { line, head, body } of blocksOf(text)) {
+  for (const { line, head, body } of splitBlocks(text)) {
     if (head === "clear") entries = [];
     else if (head === "load") entries = [...entries, ...body.flatMap(loadLine)];
     else cases.push({ line, ...readEval(head), entries, want: body });
@@ -48,7 +48,7 @@ interface TextBlock {
 }
 
 /** A block is a line at the margin and the indented lines below it. `#` starts a comment line. */
-function blocksOf(text: string): TextBlock[] {
+function splitBlocks(text: string): TextBlock[] {
   const blocks: { line: number; head: string; body: string[] }[] = [];
   text.split("\n").forEach((source, index) => {
     if (source.trim() === "" || source.startsWith("#")) return;
@@ -74,7 +74,7 @@ function loadLine(text: string): TestEntry[] {
   }));
 }
 
-/** `{a="x", b="y"}`, values in double quotes; an empty one counts, for answers may have them. */
+/** Parses `{a="x", b="y"}`. Empty values are kept, because results may have them. */
 export function readLabels(text: string): Labels {
   const pairs = [...text.matchAll(/([\p{L}\w]+)=("(?:[^"\\]|\\.)*")/gu)];
   return pairs.map(([, name, value]): Label => [name!, JSON.parse(value!) as string]).sort(byName);

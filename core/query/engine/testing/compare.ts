@@ -1,4 +1,4 @@
-/** One random query over damaged lines, put to the engine and to the reference. */
+/** Runs one random query over malformed lines on the engine and on the reference implementation. */
 import { portableSearch } from "../../../lib/bytes/search.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { PipelineError } from "../../../logql/stages/pipeline-error.ts";
@@ -11,48 +11,48 @@ import { newScanStats } from "../../../model/stats.ts";
 import { Random } from "../../../sim/random.ts";
 import { MatchError } from "../operators/vector/binary.ts";
 import type { QueryParams } from "../plan/params.ts";
-import { stepsOf } from "../plan/steps.ts";
+import { computeSteps } from "../plan/steps.ts";
 import { MemoryScanner } from "../scan/memory-scanner.ts";
-import { isClose } from "./close.ts";
-import { damagedQuery, damagedStreams } from "./damaged.ts";
 import { evaluate } from "./evaluate.ts";
-import { NoAnswer, type ReferenceStream, vectorAt } from "./reference-metrics.ts";
+import { isClose } from "./float-equality.ts";
+import { generateQuery, generateStreams } from "./generators.ts";
+import { EvaluationError, type ReferenceStream, vectorAt } from "./reference-metrics.ts";
 
 const EPOCH = 1_700_002_800_000_000_000n;
 const SECOND = 1_000_000_000n;
 const CLOCK = { now: () => EPOCH, nowMs: () => 0, ticksMs: () => 0, sleep: async () => {} };
 
-/** Lines or samples; undefined when the query has no answer. */
+/** Lines or samples; undefined if the query fails. */
 type Samples = readonly { readonly what: string; readonly value: number }[] | undefined;
 
 export interface Comparison {
-  /** Lines or samples of the answer; undefined when there is none. */
+  /** The number of lines or samples; undefined if the query fails. */
   readonly found: number | undefined;
   /** What differs; undefined when nothing does. */
   readonly difference: string | undefined;
 }
 
-/** Question `index` of a seed. */
+/** Runs case `index` of a seed. */
 export async function compareOne(seed: number, index: number): Promise<Comparison> {
   const random = new Random(seed * 4_294_967_296 + index);
-  const streams = damagedStreams(random, EPOCH);
-  const query = damagedQuery(random);
+  const streams = generateStreams(random, EPOCH);
+  const query = generateQuery(random);
   const expr = parseQuery(query);
-  const params = paramsOf(random, expr.kind === "log");
+  const params = generateParams(random, expr.kind === "log");
   const blockRows = random.pick([1, 2, 500]);
-  const want = byReference(expr, params, streams);
-  const got = await byEngine(expr, params, new MemoryScanner(entriesOf(streams), blockRows));
+  const want = runReference(expr, params, streams);
+  const got = await runEngine(expr, params, new MemoryScanner(flattenEntries(streams), blockRows));
   if (isSame(want, got)) return { found: want?.length, difference: undefined };
-  const lines = entriesOf(streams).map(
+  const lines = flattenEntries(streams).map(
     ({ labels, line, time }) =>
       `  ${printLabels(labels)} ${(time - EPOCH) / SECOND}s ${JSON.stringify(line)}`,
   );
-  const asked = `${query}   from ${(params.start - EPOCH) / SECOND}s to ${(params.end - EPOCH) / SECOND}s step ${params.step / SECOND}s`;
-  const answers = [` reference: ${shown(want)}`, ` engine:    ${shown(got)}`];
-  return { found: want?.length, difference: [asked, ...lines, ...answers].join("\n") };
+  const description = `${query}   from ${(params.start - EPOCH) / SECOND}s to ${(params.end - EPOCH) / SECOND}s step ${params.step / SECOND}s`;
+  const results = [` reference: ${formatSamples(want)}`, ` engine:    ${formatSamples(got)}`];
+  return { found: want?.length, difference: [description, ...lines, ...results].join("\n") };
 }
 
-function paramsOf(random: Random, isLog: boolean): QueryParams {
+function generateParams(random: Random, isLog: boolean): QueryParams {
   const instant = !isLog && random.chance(0.5);
   const start = EPOCH + BigInt(random.int(0, 40)) * SECOND;
   return {
@@ -67,11 +67,11 @@ function paramsOf(random: Random, isLog: boolean): QueryParams {
   };
 }
 
-function entriesOf(streams: readonly ReferenceStream[]) {
+function flattenEntries(streams: readonly ReferenceStream[]) {
   return streams.flatMap(({ labels, entries }) => entries.map((entry) => ({ ...entry, labels })));
 }
 
-function byReference(
+function runReference(
   expr: Expr,
   params: QueryParams,
   streams: readonly ReferenceStream[],
@@ -81,79 +81,83 @@ function byReference(
       stream.entries.flatMap((entry) => {
         if (entry.time < params.start || entry.time >= params.end) return [];
         const row = rowOf(expr, stream.labels, entry);
-        return row === undefined ? [] : [lineOf(entry.time, row.labels(), row.line)];
+        return row === undefined ? [] : [toLineRow(entry.time, row.labels(), row.line)];
       }),
     );
   }
-  const steps = stepsOf(params);
+  const steps = computeSteps(params);
   try {
     return Array.from(
       { length: steps.count },
       (_, step) => steps.first + steps.step * BigInt(step),
     ).flatMap((time) =>
-      vectorAt(expr, time, streams).map(({ labels, value }) => sampleOf(time, labels, value)),
+      vectorAt(expr, time, streams).map(({ labels, value }) => toSampleRow(time, labels, value)),
     );
   } catch (error) {
-    if (error instanceof NoAnswer) return undefined;
+    if (error instanceof EvaluationError) return undefined;
     throw error;
   }
 }
 
-async function byEngine(expr: Expr, params: QueryParams, scanner: MemoryScanner): Promise<Samples> {
+async function runEngine(
+  expr: Expr,
+  params: QueryParams,
+  scanner: MemoryScanner,
+): Promise<Samples> {
   try {
     const context = { scanner, search: portableSearch, clock: CLOCK, stats: newScanStats() };
-    return flat(await evaluate(expr, params, context));
+    return flattenResult(await evaluate(expr, params, context));
   } catch (error) {
     if (error instanceof PipelineError || error instanceof MatchError) return undefined;
     throw error;
   }
 }
 
-function flat(result: QueryResult): Samples {
+function flattenResult(result: QueryResult): Samples {
   switch (result.kind) {
     case "streams":
       return result.streams.flatMap(({ labels, entries }) =>
-        entries.map(({ time, line }) => lineOf(time, labels, line)),
+        entries.map(({ time, line }) => toLineRow(time, labels, line)),
       );
     case "matrix":
       return result.series.flatMap(({ labels, times, values }) =>
-        times.map((ms, index) => sampleOf(BigInt(ms) * 1_000_000n, labels, values[index]!)),
+        times.map((ms, index) => toSampleRow(BigInt(ms) * 1_000_000n, labels, values[index]!)),
       );
     case "vector":
       return result.samples.map(({ labels, timeMs, value }) =>
-        sampleOf(BigInt(timeMs) * 1_000_000n, labels, value),
+        toSampleRow(BigInt(timeMs) * 1_000_000n, labels, value),
       );
     case "scalar":
       throw new Error("no question gives a number");
   }
 }
 
-function lineOf(time: bigint, labels: Parameters<typeof printLabels>[0], line: string) {
+function toLineRow(time: bigint, labels: Parameters<typeof printLabels>[0], line: string) {
   return { what: `${time - EPOCH} ${printLabels(labels)} ${JSON.stringify(line)}`, value: 0 };
 }
 
-function sampleOf(time: bigint, labels: Parameters<typeof printLabels>[0], value: number) {
+function toSampleRow(time: bigint, labels: Parameters<typeof printLabels>[0], value: number) {
   return { what: `${(time - EPOCH) / SECOND}s ${printLabels(labels)}`, value };
 }
 
 function isSame(want: Samples, got: Samples): boolean {
   if (want === undefined || got === undefined) return want === got;
-  const [a, b] = [want, got].map(inOrder) as [typeof want, typeof got];
+  const [a, b] = [want, got].map(sortSamples) as [typeof want, typeof got];
   return (
     a.length === b.length &&
     a.every(({ what, value }, index) => what === b[index]!.what && isClose(value, b[index]!.value))
   );
 }
 
-function inOrder(found: NonNullable<Samples>): NonNullable<Samples> {
+function sortSamples(found: NonNullable<Samples>): NonNullable<Samples> {
   return [...found].sort((a, b) =>
     a.what < b.what ? -1 : a.what > b.what ? 1 : a.value - b.value,
   );
 }
 
-function shown(found: Samples): string {
+function formatSamples(found: Samples): string {
   if (found === undefined) return "no answer";
-  return inOrder(found)
+  return sortSamples(found)
     .map(({ what, value }) => `${what} ${value}`)
     .join("; ");
 }

@@ -1,6 +1,6 @@
 /**
- * Texts for a fuzzer: queries by the grammar, most of them valid, then queries with pieces taken out,
- * put in or doubled, sequences of words, and bytes. The same seed gives the same text.
+ * Generates seeded fuzzer inputs: mostly valid queries from the grammar, mutated queries, token
+ * sequences and random bytes.
  */
 import { Random } from "../../../sim/random.ts";
 
@@ -11,9 +11,9 @@ export function fuzzText(seed: number, index: number): string {
   const random = new Random(seed * 4_294_967_296 + index);
   const kind = random.fraction();
   if (kind < 0.5) return new QueryWriter(random).query();
-  if (kind < 0.75) return damaged(random);
-  if (kind < 0.87) return words(random);
-  return bytes(random);
+  if (kind < 0.75) return generateMutatedQuery(random);
+  if (kind < 0.87) return generateTokens(random);
+  return generateBytes(random);
 }
 
 const UNWRAPPED =
@@ -60,8 +60,8 @@ const TEXTS = [
   "a<_>b",
   "\x1b[31m",
 ];
-/** Rare: with them nothing is left to run. */
-const REFUSED = ["(", "(?P<a>.)(?P<a>.)", "0x10", "", "<a><b>", "5", "1e", "*"];
+/** These are picked rarely, because they make the query invalid. */
+const INVALID_TOKENS = ["(", "(?P<a>.)(?P<a>.)", "0x10", "", "<a><b>", "5", "1e", "*"];
 const NUMBERS = [
   "0",
   "1",
@@ -109,8 +109,8 @@ const WORDS =
 /** Writes one query, a part at a time. */
 class QueryWriter {
   readonly #random: Random;
-  /** Parts that may still hold parts. */
-  #room = 12;
+  /** The remaining number of nested expressions. */
+  #nestingBudget = 12;
 
   constructor(random: Random) {
     this.#random = random;
@@ -183,7 +183,7 @@ class QueryWriter {
   }
 
   #filter(): string {
-    if (this.#room-- > 0 && this.fraction < 0.3) {
+    if (this.#nestingBudget-- > 0 && this.fraction < 0.3) {
       return `(${this.#filter()} ${this.#pick(["and", "or", ","])} ${this.#filter()})`;
     }
     const op = this.#pick(["=", "==", "!=", ">", ">=", "<", "<="]);
@@ -196,7 +196,7 @@ class QueryWriter {
   }
 
   #metric(): string {
-    const kind = this.#room-- > 0 ? this.fraction : 0;
+    const kind = this.#nestingBudget-- > 0 ? this.fraction : 0;
     if (kind < 0.4) return this.#range();
     if (kind < 0.65) return this.#vector();
     if (kind < 0.85) return this.#binary();
@@ -250,30 +250,38 @@ class QueryWriter {
   }
 
   #pick(list: readonly string[]): string {
-    return this.#random.pick(this.fraction < 0.01 ? REFUSED : list);
+    return this.#random.pick(this.fraction < 0.01 ? INVALID_TOKENS : list);
   }
 }
 
-function damaged(random: Random): string {
+function generateMutatedQuery(random: Random): string {
   let text = new QueryWriter(random).query();
   for (let change = random.int(1, 4); change > 0; change--) {
     const at = random.int(0, text.length + 1);
     const size = random.int(0, 8);
     const source = random.int(0, text.length + 1);
-    const pieces = ["", random.pick(WORDS), text.slice(source, source + 10), bytes(random, 2)];
+    const pieces = [
+      "",
+      random.pick(WORDS),
+      text.slice(source, source + 10),
+      generateBytes(random, 2),
+    ];
     text = text.slice(0, at) + random.pick(pieces) + text.slice(at + size);
   }
   return text;
 }
 
-function words(random: Random): string {
+function generateTokens(random: Random): string {
   const blank = random.pick(["", " "]);
   return Array.from({ length: random.int(1, 16) }, () => random.pick(WORDS)).join(blank);
 }
 
-/** Bytes as a text that came over HTTP: what is no UTF-8 has become U+FFFD. Now and then any UTF-16. */
-function bytes(random: Random, most = 40): string {
-  const size = random.int(1, most + 1);
+/**
+ * Returns random bytes decoded as over HTTP, with U+FFFD for invalid UTF-8, or sometimes arbitrary
+ * UTF-16.
+ */
+function generateBytes(random: Random, maxLength = 40): string {
+  const size = random.int(1, maxLength + 1);
   if (random.chance(0.3)) {
     return String.fromCharCode(...Array.from({ length: size }, () => random.int(0, 65536)));
   }

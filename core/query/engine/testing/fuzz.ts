@@ -1,6 +1,6 @@
 /**
- * Puts texts to parser, printer and engine. A text is answered or refused: any other error is a crash,
- * and so is a query that changes when it is printed and read again.
+ * Runs a fuzzer input through the parser, printer and engine. Any error other than BadRequest is a
+ * crash, and so is a query that does not round-trip through the printer.
  */
 import { portableSearch } from "../../../lib/bytes/search.ts";
 import { createLabels } from "../../../lib/labels/labels.ts";
@@ -16,13 +16,12 @@ import { BadRequest } from "../../../model/errors.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import { Random } from "../../../sim/random.ts";
-import { handleOf } from "../../../storage/store/open-span.ts";
+import { toBlockHandle } from "../../../storage/store/open-span.ts";
 import type { QueryParams } from "../plan/params.ts";
 import { SourceScanner } from "../scan/scanner.ts";
 import { evaluate } from "./evaluate.ts";
 import { fuzzText } from "./fuzz-text.ts";
 
-/** What became of one input. */
 export interface FuzzOutcome {
   readonly text: string;
   readonly kind: "answered" | "refused while parsed" | "refused while run" | "crashed";
@@ -37,7 +36,7 @@ export async function fuzzOne(seed: number, index: number): Promise<FuzzOutcome>
     const expr = parseQuery(text, { approxTopk: true });
     parsed = true;
     checkPrinting(expr);
-    await evaluate(expr, paramsOf(new Random(seed + index)), {
+    await evaluate(expr, generateParams(new Random(seed + index)), {
       scanner: SCANNER,
       search: portableSearch,
       clock: CLOCK,
@@ -73,7 +72,7 @@ const LIMITS = {
   enableMultiVariantQueries: true,
 };
 
-function paramsOf(random: Random): QueryParams {
+function generateParams(random: Random): QueryParams {
   const second = 1_000_000_000n;
   const start = EPOCH + BigInt(random.int(-5, 30)) * second;
   const steps = random.chance(0.02) ? 11_000 : random.int(0, 12);
@@ -91,7 +90,7 @@ function paramsOf(random: Random): QueryParams {
   };
 }
 
-/** Lines of all sorts: what parsers like and what they do not. */
+/** Well-formed and malformed lines for every parser. */
 const LINES: readonly (string | Uint8Array)[] = [
   'a=1 b="x y" level=error msg="it broke" dur=1.5s size=2KB ip=10.1.2.3 n=7',
   'a=2 b= level=info dur=oops size=-1 n=0x1F =x "q',
@@ -129,7 +128,7 @@ const SCANNER = new SourceScanner(SINGLE_TENANT, [
       const compiled = matchers.map(compileMatcher);
       return BLOCKS.filter(({ stream }) => matchesAll(compiled, stream.labels)).map(
         ({ stream, block }) => {
-          const handle = handleOf(block);
+          const handle = toBlockHandle(block);
           return { stream, spans: [{ ...handle, open: async () => [handle] }] };
         },
       );

@@ -1,6 +1,6 @@
 /**
- * Metric queries as their definitions read: each step for
- * itself, each line anew, over the stages of the reference. Slow, and written without a look at the engine.
+ * A slow reference implementation of metric queries, independent of the engine. It evaluates every
+ * line again for each step.
  */
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { QUANTITIES } from "../../../logql/stages/quantity.ts";
@@ -16,7 +16,7 @@ import type {
 import type { LabelFilter, Stage } from "../../../logql/syntax/ast-stages.ts";
 import type { Entry } from "../../../model/block.ts";
 import type { Labels } from "../../../model/labels.ts";
-import { naiveWindows } from "./naive.ts";
+import { naiveWindows } from "./reference-ranges.ts";
 
 export interface ReferenceStream {
   readonly labels: Labels;
@@ -29,10 +29,10 @@ export interface Sample {
   readonly value: number;
 }
 
-/** The query has no answer: a line failed that counts, or two vectors do not fit. */
-export class NoAnswer extends Error {}
+/** The query fails, because a counted line has an error or two vectors do not match. */
+export class EvaluationError extends Error {}
 
-/** The vector at one moment. Throws NoAnswer. */
+/** Evaluates the query at one timestamp. Throws EvaluationError. */
 export function vectorAt(expr: Expr, time: bigint, streams: readonly ReferenceStream[]): Sample[] {
   switch (expr.kind) {
     case "range":
@@ -40,13 +40,13 @@ export function vectorAt(expr: Expr, time: bigint, streams: readonly ReferenceSt
     case "vector-aggregation": {
       const grouping = expr.grouping ?? { without: false, names: [] };
       const { inner } = expr;
-      // A sum hands its labels down to what counts lines.
+      // A sum pushes its grouping down into the range aggregation.
       const isPushed = expr.op === "sum" && inner.kind === "range" && inner.grouping === undefined;
       const below = isPushed && SUMMED.has(inner.op) ? { ...inner, grouping } : inner;
-      return aggregated(expr.op, grouping, vectorAt(below, time, streams));
+      return aggregateVector(expr.op, grouping, vectorAt(below, time, streams));
     }
     case "binary":
-      return combined(expr, time, streams);
+      return evaluateBinary(expr, time, streams);
     default:
       throw new Error(`no reference for ${expr.kind}`);
   }
@@ -68,8 +68,8 @@ function rangeAt(
   const { op, range, grouping, parameter } = expr;
   const { unwrap, log, offset } = range;
   const isBytes = op.startsWith("bytes_");
-  const stages = isBytes ? log.stages : withoutIdleLines(log.stages);
-  const wanted = wantedBy(stages, expr);
+  const stages = isBytes ? log.stages : dropUnusedLineFormats(log.stages);
+  const wanted = getRequiredLabels(stages, expr);
   const end = time - offset;
   const groups = new Map<string, { labels: Labels; samples: NaiveRow[] }>();
   for (const stream of streams) {
@@ -78,7 +78,7 @@ function rangeAt(
       const row = rowOf({ ...log, stages }, stream.labels, entry, wanted);
       const value = row && sampleValue(row, unwrap, isBytes);
       if (row === undefined || value === undefined) continue;
-      if (row.error !== "" && row.get("__preserve_error__") !== "true") throw new NoAnswer();
+      if (row.error !== "" && row.get("__preserve_error__") !== "true") throw new EvaluationError();
       const labels =
         row.error !== "" ? row.labels() : sampleLabels(row.labels(), grouping, unwrap?.name);
       const key = printLabels(labels);
@@ -117,7 +117,7 @@ function sampleValue(
   return unwrap.filters.every((filter) => passesFilter(row, filter)) ? (value ?? 0) : undefined;
 }
 
-/** Of a row without an error: what the grouping leaves. */
+/** Applies the grouping to the labels of a row without an error. */
 function sampleLabels(
   labels: Labels,
   grouping: Grouping | undefined,
@@ -131,7 +131,7 @@ function sampleLabels(
 
 const READERS = new Set(["line-filter", "json", "logfmt", "regexp", "pattern", "unpack"]);
 
-function withoutIdleLines(stages: readonly Stage[]): Stage[] {
+function dropUnusedLineFormats(stages: readonly Stage[]): Stage[] {
   return stages.filter(
     ({ kind }, index) =>
       kind !== "line-format" || stages.slice(index).some((stage) => READERS.has(stage.kind)),
@@ -139,7 +139,10 @@ function withoutIdleLines(stages: readonly Stage[]): Stage[] {
 }
 
 /** The names that a query with `by` asks for; undefined for all. */
-function wantedBy(stages: readonly Stage[], { grouping, range }: RangeAggregation): Wanted {
+function getRequiredLabels(
+  stages: readonly Stage[],
+  { grouping, range }: RangeAggregation,
+): Wanted {
   if (grouping === undefined || grouping.without) return undefined;
   const names = [...grouping.names, ...(range.unwrap ? [range.unwrap.name] : [])];
   for (const filter of range.unwrap?.filters ?? []) names.push(...namesIn(filter));
@@ -159,14 +162,14 @@ function namesIn(filter: LabelFilter): string[] {
   return [filter.kind === "string" ? filter.matcher.name : filter.name];
 }
 
-/** Good for the templates of random queries. */
+/** Handles only the templates that the query generator produces. */
 function fieldsIn(template: string): string[] {
   return [...template.matchAll(/\.([a-z_]\w*)/g)].map(([, name]) => name!);
 }
 
-const filled = (labels: Labels): Labels => labels.filter(([, value]) => value !== "");
+const dropEmptyLabels = (labels: Labels): Labels => labels.filter(([, value]) => value !== "");
 
-function aggregated(op: string, grouping: Grouping, samples: readonly Sample[]): Sample[] {
+function aggregateVector(op: string, grouping: Grouping, samples: readonly Sample[]): Sample[] {
   const groups = new Map<string, { labels: Labels; values: number[] }>();
   for (const { labels: all, value } of samples) {
     const labels = all.filter(([name]) => grouping.names.includes(name) !== grouping.without);
@@ -175,12 +178,12 @@ function aggregated(op: string, grouping: Grouping, samples: readonly Sample[]):
     group.values.push(value);
   }
   return [...groups.values()].map(({ labels, values }) => ({
-    labels: grouping.without ? filled(labels) : labels,
-    value: foldOf(op, values),
+    labels: grouping.without ? dropEmptyLabels(labels) : labels,
+    value: reduceValues(op, values),
   }));
 }
 
-function foldOf(op: string, values: readonly number[]): number {
+function reduceValues(op: string, values: readonly number[]): number {
   // The first value is taken as it is, and with it the sign of a zero.
   const sum = values.reduce((a, b) => a + b);
   switch (op) {
@@ -199,7 +202,11 @@ function foldOf(op: string, values: readonly number[]): number {
   }
 }
 
-function combined(expr: BinaryExpr, time: bigint, streams: readonly ReferenceStream[]): Sample[] {
+function evaluateBinary(
+  expr: BinaryExpr,
+  time: bigint,
+  streams: readonly ReferenceStream[],
+): Sample[] {
   const { op, left, right } = expr;
   const { on, names }: Pick<VectorMatching, "on" | "names"> = expr.matching ?? {
     on: false,
@@ -212,23 +219,24 @@ function combined(expr: BinaryExpr, time: bigint, streams: readonly ReferenceStr
       return [{ labels, value: op === "*" ? value * number : value + number }];
     });
   }
-  const [ours, theirs] = [left, right].map((leg) => vectorAt(leg, time, streams)) as [
+  const [leftSamples, rightSamples] = [left, right].map((leg) => vectorAt(leg, time, streams)) as [
     Sample[],
     Sample[],
   ];
   const common = ({ labels }: Sample) =>
-    filled(labels).filter(([name]) => names.includes(name) === on);
+    dropEmptyLabels(labels).filter(([name]) => names.includes(name) === on);
   const key = (sample: Sample) => printLabels(common(sample));
   const has = (side: readonly Sample[], sample: Sample) =>
     side.some((other) => key(other) === key(sample));
-  if (op === "and") return ours.filter((sample) => has(theirs, sample));
-  if (op === "unless") return ours.filter((sample) => !has(theirs, sample));
-  if (op === "or") return [...ours, ...theirs.filter((sample) => !has(ours, sample))];
-  if (new Set(theirs.map(key)).size < theirs.length) throw new NoAnswer();
-  const matched = ours.filter((sample) => has(theirs, sample));
-  if (new Set(matched.map(key)).size < matched.length) throw new NoAnswer();
+  if (op === "and") return leftSamples.filter((sample) => has(rightSamples, sample));
+  if (op === "unless") return leftSamples.filter((sample) => !has(rightSamples, sample));
+  if (op === "or")
+    return [...leftSamples, ...rightSamples.filter((sample) => !has(leftSamples, sample))];
+  if (new Set(rightSamples.map(key)).size < rightSamples.length) throw new EvaluationError();
+  const matched = leftSamples.filter((sample) => has(rightSamples, sample));
+  if (new Set(matched.map(key)).size < matched.length) throw new EvaluationError();
   return matched.flatMap((sample) => {
-    const other = theirs.find((one) => key(one) === key(sample))!;
+    const other = rightSamples.find((one) => key(one) === key(sample))!;
     if (op === ">" && !(sample.value > other.value)) return [];
     const value =
       op === ">"

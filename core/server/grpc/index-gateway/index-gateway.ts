@@ -16,8 +16,8 @@ import {
   volumeResponse,
 } from "../../../query/remote/index-calls.ts";
 import { encodeStreamChunks } from "../../../query/remote/stream-chunks.ts";
+import { overlapFraction } from "../../../storage/store/index/estimate-volume.ts";
 import { inShards, resolveShards } from "../../../storage/store/index/shard.ts";
-import { shareOf } from "../../../storage/store/index/weigh.ts";
 import type { IndexedSeries } from "../../../storage/tsdb/series-cache.ts";
 
 /** The matcher by which queriers select a shard. */
@@ -94,7 +94,7 @@ async function streamSizes(source: LogSource, select: Select, { from, through }:
   return series.map(({ stream, chunks }) => {
     const volume = { stream, chunks: chunks.length, entries: 0, bytes: 0 };
     for (const ref of chunks) {
-      const share = shareOf(ref, from, through);
+      const share = overlapFraction(ref, from, through);
       volume.entries += Math.floor(ref.entries * share);
       volume.bytes += Math.floor(ref.kb * share) * 1024;
     }

@@ -23,7 +23,7 @@ import { type OrderedLine, orderedSamples } from "../../../query/engine/operator
 import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
 import { logPlan } from "../../../query/engine/plan/plan.ts";
 import { SourceScanner } from "../../../query/engine/scan/scanner.ts";
-import type { Follow } from "../../../query/engine/tail.ts";
+import type { SubscribeToTail } from "../../../query/engine/tail.ts";
 import { entryMessage } from "../../../query/frontend/protobuf.ts";
 import type { ScopedRequest } from "./scope.ts";
 import { type IngesterQueryDeps, requestScope } from "./scope.ts";
@@ -91,7 +91,7 @@ export async function* serveTail(
   query: string,
   call: ServerCallContext,
   deps: IngesterQueryDeps,
-  follow: Follow,
+  follow: SubscribeToTail,
 ) {
   const { signal } = call;
   const expr = parseLogQuery(query);

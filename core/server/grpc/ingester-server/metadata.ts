@@ -16,7 +16,7 @@ import {
   volumeResponse,
 } from "../../../query/remote/index-calls.ts";
 import { inShards, resolveShards } from "../../../storage/store/index/shard.ts";
-import { sumVolumes } from "../../../storage/store/joined-source.ts";
+import { sumVolumes } from "../../../storage/store/merged-source.ts";
 import { sortByBytes } from "../../../storage/tsdb/strings.ts";
 import type { IngesterQueryDeps } from "./scope.ts";
 

@@ -29,7 +29,7 @@ import { NOOP_LOGGER } from "../../../ports/logger.ts";
 import { NOOP_METER } from "../../../ports/meter.ts";
 import type { Pusher } from "../../../ports/pusher.ts";
 import type { Ring } from "../../../ports/ring.ts";
-import { Querier } from "../../../query/engine/service.ts";
+import { Querier } from "../../../query/engine/querier.ts";
 import { IngestersSource } from "../../../query/remote/ingesters-source.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { SimDisk } from "../../../sim/disk.ts";

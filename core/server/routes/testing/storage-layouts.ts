@@ -14,11 +14,11 @@ import { NOOP_LOGGER } from "../../../ports/logger.ts";
 import { NOOP_METER } from "../../../ports/meter.ts";
 import { inlineWorkers } from "../../../ports/workers.ts";
 import { runTask } from "../../../query/engine/exchange/run-task.ts";
-import { sharedTask } from "../../../query/engine/exchange/shared-task.ts";
+import { toSharedTask } from "../../../query/engine/exchange/shared-task.ts";
 import type { TaskWorkers } from "../../../query/engine/exchange/tasks.ts";
+import { Querier } from "../../../query/engine/querier.ts";
 import { blockOf, type TestEntry } from "../../../query/engine/scan/memory-scanner.ts";
-import { Querier } from "../../../query/engine/service.ts";
-import { isClose } from "../../../query/engine/testing/close.ts";
+import { isClose } from "../../../query/engine/testing/float-equality.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { SIM_SCHEMA } from "../../../sim/schema.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
@@ -67,7 +67,7 @@ export function createCloningWorkers(clock: SimClock): TaskWorkers {
   const tools = { codecs: portableCodecs, search: portableSearch, clock };
   return inlineWorkers(
     async (task, signal) =>
-      structuredClone(await runTask(structuredClone(sharedTask(task)), tools, signal)),
+      structuredClone(await runTask(structuredClone(toSharedTask(task)), tools, signal)),
     3,
   );
 }

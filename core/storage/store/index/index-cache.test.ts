@@ -1,6 +1,6 @@
 /**
- * The life of index files on this machine, over a store that counts what is asked of it: each file is
- * fetched once, survives the process, is fetched again when it is torn, and goes when it is not wanted.
+ * Tests the on-disk index cache and its sync: download once, survive restarts, refetch corrupt
+ * files and expire unused ones.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -20,7 +20,7 @@ import { IndexSync } from "./index-sync.ts";
 const HOUR = 3_600_000;
 const DAY = 24 * HOUR;
 
-/** A bucket somewhere, that notes every key that is read. */
+/** A store that records every key that is read. */
 class CountingStore extends MemoryObjectStore {
   readonly gets: string[] = [];
 
@@ -41,7 +41,7 @@ interface Machine {
   readonly lines: string[];
 }
 
-class World {
+class TestEnv {
   readonly remote = new CountingStore();
   readonly disk = new MemoryObjectStore();
   readonly clock = new SimClock(START);
@@ -60,7 +60,7 @@ class World {
     return this;
   }
 
-  /** A process that starts here. */
+  /** Simulates a process start on the same disk. */
   boot({ readyDays = 0, tenants = {}, readersBytes = 1 << 20 }: BootOptions = {}): Machine {
     const { clock } = this;
     const lines: string[] = [];
@@ -99,13 +99,12 @@ class World {
 
 interface BootOptions {
   readonly readyDays?: number;
-  /** Days of single tenants. */
+  /** Per-tenant overrides of `readyDays`. */
   readonly tenants?: Readonly<Record<string, number>>;
   readonly readersBytes?: number;
 }
 
-/** How many streams there are, by the index. */
-async function ask(
+async function countChunks(
   { bucket }: Machine,
   warnings: string[] = [],
   from = START - BigInt(40 * DAY) * 1_000_000n,
@@ -116,14 +115,17 @@ async function ask(
   return (await bucket.source.streams(select)).reduce((sum, { spans }) => sum + spans.length, 0);
 }
 
-test("a file is fetched once, by however many questions and processes", async () => {
-  const world = await new World().fill(3);
-  const first = world.boot();
-  assert.deepEqual(await Promise.all([ask(first), ask(first), ask(first)]), [3, 3, 3]);
-  assert.equal(world.remote.indexGets().length, 3);
-  assert.equal(await ask(world.boot()), 3);
-  assert.deepEqual(world.remote.indexGets(), []);
-  for (const key of await world.diskKeys()) {
+test("a file is downloaded once across concurrent queries and restarts", async () => {
+  const env = await new TestEnv().fill(3);
+  const first = env.boot();
+  assert.deepEqual(
+    await Promise.all([countChunks(first), countChunks(first), countChunks(first)]),
+    [3, 3, 3],
+  );
+  assert.equal(env.remote.indexGets().length, 3);
+  assert.equal(await countChunks(env.boot()), 3);
+  assert.deepEqual(env.remote.indexGets(), []);
+  for (const key of await env.diskKeys()) {
     assert.match(key, /^index_\d{5}\/\d+-u\d\.tsdb\.[0-9a-f]{8}$/);
   }
 });
@@ -136,81 +138,81 @@ for (const [harm, change] of [
     (bytes: Uint8Array) => bytes.map((byte, at) => (at === 80 ? byte ^ 1 : byte)),
   ],
 ] as const) {
-  test(`a cached file that is ${harm} is fetched again, and the answer is whole`, async () => {
-    const world = await new World().fill(2);
-    await ask(world.boot());
-    world.remote.indexGets();
-    const [key] = await world.diskKeys();
-    await world.disk.put(key!, change((await world.disk.get(key!))!));
+  test(`a cached file that is ${harm} is downloaded again, and the result is complete`, async () => {
+    const env = await new TestEnv().fill(2);
+    await countChunks(env.boot());
+    env.remote.indexGets();
+    const [key] = await env.diskKeys();
+    await env.disk.put(key!, change((await env.disk.get(key!))!));
     const warnings: string[] = [];
-    assert.equal(await ask(world.boot(), warnings), 2);
+    assert.equal(await countChunks(env.boot(), warnings), 2);
     assert.deepEqual(warnings, []);
-    assert.equal(world.remote.indexGets().length, 1);
-    assert.equal(await ask(world.boot()), 2);
-    assert.deepEqual(world.remote.indexGets(), []);
+    assert.equal(env.remote.indexGets().length, 1);
+    assert.equal(await countChunks(env.boot()), 2);
+    assert.deepEqual(env.remote.indexGets(), []);
   });
 }
 
-test("a file that is damaged in the bucket is not cached, and asked for when it may be whole again", async () => {
-  const world = await new World().fill(1);
-  const { key } = (await Array.fromAsync(world.remote.list("index/")))[0]!;
-  const bytes = (await world.remote.get(key))!;
-  await world.remote.put(key, bytes.slice(0, 50));
-  const machine = world.boot();
+test("a file that is corrupt in the bucket is not cached, and is retried", async () => {
+  const env = await new TestEnv().fill(1);
+  const { key } = (await Array.fromAsync(env.remote.list("index/")))[0]!;
+  const bytes = (await env.remote.get(key))!;
+  await env.remote.put(key, bytes.slice(0, 50));
+  const machine = env.boot();
   const warnings: string[] = [];
-  assert.equal(await ask(machine, warnings), 0);
+  assert.equal(await countChunks(machine, warnings), 0);
   assert.equal(warnings.length, 1);
-  assert.deepEqual(await world.diskKeys(), []);
-  await world.remote.put(key, bytes);
-  assert.equal(await ask(machine), 1);
+  assert.deepEqual(await env.diskKeys(), []);
+  await env.remote.put(key, bytes);
+  assert.equal(await countChunks(machine), 1);
 });
 
-test("more tables than memory has room for are read from the disk, not from the bucket", async () => {
-  const world = await new World().fill(4);
-  const machine = world.boot({ readersBytes: 1 });
-  for (let round = 0; round < 3; round++) assert.equal(await ask(machine), 4);
-  assert.equal(world.remote.indexGets().length, 4);
+test("files evicted from memory are reloaded from disk, not from the bucket", async () => {
+  const env = await new TestEnv().fill(4);
+  const machine = env.boot({ readersBytes: 1 });
+  for (let round = 0; round < 3; round++) assert.equal(await countChunks(machine), 4);
+  assert.equal(env.remote.indexGets().length, 4);
 });
 
-test("a disk that refuses costs the cache and not the query", async () => {
-  const world = await new World().fill(2);
-  world.disk.faults.add({ op: "put", error: "ENOSPC" });
-  const machine = world.boot();
-  assert.equal(await ask(machine), 2);
-  assert.deepEqual(await world.diskKeys(), []);
+test("a disk failure bypasses the cache without failing the query", async () => {
+  const env = await new TestEnv().fill(2);
+  env.disk.faults.add({ op: "put", error: "ENOSPC" });
+  const machine = env.boot();
+  assert.equal(await countChunks(machine), 2);
+  assert.deepEqual(await env.diskKeys(), []);
   assert.ok(machine.lines.includes("index cache"));
-  world.disk.faults.add({ op: "list" });
-  world.disk.faults.add({ op: "get" });
-  assert.equal(await ask(world.boot()), 2);
+  env.disk.faults.add({ op: "list" });
+  env.disk.faults.add({ op: "get" });
+  assert.equal(await countChunks(env.boot()), 2);
 });
 
-test("tables of the last days are fetched before anybody asks", async () => {
-  const world = await new World().fill(4);
-  const machine = world.boot({ readyDays: 2 });
+test("sync() prefetches the tables of recent days", async () => {
+  const env = await new TestEnv().fill(4);
+  const machine = env.boot({ readyDays: 2 });
   await machine.sync.sync();
-  assert.equal(world.remote.indexGets().length, 3);
+  assert.equal(env.remote.indexGets().length, 3);
   assert.equal(machine.lines.filter((line) => line === "downloaded file").length, 3);
-  assert.equal(await ask(machine, [], START - BigInt(2 * DAY) * 1_000_000n), 3);
-  assert.deepEqual(world.remote.indexGets(), []);
+  assert.equal(await countChunks(machine, [], START - BigInt(2 * DAY) * 1_000_000n), 3);
+  assert.deepEqual(env.remote.indexGets(), []);
 });
 
-test("a tenant's own files are fetched for as many days as the tenant has", async () => {
-  const world = await new World().fill(4);
-  const keys = (await Array.fromAsync(world.remote.list("index/"))).map(({ key }) => key);
+test("sync() prefetches a tenant's files for its configured number of days", async () => {
+  const env = await new TestEnv().fill(4);
+  const keys = (await Array.fromAsync(env.remote.list("index/"))).map(({ key }) => key);
   const owned = (tenant: string) =>
     keys.map((key) => key.replace(/[^/]+$/, `${tenant}/1-compactor-2-3.tsdb.gz`));
   for (const tenant of ["a", "b"]) {
     for (const [at, key] of owned(tenant).entries()) {
-      await world.remote.put(key, (await world.remote.get(keys[at]!))!);
+      await env.remote.put(key, (await env.remote.get(keys[at]!))!);
     }
   }
-  for (const key of keys) await world.remote.delete(key);
+  for (const key of keys) await env.remote.delete(key);
   const fetched = async (options: BootOptions) => {
-    await Promise.all((await world.diskKeys()).map((key) => world.disk.delete(key)));
-    const machine = world.boot(options);
-    world.remote.indexGets();
+    await Promise.all((await env.diskKeys()).map((key) => env.disk.delete(key)));
+    const machine = env.boot(options);
+    env.remote.indexGets();
     await machine.sync.sync();
-    const tenants = world.remote.indexGets().map((key) => key.split("/")[2]!);
+    const tenants = env.remote.indexGets().map((key) => key.split("/")[2]!);
     return tenants.sort().join("");
   };
   assert.equal(await fetched({}), "");
@@ -219,61 +221,61 @@ test("a tenant's own files are fetched for as many days as the tenant has", asyn
   assert.equal(await fetched({ readyDays: 1, tenants: { a: 2, b: 0 } }), "aaa");
 });
 
-test("a round fetches what is new in the tables that are here, and drops what the bucket dropped", async () => {
-  const world = await new World().fill(2);
-  const machine = world.boot();
-  await ask(machine);
-  world.remote.indexGets();
-  const keys = (await Array.fromAsync(world.remote.list("index/"))).map(({ key }) => key);
+test("sync() downloads new files of cached tables and evicts deleted ones", async () => {
+  const env = await new TestEnv().fill(2);
+  const machine = env.boot();
+  await countChunks(machine);
+  env.remote.indexGets();
+  const keys = (await Array.fromAsync(env.remote.list("index/"))).map(({ key }) => key);
   const tenantKey = keys[0]!.replace(/[^/]+$/, "fake/1-compactor-2-3.tsdb.gz");
   const newer = keys[1]!.replace(/[^/]+$/, "9-new.tsdb.gz");
-  await world.remote.put(newer, (await world.remote.get(keys[1]!))!);
-  await world.remote.put(tenantKey, (await world.remote.get(keys[0]!))!);
-  await world.remote.delete(keys[0]!);
-  await world.remote.put("index/index_10000/x.tsdb.gz", new Uint8Array(9));
-  world.remote.indexGets();
+  await env.remote.put(newer, (await env.remote.get(keys[1]!))!);
+  await env.remote.put(tenantKey, (await env.remote.get(keys[0]!))!);
+  await env.remote.delete(keys[0]!);
+  await env.remote.put("index/index_10000/x.tsdb.gz", new Uint8Array(9));
+  env.remote.indexGets();
   await machine.sync.sync();
-  // Nobody asked for the tenant's own file nor for the old table.
-  assert.deepEqual(world.remote.indexGets(), [newer]);
-  const disk = await world.diskKeys();
+  // The tenant's file and the old table were never queried.
+  assert.deepEqual(env.remote.indexGets(), [newer]);
+  const disk = await env.diskKeys();
   assert.equal(disk.length, 2);
   assert.ok(disk.some((key) => key.includes("9-new.tsdb.")));
-  for (const { key } of await Array.fromAsync(world.remote.list("index/"))) {
-    await world.remote.delete(key);
+  for (const { key } of await Array.fromAsync(env.remote.list("index/"))) {
+    await env.remote.delete(key);
   }
   await machine.sync.sync();
-  assert.deepEqual(await world.diskKeys(), []);
+  assert.deepEqual(await env.diskKeys(), []);
 });
 
-test("tables that nobody asks for leave the disk after their time", async () => {
-  const world = await new World().fill(2);
-  const machine = world.boot();
-  const ending = new AbortController();
-  const running = machine.sync.run(ending.signal);
-  await ask(machine);
-  for (let hour = 0; hour < 20; hour++) await world.clock.advance(HOUR);
-  assert.equal((await world.diskKeys()).length, 2);
-  await ask(machine, [], START - 1000n);
-  for (let hour = 0; hour < 10; hour++) await world.clock.advance(HOUR);
-  const left = await world.diskKeys();
+test("unused tables are evicted from disk after the TTL", async () => {
+  const env = await new TestEnv().fill(2);
+  const machine = env.boot();
+  const controller = new AbortController();
+  const running = machine.sync.run(controller.signal);
+  await countChunks(machine);
+  for (let hour = 0; hour < 20; hour++) await env.clock.advance(HOUR);
+  assert.equal((await env.diskKeys()).length, 2);
+  await countChunks(machine, [], START - 1000n);
+  for (let hour = 0; hour < 10; hour++) await env.clock.advance(HOUR);
+  const left = await env.diskKeys();
   assert.equal(left.length, 1);
   assert.ok(left[0]!.startsWith(`index_${Math.floor(Number(START / 10n ** 9n) / 86_400)}/`));
-  ending.abort();
+  controller.abort();
   await running;
 });
 
-test("names that are more than names are not written to the disk", async () => {
-  const { cache } = new World().boot();
+test("unsafe paths are not written to disk", async () => {
+  const { cache } = new TestEnv().boot();
   const bytes = new Uint8Array(3);
-  for (const place of [
+  for (const path of [
     "../x.tsdb",
     "index_1/../x.tsdb",
     "index_1/.tsdb",
     "index_1/a\\b.tsdb",
     `t/${"x".repeat(300)}.tsdb`,
   ]) {
-    await cache.put(place, bytes);
-    assert.equal(await cache.has(place), false, place);
+    await cache.put(path, bytes);
+    assert.equal(await cache.has(path), false, path);
   }
   await cache.put("index_1/tenant!-_.*'()/f.tsdb", bytes);
   assert.deepEqual(await cache.get("index_1/tenant!-_.*'()/f.tsdb"), bytes);

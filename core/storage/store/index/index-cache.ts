@@ -1,13 +1,9 @@
 /**
- * Index files kept in a folder of this machine, decompressed, so that each is fetched from the bucket
- * once and outlives the process:
+ * An on-disk cache of decompressed index files, so that each is downloaded once and survives
+ * restarts. Files are named `<table>/[<tenant>/]<file>.tsdb.<crc32c>`.
  *
- *     index_19658/1700000123-host-1.tsdb.5f3a09c1            a file of all tenants
- *     index_19658/fake/1700000456-compactor-….tsdb.90be1177   a file of one
- *
- * The end of a name is the CRC-32C of the whole file: a file that is torn, flipped or cut is known
- * when it is read, and fetched again. The folder is only a cache: whatever it refuses is logged and
- * the bucket is asked.
+ * The checksum is verified on every read, and a corrupt file is downloaded again. Disk errors are
+ * logged and treated as cache misses.
  */
 import { crc32c } from "../../../lib/bytes/crc32c.ts";
 import { Corrupt, Unavailable } from "../../../model/errors.ts";
@@ -18,16 +14,16 @@ import type { ObjectStore } from "../../../ports/object-store.ts";
 import { listKeys } from "../objects/list-keys.ts";
 
 export interface IndexCacheOptions {
-  /** The folder, as a store of its own. */
+  /** The cache directory. */
   readonly folder: ObjectStore;
   readonly clock: Clock;
   readonly journal: Journal;
-  /** Tables that nobody asked for so long are removed. */
+  /** Tables not queried for this long are evicted. */
   readonly ttlMs: number;
 }
 
 const CACHED = /^((?:[^/]+\/){1,2}[^/]+\.tsdb)\.([0-9a-f]{8})$/;
-/** Names come from whoever writes to the bucket: what could be more than a name is not cached. */
+/** Names from the bucket are untrusted, so a path with an unsafe component is not cached. */
 const SAFE_NAME = /^[\w!*'()+=@,-][\w.!*'()+=@,-]{0,180}$/;
 
 export class IndexCache {
@@ -44,7 +40,7 @@ export class IndexCache {
   async get(path: string): Promise<Uint8Array | undefined> {
     const name = (await this.#names()).get(path);
     if (name === undefined) return undefined;
-    const bytes = await this.#forgiving(() => this.#options.folder.get(name));
+    const bytes = await this.#ignoreDiskErrors(() => this.#options.folder.get(name));
     if (bytes !== undefined && fileName(path, bytes) === name) return bytes;
     const fields = { file: name, bytes: bytes?.length ?? 0 };
     this.#options.journal.log("warn", "cached index file is damaged, fetching it again", fields);
@@ -54,7 +50,7 @@ export class IndexCache {
 
   /** Keeps a file's table from expiring, also while the file is served from memory. */
   use(path: string): void {
-    this.#usedMs.set(tableOf(path), this.#options.clock.nowMs());
+    this.#usedMs.set(tableFromPath(path), this.#options.clock.nowMs());
   }
 
   async has(path: string): Promise<boolean> {
@@ -66,13 +62,14 @@ export class IndexCache {
     const name = fileName(path, bytes);
     if (names.get(path) === name || !path.split("/").every((part) => SAFE_NAME.test(part))) return;
     if (names.has(path)) await this.remove([path]);
-    if (await this.#forgiving(() => this.#options.folder.put(name, bytes))) names.set(path, name);
+    if (await this.#ignoreDiskErrors(() => this.#options.folder.put(name, bytes)))
+      names.set(path, name);
     this.use(path);
   }
 
   /** The paths of the cached files, by table. */
   async tables(): Promise<Map<string, string[]>> {
-    return groupBy((await this.#names()).keys(), tableOf);
+    return groupBy((await this.#names()).keys(), tableFromPath);
   }
 
   async remove(paths: readonly string[]): Promise<void> {
@@ -80,7 +77,7 @@ export class IndexCache {
     for (const path of paths) {
       const name = names.get(path);
       names.delete(path);
-      if (name !== undefined) await this.#forgiving(() => this.#options.folder.delete(name));
+      if (name !== undefined) await this.#ignoreDiskErrors(() => this.#options.folder.delete(name));
     }
   }
 
@@ -96,18 +93,18 @@ export class IndexCache {
     }
   }
 
-  /** File names by path. What an earlier process left counts as used now. */
+  /** Returns the file names by path. Files from an earlier process count as just used. */
   #names(): Promise<Map<string, string>> {
     const list = () => listKeys(this.#options.folder, "", CACHED);
-    this.#listing ??= this.#forgiving(list).then((names = []) => {
+    this.#listing ??= this.#ignoreDiskErrors(list).then((names = []) => {
       for (const name of names) this.use(name);
       return new Map(names.map((name) => [CACHED.exec(name)![1]!, name]));
     });
     return this.#listing;
   }
 
-  /** A full or broken disk costs the cache, not the query. */
-  async #forgiving<T>(work: () => Promise<T>): Promise<T | undefined> {
+  /** A full or broken disk must not fail the query. */
+  async #ignoreDiskErrors<T>(work: () => Promise<T>): Promise<T | undefined> {
     try {
       return await work();
     } catch (error) {
@@ -118,7 +115,7 @@ export class IndexCache {
   }
 }
 
-function tableOf(path: string): string {
+function tableFromPath(path: string): string {
   return path.slice(0, path.indexOf("/"));
 }
 

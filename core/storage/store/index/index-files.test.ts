@@ -1,4 +1,4 @@
-/** What is kept open counts with its decoded series, and stays within the bound. */
+/** Tests the memory limit of open index files and the consistency of listings during compaction. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryCache } from "../../../lib/cache/cache.ts";
@@ -17,8 +17,8 @@ const FILES = ["a", "b", "c"];
 const SERIES = 200;
 const EVERYTHING = { tenant: SINGLE_TENANT, matchers: [], fromMs: 0, throughMs: 100 };
 
-/** Files of as many bytes each, and what the gauge of open bytes says. */
-async function given(readersBytes: number, memory = new MemoryCache()) {
+/** Uploads files of equal size and captures the open-bytes gauge. */
+async function setUp(readersBytes: number, memory = new MemoryCache()) {
   const gauge = { bytes: 0 };
   const files = new IndexFiles({
     objects: new MemoryObjectStore(),
@@ -44,21 +44,21 @@ async function given(readersBytes: number, memory = new MemoryCache()) {
   return { files, open, decode, gauge };
 }
 
-test("decoded series count, and the files used longest ago make room for them", async () => {
-  const sizes = await given(1 << 30);
+test("decoded series count towards the limit and evict the least recently used files", async () => {
+  const sizes = await setUp(1 << 30);
   const one = await sizes.open("a");
   const plain = one.bytes;
   for (let round = 0; round < 2; round++) sizes.decode("a", one);
   assert.ok(one.bytes > plain);
   assert.equal(sizes.gauge.bytes, one.bytes);
 
-  // Room for all three as they are, and for one of them decoded beside another.
+  // The limit fits all three files undecoded, or one decoded and one undecoded.
   const bound = Math.max(4 * plain, one.bytes + plain);
-  const { open, decode, gauge } = await given(bound);
+  const { open, decode, gauge } = await setUp(bound);
   for (let round = 0; round < 4; round++) {
     for (const name of FILES) {
       const file = await open(name);
-      for (let asked = 0; asked < 2; asked++) decode(name, file);
+      for (let lookup = 0; lookup < 2; lookup++) decode(name, file);
       assert.equal(file.bytes, one.bytes, `${name} is decoded`);
       assert.ok(gauge.bytes <= bound, `${gauge.bytes} of ${bound} bytes`);
       assert.ok(gauge.bytes >= file.bytes);
@@ -66,17 +66,17 @@ test("decoded series count, and the files used longest ago make room for them", 
   }
 });
 
-test("a file that was let go of while it is looked at does not count when it is decoded", async () => {
-  const { open, decode, gauge } = await given(1);
+test("decoding an evicted file does not count towards the limit", async () => {
+  const { open, decode, gauge } = await setUp(1);
   const old = await open("a");
   const young = await open("b");
   assert.equal(gauge.bytes, young.bytes);
-  for (let asked = 0; asked < 2; asked++) decode("a", old);
+  for (let lookup = 0; lookup < 2; lookup++) decode("a", old);
   assert.equal(gauge.bytes, young.bytes);
 });
 
 test("a file that fills the cache budget and the listings do not evict each other", async () => {
-  const { files, open } = await given(1 << 30, new MemoryCache(1000));
+  const { files, open } = await setUp(1 << 30, new MemoryCache(1000));
   const listing = await files.folder("index_1");
   const file = await open("a");
   assert.ok((await files.folder("index_1")) === listing, "listed again");

@@ -1,6 +1,6 @@
 /**
- * Index files of a bucket: what there is, and readers of those in use, within a bound of bytes. A file
- * is fetched once however many ask for it at once; with a cache on disk, once for good.
+ * Lists, downloads and uploads a bucket's index files, and caches open readers within a byte limit.
+ * Concurrent requests for a file share one download, and the disk cache avoids later ones.
  */
 
 import { type CacheRegion, MemoryCache, type Sized } from "../../../lib/cache/cache.ts";
@@ -26,8 +26,7 @@ const LISTED_WAIT_MS = 60_000;
 const LISTED_POLL_MS = 1000;
 const LISTED_FAILURES_MAX = 4;
 
-/** How index files are kept; each has a default. */
-export interface IndexKeeping {
+export interface IndexCacheSettings {
   readonly listingMs?: number;
   readonly readersBytes?: number;
   readonly cache?: IndexCache;
@@ -35,9 +34,9 @@ export interface IndexKeeping {
   readonly onUpload?: (table: string, name: string, stored: Uint8Array) => Promise<void>;
 }
 
-export interface IndexFilesOptions extends IndexKeeping, ListingsOptions {
+export interface IndexFilesOptions extends IndexCacheSettings, ListingsOptions {
   readonly codecs: Codecs;
-  /** Where tables lie: `index/`. */
+  /** The key prefix of the tables, such as `index/`. */
   readonly prefix: string;
   readonly memory?: MemoryCache;
   readonly journal?: Journal;
@@ -98,7 +97,10 @@ export class IndexFiles {
     return file;
   }
 
-  /** Runs a lookup and accounts for what it has decoded. Returns the damage that it met. */
+  /**
+   * Runs a lookup and accounts for the memory it decoded. Returns the error if the file is
+   * unreadable.
+   */
   use(key: string, file: OpenIndex, lookup: (file: OpenIndex, key: string) => void) {
     const before = file.bytes;
     try {
@@ -114,19 +116,22 @@ export class IndexFiles {
   }
 
   /** The schema of a boltdb-shipper file's entries; undefined when it is gone or a tsdb file. */
-  async boltSchemaOf(key: string): Promise<SchemaVersion | undefined> {
+  async readBoltSchema(key: string): Promise<SchemaVersion | undefined> {
     return isBoltKey(key) ? (await fetchStoredIndex({ key }, this.#options))?.schema : undefined;
   }
 
-  /** Writes an index file and returns its key. `packed` is what the bucket gets of it, when that is not the same compressed. */
+  /**
+   * Uploads an index file and returns its key. `compressed` overrides the stored bytes, which
+   * default to `bytes` gzipped.
+   */
   async upload(
     table: string,
     name: string,
     bytes: Uint8Array,
-    packed?: Uint8Array,
+    compressed?: Uint8Array,
   ): Promise<string> {
     const { codecs, prefix, objects, meter = NOOP_METER, cache } = this.#options;
-    const stored = packed ?? (await codecs.compress(ENCODINGS.gzip, bytes));
+    const stored = compressed ?? (await codecs.compress(ENCODINGS.gzip, bytes));
     const key = `${prefix}${table}/${name}${GZIP_SUFFIX}`;
     const put = () => objects.put(key, stored);
     await counted(meter, "loki_tsdb_shipper_tables_upload_operation_total", put);
@@ -171,7 +176,7 @@ export class IndexFiles {
     );
   }
 
-  /** Forgets listings and readers, so that the next look asks the store. */
+  /** Clears the cached listings and readers. */
   forget(): void {
     this.#listings.clear();
     this.#readers.clear();

@@ -1,7 +1,6 @@
 /**
- * Keeps a bucket's index files at hand: at the start those of the days that queries must be ready for,
- * then again and again what is new in the tables that are here; what the bucket has no more goes, and
- * so do tables that nobody asks for.
+ * Periodically syncs the on-disk index cache with the bucket: prefetches recent tables, downloads
+ * new files of cached tables, and evicts deleted files and unused tables.
  */
 
 import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
@@ -26,11 +25,11 @@ export interface IndexSyncOptions {
   readonly ready: ReadyDays;
 }
 
-/** Days before today whose tables are fetched before anybody asks; 0 for none. Asked anew in each round. */
+/** How many past days to prefetch; 0 for none. The values are read again for each sync. */
 export interface ReadyDays {
-  /** Of one tenant's own files. */
+  /** Applies to one tenant's files. */
   of(tenant: string): number;
-  /** Of the tenant who has most: of files that are all tenants' together. */
+  /** The maximum over all tenants, which applies to multi-tenant files. */
   most(): number;
 }
 
@@ -41,7 +40,7 @@ export class IndexSync {
     this.#options = options;
   }
 
-  /** Until the signal is aborted. */
+  /** Syncs until the signal is aborted. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, cache, resyncMs } = this.#options;
     let cleanedMs = clock.ticksMs();
@@ -55,7 +54,7 @@ export class IndexSync {
     }
   }
 
-  /** One round. A failure is logged; the next round may have more luck. */
+  /** Syncs once. A failure is logged and left to the next sync. */
   async sync(): Promise<void> {
     const { files, cache, clock, journal, meter } = this.#options;
     const startMs = clock.ticksMs();
@@ -65,21 +64,21 @@ export class IndexSync {
       for (const [table, paths] of cached) if (!stored.has(table)) await cache.remove(paths);
       for (const table of stored) {
         const paths = cached.get(table) ?? [];
-        if (paths.length > 0 || this.#mustBeReady(table)) await this.#syncTable(table, paths);
+        if (paths.length > 0 || this.#shouldPrefetch(table)) await this.#syncTable(table, paths);
       }
       const seconds = (clock.ticksMs() - startMs) / 1000;
       meter.gauge("loki_tsdb_shipper_tables_download_operation_duration_seconds", seconds);
     }).catch((err) => journal.log("error", "syncing index tables failed", { err }));
   }
 
-  /** The files of those tenants that asked for the table, or for whom it must be here before they do. */
+  /** Syncs the multi-tenant files and those of tenants that are cached or must be prefetched. */
   async #syncTable(table: string, cached: readonly string[]): Promise<void> {
     const { files, cache, journal } = this.#options;
     const { folders, keys } = await files.folder(table, { fresh: true });
-    const here = new Set(cached.map((path) => parseIndexKey("", path)?.tenant));
+    const cachedTenants = new Set(cached.map((path) => parseIndexKey("", path)?.tenant));
     const wanted = [...keys];
     for (const tenant of folders) {
-      if (!here.has(tenant) && !this.#mustBeReady(table, tenant)) continue;
+      if (!cachedTenants.has(tenant) && !this.#shouldPrefetch(table, tenant)) continue;
       wanted.push(...(await files.folder(`${table}/${tenant}`, { fresh: true })).keys);
     }
     journal.log("debug", "listed files", { "table-name": table, count: wanted.length });
@@ -95,8 +94,8 @@ export class IndexSync {
     await cache.remove(cached.filter((path) => !listed.has(path)));
   }
 
-  /** For the tenant; for anybody when it is left out. */
-  #mustBeReady(table: string, tenant?: string): boolean {
+  /** Without a tenant, checks whether any tenant needs the table. */
+  #shouldPrefetch(table: string, tenant?: string): boolean {
     const { clock, ready } = this.#options;
     const days = tenant === undefined ? ready.most() : ready.of(tenant);
     if (days <= 0) return false;

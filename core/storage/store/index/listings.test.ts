@@ -1,4 +1,3 @@
-/** Listings that are kept, renewed beside those who ask, and that lag. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { StoreUnreachable, Unavailable } from "../../../model/errors.ts";
@@ -9,19 +8,19 @@ import { type Lag, Listings } from "./listings.ts";
 
 const MINUTE = 60_000;
 
-/** A store that can be away, hang, and list what was there before. */
-class OddStore extends MemoryObjectStore {
-  readonly asked: string[] = [];
+/** A store that can fail, hang or return stale listings. */
+class FaultyStore extends MemoryObjectStore {
+  readonly requests: string[] = [];
   mode: "well" | "hangs" | "away" = "well";
   readonly #old = new Map<string, Folders>();
 
-  /** From now on a folder is listed so, until the store has caught up. */
-  answer(folder: string, listing: Folders): void {
+  /** Pins the listing of a folder until `catchUp` is called. */
+  pinListing(folder: string, listing: Folders): void {
     this.#old.set(folder, listing);
   }
 
   async lag(...folders: string[]): Promise<void> {
-    for (const folder of folders) this.answer(folder, await super.folders(folder));
+    for (const folder of folders) this.pinListing(folder, await super.folders(folder));
   }
 
   catchUp(): void {
@@ -29,23 +28,23 @@ class OddStore extends MemoryObjectStore {
   }
 
   override async folders(prefix: string, options?: CallOptions): Promise<Folders> {
-    this.asked.push(`list ${prefix}`);
+    this.requests.push(`list ${prefix}`);
     if (this.mode === "hangs") return await new Promise(() => {});
     if (this.mode === "away") throw new StoreUnreachable("no answer");
     return this.#old.get(prefix) ?? (await super.folders(prefix, options));
   }
 
   override async get(key: string, options?: GetOptions): Promise<Uint8Array | undefined> {
-    this.asked.push(`get ${key}`);
+    this.requests.push(`get ${key}`);
     return await super.get(key, options);
   }
 }
 
-async function given(...keys: string[]) {
+async function setUp(...keys: string[]) {
   const clock = new SimClock();
-  const store = new OddStore({ nowMs: () => clock.nowMs() });
+  const store = new FaultyStore({ nowMs: () => clock.nowMs() });
   for (const key of keys) await store.put(key, new Uint8Array(1));
-  // What is there is old.
+  // Age the files so that they do not count as recent.
   await clock.advance(60 * MINUTE);
   const listings = new Listings({ objects: store, clock });
   const lags: Lag[] = [];
@@ -55,17 +54,17 @@ async function given(...keys: string[]) {
     });
     return found.map((key) => key.slice(folder.length, -".tsdb".length)).join(" ");
   };
-  const asked = () => store.asked.splice(0);
-  return { clock, store, listings, lags, files, asked };
+  const takeRequests = () => store.requests.splice(0);
+  return { clock, store, listings, lags, files, takeRequests };
 }
 
-test("a listing is renewed beside those who ask, who do not wait for it", async () => {
-  const { clock, store, files, asked } = await given("index/t_1/a.tsdb");
+test("an expired listing is served while it is refreshed in the background", async () => {
+  const { clock, store, files, takeRequests } = await setUp("index/t_1/a.tsdb");
   assert.equal(await files(), "a");
   await store.put("index/t_1/b.tsdb", new Uint8Array(1));
   await clock.advance(59_000);
   assert.equal(await files(), "a");
-  assert.deepEqual(asked(), ["list index/t_1/"]);
+  assert.deepEqual(takeRequests(), ["list index/t_1/"]);
   await clock.advance(2000);
   assert.equal(await files(), "a");
   await settle();
@@ -73,11 +72,11 @@ test("a listing is renewed beside those who ask, who do not wait for it", async 
   store.mode = "hangs";
   await clock.advance(MINUTE + 1);
   assert.deepEqual([await files(), await files()], ["a b", "a b"]);
-  assert.equal(asked().length, 2);
+  assert.equal(takeRequests().length, 2);
 });
 
-test("after a time in which nobody asked, the next one waits for what is true", async () => {
-  const { clock, store, files, lags } = await given("index/t_1/a.tsdb");
+test("after a long idle period the caller waits for a fresh listing", async () => {
+  const { clock, store, files, lags } = await setUp("index/t_1/a.tsdb");
   await files();
   await store.put("index/t_1/b.tsdb", new Uint8Array(1));
   await clock.advance(10 * MINUTE);
@@ -85,8 +84,8 @@ test("after a time in which nobody asked, the next one waits for what is true", 
   assert.deepEqual(lags, []);
 });
 
-test("while the store is away the last listing stays, and its age is told; then all is well", async () => {
-  const { clock, store, files, lags } = await given("index/t_1/a.tsdb");
+test("during an outage the last listing is served and its age is reported", async () => {
+  const { clock, store, files, lags } = await setUp("index/t_1/a.tsdb");
   await files();
   await clock.advance(7 * MINUTE);
   store.mode = "away";
@@ -103,8 +102,8 @@ test("while the store is away the last listing stays, and its age is told; then 
   assert.deepEqual(lags, []);
 });
 
-test("what was written here, or seen, stays known until a listing that lags has caught up", async () => {
-  const { clock, store, listings, files } = await given("index/t_1/a.tsdb");
+test("uploaded and previously seen files stay listed while the store's listing lags", async () => {
+  const { clock, store, listings, files } = await setUp("index/t_1/a.tsdb");
   assert.equal(await files(), "a");
   assert.deepEqual((await listings.of("index/")).folders, ["t_1"]);
   await store.lag("index/", "index/t_1/", "index/t_2/");
@@ -119,18 +118,18 @@ test("what was written here, or seen, stays known until a listing that lags has 
   }
   store.catchUp();
   assert.deepEqual([await files(), await files("index/t_2/")], ["a b", "c"]);
-  // Seen in one listing and not in the next: copies of the store take turns.
+  // Replicas of the store disagree, so the file is in one listing but not the next.
   const before = await store.folders("index/t_1/");
   await store.put("index/t_1/d.tsdb", new Uint8Array(1));
   await clock.advance(2 * MINUTE);
   assert.equal(await files(), "a b d");
-  store.answer("index/t_1/", before);
+  store.pinListing("index/t_1/", before);
   await clock.advance(2 * MINUTE);
   assert.equal(await files(), "a b d");
 });
 
-test("a young file that was removed is looked for once and then forgotten, an old one is not looked for", async () => {
-  const { clock, store, listings, files, asked } = await given("index/t_1/a.tsdb");
+test("a recent file missing from a listing is probed once, and an old one is not probed", async () => {
+  const { clock, store, listings, files, takeRequests } = await setUp("index/t_1/a.tsdb");
   await store.put("index/t_1/b.tsdb", new Uint8Array(1));
   listings.add("index/t_1/b.tsdb");
   assert.equal(await files(), "a b");
@@ -138,16 +137,16 @@ test("a young file that was removed is looked for once and then forgotten, an ol
   await store.put("index/t_1/c.tsdb", new Uint8Array(1));
   for (const name of ["a", "b"]) await store.delete(`index/t_1/${name}.tsdb`);
   await clock.advance(3 * MINUTE);
-  asked();
+  takeRequests();
   assert.equal(await files(), "c");
-  assert.deepEqual(asked(), ["list index/t_1/", "get index/t_1/b.tsdb"]);
+  assert.deepEqual(takeRequests(), ["list index/t_1/", "get index/t_1/b.tsdb"]);
   await clock.advance(3 * MINUTE);
   assert.equal(await files(), "c");
-  assert.deepEqual(asked(), ["list index/t_1/"]);
+  assert.deepEqual(takeRequests(), ["list index/t_1/"]);
 });
 
-test("a file that is gone is in no answer any more, be it that the store is away", async () => {
-  const { store, listings, files } = await given("index/t_1/a.tsdb", "index/t_1/b.tsdb");
+test("a file known to be deleted is omitted even during an outage", async () => {
+  const { store, listings, files } = await setUp("index/t_1/a.tsdb", "index/t_1/b.tsdb");
   assert.equal(await files(), "a b");
   listings.gone("index/t_1/a.tsdb", "index/t_1/");
   store.mode = "away";

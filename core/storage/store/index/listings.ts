@@ -138,7 +138,10 @@ export class Listings {
       // A refresh in flight may be outdated too.
       this.#cache.delete(folder);
       if (cached === undefined) continue;
-      const listing = { ...cached.listing, keys: cached.listing.keys.filter((own) => own !== key) };
+      const listing = {
+        ...cached.listing,
+        keys: cached.listing.keys.filter((listedKey) => listedKey !== key),
+      };
       this.#cache.set(folder, { ...cached, listing, isInvalid: true }, listingBytes(listing));
     }
   }

@@ -13,7 +13,7 @@ import type { ObjectStore } from "../../../ports/object-store.ts";
 import { boltIngesterName } from "../../tsdb/table.ts";
 import { listKeys } from "../objects/list-keys.ts";
 import { openIndexFile } from "./stored-index.ts";
-import { SEEN_MS, type UploadedChunks } from "./uploaded-chunks.ts";
+import { INDEX_PROPAGATION_MS, type UploadedChunks } from "./uploaded-chunks.ts";
 
 const RECEIPTS = "lokits/uploaded/";
 
@@ -62,7 +62,7 @@ export async function expireCopies(folder: ObjectStore, clock: Clock): Promise<v
   for (const listed of await listKeys(folder, RECEIPTS)) {
     const key = listed.slice(RECEIPTS.length);
     const receipt = await readReceipt(folder, key);
-    if (receipt && receipt.uploadedMs + SEEN_MS > clock.nowMs()) continue;
+    if (receipt && receipt.uploadedMs + INDEX_PROPAGATION_MS > clock.nowMs()) continue;
     if (await isUploadedCopy(folder, key)) await folder.delete(key);
     await folder.delete(listed);
   }

@@ -1,4 +1,7 @@
-/** Cached series against the plain reader, on random files: intact and damaged, of one tenant and of all. */
+/**
+ * Compares the series cache with the uncached reader on random files: intact and corrupt,
+ * single-tenant and multi-tenant.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -20,7 +23,7 @@ import { OpenIndex } from "./open-index.ts";
 const RUNS = { seed: 20231130, numRuns: 300 };
 const TENANT = checkTenant("t");
 const TENANTS = [TENANT, checkTenant("u")];
-const ROOM = 1 << 30;
+const LARGE_LIMIT = 1 << 30;
 
 interface Series {
   readonly tenant: string;
@@ -36,14 +39,14 @@ const chunk = fc
     fromMs: fc.integer({ min: 1, max: 200 }),
     spanMs: fc.integer({ min: 0, max: 40 }),
     checksum: fc.integer({ min: 0, max: 0xffffffff }),
-    // The largest are those that no 32 bits hold.
+    // Include sizes that exceed 32 bits.
     kb: fc.oneof(fc.integer({ min: 0, max: 5000 }), fc.constant(2 ** 33)),
     entries: fc.integer({ min: 0, max: 100_000 }),
   })
   .map(({ spanMs, ...rest }) => ({ ...rest, throughMs: rest.fromMs + spanMs }));
 const chunks = fc.oneof(
   { weight: 9, arbitrary: fc.array(chunk, { minLength: 1, maxLength: 5 }) },
-  // So many are read by pages.
+  // Long chunk lists are read in pages.
   { weight: 1, arbitrary: fc.array(chunk, { minLength: 60, maxLength: 90 }) },
 );
 const series = fc.uniqueArray(
@@ -61,89 +64,89 @@ const matcher: fc.Arbitrary<Matcher> = fc.record({
   op: fc.constantFrom("=" as const, "!=" as const, "=~" as const, "!~" as const),
   value: fc.constantFrom("x", "", "x|y", ".+", ".*", "[^x]+"),
 });
-const question = fc.record({
+const queryArbitrary = fc.record({
   matchers: fc.array(matcher, { maxLength: 3 }).map((all) => all.map(compileMatcher)),
   fromMs: fc.integer({ min: 0, max: 250 }),
   spanMs: fc.integer({ min: 0, max: 120 }),
 });
-const questions = fc.array(
-  question.map(({ spanMs, ...rest }) => ({ ...rest, throughMs: rest.fromMs + spanMs })),
+const queryLists = fc.array(
+  queryArbitrary.map(({ spanMs, ...rest }) => ({ ...rest, throughMs: rest.fromMs + spanMs })),
   { minLength: 1, maxLength: 4 },
 );
 const version = fc.constantFrom(2 as const, 3 as const);
 
-test("a decoded file answers as one that is read series by series", () => {
+test("cached series give the same results as the uncached reader", () => {
   fc.assert(
-    fc.property(series, version, fc.boolean(), questions, (all, version, common, asked) => {
-      const bytes = fileOf(all, { version, common });
-      const file = decoded(bytes, common);
+    fc.property(series, version, fc.boolean(), queryLists, (all, version, common, queries) => {
+      const bytes = buildFile(all, { version, common });
+      const file = openWarm(bytes, common);
       assert.equal(isDecoded(file), file.reader.seriesCount() > 0, "it is decoded");
       const full = new OpenIndex(IndexReader.open(bytes), { common, bytesMax: 0 });
-      for (const one of asked) {
-        const select = { tenant: TENANT, ...one };
-        assert.deepEqual(answer(file, select), answer(plain(file), select));
+      for (const item of queries) {
+        const select = { tenant: TENANT, ...item };
+        assert.deepEqual(runLookup(file, select), runLookup(uncached(file), select));
         const names = new Set<string>();
         file.addLabelNames(select, names);
-        const labels = answer(plain(file), select).series.flatMap(([own]) => own);
-        assert.deepEqual(names, new Set(labels.map(([own]) => own)));
-        assert.deepEqual(answer(full, select), answer(plain(file), select));
+        const labels = runLookup(uncached(file), select).series.flatMap(([first]) => first);
+        assert.deepEqual(names, new Set(labels.map(([first]) => first)));
+        assert.deepEqual(runLookup(full, select), runLookup(uncached(file), select));
       }
     }),
     RUNS,
   );
 });
 
-test("a damaged file says the same of its damage, and gives the same of the rest", () => {
-  let told = 0;
+test("a corrupt file gives the same error and partial result with and without the cache", () => {
+  let errorCount = 0;
   fc.assert(
     fc.property(
-      ...[series, version, fc.boolean(), questions, fc.nat(), fc.nat(7)],
-      (all, version, common, asked, at, bit) => {
-        const bytes = fileOf(all, { version, common });
+      ...[series, version, fc.boolean(), queryLists, fc.nat(), fc.nat(7)],
+      (all, version, common, queries, at, bit) => {
+        const bytes = buildFile(all, { version, common });
         bytes[at % bytes.length]! ^= 1 << bit;
         let file: OpenIndex;
         try {
-          file = decoded(bytes, common);
+          file = openWarm(bytes, common);
         } catch (error) {
-          // Then there is no reader either.
+          // The uncached reader cannot open this file either.
           assert.ok(error instanceof Corrupt);
           return;
         }
-        for (const one of asked) {
-          const select = { tenant: TENANT, ...one };
-          const got = answer(file, select);
-          assert.deepEqual(got, answer(plain(file), select));
-          if (got.damage !== undefined) told++;
+        for (const item of queries) {
+          const select = { tenant: TENANT, ...item };
+          const got = runLookup(file, select);
+          assert.deepEqual(got, runLookup(uncached(file), select));
+          if (got.damage !== undefined) errorCount++;
         }
       },
     ),
     { ...RUNS, numRuns: 1000 },
   );
-  assert.ok(told > 20, `${told} answers with damage`);
+  assert.ok(errorCount > 20, `${errorCount} answers with damage`);
 });
 
-test("a selected series is decoded once, and not cached where there is no room", () => {
+test("a selected series is decoded once, unless the cache is full", () => {
   const all = ["x", "y", "z"].map((value, at) => ({
     tenant: TENANT,
     labels: createLabels({ a: value }),
     collides: false,
     chunks: [{ fromMs: 10, throughMs: 20, checksum: at, kb: 1, entries: 1 }],
   }));
-  const bytes = fileOf(all, { version: 3, common: false });
-  const one = {
+  const bytes = buildFile(all, { version: 3, common: false });
+  const item = {
     tenant: TENANT,
     fromMs: 0,
     throughMs: 100,
     matchers: [compileMatcher({ name: "a", op: "=", value: "x" })],
   };
-  for (const bytesMax of [ROOM, bytes.length]) {
+  for (const bytesMax of [LARGE_LIMIT, bytes.length]) {
     const file = new OpenIndex(IndexReader.open(bytes), { common: false, bytesMax });
     const found: IndexedSeries[] = [];
-    file.find(one, found);
-    file.find(one, found);
+    file.find(item, found);
+    file.find(item, found);
     assert.equal(found.length, 2);
-    assert.equal(found[0] === found[1], bytesMax === ROOM);
-    assert.equal(isDecoded(file), bytesMax === ROOM);
+    assert.equal(found[0] === found[1], bytesMax === LARGE_LIMIT);
+    assert.equal(isDecoded(file), bytesMax === LARGE_LIMIT);
   }
 });
 
@@ -161,7 +164,7 @@ test("orderChunks() sorts and deduplicates as the index writer does", () => {
       const columns = new ChunkColumns();
       columns.addAll(refs);
       columns.sortUnique();
-      assert.deepEqual(orderChunks(refs.map((one) => ({ ...one }))), columns.refs());
+      assert.deepEqual(orderChunks(refs.map((item) => ({ ...item }))), columns.refs());
     }),
     RUNS,
   );
@@ -171,20 +174,20 @@ function isDecoded(file: OpenIndex): boolean {
   return file.bytes > file.reader.heldBytes;
 }
 
-function fileOf(
+function buildFile(
   all: readonly Series[],
   { version, common }: { version: 2 | 3; common: boolean },
 ): Uint8Array {
   const writer = new IndexWriter({ version });
   for (const { tenant, labels, collides, chunks } of all) {
     if (!common && tenant !== TENANT) continue;
-    const own = common ? withTenant(labels, tenant) : labels;
-    writer.add(own, collides ? 77n : fingerprint(labels), chunks);
+    const storedLabels = common ? withTenant(labels, tenant) : labels;
+    writer.add(storedLabels, collides ? 77n : fingerprint(labels), chunks);
   }
   return writer.finish();
 }
 
-function plain(file: OpenIndex): Pick<OpenIndex, "find"> {
+function uncached(file: OpenIndex): Pick<OpenIndex, "find"> {
   return {
     find(select, found) {
       const all = file.reader.series(file.matchers(select), select.fromMs, select.throughMs);
@@ -195,19 +198,19 @@ function plain(file: OpenIndex): Pick<OpenIndex, "find"> {
   };
 }
 
-/** Asked for everything of every tenant, until it is decoded or turns out not to be sound. */
-function decoded(bytes: Uint8Array, common: boolean): OpenIndex {
-  const options = { common, bytesMax: ROOM };
+/** Opens a file and queries every tenant to fill its series cache. */
+function openWarm(bytes: Uint8Array, common: boolean): OpenIndex {
+  const options = { common, bytesMax: LARGE_LIMIT };
   const file = new OpenIndex(IndexReader.open(bytes), options);
   for (let round = 0; round < 2; round++) {
     for (const tenant of TENANTS) {
-      answer(file, { tenant, matchers: [], fromMs: 0, throughMs: 1000 });
+      runLookup(file, { tenant, matchers: [], fromMs: 0, throughMs: 1000 });
     }
   }
   return file;
 }
 
-function answer(file: Pick<OpenIndex, "find">, select: Parameters<OpenIndex["find"]>[0]) {
+function runLookup(file: Pick<OpenIndex, "find">, select: Parameters<OpenIndex["find"]>[0]) {
   const all: IndexedSeries[] = [];
   let damage: string | undefined;
   try {

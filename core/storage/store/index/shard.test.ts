@@ -1,9 +1,8 @@
-/** Parts of the streams, as frontends name them: each stream is in exactly one. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseShard } from "./shard.ts";
 
-test("shards of a count cover all fingerprints, and those of bounds are as written", () => {
+test("parseShard() gives contiguous numbered shards and exact explicit bounds", () => {
   const shards = Array.from({ length: 3 }, (_, index) => parseShard(`${index}_of_3`));
   assert.equal(shards[0]!.min, 0n);
   assert.equal(shards[1]!.min, shards[0]!.max + 1n);
@@ -12,7 +11,7 @@ test("shards of a count cover all fingerprints, and those of bounds are as writt
   assert.deepEqual(parseShard(text), { min: 449920587163647600n, max: 2n ** 64n - 1n });
 });
 
-test("the last of a count that is none of its powers ends at the last fingerprint", () => {
+test("parseShard() extends the last shard to the maximum fingerprint and rejects invalid text", () => {
   assert.equal(parseShard("2_of_3").max, 2n ** 64n - 1n);
   for (const wrong of ["", "3_of_3", "a_of_b", "{}"])
     assert.throws(() => parseShard(wrong), /shard/);

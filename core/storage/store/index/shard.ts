@@ -1,7 +1,7 @@
 /**
- * Parts of a tenant's streams by their fingerprints, as frontends divide queries: `3_of_16`, or
- * the bounds themselves where Loki 3.x weighs parts. In a boltdb-shipper period `3_of_16` divides
- * by series ID instead; `resolveShards` marks such shards.
+ * Query shards, which divide a tenant's streams by fingerprint: either `3_of_16` or the explicit
+ * bounds of Loki 3.x. In a boltdb-shipper period `3_of_16` divides by series ID instead;
+ * `resolveShards` marks such shards.
  */
 
 import type { StreamId } from "../../../model/block.ts";
@@ -19,11 +19,11 @@ export function parseShard(text: string): { min: bigint; max: bigint } {
   if (count !== undefined && BigInt(number!) < BigInt(count)) {
     const width = FINGERPRINTS / BigInt(count);
     const min = BigInt(number!) * width;
-    // What a division leaves over is the last one's.
+    // The last shard takes the remainder.
     const isLast = BigInt(number!) + 1n === BigInt(count);
     return { min, max: isLast ? FINGERPRINTS - 1n : min + width - 1n };
   }
-  // Not read as JSON: its numbers end at 2^53.
+  // JSON.parse would lose precision above 2^53.
   const bounds = /"bounds":\{"min":(\d{1,20}),"max":(\d{1,20})\}/.exec(text);
   if (bounds === null) throw new BadRequest(`invalid shard value: ${text}`);
   return { min: BigInt(bounds[1]!), max: BigInt(bounds[2]!) };
@@ -54,7 +54,7 @@ function compileShard(text: string): (stream: StreamId) => boolean {
   return ({ labels }) => Number(computeRowShard(computeSeriesId(labels), count)) === index;
 }
 
-/** Those streams of a source that are in one of the shards; all where there are none. */
+/** Restricts a source to the streams in the given shards. An empty list selects all streams. */
 export function inShards(source: LogSource, shards: readonly string[]): LogSource {
   if (shards.length === 0) return source;
   const tests = shards.map(compileShard);

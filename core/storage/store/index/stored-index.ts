@@ -1,4 +1,7 @@
-/** Converts between the index files of a bucket, tsdb or boltdb-shipper, and the format that core/storage/tsdb reads. */
+/**
+ * Converts between a bucket's index files (TSDB or boltdb-shipper) and the TSDB bytes that
+ * IndexReader reads.
+ */
 
 import { gunzipStream } from "../../../lib/compress/deflate.ts";
 import { Corrupt } from "../../../model/errors.ts";
@@ -12,67 +15,67 @@ import { INDEX_SIZE_MAX } from "../../tsdb/layout.ts";
 import { IndexReader } from "../../tsdb/reader.ts";
 import { GZIP_SUFFIX, isBoltKey } from "../../tsdb/table.ts";
 
-/** So much of an older index is fetched at a time, and a smaller one is kept while it is read. */
-const PORTION_BYTES = 4 << 20;
-/** Unpacked files up to this size are read at one go. */
-const WHOLE_BYTES = 16 << 20;
+/** A BoltDB file is fetched in ranges of this size. A smaller file is fetched only once. */
+const RANGE_BYTES = 4 << 20;
+/** Files up to this decompressed size are decompressed in memory instead of streamed. */
+const IN_MEMORY_BYTES_MAX = 16 << 20;
 
-export interface StoredIndexPlace {
+export interface StoredIndexRef {
   readonly key: string;
   /** Undefined for a file of all tenants. */
   readonly tenant?: string | undefined;
-  /** Whether it is a file of the older index; by its name when left out. */
+  /** Whether the file is BoltDB. By default this is inferred from the key. */
   readonly isBolt?: boolean;
 }
 
-export interface StoredIndexParts {
+export interface StoredIndexDeps {
   readonly objects: Pick<ObjectStore, "get">;
   readonly codecs: Codecs;
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface StoredIndex {
-  /** The caller's. */
+  /** The TSDB bytes, owned by the caller. */
   readonly bytes: Uint8Array;
-  /** What of the object was fetched, or the first part of it when it is a large one. */
+  /** The stored object, or only the first range of a large BoltDB file. */
   readonly stored: Uint8Array;
-  /** What the entries of an older index look like; undefined for one of ours. */
+  /** The schema of a BoltDB file's entries; undefined for TSDB. */
   readonly schema?: SchemaVersion;
 }
 
-/** Undefined when there is no such object; Corrupt when it is none of its kind. */
+/** Returns undefined if the object is missing. Throws Corrupt if it cannot be decoded. */
 export async function fetchStoredIndex(
-  place: StoredIndexPlace,
-  parts: StoredIndexParts,
+  file: StoredIndexRef,
+  deps: StoredIndexDeps,
 ): Promise<StoredIndex | undefined> {
-  const { objects, codecs, signal } = parts;
+  const { objects, codecs, signal } = deps;
   const call = signal === undefined ? {} : { signal };
-  if (place.isBolt ?? isBoltKey(place.key)) return await fetchBolt(place, parts, call);
-  const stored = await objects.get(place.key, call);
+  if (file.isBolt ?? isBoltKey(file.key)) return await fetchBolt(file, deps, call);
+  const stored = await objects.get(file.key, call);
   if (stored === undefined) return undefined;
-  if (!place.key.endsWith(GZIP_SUFFIX)) return { bytes: stored, stored };
+  if (!file.key.endsWith(GZIP_SUFFIX)) return { bytes: stored, stored };
   const bytes = await codecs.decompress(ENCODINGS.gzip, stored, { sizeMax: INDEX_SIZE_MAX });
   return { bytes, stored };
 }
 
-/** The same of an object that is here already. Damage is Corrupt with the key in the message. */
+/** Opens an index object that is already in memory. Throws Corrupt with the key in the message. */
 export async function openIndexFile(
-  place: StoredIndexPlace,
+  file: StoredIndexRef,
   stored: Uint8Array,
   codecs: Codecs,
 ): Promise<IndexReader> {
   const get: ObjectStore["get"] = async (_, { range } = {}) =>
     range === undefined ? stored : stored.subarray(range.offset, range.offset + range.size);
   try {
-    const found = await fetchStoredIndex(place, { objects: { get }, codecs });
+    const found = await fetchStoredIndex(file, { objects: { get }, codecs });
     return IndexReader.open(found!.bytes);
   } catch (error) {
-    throw named(place.key, error);
+    throw annotateIndexError(file.key, error);
   }
 }
 
-/** A file in the form in which its table stores it. */
-export async function packIndex(
+/** Compresses a TSDB file, converting it to BoltDB if its table requires that. */
+export async function encodeStoredIndex(
   bytes: Uint8Array,
   table: BoltTable,
   codecs: Codecs,
@@ -83,39 +86,39 @@ export async function packIndex(
   return await gzip.finish();
 }
 
-/** Puts the key before what is wrong with the file; other errors go on as they are. */
-export function named(key: string, error: unknown): unknown {
+/** Prefixes a Corrupt error with the file's key. Other errors are returned unchanged. */
+export function annotateIndexError(key: string, error: unknown): unknown {
   if (!(error instanceof Corrupt)) return error;
   return new Corrupt(`index file ${key}: ${error.message}`, { cause: error });
 }
 
 /** A large file is streamed in ranges, once for each pass of the reader. */
 async function fetchBolt(
-  { key, tenant }: StoredIndexPlace,
-  { objects, codecs }: StoredIndexParts,
+  { key, tenant }: StoredIndexRef,
+  { objects, codecs }: StoredIndexDeps,
   call: CallOptions,
 ): Promise<StoredIndex | undefined> {
-  const portion = (offset: number) =>
-    objects.get(key, { ...call, range: { offset, size: PORTION_BYTES } });
-  const stored = await portion(0);
+  const readRange = (offset: number) =>
+    objects.get(key, { ...call, range: { offset, size: RANGE_BYTES } });
+  const stored = await readRange(0);
   if (stored === undefined) return undefined;
-  async function* portions() {
-    for (let piece = stored, offset = 0; piece !== undefined; piece = await portion(offset)) {
+  async function* readRanges() {
+    for (let piece = stored, offset = 0; piece !== undefined; piece = await readRange(offset)) {
       yield piece;
-      if (piece.length < PORTION_BYTES) return;
+      if (piece.length < RANGE_BYTES) return;
       offset += piece.length;
     }
   }
   const read = async (pieces: ByteSource) => ({ ...(await readBoltIndex(pieces, tenant)), stored });
-  if (!key.endsWith(GZIP_SUFFIX)) return await read(portions);
-  const isLarge = stored.length >= PORTION_BYTES || unpackedSize(stored) > WHOLE_BYTES;
-  if (isLarge) return await read(() => gunzipStream(portions()));
-  const whole = await codecs.decompress(ENCODINGS.gzip, stored, { sizeMax: WHOLE_BYTES });
+  if (!key.endsWith(GZIP_SUFFIX)) return await read(readRanges);
+  const isLarge = stored.length >= RANGE_BYTES || readGzipSize(stored) > IN_MEMORY_BYTES_MAX;
+  if (isLarge) return await read(() => gunzipStream(readRanges()));
+  const whole = await codecs.decompress(ENCODINGS.gzip, stored, { sizeMax: IN_MEMORY_BYTES_MAX });
   return await read(() => [whole]);
 }
 
-/** What the last bytes of a gzip file say. */
-function unpackedSize(packed: Uint8Array): number {
-  const at = Math.max(0, packed.length - 4);
-  return packed.subarray(at).reduceRight((size, byte) => size * 256 + byte, 0);
+/** Reads the decompressed size from the gzip trailer. */
+function readGzipSize(compressed: Uint8Array): number {
+  const at = Math.max(0, compressed.length - 4);
+  return compressed.subarray(at).reduceRight((size, byte) => size * 256 + byte, 0);
 }

@@ -1,6 +1,6 @@
 /**
- * Chunks whose index was uploaded lately. Other processes look for new index files only now and then, so queriers ask the
- * ingesters for the names of such chunks and read them from the store.
+ * Tracks the chunks whose index was uploaded recently. Other processes discover index files with a
+ * delay, so queriers get these chunks' keys from the ingesters and read them from the store.
  */
 
 import { labelValue, printLabels } from "../../../lib/labels/labels.ts";
@@ -18,9 +18,9 @@ import { parseFileName, TENANT_LABEL, withoutTenant } from "../../tsdb/table.ts"
 import type { Buckets } from "../objects/buckets.ts";
 import { chunkId } from "../segments/keys.ts";
 import type { ChunkSink, IndexEntry, StoredChunk } from "../sink.ts";
-import { weigh } from "./weigh.ts";
+import { estimateVolume } from "./estimate-volume.ts";
 
-export interface UploadedParts {
+export interface UploadedChunksDeps {
   readonly clock: Clock;
   readonly schema: Schema;
 }
@@ -31,43 +31,48 @@ interface Upload {
   doneMs: number;
 }
 
-/** Loki's queriers and index gateways may need so long: an index cache of 5 minutes, and three tries of as much. */
-export const SEEN_MS = 20 * 60_000;
-/** How many of the newest tables are recalled: few lines arrive more days late. */
+/**
+ * The time Loki's queriers and index gateways may need to see a file: a 5-minute cache plus three
+ * 5-minute syncs.
+ */
+export const INDEX_PROPAGATION_MS = 20 * 60_000;
+/**
+ * The number of newest tables that `recall` searches. Few lines arrive later than this many days.
+ */
 const RECALLED_TABLES = 8;
 
-/** A sink that knows what went through it. */
+/** A sink that records the chunks passing through it. */
 export class UploadedChunks implements ChunkSink {
   readonly #sink: ChunkSink;
-  readonly #parts: UploadedParts;
-  #waiting: IndexEntry[] = [];
+  readonly #deps: UploadedChunksDeps;
+  #pending: IndexEntry[] = [];
   #uploads: Upload[] = [];
   readonly #restored = new Set<string>();
 
-  constructor(sink: ChunkSink, parts: UploadedParts) {
+  constructor(sink: ChunkSink, deps: UploadedChunksDeps) {
     this.#sink = sink;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   async put(chunk: StoredChunk): Promise<void> {
     await this.#sink.put(chunk);
     const { tenant, fingerprint, ref, labels } = chunk;
-    this.#waiting.push({ tenant, fingerprint, ref, labels });
+    this.#pending.push({ tenant, fingerprint, ref, labels });
   }
 
   async uploadIndex(): Promise<void> {
-    const upload: Upload = { chunks: this.#waiting, doneMs: Infinity };
-    this.#waiting = [];
-    const { clock } = this.#parts;
-    const seen = clock.nowMs() - SEEN_MS;
-    if (this.#uploads.some(({ doneMs }) => doneMs < seen)) this.#restored.clear();
-    this.#uploads = this.#uploads.filter(({ doneMs }) => doneMs >= seen);
+    const upload: Upload = { chunks: this.#pending, doneMs: Infinity };
+    this.#pending = [];
+    const { clock } = this.#deps;
+    const oldestMs = clock.nowMs() - INDEX_PROPAGATION_MS;
+    if (this.#uploads.some(({ doneMs }) => doneMs < oldestMs)) this.#restored.clear();
+    this.#uploads = this.#uploads.filter(({ doneMs }) => doneMs >= oldestMs);
     if (upload.chunks.length > 0) this.#uploads.push(upload);
     try {
       await this.#sink.uploadIndex();
     } catch (error) {
       this.#uploads = this.#uploads.filter((other) => other !== upload);
-      this.#waiting = [...upload.chunks, ...this.#waiting];
+      this.#pending = [...upload.chunks, ...this.#pending];
       throw error;
     }
     upload.doneMs = clock.nowMs();
@@ -78,8 +83,8 @@ export class UploadedChunks implements ChunkSink {
    * `instance` is the name in index files without the time at which its process began.
    */
   async recall(buckets: Buckets, instance: string): Promise<void> {
-    const doneMs = this.#parts.clock.nowMs();
-    const sinceMs = doneMs - SEEN_MS;
+    const doneMs = this.#deps.clock.nowMs();
+    const sinceMs = doneMs - INDEX_PROPAGATION_MS;
     const node = instance.replace(/[^\w.-]/g, "_");
     const isOwn = (key: string) => {
       const name = parseFileName(key.slice(key.lastIndexOf("/") + 1));
@@ -108,10 +113,10 @@ export class UploadedChunks implements ChunkSink {
     this.#uploads.push({ chunks, doneMs });
   }
 
-  /** Keys of those that match and have a part in the time asked for. */
+  /** Returns the keys of the matching chunks that overlap the time range. */
   names(select: Select): string[] {
     return Array.from(this.#matching(select), ({ tenant, fingerprint, ref }) =>
-      chunkKey(periodAt(this.#parts.schema, ref.fromMs)!.schema, tenant, fingerprint, ref),
+      chunkKey(periodAt(this.#deps.schema, ref.fromMs)!.schema, tenant, fingerprint, ref),
     );
   }
 
@@ -126,7 +131,7 @@ export class UploadedChunks implements ChunkSink {
     return Array.from(streams.values(), (chunks) => {
       const { labels, fingerprint } = chunks[0]!;
       const refs = chunks.map(({ ref }) => ref);
-      return { stream: { labels, fingerprint }, ...weigh(refs, window) };
+      return { stream: { labels, fingerprint }, ...estimateVolume(refs, window) };
     });
   }
 
@@ -135,10 +140,10 @@ export class UploadedChunks implements ChunkSink {
     const fromMs = nsToMs(from);
     const throughMs = nsToMs(through);
     const tested = new Map<Labels, boolean>();
-    const seenMs = this.#parts.clock.nowMs() - SEEN_MS;
+    const oldestMs = this.#deps.clock.nowMs() - INDEX_PROPAGATION_MS;
     for (const { chunks, doneMs } of this.#uploads) {
       // The compactor may have replaced these chunks; naming them would bring deleted lines back.
-      if (doneMs < seenMs) continue;
+      if (doneMs < oldestMs) continue;
       for (const chunk of chunks) {
         const { tenant: owner, ref, labels } = chunk;
         if (owner !== tenant || ref.fromMs > throughMs || ref.throughMs < fromMs) continue;
@@ -152,7 +157,7 @@ function* indexEntries(series: Iterable<SeriesRefs>): Generator<IndexEntry> {
   for (const { labels, fingerprint, chunks } of series) {
     const tenant = storedTenant(labelValue(labels, TENANT_LABEL));
     if (tenant === undefined) continue;
-    const own = withoutTenant(labels);
-    for (const ref of chunks) yield { tenant, fingerprint, labels: own, ref };
+    const streamLabels = withoutTenant(labels);
+    for (const ref of chunks) yield { tenant, fingerprint, labels: streamLabels, ref };
   }
 }

@@ -1,4 +1,4 @@
-/** A schema that moves from one store to another: lines, chunks and tables are where their period is. */
+/** Tests a schema whose periods are in different stores. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Flusher } from "../../../ingest/ingester/flush.ts";
@@ -14,23 +14,23 @@ import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import { msToNs } from "../../../model/time.ts";
 import { NOOP_LOGGER } from "../../../ports/logger.ts";
 import { NOOP_METER } from "../../../ports/meter.ts";
-import { Querier } from "../../../query/engine/service.ts";
+import { Querier } from "../../../query/engine/querier.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
 import { Bucket } from "../bucket.ts";
 import { Buckets } from "./buckets.ts";
 
 /** Days since the epoch. The second period begins here. */
-const BORDER = 19_660;
+const BOUNDARY_DAY = 19_660;
 const MINUTE = 60_000;
 
 const PERIOD = { store: "tsdb", tableMs: DAY_MS, indexPrefix: "index_" } as const;
 const SCHEMA: Schema = [
   { ...PERIOD, fromMs: 0, schema: "v12", objectStore: "filesystem" },
-  { ...PERIOD, fromMs: BORDER * DAY_MS, schema: "v13", objectStore: "s3" },
+  { ...PERIOD, fromMs: BOUNDARY_DAY * DAY_MS, schema: "v13", objectStore: "s3" },
 ];
 
-interface World {
+interface Stores {
   readonly old: MemoryObjectStore;
   readonly new: MemoryObjectStore;
 }
@@ -38,9 +38,9 @@ interface World {
 const LIMITS = {
   of: () => ({ ...DEFAULT_LIMITS, rejectOldSamples: false, maxEntriesLimitPerQuery: 0 }),
 };
-const clock = new SimClock(msToNs((BORDER + 2) * DAY_MS));
+const clock = new SimClock(msToNs((BOUNDARY_DAY + 2) * DAY_MS));
 
-function bucketsOf(world: World): Buckets {
+function openBuckets(stores: Stores): Buckets {
   const shared = {
     codecs: portableCodecs,
     clock,
@@ -57,34 +57,40 @@ function bucketsOf(world: World): Buckets {
       uploader: "u",
       periods: new Set(SCHEMA.filter(({ objectStore }) => objectStore === name)),
     });
-  return new Buckets([make("filesystem", world.old, "filesystem"), make("s3", world.new, "plain")]);
+  return new Buckets([
+    make("filesystem", stores.old, "filesystem"),
+    make("s3", stores.new, "plain"),
+  ]);
 }
 
-/** Stores a line of stream `{app}` at each moment, counted in minutes from the border, in one chunk. */
-async function store(world: World, app: string, minutes: readonly number[]): Promise<void> {
+/** Stores one chunk of stream `{app}` with a line at each offset, in minutes from the boundary. */
+async function store(stores: Stores, app: string, minutes: readonly number[]): Promise<void> {
   const settings = { ...DEFAULT_INGESTER, maxChunkAgeMs: 10 * DAY_MS };
-  const parts = { limits: LIMITS, codecs: portableCodecs, clock, journal: NOOP_LOGGER };
-  const ingester = new Ingester({ ...parts, settings, schema: SCHEMA, meter: NOOP_METER });
+  const deps = { limits: LIMITS, codecs: portableCodecs, clock, journal: NOOP_LOGGER };
+  const ingester = new Ingester({ ...deps, settings, schema: SCHEMA, meter: NOOP_METER });
   const labels = createLabels({ app });
   const texts = minutes.map((minute) => `${app} ${minute}`);
   const ends = new Uint32Array(texts.length);
   texts.reduce((end, text, row) => (ends[row] = end + text.length), 0);
   const rows = {
     rows: texts.length,
-    times: BigInt64Array.from(minutes, (minute) => msToNs(BORDER * DAY_MS + minute * MINUTE)),
+    times: BigInt64Array.from(minutes, (minute) => msToNs(BOUNDARY_DAY * DAY_MS + minute * MINUTE)),
     text: utf8(texts.join("")),
     starts: ends.map((end, row) => end - texts[row]!.length),
     ends,
   };
   await ingester.push(SINGLE_TENANT, [{ labels, labelText: printLabels(labels), rows }]);
-  await new Flusher(ingester, bucketsOf(world)).sweep({ force: true });
+  await new Flusher(ingester, openBuckets(stores)).sweep({ force: true });
 }
 
-async function lines(world: World, query = '{app=~".+"}'): Promise<string[]> {
-  const sources = [bucketsOf(world).source];
+async function lines(stores: Stores, query = '{app=~".+"}'): Promise<string[]> {
+  const sources = [openBuckets(stores).source];
   const querier = new Querier({ sources, limits: LIMITS, clock, search: portableSearch });
-  const range = { start: msToNs((BORDER - 9) * DAY_MS), end: msToNs((BORDER + 9) * DAY_MS) };
-  const answer = querier.lines(
+  const range = {
+    start: msToNs((BOUNDARY_DAY - 9) * DAY_MS),
+    end: msToNs((BOUNDARY_DAY + 9) * DAY_MS),
+  };
+  const result = querier.lines(
     [SINGLE_TENANT],
     {
       kind: "range",
@@ -98,8 +104,8 @@ async function lines(world: World, query = '{app=~".+"}'): Promise<string[]> {
     new AbortController().signal,
   );
   const found: string[] = [];
-  for await (const batch of answer.batches) found.push(...batch.map(({ line }) => line));
-  assert.deepEqual(answer.scan.warnings, []);
+  for await (const batch of result.batches) found.push(...batch.map(({ line }) => line));
+  assert.deepEqual(result.scan.warnings, []);
   return found;
 }
 
@@ -109,68 +115,68 @@ async function keys(objects: MemoryObjectStore): Promise<{ chunks: string[]; tab
   return { chunks: all.filter((key) => !key.startsWith("index/")), tables: [...new Set(tables)] };
 }
 
-const given = (): World => ({ old: new MemoryObjectStore(), new: new MemoryObjectStore() });
+const createStores = (): Stores => ({ old: new MemoryObjectStore(), new: new MemoryObjectStore() });
 
-test("chunks and tables are in the store of their period, under its names", async () => {
-  const world = given();
-  await store(world, "a", [-30, -20]);
-  await store(world, "b", [20, 30]);
-  const old = await keys(world.old);
-  const now = await keys(world.new);
-  assert.deepEqual(old.tables, [`index_${BORDER - 1}`]);
-  assert.deepEqual(now.tables, [`index_${BORDER}`]);
-  // v12 on a disk: the last name in base64. v12 and v13 in S3: as the key is.
+test("chunks and tables go to their period's store, in its key format", async () => {
+  const stores = createStores();
+  await store(stores, "a", [-30, -20]);
+  await store(stores, "b", [20, 30]);
+  const old = await keys(stores.old);
+  const now = await keys(stores.new);
+  assert.deepEqual(old.tables, [`index_${BOUNDARY_DAY - 1}`]);
+  assert.deepEqual(now.tables, [`index_${BOUNDARY_DAY}`]);
+  // On disk the last key component is base64-encoded. In S3 the key is used as is.
   assert.match(old.chunks.join(" "), /^fake\/[0-9a-f]+\/[A-Za-z0-9+_-]+=*$/);
   assert.match(now.chunks.join(" "), /^fake\/[0-9a-f]+\/[0-9a-f]+:[0-9a-f]+:[0-9a-f]+$/);
-  assert.deepEqual(await lines(world), ["a -30", "a -20", "b 20", "b 30"]);
-  assert.deepEqual(await lines(world, '{app="b"}'), ["b 20", "b 30"]);
+  assert.deepEqual(await lines(stores), ["a -30", "a -20", "b 20", "b 30"]);
+  assert.deepEqual(await lines(stores, '{app="b"}'), ["b 20", "b 30"]);
 });
 
-test("a chunk across the border is in both stores and its lines are in an answer once", async () => {
-  const world = given();
-  await store(world, "a", [-30, -1, 0, 1, 30]);
-  const old = await keys(world.old);
-  const now = await keys(world.new);
-  assert.deepEqual([old.chunks.length, old.tables], [1, [`index_${BORDER - 1}`]]);
-  assert.deepEqual([now.chunks.length, now.tables], [1, [`index_${BORDER}`]]);
-  assert.deepEqual(await lines(world), ["a -30", "a -1", "a 0", "a 1", "a 30"]);
+test("a chunk that spans the boundary is in both stores, and its lines are returned once", async () => {
+  const stores = createStores();
+  await store(stores, "a", [-30, -1, 0, 1, 30]);
+  const old = await keys(stores.old);
+  const now = await keys(stores.new);
+  assert.deepEqual([old.chunks.length, old.tables], [1, [`index_${BOUNDARY_DAY - 1}`]]);
+  assert.deepEqual([now.chunks.length, now.tables], [1, [`index_${BOUNDARY_DAY}`]]);
+  assert.deepEqual(await lines(stores), ["a -30", "a -1", "a 0", "a 1", "a 30"]);
 });
 
-test("a put that one store refuses is whole when it comes again", async () => {
-  const world = given();
-  world.new.faults.add({ op: "put", nth: 1 });
-  await store(world, "a", [-1, 1]).catch(() => {});
-  await store(world, "a", [-1, 1]);
-  assert.deepEqual(await lines(world), ["a -1", "a 1"]);
+test("a put that fails in one store succeeds on retry", async () => {
+  const stores = createStores();
+  stores.new.faults.add({ op: "put", nth: 1 });
+  await store(stores, "a", [-1, 1]).catch(() => {});
+  await store(stores, "a", [-1, 1]);
+  assert.deepEqual(await lines(stores), ["a -1", "a 1"]);
 });
 
-test("tables of a period that is in another store are not looked at", async () => {
-  const world = given();
-  await store(world, "a", [-30, 30]);
-  // What somebody copied over before the move: the same table, beside chunks that are not there.
-  for await (const { key } of world.old.list("index/")) {
-    await world.new.put(key, (await world.old.get(key))!);
+test("a bucket ignores tables of another store's period", async () => {
+  const stores = createStores();
+  await store(stores, "a", [-30, 30]);
+  // Simulate an old table that was copied to the new store without its chunks.
+  for await (const { key } of stores.old.list("index/")) {
+    await stores.new.put(key, (await stores.old.get(key))!);
   }
-  for await (const { key } of world.new.list("fake/")) await world.new.delete(key);
-  const sources = bucketsOf(world).all[1]!.source;
+  for await (const { key } of stores.new.list("fake/")) await stores.new.delete(key);
+  const sources = openBuckets(stores).all[1]!.source;
   const found = await sources.streams({
     tenant: SINGLE_TENANT,
     matchers: [],
-    from: msToNs((BORDER - 5) * DAY_MS),
-    through: msToNs(BORDER * DAY_MS - 1),
+    from: msToNs((BOUNDARY_DAY - 5) * DAY_MS),
+    through: msToNs(BOUNDARY_DAY * DAY_MS - 1),
   });
   assert.deepEqual(found, []);
 });
 
 test("tenants and bounds are those of all stores", async () => {
-  const world = given();
-  assert.deepEqual(await bucketsOf(world).bounds(SINGLE_TENANT), { fromMs: 0, throughMs: 0 });
-  await store(world, "a", [-30]);
-  await store(world, "b", [30]);
-  const buckets = bucketsOf(world);
+  const stores = createStores();
+  assert.deepEqual(await openBuckets(stores).bounds(SINGLE_TENANT), { fromMs: 0, throughMs: 0 });
+  await store(stores, "a", [-30]);
+  await store(stores, "b", [30]);
+  const buckets = openBuckets(stores);
   assert.deepEqual(await buckets.tenants(), [SINGLE_TENANT]);
   assert.deepEqual(await buckets.bounds(SINGLE_TENANT), {
-    fromMs: BORDER * DAY_MS - 30 * MINUTE,
-    throughMs: BORDER * DAY_MS + 30 * MINUTE,
+    fromMs: BOUNDARY_DAY * DAY_MS - 30 * MINUTE,
+    throughMs: BOUNDARY_DAY * DAY_MS + 30 * MINUTE,
   });
 });

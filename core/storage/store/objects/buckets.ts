@@ -1,7 +1,7 @@
 /**
- * The buckets of a schema whose periods lie in several stores, as one: a chunk and its index are in the
- * store of their period, and a chunk that lies across the border between two is in both, since each
- * store's tables name only what is beside them.
+ * Presents the buckets of a multi-store schema as one. A chunk and its index go to the store of
+ * their period. A chunk that spans two periods goes to both, because an index references only
+ * chunks in its own store.
  */
 import type { StreamId } from "../../../model/block.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
@@ -9,35 +9,35 @@ import type { Schema } from "../../../model/schema.ts";
 import type { Tenant } from "../../../model/tenant.ts";
 import type { LogSource, Select, Span } from "../../../ports/log-source.ts";
 import type { Bucket } from "../bucket.ts";
-import { type UnreadPeriod, unreadSource } from "../index/unread-periods.ts";
-import { joinSources } from "../joined-source.ts";
+import { createUnsupportedSource, type UnsupportedPeriod } from "../index/unsupported-periods.ts";
+import { joinSources } from "../merged-source.ts";
 import type { ChunkSink, IndexEntry, StoredChunk } from "../sink.ts";
 
 export class Buckets implements ChunkSink {
-  /** At least one; that of the oldest period first. */
+  /** At least one bucket, ordered from the oldest period. */
   readonly all: readonly Bucket[];
   readonly source: LogSource;
   readonly schema: Schema | undefined;
 
-  constructor(all: readonly Bucket[], unread: readonly UnreadPeriod[] = []) {
+  constructor(all: readonly Bucket[], unsupported: readonly UnsupportedPeriod[] = []) {
     this.all = all;
     this.schema = all[0]?.schema;
     const sources = all.map(({ source }) => source);
-    if (unread.length > 0) sources.push(unreadSource(unread));
+    if (unsupported.length > 0) sources.push(createUnsupportedSource(unsupported));
     this.source = joinSources(sources);
   }
 
-  /** The first that has a chunk of this time. */
-  bucketOf(ref: ChunkRef): Bucket | undefined {
+  /** Returns the first bucket whose periods overlap the chunk. */
+  findBucket(ref: ChunkRef): Bucket | undefined {
     return this.all.find((bucket) => bucket.takes(ref));
   }
 
-  /** Chunks of a stream that no index may name yet, each in its bucket. */
+  /** Creates spans for chunks that may not be indexed yet. */
   spans(select: Select, stream: StreamId, refs: readonly ChunkRef[]): Span[] {
-    return refs.flatMap((ref) => this.bucketOf(ref)?.span(select, stream, ref) ?? []);
+    return refs.flatMap((ref) => this.findBucket(ref)?.span(select, stream, ref) ?? []);
   }
 
-  /** Tenants that the index of any of them knows, sorted. */
+  /** Returns the sorted tenants of all indexes. */
   async tenants(): Promise<string[]> {
     const tenants = new Set<string>();
     for (const { files } of this.all) {
@@ -48,7 +48,7 @@ export class Buckets implements ChunkSink {
     return [...tenants].sort();
   }
 
-  /** From the first to the last moment of a tenant; from 0 to 0 when there is nothing. */
+  /** Returns the time range of the tenant's index files, or 0 to 0 if there are none. */
   async bounds(tenant: Tenant): Promise<{ fromMs: number; throughMs: number }> {
     const bounds = { fromMs: Number.POSITIVE_INFINITY, throughMs: Number.NEGATIVE_INFINITY };
     for (const { files } of this.all) {
@@ -64,13 +64,13 @@ export class Buckets implements ChunkSink {
 
   async put(chunk: StoredChunk): Promise<void> {
     for (const bucket of this.all) if (bucket.takes(chunk.ref)) await bucket.chunks.put(chunk);
-    // All or none: a put that failed half way comes again, and a table must not name a chunk twice.
+    // Index only after all puts succeed, so that a retry does not add the chunk twice.
     this.remember(chunk);
     // A segment belongs with the table of the day on which its chunks end.
     await this.all.findLast((bucket) => bucket.takes(chunk.ref))?.segmentWriter?.add(chunk);
   }
 
-  /** Names a chunk that is stored in the next index files. */
+  /** Adds an uploaded chunk to the index heads. */
   remember(chunk: IndexEntry): void {
     for (const bucket of this.all) if (bucket.takes(chunk.ref)) bucket.remember(chunk);
   }

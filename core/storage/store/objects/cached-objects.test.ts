@@ -1,4 +1,3 @@
-/** Caches spare the store its requests, and nothing that they say is taken on trust. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32c } from "../../../lib/bytes/crc32c.ts";
@@ -14,7 +13,7 @@ const BYTES = utf8("the bytes of an object");
 const KEY = `fake/c3a8d9abf646ef12/18bcfe56800:18bcfe56be8:${crc32c(BYTES).toString(16)}`;
 const INDEX = "index/index_19658/1-a-1.tsdb.gz";
 
-function given(hasWritten = false) {
+function setUp(hasWritten = false) {
   const cache = new EmbeddedCache({ bytesMax: 1 << 20, ttlMs: 0, clock: new SimClock() });
   const store = new MemoryObjectStore();
   const meter = new Metrics();
@@ -28,7 +27,7 @@ for (const [name, key] of [
   [INDEX, `lokits-index:1:${INDEX}`],
 ] as const) {
   test(`${name} is read from the store once, and again when the cache has other bytes`, async () => {
-    const { cache, store, cached } = given();
+    const { cache, store, cached } = setUp();
     await store.put(name, BYTES);
     await cache.put(key, utf8("something else"));
     assert.deepEqual(await cached.get(name), BYTES);
@@ -40,7 +39,7 @@ for (const [name, key] of [
 }
 
 test("each range of an index segment is read from the store once", async () => {
-  const { store, cached } = given();
+  const { store, cached } = setUp();
   const name = "lokits/segments/fake/19658/1-2-3-4-ab.seg";
   const read = (offset: number) => cached.get(name, { range: { offset, size: 2 } });
   await store.put(name, BYTES);
@@ -49,8 +48,8 @@ test("each range of an index segment is read from the store once", async () => {
   assert.deepEqual([await read(1), await read(2)], [BYTES.slice(1, 3), undefined]);
 });
 
-test("what may change under its name is not kept", async () => {
-  const { store, cached } = given();
+test("mutable objects are not cached", async () => {
+  const { store, cached } = setUp();
   const name = "index/delete_requests/delete_requests.gz";
   await cached.put(name, BYTES);
   await cached.get(name);
@@ -59,7 +58,7 @@ test("what may change under its name is not kept", async () => {
 });
 
 test("a replica's chunk is not sent again, unless the store has lost it", async () => {
-  for (const { store, cached, meter } of [given(), given(true)]) {
+  for (const { store, cached, meter } of [setUp(), setUp(true)]) {
     for (let replica = 0; replica < 3; replica++) await cached.put(KEY, BYTES);
     await store.delete(KEY);
     await cached.put(KEY, BYTES);

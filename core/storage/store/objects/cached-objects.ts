@@ -1,7 +1,8 @@
 /**
- * A store behind caches that processes share. Only what never changes under its name is kept: chunks, under the keys that
- * Loki's roles use too, ranges of index segments, and tsdb index files. A cache is not believed: its bytes are held against a checksum, and a chunk
- * that it says a replica has stored is looked for in the store.
+ * Wraps a store with caches shared between processes. Only immutable objects are cached: chunks
+ * (under the same keys as in Loki), ranges of index segments, and TSDB files. The cache is not
+ * trusted: hits are verified by checksum, and an upload is skipped only after confirming that the
+ * store has the chunk.
  */
 import { toSharedMemory } from "../../../lib/bytes/copy.ts";
 import { crc32c } from "../../../lib/bytes/crc32c.ts";
@@ -16,7 +17,7 @@ import { SEGMENTS_PREFIX } from "../segments/keys.ts";
 export interface ObjectCaches {
   readonly chunks?: Cache | undefined;
   readonly index?: Cache | undefined;
-  /** Knows which chunks are stored, without their bytes; where there is none, `chunks` is asked. */
+  /** Records which chunks are stored, without their bytes. If absent, `chunks` is used. */
   readonly written?: Cache | undefined;
   readonly meter: Meter;
 }
@@ -28,23 +29,23 @@ export function cachedObjects(store: ObjectStore, caches: ObjectCaches): ObjectS
   const { chunks, index, written, meter } = caches;
 
   async function getChunk(cache: Cache, name: string, options: GetOptions) {
-    const chunk = chunkNamed(name);
+    const chunk = parseChunkObjectName(name);
     if (chunk === undefined) return await store.get(name, options);
-    const [known] = await cache.get([chunk.key]);
-    if (known !== undefined && crc32c(known) === chunk.checksum)
-      return options.shared ? toSharedMemory(known) : new Uint8Array(known);
+    const [cached] = await cache.get([chunk.key]);
+    if (cached !== undefined && crc32c(cached) === chunk.checksum)
+      return options.shared ? toSharedMemory(cached) : new Uint8Array(cached);
     const bytes = await store.get(name, options);
     if (bytes !== undefined) void cache.put(chunk.key, bytes);
     return bytes;
   }
 
-  /** Kept behind its checksum. */
+  /** The cached value is prefixed with its checksum. */
   async function getChecked(cache: Cache, name: string, options: GetOptions) {
     const { range } = options;
     const key = INDEX_PREFIX + name + (range ? `:${range.offset}+${range.size}` : "");
-    const [known] = await cache.get([key]);
-    if (known && known.length > 4 && new ByteCursor(known).u32() === crc32c(known.subarray(4)))
-      return new Uint8Array(known.subarray(4));
+    const [cached] = await cache.get([key]);
+    if (cached && cached.length > 4 && new ByteCursor(cached).u32() === crc32c(cached.subarray(4)))
+      return new Uint8Array(cached.subarray(4));
     const bytes = await store.get(name, options);
     if (bytes === undefined) return undefined;
     const out = new ByteWriter(4 + bytes.length);
@@ -55,17 +56,17 @@ export function cachedObjects(store: ObjectStore, caches: ObjectCaches): ObjectS
   }
 
   async function put(name: string, bytes: Uint8Array, options: PutOptions = {}) {
-    const key = options.ifAbsent ? undefined : chunkNamed(name)?.key;
+    const key = options.ifAbsent ? undefined : parseChunkObjectName(name)?.key;
     if (key === undefined) return await store.put(name, bytes, options);
-    const [said] = (await (written?.get([WRITTEN_PREFIX + key]) ?? chunks?.get([key]))) ?? [];
+    const [cached] = (await (written?.get([WRITTEN_PREFIX + key]) ?? chunks?.get([key]))) ?? [];
     const range = { offset: bytes.length - 1, size: 2 };
-    if (said !== undefined && (await store.get(name, { ...options, range }))?.length === 1) {
+    if (cached !== undefined && (await store.get(name, { ...options, range }))?.length === 1) {
       meter.count("loki_chunk_store_deduped_chunks_total", 1);
       meter.count("loki_chunk_store_deduped_bytes_total", bytes.length);
       return true;
     }
     await store.put(name, bytes, options);
-    // Not before: Loki's ingesters do not store a chunk that the cache has.
+    // Cache only after the upload, because Loki's ingesters skip storing a cached chunk.
     void chunks?.put(key, bytes);
     void written?.put(WRITTEN_PREFIX + key, new Uint8Array());
     return true;
@@ -89,7 +90,9 @@ export function cachedObjects(store: ObjectStore, caches: ObjectCaches): ObjectS
 }
 
 /** Undefined for other objects. */
-function chunkNamed(name: string): { readonly key: string; readonly checksum: number } | undefined {
+function parseChunkObjectName(
+  name: string,
+): { readonly key: string; readonly checksum: number } | undefined {
   try {
     const key = name.includes(":") ? name : fromFilesystemKey(name);
     const chunk = parseChunkKey(key);

@@ -13,8 +13,8 @@ import type { ObjectStore } from "../../../ports/object-store.ts";
 import { decodeObject } from "../../chunk/object.ts";
 import { type BuiltSegment, SegmentBuilder, type SegmentInput } from "../../segment/builder.ts";
 import { clusterChunks } from "../../segment/cluster-chunks.ts";
-import type { ChunkStore } from "../chunks/chunks.ts";
-import type { ChunkPlace } from "../sink.ts";
+import type { ChunkStore } from "../chunks/chunk-store.ts";
+import type { ChunkLocation } from "../sink.ts";
 import { partitionDay, segmentKey } from "./keys.ts";
 
 /** One segment under construction, possibly on another thread. */
@@ -43,7 +43,7 @@ export function startInlineBuild(codecs: Codecs, clock?: Clock): SegmentBuild {
   };
 }
 
-export interface SourceChunk extends ChunkPlace {
+export interface SourceChunk extends ChunkLocation {
   readonly labels: Labels;
   /** The chunk without its object header, if it need not be fetched. */
   readonly bytes?: Uint8Array | undefined;
@@ -59,7 +59,7 @@ export interface BuildContext {
   readonly meter: Meter;
   readonly signal?: AbortSignal | undefined;
   /** Called for each chunk that is read, with the reason if it is unusable. */
-  readonly onChunk?: ((chunk: ChunkPlace, problem?: string) => void) | undefined;
+  readonly onChunk?: ((chunk: ChunkLocation, problem?: string) => void) | undefined;
 }
 
 /** The bound of a segment: 512 MiB of lines, 2 million lines or 16,384 chunks. */
@@ -138,7 +138,7 @@ async function writeSegment(
   return added;
 }
 
-function reportUnusable(chunk: ChunkPlace, err: string, context: BuildContext): void {
+function reportUnusable(chunk: ChunkLocation, err: string, context: BuildContext): void {
   context.journal.log("warn", "chunk is not indexed", { key: context.chunks.keyOf(chunk), err });
   context.onChunk?.(chunk, err);
 }
@@ -152,7 +152,7 @@ async function readInput(
   const { fingerprint, ref, bytes } = source;
   if (bytes !== undefined) return { fingerprint, ref, chunk: bytes };
   try {
-    const object = await chunks.part(source, undefined, signal);
+    const object = await chunks.readRange(source, undefined, signal);
     if (object === undefined) throw new Corrupt("the chunk is missing");
     const { chunk } = decodeObject(object, { checksum: ref.checksum });
     onChunk?.(source);

@@ -119,8 +119,8 @@ export class SegmentCatalog implements ChunkIndex {
         const files = listing.files.filter((file) =>
           partition.endsMs.some((ms) => file.firstEndMs <= ms && ms <= file.lastEndMs),
         );
-        const segments = await mapConcurrent(files, CONCURRENT_FOOTERS, (it) =>
-          this.#open(it, access),
+        const segments = await mapConcurrent(files, CONCURRENT_FOOTERS, (file) =>
+          this.#open(file, access),
         );
         for (const [at, segment] of segments.entries())
           if (segment !== undefined) found += find(segment, files[at]!, partition);

@@ -2,11 +2,11 @@
 
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { type ChunkName, chunkKey, parseChunkKey } from "../../chunk/keys.ts";
-import type { ChunkPlace } from "../sink.ts";
+import type { ChunkLocation } from "../sink.ts";
 
 export const LEGACY_SKIP_PREFIX = "lokits/skip/";
 
-export function legacySkipKey({ tenant, fingerprint, ref }: ChunkPlace): string {
+export function legacySkipKey({ tenant, fingerprint, ref }: ChunkLocation): string {
   return LEGACY_SKIP_PREFIX + chunkKey("v12", tenant, fingerprint, ref);
 }
 

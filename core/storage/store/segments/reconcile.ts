@@ -8,7 +8,7 @@
 import { mapWithLookahead } from "../../../lib/concurrency/lookahead.ts";
 import { Corrupt } from "../../../model/errors.ts";
 import { DAY_MS } from "../../../model/schema.ts";
-import type { ChunkPlace } from "../sink.ts";
+import type { ChunkLocation } from "../sink.ts";
 import {
   type BuildContext,
   chunkWeight,
@@ -38,7 +38,7 @@ export interface ReconcilePolicy {
   /** Reads every section instead of the footers only. */
   readonly verifies?: boolean;
   readonly dryRun?: boolean | undefined;
-  readonly onUncovered?: (chunk: ChunkPlace) => void;
+  readonly onUncovered?: (chunk: ChunkLocation) => void;
   /** An uncovered chunk has got a segment. */
   readonly onCovered?: () => void;
   readonly onChunk?: BuildContext["onChunk"];
@@ -66,7 +66,7 @@ export interface SegmentCounts {
   made: number;
   /** Chunks that a segment described and the index does not name. */
   strays: number;
-  /** Segments. */
+  /** The numbers of segments written and removed. */
   written: number;
   removed: number;
 }
@@ -133,8 +133,9 @@ export async function reconcile(
   }
   // With a grace period the inputs of a merge stay until the next visit, when other processes have
   // listed the replacement. One with an unreadable chunk would never be superseded.
-  const goesNow = ({ owned }: SegmentState) => graceMs === 0 || owned.some((id) => wanted.has(id));
-  if (isComplete) await remove(merged.filter(goesNow));
+  const isRemovableNow = ({ owned }: SegmentState) =>
+    graceMs === 0 || owned.some((id) => wanted.has(id));
+  if (isComplete) await remove(merged.filter(isRemovableNow));
   await remove(superseded);
 
   const isTidy = valid.length === segments.length && superseded.length === 0 && small.length < 2;

@@ -60,7 +60,7 @@ export class ColumnAggregator {
       if (count === 0) continue;
       const width = last - first + 1;
       samples = Math.max(samples, count);
-      if (isCount && target.leaf.addsUp && outcomes.length * width <= CELLS_PER_ROW * count)
+      if (isCount && target.leaf.isAdditive && outcomes.length * width <= CELLS_PER_ROW * count)
         addCounts(countByPane(batch, this.#panes, first, width), first, width, batch, target);
       else addRows(batch, this.#panes, target);
     }

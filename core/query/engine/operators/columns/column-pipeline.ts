@@ -66,9 +66,9 @@ const IRREGULAR = "a line has an irregular format";
 
 /** Past this many columns, parsing the text is cheaper. */
 const COLUMNS_MAX = 48;
-/** Stages that run between two looks at the clock. */
+/** The number of stage evaluations between clock checks. */
 const STEPS_PER_CHECK = 1024;
-/** Bounds of what is remembered across batches: one input, and all of them. */
+/** Size limits of the outcome cache: for one input, and in total. */
 const INPUT_BYTES_MAX = 256;
 const INPUTS_BYTES_MAX = 2 << 20;
 const NO_TEXT = new Uint8Array(0);
@@ -248,8 +248,8 @@ export class ColumnPipeline implements FieldReader {
           if (column >= 0) labelsByColumn.set(column, labels.add(this.#machine.names.text(id)));
         }
         const fields = own?.fields.map(({ id, column }) => [id, Math.min(column, 0)]);
-        signatures[code] = numberOf(this.#signatures, JSON.stringify({ ...own, fields }));
-        keys[code] = numberOf(distinct, JSON.stringify(own ?? null));
+        signatures[code] = internKey(this.#signatures, JSON.stringify({ ...own, fields }));
+        keys[code] = internKey(distinct, JSON.stringify(own ?? null));
       }
       shapes.push({ ...makeDimension(codes, used, keys), plans, signatures });
     }
@@ -268,7 +268,7 @@ export class ColumnPipeline implements FieldReader {
     let number = this.#stateByStream.get(stream);
     if (number !== undefined) return number;
     const labels = stream.labels.filter((label) => hasName(this.#demand.usage.required, label[0]));
-    number = numberOf(this.#stateByLabels, labelsKey(labels));
+    number = internKey(this.#stateByLabels, labelsKey(labels));
     this.#states[number] ??= new StreamState(
       this.#machine,
       { labels, fingerprint: 0n },
@@ -369,7 +369,7 @@ export class ColumnPipeline implements FieldReader {
 }
 
 /** Numbers keys in the order of their first appearance. */
-function numberOf<Key>(numbers: Map<Key, number>, key: Key): number {
+function internKey<Key>(numbers: Map<Key, number>, key: Key): number {
   if (!numbers.has(key)) numbers.set(key, numbers.size);
   return numbers.get(key)!;
 }
@@ -379,6 +379,6 @@ function numberRuns(keys: readonly number[], bounds: readonly number[], out: Int
   const numbers = new Map<number, number>();
   for (let at = 0; at < keys.length; at++)
     if (bounds[at]! < bounds[at + 1]!)
-      out.fill(numberOf(numbers, keys[at]!), bounds[at], bounds[at + 1]);
+      out.fill(internKey(numbers, keys[at]!), bounds[at], bounds[at + 1]);
   return numbers.size;
 }

@@ -14,8 +14,8 @@ import {
   SECOND,
 } from "../../../../server/routes/testing/storage-layouts.ts";
 import { Random } from "../../../../sim/random.ts";
+import type { Querier } from "../../querier.ts";
 import type { TestEntry } from "../../scan/memory-scanner.ts";
-import type { Querier } from "../../service.ts";
 
 const NAMES = ["a", "a", "a", "b", "b", "a_b", "a_extracted"];
 const RARE_NAMES = ["__error__", "__error_details__", "a_extracted_extracted", "pod"];
@@ -209,7 +209,7 @@ const WORDS: TestEntry[] = Array.from({ length: 20 }, (_, at) => ({
   metadata: [],
 }));
 
-test("`date` of a value that is no time reads the clock over columns too", async () => {
+test("`date` of a non-time value falls back to the clock on index columns too", async () => {
   const query = '{app="x"} | logfmt | label_format year=`{{ date "2006" .a }}` | year="2023"';
   const result = await runRangeQuery(
     await createLayoutQuerier(WORDS, { ...MEMORY, flushed: 10, skips: true }),

@@ -54,7 +54,7 @@ export interface ColumnParser {
     group: RowGroup,
     access: IndexAccess,
   ): Promise<{ codes: Codes; size: number; plan(code: number): ShapePlan | undefined }>;
-  /** Whether the row goes on; undefined if only its text can tell. */
+  /** Returns whether the row passes, or undefined if that needs its text. */
   apply(plan: ShapePlan, labels: LabelBuilder, row: FieldReader): boolean | undefined;
 }
 
@@ -70,7 +70,7 @@ export function columnParser(stage: JsonStage | LogfmtStage, context: ParserCont
   return hasPaths ? logfmtKeys(stage, context) : logfmt(stage, context);
 }
 
-function planned<S>({ codes, shapes }: Shapes<S>, plan: (shape: S) => ShapePlan | undefined) {
+function planShapes<S>({ codes, shapes }: Shapes<S>, plan: (shape: S) => ShapePlan | undefined) {
   const planCode = (code: number) => (shapes[code] === undefined ? undefined : plan(shapes[code]));
   return { codes, size: shapes.length, plan: planCode };
 }
@@ -123,7 +123,7 @@ function json({ arrays }: JsonStage, context: ParserContext): ColumnParser {
     return { fields: wanted, error };
   };
   return {
-    load: async (group, access) => planned(await group.jsonShapes(access), plan),
+    load: async (group, access) => planShapes(await group.jsonShapes(access), plan),
     apply: (shape, labels, row) => extractAll(shape, labels, row, true),
   };
 }
@@ -144,7 +144,7 @@ function jsonPaths({ extractions }: JsonStage, { names, required }: ParserContex
     return { fields };
   };
   return {
-    load: async (group, access) => planned(await group.jsonShapes(access), plan),
+    load: async (group, access) => planShapes(await group.jsonShapes(access), plan),
     apply: assignAll,
   };
 }
@@ -168,7 +168,7 @@ function logfmt({ strict, keepEmpty }: LogfmtStage, context: ParserContext): Col
       ? undefined
       : { fields: fields.flatMap(({ name, column }) => wantedField(name, column, context)) };
   return {
-    load: async (group, access) => planned(await group.logfmtShapes(access), plan),
+    load: async (group, access) => planShapes(await group.logfmtShapes(access), plan),
     apply(shape, labels, row) {
       // The text parser would stop after its first token, which a shape does not identify.
       if (labels.isComplete && shape.fields.length > 0) return undefined;
@@ -193,7 +193,7 @@ function logfmtKeys(stage: LogfmtStage, { names, required }: ParserContext): Col
     return targets.has("") ? undefined : { fields, isLoose };
   };
   return {
-    load: async (group, access) => planned(await group.logfmtShapes(access), plan),
+    load: async (group, access) => planShapes(await group.logfmtShapes(access), plan),
     apply(shape, labels, row) {
       for (const id of ids) {
         if (labels.resolveName(id) === id) labels.set(id, "");

@@ -1,4 +1,4 @@
-/** What one series has collected: the state of a range aggregation between its samples and its steps. */
+/** The per-series state of a range aggregation. */
 
 import { growArray } from "../../../../lib/bytes/copy.ts";
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
@@ -9,25 +9,28 @@ import type { Panes } from "./panes.ts";
 export interface Accumulator {
   /** Takes a sample that falls into `pane`. Samples come mostly, not always, in ascending order. */
   add(pane: number, value: number, origin: Origin): void;
-  /** Adds the value of each step whose window has samples, in ascending order of steps. Gives turns where that may take long. */
+  /**
+   * Adds the value of each step whose window has samples, in step order. It yields the event loop
+   * if that may take long.
+   */
   windows(panes: Panes, points: Points, pacer: Pacer): undefined | Promise<void>;
-  /** Writes down all that it has collected. */
+  /** Serializes the state. */
   write(out: StateWriter): void;
-  /** Adds what another one has written of the same series. */
-  join(states: States, stretch: Stretch): void;
+  /** Merges the serialized state of another accumulator for the same series. */
+  join(states: States, range: StateRange): void;
 }
 
-/** Told of every growth, in bytes. Throws when it is too much. */
-export type Hold = (bytes: number) => void;
+/** Charges bytes to the memory budget. Throws if the budget is exceeded. */
+export type ReserveMemory = (bytes: number) => void;
 
-/** A typed array of at least `size` numbers that starts with what the old one holds. */
-export function grownHeld<A extends Float64Array | Int32Array>(
+/** Grows an array to at least `size` elements and charges the added bytes. */
+export function growWithinBudget<A extends Float64Array | Int32Array>(
   array: A,
   size: number,
-  hold: Hold,
+  reserve: ReserveMemory,
 ): A {
   const length = Math.max(size, 2 * array.length);
-  hold((length - array.length) * array.BYTES_PER_ELEMENT);
+  reserve((length - array.length) * array.BYTES_PER_ELEMENT);
   return growArray(array, length);
 }
 
@@ -37,8 +40,8 @@ export interface States {
   readonly numbers: Float64Array;
 }
 
-/** What one series has of the columns. */
-export interface Stretch {
+/** One series' range within the state columns. */
+export interface StateRange {
   paneFrom: number;
   paneEnd: number;
   numberFrom: number;
@@ -51,12 +54,12 @@ export class StateWriter {
   paneCount = 0;
   numberCount = 0;
 
-  /** Adds the first so many panes and numbers of two columns. */
+  /** Appends the first `paneCount` panes and `numberCount` numbers. */
   add(panes: Int32Array, paneCount: number, numbers: Float64Array, numberCount: number): void {
     const paneAt = this.paneCount;
     const numberAt = this.numberCount;
     this.#reserve(paneCount, numberCount);
-    // Most series have a few: loops are quicker than views.
+    // Most series are short, so loops are faster than subarray views.
     for (let index = 0; index < paneCount; index++) this.#panes[paneAt + index] = panes[index]!;
     for (let index = 0; index < numberCount; index++) {
       this.#numbers[numberAt + index] = numbers[index]!;

@@ -9,8 +9,13 @@
 
 import { lowerBound } from "../../../../lib/bytes/lower-bound.ts";
 import type { Points } from "../vector/series.ts";
-import type { States, Stretch } from "./accumulator.ts";
-import { type Accumulator, grownHeld, type Hold, type StateWriter } from "./accumulator.ts";
+import type { StateRange, States } from "./accumulator.ts";
+import {
+  type Accumulator,
+  growWithinBudget,
+  type ReserveMemory,
+  type StateWriter,
+} from "./accumulator.ts";
 import type { Fold, Origin } from "./fold.ts";
 import { WIDTH_MAX } from "./fold.ts";
 import type { Panes } from "./panes.ts";
@@ -22,19 +27,19 @@ const whole = new Float64Array(WIDTH_MAX);
 
 export class FoldColumn implements Accumulator {
   readonly #fold: Fold;
-  readonly #hold: Hold;
+  readonly #reserve: ReserveMemory;
   /** Ascending numbers of the panes that have samples, and their states. */
   #panes = new Int32Array(2);
   #states: Float64Array;
   #count = 0;
-  /** Where the last sample went: the next one mostly goes there too. */
+  /** The index of the last sample's pane, which the next sample usually shares. */
   #at = 0;
 
-  constructor(fold: Fold, hold: Hold) {
+  constructor(fold: Fold, reserve: ReserveMemory) {
     this.#fold = fold;
-    this.#hold = hold;
+    this.#reserve = reserve;
     this.#states = new Float64Array(2 * fold.width);
-    hold(8 + 16 * fold.width);
+    reserve(8 + 16 * fold.width);
   }
 
   add(pane: number, value: number, origin: Origin): void {
@@ -42,7 +47,7 @@ export class FoldColumn implements Accumulator {
       this.#fold.add(this.#states, this.#at * this.#fold.width, value, origin);
       return;
     }
-    const at = this.#place(pane);
+    const at = this.#findPane(pane);
     this.#at = at;
     const offset = at * this.#fold.width;
     if (at < this.#count && this.#panes[at] === pane) {
@@ -94,11 +99,11 @@ export class FoldColumn implements Accumulator {
     out.add(this.#panes, this.#count, this.#states, this.#count * this.#fold.width);
   }
 
-  join({ panes, numbers }: States, { paneFrom, paneEnd, numberFrom }: Stretch): void {
+  join({ panes, numbers }: States, { paneFrom, paneEnd, numberFrom }: StateRange): void {
     const { width, join, merge = join } = this.#fold;
     for (let index = paneFrom, from = numberFrom; index < paneEnd; index++, from += width) {
       const pane = panes[index]!;
-      const at = this.#place(pane);
+      const at = this.#findPane(pane);
       this.#at = at;
       if (at < this.#count && this.#panes[at] === pane) {
         merge(this.#states, at * width, numbers, from);
@@ -109,8 +114,8 @@ export class FoldColumn implements Accumulator {
     }
   }
 
-  /** The index of the pane, or the one that it would have. */
-  #place(pane: number): number {
+  /** Returns the index of the pane, or its insertion point. */
+  #findPane(pane: number): number {
     const numbers = this.#panes;
     const count = this.#count;
     if (count === 0 || numbers[count - 1]! < pane) return count;
@@ -123,8 +128,8 @@ export class FoldColumn implements Accumulator {
     const { width } = this.#fold;
     const count = ++this.#count;
     if (count > this.#panes.length) {
-      this.#panes = grownHeld(this.#panes, count, this.#hold);
-      this.#states = grownHeld(this.#states, count * width, this.#hold);
+      this.#panes = growWithinBudget(this.#panes, count, this.#reserve);
+      this.#states = growWithinBudget(this.#states, count * width, this.#reserve);
     }
     if (at < count - 1) {
       this.#panes.copyWithin(at + 1, at, count - 1);

@@ -1,17 +1,17 @@
 /**
- * A fold makes one number of many, a few numbers of state at a time, and can join the states of two
- * stretches of time. That is all that sliding windows over panes need.
+ * Folds reduce samples to one number with fixed-size state. The states of adjacent intervals can be
+ * combined, which is all that sliding windows over panes need.
  */
 import type { StreamId } from "../../../../model/block.ts";
 
-/** A sample besides its value: `time` on the leaf's scale, and whose it is for ties. */
+/** A sample's time on the leaf's scale, and its stream for breaking ties. */
 export interface Origin {
   time: number;
   /** The fingerprint of the stream as a number: its upper 53 bits. */
   hash: number;
 }
 
-export function hashOf({ fingerprint }: StreamId): number {
+export function getStreamHash({ fingerprint }: StreamId): number {
   return Number(BigInt.asUintN(64, fingerprint) >> 11n);
 }
 
@@ -20,12 +20,12 @@ export const WIDTH_MAX = 3;
 export interface Fold {
   /** Numbers of state, at most WIDTH_MAX. */
   readonly width: number;
-  /** Makes the state at `at` that of one value. */
+  /** Initializes the state at `at` with one value. */
   start(state: Float64Array, at: number, value: number, origin: Origin): void;
   add(state: Float64Array, at: number, value: number, origin: Origin): void;
-  /** Adds the state at `laterAt`, which is of a later stretch, to the one at `at`. */
+  /** Combines the state of a later interval into the state at `at`. */
   join(state: Float64Array, at: number, later: Float64Array, laterAt: number): void;
-  /** The same where both are of one stretch and were collected apart; `join` when left out. */
+  /** Combines two partial states of the same interval. Defaults to `join`. */
   readonly merge?: Fold["join"];
   result(state: Float64Array, at: number): number;
 }
@@ -74,7 +74,7 @@ const meanFold: Fold = {
   },
   add: (state, at, value) => {
     const count = ++state[at]!;
-    state[at + 1] = isStuck(state[at + 1]!, value)
+    state[at + 1] = staysInfinite(state[at + 1]!, value)
       ? state[at + 1]!
       : state[at + 1]! + (value / count - state[at + 1]! / count);
   },
@@ -84,14 +84,14 @@ const meanFold: Fold = {
     const mean = state[at + 1]!;
     const next = later[laterAt + 1]!;
     state[at] = count;
-    if (isStuck(mean, next)) return;
+    if (staysInfinite(mean, next)) return;
     state[at + 1] = mean * (before / count) + next * (later[laterAt]! / count);
   },
   result: (state, at) => state[at + 1]!,
 };
 
 /** An infinite mean stays what it is, unless the opposite infinity or NaN comes. */
-function isStuck(mean: number, value: number): boolean {
+function staysInfinite(mean: number, value: number): boolean {
   return Math.abs(mean) === Number.POSITIVE_INFINITY && (value === mean || Number.isFinite(value));
 }
 
@@ -126,17 +126,17 @@ const deviationFold: Fold = {
   result: (state, at) => Math.sqrt(varianceFold.result(state, at)),
 };
 
-/** Numbers of an end's state: value, time and hash. */
+/** The state of `first` and `last` is value, time and hash. */
 const END_WIDTH = 3;
 
-/** The earliest value; of equal times that of the stream with the smaller hash, then the one that came first. */
+/** The earliest value. Ties go to the smaller stream hash, then to the first arrival. */
 const firstFold: Fold = {
   ...endFold((time, hash, best, bestHash) => (time !== best ? time < best : hash < bestHash)),
   // Panes follow each other, so the earlier one has the earlier value.
   join: () => {},
 };
 
-/** The latest value; of equal times that of the stream with the larger hash, then the one that came last. */
+/** The latest value. Ties go to the larger stream hash, then to the last arrival. */
 const lastFold: Fold = {
   ...endFold((time, hash, best, bestHash) => (time !== best ? time > best : hash >= bestHash)),
   join: (state, at, later, laterAt) => {

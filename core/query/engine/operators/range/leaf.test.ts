@@ -15,8 +15,8 @@ import { NS_PER_MS } from "../../../../model/time.ts";
 import type { Leaf } from "../../plan/scans.ts";
 import type { Steps } from "../../plan/steps.ts";
 import { blockOf } from "../../scan/memory-scanner.ts";
-import { isClose } from "../../testing/close.ts";
-import { type NaiveSample, naiveWindows } from "../../testing/naive.ts";
+import { isClose } from "../../testing/float-equality.ts";
+import { type NaiveSample, naiveWindows } from "../../testing/reference-ranges.ts";
 import { LeafRun } from "./leaf.ts";
 
 const SEED = 20231028;
@@ -45,9 +45,9 @@ const RANGE_OPS = [
   "last_over_time",
 ] as const;
 
-interface Given {
+interface InputSample {
   readonly stream: number;
-  /** Unit of time after BASE. */
+  /** The offset from BASE, in the test's time unit. */
   readonly at: number;
   readonly value: number;
 }
@@ -58,7 +58,7 @@ const ordinary = fc.oneof(
 );
 const odd = fc.constantFrom(Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY, 0);
 
-function samplesOf(value: fc.Arbitrary<number>): fc.Arbitrary<Given[]> {
+function arbitrarySamples(value: fc.Arbitrary<number>): fc.Arbitrary<InputSample[]> {
   return fc.array(fc.record({ stream: fc.nat(2), at: fc.integer({ min: -20, max: 120 }), value }), {
     maxLength: 60,
   });
@@ -76,7 +76,7 @@ const shape = fc.record({
 
 /** Feeds the samples of one series in blocks of each stream, ordered by their first row. */
 async function run(
-  given: readonly Given[],
+  samples: readonly InputSample[],
   leaf: Leaf,
   steps: Steps,
   { unit, blockRows }: { unit: bigint; blockRows: number },
@@ -84,13 +84,13 @@ async function run(
   const leafRun = new LeafRun(leaf, steps, () => {});
   const set = new LabelSet(createLabels({ g: "x" }), new Uint8Array(1));
   const blocks = STREAMS.flatMap((stream, number) => {
-    const own = given.filter((sample) => sample.stream === number).sort((a, b) => a.at - b.at);
+    const own = samples.filter((sample) => sample.stream === number).sort((a, b) => a.at - b.at);
     const pieces = [];
     for (let at = 0; at < own.length; at += blockRows) pieces.push(own.slice(at, at + blockRows));
     return pieces.map((piece) => ({ stream, piece }));
   });
   for (const { stream, piece } of blocks.sort((a, b) => a.piece[0]!.at - b.piece[0]!.at)) {
-    leafRun.take(stream, blockOf(piece.map(({ at }) => entryAt(BASE + BigInt(at) * unit))), {
+    leafRun.addSamples(stream, blockOf(piece.map(({ at }) => entryAt(BASE + BigInt(at) * unit))), {
       count: piece.length,
       rows: Uint32Array.from(piece.keys()),
       labels: set,
@@ -114,7 +114,7 @@ function entryAt(time: bigint) {
 }
 
 function check(unit: bigint, value: fc.Arbitrary<number>): void | Promise<void> {
-  const property = fc.asyncProperty(samplesOf(value), shape, async (given, picked) => {
+  const property = fc.asyncProperty(arbitrarySamples(value), shape, async (samples, picked) => {
     const leaf: Leaf = {
       op: picked.op,
       parameter: picked.quantile,
@@ -123,7 +123,7 @@ function check(unit: bigint, value: fc.Arbitrary<number>): void | Promise<void> 
     };
     const steps: Steps = { first: BASE, step: BigInt(picked.step) * unit, count: picked.count };
     const naive = [0, 1, 2].flatMap((number) =>
-      given
+      samples
         .filter(({ stream }) => stream === number)
         .map(({ at, value }): NaiveSample => {
           const hash = STREAMS[number]!.fingerprint;
@@ -131,7 +131,7 @@ function check(unit: bigint, value: fc.Arbitrary<number>): void | Promise<void> 
         }),
     );
     const want = naiveWindows(naive, leaf, steps);
-    const got = await run(given, leaf, steps, { unit, blockRows: picked.blockRows });
+    const got = await run(samples, leaf, steps, { unit, blockRows: picked.blockRows });
     got.forEach((result, step) => {
       assert.ok(
         isClose(result, want[step]),
@@ -142,13 +142,13 @@ function check(unit: bigint, value: fc.Arbitrary<number>): void | Promise<void> 
   return fc.assert(property, { seed: SEED, numRuns: 400 });
 }
 
-test("LeafRun gives what the definitions give, milliseconds apart", () =>
+test("LeafRun matches the naive aggregations at millisecond scale", () =>
   check(NS_PER_MS, ordinary));
 
-test("LeafRun gives what the definitions give for NaN and infinities", () =>
+test("LeafRun matches the naive aggregations for NaN and infinities", () =>
   check(NS_PER_MS, fc.oneof(ordinary, odd)));
 
-test("LeafRun gives what the definitions give over years", () =>
+test("LeafRun matches the naive aggregations over years", () =>
   check(NS_PER_MS * 86_400_000n * 30n, ordinary));
 
 test("a window is open at its start and closed at its end, to the nanosecond", async () => {
@@ -181,7 +181,7 @@ test("bounds stay exact where spans no longer fit a double", async () => {
   ] as const) {
     const leafRun = new LeafRun(leaf, steps, () => {});
     const set = new LabelSet([], new Uint8Array(0));
-    leafRun.take(STREAMS[0]!, blockOf([entryAt(BASE + at)]), {
+    leafRun.addSamples(STREAMS[0]!, blockOf([entryAt(BASE + at)]), {
       count: 1,
       rows: Uint32Array.of(0),
       labels: set,

@@ -1,4 +1,7 @@
-/** A range aggregation at work: takes the samples of blocks, then gives its series at each step. */
+/**
+ * Executes a range aggregation: accumulates the samples of blocks, then produces each series' value
+ * at each step.
+ */
 
 import { toLanes } from "../../../../lib/bytes/timestamp-lanes.ts";
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
@@ -8,21 +11,21 @@ import type { Block, StreamId } from "../../../../model/block.ts";
 import type { Labels } from "../../../../model/labels.ts";
 import type { Leaf } from "../../plan/scans.ts";
 import type { Steps } from "../../plan/steps.ts";
-import { sortInTurns } from "../sort-in-turns.ts";
+import { sortCooperatively } from "../cooperative-sort.ts";
 import { inBatches, Points, type Series } from "../vector/series.ts";
-import type { Accumulator, Hold } from "./accumulator.ts";
-import { FOLDS, hashOf, sumFold } from "./fold.ts";
+import type { Accumulator, ReserveMemory } from "./accumulator.ts";
+import { FOLDS, getStreamHash, sumFold } from "./fold.ts";
 import { FoldColumn } from "./fold-column.ts";
 import { type PackedSeries, packSeries, unpackSeries } from "./packed-series.ts";
 import { Panes } from "./panes.ts";
 import { QuantileColumn } from "./quantile.ts";
 import { CounterColumn } from "./rate-counter.ts";
-import { seriesCounter } from "./series-limit.ts";
+import { createSeriesCounter } from "./series-limit.ts";
 
-/** Series that are joined between two looks at the clock. */
-const JOINED_SERIES = 256;
+/** The number of series merged between clock checks. */
+const MERGE_BATCH_SERIES = 256;
 
-interface Collected {
+interface SeriesState {
   readonly key: string;
   readonly labels: Labels;
   readonly accumulator: Accumulator;
@@ -30,46 +33,47 @@ interface Collected {
 
 export class LeafRun {
   readonly panes: Panes;
-  readonly #hold: Hold;
-  readonly #count: ReturnType<typeof seriesCounter> | undefined;
+  readonly #reserve: ReserveMemory;
+  readonly #count: ReturnType<typeof createSeriesCounter> | undefined;
   readonly #newAccumulator: () => Accumulator;
   /** What each window's result is divided by. */
   readonly #divisor: number;
   /** Whether samples of one series and pane may be added up before they are handed on. */
-  readonly addsUp: boolean = false;
-  readonly #bySet = new Map<LabelSet, Collected>();
-  readonly #byKey = new Map<string, Collected>();
-  /** The series of the sample before, which is mostly that of the next. */
+  readonly isAdditive: boolean = false;
+  readonly #bySet = new Map<LabelSet, SeriesState>();
+  readonly #byKey = new Map<string, SeriesState>();
+  /** Caches the previous sample's series, which the next sample usually shares. */
   #lastSet: LabelSet | undefined;
-  #last: Collected | undefined;
+  #last: SeriesState | undefined;
 
-  constructor(leaf: Leaf, steps: Steps, hold: Hold) {
+  constructor(leaf: Leaf, steps: Steps, reserve: ReserveMemory) {
     this.panes = new Panes(steps, leaf);
-    this.#hold = hold;
-    this.#count = leaf.answer && seriesCounter(leaf.answer);
+    this.#reserve = reserve;
+    this.#count = leaf.answer && createSeriesCounter(leaf.answer);
     const { op, parameter = 0 } = leaf;
     const seconds = Number(leaf.range) / 1e9;
     this.#divisor = op === "rate" || op === "bytes_rate" ? seconds : 1;
     if (op === "quantile_over_time")
-      this.#newAccumulator = () => new QuantileColumn(parameter, hold);
-    else if (op === "rate_counter") this.#newAccumulator = () => new CounterColumn(seconds, hold);
+      this.#newAccumulator = () => new QuantileColumn(parameter, reserve);
+    else if (op === "rate_counter")
+      this.#newAccumulator = () => new CounterColumn(seconds, reserve);
     else {
-      this.#newAccumulator = () => new FoldColumn(FOLDS[op], hold);
-      this.addsUp = FOLDS[op] === sumFold;
+      this.#newAccumulator = () => new FoldColumn(FOLDS[op], reserve);
+      this.isAdditive = FOLDS[op] === sumFold;
     }
   }
 
   /** Whether a row is in any window. */
-  counts({ times }: Block, row: number): boolean {
+  isInWindow({ times }: Block, row: number): boolean {
     const { scale, live } = this.panes;
     return live[this.panes.at(scale.at(toLanes(times), row))] === 1;
   }
 
-  /** Takes samples of a block. Their rows ascend; those outside all windows are passed over. */
-  take(stream: StreamId, block: Block, { count, rows, labels, values }: Samples): void {
+  /** Adds a block's samples, whose rows must ascend. Samples outside all windows are skipped. */
+  addSamples(stream: StreamId, block: Block, { count, rows, labels, values }: Samples): void {
     const lanes = toLanes(block.times);
     const panes = this.panes;
-    const origin = { time: 0, hash: this.addsUp ? 0 : hashOf(stream) };
+    const origin = { time: 0, hash: this.isAdditive ? 0 : getStreamHash(stream) };
     let pane = 0;
     let upper = panes.edges[0]!;
     for (let index = 0; index < count; index++) {
@@ -80,68 +84,72 @@ export class LeafRun {
       }
       if (panes.live[pane] !== 1) continue;
       const set = labels instanceof LabelSet ? labels : labels[index]!;
-      this.#collected(set).accumulator.add(pane, values[index]!, origin);
+      this.#getStateBySet(set).accumulator.add(pane, values[index]!, origin);
     }
   }
 
-  /** All that was collected so far, as plain data: parts may be collected apart and joined. */
-  part(): PackedSeries {
+  /** Returns the partial state as plain data, for `merge`. */
+  pack(): PackedSeries {
     return packSeries(this.#byKey);
   }
 
-  /** Adds what was collected elsewhere for the same leaf and steps. */
-  async join(part: PackedSeries, pacer: Pacer): Promise<void> {
+  /** Merges a partial state of the same leaf and steps. */
+  async merge(part: PackedSeries, pacer: Pacer): Promise<void> {
     for (let index = 0; index < part.count; index++) {
       const { key, stretch, labels } = unpackSeries(part, index);
-      (this.#byKey.get(key) ?? this.#collect(key, labels())).accumulator.join(part.states, stretch);
-      if ((index + 1) % JOINED_SERIES === 0) await pacer.step();
+      (this.#byKey.get(key) ?? this.#getOrCreateState(key, labels())).accumulator.join(
+        part.states,
+        stretch,
+      );
+      if ((index + 1) % MERGE_BATCH_SERIES === 0) await pacer.step();
     }
   }
 
   /** The series, each with the steps at which it has samples; in an order that does not depend on blocks. */
   async *series(pacer: Pacer): AsyncGenerator<readonly Series[]> {
-    const all = await sortInTurns(
+    const all = await sortCooperatively(
       [...this.#byKey.values()],
       (a, b) => (a.key < b.key ? -1 : 1),
       pacer,
     );
     const points = new Points();
-    const take = ({ labels, key }: Collected) => divided(points.take(labels, key), this.#divisor);
-    const seriesOf = (it: Collected) =>
-      it.accumulator.windows(this.panes, points, pacer)?.then(() => take(it)) ?? take(it);
-    yield* inBatches(all, seriesOf, pacer);
+    const take = ({ labels, key }: SeriesState) =>
+      divideValues(points.take(labels, key), this.#divisor);
+    const buildSeries = (state: SeriesState) =>
+      state.accumulator.windows(this.panes, points, pacer)?.then(() => take(state)) ?? take(state);
+    yield* inBatches(all, buildSeries, pacer);
   }
 
   /** Creates the series if it is new, so the caller must have a sample in a live pane. */
   accumulator(set: LabelSet): Accumulator {
-    return this.#collect(set.key, set.labels).accumulator;
+    return this.#getOrCreateState(set.key, set.labels).accumulator;
   }
 
-  #collected(set: LabelSet): Collected {
+  #getStateBySet(set: LabelSet): SeriesState {
     if (set === this.#lastSet) return this.#last!;
-    let collected = this.#bySet.get(set);
-    if (collected === undefined) {
-      collected = this.#collect(set.key, set.labels);
-      this.#bySet.set(set, collected);
+    let state = this.#bySet.get(set);
+    if (state === undefined) {
+      state = this.#getOrCreateState(set.key, set.labels);
+      this.#bySet.set(set, state);
     }
     this.#lastSet = set;
-    this.#last = collected;
-    return collected;
+    this.#last = state;
+    return state;
   }
 
-  #collect(key: string, labels: Labels): Collected {
-    let collected = this.#byKey.get(key);
-    if (collected === undefined) {
+  #getOrCreateState(key: string, labels: Labels): SeriesState {
+    let state = this.#byKey.get(key);
+    if (state === undefined) {
       this.#count?.(key, labels);
-      this.#hold(300 + 4 * key.length);
-      collected = { key, labels, accumulator: this.#newAccumulator() };
-      this.#byKey.set(key, collected);
+      this.#reserve(300 + 4 * key.length);
+      state = { key, labels, accumulator: this.#newAccumulator() };
+      this.#byKey.set(key, state);
     }
-    return collected;
+    return state;
   }
 }
 
-function divided(series: Series, divisor: number): Series {
+function divideValues(series: Series, divisor: number): Series {
   const { values } = series;
   if (divisor !== 1) for (let at = 0; at < values.length; at++) values[at]! /= divisor;
   return series;

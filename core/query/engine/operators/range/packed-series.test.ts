@@ -13,30 +13,30 @@ const value = fc.oneof(
   fc.string({ unit: "grapheme", minLength: 1, maxLength: 8 }),
   fc.constantFrom('"', "\\", 'a"b', "\n", "é", "�", '", id="', "}"),
 );
-const given = fc.array(
+const arbitrarySeries = fc.array(
   fc.record({ values: fc.array(value, { maxLength: 3 }), panes: fc.uniqueArray(fc.nat(20)) }),
   { maxLength: 12 },
 );
 
-function columnOf(panes: readonly number[]): Accumulator {
+function createColumn(panes: readonly number[]): Accumulator {
   const column = new FoldColumn(sumFold, () => {});
   for (const pane of panes) column.add(pane, pane + 0.5, { time: 0, hash: 0 });
   return column;
 }
 
-function written(accumulator: Accumulator) {
+function serialize(accumulator: Accumulator) {
   const out = new StateWriter();
   accumulator.write(out);
   return out.take();
 }
 
-test("SeriesReader gives the keys, labels and states that packSeries() was given", () => {
+test("keys, labels and states round-trip through packSeries() and unpackSeries()", () => {
   fc.assert(
-    fc.property(given, (all) => {
+    fc.property(arbitrarySeries, (all) => {
       const series = new Map(
         all.map(({ values, panes }) => {
           const labels = createLabels(values.map((each, at) => [NAMES[at]!, each]));
-          return [printLabels(labels), { labels, accumulator: columnOf(panes) }] as const;
+          return [printLabels(labels), { labels, accumulator: createColumn(panes) }] as const;
         }),
       );
       const packed = structuredClone(packSeries(series));
@@ -44,9 +44,9 @@ test("SeriesReader gives the keys, labels and states that packSeries() was given
         const unpacked = unpackSeries(packed, index);
         assert.equal(unpacked.key, key);
         assert.deepEqual(unpacked.labels(), labels);
-        const joined = columnOf([]);
-        joined.join(packed.states, unpacked.stretch);
-        assert.deepEqual(written(joined), written(accumulator));
+        const merged = createColumn([]);
+        merged.join(packed.states, unpacked.stretch);
+        assert.deepEqual(serialize(merged), serialize(accumulator));
       }
       assert.equal(packed.count, series.size);
     }),

@@ -1,9 +1,9 @@
 /**
- * What a range aggregation has collected of many series, in a few columns: a hundred thousand series as so many
- * objects take seconds to cross to another thread, and that in one turn of it.
+ * The partial state of a range aggregation in columnar form. Cloning 100,000 series as objects to
+ * another thread would block it for seconds.
  *
- *     text       {app="a", id="1"}{app="a", id="2"}…      their keys; values of labels are parts of them
- *     states     panes and numbers of one series after the other
+ * `text` concatenates the series keys, such as `{app="a", id="1"}`, and label values are slices of
+ * it. `states` concatenates the panes and numbers of all series.
  */
 import { quote } from "../../../../lib/go/quote.ts";
 import type { Label, Labels } from "../../../../model/labels.ts";
@@ -15,9 +15,12 @@ export interface PackedSeries {
   readonly text: string;
   /** Names of labels, each once. */
   readonly names: readonly string[];
-  /** Of each series where its key starts and ends in the text, and where its labels, panes and numbers end. */
+  /**
+   * For each series: the start and end of its key in `text`, and the ends of its labels, panes and
+   * numbers.
+   */
   readonly series: Uint32Array;
-  /** Of each label its name, and where its value starts and ends in the text. */
+  /** For each label: the index of its name, and the start and end of its value in `text`. */
   readonly labels: Uint32Array;
   readonly states: States;
 }
@@ -48,7 +51,7 @@ export function packSeries(
     for (const [name, value] of labels) {
       const quoted = quote(value).length;
       const inKey = at + name.length + '="'.length;
-      // Escapes make a text longer; without them the value is there as it is.
+      // A value without escapes appears verbatim in the key.
       const from = quoted === value.length + 2 ? inKey : add(value);
       at += name.length + "=".length + quoted + ", ".length;
       if (!names.has(name)) names.set(name, names.size);

@@ -42,7 +42,7 @@ export class Panes {
     this.stepCount = steps.count;
     const step = this.scale.of(steps.step);
     const size = this.scale.of(range);
-    this.edges = edgesOf(step, size, steps.count);
+    this.edges = computeEdges(step, size, steps.count);
     this.first = new Int32Array(steps.count);
     this.last = new Int32Array(steps.count);
     this.stepOf = new Int32Array(this.edges.length);
@@ -60,7 +60,7 @@ export class Panes {
     }
   }
 
-  /** The pane of a moment on the scale: 0 before all windows, `edges.length` after them. */
+  /** Returns the pane of a scaled time: 0 before all windows, `edges.length` after them. */
   at(time: number): number {
     return this.from(0, time);
   }
@@ -72,7 +72,7 @@ export class Panes {
 }
 
 /** Starts and ends of all windows, in order, each once. */
-function edgesOf(step: number, size: number, count: number): Float64Array {
+function computeEdges(step: number, size: number, count: number): Float64Array {
   const edges = new Float64Array(2 * count);
   let used = 0;
   let starts = 0;
@@ -94,15 +94,16 @@ const EXACT = 2 ** 53;
 const COARSE_UNIT = 64;
 
 /**
- * Moments as doubles since a base. Up to 104 days they count nanoseconds; beyond, units of 64 ns,
- * rounded up, which keeps every comparison with a bound in whole milliseconds from the base right.
+ * Represents timestamps as doubles relative to a base. The unit is 1 ns for up to 104 days, and
+ * otherwise 64 ns, rounded up, which preserves comparisons with bounds at whole milliseconds from
+ * the base.
  */
 export class TimeScale {
   readonly unit: number;
   readonly #high: number;
   readonly #low: number;
 
-  /** `span`: nanoseconds from `base` to the last moment that will be asked about. */
+  /** `span` is the distance in nanoseconds from `base` to the last timestamp of interest. */
   constructor(base: bigint, span: bigint) {
     this.unit = span < EXACT ? 1 : COARSE_UNIT;
     this.#high = Number(base >> 32n);

@@ -1,33 +1,41 @@
-/** `quantile_over_time`: the values of each pane are sorted once, and a window is asked for the values at two ranks. */
+/**
+ * Implements `quantile_over_time`. Each pane's values are sorted once, and each window interpolates
+ * between two ranks.
+ */
 
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import type { Points } from "../vector/series.ts";
-import type { States, Stretch } from "./accumulator.ts";
-import { type Accumulator, grownHeld, type Hold, type StateWriter } from "./accumulator.ts";
+import type { StateRange, States } from "./accumulator.ts";
+import {
+  type Accumulator,
+  growWithinBudget,
+  type ReserveMemory,
+  type StateWriter,
+} from "./accumulator.ts";
 import type { Panes } from "./panes.ts";
 import { RankedRuns } from "./rank.ts";
 
-/** Values that are sorted, or passed by the cut, between two looks at the clock. */
+/** The number of values sorted, or of cut moves, between clock checks. */
 const RUN_MAX = 1 << 13;
-const STEPS_AT_ONCE = 16;
+const STEPS_PER_CHECK = 16;
 
 export class QuantileColumn implements Accumulator {
   readonly #quantile: number;
-  readonly #hold: Hold;
+  readonly #reserve: ReserveMemory;
   #panes = new Int32Array(8);
   #values = new Float64Array(8);
   #count = 0;
 
-  constructor(quantile: number, hold: Hold) {
+  constructor(quantile: number, reserve: ReserveMemory) {
     this.#quantile = quantile;
-    this.#hold = hold;
-    hold(96);
+    this.#reserve = reserve;
+    reserve(96);
   }
 
   add(pane: number, value: number): void {
     if (this.#count === this.#panes.length) {
-      this.#panes = grownHeld(this.#panes, this.#count + 1, this.#hold);
-      this.#values = grownHeld(this.#values, this.#count + 1, this.#hold);
+      this.#panes = growWithinBudget(this.#panes, this.#count + 1, this.#reserve);
+      this.#values = growWithinBudget(this.#values, this.#count + 1, this.#reserve);
     }
     this.#panes[this.#count] = pane;
     this.#values[this.#count++] = value;
@@ -37,7 +45,7 @@ export class QuantileColumn implements Accumulator {
     out.add(this.#panes, this.#count, this.#values, this.#count);
   }
 
-  join({ panes, numbers }: States, { paneFrom, paneEnd, numberFrom }: Stretch): void {
+  join({ panes, numbers }: States, { paneFrom, paneEnd, numberFrom }: StateRange): void {
     for (let index = paneFrom, from = numberFrom; index < paneEnd; index++, from++) {
       this.add(panes[index]!, numbers[from]!);
     }
@@ -51,12 +59,12 @@ export class QuantileColumn implements Accumulator {
     let end = 0;
     let step = runs.length === 0 ? panes.stepCount : panes.stepOf[runs[0]!.pane]!;
     for (; step < panes.stepCount; step++) {
-      // What leaves goes first: where windows do not overlap, the old cut says nothing of the new values.
+      // Remove runs first: if windows do not overlap, the old cut is no guide for the new values.
       while (front < end && runs[front]!.pane < panes.first[step]!) window.remove(front++);
       while (end < runs.length && runs[end]!.pane <= panes.last[step]!) window.insert(end++);
       if (front < end) {
         while (!window.approach()) await pacer.step();
-        if (isLarge && points.count % STEPS_AT_ONCE === 0) await pacer.step();
+        if (isLarge && points.count % STEPS_PER_CHECK === 0) await pacer.step();
         points.add(step, window.quantile());
       } else if (end === runs.length) break;
       else step = Math.max(step, panes.stepOf[runs[end]!.pane]! - 1);
@@ -70,7 +78,7 @@ export class QuantileColumn implements Accumulator {
     for (const [pane, values] of this.#byPane()) {
       for (let from = 0; from < values.length; from += RUN_MAX) {
         const part = values.length > RUN_MAX ? values.subarray(from, from + RUN_MAX) : values;
-        runs.push(runOf(pane, part));
+        runs.push(createSortedRun(pane, part));
         sorted += part.length;
         if (sorted < RUN_MAX) continue;
         sorted = 0;
@@ -82,26 +90,26 @@ export class QuantileColumn implements Accumulator {
 
   #byPane(): [pane: number, values: Float64Array][] {
     const panes = this.#panes.subarray(0, this.#count);
-    let least = 0x7fffffff;
-    let most = -1;
+    let minPane = 0x7fffffff;
+    let maxPane = -1;
     for (let row = 0; row < panes.length; row++) {
       const pane = panes[row]!;
-      if (pane < least) least = pane;
-      if (pane > most) most = pane;
+      if (pane < minPane) minPane = pane;
+      if (pane > maxPane) maxPane = pane;
     }
-    if (most < 0) return [];
+    if (maxPane < 0) return [];
     // ends[i] is first where the run of pane `least + i` starts, and when all are placed, where it ends.
-    const ends = new Int32Array(most - least + 2);
-    for (let row = 0; row < panes.length; row++) ends[panes[row]! - least + 1]!++;
+    const ends = new Int32Array(maxPane - minPane + 2);
+    for (let row = 0; row < panes.length; row++) ends[panes[row]! - minPane + 1]!++;
     for (let index = 1; index < ends.length; index++) ends[index]! += ends[index - 1]!;
     const values = new Float64Array(panes.length);
     for (let row = 0; row < panes.length; row++) {
-      values[ends[panes[row]! - least]!++] = this.#values[row]!;
+      values[ends[panes[row]! - minPane]!++] = this.#values[row]!;
     }
     const byPane: [number, Float64Array][] = [];
-    for (let index = 0, from = 0; index <= most - least; from = ends[index++]!) {
+    for (let index = 0, from = 0; index <= maxPane - minPane; from = ends[index++]!) {
       const to = ends[index]!;
-      if (to > from) byPane.push([least + index, values.subarray(from, to)]);
+      if (to > from) byPane.push([minPane + index, values.subarray(from, to)]);
     }
     return byPane;
   }
@@ -112,14 +120,14 @@ interface Run {
   /** Ascending, without NaN. */
   readonly values: Float64Array;
   /** How many NaN there were. */
-  readonly missing: number;
+  readonly nanCount: number;
 }
 
-function runOf(pane: number, values: Float64Array): Run {
+function createSortedRun(pane: number, values: Float64Array): Run {
   values.sort(); // NaN goes last.
   let size = values.length;
   while (size > 0 && Number.isNaN(values[size - 1]!)) size--;
-  return { pane, values: values.subarray(0, size), missing: values.length - size };
+  return { pane, values: values.subarray(0, size), nanCount: values.length - size };
 }
 
 /** The values of some runs by rank; NaN ranks lower than anything else. */
@@ -127,9 +135,9 @@ class Window {
   readonly #runs: readonly Run[];
   readonly #ranked: RankedRuns;
   readonly #quantile: number;
-  /** The same within its bounds. */
+  /** The quantile clamped to [0, 1]. */
   readonly #share: number;
-  #missing = 0;
+  #nanCount = 0;
 
   constructor(runs: readonly Run[], quantile: number) {
     this.#runs = runs;
@@ -139,18 +147,18 @@ class Window {
   }
 
   insert(run: number): void {
-    this.#missing += this.#runs[run]!.missing;
+    this.#nanCount += this.#runs[run]!.nanCount;
     this.#ranked.insert(run, this.#share);
   }
 
   remove(run: number): void {
-    this.#missing -= this.#runs[run]!.missing;
+    this.#nanCount -= this.#runs[run]!.nanCount;
     this.#ranked.remove(run);
   }
 
-  /** Does a bounded part of the work of `quantile`, and says whether little is left. */
+  /** Does a bounded part of the work of `quantile`, and returns whether the rank was reached. */
   approach(): boolean {
-    const rank = Math.floor(this.#share * this.#lastRank) - this.#missing;
+    const rank = Math.floor(this.#share * this.#lastRank) - this.#nanCount;
     return this.#ranked.approach(Math.max(0, rank), RUN_MAX);
   }
 
@@ -164,10 +172,10 @@ class Window {
   }
 
   get #lastRank(): number {
-    return this.#ranked.size + this.#missing - 1;
+    return this.#ranked.size + this.#nanCount - 1;
   }
 
   #at(rank: number): number {
-    return rank < this.#missing ? Number.NaN : this.#ranked.at(rank - this.#missing);
+    return rank < this.#nanCount ? Number.NaN : this.#ranked.at(rank - this.#nanCount);
   }
 }

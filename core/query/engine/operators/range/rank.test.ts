@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { Random } from "../../../../sim/random.ts";
 import { RankedRuns } from "./rank.ts";
 
-test("RankedRuns gives what sorting all runs together gives, while they come and go", () => {
+test("RankedRuns matches a full sort as runs are inserted and removed", () => {
   for (let seed = 1; seed <= 200; seed++) {
     const random = new Random(seed);
     const value = () => {

@@ -14,9 +14,11 @@ export class RankedRuns {
   readonly #runs: readonly Float64Array[];
   /** By run, how many of its values are before the cut. */
   readonly #cuts: Int32Array;
-  /** The values next to the cut: those before it negated, so that of both the least is wanted. */
-  readonly #before: LeastOfRuns;
-  readonly #behind: LeastOfRuns;
+  /**
+   * The values adjacent to the cut. Those before it are negated, so that both trees find a minimum.
+   */
+  readonly #before: TournamentTree;
+  readonly #after: TournamentTree;
   /** Values before the cut: the rank of the first behind it. */
   #rank = 0;
   size = 0;
@@ -25,35 +27,41 @@ export class RankedRuns {
   constructor(runs: readonly Float64Array[]) {
     this.#runs = runs;
     this.#cuts = new Int32Array(runs.length);
-    this.#before = new LeastOfRuns(runs.length);
-    this.#behind = new LeastOfRuns(runs.length);
+    this.#before = new TournamentTree(runs.length);
+    this.#after = new TournamentTree(runs.length);
   }
 
-  /** Where several places agree with the cut, it takes the one that has nearest to `share` of the run before it. */
+  /**
+   * Of the positions consistent with the cut, this picks the one closest to the fraction `share` of
+   * the run.
+   */
   insert(run: number, share: number): void {
     const values = this.#runs[run]!;
     const low = this.#before.run === NONE ? Number.NEGATIVE_INFINITY : -this.#before.value;
-    const high = this.#behind.run === NONE ? Number.POSITIVE_INFINITY : this.#behind.value;
+    const high = this.#after.run === NONE ? Number.POSITIVE_INFINITY : this.#after.value;
     let cut = Math.round(share * values.length);
     if (cut < values.length && values[cut]! < low) cut = countBefore(values, low, false);
     else if (cut > 0 && values[cut - 1]! > high) cut = countBefore(values, high, true);
     this.size += values.length;
-    this.#place(run, cut);
+    this.#setCut(run, cut);
   }
 
   remove(run: number): void {
     this.size -= this.#runs[run]!.length;
     this.#rank -= this.#cuts[run]!;
     this.#before.set(run, undefined);
-    this.#behind.set(run, undefined);
+    this.#after.set(run, undefined);
   }
 
-  /** Moves the cut towards a rank below `size`, by so many values at most. Says whether it is there. */
+  /**
+   * Moves the cut toward a rank below `size`, by at most `movesMax` values. Returns whether it
+   * arrived.
+   */
   approach(rank: number, movesMax: number): boolean {
     for (let moves = 0; moves < movesMax && this.#rank !== rank; moves++) {
       const isUp = this.#rank < rank;
-      const { run } = isUp ? this.#behind : this.#before;
-      this.#place(run, this.#cuts[run]! + (isUp ? 1 : -1));
+      const { run } = isUp ? this.#after : this.#before;
+      this.#setCut(run, this.#cuts[run]! + (isUp ? 1 : -1));
     }
     return this.#rank === rank;
   }
@@ -61,20 +69,22 @@ export class RankedRuns {
   /** The value at a rank below `size`. */
   at(rank: number): number {
     this.approach(rank, Number.POSITIVE_INFINITY);
-    return this.#behind.value;
+    return this.#after.value;
   }
 
-  #place(run: number, cut: number): void {
+  #setCut(run: number, cut: number): void {
     const values = this.#runs[run]!;
     this.#rank += cut - this.#cuts[run]!;
     this.#cuts[run] = cut;
     this.#before.set(run, cut > 0 ? -values[cut - 1]! : undefined);
-    this.#behind.set(run, cut < values.length ? values[cut]! : undefined);
+    this.#after.set(run, cut < values.length ? values[cut]! : undefined);
   }
 }
 
-/** A value or none for each run, and which is the least: a tournament, in which node n has the winner of 2n and 2n + 1. */
-class LeastOfRuns {
+/**
+ * Tracks the minimum of one optional value per run. Node n holds the winner of nodes 2n and 2n + 1.
+ */
+class TournamentTree {
   readonly #values: Float64Array;
   readonly #winners: Int32Array;
 

@@ -1,19 +1,25 @@
 /**
- * `rate_counter`: the growth of a counter that may start anew, by the second, as Prometheus's `rate` gives
- * it. Samples seldom lie at the bounds of the window, so their growth is extended to them:
+ * Implements `rate_counter`: the per-second increase of a counter with resets, like Prometheus's
+ * `rate`.
  *
- *     (    .    .    .  ]     as far as a bound, when it is hardly further than the next sample would be;
- *     (         .    .  ]     else half a gap, for the series seems to begin or end within the window;
- *     (  0 .    .    .  ]     and not further back than where the counter would have been 0.
+ * The increase is extrapolated to a window bound if that is within 1.1 average sample gaps, and
+ * otherwise by half a gap, since the series probably starts or ends inside the window. It is never
+ * extrapolated back past the point where the counter would be 0.
  *
- * Loki up to 3.7.6 mixes milliseconds and microseconds in it and gives a fraction of that.
+ * Loki up to 3.7.6 mixes milliseconds and microseconds here, and returns a fraction of the correct
+ * value.
  */
 
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
-import { sortInTurns } from "../sort-in-turns.ts";
+import { sortCooperatively } from "../cooperative-sort.ts";
 import type { Points } from "../vector/series.ts";
-import type { States, Stretch } from "./accumulator.ts";
-import { type Accumulator, grownHeld, type Hold, type StateWriter } from "./accumulator.ts";
+import type { StateRange, States } from "./accumulator.ts";
+import {
+  type Accumulator,
+  growWithinBudget,
+  type ReserveMemory,
+  type StateWriter,
+} from "./accumulator.ts";
 import type { Origin } from "./fold.ts";
 import type { Panes } from "./panes.ts";
 
@@ -24,31 +30,31 @@ interface Samples {
 
 export class CounterColumn implements Accumulator {
   readonly #rangeSeconds: number;
-  readonly #hold: Hold;
+  readonly #reserve: ReserveMemory;
   #times = new Float64Array(8);
   #values = new Float64Array(8);
-  /** Whose they are. */
+  /** The stream hash of each sample. */
   #hashes = new Float64Array(8);
   #count = 0;
 
-  constructor(rangeSeconds: number, hold: Hold) {
+  constructor(rangeSeconds: number, reserve: ReserveMemory) {
     this.#rangeSeconds = rangeSeconds;
-    this.#hold = hold;
-    hold(160);
+    this.#reserve = reserve;
+    reserve(160);
   }
 
   add(_pane: number, value: number, { time, hash }: Origin): void {
     if (this.#count === this.#times.length) {
-      this.#times = grownHeld(this.#times, this.#count + 1, this.#hold);
-      this.#values = grownHeld(this.#values, this.#count + 1, this.#hold);
-      this.#hashes = grownHeld(this.#hashes, this.#count + 1, this.#hold);
+      this.#times = growWithinBudget(this.#times, this.#count + 1, this.#reserve);
+      this.#values = growWithinBudget(this.#values, this.#count + 1, this.#reserve);
+      this.#hashes = growWithinBudget(this.#hashes, this.#count + 1, this.#reserve);
     }
     this.#times[this.#count] = time;
     this.#values[this.#count] = value;
     this.#hashes[this.#count++] = hash;
   }
 
-  /** Three numbers a sample; its time says all that a pane would. */
+  /** Writes three numbers per sample. The time implies the pane. */
   write(out: StateWriter): void {
     for (let row = 0; row < this.#count; row++) {
       out.number(this.#times[row]!);
@@ -57,15 +63,15 @@ export class CounterColumn implements Accumulator {
     }
   }
 
-  join({ numbers }: States, { numberFrom, numberEnd }: Stretch): void {
+  join({ numbers }: States, { numberFrom, numberEnd }: StateRange): void {
     for (let at = numberFrom; at < numberEnd; at += 3) {
       this.add(0, numbers[at + 1]!, { time: numbers[at]!, hash: numbers[at + 2]! });
     }
   }
 
   async windows(panes: Panes, points: Points, pacer: Pacer): Promise<void> {
-    const { times, values } = await this.#inOrder(pacer);
-    const losses = new Losses(values);
+    const { times, values } = await this.#sortSamples(pacer);
+    const corrections = new ResetCorrections(values);
     let first = 0;
     let end = 0;
     for (let step = 0; step < panes.stepCount; step++) {
@@ -78,23 +84,23 @@ export class CounterColumn implements Accumulator {
         step = Math.max(step, panes.stepOf[panes.at(times[end]!)]! - 1);
         continue;
       }
-      const increase = values[end - 1]! - values[first]! + losses.within(first, end);
+      const increase = values[end - 1]! - values[first]! + corrections.within(first, end);
       const start = times[first]!;
       const last = times[end - 1]!;
       const count = end - first;
       const window = { after, through, start, last, count, value: values[first]!, increase };
-      points.add(step, extended(window) / this.#rangeSeconds);
+      points.add(step, extrapolateIncrease(window) / this.#rangeSeconds);
     }
   }
 
-  /** By time; of equal times by the hash of the stream; within a stream as they came. */
-  async #inOrder(pacer: Pacer): Promise<Samples> {
+  /** Sorts by time, then by stream hash, then by arrival. */
+  async #sortSamples(pacer: Pacer): Promise<Samples> {
     const times = this.#times.subarray(0, this.#count);
     const values = this.#values.subarray(0, this.#count);
     // Fast path: one stream, whose blocks come one after the other.
     if (times.every((time, row) => row === 0 || times[row - 1]! < time)) return { times, values };
     const hashes = this.#hashes;
-    const rows = await sortInTurns(
+    const rows = await sortCooperatively(
       Array.from(times.keys()),
       (a, b) => times[a]! - times[b]! || hashes[a]! - hashes[b]!,
       pacer,
@@ -116,13 +122,21 @@ interface Window {
   readonly count: number;
   /** Of the first sample. */
   readonly value: number;
-  /** Last minus first, and what was lost each time that the counter fell. */
+  /** The last value minus the first, corrected for resets. */
   readonly increase: number;
 }
 
-function extended({ after, through, start, last, count, value, increase }: Window): number {
+function extrapolateIncrease({
+  after,
+  through,
+  start,
+  last,
+  count,
+  value,
+  increase,
+}: Window): number {
   const sampled = last - start;
-  // One moment has no rate.
+  // A single timestamp has no rate.
   if (sampled === 0) return 0;
   const gap = sampled / (count - 1);
   const reach = (distance: number) => (distance < 1.1 * gap ? distance : gap / 2);
@@ -132,10 +146,11 @@ function extended({ after, through, start, last, count, value, increase }: Windo
 }
 
 /**
- * What a counter lost by falling, in windows that move on. The sum is in two parts, as in fold-column.ts: taking away what has left a
- * window would leave its rounding, or its infinity, in all later ones.
+ * Sums the values lost to counter resets over a sliding window. The sum has two parts, as in
+ * fold-column.ts, because subtracting expired values would carry rounding errors and infinities
+ * into later windows.
  */
-class Losses {
+class ResetCorrections {
   readonly #values: Float64Array;
   /** By sample before `#middle`, what was lost from it up to that one. */
   readonly #ahead: Float64Array;
@@ -149,7 +164,9 @@ class Losses {
     this.#ahead = new Float64Array(values.length);
   }
 
-  /** Among the samples from `first` to before `end`. Neither is less than in the call before. */
+  /**
+   * Returns the correction for the samples [first, end). Neither bound may decrease between calls.
+   */
   within(first: number, end: number): number {
     if (first > this.#middle) {
       this.#middle = end - 1;

@@ -1,6 +1,7 @@
 /**
- * `max_query_series`. Where the answer will have a series for each that is found, the query ends at the first that is too many: over
- * lines with trace ids it would else fill its memory with a series for each line, and fail with other words.
+ * Enforces `max_query_series` during the scan, where every series found reaches the result.
+ * Otherwise a query over lines with trace IDs would build a series per line and fail with a
+ * misleading memory error.
  */
 import { printLabels } from "../../../../lib/labels/labels.ts";
 import { LimitExceeded } from "../../../../model/errors.ts";
@@ -16,16 +17,16 @@ export function tooManySeries(allowed: number): LimitExceeded {
   );
 }
 
-/** The leaves of a plan, which know of the limit where they can keep it. */
-export function limitedLeaves({ root, leaves, seriesMax }: MetricPlan): readonly Leaf[] {
+/** Returns the plan's leaves, with the series limit attached where a leaf can enforce it. */
+export function attachSeriesLimit({ root, leaves, seriesMax }: MetricPlan): readonly Leaf[] {
   const isGrouped = root.kind === "aggregate" && isFolding(root.op) && !root.grouping.without;
   const [node, grouping] = isGrouped ? [root.inner, root.grouping] : [root, undefined];
   if (seriesMax <= 0 || node.kind !== "leaf" || grouping?.names.length === 0) return leaves;
   return leaves.with(node.leaf, { ...leaves[node.leaf]!, answer: { seriesMax, grouping } });
 }
 
-/** To be told of each new series of a leaf. Throws LimitExceeded. */
-export function seriesCounter({
+/** Returns a callback for each new series of a leaf. It throws LimitExceeded past the limit. */
+export function createSeriesCounter({
   seriesMax,
   grouping,
 }: NonNullable<Leaf["answer"]>): (key: string, labels: Labels) => void {

@@ -6,8 +6,8 @@ import type { LeafRun } from "../range/leaf.ts";
 import { aggregate } from "./aggregate.ts";
 import { applyScalar, joinVectors } from "./binary.ts";
 import { replaceLabels } from "./label-replace.ts";
-import { sortSeries, topSeries } from "./ranking.ts";
 import { mapSeries, Points, type SeriesBatches, type VectorContext } from "./series.ts";
+import { sortSeries, topSeries } from "./topk-sort.ts";
 
 export interface Evaluation extends VectorContext {
   /** The range aggregations, computed here or by other queriers. */

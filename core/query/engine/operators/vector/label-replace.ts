@@ -6,7 +6,10 @@ import { LimitExceeded } from "../../../../model/errors.ts";
 import type { LabelReplaceNode } from "../../plan/nodes.ts";
 import { inBatches, type Series, type SeriesBatches, type VectorContext } from "./series.ts";
 
-/** UTF-16 units of a value that is made. Loki has no bound; labels of streams are a thousandth of this. */
+/**
+ * The maximum length of a produced value, in UTF-16 units. Loki has no limit; stream labels are a
+ * thousand times shorter.
+ */
 const VALUE_MAX = 1 << 20;
 
 export async function* replaceLabels(

@@ -8,8 +8,8 @@ import type { MetricPlan } from "../../plan/plan.ts";
 import { stepTimeMs } from "../../plan/steps.ts";
 import type { Budget } from "../../runtime/budget.ts";
 import type { QueryContext } from "../../runtime/context.ts";
+import { sortCooperatively } from "../cooperative-sort.ts";
 import { tooManySeries } from "../range/series-limit.ts";
-import { sortInTurns } from "../sort-in-turns.ts";
 import { type Evaluation, evaluateNode } from "./evaluate-node.ts";
 import { type Series, seriesBytes } from "./series.ts";
 
@@ -19,7 +19,7 @@ interface ResultOptions {
   readonly pacer: Pacer;
 }
 
-export async function fromLeaves(
+export async function buildMetricResult(
   plan: MetricPlan,
   leaves: Evaluation["leaves"],
   { budget, context, pacer }: ResultOptions,
@@ -37,13 +37,14 @@ export async function fromLeaves(
       if (series.steps.length === 0) continue;
       const key = instant ? series : series.key;
       const group = groups.get(key);
-      if (group === undefined && isOverSeries(groups.size + 1, plan.seriesMax, context)) continue;
+      if (group === undefined && exceedsSeriesLimit(groups.size + 1, plan.seriesMax, context))
+        continue;
       budget.hold(seriesBytes(series));
       if (group === undefined) groups.set(key, [series]);
       else group.push(series);
     }
   }
-  const sorted = await sortInTurns([...groups.values()], ORDERS[order], pacer);
+  const sorted = await sortCooperatively([...groups.values()], ORDERS[order], pacer);
   if (instant) {
     const samples = sorted
       .flat()
@@ -82,7 +83,7 @@ function mergePoints(group: readonly Series[], stepTimes: readonly number[]): Ma
 }
 
 /** Throws LimitExceeded, or only warns if the client accepts partial results. */
-export function isOverSeries(
+export function exceedsSeriesLimit(
   count: number,
   allowed: number,
   { partialSeries = false, stats }: ResultOptions["context"],

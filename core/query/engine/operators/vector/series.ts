@@ -30,15 +30,15 @@ const BATCH_POINTS = 1 << 14;
 /** Builds each item's series only when its batch is requested. */
 export async function* inBatches<T>(
   items: Iterable<T>,
-  seriesOf: (item: T) => Series | Promise<Series>,
+  buildSeries: (item: T) => Series | Promise<Series>,
   pacer: Pacer,
 ): AsyncGenerator<readonly Series[]> {
   let batch: Series[] = [];
   let points = 0;
   for (const item of items) {
     if (batch.length === 0) await pacer.step();
-    const made = seriesOf(item);
-    const series = made instanceof Promise ? await made : made;
+    const built = buildSeries(item);
+    const series = built instanceof Promise ? await built : built;
     points += series.steps.length;
     if (batch.push(series) < BATCH_SERIES && points < BATCH_POINTS) continue;
     yield batch;

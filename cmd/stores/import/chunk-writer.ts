@@ -1,0 +1,176 @@
+/**
+ * Writes sorted rows as chunks of the ingester's target size. A chunk never spans two index tables,
+ * so queries for other days do not read it.
+ */
+
+import { DEFAULT_INGESTER } from "../../../core/ingest/ingester/settings.ts";
+import { crc32c } from "../../../core/lib/bytes/crc32c.ts";
+import type { Block, StreamId } from "../../../core/model/block.ts";
+import { DAY_MS, getChunkFormat, periodAt, type Schema } from "../../../core/model/schema.ts";
+import type { Tenant } from "../../../core/model/tenant.ts";
+import { msToNs, nsToMs, nsToMsCeil } from "../../../core/model/time.ts";
+import { type Codecs, ENCODINGS } from "../../../core/ports/codecs.ts";
+import { ChunkBuilder } from "../../../core/storage/chunk/builder.ts";
+import { rowsWithin } from "../../../core/storage/chunk/merge.ts";
+import { encodeObject } from "../../../core/storage/chunk/object.ts";
+import { roundToKb } from "../../../core/storage/store/index/estimate-volume.ts";
+import type { ChunkSink } from "../../../core/storage/store/sink.ts";
+
+export interface ChunkWriterDeps {
+  readonly sink: ChunkSink;
+  readonly schema: Schema;
+  readonly codecs: Codecs;
+  readonly tenant: Tenant;
+}
+
+/** Above this total size of open chunks, the largest are flushed early. */
+const OPEN_BYTES_MAX = 64 << 20;
+/** The limit of concurrent uploads. */
+const PUTS_MAX = 4;
+/** The index is uploaded after this many chunks. */
+const UNINDEXED_MAX = 50_000;
+
+interface OpenChunk {
+  readonly stream: StreamId;
+  readonly builder: ChunkBuilder;
+  /** The start of the next table, in Unix nanoseconds. */
+  readonly end: bigint;
+}
+
+export class ChunkWriter {
+  readonly #deps: ChunkWriterDeps;
+  readonly #open = new Map<StreamId, OpenChunk>();
+  readonly #puts = new Set<Promise<void>>();
+  /** An estimate of open chunks' memory; background compression may reduce the real figure. */
+  #openBytes = 0;
+  #failure: unknown;
+  #unindexed = 0;
+  /** Chunks that are in the bucket and in no index yet. */
+  #stored = 0;
+
+  constructor(deps: ChunkWriterDeps) {
+    this.#deps = deps;
+  }
+
+  /** Appends rows, which must not be older than the stream's previous rows. */
+  async write(stream: StreamId, block: Block): Promise<void> {
+    for (let row = 0; row < block.rows; ) {
+      const open = this.#openFor(stream, block.times[row]!);
+      const { builder } = open;
+      const end = rowsWithin(block, block.times[row]!, open.end).end;
+      const before = builder.memoryBytes;
+      // An oversized line gets its own chunk.
+      if (builder.rows === 0) builder.append(block, row++);
+      while (row < end && builder.hasSpaceFor(block, row)) builder.append(block, row++);
+      this.#openBytes += builder.memoryBytes - before;
+      if (row < block.rows) await this.#finish(open);
+    }
+    if (this.#openBytes > OPEN_BYTES_MAX) await this.#flushLargest();
+  }
+
+  /** Uploads all open chunks. Rows written afterwards may be older. */
+  async flush(): Promise<void> {
+    for (const open of [...this.#open.values()]) await this.#finish(open);
+    await Promise.all(this.#puts);
+    this.#throwIfFailed();
+  }
+
+  /** An interrupted run leaves whole chunks that no index names; running it again is safe. */
+  async close(): Promise<void> {
+    await this.flush();
+    await this.#uploadIndex();
+  }
+
+  /**
+   * After a failure, discards open chunks and tries to index the stored ones. Returns their count
+   * and whether indexing succeeded.
+   */
+  async salvage(): Promise<{ chunks: number; isIndexed: boolean }> {
+    this.#open.clear();
+    await Promise.allSettled(this.#puts);
+    const chunks = this.#stored;
+    if (chunks === 0) return { chunks, isIndexed: true };
+    const isIndexed = await this.#uploadIndex().then(
+      () => true,
+      () => false,
+    );
+    return { chunks, isIndexed };
+  }
+
+  async #uploadIndex(): Promise<void> {
+    await this.#deps.sink.uploadIndex();
+    this.#unindexed = 0;
+    this.#stored = 0;
+  }
+
+  #openFor(stream: StreamId, time: bigint): OpenChunk {
+    const existing = this.#open.get(stream);
+    if (existing !== undefined) return existing;
+    const repeated = stream.labels.find(([name], index) => name === stream.labels[index - 1]?.[0]);
+    if (repeated !== undefined) throw new Error(`a stream has the label ${repeated[0]} twice`);
+    const { schema, codecs } = this.#deps;
+    const { chunkBlockSize: blockSize, chunkTargetSize: targetSize } = DEFAULT_INGESTER;
+    const period = periodAt(schema, nsToMs(time));
+    const tableMs = period?.tableMs ?? DAY_MS;
+    const builder = new ChunkBuilder({
+      format: getChunkFormat(period),
+      encoding: ENCODINGS.zstd,
+      blockSize,
+      targetSize,
+      codecs,
+    });
+    const end = msToNs((Math.floor(nsToMs(time) / tableMs) + 1) * tableMs);
+    const open = { stream, builder, end };
+    this.#open.set(stream, open);
+    return open;
+  }
+
+  async #flushLargest(): Promise<void> {
+    const sizes = Array.from(this.#open.values(), (open) => ({
+      open,
+      bytes: open.builder.memoryBytes,
+    }));
+    this.#openBytes = sizes.reduce((sum, { bytes }) => sum + bytes, 0);
+    for (const { open } of sizes.sort((a, b) => b.bytes - a.bytes)) {
+      if (this.#openBytes <= OPEN_BYTES_MAX / 2) return;
+      await this.#finish(open);
+    }
+  }
+
+  async #finish(open: OpenChunk): Promise<void> {
+    this.#open.delete(open.stream);
+    this.#openBytes -= open.builder.memoryBytes;
+    if (open.builder.rows === 0) return;
+    while (this.#puts.size >= PUTS_MAX) await Promise.race(this.#puts);
+    this.#throwIfFailed();
+    const put: Promise<void> = this.#put(open)
+      .catch((error) => {
+        this.#failure ??= error;
+      })
+      .finally(() => this.#puts.delete(put));
+    this.#puts.add(put);
+    if (++this.#unindexed < UNINDEXED_MAX) return;
+    await Promise.all(this.#puts);
+    this.#throwIfFailed();
+    await this.#uploadIndex();
+  }
+
+  async #put({ stream, builder }: OpenChunk): Promise<void> {
+    const { sink, tenant } = this.#deps;
+    const { labels, fingerprint } = stream;
+    const chunk = await builder.close();
+    const { minTime, maxTime } = builder.bounds();
+    const fromMs = nsToMs(minTime);
+    const throughMs = nsToMsCeil(maxTime);
+    const object = encodeObject({ tenant, fingerprint, fromMs, throughMs, labels, chunk });
+    const checksum = crc32c(object);
+    const kb = roundToKb(builder.uncompressedSize);
+    const ref = { fromMs, throughMs, checksum, kb, entries: builder.rows };
+    await sink.put({ tenant, labels, fingerprint, ref, object });
+    this.#stored++;
+  }
+
+  #throwIfFailed(): void {
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+}

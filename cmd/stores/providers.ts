@@ -1,0 +1,63 @@
+/**
+ * The registry of object store providers. A new one needs a driver, its settings and an entry here.
+ */
+import type { RemoteOpener } from "./remote-opener.ts";
+
+export interface RemoteType {
+  /** Its names in a schema's `object_store`; the first is canonical. */
+  readonly names: readonly string[];
+  /** Its block below `storage_config` and below `storage_config.named_stores`. */
+  readonly block: string;
+  /** What its addresses begin with: `s3` for `s3://bucket`. */
+  readonly schemes: readonly string[];
+  /** Loaded lazily, because vendor SDKs are slow to import and commands on files need none. */
+  readonly load: () => Promise<RemoteOpener>;
+}
+
+export const REMOTE_TYPES: readonly RemoteType[] = [
+  {
+    names: ["s3", "aws"],
+    block: "aws",
+    schemes: ["s3", "inmemory"],
+    load: async () => (await import("./s3.ts")).S3,
+  },
+  {
+    names: ["gcs"],
+    block: "gcs",
+    schemes: ["gs", "gcs"],
+    load: async () => (await import("./gcs.ts")).GCS,
+  },
+  {
+    names: ["azure"],
+    block: "azure",
+    schemes: ["azure"],
+    load: async () => (await import("./azure.ts")).AZURE,
+  },
+  {
+    names: ["bos"],
+    block: "bos",
+    schemes: ["bos"],
+    load: async () => {
+      const { bosOptions, createS3CompatibleOpener } = await import("./s3-compatible.ts");
+      return createS3CompatibleOpener("bos", bosOptions);
+    },
+  },
+  {
+    names: ["alibabacloud"],
+    block: "alibabacloud",
+    schemes: ["oss"],
+    load: async () => {
+      const { ossOptions, createS3CompatibleOpener } = await import("./s3-compatible.ts");
+      return createS3CompatibleOpener("alibabacloud", ossOptions);
+    },
+  },
+  {
+    names: ["cos"],
+    block: "cos",
+    schemes: ["cos"],
+    load: async () => {
+      const { cosOptions, createS3CompatibleOpener } = await import("./s3-compatible.ts");
+      return createS3CompatibleOpener("cos", cosOptions);
+    },
+  },
+];

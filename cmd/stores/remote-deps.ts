@@ -1,0 +1,23 @@
+/** What every object store client gets from this process. */
+
+import { nativeDigests } from "../../adapters/runtime/bun/digests.ts";
+import type { RemoteStoreDeps } from "../../core/storage/objstore/open.ts";
+import { systemFetch } from "../platform/network.ts";
+import { runtime } from "../platform/runtime.ts";
+import type { StoreTelemetry } from "./remote-opener.ts";
+import { createStoreTelemetry } from "./store-telemetry.ts";
+
+export function createRemoteStoreDeps(
+  kind: Parameters<typeof createStoreTelemetry>[0],
+  telemetry: StoreTelemetry,
+) {
+  const { clock, random } = runtime;
+  return {
+    clock,
+    random,
+    fetch: systemFetch,
+    digests: nativeDigests,
+    ...createStoreTelemetry(kind, telemetry),
+    ...(telemetry.triesMax !== undefined && { triesMax: telemetry.triesMax }),
+  } satisfies RemoteStoreDeps;
+}

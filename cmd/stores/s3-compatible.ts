@@ -1,0 +1,67 @@
+/**
+ * Providers that have their own client in Loki, and are accessed here through their S3-compatible
+ * API.
+ */
+import type { S3Options } from "../../core/storage/objstore/s3-settings.ts";
+import { UsageError } from "../terminal/flags.ts";
+import type { ReadKey, RemoteOpener } from "./remote-opener.ts";
+import { formatS3Location, openS3Options, readS3Options } from "./s3.ts";
+
+/** Translates a provider's block to `storage_config.aws` options. */
+type Translate = (read: ReadKey) => S3Options;
+
+const textReader = (read: ReadKey) => (key: string) => String(read(key) ?? "");
+
+function readKeys(read: ReadKey): S3Options {
+  const text = textReader(read);
+  return {
+    access_key_id: text("access_key_id"),
+    secret_access_key: text("secret_access_key"),
+  };
+}
+
+/** `bj.bcebos.com` has its S3 API at `s3.bj.bcebos.com`. */
+export const bosOptions: Translate = (read) => {
+  const host = parseHost(textReader(read)("endpoint") || "bj.bcebos.com");
+  return {
+    ...readKeys(read),
+    bucketnames: textReader(read)("bucket_name"),
+    endpoint: `https://${host.startsWith("s3.") ? host : `s3.${host}`}`,
+    region: host.replace(/^s3\./, "").split(".")[0]!,
+    s3forcepathstyle: true,
+  };
+};
+
+/** `oss-cn-hangzhou.aliyuncs.com` serves both APIs, and requires virtual-hosted style. */
+export const ossOptions: Translate = (read) => {
+  const host = parseHost(textReader(read)("endpoint"));
+  return {
+    ...readKeys(read),
+    bucketnames: textReader(read)("bucket"),
+    endpoint: `https://${host}`,
+    region: host.split(".")[0]!,
+  };
+};
+
+/** IBM COS differs from S3 only in authentication. */
+export const cosOptions: Translate = (read) => ({
+  ...readS3Options(read),
+  s3forcepathstyle: read("forcepathstyle") === true,
+});
+
+function parseHost(endpoint: string): string {
+  return endpoint.replace(/^https?:\/\//, "").replace(/\/$/, "");
+}
+
+export function createS3CompatibleOpener(name: string, translate: Translate): RemoteOpener {
+  return {
+    byAddress: async () => {
+      throw new UsageError(`--store: ${name} is asked by its S3 API, as s3://bucket?endpoint=…`);
+    },
+    bySettings: async (read, telemetry) => {
+      const options = translate(read);
+      const objects = await openS3Options(options, process.env, telemetry);
+      return { objects, remote: formatS3Location(options) };
+    },
+  };
+}

@@ -1,0 +1,254 @@
+/**
+ * Tests queries against a slow object store: each object is fetched once, concurrently, within the
+ * prefetch bounds and only if needed.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { START } from "../../../fixtures/http/in-memory-server.ts";
+import { Flusher } from "../../ingest/ingester/flush.ts";
+import { Ingester } from "../../ingest/ingester/ingester.ts";
+import { DEFAULT_INGESTER } from "../../ingest/ingester/settings.ts";
+import { portableSearch } from "../../lib/bytes/search.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
+import { portableCodecs } from "../../lib/compress/codecs.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import { DAY_MS, type Schema } from "../../model/schema.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import type { BlockHandle, Span } from "../../ports/log-source.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
+import type { GetOptions } from "../../ports/object-store.ts";
+import type { RangeRequest } from "../../ports/query-service.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { Random } from "../../sim/random.ts";
+import { MemoryObjectStore } from "../../sim/store.ts";
+import { Bucket } from "../../storage/store/bucket.ts";
+import { Querier } from "./querier.ts";
+import { type FetchBounds, Prefetcher } from "./scan/prefetch.ts";
+
+const PERIOD = { fromMs: 0, schema: "v13", store: "tsdb", objectStore: "s3" } as const;
+const SCHEMA: Schema = [{ ...PERIOD, indexPrefix: "index_", tableMs: DAY_MS }];
+const LIMITS = {
+  of: () => ({ ...DEFAULT_LIMITS, maxEntriesLimitPerQuery: 0, rejectOldSamples: false }),
+};
+const DAYS = 3;
+const CHUNKS_A_DAY = 20;
+const LINES = 30;
+
+class SlowStore extends MemoryObjectStore {
+  readonly gets = new Map<string, number>();
+  /** The current and the peak number of requests in flight. */
+  inFlight = 0;
+  inFlightMax = 0;
+  fetched = 0;
+
+  override async get(key: string, options?: GetOptions): Promise<Uint8Array | undefined> {
+    this.gets.set(key, (this.gets.get(key) ?? 0) + 1);
+    this.inFlight++;
+    this.inFlightMax = Math.max(this.inFlightMax, this.inFlight);
+    // Yield, so that the caller can start all its concurrent requests.
+    for (let turn = 0; turn < 20; turn++) await undefined;
+    const bytes = await super.get(key, options);
+    this.inFlight--;
+    this.fetched += bytes?.length ?? 0;
+    return bytes;
+  }
+}
+
+/** Three days of single-chunk streams with random lines. */
+const populatedStore = (async (): Promise<MemoryObjectStore> => {
+  const objects = new MemoryObjectStore();
+  const clock = new SimClock(START);
+  const deps = {
+    codecs: portableCodecs,
+    clock,
+    limits: LIMITS,
+    journal: NOOP_LOGGER,
+    schema: SCHEMA,
+  };
+  const bucket = new Bucket({
+    ...deps,
+    objects,
+    form: "plain",
+    indexPrefix: "index/",
+    uploader: "u",
+  });
+  const random = new Random(7);
+  for (let day = 0; day < DAYS; day++) {
+    const ingester = new Ingester({ ...deps, settings: DEFAULT_INGESTER, meter: NOOP_METER });
+    for (let chunk = 0; chunk < CHUNKS_A_DAY; chunk++) {
+      const labels = createLabels({ app: `a${day}-${chunk}` });
+      const texts = Array.from({ length: LINES }, () => hex(random.bytes(200)));
+      const ends = new Uint32Array(LINES);
+      texts.reduce((end, text, row) => (ends[row] = end + text.length), 0);
+      const at = START - BigInt((day * 24 + 1 + (chunk % 8)) * 3600) * 10n ** 9n;
+      await ingester.push(SINGLE_TENANT, [
+        {
+          labels,
+          labelText: printLabels(labels),
+          rows: {
+            rows: LINES,
+            text: utf8(texts.join("")),
+            ends,
+            times: BigInt64Array.from(texts, (_, row) => at + BigInt(row)),
+            starts: ends.map((end, row) => end - texts[row]!.length),
+          },
+        },
+      ]);
+    }
+    await new Flusher(ingester, bucket).sweep({ force: true });
+  }
+  return objects;
+})();
+
+function hex(bytes: Uint8Array): string {
+  return [...bytes].map((byte) => byte.toString(16).padStart(2, "0")).join("");
+}
+
+/** Creates a querier with empty caches. */
+async function setUp(fetch?: FetchBounds): Promise<{ far: SlowStore; querier: Querier }> {
+  const far = new SlowStore();
+  const near = await populatedStore;
+  for await (const { key } of near.list("")) await far.put(key, (await near.get(key))!);
+  const clock = new SimClock(START);
+  const bucket = new Bucket({
+    objects: far,
+    codecs: portableCodecs,
+    clock,
+    limits: LIMITS,
+    journal: NOOP_LOGGER,
+    schema: SCHEMA,
+    form: "plain",
+    indexPrefix: "index/",
+    uploader: "u",
+  });
+  const search = portableSearch;
+  const sources = [bucket.source];
+  const bounds = fetch === undefined ? {} : { fetch };
+  return { far, querier: new Querier({ sources, limits: LIMITS, clock, search, ...bounds }) };
+}
+
+const RANGE: Omit<RangeRequest, "query"> = {
+  kind: "range",
+  start: START - BigInt(DAYS * 24 * 3600) * 10n ** 9n,
+  end: START,
+  stepMs: 3_600_000,
+  interval: 0n,
+  limit: 10 ** 6,
+  direction: "backward",
+};
+
+async function run(querier: Querier, query: string, limit = RANGE.limit) {
+  const prepared = querier.prepare([SINGLE_TENANT], { ...RANGE, query, limit });
+  return await prepared.run(new AbortController().signal);
+}
+
+for (const query of [
+  '{app=~".+"}',
+  '{app=~".+"} |= "abc" | logfmt',
+  'sum(count_over_time({app=~".+"}[1h]))',
+  'sum(rate({app=~".+"}[1h])) / sum(count_over_time({app=~".+"} |= "0" [2h]))',
+]) {
+  test(`${query} fetches each object once`, async () => {
+    const { far, querier } = await setUp();
+    const { warnings } = await run(querier, query);
+    assert.deepEqual(warnings, []);
+    assert.equal(far.gets.size, DAYS * (CHUNKS_A_DAY + 1));
+    for (const [key, count] of far.gets) assert.equal(count, 1, key);
+  });
+}
+
+test("several queries at once fetch an index file once", async () => {
+  const { far, querier } = await setUp();
+  await Promise.all([1, 2, 3].map(() => run(querier, '{app=~".+"}')));
+  const index = [...far.gets].filter(([key]) => key.startsWith("index/"));
+  assert.deepEqual(
+    index.map(([, count]) => count),
+    [1, 1, 1],
+  );
+});
+
+test("objects are fetched concurrently, within the bound", async () => {
+  const parallel = await setUp();
+  await run(parallel.querier, '{app=~".+"}');
+  assert.ok(parallel.far.inFlightMax > 8, `${parallel.far.inFlightMax} at once`);
+  assert.ok(parallel.far.inFlightMax <= 32 + 1);
+  const narrow = await setUp({ bytes: 1 << 30, spans: 3 });
+  await run(narrow.querier, '{app=~".+"}');
+  assert.ok(narrow.far.inFlightMax <= Math.max(DAYS, 3 + 1), `${narrow.far.inFlightMax} at once`);
+});
+
+test("a query that reaches its limit prefetches no more than the bound", async () => {
+  const { far, querier } = await setUp({ bytes: 30_000, spans: 32 });
+  await run(querier, '{app=~".+"}', 5);
+  const chunks = [...far.gets.keys()].filter((key) => !key.startsWith("index/"));
+  assert.ok(chunks.length < (DAYS * CHUNKS_A_DAY) / 2, `${chunks.length} chunks for five lines`);
+});
+
+/** Spans with an estimated and an actual size. Tracks the bytes in memory or in flight. */
+class TrackedSpans {
+  readonly spans: readonly Span[];
+  held = 0;
+  heldMax = 0;
+
+  constructor(count: number, { estimated, real }: { estimated: number; real: number }) {
+    this.spans = Array.from({ length: count }, (_, index) => this.#span(index, estimated, real));
+  }
+
+  #span(index: number, estimated: number, real: number): Span {
+    return {
+      minTime: BigInt(index),
+      maxTime: BigInt(index),
+      bytes: estimated,
+      held: () => real,
+      open: async () => {
+        this.held += real;
+        this.heldMax = Math.max(this.heldMax, this.held);
+        for (let turn = 0; turn < 5; turn++) await undefined;
+        return [] as BlockHandle[];
+      },
+    };
+  }
+}
+
+test("prefetched bytes stay within the bound in any order of consumption", async () => {
+  const random = new Random(3);
+  for (const size of [1, 10, 99]) {
+    const tracked = new TrackedSpans(200, { estimated: size, real: size });
+    const prefetcher = new Prefetcher(tracked.spans, { bytes: 100, spans: 1000 });
+    const order = tracked.spans.map((span, index) => ({ span, at: index + random.int(0, 6) }));
+    for (const { span } of order.sort((a, b) => a.at - b.at)) {
+      await prefetcher.take(span);
+      tracked.held -= size;
+    }
+    assert.equal(tracked.held, 0);
+    // The awaited span is fetched even if it exceeds the bound.
+    assert.ok(tracked.heldMax <= 100 + size, `${tracked.heldMax} of spans of ${size}`);
+    assert.ok(tracked.heldMax > 100 - size);
+  }
+});
+
+test("an underestimated span counts at its actual size once fetched", async () => {
+  const tracked = new TrackedSpans(400, { estimated: 1, real: 10 });
+  const prefetcher = new Prefetcher(tracked.spans, { bytes: 100, spans: 8 });
+  let later = 0;
+  for (const [index, span] of tracked.spans.entries()) {
+    await prefetcher.take(span);
+    tracked.held -= 10;
+    if (index > 50) later = Math.max(later, tracked.held);
+  }
+  assert.ok(later <= 100, `${later} held`);
+});
+
+test("a scan that ends early aborts its requests", async () => {
+  const { far, querier } = await setUp();
+  const seen: AbortSignal[] = [];
+  const get = far.get.bind(far);
+  far.get = (key, options = {}) => {
+    if (options.signal !== undefined) seen.push(options.signal);
+    return get(key, options);
+  };
+  await run(querier, '{app=~".+"}', 1);
+  assert.ok(seen.length > 0 && seen.every((signal) => signal.aborted));
+});

@@ -1,0 +1,147 @@
+/** Matches with their neighbouring lines, as `grep -C` shows them. One scan finds both. */
+
+import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import type { MatchedRows } from "../../../logql/stages/pipeline.ts";
+import { isExtensionStage } from "../../../logql/stages/reorder.ts";
+import type { RowRange } from "../../../logql/stages/stage-runner.ts";
+import type { LogExpr } from "../../../logql/syntax/ast.ts";
+import type { StreamId } from "../../../model/block.ts";
+import { BadRequest, LimitExceeded } from "../../../model/errors.ts";
+import type { ContextSize, LineEntry } from "../../../ports/query-service.ts";
+import { rowsWithin } from "../../../storage/chunk/merge.ts";
+import type { Position } from "../cursor.ts";
+import type { LogPlan } from "../plan/plan.ts";
+import type { Budget } from "../runtime/budget.ts";
+import type { QueryContext } from "../runtime/context.ts";
+import { lineAt, linesMemory } from "./ordered-rows.ts";
+import { LinePipeline } from "./pipeline.ts";
+
+/** The maximum number of context lines on each side of a match. */
+const CONTEXT_LINES_MAX = 1000;
+/** How far the scan continues past the last match to find its context. */
+const SEARCH_DISTANCE_NS = 3_600_000_000_000n;
+/** A longer group is returned in several batches. */
+const BATCH_LINES = 1024;
+
+/** Throws BadRequest for invalid context sizes, and for a query with a global stage. */
+export function checkContextSize({ before, after }: ContextSize, expr?: LogExpr): void {
+  for (const [name, count] of Object.entries({ before, after })) {
+    if (!Number.isInteger(count) || count < 0) {
+      throw new BadRequest(`${name} is ${count}, want a whole number of at least 0`);
+    }
+    if (count > CONTEXT_LINES_MAX) {
+      throw new LimitExceeded(
+        name,
+        `too many lines of context (${name}: ${count}, limit: ${CONTEXT_LINES_MAX})`,
+      );
+    }
+  }
+  const globalStage = expr?.stages.find(isExtensionStage);
+  if (globalStage !== undefined)
+    throw new BadRequest(`lines of context cannot go with | ${globalStage.kind}`);
+}
+
+/** Selects the lines to show of one stream or file, block by block. */
+export class ContextWindow<Line extends LineEntry> {
+  /** The last lines that were not shown, as many as the next match would need. */
+  preceding: Line[] = [];
+  /** Lines still to show after the last match. */
+  remainingAfter = 0;
+  /** The number of the open group. Omitting a line closes it. */
+  group: number | undefined;
+  readonly #around: ContextSize;
+  readonly #nextGroup: () => number;
+
+  constructor(around: ContextSize, nextGroup: () => number) {
+    this.#around = around;
+    this.#nextGroup = nextGroup;
+  }
+
+  /** `matches` are keyed by row, ascending. `read` is called only for rows that may be shown. */
+  push(rows: number, matches: Map<number, Line>, read: (rows: RowRange) => Line[]): Line[] {
+    const { before, after } = this.#around;
+    const shown: Line[] = [];
+    const show = (line: Line, match: boolean) =>
+      shown.push({ ...line, group: (this.group ??= this.#nextGroup()), match });
+    const readRange = (first: number, end: number) => (first < end ? read({ first, end }) : []);
+    const passOver = (first: number, end: number) => {
+      const hidden = Math.min(first + this.remainingAfter, end);
+      for (const line of readRange(first, hidden)) show(line, false);
+      this.remainingAfter -= hidden - first;
+      if (this.preceding.length + end - hidden > before) this.group = undefined;
+      this.preceding.push(...readRange(Math.max(hidden, end - before), end));
+      this.preceding.splice(0, this.preceding.length - before);
+    };
+    let next = 0;
+    for (const [row, match] of matches) {
+      passOver(next, row);
+      for (const line of this.preceding.splice(0)) show(line, false);
+      show(match, true);
+      this.remainingAfter = after;
+      next = row + 1;
+    }
+    passOver(next, rows);
+    return shown;
+  }
+}
+
+/** Groups of lines, each of one stream and in the query's direction. Matches count up to `last`. */
+export async function* readMatchesWithContext(
+  { log, from, through, direction }: LogPlan,
+  { around, last, budget }: { around: ContextSize; last: Position | undefined; budget: Budget },
+  context: QueryContext,
+): AsyncGenerator<readonly LineEntry[]> {
+  const backward = direction === "backward";
+  const matching = new LinePipeline(log, context);
+  const plain = new LinePipeline({ ...log, stages: [] }, context);
+  if (from >= through) return;
+  const pacer = new Pacer(context.clock, context.signal);
+  const inScanOrder = backward ? { before: around.after, after: around.before } : around;
+  const pastLast = (time: bigint) => (!last ? -1n : backward ? last.time - time : time - last.time);
+  let tiesLeft = last?.count ?? 0;
+  let groups = 0;
+  const streams = new Map<StreamId, { window: ContextWindow<LineEntry>; open: LineEntry[] }>();
+  const awaitingContext = new Set<StreamId>();
+  const request = { matchers: log.matchers, from, through, direction };
+  for await (const input of context.scanner.scan(request, context)) {
+    await pacer.step();
+    const { stream, block } = input;
+    const rows = rowsWithin(block, from, through);
+    if (rows.first === rows.end) continue;
+    // Blocks are ordered by their own bounds, even where those lie outside the range.
+    if (
+      pastLast(block.times[backward ? block.rows - 1 : 0]!) >
+      (awaitingContext.size > 0 ? SEARCH_DISTANCE_NS : 0n)
+    )
+      break;
+
+    const found = await matching.run(input, rows, { backward });
+    context.stats.postFilterLines += found.count;
+    const all = plain.runSync(input, rows);
+    const flip = (index: number, { count }: MatchedRows) => (backward ? count - 1 - index : index);
+    const matches = new Map<number, LineEntry>();
+    for (let index = 0; index < found.count; index++) {
+      const at = flip(index, found);
+      const distance = pastLast(found.time(at));
+      if (distance > 0n || (distance === 0n && tiesLeft-- <= 0)) break;
+      matches.set(flip(found.rows[at]! - rows.first, all), lineAt(found, at, stream));
+    }
+    const read = ({ first, end }: RowRange) =>
+      Array.from({ length: end - first }, (_, at) => lineAt(all, flip(first + at, all), stream));
+
+    if (!streams.has(stream))
+      streams.set(stream, { window: new ContextWindow(inScanOrder, () => ++groups), open: [] });
+    const { window, open } = streams.get(stream)!;
+    budget.release(linesMemory(open) + linesMemory(window.preceding));
+    // An open group is held back, so that those of other streams do not interrupt it.
+    for (const line of window.push(all.count, matches, read)) {
+      if (open.length > 0 && open[0]!.group !== line.group) yield open.splice(0);
+      if (open.push(line) === BATCH_LINES) yield open.splice(0);
+    }
+    if (open.length > 0 && window.group === undefined) yield open.splice(0);
+    budget.hold(linesMemory(open) + linesMemory(window.preceding));
+    if (window.remainingAfter > 0) awaitingContext.add(stream);
+    else awaitingContext.delete(stream);
+  }
+  for (const { open } of streams.values()) if (open.length > 0) yield open;
+}

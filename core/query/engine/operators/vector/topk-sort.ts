@@ -1,0 +1,91 @@
+/** Operators that rank samples by value. NaN ranks last in both directions. */
+import { compareLabels, printLabels } from "../../../../lib/labels/labels.ts";
+import type { AggregateNode } from "../../plan/nodes.ts";
+import { sortCooperatively } from "../cooperative-sort.ts";
+import { Heap } from "../heap.ts";
+import { groupLabels } from "./aggregate.ts";
+import {
+  collectSeries,
+  inBatches,
+  Points,
+  type Series,
+  type SeriesBatches,
+  type VectorContext,
+} from "./series.ts";
+
+interface Sample {
+  readonly value: number;
+  readonly series: Series;
+}
+
+type IsWorse = (a: number, b: number) => boolean;
+
+const isSmaller: IsWorse = (a, b) => a < b || Number.isNaN(a);
+const isLarger: IsWorse = (a, b) => a > b || Number.isNaN(a);
+
+/** `sort` and `sort_desc` of an instant vector. Equal values are ordered by their labels. */
+export async function* sortSeries(
+  { op }: AggregateNode,
+  input: SeriesBatches,
+  { budget, pacer }: VectorContext,
+): SeriesBatches {
+  const isWorse = op === "sort" ? isLarger : isSmaller;
+  const compare = (a: Series, b: Series) =>
+    bestFirst(a.values[0]!, b.values[0]!, isWorse) || byLabels(a, b);
+  const sorted = await sortCooperatively(await collectSeries(input, budget), compare, pacer);
+  yield* inBatches(sorted, (series) => series, pacer);
+}
+
+/**
+ * `topk` and `bottomk`. Which of several equal samples win is visible, so this matches Loki: series
+ * pass in label order through one binary heap per group and step, whose root is the worst sample.
+ */
+export async function* topSeries(
+  { op, parameter: size = 0, grouping }: AggregateNode,
+  input: SeriesBatches,
+  { budget, pacer }: VectorContext,
+): SeriesBatches {
+  const isWorse = op === "bottomk" ? isLarger : isSmaller;
+  const worstFirst = (a: Sample, b: Sample) => isWorse(a.value, b.value);
+  const isUngrouped = !grouping.without && grouping.names.length === 0;
+  const groups = new Map<string, Map<number, Heap<Sample>>>();
+  const add = (series: Series) => {
+    const { labels, steps, values } = series;
+    const key = isUngrouped ? "" : printLabels(groupLabels(labels, grouping));
+    let heaps = groups.get(key);
+    if (heaps === undefined) groups.set(key, (heaps = new Map()));
+    for (let index = 0; index < steps.length; index++) {
+      const value = values[index]!;
+      let heap = heaps.get(steps[index]!);
+      if (heap === undefined) heaps.set(steps[index]!, (heap = new Heap(worstFirst)));
+      const { items } = heap;
+      if (items.length < size) budget.hold(48);
+      else if (isWorse(items[0]!.value, value)) heap.pop();
+      else continue;
+      heap.push({ value, series });
+    }
+  };
+  const all = await sortCooperatively(await collectSeries(input, budget), byLabels, pacer);
+  for await (const batch of inBatches(all, (series) => series, pacer)) batch.forEach(add);
+  for (const heaps of groups.values()) {
+    const winners = new Map<Series, Points>();
+    for (const [step, { items }] of [...heaps].sort(([a], [b]) => a - b)) {
+      const ranked = items.toSorted((a, b) => bestFirst(a.value, b.value, isWorse));
+      for (const { value, series } of ranked) {
+        if (!winners.has(series)) winners.set(series, new Points());
+        winners.get(series)!.add(step, value);
+      }
+      const pause = pacer.step();
+      if (pause !== undefined) await pause;
+    }
+    yield* inBatches(winners, ([{ labels, key }, points]) => points.take(labels, key), pacer);
+  }
+}
+
+function byLabels(a: Series, b: Series): number {
+  return compareLabels(a.labels, b.labels);
+}
+
+function bestFirst(a: number, b: number, isWorse: IsWorse): number {
+  return Number(isWorse(a, b)) - Number(isWorse(b, a));
+}

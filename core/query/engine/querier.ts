@@ -1,0 +1,308 @@
+/**
+ * The querier: checks queries against tenant limits, executes them and collects statistics.
+ * Servers, direct bucket access and file queries all use it, with different sources.
+ */
+import type { MemoryReservation } from "../../lib/concurrency/memory-pool.ts";
+import { printMatchers } from "../../lib/labels/matcher.ts";
+import type { LogExpr } from "../../logql/syntax/ast.ts";
+import { parseQuery } from "../../logql/syntax/parse.ts";
+import { BadRequest, ReaderLost } from "../../model/errors.ts";
+import type { QueryResult } from "../../model/result.ts";
+import { newScanStats } from "../../model/stats.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import { NS_PER_MS } from "../../model/time.ts";
+import type { ByteSearch } from "../../ports/byte-search.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type {
+  ContextRequest,
+  Explanation,
+  LineEntry,
+  LinesOutput,
+  LinesRequest,
+  PreparedQuery,
+  QueryOutput,
+  QueryRequest,
+  QueryService,
+} from "../../ports/query-service.ts";
+import type { TailBatch, TailRequest } from "../../ports/tail.ts";
+import { resolveShards } from "../../storage/store/index/shard.ts";
+import { parseCursor, printCursor } from "./cursor.ts";
+import { runPlan } from "./execute.ts";
+import { explainQuery } from "./explain.ts";
+import {
+  allowedRange,
+  checkEnabled,
+  checkMatchers,
+  checkQuery,
+  checkQueryPolicy,
+  classifyQuery,
+  planWithinLimits,
+} from "./limits/admission.ts";
+import { checkBytesRead, listScans } from "./limits/estimate.ts";
+import { TimeLimit } from "./limits/time-limit.ts";
+import { type MetadataQueries, metadataQueries } from "./metadata/queries.ts";
+import { lineContext } from "./operators/line-context.ts";
+import { checkCursor, LogQuery } from "./operators/log-query.ts";
+import { checkContextSize } from "./operators/match-context.ts";
+import { linesMemory } from "./operators/ordered-rows.ts";
+import type { QueryParams } from "./plan/params.ts";
+import { logPlan } from "./plan/plan.ts";
+import { createEmptyResult, type ValidatedQuery, validateQuery } from "./prepare-query.ts";
+import { collectNeighbors, collectPage, runWithStats } from "./response.ts";
+import { Budget } from "./runtime/budget.ts";
+import type { QueryContext } from "./runtime/context.ts";
+import { createQueryScope, type Scope, type ScopeDeps } from "./scope.ts";
+import { type SubscribeToTail, tail } from "./tail.ts";
+
+export interface QuerierDeps extends ScopeDeps {
+  readonly search: ByteSearch;
+  readonly clock: Clock;
+  /** Subscribes to incoming lines. Tailing requires it. */
+  readonly follow?: SubscribeToTail;
+}
+
+/** The memory of the lines in one batch of a streamed response. */
+const BATCH_BYTES = 512 << 10;
+
+export class Querier implements QueryService {
+  readonly #deps: QuerierDeps;
+  readonly #index: MetadataQueries;
+
+  constructor(deps: QuerierDeps) {
+    this.#deps = deps;
+    this.#index = metadataQueries(deps);
+  }
+
+  prepare(tenants: readonly Tenant[], request: QueryRequest): PreparedQuery {
+    const query = this.#validate(tenants, request);
+    const { expr } = query;
+    const kind = classifyQuery(expr);
+    // The limits on time and bytes apply to the whole query, of which this may be a time split.
+    const parent = request.kind === "range" && request.pieceOf;
+    const whole = parent ? this.#validate(tenants, { ...request, ...parent }) : query;
+    const isLog = request.kind === "range" && expr.kind === "log";
+    const isPage = isLog && request.cursor !== undefined;
+    const hasNeighbors = isLog && request.around !== undefined;
+    if (isPage && hasNeighbors) throw new BadRequest("a cursor cannot go with before or after");
+    const open = isPage || hasNeighbors ? this.#lineReader({ ...query, expr }, request) : undefined;
+    const run = async (signal: AbortSignal) => {
+      checkQueryPolicy(expr, request.query, query.scope.limits, request.tags);
+      if (open === undefined) return await this.#run(query, signal, whole, request.partialSeries);
+      return await this.#withMemory(signal, (memory) => {
+        const lines = open(signal, memory);
+        if (isPage) return collectPage(this.#deps.clock, lines);
+        const budget = new Budget(query.scope.limits.maxQueryMemoryBytes, memory);
+        return collectNeighbors(this.#deps.clock, lines, request.direction, budget);
+      });
+    };
+    return { kind, run };
+  }
+
+  lines(tenants: readonly Tenant[], request: LinesRequest, signal: AbortSignal): LinesOutput {
+    const query = this.#validate(tenants, request, 0);
+    const { expr } = query;
+    checkQueryPolicy(expr, request.query, query.scope.limits, request.tags);
+    if (expr.kind !== "log") throw new BadRequest("only log queries have lines");
+    const open = this.#lineReader({ ...query, expr }, request);
+    const memory = this.#deps.memory?.share();
+    const response = open(signal, memory);
+    return { ...response, batches: releaseMemoryAfter(response.batches, memory) };
+  }
+
+  async explain(
+    tenants: readonly Tenant[],
+    request: QueryRequest,
+    { analyze, signal }: { analyze: boolean; signal: AbortSignal },
+  ): Promise<Explanation> {
+    const query = this.#validate(tenants, request);
+    const { expr, scope } = query;
+    checkQueryPolicy(expr, request.query, scope.limits, request.tags);
+    return await this.#execute(scope, signal, (context) => explainQuery(query, analyze, context));
+  }
+
+  async context(
+    tenants: readonly Tenant[],
+    request: ContextRequest,
+    signal: AbortSignal,
+  ): Promise<QueryOutput> {
+    checkContextSize(request);
+    const scope = createQueryScope(tenants, this.#deps);
+    const { matchers } = request;
+    const text = printMatchers(matchers);
+    const expr = { kind: "log", matchers, stages: [] } as const;
+    checkQuery(expr, { limit: 0 }, scope.limits);
+    checkEnabled(scope.limits);
+    checkQueryPolicy(expr, text, scope.limits);
+    return await this.#execute(scope, signal, (context) =>
+      runWithStats(context.clock, () => lineContext(request, scope.limits, context), context.stats),
+    );
+  }
+
+  labelNames(...args: Parameters<QueryService["labelNames"]>) {
+    return this.#index.labelNames(...args);
+  }
+
+  labelValues(...args: Parameters<QueryService["labelValues"]>) {
+    return this.#index.labelValues(...args);
+  }
+
+  series(...args: Parameters<QueryService["series"]>) {
+    return this.#index.series(...args);
+  }
+
+  indexStats(...args: Parameters<QueryService["indexStats"]>) {
+    return this.#index.indexStats(...args);
+  }
+
+  volume(...args: Parameters<QueryService["volume"]>) {
+    return this.#index.volume(...args);
+  }
+
+  tail(tenant: Tenant, request: TailRequest, signal: AbortSignal): AsyncIterable<TailBatch> {
+    const { follow, search, clock } = this.#deps;
+    if (follow === undefined) throw new BadRequest("tailing needs an ingester in this process");
+    const expr = parseQuery(request.query);
+    if (expr.kind !== "log") throw new BadRequest("only log selector is supported");
+    const scope = createQueryScope([tenant], this.#deps);
+    checkMatchers(expr, scope.limits);
+    const history = async (from: bigint, end: bigint): Promise<QueryResult> => {
+      const { start } = allowedRange({ start: from, end }, scope.limits, clock.now()) ?? {
+        start: end,
+      };
+      const params: QueryParams = {
+        start,
+        end,
+        interval: 0n,
+        limit: request.limit,
+        direction: "backward",
+        // A log query has no steps, and one step over the whole range always passes validation.
+        step: end - start > NS_PER_MS ? end - start : NS_PER_MS,
+        instant: false,
+        limits: scope.limits,
+      };
+      return (await this.#run({ expr, params, scope, isBeyondLookback: false }, signal)).result;
+    };
+    return tail({ tenant, expr, request, follow, history, search, clock, signal });
+  }
+
+  async #run(
+    query: ValidatedQuery,
+    signal: AbortSignal,
+    whole = query,
+    partialSeries = false,
+  ): Promise<QueryOutput> {
+    const { clock } = this.#deps;
+    if (query.isBeyondLookback)
+      return await runWithStats(clock, async () => createEmptyResult(query));
+    const { expr, params, scope } = query;
+    return await this.#execute(scope, signal, (context) => {
+      const run = async () => {
+        const plan = planWithinLimits(expr, params, clock.now());
+        const limited =
+          whole === query ? plan : planWithinLimits(whole.expr, whole.params, clock.now());
+        const { signal } = context;
+        await checkBytesRead(listScans(limited), params.limits, { ...scope, signal });
+        return await runPlan(plan, params.limits, { ...context, partialSeries });
+      };
+      return runWithStats(clock, run, context.stats);
+    });
+  }
+
+  /**
+   * Runs work within the query's time and memory. If an ingester fails at its share, for whatever
+   * reason, the work starts over without pushdown and so has the result or error it would have had.
+   */
+  async #execute<T>(
+    scope: Scope,
+    signal: AbortSignal,
+    work: (context: QueryContext & { readonly signal: AbortSignal }) => Promise<T>,
+  ): Promise<T> {
+    const attempt = (allowsPushdown: boolean) =>
+      this.#withMemory(signal, (memory) => {
+        const { limit, context } = this.#start(scope, signal, memory);
+        return limit.run(() => work({ ...context, allowsPushdown }));
+      });
+    try {
+      return await attempt(true);
+    } catch (error) {
+      if (!(error instanceof ReaderLost)) throw error;
+      return await attempt(false);
+    }
+  }
+
+  /** The work starts over if other queries hold the memory that it needs. */
+  #withMemory<T>(
+    signal: AbortSignal,
+    work: (memory?: MemoryReservation) => Promise<T>,
+  ): Promise<T> {
+    return this.#deps.memory?.run(work, signal) ?? work();
+  }
+
+  #start({ scanner, limits }: Scope, signal: AbortSignal, memory: MemoryReservation | undefined) {
+    const { search, clock } = this.#deps;
+    const limit = new TimeLimit(limits.queryTimeoutMs, clock, signal);
+    const context = { scanner, search, clock, stats: newScanStats(), signal: limit.signal, memory };
+    return { limit, context };
+  }
+
+  /** Validates the request now; the returned function starts reading. */
+  #lineReader({ expr, params, scope }: ValidatedQuery<LogExpr>, request: LinesRequest) {
+    const { cursor, around } = request;
+    if (cursor !== undefined) checkCursor(expr, request.interval);
+    if (around !== undefined) checkContextSize(around, expr);
+    const after = cursor ? parseCursor(cursor, request) : undefined;
+    const plan = logPlan(expr, params);
+    return (signal: AbortSignal, memory?: MemoryReservation): LinesOutput => {
+      const { limit, context } = this.#start(scope, signal, memory);
+      const query = new LogQuery(plan, params.limits, context, { after });
+      async function* batches() {
+        const scans = [{ ...plan, matchers: expr.matchers }];
+        await checkBytesRead(scans, params.limits, { ...scope, signal: context.signal });
+        yield* around === undefined ? coalesce(query.lines()) : query.withContext(around);
+      }
+      const next = () =>
+        query.hasMore && !around ? printCursor(query.position!, request) : undefined;
+      return { batches: limit.iterate(batches()), scan: context.stats, cursor: next };
+    };
+  }
+
+  #validate(
+    tenants: readonly Tenant[],
+    request: QueryRequest,
+    entriesMax?: number,
+  ): ValidatedQuery {
+    const { schema, clock } = this.#deps;
+    const start = request.kind === "instant" ? request.time : request.start;
+    const scope = createQueryScope(
+      tenants,
+      this.#deps,
+      resolveShards(request.shards, schema, start),
+    );
+    return validateQuery(scope, request, { entriesMax, now: clock.now() });
+  }
+}
+
+/** The merge may emit a few lines per block, and each batch costs a timer and a write. */
+async function* coalesce(batches: LinesOutput["batches"]) {
+  const lines: LineEntry[] = [];
+  let bytes = 0;
+  for await (const batch of batches) {
+    for (const line of batch) lines.push(line);
+    bytes += linesMemory(batch);
+    if (bytes < BATCH_BYTES) continue;
+    yield lines.splice(0);
+    bytes = 0;
+  }
+  if (lines.length > 0) yield lines;
+}
+
+async function* releaseMemoryAfter(
+  batches: LinesOutput["batches"],
+  memory: MemoryReservation | undefined,
+) {
+  try {
+    yield* batches;
+  } finally {
+    memory?.close();
+  }
+}

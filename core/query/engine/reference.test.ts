@@ -1,0 +1,21 @@
+/**
+ * Compares the engine with the reference implementation on malformed lines.
+ * scripts/compare-answers.ts runs more cases.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { rounds } from "../../../fixtures/rounds.ts";
+import { compareOne } from "./testing/compare.ts";
+
+test("random queries over malformed lines match the reference implementation", {
+  timeout: 300_000,
+}, async () => {
+  let nonEmpty = 0;
+  for (let index = 0; index < rounds(2000); index++) {
+    const { found, difference } = await compareOne(20261218, index);
+    assert.equal(difference, undefined, `question ${index}`);
+    if (found !== undefined && found > 0) nonEmpty++;
+  }
+  // Empty results would agree trivially.
+  assert.ok(nonEmpty > rounds(500), `${nonEmpty} found something`);
+});

@@ -1,0 +1,46 @@
+/** Wraps results with their statistics. */
+import type { QueryResult } from "../../model/result.ts";
+import { newScanStats, type ScanStats } from "../../model/stats.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Direction, LinesOutput, QueryOutput } from "../../ports/query-service.ts";
+import { groupLines } from "./operators/group-by-stream.ts";
+import { collectLines } from "./operators/ordered-rows.ts";
+import type { Budget } from "./runtime/budget.ts";
+
+export async function runWithStats(
+  clock: Clock,
+  run: (stats: ScanStats) => Promise<QueryResult>,
+  scan = newScanStats(),
+): Promise<QueryOutput> {
+  const started = clock.ticksMs();
+  const result = await run(scan);
+  const execMs = clock.ticksMs() - started;
+  const stats = { scan, execMs, queueMs: 0, subqueries: 0, splits: 0, shards: 0 };
+  return { result, stats, warnings: scan.warnings };
+}
+
+/** Reads all lines into one page. */
+export async function collectPage(clock: Clock, lines: LinesOutput): Promise<QueryOutput> {
+  const collect = async () =>
+    ({ kind: "streams", streams: groupLines(await collectLines(lines.batches)) }) as const;
+  const response = await runWithStats(clock, collect, lines.scan);
+  const cursor = lines.cursor();
+  return cursor === undefined ? response : { ...response, cursor };
+}
+
+/** Reads matches and their neighbors into one result. The limit counts only matches, so a budget bounds it. */
+export function collectNeighbors(
+  clock: Clock,
+  lines: LinesOutput,
+  direction: Direction,
+  budget: Budget,
+): Promise<QueryOutput> {
+  const sign = direction === "forward" ? 1 : -1;
+  const collect = async (): Promise<QueryResult> => {
+    const all = await collectLines(lines.batches, budget);
+    // Groups come in no order, and those of different streams may end up with the same labels.
+    all.sort((a, b) => sign * Number(a.time - b.time));
+    return { kind: "streams", streams: groupLines(all) };
+  };
+  return runWithStats(clock, collect, lines.scan);
+}

@@ -1,0 +1,120 @@
+/** A slow, straightforward reference implementation of range aggregations. */
+import type { Leaf } from "../plan/scans.ts";
+import type { Steps } from "../plan/steps.ts";
+
+export interface NaiveSample {
+  readonly time: bigint;
+  /** Decides ties of time. */
+  readonly hash: bigint;
+  readonly value: number;
+}
+
+/** The value of each step, undefined where the window has no samples. Samples of one stream are in the order they came in. */
+export function naiveWindows(
+  samples: readonly NaiveSample[],
+  leaf: Leaf,
+  steps: Steps,
+): (number | undefined)[] {
+  const ordered = [...samples].sort((a, b) =>
+    a.time !== b.time ? (a.time < b.time ? -1 : 1) : a.hash < b.hash ? -1 : a.hash > b.hash ? 1 : 0,
+  );
+  return Array.from({ length: steps.count }, (_, step) => {
+    const end = steps.first + steps.step * BigInt(step) - leaf.offset;
+    const window = ordered.filter(({ time }) => time > end - leaf.range && time <= end);
+    return window.length === 0 ? undefined : naiveResult(leaf, window, end);
+  });
+}
+
+function naiveResult(
+  { op, parameter = 0, range }: Leaf,
+  window: readonly NaiveSample[],
+  end: bigint,
+): number {
+  const values = window.map(({ value }) => value);
+  const seconds = Number(range) / 1e9;
+  switch (op) {
+    case "count_over_time":
+    case "bytes_over_time":
+    case "sum_over_time":
+    case "absent_over_time":
+      return sum(values);
+    case "rate":
+    case "bytes_rate":
+      return sum(values) / seconds;
+    case "avg_over_time":
+      return mean(values);
+    case "min_over_time":
+      return values.reduce((a, b) => (b < a || Number.isNaN(a) ? b : a));
+    case "max_over_time":
+      return values.reduce((a, b) => (b > a || Number.isNaN(a) ? b : a));
+    case "stdvar_over_time":
+      return variance(values);
+    case "stddev_over_time":
+      return Math.sqrt(variance(values));
+    case "first_over_time":
+      return values[0]!;
+    case "last_over_time":
+      return values.at(-1)!;
+    case "quantile_over_time":
+      return quantile(parameter, values);
+    case "rate_counter":
+      return rateCounter(window, seconds, end);
+  }
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((a, b) => a + b, 0);
+}
+
+function mean(values: readonly number[]): number {
+  let mean = 0;
+  values.forEach((value, index) => {
+    const infinite = Math.abs(mean) === Number.POSITIVE_INFINITY;
+    if (infinite && (value === mean || Number.isFinite(value))) return;
+    mean += value / (index + 1) - mean / (index + 1);
+  });
+  return mean;
+}
+
+function variance(values: readonly number[]): number {
+  let mean = 0;
+  let squares = 0;
+  values.forEach((value, index) => {
+    const delta = value - mean;
+    mean += delta / (index + 1);
+    squares += delta * (value - mean);
+  });
+  return squares / values.length;
+}
+
+function quantile(q: number, values: readonly number[]): number {
+  if (q < 0) return Number.NEGATIVE_INFINITY;
+  if (q > 1) return Number.POSITIVE_INFINITY;
+  const sorted = [...values].sort((a, b) => (Number.isNaN(a) ? -1 : Number.isNaN(b) ? 1 : a - b));
+  const rank = q * (sorted.length - 1);
+  const low = Math.floor(rank);
+  const high = Math.min(sorted.length - 1, low + 1);
+  return sorted[low]! * (1 - (rank - low)) + sorted[high]! * (rank - low);
+}
+
+/** Prometheus's `rate`, step by step in seconds; `end` closes the window. */
+function rateCounter(window: readonly NaiveSample[], seconds: number, end: bigint): number {
+  const secondsTo = (time: bigint) => Number(end - time) / 1e9;
+  const first = window[0]!;
+  const last = window.at(-1)!;
+  const covered = secondsTo(first.time) - secondsTo(last.time);
+  if (covered === 0) return 0;
+  // After a reset the counter began at 0, so all that it shows is growth.
+  const growth = window.slice(1).reduce((sum, { value }, index) => {
+    const before = window[index]!.value;
+    return sum + (value < before ? value : value - before);
+  }, 0);
+  const average = covered / (window.length - 1);
+  let before = seconds - secondsTo(first.time);
+  let behind = secondsTo(last.time);
+  if (before >= average * 1.1) before = average / 2;
+  if (behind >= average * 1.1) behind = average / 2;
+  const sinceZero = growth > 0 && first.value >= 0 ? (first.value / growth) * covered : before;
+  const perSecond = growth / covered;
+  return (perSecond * (covered + Math.min(before, sinceZero) + behind)) / seconds;
+}

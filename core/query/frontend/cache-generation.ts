@@ -1,0 +1,40 @@
+/**
+ * Each delete request gives a tenant a new cache generation, which is part of the cache keys.
+ * Frontends and queriers learn of it at different times, so a querier reports its generation, and a
+ * response from another generation is not cached.
+ */
+import { literalTenant, type Tenant } from "../../model/tenant.ts";
+import type { Fetch, HttpResponseMessage } from "./http-messages.ts";
+
+export const GENERATION_HEADER = "Results-Cache-Gen-Number";
+
+/** "" before the first delete request. */
+export type GenerationLookup = (tenants: readonly Tenant[]) => Promise<string>;
+
+/** The generation that the frontend saw at the start of a query. */
+export class Generation {
+  readonly number: string;
+  /** Whether every querier response so far had the same generation. */
+  isAgreed = true;
+
+  constructor(number: string) {
+    this.number = number;
+  }
+
+  /** Loki 2.9 omits the header on label and series responses. */
+  observe({ headers }: HttpResponseMessage): void {
+    const header = headers.find(({ key }) => key === GENERATION_HEADER);
+    if (header !== undefined && (header.values[0] ?? "") !== this.number) this.isAgreed = false;
+  }
+}
+
+/** Adds to each response the generation that the querier saw before handling the request. */
+export function withGeneration(fetch: Fetch, getGeneration: GenerationLookup): Fetch {
+  return async (request) => {
+    const tenants = request.headers.get("x-scope-orgid")?.split("|") ?? [];
+    const number = await getGeneration(tenants.map(literalTenant));
+    const response = await fetch(request);
+    response.headers.set(GENERATION_HEADER, number);
+    return response;
+  };
+}

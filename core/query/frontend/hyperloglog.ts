@@ -1,0 +1,88 @@
+/**
+ * Encodes label values as the sparse HyperLogLog sketch (2^14 registers) that Loki 3's frontends
+ * merge to get cardinalities.
+ *
+ * The layout is four bytes (version 2, precision 14, 0, and 1 for sparse), a 32-bit entry count,
+ * the 32-bit entries, and 12 zero bytes for an empty compressed list.
+ */
+import { toBase64, utf8 } from "../../lib/bytes/text.ts";
+
+const PRECISION = 14;
+/** The number of leading hash bits in an entry. */
+const INDEX_BITS = 25n;
+const SEED = 1337n;
+const TAIL_ROTATIONS = [55n, 26n, 48n, 37n];
+
+const [K0, K1, K2, K3] = [0xd6d018f5n, 0xa2aa033bn, 0x62992fc1n, 0x30bc5b29n] as const;
+
+export function encodeSketch(values: readonly string[]): string {
+  const entries = [...new Set(values.map((value) => encodeEntry(metroHash(utf8(value)))))];
+  const bytes = new Uint8Array(4 + 4 + 4 * entries.length + 12);
+  const view = new DataView(bytes.buffer);
+  bytes.set([2, PRECISION, 0, 1]);
+  view.setUint32(4, entries.length);
+  entries.forEach((entry, index) => void view.setUint32(8 + 4 * index, entry));
+  return toBase64(bytes);
+}
+
+/**
+ * Encodes the leading bits of a hash. If those after the precision are all 0, it adds the position
+ * of the next set bit.
+ */
+function encodeEntry(hash: bigint): number {
+  const index = hash >> (64n - INDEX_BITS);
+  if ((index & ((1n << (INDEX_BITS - BigInt(PRECISION))) - 1n)) !== 0n) return Number(index << 1n);
+  const rest = u64(hash << INDEX_BITS) | ((1n << INDEX_BITS) - 1n);
+  const zeros = 64 - rest.toString(2).length + 1;
+  return Number((index << 7n) | BigInt(zeros << 1) | 1n);
+}
+
+/** MetroHash64 with the seed that sketches have. */
+function metroHash(bytes: Uint8Array): bigint {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const word = (at: number) => view.getBigUint64(at, true);
+  let at = 0;
+  let hash = u64((SEED + K2) * K0);
+  if (bytes.length >= 32) {
+    let v0 = hash;
+    let v1 = hash;
+    let v2 = hash;
+    let v3 = hash;
+    for (; at + 32 <= bytes.length; at += 32) {
+      v0 = u64(rotateRight(u64(v0 + word(at) * K0), 29n) + v2);
+      v1 = u64(rotateRight(u64(v1 + word(at + 8) * K1), 29n) + v3);
+      v2 = u64(rotateRight(u64(v2 + word(at + 16) * K2), 29n) + v0);
+      v3 = u64(rotateRight(u64(v3 + word(at + 24) * K3), 29n) + v1);
+    }
+    v2 ^= u64(rotateRight(u64((v0 + v3) * K0 + v1), 37n) * K1);
+    v3 ^= u64(rotateRight(u64((v1 + v2) * K1 + v0), 37n) * K0);
+    v0 ^= u64(rotateRight(u64((v0 + v2) * K0 + v3), 37n) * K1);
+    v1 ^= u64(rotateRight(u64((v1 + v3) * K1 + v2), 37n) * K0);
+    hash = u64(hash + (v0 ^ v1));
+  }
+  if (at + 16 <= bytes.length) {
+    let v0 = u64(rotateRight(u64(hash + word(at) * K2), 29n) * K3);
+    let v1 = u64(rotateRight(u64(hash + word(at + 8) * K2), 29n) * K3);
+    v0 ^= u64(rotateRight(u64(v0 * K0), 21n) + v1);
+    v1 ^= u64(rotateRight(u64(v1 * K3), 21n) + v0);
+    hash = u64(hash + v1);
+    at += 16;
+  }
+  for (const [index, size] of [8, 4, 2, 1].entries()) {
+    if (at + size > bytes.length) continue;
+    const tail = bytes.subarray(at, (at += size));
+    hash = u64(hash + tail.reduceRight((value, byte) => (value << 8n) | BigInt(byte), 0n) * K3);
+    hash ^= u64(rotateRight(hash, TAIL_ROTATIONS[index]!) * K1);
+  }
+  hash ^= rotateRight(hash, 28n);
+  hash = u64(hash * K0);
+  return hash ^ rotateRight(hash, 29n);
+}
+
+function u64(value: bigint): bigint {
+  return BigInt.asUintN(64, value);
+}
+
+function rotateRight(value: bigint, bits: bigint): bigint {
+  return (value >> bits) | u64(value << (64n - bits));
+}

@@ -1,0 +1,144 @@
+/** Parses a querier's JSON response. */
+import { byName } from "../../lib/labels/labels.ts";
+import type { Labels } from "../../model/labels.ts";
+import { groupBy } from "../../model/maps.ts";
+import type { QueryResult, ResultStream } from "../../model/result.ts";
+import { addWarning, newScanStats } from "../../model/stats.ts";
+import { nsToMs } from "../../model/time.ts";
+import type { QueryOutput, QueryStats } from "../../ports/query-service.ts";
+
+type LabelObject = Readonly<Record<string, string>>;
+type Point = readonly [seconds: number, value: string];
+
+interface Categories {
+  readonly structuredMetadata?: LabelObject;
+  readonly parsed?: LabelObject;
+}
+
+interface JsonStream {
+  readonly stream: LabelObject;
+  readonly values: readonly (readonly [ns: string, line: string, own?: Categories])[];
+}
+
+type JsonResult =
+  | { resultType: "streams"; result: JsonStream[] }
+  | { resultType: "matrix"; result: { metric: LabelObject; values: Point[] }[] }
+  | { resultType: "vector"; result: { metric: LabelObject; value: Point }[] }
+  | { resultType: "scalar"; result: Point };
+
+export interface QuerierJsonResponse {
+  readonly warnings?: readonly string[];
+  readonly data: JsonResult & { readonly stats?: JsonStats; readonly cursor?: string };
+}
+
+interface JsonStats {
+  readonly summary?: Readonly<Record<string, number>>;
+  readonly querier?: { readonly store?: JsonStore };
+  readonly ingester?: { readonly totalChunksMatched?: number; readonly store?: JsonStore };
+  readonly cache?: Readonly<Record<string, { entriesFound?: number; entriesRequested?: number }>>;
+  readonly blocks?: { readonly read?: number; readonly skipped?: number };
+}
+
+interface JsonStore {
+  readonly totalChunksRef?: number;
+  readonly totalChunksDownloaded?: number;
+  /** Nanoseconds. */
+  readonly chunksDownloadTime?: number;
+  readonly chunk?: Readonly<Record<string, number>>;
+}
+
+/** `time` is that of an instant query. */
+export function parseQuerierResponse(
+  { data, warnings = [] }: QuerierJsonResponse,
+  time?: bigint,
+): QueryOutput {
+  const stats = readStats(data.stats ?? {});
+  for (const text of warnings) addWarning(stats.scan, text);
+  const response = { result: readResult(data, time), stats, warnings: stats.scan.warnings };
+  return data.cursor === undefined ? response : { ...response, cursor: data.cursor };
+}
+
+function readResult({ resultType: kind, result }: JsonResult, time?: bigint): QueryResult {
+  if (kind === "streams") return { kind, streams: result.flatMap(readStream) };
+  if (kind === "matrix") {
+    const series = result.map(({ metric, values }) => ({
+      labels: readLabels(metric),
+      times: values.map(([seconds]) => Math.round(seconds * 1000)),
+      values: values.map(([, value]) => readNumber(value)),
+    }));
+    return { kind, series };
+  }
+  if (kind === "vector") {
+    const samples = result.map(({ metric, value: [seconds, value] }) => ({
+      labels: readLabels(metric),
+      timeMs: Math.round(seconds * 1000),
+      value: readNumber(value),
+    }));
+    return { kind, samples };
+  }
+  // Loki's queriers give a scalar's time in seconds, its frontends in milliseconds.
+  const timeMs = time === undefined ? result[0] : nsToMs(time);
+  return { kind: "scalar", timeMs, value: readNumber(result[1]) };
+}
+
+/** As Go writes them: `+Inf`, `NaN`. */
+function readNumber(text: string): number {
+  if (text.endsWith("Inf")) return text.startsWith("-") ? -Infinity : Infinity;
+  return Number(text);
+}
+
+/** Undoes `categorize-labels`: entries with different labels are in different streams again. */
+function readStream({ stream, values }: JsonStream): ResultStream[] {
+  const groups = groupBy(values, ([, , categories = {}]) => JSON.stringify(categories));
+  return Array.from(groups.values(), (group) => {
+    const categories = group[0]![2] ?? {};
+    const metadata = readLabels(categories.structuredMetadata ?? {});
+    const parsed = readLabels(categories.parsed ?? {});
+    return {
+      labels: readLabels({ ...stream, ...categories.structuredMetadata, ...categories.parsed }),
+      entries: group.map(([ns, line]) => ({ time: BigInt(ns), line, metadata, parsed })),
+    };
+  });
+}
+
+/** An empty value stays: a parser may have found one. */
+export function readLabels(labels: LabelObject): Labels {
+  return Object.entries(labels).sort(byName);
+}
+
+function readStats(json: JsonStats): QueryStats {
+  const { summary = {}, querier = {}, ingester = {}, blocks = {}, cache = {} } = json;
+  const { store = {} } = querier;
+  const chunk = store.chunk ?? {};
+  const hits = (name: string) => cache[name]?.entriesFound ?? 0;
+  const misses = (name: string) => (cache[name]?.entriesRequested ?? 0) - hits(name);
+  const head = ingester.store?.chunk ?? {};
+  return {
+    scan: {
+      ...newScanStats(),
+      chunksRef: store.totalChunksRef ?? 0,
+      chunksDownloaded: store.totalChunksDownloaded ?? 0,
+      chunksDownloadMs: (store.chunksDownloadTime ?? 0) / 1e6,
+      headLines: head["headChunkLines"] ?? 0,
+      headBytes: head["headChunkBytes"] ?? 0,
+      ingesterChunks: ingester.totalChunksMatched ?? 0,
+      decompressedLines: chunk["decompressedLines"] ?? 0,
+      decompressedBytes: chunk["decompressedBytes"] ?? 0,
+      decompressedMetadataBytes: chunk["decompressedStructuredMetadataBytes"] ?? 0,
+      compressedBytes: chunk["compressedBytes"] ?? 0,
+      chunkCacheHits: hits("chunk"),
+      chunkRequests: misses("chunk"),
+      segmentCacheHits: hits("index"),
+      segmentRequests: misses("index"),
+      blocksRead: blocks.read ?? 0,
+      blocksSkipped: blocks.skipped ?? 0,
+      duplicates: chunk["totalDuplicates"] ?? 0,
+      postFilterLines: summary["totalPostFilterLines"] ?? 0,
+    },
+    execMs: (summary["execTime"] ?? 0) * 1000,
+    queueMs: (summary["queueTime"] ?? 0) * 1000,
+    subqueries: summary["subqueries"] ?? 0,
+    splits: summary["splits"] ?? 0,
+    shards: summary["shards"] ?? 0,
+  };
+}

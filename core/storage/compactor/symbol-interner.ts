@@ -1,0 +1,112 @@
+/**
+ * Interns the symbols of many index files. Symbol tables are sorted and change little between an
+ * ingester's files, so each is compared bytewise with the previous one, and only new symbols are
+ * decoded.
+ */
+import type { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { Corrupt } from "../../model/errors.ts";
+import type { IndexVersion } from "../tsdb/layout.ts";
+
+/** A file's symbols and their numbers. */
+interface SymbolTable {
+  readonly bytes: Uint8Array;
+  readonly starts: Uint32Array;
+  readonly ends: Uint32Array;
+  readonly numbers: Uint32Array;
+}
+
+/** Maps a file's symbol reference to its interned ID. */
+export type SymbolResolver = (reference: number) => number;
+
+export class SymbolInterner {
+  /** The symbols, indexed by ID. */
+  readonly texts: string[] = [];
+  readonly #numbers = new Map<string, number>();
+  #previous: SymbolTable | undefined;
+
+  intern(text: string): number {
+    let number = this.#numbers.get(text);
+    if (number === undefined) {
+      number = this.texts.length;
+      this.#numbers.set(text, number);
+      this.texts.push(text);
+    }
+    return number;
+  }
+
+  /** Interns the payload of a symbol table. */
+  read(cursor: ByteCursor, version: IndexVersion): SymbolResolver {
+    const { table, lengthsAt } = readTable(cursor);
+    this.#assignIds(table);
+    this.#previous = table;
+    const { numbers } = table;
+    const count = numbers.length;
+    // Version 1 references a symbol by the offset of its length prefix.
+    const byOffset = version === 1 ? new Map(lengthsAt) : undefined;
+    return (reference) => {
+      const index = byOffset === undefined ? reference : (byOffset.get(reference) ?? count);
+      if (index >= count) throw new Corrupt(`symbol ${reference} of ${count}`);
+      return numbers[index]!;
+    };
+  }
+
+  #assignIds(table: SymbolTable): void {
+    const previous = this.#previous;
+    let at = 0;
+    for (let index = 0; index < table.numbers.length; index++) {
+      let order = 1;
+      while (previous !== undefined && at < previous.numbers.length) {
+        order = compare(previous, at, table, index);
+        if (order >= 0) break;
+        at++;
+      }
+      const isKnown = order === 0 && previous !== undefined && at < previous.numbers.length;
+      table.numbers[index] = isKnown
+        ? previous.numbers[at]!
+        : this.intern(fromUtf8(table.bytes.subarray(table.starts[index], table.ends[index])));
+    }
+  }
+}
+
+function readTable(cursor: ByteCursor): {
+  table: SymbolTable;
+  lengthsAt: Generator<[number, number]>;
+} {
+  const base = cursor.at;
+  // The bytes are copied because the table outlives its file.
+  const bytes = cursor.bytes.slice(base, cursor.end);
+  const count = cursor.u32();
+  if (count > cursor.left) throw new Corrupt(`${count} symbols claimed in ${cursor.left} bytes`);
+  const [starts, ends, lengths] = [0, 1, 2].map(() => new Uint32Array(count)) as [
+    Uint32Array,
+    Uint32Array,
+    Uint32Array,
+  ];
+  for (let index = 0; index < count; index++) {
+    lengths[index] = cursor.at;
+    const size = cursor.uvarint();
+    starts[index] = cursor.at - base;
+    cursor.skip(size);
+    ends[index] = cursor.at - base;
+  }
+  if (cursor.left > 0) throw new Corrupt(`${cursor.left} bytes after ${count} symbols at ${base}`);
+  const table = { bytes, starts, ends, numbers: new Uint32Array(count) };
+  return { table, lengthsAt: offsetEntries(lengths) };
+}
+
+function* offsetEntries(lengths: Uint32Array): Generator<[number, number]> {
+  for (const [index, at] of lengths.entries()) yield [at, index];
+}
+
+function compare(a: SymbolTable, left: number, b: SymbolTable, right: number): number {
+  let at = a.starts[left]!;
+  let other = b.starts[right]!;
+  const end = a.ends[left]!;
+  const otherEnd = b.ends[right]!;
+  for (; at < end && other < otherEnd; at++, other++) {
+    const order = a.bytes[at]! - b.bytes[other]!;
+    if (order !== 0) return order;
+  }
+  return end - at - (otherEnd - other);
+}

@@ -1,0 +1,164 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { portableSearch } from "../../lib/bytes/search.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import type { DeleteRequest, UnreadableDeleteRequest } from "../../model/delete-request.ts";
+import { Unavailable } from "../../model/errors.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
+import { SimClock, settle } from "../../sim/clock.ts";
+import { ActiveDeletes } from "./active-deletes.ts";
+
+const [A, OFF] = ["a", "off"] as [Tenant, Tenant];
+
+function request(tenant: Tenant, overrides: Partial<DeleteRequest> = {}): DeleteRequest {
+  return {
+    tenant,
+    id: "1",
+    part: 0,
+    query: '{a="b"}',
+    startMs: 0,
+    endMs: 9,
+    createdMs: 0,
+    status: "received",
+    ...overrides,
+  };
+}
+
+function setUp() {
+  const clock = new SimClock();
+  const state = {
+    list: [] as DeleteRequest[],
+    unread: [] as UnreadableDeleteRequest[],
+    reads: 0,
+    fails: false,
+  };
+  const limits = {
+    of: (tenant: Tenant) => ({
+      ...DEFAULT_LIMITS,
+      deletionMode: tenant === OFF ? ("disabled" as const) : ("filter-only" as const),
+    }),
+  };
+  const requests = {
+    list: async () => {
+      state.reads++;
+      if (state.fails) throw new Unavailable("no answer");
+      return [...state.list];
+    },
+    unread: () => state.unread,
+  };
+  const deps = { requests, limits, clock, journal: NOOP_LOGGER, meter: NOOP_METER };
+  return { state, clock, active: new ActiveDeletes({ ...deps, search: portableSearch }) };
+}
+
+test("of() is undefined for tenants without requests, and for those that may not delete", async () => {
+  const { state, active } = setUp();
+  state.list = [request(A), request(OFF)];
+  assert.ok((await active.of(A)) !== undefined);
+  assert.equal(await active.of("other" as Tenant), undefined);
+  assert.equal(await active.of(OFF), undefined);
+  assert.equal(state.reads, 1);
+});
+
+test("problemsOf() reports only the tenant's corrupt and unparsable requests", async () => {
+  const { state, active } = setUp();
+  state.list = [{ ...request(A), query: '{app="a"} | later_stage' }];
+  state.unread = [A, OFF].map((tenant) => ({ tenant, id: "x", why: `${tenant} is damaged` }));
+  const [damaged, unknown, ...more] = await active.problemsOf(A);
+  assert.equal(damaged, `${A} is damaged`);
+  assert.match(unknown!, /^delete request .*parse error/);
+  assert.deepEqual([more, await active.problemsOf("other" as Tenant)], [[], []]);
+  assert.deepEqual(await active.problemsOf(OFF), []);
+});
+
+test("the list is reloaded periodically, and unchanged requests are not recompiled", async () => {
+  const { state, clock, active } = setUp();
+  state.list = [request(A)];
+  const filter = await active.of(A);
+  await clock.advance(9_000);
+  assert.equal(await active.of(A), filter);
+  assert.equal(state.reads, 1);
+  await clock.advance(2_000);
+  // The reload runs in the background, so this query may still use the previous list.
+  state.list = [request(A), request(A, { id: "2" })];
+  await active.of(A);
+  await settle();
+  assert.equal(state.reads, 2);
+  const newer = await active.of(A);
+  assert.notEqual(newer, filter);
+  await clock.advance(11_000);
+  await active.of(A);
+  await settle();
+  assert.equal(await active.of(A), newer);
+  // After a long idle period, the query waits for the reload.
+  await clock.advance(120_000);
+  state.list = [];
+  assert.equal(await active.of(A), undefined);
+});
+
+test("changed(): the next query waits for a list that was read after the change", async () => {
+  const { state, active } = setUp();
+  assert.equal(await active.of(A), undefined);
+  const early = active.of(A);
+  state.list = [request(A)];
+  active.changed();
+  const late = active.of(A);
+  state.list = [request(A), request(A, { id: "2" })];
+  active.changed();
+  await early;
+  await late;
+  assert.equal((await active.listOf(A)).length, 2);
+  state.list = [];
+  active.changed();
+  assert.equal(await active.of(A), undefined);
+});
+
+test("a processed request keeps filtering for an hour, for readers with a stale index", async () => {
+  const { state, clock, active } = setUp();
+  const receipt = {
+    processedMs: clock.nowMs(),
+    linesMatched: 1,
+    linesRemoved: 1,
+    chunksRemoved: 1,
+    chunksRewritten: 0,
+  };
+  state.list = [request(A, { status: "processed", receipt })];
+  assert.equal((await active.listOf(A)).length, 1);
+  assert.deepEqual(active.pending(), []);
+  await clock.advance(3_600_000);
+  assert.equal((await active.listOf(A)).length, 0);
+});
+
+test("pending() returns the cached list and reloads it in the background", async () => {
+  const { state, clock, active } = setUp();
+  state.list = [request(A)];
+  assert.deepEqual(active.pending(), []);
+  await settle();
+  assert.equal(active.pending().length, 1);
+  state.list = [];
+  await clock.advance(3_600_000);
+  active.pending();
+  await settle();
+  assert.deepEqual(active.pending(), []);
+  state.fails = true;
+  await clock.advance(3_600_000);
+  active.pending();
+  await settle();
+  assert.deepEqual(active.pending(), []);
+});
+
+test("queries fail if the list was never loaded, and fall back to a stale one otherwise", async () => {
+  const { state, clock, active } = setUp();
+  state.fails = true;
+  await assert.rejects(active.of(A), { name: "Unavailable" });
+  state.fails = false;
+  state.list = [request(A)];
+  assert.ok((await active.of(A)) !== undefined);
+  state.fails = true;
+  for (const ms of [11_000, 600_000]) {
+    await clock.advance(ms);
+    assert.ok((await active.of(A)) !== undefined);
+    await settle();
+  }
+});

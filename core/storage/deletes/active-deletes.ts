@@ -1,0 +1,196 @@
+/**
+ * A per-tenant cache of the delete requests that filter queries. It reloads at a short interval and
+ * after a local change, and recompiles a filter only when its requests change.
+ */
+import { crc32c } from "../../lib/bytes/crc32c.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
+import { grouped } from "../../lib/text/grouped.ts";
+import type { DeleteRequest, UnreadableDeleteRequest } from "../../model/delete-request.ts";
+import type { LimitsProvider } from "../../model/limits.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import type { ByteSearch } from "../../ports/byte-search.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { DeleteRequests } from "../../ports/delete-requests.ts";
+import type { Journal } from "../../ports/logger.ts";
+import type { Meter } from "../../ports/meter.ts";
+import { DeleteFilter } from "./filter.ts";
+import type { DeleteFilters } from "./filtered-source.ts";
+
+export interface ActiveDeletesDeps {
+  readonly requests: Pick<DeleteRequests, "list" | "unread">;
+  readonly limits: LimitsProvider;
+  readonly clock: Clock;
+  readonly journal: Journal;
+  readonly meter: Meter;
+  readonly search: ByteSearch;
+  /** `ingester.chunk_retain_period`: how long ingesters keep serving flushed chunks. */
+  readonly retainMs?: number;
+}
+
+/** A list older than this is reloaded in the background. */
+const FRESH_MS = 10_000;
+/** A list older than this is reloaded before the query proceeds. */
+const STALE_MS = 60_000;
+/** How long a processed request keeps filtering, because readers may have a stale index. */
+const LINGER_MS = 3_600_000;
+
+const LOAD_ATTEMPTS_METRIC = "loki_compactor_load_pending_requests_attempts_total";
+
+interface TenantFilter {
+  readonly requests: readonly DeleteRequest[];
+  readonly key: string;
+  /** Compiled with the first query. */
+  filter: DeleteFilter | undefined;
+}
+
+export class ActiveDeletes implements DeleteFilters {
+  readonly #deps: ActiveDeletesDeps;
+  #byTenant = new Map<Tenant, TenantFilter>();
+  #generations = new Map<Tenant, string>();
+  #pending: readonly DeleteRequest[] = [];
+  #unread: readonly UnreadableDeleteRequest[] = [];
+  #loadedAt: number | undefined;
+  #loading: Promise<void> | undefined;
+  /** Counts local changes, to discard a list that was loaded concurrently with one. */
+  #changes = 0;
+
+  constructor(deps: ActiveDeletesDeps) {
+    this.#deps = deps;
+  }
+
+  async of(tenant: Tenant): Promise<DeleteFilter | undefined> {
+    await this.#refresh();
+    const entry = this.#byTenant.get(tenant);
+    if (entry === undefined || this.#deps.limits.of(tenant).deletionMode === "disabled") {
+      return undefined;
+    }
+    entry.filter ??= this.#compile(entry);
+    return entry.filter;
+  }
+
+  async problemsOf(tenant: Tenant): Promise<readonly string[]> {
+    const filter = await this.of(tenant);
+    if (this.#deps.limits.of(tenant).deletionMode === "disabled") return [];
+    const unread = this.#unread
+      .filter((request) => request.tenant === tenant)
+      .map(({ why }) => why);
+    return [...unread, ...(filter?.problems ?? [])];
+  }
+
+  /** Returns the requests that currently filter the tenant's queries. */
+  async listOf(tenant: Tenant): Promise<readonly DeleteRequest[]> {
+    await this.#refresh();
+    return this.#byTenant.get(tenant)?.requests ?? [];
+  }
+
+  /** Whether queries must hide the lines of a request. */
+  readonly isActive = ({ status, receipt }: DeleteRequest): boolean => {
+    const { clock, retainMs = 0 } = this.#deps;
+    return (
+      status === "received" || clock.nowMs() - (receipt?.processedMs ?? 0) < LINGER_MS + retainMs
+    );
+  };
+
+  /** A digest of the tenants' requests, equal in all processes that have read the same list; "" without any. */
+  async generation(tenants: readonly Tenant[]): Promise<string> {
+    await this.#refresh();
+    return tenants
+      .flatMap((tenant) => this.#generations.get(tenant) ?? [])
+      .sort()
+      .join();
+  }
+
+  /** To be called after a change in this process: the next query waits for the new list. */
+  changed(): void {
+    this.#changes++;
+    this.#loadedAt = undefined;
+  }
+
+  /** Returns the cached pending requests and starts a background reload if they are stale. */
+  pending(): readonly DeleteRequest[] {
+    this.#refresh().catch((error) => this.#logLoadFailure(error));
+    return this.#pending;
+  }
+
+  async #refresh(): Promise<void> {
+    const loadedAt = this.#loadedAt;
+    const age = loadedAt === undefined ? STALE_MS : this.#deps.clock.ticksMs() - loadedAt;
+    if (age < FRESH_MS) return;
+    if (age < STALE_MS) {
+      this.#load().catch((error) => this.#logLoadFailure(error));
+      return;
+    }
+    try {
+      await this.#load();
+    } catch (error) {
+      // A stale list misses only the newest requests, but having no list would expose all deleted
+      // lines.
+      if (loadedAt === undefined) throw error;
+      this.#logLoadFailure(error);
+    }
+  }
+
+  /** Resolves once a list has been loaded after the latest change. */
+  async #load(): Promise<void> {
+    do {
+      this.#loading ??= this.#read().finally(() => {
+        this.#loading = undefined;
+      });
+      await this.#loading;
+    } while (this.#loadedAt === undefined);
+  }
+
+  async #read(): Promise<void> {
+    const { requests, clock, meter } = this.#deps;
+    const changes = this.#changes;
+    try {
+      const list = await requests.list();
+      meter.count(LOAD_ATTEMPTS_METRIC, 1, { status: "success" });
+      if (changes !== this.#changes) return;
+      this.#update(list);
+      this.#unread = requests.unread();
+      this.#loadedAt = clock.ticksMs();
+    } catch (error) {
+      meter.count(LOAD_ATTEMPTS_METRIC, 1, { status: "failure" });
+      throw error;
+    }
+  }
+
+  #update(list: readonly DeleteRequest[]): void {
+    this.#generations = new Map();
+    for (const [tenant, tenantRequests] of grouped(list, (request) => request.tenant)) {
+      const states = tenantRequests.map(
+        (request) => `${request.id}:${request.part}:${request.status}:${this.isActive(request)}`,
+      );
+      this.#generations.set(
+        tenant,
+        `${tenantRequests.length}-${crc32c(utf8(states.sort().join()))}`,
+      );
+    }
+    const previous = this.#byTenant;
+    this.#byTenant = new Map();
+    this.#pending = list.filter(({ status }) => status === "received");
+    for (const [tenant, requests] of grouped(
+      list.filter(this.isActive),
+      (request) => request.tenant,
+    )) {
+      const key = requests.map(({ id, part }) => `${id}:${part}`).join();
+      const cached = previous.get(tenant);
+      const isSame = cached?.key === key;
+      this.#byTenant.set(tenant, isSame ? cached : { requests, key, filter: undefined });
+    }
+  }
+
+  #compile({ requests }: TenantFilter): DeleteFilter {
+    const { search, journal } = this.#deps;
+    const filter = new DeleteFilter(requests, { search });
+    for (const err of filter.problems)
+      journal.log("error", "delete request is not applied", { err });
+    return filter;
+  }
+
+  #logLoadFailure(error: unknown): void {
+    const err = error instanceof Error ? error.message : String(error);
+    this.#deps.journal.log("warn", "delete requests not read, the last list stays", { err });
+  }
+}

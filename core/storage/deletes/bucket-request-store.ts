@@ -1,0 +1,278 @@
+/**
+ * Stores delete requests in the bucket, for diskless nodes and to survive the loss of a node. The
+ * objects are immutable, so concurrent writers and crashes are safe.
+ */
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
+import type {
+  DeleteReceipt,
+  DeleteRequest,
+  UnreadableDeleteRequest,
+} from "../../model/delete-request.ts";
+import { assert, BadRequest, Corrupt } from "../../model/errors.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { DeleteRequests, RewrittenRequest } from "../../ports/delete-requests.ts";
+import type { Journal } from "../../ports/logger.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
+import {
+  DELETES_PREFIX,
+  decodeReceipt,
+  decodeRequest,
+  decodeTimestamp,
+  encodeReceipt,
+  encodeRequest,
+  encodeTimestamp,
+  formatRequestKey,
+  parseRequestKey,
+  type RequestKey,
+  type StoredReceipt,
+  type StoredRequest,
+} from "./request-objects.ts";
+
+export interface BucketRequestStoreDeps {
+  readonly objects: ObjectStore;
+  readonly clock: Clock;
+  readonly journal: Journal;
+}
+
+/** The state of one request, assembled from its objects. */
+export interface RequestState {
+  readonly tenant: Tenant;
+  readonly id: string;
+  /** Undefined if `request.json` is corrupt or missing. */
+  readonly parts: readonly DeleteRequest[] | undefined;
+  /** The error from reading `request.json`. */
+  readonly damage: string | undefined;
+  readonly isCancelled: boolean;
+  /** Receipts of the parts whose chunks are replaced. */
+  readonly rewritten: ReadonlyMap<number, StoredReceipt | undefined>;
+  /** Unix nanoseconds of its last change. */
+  readonly changedAt: bigint;
+}
+
+interface RequestObjects {
+  readonly tenant: Tenant;
+  readonly id: string;
+  request?: StoredRequest | undefined;
+  damage?: string | undefined;
+  cancelledAt?: bigint | undefined;
+  readonly rewritten: Map<number, StoredReceipt | undefined>;
+  readonly done: Map<number, StoredReceipt | undefined>;
+}
+
+/** A new process must read every request object before it can serve a query. */
+const CONCURRENT_READS = 16;
+
+export class BucketDeleteRequests implements DeleteRequests {
+  readonly #deps: BucketRequestStoreDeps;
+  /** Decoded objects by key. They are immutable, so they are read once. */
+  readonly #cache = new Map<string, unknown>();
+  /** Decoding errors by key. These objects are reread each time in case they were restored. */
+  readonly #errors = new Map<string, string>();
+  #unread: readonly UnreadableDeleteRequest[] = [];
+
+  constructor(parts: BucketRequestStoreDeps) {
+    this.#deps = parts;
+  }
+
+  async add(parts: readonly DeleteRequest[]): Promise<void> {
+    const [first] = parts;
+    assert(first !== undefined, "a delete request without parts");
+    const { tenant, id } = first;
+    const at = await this.#nextTimestamp(tenant);
+    const key = formatRequestKey({ tenant, id, name: { kind: "request" } });
+    const bytes = encodeRequest(parts, at);
+    if (!(await this.#deps.objects.put(key, bytes, { ifAbsent: true }))) {
+      throw new BadRequest(`delete request ${id} is there already`);
+    }
+  }
+
+  async list(tenant?: Tenant): Promise<DeleteRequest[]> {
+    const states = await this.listStates(tenant);
+    if (tenant === undefined) this.#unread = findUnreadable(states);
+    return states.flatMap(({ parts }) => parts ?? []).sort(byAge);
+  }
+
+  unread(): readonly UnreadableDeleteRequest[] {
+    return this.#unread;
+  }
+
+  async process(tenant: Tenant, id: string, part: number, receipt: DeleteReceipt): Promise<void> {
+    const [state] = await this.listStates(tenant, id);
+    const existing = state?.parts?.find((entry) => entry.part === part);
+    if (existing?.status !== "received") return;
+    const bytes = encodeReceipt(receipt, await this.#nextTimestamp(tenant));
+    const key = formatRequestKey({ tenant, id, name: { kind: "done", part } });
+    await this.#deps.objects.put(key, bytes, { ifAbsent: true });
+  }
+
+  async markRewritten({ tenant, id, part }: DeleteRequest, receipt: DeleteReceipt): Promise<void> {
+    const { objects, clock } = this.#deps;
+    const key = formatRequestKey({ tenant, id, name: { kind: "rewritten", part } });
+    // A damaged record makes the compactor run the request again, and is then replaced.
+    await objects.put(key, encodeReceipt(receipt, clock.now()), {
+      ifAbsent: !this.#errors.has(key),
+    });
+  }
+
+  async rewritten(tenant?: Tenant): Promise<RewrittenRequest[]> {
+    return (await this.listStates(tenant)).flatMap(({ parts = [], rewritten }) =>
+      parts.flatMap((request) => {
+        const receipt = rewritten.get(request.part)?.receipt;
+        return receipt && request.status === "received" ? [{ ...request, receipt }] : [];
+      }),
+    );
+  }
+
+  async cancel(tenant: Tenant, id: string): Promise<boolean> {
+    const [state] = await this.listStates(tenant, id);
+    if (!state?.parts?.some(({ status }) => status === "received")) return false;
+    const bytes = encodeTimestamp(await this.#nextTimestamp(tenant));
+    const key = formatRequestKey({ tenant, id, name: { kind: "cancelled" } });
+    return await this.#deps.objects.put(key, bytes, { ifAbsent: true });
+  }
+
+  async isCancelled({ tenant, id }: DeleteRequest): Promise<boolean> {
+    const key = formatRequestKey({ tenant, id, name: { kind: "cancelled" } });
+    return (await this.#deps.objects.get(key)) !== undefined;
+  }
+
+  async generation(tenant: Tenant): Promise<string> {
+    const at = await this.#changedAt(tenant);
+    return at === 0n ? "" : `${at}`;
+  }
+
+  async close(): Promise<void> {}
+
+  /** Returns all requests, including cancelled ones. Corrupt objects are logged and skipped. */
+  async listStates(tenant?: Tenant, id?: string): Promise<RequestState[]> {
+    const subPrefix = tenant === undefined ? "" : `${tenant}/${id === undefined ? "" : `${id}/`}`;
+    const found = new Map<string, RequestObjects>();
+    const listed: { entry: RequestObjects; key: string; parsedKey: RequestKey }[] = [];
+    for await (const { key } of this.#deps.objects.list(DELETES_PREFIX + subPrefix)) {
+      const parsedKey = parseRequestKey(key);
+      if (parsedKey === undefined) continue;
+      const name = `${parsedKey.tenant}/${parsedKey.id}`;
+      let entry = found.get(name);
+      if (entry === undefined) {
+        entry = {
+          tenant: parsedKey.tenant,
+          id: parsedKey.id,
+          rewritten: new Map(),
+          done: new Map(),
+        };
+        found.set(name, entry);
+      }
+      listed.push({ entry, key, parsedKey });
+    }
+    await mapConcurrent(listed, CONCURRENT_READS, ({ entry, key, parsedKey }) =>
+      this.#readInto(entry, key, parsedKey),
+    );
+    return Array.from(found.values(), toRequestState);
+  }
+
+  async #readInto(found: RequestObjects, key: string, parsedKey: RequestKey): Promise<void> {
+    switch (parsedKey.name.kind) {
+      case "request":
+        found.request = await this.#readObject(key, (bytes) => decodeRequest(parsedKey, bytes));
+        found.damage = this.#errors.get(key);
+        return;
+      case "rewritten":
+        found.rewritten.set(parsedKey.name.part, await this.#readObject(key, decodeReceipt));
+        return;
+      case "done":
+        found.done.set(parsedKey.name.part, await this.#readObject(key, decodeReceipt));
+        return;
+      case "cancelled":
+        // The object's existence cancels the request, even if its content is corrupt.
+        found.cancelledAt = (await this.#readObject(key, decodeTimestamp)) ?? 0n;
+    }
+  }
+
+  async #readObject<T>(key: string, decode: (bytes: Uint8Array) => T): Promise<T | undefined> {
+    if (this.#cache.has(key)) return this.#cache.get(key) as T;
+    const bytes = await this.#deps.objects.get(key);
+    // The object was deleted after the listing.
+    if (bytes === undefined) {
+      this.#errors.delete(key);
+      return undefined;
+    }
+    try {
+      const value = decode(bytes);
+      this.#cache.set(key, value);
+      this.#errors.delete(key);
+      return value;
+    } catch (error) {
+      if (!(error instanceof Corrupt)) throw error;
+      const err = error.message;
+      if (this.#errors.get(key) !== `${key}: ${err}`) {
+        this.#deps.journal.log("error", "delete request object cannot be read", { key, err });
+      }
+      this.#errors.set(key, `${key}: ${err}`);
+      return undefined;
+    }
+  }
+
+  async #changedAt(tenant: Tenant): Promise<bigint> {
+    let latest = 0n;
+    for (const { changedAt } of await this.listStates(tenant)) {
+      if (changedAt > latest) latest = changedAt;
+    }
+    return latest;
+  }
+
+  /**
+   * Returns the current time, but later than every previous change, since writers' clocks may
+   * differ.
+   */
+  async #nextTimestamp(tenant: Tenant): Promise<bigint> {
+    const latest = await this.#changedAt(tenant);
+    const now = this.#deps.clock.now();
+    return now > latest ? now : latest + 1n;
+  }
+}
+
+/** The requests whose lines the index no longer has. Throws Corrupt if a request cannot be read. */
+export async function appliedRequests(requests: DeleteRequests): Promise<DeleteRequest[]> {
+  // In this order, so that a request which is processed meanwhile is not missed.
+  const rewritten = await requests.rewritten();
+  const all = await requests.list();
+  const [damaged] = requests.unread();
+  if (damaged !== undefined) throw new Corrupt(`delete request cannot be read: ${damaged.why}`);
+  return [...rewritten, ...all.filter(({ status }) => status === "processed")];
+}
+
+/** Orders requests oldest first, and the parts of a request by number. */
+export function byAge(a: DeleteRequest, b: DeleteRequest): number {
+  if (a.createdMs !== b.createdMs) return a.createdMs - b.createdMs;
+  if (a.tenant !== b.tenant) return a.tenant < b.tenant ? -1 : 1;
+  if (a.id !== b.id) return a.id < b.id ? -1 : 1;
+  return a.part - b.part;
+}
+
+/** Cancelled requests are excluded, because they delete nothing. */
+export function findUnreadable(states: readonly RequestState[]): UnreadableDeleteRequest[] {
+  return states.flatMap(({ tenant, id, damage, isCancelled }) =>
+    damage === undefined || isCancelled ? [] : [{ tenant, id, why: damage }],
+  );
+}
+
+function toRequestState({
+  tenant,
+  id,
+  request,
+  damage,
+  cancelledAt,
+  rewritten,
+  done,
+}: RequestObjects): RequestState {
+  const isCancelled = cancelledAt !== undefined;
+  const timestamps = [request?.at, cancelledAt, ...Array.from(done.values(), (entry) => entry?.at)];
+  const changedAt = timestamps.reduce<bigint>((max, at = 0n) => (at > max ? at : max), 0n);
+  const parts = request?.parts.flatMap((part): DeleteRequest[] => {
+    if (!done.has(part.part)) return isCancelled ? [] : [part];
+    const receipt = done.get(part.part)?.receipt;
+    return [{ ...part, status: "processed", ...(receipt && { receipt }) }];
+  });
+  return { tenant, id, parts, damage, isCancelled, rewritten, changedAt };
+}

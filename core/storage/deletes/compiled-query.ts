@@ -1,0 +1,91 @@
+/**
+ * Compiles a delete request's query into a predicate on streams and rows. It builds no output lines
+ * or labels.
+ */
+import { type CompiledMatcher, compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
+import { BaseLabels } from "../../logql/stages/base-labels.ts";
+import { NameTable } from "../../logql/stages/name-table.ts";
+import { logHints } from "../../logql/stages/parser-hints.ts";
+import { splitTail } from "../../logql/stages/pipeline.ts";
+import { type RowRange, StageRunner } from "../../logql/stages/stage-runner.ts";
+import { parseLogQuery } from "../../logql/syntax/parse.ts";
+import type { Block } from "../../model/block.ts";
+import { BadRequest } from "../../model/errors.ts";
+import type { Labels } from "../../model/labels.ts";
+import type { ByteSearch } from "../../ports/byte-search.ts";
+
+export class CompiledQuery {
+  /** True if the query has no pipeline, so the selector alone decides. */
+  readonly matchesAllLines: boolean;
+  readonly #readsTextOnly: boolean;
+  readonly #matchers: readonly CompiledMatcher[];
+  readonly #machine: StageRunner | undefined;
+
+  /** Throws BadRequest unless this is a log query that evaluates each line independently. */
+  constructor(query: string, search: ByteSearch) {
+    const { matchers, stages } = parseLogQuery(query);
+    const { stages: lineStages, tail } = splitTail(stages);
+    if (tail.length > 0) throw new BadRequest(`${tail[0]!.kind} looks at more than one line`);
+    this.#matchers = matchers.map(compileMatcher);
+    this.#readsTextOnly = lineStages.every(({ kind }) => kind === "line-filter");
+    this.matchesAllLines = lineStages.length === 0;
+    this.#machine = this.matchesAllLines
+      ? undefined
+      : new StageRunner(new NameTable(), lineStages, logHints(lineStages), { search });
+  }
+
+  selects(labels: Labels): boolean {
+    return matchesAll(this.#matchers, labels);
+  }
+
+  /** Returns the row matcher for a stream, or undefined if every row matches. */
+  forStream(labels: Labels): RowMatcher | undefined {
+    return this.#machine && new RowMatcher(this.#machine, labels, this.#readsTextOnly);
+  }
+}
+
+export class RowMatcher {
+  readonly #machine: StageRunner;
+  readonly #base: BaseLabels;
+  readonly #readsTextOnly: boolean;
+
+  constructor(machine: StageRunner, labels: Labels, readsTextOnly: boolean) {
+    this.#readsTextOnly = readsTextOnly;
+    this.#machine = machine;
+    this.#base = new BaseLabels(labels, machine.names);
+  }
+
+  /** False only if the query yields no row with this text, whatever its metadata. */
+  mayMatch(text: Uint8Array): boolean {
+    if (!this.#readsTextOnly) return true;
+    const block = {
+      rows: 1,
+      times: new BigInt64Array(1),
+      text,
+      starts: Uint32Array.of(0),
+      ends: Uint32Array.of(text.length),
+    };
+    let matches = false;
+    this.run(block, { first: 0, end: 1 }, () => {
+      matches = true;
+    });
+    return matches;
+  }
+
+  /** Calls `onMatch` for each matching row of the range, in order. */
+  run(block: Block, range: RowRange, onMatch: (row: number) => void): void {
+    const machine = this.#machine;
+    const base = this.#base;
+    machine.trim();
+    base.refresh();
+    const selection = machine.select(block, range, base);
+    if (selection.count === 0) return;
+    // If the result cannot depend on the individual row, evaluating one row is enough.
+    const isUniform = machine.work.length === 0 || (machine.labelsOnly && !block.metadata);
+    if (isUniform && !machine.process(block, selection.row(0), base)) return;
+    for (let index = 0; index < selection.count; index++) {
+      const row = selection.row(index);
+      if (isUniform || machine.process(block, row, base)) onMatch(row);
+    }
+  }
+}

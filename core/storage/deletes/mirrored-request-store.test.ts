@@ -1,0 +1,129 @@
+/**
+ * Runs the store contract against the mirrored store, plus disk loss, multiple nodes and crashes.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { DeleteReceipt, DeleteRequest } from "../../model/delete-request.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import { deleteRequestsContract } from "../../ports/delete-requests.contract.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { MemoryObjectStore } from "../../sim/store.ts";
+import { BucketDeleteRequests } from "./bucket-request-store.ts";
+import { MirroredDeleteRequests } from "./mirrored-request-store.ts";
+
+const T = "t" as Tenant;
+const RECEIPT: DeleteReceipt = {
+  processedMs: 5,
+  linesMatched: 1,
+  linesRemoved: 1,
+  chunksRemoved: 0,
+  chunksRewritten: 1,
+};
+
+function createRequest(id: string): DeleteRequest[] {
+  return [0, 1].map((part) => ({
+    tenant: T,
+    id,
+    part,
+    query: '{a="b"}',
+    startMs: part * 10,
+    endMs: part * 10 + 9,
+    createdMs: Number(id),
+    status: "received",
+  }));
+}
+
+/** Creates a node. A second in-memory store stands in for SQLite. */
+function createNode(objects: MemoryObjectStore, disk = new MemoryObjectStore()) {
+  const clock = new SimClock();
+  const bucket = new BucketDeleteRequests({ objects, clock, journal: NOOP_LOGGER });
+  const local = new BucketDeleteRequests({ objects: disk, clock, journal: NOOP_LOGGER });
+  const home = new MirroredDeleteRequests({ local, bucket, clock, journal: NOOP_LOGGER });
+  return { home, local, clock };
+}
+
+deleteRequestsContract("mirrored", async () => {
+  const objects = new MemoryObjectStore();
+  const disk = new MemoryObjectStore();
+  return {
+    store: createNode(objects, disk).home,
+    reopen: async () => createNode(objects, disk).home,
+  };
+});
+
+test("a lost local store is restored from the bucket", async () => {
+  const objects = new MemoryObjectStore();
+  const { home } = createNode(objects);
+  for (const id of ["1", "2", "3"]) await home.add(createRequest(id));
+  await home.process(T, "1", 1, RECEIPT);
+  await home.cancel(T, "2");
+  await home.process(T, "3", 0, RECEIPT);
+  await home.cancel(T, "3");
+  const { home: later, local } = createNode(objects);
+  assert.deepEqual(await later.list(), await home.list());
+  assert.deepEqual(await local.list(), await home.list());
+});
+
+test("another node's changes appear after the sync interval", async () => {
+  const objects = new MemoryObjectStore();
+  const one = createNode(objects);
+  const two = createNode(objects);
+  await one.home.add(createRequest("1"));
+  await one.home.add(createRequest("2"));
+  assert.equal((await two.home.list()).length, 4);
+  await two.home.cancel(T, "1");
+  await two.home.process(T, "2", 0, RECEIPT);
+  assert.equal((await one.home.list()).length, 4);
+  await one.clock.advance(30_000);
+  assert.deepEqual(await one.home.list(), await two.home.list());
+});
+
+test("during a bucket outage reads succeed, but writes and the first sync fail", async () => {
+  const objects = new MemoryObjectStore();
+  const { home, clock } = createNode(objects);
+  await home.add(createRequest("1"));
+  objects.faults.add({ op: "list" });
+  objects.faults.add({ op: "put" });
+  await clock.advance(60_000);
+  assert.deepEqual(await home.list(), createRequest("1"));
+  await assert.rejects(home.add(createRequest("2")), { name: "Unavailable" });
+  assert.deepEqual(await home.list(), createRequest("1"));
+  await assert.rejects(createNode(objects).home.list(), { name: "Unavailable" });
+});
+
+test("a change is atomic across a restart when its bucket or disk write fails", async () => {
+  for (const where of ["bucket", "disk"]) {
+    const objects = new MemoryObjectStore();
+    const disk = new MemoryObjectStore();
+    const { home } = createNode(objects, disk);
+    await home.add(createRequest("1"));
+    await home.add(createRequest("2"));
+    (where === "bucket" ? objects : disk).faults.add({ op: "put" });
+    const changes = [
+      home.add(createRequest("3")),
+      home.process(T, "1", 0, RECEIPT),
+      home.cancel(T, "2"),
+    ].map((change) =>
+      change.then(
+        () => true,
+        () => false,
+      ),
+    );
+    const acknowledged = await Promise.all(changes);
+    assert.deepEqual(acknowledged, where === "bucket" ? [false, false, false] : [true, true, true]);
+    for (const store of [objects, disk]) store.faults.clear();
+    const want = where === "bucket" ? "1 1 2 2" : "1 1 3 3";
+    for (const node of [createNode(objects, disk), createNode(objects)]) {
+      const list = await node.home.list();
+      assert.equal(list.map(({ id }) => id).join(" "), want);
+      assert.equal(list[0]!.status, where === "bucket" ? "received" : "processed");
+    }
+  }
+});
+
+test("local requests missing from the bucket are dropped, since they may belong to another bucket", async () => {
+  const disk = new MemoryObjectStore();
+  await createNode(new MemoryObjectStore(), disk).home.add(createRequest("1"));
+  assert.deepEqual(await createNode(new MemoryObjectStore(), disk).home.list(), []);
+});

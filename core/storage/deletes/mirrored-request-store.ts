@@ -1,0 +1,204 @@
+/**
+ * Mirrors the bucket's delete requests on the local disk. The bucket is written first and is the
+ * source of truth: syncing brings in other nodes' changes and restores a lost disk. Reads are
+ * local, so they continue during a bucket outage.
+ */
+
+import { grouped } from "../../lib/text/grouped.ts";
+import type {
+  DeleteReceipt,
+  DeleteRequest,
+  UnreadableDeleteRequest,
+} from "../../model/delete-request.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import { nsToMs } from "../../model/time.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type {
+  DeleteRequestList,
+  DeleteRequests,
+  RewrittenRequest,
+} from "../../ports/delete-requests.ts";
+import type { Journal } from "../../ports/logger.ts";
+import {
+  type BucketDeleteRequests,
+  findUnreadable,
+  type RequestState,
+} from "./bucket-request-store.ts";
+
+export interface MirroredRequestStoreDeps {
+  readonly local: DeleteRequestList;
+  readonly bucket: BucketDeleteRequests;
+  readonly clock: Clock;
+  readonly journal: Journal;
+}
+
+const SYNC_INTERVAL_MS = 30_000;
+
+export class MirroredDeleteRequests implements DeleteRequests {
+  readonly #deps: MirroredRequestStoreDeps;
+  #syncedAt: number | undefined;
+  /** The requests that are corrupt in the bucket and have no local copy. */
+  #unread: readonly UnreadableDeleteRequest[] = [];
+  #hasSynced = false;
+  #syncing: Promise<void> | undefined;
+  #queue: Promise<unknown> = Promise.resolve();
+
+  constructor(parts: MirroredRequestStoreDeps) {
+    this.#deps = parts;
+  }
+
+  async add(parts: readonly DeleteRequest[]): Promise<void> {
+    await this.#change(
+      (bucket) => bucket.add(parts),
+      (local) => local.add(parts),
+    );
+  }
+
+  async list(tenant?: Tenant): Promise<DeleteRequest[]> {
+    await this.#sync();
+    return await this.#deps.local.list(tenant);
+  }
+
+  unread(): readonly UnreadableDeleteRequest[] {
+    return this.#unread;
+  }
+
+  async process(tenant: Tenant, id: string, part: number, receipt: DeleteReceipt): Promise<void> {
+    const change = (store: DeleteRequestList) => store.process(tenant, id, part, receipt);
+    await this.#change(change, change);
+  }
+
+  markRewritten(request: DeleteRequest, receipt: DeleteReceipt): Promise<void> {
+    return this.#deps.bucket.markRewritten(request, receipt);
+  }
+
+  rewritten(tenant?: Tenant): Promise<RewrittenRequest[]> {
+    return this.#deps.bucket.rewritten(tenant);
+  }
+
+  async cancel(tenant: Tenant, id: string): Promise<boolean> {
+    const change = (store: DeleteRequestList) => store.cancel(tenant, id);
+    return await this.#change(change, change);
+  }
+
+  isCancelled(request: DeleteRequest): Promise<boolean> {
+    return this.#deps.bucket.isCancelled(request);
+  }
+
+  async generation(tenant: Tenant): Promise<string> {
+    await this.#sync();
+    return await this.#deps.local.generation(tenant);
+  }
+
+  async close(): Promise<void> {
+    await this.#queue;
+    await this.#deps.local.close();
+    await this.#deps.bucket.close();
+  }
+
+  async #change<T>(
+    writeBucket: (bucket: DeleteRequests) => Promise<T>,
+    writeLocal: (local: DeleteRequestList) => Promise<unknown>,
+  ): Promise<T> {
+    await this.#sync();
+    return await this.#serialize(async () => {
+      const result = await writeBucket(this.#deps.bucket);
+      try {
+        await writeLocal(this.#deps.local);
+      } catch (error) {
+        // The change is durable in the bucket, and the next sync repairs the local copy.
+        this.#syncedAt = undefined;
+        this.#warn("delete request not written to disk, the bucket has it", error);
+      }
+      return result;
+    });
+  }
+
+  /** Serializes operations, so that no change falls between the two reads of a sync. */
+  async #serialize<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#queue.then(work);
+    this.#queue = result.catch(() => undefined);
+    return await result;
+  }
+
+  async #sync(): Promise<void> {
+    const { clock } = this.#deps;
+    if (this.#syncedAt !== undefined && clock.ticksMs() - this.#syncedAt < SYNC_INTERVAL_MS) return;
+    this.#syncing ??= this.#serialize(() => this.#reconcile()).finally(() => {
+      this.#syncing = undefined;
+    });
+    try {
+      await this.#syncing;
+      this.#hasSynced = true;
+    } catch (error) {
+      // Until the first sync, the local copy may be incomplete.
+      if (!this.#hasSynced) throw error;
+      this.#warn("delete requests in the bucket not read, those on disk stay", error);
+    }
+    this.#syncedAt = clock.ticksMs();
+  }
+
+  async #reconcile(): Promise<void> {
+    const { local, bucket, journal } = this.#deps;
+    const localRequests = grouped(await local.list(), requestKey);
+    const states = await bucket.listStates();
+    this.#unread = findUnreadable(states.filter((state) => !localRequests.has(requestKey(state))));
+    for (const state of states) {
+      const name = requestKey(state);
+      await this.#syncRequest(state, localRequests.get(name));
+      localRequests.delete(name);
+    }
+    for (const [name, parts] of localRequests) {
+      const [{ tenant, id } = NO_REQUEST] = parts;
+      if (tenant === undefined || !(await local.cancel(tenant, id))) continue;
+      journal.log("warn", "delete request is not in the bucket and is forgotten", {
+        request: name,
+      });
+    }
+  }
+
+  /** Updates the local copy of a request to match the bucket. */
+  async #syncRequest(
+    state: RequestState,
+    localParts: readonly DeleteRequest[] | undefined,
+  ): Promise<void> {
+    const { local } = this.#deps;
+    const { tenant, id, parts, isCancelled, changedAt } = state;
+    // The bucket's copy is corrupt, so the local one is kept.
+    if (parts === undefined) return;
+    if (localParts === undefined && parts.length > 0) {
+      await local.add(parts.map(asReceived));
+    }
+    const isPending = (part: number) =>
+      localParts === undefined ||
+      localParts.some((localPart) => localPart.part === part && localPart.status === "received");
+    for (const { part, status, receipt } of parts) {
+      if (status !== "processed" || !isPending(part)) continue;
+      await local.process(
+        tenant,
+        id,
+        part,
+        receipt ?? { ...ZERO_COUNTS, processedMs: nsToMs(changedAt) },
+      );
+    }
+    if (isCancelled && localParts !== undefined) await local.cancel(tenant, id);
+  }
+
+  #warn(message: string, error: unknown): void {
+    const err = error instanceof Error ? error.message : String(error);
+    this.#deps.journal.log("warn", message, { err });
+  }
+}
+
+const NO_REQUEST: { readonly tenant?: Tenant; readonly id: string } = { id: "" };
+
+/** The counts used for a processed part whose receipt is corrupt. */
+const ZERO_COUNTS = { linesMatched: 0, linesRemoved: 0, chunksRemoved: 0, chunksRewritten: 0 };
+
+function requestKey({ tenant, id }: { readonly tenant: Tenant; readonly id: string }): string {
+  return `${tenant}/${id}`;
+}
+
+function asReceived({ receipt: _, ...part }: DeleteRequest): DeleteRequest {
+  return { ...part, status: "received" };
+}

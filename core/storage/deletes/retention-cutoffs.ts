@@ -1,0 +1,100 @@
+/**
+ * Computes the retention cutoff of a stream. The matching rule with the highest priority wins, and
+ * ties go to the shortest period. If no rule matches, the tenant's period applies. A period of 0 or
+ * less means forever.
+ */
+import { type CompiledMatcher, compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
+import type { Labels } from "../../model/labels.ts";
+import type { Limits, RetentionRule } from "../../model/limits.ts";
+
+/** A tenant's retention limits. The applied policy is also stored in this form. */
+export interface RetentionRules {
+  readonly periodMs: number;
+  readonly streams: readonly RetentionRule[];
+}
+
+/** A chunk expires when its end time is before its stream's cutoff. */
+export interface Cutoffs {
+  /** Unix milliseconds; -Infinity for a stream that is kept for ever. */
+  of(labels: Labels): number;
+  /** The latest cutoff of any stream. Newer data need not be examined. */
+  readonly latestMs: number;
+}
+
+export const KEEP_ALL: Cutoffs = { of: () => -Infinity, latestMs: -Infinity };
+
+export function getRetentionRules(limits: Limits): RetentionRules {
+  return { periodMs: limits.retentionPeriodMs, streams: limits.retentionStream };
+}
+
+export function computeCutoffs(rules: RetentionRules, nowMs: number): Cutoffs {
+  const cutoff = (periodMs: number) => (periodMs > 0 ? nowMs - periodMs : -Infinity);
+  const compiled = rules.streams
+    .toSorted((a, b) => b.priority - a.priority || a.periodMs - b.periodMs)
+    .map(({ selector, periodMs }): Rule => {
+      return { matchers: selector.map(compileMatcher), cutoffMs: cutoff(periodMs) };
+    });
+  const defaultCutoffMs = cutoff(rules.periodMs);
+  return {
+    of: (labels) =>
+      compiled.find(({ matchers }) => matchesAll(matchers, labels))?.cutoffMs ?? defaultCutoffMs,
+    latestMs: compiled.reduce(
+      (latest, { cutoffMs }) => Math.max(latest, cutoffMs),
+      defaultCutoffMs,
+    ),
+  };
+}
+
+interface Rule {
+  readonly matchers: readonly CompiledMatcher[];
+  readonly cutoffMs: number;
+}
+
+/** Returns cutoffs that expire only what both inputs expire. */
+export function intersectCutoffs(a: Cutoffs, b: Cutoffs): Cutoffs {
+  return {
+    of: (labels) => Math.min(a.of(labels), b.of(labels)),
+    latestMs: Math.min(a.latestMs, b.latestMs),
+  };
+}
+
+/** Returns cutoffs that also expire everything before `minCutoffMs`. */
+export function withMinimumCutoff(cutoffs: Cutoffs, minCutoffMs: number): Cutoffs {
+  if (minCutoffMs === -Infinity) return cutoffs;
+  return {
+    of: (labels) => Math.max(cutoffs.of(labels), minCutoffMs),
+    latestMs: Math.max(cutoffs.latestMs, minCutoffMs),
+  };
+}
+
+/**
+ * Whether the new rules may expire lines that the old ones retain. The check is conservative: it
+ * does not analyse overlapping selectors. The compactor counts the affected lines.
+ */
+export function reducesRetention(old: RetentionRules, current: RetentionRules): boolean {
+  const length = (periodMs: number) => (periodMs > 0 ? periodMs : Infinity);
+  const longest = [old.periodMs, ...old.streams.map(({ periodMs }) => periodMs)]
+    .map(length)
+    .reduce((a, b) => Math.max(a, b));
+  const shortest = [current.periodMs, ...current.streams.map(({ periodMs }) => periodMs)]
+    .map(length)
+    .reduce((a, b) => Math.min(a, b));
+  // Fast path: nothing is kept for a shorter time than anything was before.
+  if (shortest >= longest) return false;
+  if (length(current.periodMs) < length(old.periodMs)) return true;
+  const oldRules = new Map(old.streams.map((rule) => [ruleKey(rule), rule]));
+  const removed = new Set(oldRules.keys());
+  for (const rule of current.streams) {
+    const before = oldRules.get(ruleKey(rule));
+    removed.delete(ruleKey(rule));
+    // A new rule may capture streams that had the longest period.
+    if (length(rule.periodMs) < (before === undefined ? longest : length(before.periodMs)))
+      return true;
+  }
+  // The streams of a removed rule may fall to the shortest period.
+  return [...removed].some((text) => length(oldRules.get(text)!.periodMs) > shortest);
+}
+
+function ruleKey({ selector, priority }: RetentionRule): string {
+  return JSON.stringify([priority, selector.map(({ name, op, value }) => [name, op, value])]);
+}

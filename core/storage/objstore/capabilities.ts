@@ -1,0 +1,73 @@
+/**
+ * Detects which optional S3 headers a provider supports. An unsupported header is logged once and
+ * then omitted.
+ *
+ * - x-amz-checksum-*: Backblaze B2 rejects it with 400 "Unsupported header".
+ * - If-None-Match: B2, OVH and StorageGRID may return 501. MinIO and Ceph before 2024, and some
+ * newer services, ignore it and silently overwrite the object.
+ */
+import type { Journal } from "../../ports/logger.ts";
+import { RemoteFailure } from "./failure.ts";
+
+/**
+ * Codes of a 400 response that may mean an unsupported header. HTTP400 stands for one without a
+ * body.
+ */
+const UNSUPPORTED_CODES = new Set([
+  "BadRequest",
+  "HTTP400",
+  "InvalidArgument",
+  "InvalidRequest",
+  "NotImplemented",
+]);
+
+export function isUnsupportedHeader(error: unknown): error is RemoteFailure {
+  if (!(error instanceof RemoteFailure)) return false;
+  return error.status === 501 || (error.status === 400 && UNSUPPORTED_CODES.has(error.code));
+}
+
+export class ProviderCapabilities {
+  readonly #journal: Journal;
+  #checksums = true;
+  #conditionalWrites: boolean | undefined;
+
+  constructor(journal: Journal) {
+    this.#journal = journal;
+  }
+
+  /** Whether the service enforces conditional writes; undefined until a write has shown it. */
+  get conditionalWrites(): boolean | undefined {
+    return this.#conditionalWrites;
+  }
+
+  confirmConditionalWrites(): void {
+    this.#conditionalWrites = true;
+  }
+
+  disableConditionalWrites(reason: string): void {
+    if (this.#conditionalWrites === false) return;
+    this.#conditionalWrites = false;
+    this.#journal.log(
+      "warn",
+      "the object store has no conditional writes: leases are written, waited for and read back",
+      { answer: reason },
+    );
+  }
+
+  /** Sends a request with its checksum header, and again without if the service rejects it. */
+  async withChecksum<T>(send: (checksum: boolean) => Promise<T>): Promise<T> {
+    if (!this.#checksums) return await send(false);
+    try {
+      return await send(true);
+    } catch (error) {
+      if (!isUnsupportedHeader(error)) throw error;
+      const result = await send(false);
+      if (this.#checksums) {
+        this.#checksums = false;
+        const fields = { answer: error.message };
+        this.#journal.log("info", "the object store takes no checksum headers", fields);
+      }
+      return result;
+    }
+  }
+}

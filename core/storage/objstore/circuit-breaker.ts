@@ -1,0 +1,99 @@
+/**
+ * A circuit breaker for queries. Writes bypass it and retry for minutes. It opens when the service
+ * has not responded for a while; then one call per second probes the service, and the others share
+ * its outcome.
+ */
+
+import { deferred } from "../../lib/concurrency/deferred.ts";
+import { StoreUnreachable } from "../../model/errors.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { setDeadline } from "./deadline.ts";
+
+/** The breaker opens after this long without a response. S3 normally responds within 100 ms. */
+const OPEN_AFTER_MS = 5000;
+/** It opens sooner after this many consecutive failures over at least FAILING_MS. */
+const FAILURES_MAX = 5;
+const FAILING_MS = 1000;
+const PROBE_EVERY_MS = 1000;
+/** How long a call waits while the breaker is open. */
+const PROBE_WAIT_MS = 500;
+
+export class CircuitBreaker {
+  readonly #clock: Clock;
+  #lastResponseMs = Number.NEGATIVE_INFINITY;
+  /** Failed attempts since the last response. */
+  #failures = 0;
+  #firstFailureMs = 0;
+  #openError: StoreUnreachable | undefined;
+  #probedMs = Number.NEGATIVE_INFINITY;
+  #probing: Promise<unknown> = Promise.resolve();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /**
+   * Closes the breaker. Called on received bytes, or on any response that is not a server error.
+   */
+  recordResponse(): void {
+    this.#lastResponseMs = this.#clock.ticksMs();
+    this.#failures = 0;
+    this.#openError = undefined;
+  }
+
+  /** Throws if the breaker is open, or opens now. */
+  recordFailure(reason: string): void {
+    const nowMs = this.#clock.ticksMs();
+    if (this.#failures++ === 0) this.#firstFailureMs = nowMs;
+    const isSustained =
+      this.#failures >= FAILURES_MAX && nowMs - this.#firstFailureMs >= FAILING_MS;
+    if (this.#openError !== undefined || isSustained) throw this.#open(reason);
+  }
+
+  /** Runs a call, and rejects it as soon as the service appears unreachable. */
+  async run<T>(
+    call: (signal: AbortSignal) => Promise<T>,
+    signal: AbortSignal | undefined,
+  ): Promise<T> {
+    const nowMs = this.#clock.ticksMs();
+    if (this.#openError !== undefined && nowMs - this.#probedMs < PROBE_EVERY_MS) {
+      await this.#probing;
+      if (this.#openError !== undefined) throw this.#openError;
+    }
+    const isProbe = this.#openError !== undefined;
+    const startMs = this.#clock.ticksMs();
+    const stop = new AbortController();
+    const { promise, resolve, reject } = deferred<T>();
+    let cancelDeadline = setDeadline(this.#clock, {
+      dueMs: () =>
+        Math.max(startMs, this.#lastResponseMs) + (isProbe ? PROBE_WAIT_MS : OPEN_AFTER_MS),
+      expire: () => {
+        reject(this.#open("Timeout"));
+        // Let an abandoned probe run on, since its response would still close the breaker.
+        const stopMs = this.#clock.ticksMs() + (isProbe ? OPEN_AFTER_MS : 0);
+        cancelDeadline = setDeadline(this.#clock, {
+          dueMs: () => stopMs,
+          expire: () => stop.abort(this.#openError),
+        });
+      },
+    });
+    void call(signal ? AbortSignal.any([signal, stop.signal]) : stop.signal)
+      .then(resolve, reject)
+      .then(() => cancelDeadline());
+    if (isProbe) {
+      this.#probedMs = nowMs;
+      this.#probing = promise.catch(() => undefined);
+    }
+    return await promise;
+  }
+
+  #open(reason: string): StoreUnreachable {
+    if (this.#openError === undefined) {
+      const since = new Date(this.#clock.nowMs()).toISOString().slice(0, 19);
+      this.#openError = new StoreUnreachable(
+        `the object store does not answer since ${since}Z: ${reason}`,
+      );
+    }
+    return this.#openError;
+  }
+}

@@ -1,0 +1,151 @@
+/** Multipart uploads. Parts are sent concurrently and retried individually. */
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
+import type {
+  Attempt,
+  DriverWriteOptions,
+  ObjectLocation,
+  StoreDriver,
+  UploadLocation,
+} from "./driver.ts";
+import { isConflict, isPreconditionFailed, RemoteFailure } from "./failure.ts";
+import { crcBase64, type IntegrityChecker, WHOLE_CRC } from "./integrity.ts";
+import type { Retrier } from "./retry.ts";
+
+/**
+ * The multipart threshold and part size. Parts grow if needed to stay within the provider's part
+ * count.
+ */
+export const PART_SIZE = 8 * 1024 * 1024;
+const PARTS_MAX = 10_000;
+const PART_CONCURRENCY = 4;
+
+export interface MultipartDeps {
+  readonly driver: StoreDriver;
+  readonly retrier: Retrier;
+  readonly integrity: IntegrityChecker;
+  /** Checks, with one request, whether the stored object came from this write. */
+  readonly isOurs: (attempt: Attempt) => Promise<boolean>;
+  /**
+   * Runs before the upload is completed, and throws a 412 failure if the key must not be
+   * overwritten.
+   */
+  readonly checkAbsent: (attempt: Attempt) => Promise<void>;
+}
+
+/** S3 requires a new upload after a conflicting write; this bounds the restarts. */
+const UPLOADS_MAX = 5;
+
+/** Returns false if the write is conditional and the key exists. Throws RemoteFailure. */
+export async function uploadMultipart(
+  deps: MultipartDeps,
+  location: ObjectLocation,
+  bytes: Uint8Array,
+  options: DriverWriteOptions,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  for (let upload = 1; ; upload++) {
+    try {
+      return await putOnce(deps, location, bytes, options, signal);
+    } catch (error) {
+      if (!isConflict(error) || upload === UPLOADS_MAX) throw error;
+    }
+  }
+}
+
+async function putOnce(
+  deps: MultipartDeps,
+  location: ObjectLocation,
+  bytes: Uint8Array,
+  { ifAbsent, metadata }: DriverWriteOptions,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  const { driver, retrier } = deps;
+  const options = { ifAbsent, metadata: { ...metadata, [WHOLE_CRC]: crcBase64(bytes) } };
+  const begin = (attempt: Attempt) => driver.createMultipart(location, options, attempt);
+  const uploadId = await retrier.call("put", location, begin, { signal });
+  const upload = { ...location, uploadId };
+  let completed = false;
+  try {
+    const etags = await sendParts(deps, upload, bytes, signal);
+    completed = await completeUpload(deps, upload, etags, options, signal);
+    return completed;
+  } finally {
+    // Best effort: the permission may be missing, and bucket lifecycle rules also remove parts.
+    if (!completed) {
+      const abort = (attempt: Attempt) => driver.abortMultipart(upload, attempt);
+      const aborted = retrier.once("put", abort).catch(() => undefined);
+      // A cancelled write must not wait for a store that may hang.
+      if (!signal?.aborted) await aborted;
+    }
+  }
+}
+
+async function sendParts(
+  { driver, retrier, integrity }: MultipartDeps,
+  upload: UploadLocation,
+  bytes: Uint8Array,
+  signal: AbortSignal | undefined,
+): Promise<string[]> {
+  const partSize = Math.max(PART_SIZE, Math.ceil(bytes.length / (driver.partsMax ?? PARTS_MAX)));
+  const count = Math.ceil(bytes.length / partSize);
+  // The first part that fails ends the others.
+  const failed = new AbortController();
+  const combinedSignal = signal ? AbortSignal.any([signal, failed.signal]) : failed.signal;
+  const numbers = Array.from({ length: count }, (_, index) => index + 1);
+  // Wait for all parts, so that none arrives after the upload is aborted.
+  return await mapConcurrent(numbers, PART_CONCURRENCY, async (number) => {
+    const part = integrity.payload(bytes.subarray((number - 1) * partSize, number * partSize));
+    const location = { ...upload, number };
+    const send = async (attempt: Attempt) => {
+      const written = await driver.putPart(location, part, attempt);
+      integrity.verifyWrite(part, written);
+      return written.etag ?? "";
+    };
+    try {
+      return await retrier.call("put", location, send, {
+        signal: combinedSignal,
+        size: part.bytes.length,
+      });
+    } catch (error) {
+      failed.abort(error);
+      throw error;
+    }
+  });
+}
+
+async function completeUpload(
+  { driver, retrier, isOurs, checkAbsent }: MultipartDeps,
+  upload: UploadLocation,
+  etags: readonly string[],
+  options: DriverWriteOptions,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  let tries = 0;
+  const request = async (attempt: Attempt) => {
+    tries = attempt.number;
+    // An attempt whose response was lost may have succeeded, and some services reject a second
+    // completion.
+    if (tries > 1 && (await isOurs(attempt))) return undefined;
+    await checkAbsent(attempt);
+    try {
+      await driver.completeMultipart(upload, etags, options, attempt);
+    } catch (error) {
+      // Retrying cannot complete this upload, so return the error past the Retrier.
+      if (isConflict(error)) return error;
+      throw error;
+    }
+    return undefined;
+  };
+  try {
+    const conflict = await retrier.call("put", upload, request, { signal });
+    if (conflict !== undefined) throw conflict;
+    return true;
+  } catch (error) {
+    // A slow earlier attempt may have completed since: then we caused the 404 or 412 ourselves.
+    const isGone = error instanceof RemoteFailure && error.status === 404;
+    const maybeOurs = tries > 1 && (isGone || isPreconditionFailed(error));
+    if (maybeOurs && (await retrier.call("get", upload, isOurs, { signal }))) return true;
+    if (isPreconditionFailed(error)) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * An adaptive rate limiter per key prefix, since S3 throttles by prefix. A prefix is unlimited
+ * until a SlowDown cuts its rate. The rate then rises each second, until the limit is lifted.
+ */
+import type { Clock } from "../../ports/clock.ts";
+
+/** The minimum time between cuts, so that one burst of SlowDowns counts once. */
+const CUT_EVERY_MS = 1000;
+const CUT_FACTOR = 0.7;
+/** Requests per second: about 1 % of S3's limit per prefix. Going lower would not help. */
+const RATE_MIN = 50;
+/** Each second without SlowDown adds 5 %, and at least two requests per second. */
+const INCREASE_FACTOR = 0.05;
+const INCREASE_MIN = 2;
+/** The limit is lifted at this multiple of the rate of the last cut. */
+const UNLIMITED_FACTOR = 4;
+/** Beyond this many prefixes, the least recently used one is evicted. */
+const PREFIXES_MAX = 1000;
+
+interface PrefixState {
+  /** Requests per second; infinite if unlimited. */
+  rate: number;
+  /** The rate at the last cut. */
+  cutRate: number;
+  cutMs: number;
+  increasedMs: number;
+  /** When the next request may be sent. */
+  nextMs: number;
+  /** Requests since `countMs`, to know the rate at which the first SlowDown came. */
+  count: number;
+  countMs: number;
+}
+
+export class AdaptiveRateLimiter {
+  readonly #clock: Clock;
+  readonly #prefixes = new Map<string, PrefixState>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Waits until a request for this prefix may be sent. */
+  async acquire(prefix: string, signal?: AbortSignal): Promise<void> {
+    const state = this.#getState(prefix);
+    const nowMs = this.#clock.ticksMs();
+    if (nowMs - state.countMs >= 1000) {
+      state.count = 0;
+      state.countMs = nowMs;
+    }
+    state.count++;
+    increaseRate(state, nowMs);
+    // The prefix is not throttled.
+    if (state.rate === Number.POSITIVE_INFINITY) return;
+    const startMs = Math.max(nowMs, state.nextMs);
+    state.nextMs = startMs + 1000 / state.rate;
+    if (startMs > nowMs) await this.#clock.sleep(startMs - nowMs, signal);
+  }
+
+  slowDown(prefix: string): void {
+    const state = this.#getState(prefix);
+    const nowMs = this.#clock.ticksMs();
+    if (nowMs - state.cutMs < CUT_EVERY_MS) return;
+    // Prefer to overestimate: a high rate is soon cut again, but a low one would persist.
+    const seconds = Math.max(0.01, (nowMs - state.countMs) / 1000);
+    const rate = state.rate === Number.POSITIVE_INFINITY ? state.count / seconds : state.rate;
+    state.rate = Math.max(RATE_MIN, rate * CUT_FACTOR);
+    state.cutRate = state.rate;
+    state.cutMs = nowMs;
+    state.increasedMs = nowMs;
+  }
+
+  /** Returns requests per second; infinite if unlimited. */
+  getRate(prefix: string): number {
+    return this.#prefixes.get(prefix)?.rate ?? Number.POSITIVE_INFINITY;
+  }
+
+  #getState(prefix: string): PrefixState {
+    let state = this.#prefixes.get(prefix);
+    if (state === undefined) {
+      state = {
+        rate: Number.POSITIVE_INFINITY,
+        cutRate: 0,
+        cutMs: Number.NEGATIVE_INFINITY,
+        increasedMs: 0,
+        nextMs: 0,
+        count: 0,
+        countMs: this.#clock.ticksMs(),
+      };
+    } else {
+      this.#prefixes.delete(prefix);
+    }
+    // Reinsert, so that the Map's first key is the least recently used.
+    this.#prefixes.set(prefix, state);
+    if (this.#prefixes.size > PREFIXES_MAX) {
+      for (const oldest of this.#prefixes.keys()) {
+        this.#prefixes.delete(oldest);
+        break;
+      }
+    }
+    return state;
+  }
+}
+
+function increaseRate(state: PrefixState, nowMs: number): void {
+  if (state.rate === Number.POSITIVE_INFINITY) return;
+  const seconds = (nowMs - state.increasedMs) / 1000;
+  state.increasedMs = nowMs;
+  state.rate += seconds * Math.max(INCREASE_MIN, state.rate * INCREASE_FACTOR);
+  if (state.rate >= UNLIMITED_FACTOR * state.cutRate) state.rate = Number.POSITIVE_INFINITY;
+}

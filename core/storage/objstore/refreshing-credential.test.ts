@@ -1,0 +1,54 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SimClock } from "../../sim/clock.ts";
+import { RefreshingCredential } from "./refreshing-credential.ts";
+
+const MINUTE = 60_000;
+
+function setup() {
+  const clock = new SimClock();
+  const service = { calls: 0, fault: async (): Promise<void> => {} };
+  const credential = new RefreshingCredential(clock, async () => {
+    const value = ++service.calls;
+    await service.fault();
+    return { value, lifeMs: 60 * MINUTE };
+  });
+  return { clock, service, renewed: credential };
+}
+
+test("a credential is shared, refreshed five minutes early, and replaced once when rejected", async () => {
+  const { clock, renewed: credential } = setup();
+  assert.deepEqual(await Promise.all([credential.get(), credential.get()]), [1, 1]);
+  await clock.advance(54 * MINUTE);
+  assert.equal(await credential.get(), 1);
+  await clock.advance(MINUTE);
+  assert.equal(await credential.get(), 2);
+  for (const _ of [1, 2]) {
+    credential.expired(2);
+    assert.equal(await credential.get(), 3);
+  }
+});
+
+test("the cached credential is used until expiry while refreshes fail", async () => {
+  const { clock, service, renewed: credential } = setup();
+  await credential.get();
+  service.fault = () => Promise.reject(new Error("down"));
+  await clock.advance(56 * MINUTE);
+  assert.deepEqual([await credential.get(), await credential.get(), service.calls], [1, 1, 2]);
+  await clock.advance(4 * MINUTE);
+  await assert.rejects(credential.get(), /down/);
+});
+
+test("a renewal that hangs delays one caller by a second, and is given up", async () => {
+  const { clock, service, renewed: credential } = setup();
+  await credential.get();
+  service.fault = () => new Promise(() => {});
+  await clock.advance(55 * MINUTE);
+  const first = credential.get();
+  assert.equal(await credential.get(), 1);
+  await clock.advance(1000);
+  assert.equal(await first, 1);
+  service.fault = async () => {};
+  await clock.advance(3 * MINUTE);
+  assert.equal(await credential.get(), 3);
+});

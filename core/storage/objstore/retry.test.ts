@@ -1,0 +1,245 @@
+/** These tests use a simulated clock, which `run` advances until the work is done. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Corrupt, StoreUnreachable, Unavailable } from "../../model/errors.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { Random } from "../../sim/random.ts";
+import type { Attempt } from "./driver.ts";
+import { CHECKSUM_MISMATCH, NO_RESPONSE, RemoteFailure } from "./failure.ts";
+import { Retrier, toStoreError } from "./retry.ts";
+
+const LOCATION = { bucket: "logs", key: "fake/a" };
+const POLICY = {
+  requestsMax: 4,
+  delayMinMs: 100,
+  delayMaxMs: 3000,
+  triesMax: 5,
+  timeouts: { silenceMs: 10_000, totalMs: 60_000 },
+};
+
+function setup(policy: Partial<typeof POLICY> = {}) {
+  const clock = new SimClock();
+  const seen: [number, number][] = [];
+  const retrier = new Retrier({
+    clock,
+    random: new Random(1),
+    policy: { ...POLICY, ...policy },
+    observe: (_, status) => seen.push([Math.round(clock.ticksMs()), status]),
+  });
+  const run = async <T>(work: Promise<T>, stepMs = 10): Promise<T> => {
+    let done = false;
+    const end = work.finally(() => {
+      done = true;
+    });
+    end.catch(() => undefined);
+    while (!done) await clock.advance(stepMs);
+    return end;
+  };
+  const call = <T>(request: (attempt: Attempt) => Promise<T>, signal?: AbortSignal) =>
+    retrier.call("get", LOCATION, request, { signal });
+  return { clock, retrier, call, run, seen };
+}
+
+const slowDown = () => new RemoteFailure("SlowDown", 503, "Please reduce your request rate.");
+
+test("call() retries with exponential backoff and jitter", async () => {
+  const { call, run, seen } = setup();
+  const result = await run(
+    call(async ({ number }) => {
+      if (number < 5) throw new RemoteFailure("InternalError", 500);
+      return number;
+    }),
+  );
+  assert.equal(result, 5);
+  assert.deepEqual(
+    seen.map(([, status]) => status),
+    [500, 500, 500, 500, 200],
+  );
+  const pauses = seen.slice(1).map(([ms], index) => ms - seen[index]![0]);
+  for (const [index, pause] of pauses.entries()) {
+    const fullMs = 100 * 2 ** index;
+    assert.ok(pause >= fullMs / 2 && pause <= fullMs + 10, `pause ${index} of ${pause} ms`);
+  }
+});
+
+test("call() stops after triesMax attempts, and does not retry permanent errors", async () => {
+  const tries = async (code: string, status: number) => {
+    const { call, run, seen } = setup();
+    const failure = new RemoteFailure(code, status);
+    await assert.rejects(run(call(async () => Promise.reject(failure))), failure);
+    return seen.length;
+  };
+  assert.equal(await tries("InternalError", 500), 5);
+  assert.equal(await tries("ECONNRESET", NO_RESPONSE), 5);
+  assert.equal(await tries("RequestTimeTooSkewed", 403), 5);
+  assert.equal(await tries("ExpiredToken", 400), 5);
+  assert.equal(await tries("AccessDenied", 403), 1);
+  assert.equal(await tries("NoSuchKey", 404), 1);
+  assert.equal(await tries("PreconditionFailed", 412), 1);
+});
+
+test("call() retries SlowDown responses and lowers the rate of the prefix", async () => {
+  const { retrier, clock, run } = setup({ requestsMax: 100 });
+  const random = new Random(7);
+  const times: number[] = [];
+  const request = async () => {
+    times.push(clock.ticksMs());
+    if (random.int(0, 10) < 3) throw slowDown();
+  };
+  // The offered load is 1,000 requests per second.
+  const work = Array.from({ length: 800 }, async (_, index) => {
+    await clock.sleep(index);
+    await retrier.call("get", LOCATION, request);
+  });
+  await run(Promise.all(work));
+  const inSecond = (second: number) =>
+    times.filter((ms) => ms >= 1000 * second && ms < 1000 * (second + 1)).length;
+  assert.ok(inSecond(0) > 150, `${inSecond(0)} requests in the first second`);
+  assert.ok(inSecond(5) < inSecond(0) / 2, `${inSecond(5)} requests in the sixth second`);
+  assert.ok(retrier.rateLimiter.getRate("logs/fake") < 150);
+  assert.equal(retrier.rateLimiter.getRate("logs/other"), Number.POSITIVE_INFINITY);
+});
+
+test("the rate limit of a prefix is lifted after a time without SlowDown", async () => {
+  const { retrier, clock, call, run } = setup();
+  await run(call(async ({ number }) => (number === 1 ? Promise.reject(slowDown()) : number)));
+  assert.ok(Number.isFinite(retrier.rateLimiter.getRate("logs/fake")));
+  await clock.advance(600_000);
+  await run(call(async () => undefined));
+  assert.equal(retrier.rateLimiter.getRate("logs/fake"), Number.POSITIVE_INFINITY);
+});
+
+test("call() times out on a silent server but not on a slow one", async () => {
+  const { clock, call, run, seen } = setup({ triesMax: 2 });
+  await assert.rejects(
+    run(
+      call(() => new Promise(() => {})),
+      1000,
+    ),
+    { code: "Timeout" },
+  );
+  assert.deepEqual(
+    seen.map(([, status]) => status),
+    [NO_RESPONSE, NO_RESPONSE],
+  );
+  const slow = async ({ progress }: Attempt) => {
+    for (let second = 0; second < 30; second++) {
+      await clock.sleep(1000);
+      progress();
+    }
+    return "whole";
+  };
+  assert.equal(await run(call(slow), 1000), "whole");
+});
+
+test("call() aborts during a request and during backoff", async () => {
+  const { clock, call, run } = setup();
+  const stop = new AbortController();
+  const work = call(() => new Promise(() => {}), stop.signal);
+  const pausing = call(async () => Promise.reject(new RemoteFailure("x", 500)), stop.signal);
+  const reason = new Error("enough");
+  void clock.sleep(120).then(() => stop.abort(reason));
+  await Promise.all([assert.rejects(run(work), reason), assert.rejects(run(pausing), reason)]);
+});
+
+test("call() limits concurrent requests", async () => {
+  const { clock, retrier, run } = setup();
+  let active = 0;
+  let peak = 0;
+  const request = async () => {
+    peak = Math.max(peak, ++active);
+    await clock.sleep(10);
+    active--;
+  };
+  const calls = Array.from({ length: 40 }, () => retrier.call("list", LOCATION, request));
+  await run(Promise.all(calls));
+  assert.equal(peak, 4);
+});
+
+/** Returns a function that makes a fail-fast call and reports its outcome and duration. */
+function createFailFastCall(setup: ReturnType<typeof setupWithManyRetries>) {
+  return async (request: (attempt: Attempt) => Promise<string>, stepMs?: number) => {
+    const startMs = setup.clock.ticksMs();
+    const options = { impatient: true };
+    const call = setup.retrier.call("get", LOCATION, request, options);
+    const result = await setup.run(call, stepMs).catch((error: unknown) => {
+      assert.ok(error instanceof StoreUnreachable, String(error));
+      return "away";
+    });
+    return [result, setup.clock.ticksMs() - startMs] as const;
+  };
+}
+const setupWithManyRetries = () => setup({ triesMax: 20 });
+
+const OUTAGES: Record<string, { trouble: () => Promise<never>; firstMs: number }> = {
+  refuses: {
+    trouble: async () => Promise.reject(new RemoteFailure("ECONNREFUSED", NO_RESPONSE)),
+    firstMs: 3000,
+  },
+  hangs: { trouble: () => new Promise(() => {}), firstMs: 5100 },
+  "says 503": { trouble: async () => Promise.reject(slowDown()), firstMs: 5100 },
+  "says 500": {
+    trouble: async () => Promise.reject(new RemoteFailure("InternalError", 500)),
+    firstMs: 3000,
+  },
+};
+for (const [what, { trouble, firstMs }] of Object.entries(OUTAGES)) {
+  test(`the circuit breaker opens when the service ${what}, fails fast, and closes on recovery`, async () => {
+    const fixture = setupWithManyRetries();
+    const failFastCall = createFailFastCall(fixture);
+    assert.deepEqual(await failFastCall(async () => "well"), ["well", 10]);
+    const first = await failFastCall(trouble);
+    assert.ok(first[0] === "away" && first[1] <= firstMs, `${first}`);
+    const next = await Promise.all([
+      failFastCall(trouble),
+      failFastCall(trouble),
+      failFastCall(trouble),
+    ]);
+    for (const [result, ms] of next) assert.ok(result === "away" && ms <= 520, `${result} ${ms}`);
+    await fixture.clock.advance(1000);
+    const back = await Promise.all([1, 2, 3].map(() => failFastCall(async () => "back")));
+    assert.deepEqual(
+      back.map(([result]) => result),
+      ["back", "back", "back"],
+    );
+  });
+}
+
+test("a fail-fast call keeps waiting while any request makes progress", async () => {
+  const fixture = setupWithManyRetries();
+  const failFastCall = createFailFastCall(fixture);
+  const { clock } = fixture;
+  const slow = async ({ progress }: Attempt) => {
+    for (let second = 0; second < 20; second++) {
+      await clock.sleep(1000);
+      progress();
+    }
+    return "whole";
+  };
+  const late = async () => {
+    await clock.sleep(9000);
+    return "late";
+  };
+  const [[whole], [other]] = await Promise.all([
+    failFastCall(slow, 1000),
+    failFastCall(late, 1000),
+  ]);
+  assert.deepEqual([whole, other], ["whole", "late"]);
+});
+
+test("toStoreError() names the key, bucket, code and status", () => {
+  const { message, name } = toStoreError(slowDown(), "get", LOCATION) as Error;
+  assert.equal(name, "Unavailable");
+  assert.equal(
+    message,
+    "get fake/a in bucket logs: SlowDown: Please reduce your request rate. (status 503)",
+  );
+  assert.ok(
+    toStoreError(new RemoteFailure("ECONNRESET", NO_RESPONSE), "put", LOCATION) instanceof
+      Unavailable,
+  );
+  assert.ok(
+    toStoreError(new RemoteFailure(CHECKSUM_MISMATCH, NO_RESPONSE, "x"), "get", LOCATION) instanceof
+      Corrupt,
+  );
+});

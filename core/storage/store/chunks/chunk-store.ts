@@ -1,0 +1,262 @@
+/**
+ * Reads, writes and deletes chunks. Writes use the object name that Loki would use in this store.
+ * Reads try every naming scheme, because a bucket copied between a disk and S3 keeps its names.
+ */
+
+import { toSharedMemory } from "../../../lib/bytes/copy.ts";
+import { type CacheRegion, MemoryCache } from "../../../lib/cache/cache.ts";
+import { Corrupt, StoreUnreachable } from "../../../model/errors.ts";
+import { getOrInsert } from "../../../model/maps.ts";
+import { periodAt, type Schema, type SchemaVersion } from "../../../model/schema.ts";
+import type { ScanStats } from "../../../model/stats.ts";
+import type { Meter } from "../../../ports/meter.ts";
+import type { GetOptions, ObjectStore } from "../../../ports/object-store.ts";
+import { readTable } from "../../chunk/decode.ts";
+import { chunkKey, filesystemKey, hasFolders } from "../../chunk/keys.ts";
+import { type ChunkObject, openObject } from "../../chunk/object.ts";
+import { hasLegacySkipFiles, legacySkipKey } from "../segments/legacy-skip-files.ts";
+import type { ChunkLocation, StoredChunk } from "../sink.ts";
+import { unreadable } from "../unreadable.ts";
+
+/** How keys become object names: as Loki's filesystem client does it, or as they are. */
+export type KeyForm = "filesystem" | "plain";
+
+interface Naming {
+  readonly schema: SchemaVersion;
+  readonly form: KeyForm;
+}
+
+const NAMINGS: readonly Naming[] = [
+  { schema: "v12", form: "filesystem" },
+  { schema: "v12", form: "plain" },
+  { schema: "v11", form: "filesystem" },
+  { schema: "v11", form: "plain" },
+];
+
+export interface ChunkStoreOptions {
+  readonly objects: ObjectStore;
+  /** Undefined when the schema is not known: then both forms of the key are tried. */
+  readonly schema?: Schema | undefined;
+  readonly form: KeyForm;
+  readonly meter?: Meter;
+  readonly memory?: MemoryCache;
+  /** The size of the in-memory chunk cache; disabled by default. */
+  readonly cacheBytes?: number | undefined;
+}
+
+/** After this many consecutive missing chunks, only one in this many is retried. */
+const MISSES = 16;
+/** The number of initial deletions that probe every naming scheme. */
+const PROBES = 16;
+const PROBE: GetOptions = { range: { offset: 0, size: 4 } };
+/** Smaller chunks are copied to a thread faster than shared memory is allocated. Uncompressed KiB. */
+const SHARED_MIN_KB = 512;
+/** The key, labels and object headers of a cached chunk. */
+const ENTRY_OVERHEAD_BYTES = 1024;
+const SIZE_CACHE_BYTES = 1 << 20;
+const SIZE_ENTRY_BYTES = 128;
+
+export class ChunkStore {
+  readonly #options: ChunkStoreOptions;
+  readonly #sizes: CacheRegion<number>;
+  readonly #cache: CacheRegion<ChunkObject>;
+  /** By native schema: the namings to try, the last successful one first. */
+  readonly #orders = new Map<SchemaVersion, readonly Naming[]>();
+  /** The number of deletions, and whether any chunk had a non-native name. */
+  #probes = 0;
+  #hasNonNativeNames = false;
+  /** The number of misses since a retry last found a chunk. */
+  #misses = 0;
+  /** Looked up once, so that a bucket without them costs no request per deleted chunk. */
+  #hasLegacySkipFiles: Promise<boolean> | undefined;
+
+  constructor(options: ChunkStoreOptions) {
+    this.#options = options;
+    const { memory = new MemoryCache() } = options;
+    this.#sizes = memory.region("chunk_sizes", { maxBytes: SIZE_CACHE_BYTES });
+    this.#cache = memory.region("chunks", { maxBytes: options.cacheBytes ?? 0 });
+  }
+
+  /** Returns an uncached view through a wrapper of the same store, such as a lease guard. */
+  withStore(objects: ObjectStore): ChunkStore {
+    return new ChunkStore({ ...this.#options, objects, cacheBytes: 0 });
+  }
+
+  async put(chunk: StoredChunk): Promise<void> {
+    const { tenant, object } = chunk;
+    const { objects, meter } = this.#options;
+    await objects.put(objectName(chunk, this.#nativeNaming(chunk)), object);
+    meter?.count("loki_chunk_store_stored_chunks_total", 1, { user: tenant });
+    meter?.count("loki_chunk_store_stored_chunk_bytes_total", object.length, { user: tenant });
+  }
+
+  /** For messages. Without a schema it has the form under which other chunks were found. */
+  keyOf(location: ChunkLocation): string {
+    const { schema } = this.#options.schema
+      ? this.#nativeNaming(location)
+      : this.#namings(location)[0]!;
+    return chunkKey(schema, location.tenant, location.fingerprint, location.ref);
+  }
+
+  /**
+   * Returns undefined if the chunk is missing. Throws Corrupt if it does not match its key. Blocks
+   * are verified when they are read.
+   */
+  async get(
+    location: ChunkLocation,
+    signal?: AbortSignal,
+    stats?: ScanStats,
+  ): Promise<ChunkObject | undefined> {
+    signal?.throwIfAborted();
+    if (this.#cache.maxBytes === 0) return await this.#fetch(location, signal, stats);
+    const key = chunkCacheKey(location);
+    const cached = this.#cache.get(key);
+    if (cached !== undefined) {
+      if (stats !== undefined) stats.chunkCacheHits++;
+      return cached;
+    }
+    const loader = async () => {
+      const value = await this.#fetch(location, signal, stats);
+      return value && { value, bytes: value.chunk.length + ENTRY_OVERHEAD_BYTES };
+    };
+    return await this.#cache.load(key, loader, signal);
+  }
+
+  /**
+   * Returns the unrounded size, or the indexed size if the chunk is unreadable. Reading its lines
+   * reports the error.
+   */
+  async exactKb(location: ChunkLocation, signal?: AbortSignal): Promise<number> {
+    const key = chunkCacheKey(location);
+    let kb = this.#sizes.get(key);
+    if (kb !== undefined) return kb;
+    try {
+      const object = await this.get(location, signal);
+      const blocks = object && readTable(object.chunk).blocks;
+      kb = blocks?.reduce((sum, block) => sum + block.uncompressedSize / 1024, 0);
+    } catch (error) {
+      // Not cached, because an outage ends.
+      if (unreadable(error) instanceof StoreUnreachable) return location.ref.kb;
+    }
+    kb ??= location.ref.kb;
+    this.#sizes.set(key, kb, SIZE_ENTRY_BYTES);
+    return kb;
+  }
+
+  /** The object, or a part of it; undefined when there is no such object. */
+  readRange(location: ChunkLocation, range: GetOptions["range"], signal?: AbortSignal) {
+    return this.#read(location, { ...(range && { range }), ...(signal && { signal }) });
+  }
+
+  async #fetch(location: ChunkLocation, signal?: AbortSignal, stats?: ScanStats) {
+    const { meter } = this.#options;
+    const isShared = location.ref.kb >= SHARED_MIN_KB;
+    let chunk: ChunkObject | undefined;
+    try {
+      const bytes = await this.#read(
+        location,
+        { shared: isShared, ...(signal && { signal }) },
+        stats,
+      );
+      if (bytes === undefined) return undefined;
+      if (stats !== undefined) stats.chunkRequestBytes += bytes.length;
+      meter?.observe("loki_chunk_fetcher_fetched_size_bytes", bytes.length, { source: "store" });
+      // A cached chunk is copied to shared memory once, not for each task that reads it.
+      chunk = openAndCheck(
+        location,
+        isShared && this.#cache.maxBytes > 0 ? toSharedMemory(bytes) : bytes,
+      );
+      return chunk;
+    } finally {
+      const status = chunk ? "success" : "failure";
+      if (chunk || !signal?.aborted)
+        meter?.count("loki_store_chunks_downloaded_total", 1, { status });
+    }
+  }
+
+  /**
+   * Deletes a chunk. The first deletions probe every naming scheme. If all of them had the native
+   * name, later ones send a single request.
+   */
+  async remove(location: ChunkLocation): Promise<void> {
+    const { objects } = this.#options;
+    this.#cache.delete(chunkCacheKey(location));
+    this.#hasLegacySkipFiles ??= hasLegacySkipFiles(objects).catch(() => true);
+    if (await this.#hasLegacySkipFiles) await objects.delete(legacySkipKey(location));
+    const native = objectName(location, this.#nativeNaming(location));
+    if (this.#probes++ >= PROBES && !this.#hasNonNativeNames) return await objects.delete(native);
+    for (const naming of this.#namings(location)) {
+      const name = objectName(location, naming);
+      if (!(await objects.get(name, PROBE))) continue;
+      if (name !== native) this.#hasNonNativeNames = true;
+      await objects.delete(name);
+    }
+  }
+
+  /** Returns the schema version under whose key the chunk exists, or undefined if it is missing. */
+  async detectSchema(location: ChunkLocation): Promise<SchemaVersion | undefined> {
+    for (const naming of this.#namings(location)) {
+      if (await this.#options.objects.get(objectName(location, naming), PROBE))
+        return naming.schema;
+    }
+    return undefined;
+  }
+
+  /** The naming that Loki would use here; without a schema, its newest. */
+  #nativeNaming({ ref }: ChunkLocation): Naming {
+    const { schema = [], form } = this.#options;
+    return { schema: periodAt(schema, ref.fromMs)?.schema ?? "v13", form };
+  }
+
+  #namings(location: ChunkLocation): readonly Naming[] {
+    const native = this.#nativeNaming(location);
+    return getOrInsert(this.#orders, native.schema, () => moveToFront(native, NAMINGS));
+  }
+
+  async #read(location: ChunkLocation, options: GetOptions, stats?: ScanStats) {
+    const namings = this.#namings(location);
+    for (const naming of namings) {
+      if (stats !== undefined) stats.chunkRequests++;
+      const bytes = await this.#options.objects.get(objectName(location, naming), options);
+      if (bytes === undefined) continue;
+      if (naming !== namings[0])
+        this.#orders.set(this.#nativeNaming(location).schema, moveToFront(naming, namings));
+      return bytes;
+    }
+    // The index references the chunk, so an eventually consistent store may return it on a retry.
+    if (this.#misses++ >= MISSES && this.#misses % MISSES !== 0) return undefined;
+    const name = objectName(location, namings[0]!);
+    if (stats !== undefined) stats.chunkRequests++;
+    const bytes = await this.#options.objects.get(name, { ...options, named: true });
+    if (bytes !== undefined) this.#misses = 0;
+    return bytes;
+  }
+}
+
+function moveToFront(first: Naming, namings: readonly Naming[]): Naming[] {
+  const differs = ({ schema, form }: Naming) =>
+    form !== first.form || hasFolders(schema) !== hasFolders(first.schema);
+  return [first, ...namings.filter(differs)];
+}
+
+function objectName({ tenant, fingerprint, ref }: ChunkLocation, { schema, form }: Naming): string {
+  const key = chunkKey(schema, tenant, fingerprint, ref);
+  return form === "filesystem" ? filesystemKey(key) : key;
+}
+
+function chunkCacheKey({ tenant, fingerprint, ref }: ChunkLocation): string {
+  return `${tenant} ${fingerprint} ${ref.fromMs} ${ref.throughMs} ${ref.checksum}`;
+}
+
+function openAndCheck({ tenant, fingerprint, ref }: ChunkLocation, bytes: Uint8Array): ChunkObject {
+  const chunk = openObject(bytes);
+  const matchesKey =
+    chunk.tenant === tenant &&
+    chunk.fingerprint === fingerprint &&
+    chunk.fromMs === ref.fromMs &&
+    chunk.throughMs === ref.throughMs;
+  if (matchesKey) return chunk;
+  throw new Corrupt(
+    `object is of tenant ${chunk.tenant}, stream ${chunk.fingerprint}, ${chunk.fromMs} to ${chunk.throughMs}`,
+  );
+}

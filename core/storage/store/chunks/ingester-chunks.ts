@@ -1,0 +1,78 @@
+/**
+ * Adds to index results the chunks that ingesters report as recently flushed. Loki's ingesters drop
+ * a chunk from memory long before other processes see it in an index.
+ */
+
+import type { StreamId } from "../../../model/block.ts";
+import type { ChunkRef } from "../../../model/chunk-ref.ts";
+import { groupBy } from "../../../model/maps.ts";
+import { addWarning } from "../../../model/stats.ts";
+import type { LogSource, Select, StreamSpans } from "../../../ports/log-source.ts";
+import { parseChunkKey } from "../../chunk/keys.ts";
+import type { Buckets } from "../objects/buckets.ts";
+import { type ChunkIdentity, chunkId } from "../segments/keys.ts";
+import { unreadable } from "../unreadable.ts";
+
+interface IngesterChunksOptions {
+  readonly buckets: Buckets;
+  /** The index of the buckets, local or behind a gateway. */
+  readonly index: LogSource;
+  /** The keys of matching chunks, possibly with duplicates. */
+  readonly names: (select: Select) => Promise<readonly string[]>;
+}
+
+export function withIngesterChunks({ buckets, index, names }: IngesterChunksOptions): LogSource {
+  async function streams(select: Select): Promise<StreamSpans[]> {
+    const [found, keys] = await Promise.all([index.streams(select), names(select)]);
+    if (keys.length === 0) return found;
+    const reported = [...new Set(keys)].flatMap((key) => parseChunkKey(key) ?? []);
+    const tenantChunks = reported.filter(({ tenant }) => tenant === select.tenant);
+    const indexed = groupBy(found, ({ stream }) => stream.fingerprint);
+    const byStream = groupBy(tenantChunks, ({ fingerprint }) => fingerprint);
+    const additional = Array.from(byStream, async ([fingerprint, chunks]) => {
+      const existing = indexed.get(fingerprint) ?? [];
+      const stored = existing.flatMap(({ spans }) => spans.flatMap((span) => span.stored ?? []));
+      const ids = new Set(stored.map(chunkId));
+      const refs = chunks
+        .map(toUnsizedRef)
+        .filter((ref) => !ids.has(chunkId({ fingerprint, ref })));
+      if (refs.length === 0) return [];
+      const stream =
+        existing.at(-1)?.stream ??
+        (await readStreamFromChunks(buckets, select, { fingerprint, refs }));
+      return stream ? [{ stream, spans: buckets.spans(select, stream, refs) }] : [];
+    });
+    return found.concat((await Promise.all(additional)).flat());
+  }
+
+  return {
+    streams,
+    labelNames: (select) => index.labelNames(select),
+    labelValues: (select, name) => index.labelValues(select, name),
+    series: (select) => index.series(select),
+    // An ingester in this process is queried like the others, and counts what no index file names.
+    volume: (select) => index.volume({ ...select, uploadedOnly: true }),
+  };
+}
+
+export function toUnsizedRef({ fromMs, throughMs, checksum }: ChunkIdentity["ref"]): ChunkRef {
+  return { fromMs, throughMs, checksum, kb: 0, entries: 0 };
+}
+
+/** Reads a stream's labels from its chunks. Undefined, with a warning, if none is readable. */
+export async function readStreamFromChunks(
+  buckets: Buckets,
+  { tenant, signal, stats }: Select,
+  { fingerprint, refs }: { readonly fingerprint: bigint; readonly refs: readonly ChunkRef[] },
+): Promise<StreamId | undefined> {
+  for (const ref of refs) {
+    const chunks = buckets.findBucket(ref)?.chunks;
+    try {
+      const object = await chunks?.get({ tenant, fingerprint, ref }, signal);
+      if (object !== undefined) return { labels: object.labels, fingerprint };
+    } catch (error) {
+      addWarning(stats, unreadable(error).message);
+    }
+  }
+  return undefined;
+}

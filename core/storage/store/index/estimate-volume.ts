@@ -1,0 +1,37 @@
+/** Estimates the bytes and entries in a time range from the chunk references in an index. */
+
+import type { ChunkRef } from "../../../model/chunk-ref.ts";
+import type { StreamVolume } from "../../../ports/log-source.ts";
+import type { Window } from "../../tsdb/chunk-list.ts";
+
+/** Below this size, rounding to whole KiB can be more than 5 % off. */
+export const SMALL_BYTES = 10 * 1024;
+
+/** A chunk that is partly outside the range counts in proportion to its overlap. */
+export function estimateVolume(
+  chunks: readonly Omit<ChunkRef, "checksum">[],
+  { fromMs, throughMs, wholeKb }: Window & { readonly wholeKb?: boolean | undefined },
+): Omit<StreamVolume, "stream"> {
+  let entries = 0;
+  let kb = 0;
+  for (const ref of chunks) {
+    const fraction = overlapFraction(ref, fromMs, throughMs);
+    entries += wholeKb ? Math.floor(ref.entries * fraction) : ref.entries * fraction;
+    // Rounding would leave nothing of a chunk below one KiB.
+    kb += wholeKb && ref.kb >= 1 ? Math.floor(ref.kb * fraction) : ref.kb * fraction;
+  }
+  return { chunks: chunks.length, entries, bytes: 1024 * kb };
+}
+
+/** KiB as an index keeps them: rounded half away from zero. */
+export function roundToKb(bytes: number): number {
+  return Math.round(bytes / 1024);
+}
+
+/** Returns the fraction of a chunk's time range that lies between `from` and `through`. */
+export function overlapFraction(ref: Window, from: number, through: number): number {
+  const span = ref.throughMs - ref.fromMs;
+  if (span === 0) return 1;
+  const overlap = span - Math.max(0, from - ref.fromMs) - Math.max(0, ref.throughMs - through);
+  return Math.max(0, overlap) / span;
+}

@@ -1,0 +1,178 @@
+/**
+ * Lookups over the index head and the index tables of a bucket. A table has files from ingesters
+ * (all tenants together) and from the compactor (one tenant each); several may name one chunk.
+ */
+
+import { mapWithLookahead } from "../../../lib/concurrency/lookahead.ts";
+import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
+import { labelValue } from "../../../lib/labels/labels.ts";
+import { compileMatcher } from "../../../lib/labels/matcher.ts";
+import { distinctStreams, numbersByFingerprint } from "../../../lib/labels/stream-numbers.ts";
+import type { StreamId } from "../../../model/block.ts";
+import type { ChunkRef } from "../../../model/chunk-ref.ts";
+import { DAY_MS } from "../../../model/schema.ts";
+import { addWarning } from "../../../model/stats.ts";
+import { nsToMs } from "../../../model/time.ts";
+import type { Select } from "../../../ports/log-source.ts";
+import type { Meter } from "../../../ports/meter.ts";
+import { overlaps, type Window } from "../../tsdb/chunk-list.ts";
+import { type IndexedSeries, orderChunks } from "../../tsdb/series-cache.ts";
+import { mergeSortedStrings, sortByBytes } from "../../tsdb/strings.ts";
+import { isBoltKey, TENANT_LABEL } from "../../tsdb/table.ts";
+import { unreadable, warnUnreadable } from "../unreadable.ts";
+import { CONCURRENT_FETCHES, type IndexFiles } from "./index-files.ts";
+import type { IndexHead } from "./index-head.ts";
+import type { Lag } from "./listings.ts";
+import type { IndexSelect, OpenIndex } from "./open-index.ts";
+
+/** How often a table that keeps changing is listed. */
+const LISTINGS_MAX = 4;
+/** Chunks that ingesters no longer count are in a file that may be seconds old. */
+const UPLOADED_ONLY_LISTING_MS = 5000;
+const UNSIZED =
+  "boltdb-shipper periods are not counted, because that index has no sizes; compact migrate --index tsdb adds them";
+
+export interface IndexesOptions {
+  readonly files: IndexFiles;
+  readonly head: IndexHead;
+  /** Whether the bucket owns a table, and it may have chunks in the window. */
+  readonly isWanted: (table: string, window: Window) => boolean;
+  readonly meter: Meter;
+}
+
+/** Matters for boltdb-shipper files, which have no sizes and have their labels by day. */
+type Purpose = "chunks" | "sizes" | "labels";
+
+type Visit = (file: OpenIndex, query: IndexSelect, found: IndexedSeries[]) => void;
+
+const findSeries: Visit = (file, query, found) => file.find(query, found);
+
+export class Indexes {
+  readonly #options: IndexesOptions;
+
+  constructor(options: IndexesOptions) {
+    this.#options = options;
+  }
+
+  /** The matching series with their chunks in the range, each once. */
+  async series(select: Select, purpose: Purpose = "chunks"): Promise<IndexedSeries[]> {
+    return mergeSeries(await this.#find(select, purpose));
+  }
+
+  async streams(select: Select): Promise<StreamId[]> {
+    const streams = (await this.#find(select, "chunks")).map(({ stream }) => stream);
+    return distinctStreams([streams], numbersByFingerprint);
+  }
+
+  async labelNames(select: Select): Promise<string[]> {
+    const names = new Set([TENANT_LABEL]);
+    const unflushed = await this.#find(select, "labels", (file, query) => {
+      file.addLabelNames(query, names);
+    });
+    for (const { stream } of unflushed) for (const [name] of stream.labels) names.add(name);
+    names.delete(TENANT_LABEL);
+    return sortByBytes([...names]);
+  }
+
+  async labelValues(select: Select, name: string): Promise<string[]> {
+    if (name === TENANT_LABEL) return [];
+    const lists: string[][] = [];
+    const found = await this.#find(select, "labels", (file, query, series) => {
+      if (file.isWithin(query)) lists.push(file.reader.labelValues(name, file.matchers(query)));
+      else file.find(query, series);
+    });
+    const values = new Set(found.map(({ stream }) => labelValue(stream.labels, name)));
+    return mergeSortedStrings([...lists, sortByBytes([...values])]).filter((value) => value !== "");
+  }
+
+  /** The series that `visit` finds in the files, oldest first, and then those of the head. */
+  async #find(select: Select, purpose: Purpose, visit = findSeries): Promise<IndexedSeries[]> {
+    const matchers = select.matchers.map(compileMatcher);
+    const exact = { ...indexWindow(select), tenant: select.tenant, matchers };
+    // The head is read first: what leaves it meanwhile is in the files when they are listed.
+    const unflushed = select.uploadedOnly ? [] : this.#options.head.find(exact);
+    const found: IndexedSeries[] = [];
+    await this.#visitFiles(select, (file, key) => {
+      const isBolt = purpose !== "chunks" && isBoltKey(key);
+      if (isBolt && purpose === "sizes") return addWarning(select.stats, UNSIZED);
+      const query = isBolt ? { ...exact, ...wholeDays(exact) } : exact;
+      if (overlaps(file.reader, query)) visit(file, query, found);
+    });
+    return found.concat(unflushed);
+  }
+
+  /** The compactor may replace files meanwhile; their tables are then listed again. */
+  async #visitFiles(select: Select, visit: (file: OpenIndex, key: string) => void): Promise<void> {
+    const { files, isWanted, meter } = this.#options;
+    const { tenant, stats } = select;
+    const window = indexWindow(select);
+    const lags: Lag[] = [];
+    const freshness = {
+      lagging: (lag: Lag) => lags.push(lag),
+      maxAgeMs: select.uploadedOnly ? UPLOADED_ONLY_LISTING_MS : undefined,
+    };
+    const list = (table: string) => files.list(table, tenant, freshness);
+    const visited = new Set<string>();
+    let tables = (await files.tables(freshness)).filter((name) => isWanted(name, window)).reverse();
+    for (let round = 0; round < LISTINGS_MAX && tables.length > 0; round++) {
+      const listed = await mapConcurrent(tables, CONCURRENT_FETCHES, list);
+      const keys = listed.flat().filter((key) => !visited.has(key));
+      const opened = mapWithLookahead(keys, CONCURRENT_FETCHES, (key) =>
+        files.open(key).catch(unreadable),
+      );
+      for await (const [key, file] of opened) {
+        if (file === undefined) continue;
+        visited.add(key);
+        const problem = file instanceof Error ? file : files.use(key, file, visit);
+        if (problem !== undefined) warnUnreadable(stats, `index ${key}`, problem);
+      }
+      tables = tables.filter((_, at) => listed[at]!.some((key) => !visited.has(key)));
+    }
+    for (const table of tables) {
+      const reason = `${LISTINGS_MAX} listings named files that were gone`;
+      addWarning(stats, `index table ${table} kept changing: ${reason}`);
+    }
+    if (lags.length > 0)
+      addWarning(stats, formatLagWarning(lags.reduce((a, b) => (b.ms > a.ms ? b : a))));
+    meter.observe("loki_chunk_store_index_lookups_per_query", visited.size);
+  }
+}
+
+/** An index window excludes its end: one more millisecond keeps what shares the last one. */
+export function indexWindow({ from, through }: Select): Window {
+  return { fromMs: nsToMs(from), throughMs: nsToMs(through) + 1 };
+}
+
+/** Each stream once, with its chunks in order. The inputs are shared and stay unchanged. */
+function mergeSeries(found: readonly IndexedSeries[]): IndexedSeries[] {
+  const numbers = numbersByFingerprint([found.map(({ stream }) => stream)])[0]!;
+  const merged: IndexedSeries[] = [];
+  const combined = new Array<ChunkRef[] | undefined>(found.length);
+  for (let at = 0; at < found.length; at++) {
+    const number = numbers[at]!;
+    if (number === merged.length) {
+      merged.push(found[at]!);
+      continue;
+    }
+    combined[number] ??= merged[number]!.chunks.slice();
+    for (const ref of found[at]!.chunks) combined[number].push(ref);
+  }
+  if (merged.length === found.length) return merged;
+  return merged.map(({ stream, chunks }, number) => {
+    return { stream, chunks: combined[number] ? orderChunks(combined[number]) : chunks };
+  });
+}
+
+/** In whole minutes, so that the splits of one query give the same warning. */
+function formatLagWarning({ ms, why }: Lag): string {
+  const minutes = Math.floor(ms / 60_000);
+  const age = ["less than a minute", "a minute"][minutes] ?? `${minutes} minutes`;
+  return `the index is as it was ${age} ago: ${why.message}`;
+}
+
+function wholeDays({ fromMs, throughMs }: Window): Window {
+  return {
+    fromMs: Math.floor(fromMs / DAY_MS) * DAY_MS,
+    throughMs: Math.ceil(throughMs / DAY_MS) * DAY_MS,
+  };
+}

@@ -1,0 +1,228 @@
+/**
+ * Tests the takeover of index files and head WALs that Loki had not uploaded. The WALs are built
+ * byte by byte in Loki's format.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { InMemoryServer, START } from "../../../../fixtures/http/in-memory-server.ts";
+import { ByteWriter } from "../../../lib/bytes/writer.ts";
+import { portableCodecs } from "../../../lib/compress/codecs.ts";
+import { printLabels } from "../../../lib/labels/labels.ts";
+import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
+import { DAY_MS, type Schema } from "../../../model/schema.ts";
+import { SINGLE_TENANT } from "../../../model/tenant.ts";
+import { ENCODINGS } from "../../../ports/codecs.ts";
+import type { Journal } from "../../../ports/logger.ts";
+import { SimClock } from "../../../sim/clock.ts";
+import { MemoryObjectStore } from "../../../sim/store.ts";
+import { frameRecord } from "../../wal/frame.ts";
+import { Bucket } from "../bucket.ts";
+import { Buckets } from "../objects/buckets.ts";
+import { takeOverTsdbIndex } from "./loki-takeover.ts";
+
+const SCHEMA: Schema = [
+  {
+    fromMs: 0,
+    schema: "v13",
+    store: "tsdb",
+    objectStore: "s3",
+    indexPrefix: "index_",
+    tableMs: DAY_MS,
+  },
+];
+const TABLE = `index_${Math.floor(Number(START / 1_000_000n) / DAY_MS)}`;
+const BUILT = `multitenant/${TABLE}/1700000000-host-1700000000000000000.tsdb`;
+
+/** Creates a bucket with two chunks, and returns their index file without uploading it. */
+async function setUp() {
+  const served = await new InMemoryServer().start();
+  await served.push({ app: "a" }, [[1, "one"]]);
+  await served.push({ app: "b" }, [[2, "two"]]);
+  await served.flush();
+  const objects = new MemoryObjectStore();
+  let index = new Uint8Array(0);
+  for await (const { key } of served.objects.list("")) {
+    const bytes = (await served.objects.get(key))!;
+    if (!key.startsWith("index/")) await objects.put(key, bytes);
+    else
+      index = (
+        await portableCodecs.decompress(ENCODINGS.gzip, bytes, { sizeMax: 1 << 20 })
+      ).slice();
+  }
+  const logs: string[] = [];
+  const journal: Journal = {
+    log: (level, message) => void (level === "debug" || logs.push(`${level} ${message}`)),
+  };
+  return { objects, index, folder: new MemoryObjectStore(), journal, logs };
+}
+
+type TestEnv = Awaited<ReturnType<typeof setUp>>;
+
+function openBuckets({ objects, journal }: TestEnv): Buckets {
+  return new Buckets([
+    new Bucket({
+      objects,
+      journal,
+      codecs: portableCodecs,
+      clock: new SimClock(START),
+      schema: SCHEMA,
+      limits: { of: () => DEFAULT_LIMITS },
+      form: "plain",
+      indexPrefix: "index/",
+      uploader: "u",
+    }),
+  ]);
+}
+
+const SELECT_ALL = {
+  tenant: SINGLE_TENANT,
+  matchers: [],
+  from: START - 10n ** 15n,
+  through: START + 10n ** 15n,
+};
+
+/** Streams with the number of their chunks, as a new process finds them. */
+async function streams(env: TestEnv): Promise<Record<string, number>> {
+  const found = await openBuckets(env).source.streams(SELECT_ALL);
+  return Object.fromEntries(
+    found.map(({ stream, spans }) => [printLabels(stream.labels), spans.length]),
+  );
+}
+
+async function takeOver(env: TestEnv): Promise<void> {
+  const { folder, journal } = env;
+  await takeOverTsdbIndex({ folder, buckets: openBuckets(env), journal });
+}
+
+/** Parses the bucket's chunk keys, `fake/<fingerprint>/<from>:<through>:<checksum>`. */
+async function listChunks({ objects }: TestEnv) {
+  const keys = (await Array.fromAsync(objects.list("fake/"))).map(({ key }) => key);
+  return keys.map((key) => {
+    const [, fingerprint, rest = ""] = key.split("/");
+    const [from, through, checksum] = rest.split(":").map((hex) => BigInt(`0x${hex}`));
+    return {
+      fingerprint: BigInt(`0x${fingerprint}`),
+      from: from!,
+      through: through!,
+      checksum: Number(checksum),
+    };
+  });
+}
+
+type Chunk = Awaited<ReturnType<typeof listChunks>>[number];
+
+function seriesRecord(type: 0 | 2, ref: bigint, app: string, fingerprint: bigint): Uint8Array {
+  const out = new ByteWriter();
+  out.u8(type);
+  out.string("fake");
+  if (type === 2) out.u64(fingerprint);
+  out.u8(1);
+  out.u64(ref);
+  out.uvarint(2);
+  for (const text of ["__name__", "logs", "app", app]) out.string(text);
+  return out.take();
+}
+
+function chunksRecord(ref: bigint, list: readonly Chunk[]): Uint8Array {
+  const out = new ByteWriter();
+  out.u8(1);
+  out.string("fake");
+  out.u64(ref);
+  out.uvarint(list.length);
+  for (const { from, through, checksum } of list) {
+    out.u64(from);
+    out.u64(through);
+    for (const word of [checksum, 1, 1]) out.u32(word);
+  }
+  return out.take();
+}
+
+function segment(...records: readonly Uint8Array[]): Uint8Array {
+  const out = new ByteWriter();
+  let offset = 0;
+  for (const record of records) offset = frameRecord(out, offset, record);
+  return out.take();
+}
+
+test("index files that were built are uploaded under their names and removed", async () => {
+  const env = await setUp();
+  assert.deepEqual(await streams(env), {});
+  await env.folder.put(BUILT, env.index);
+  await env.folder.put("uploader/name", new Uint8Array(3));
+  await takeOver(env);
+  assert.deepEqual(await streams(env), { '{app="a"}': 1, '{app="b"}': 1 });
+  const keys = (await Array.fromAsync(env.objects.list("index/"))).map(({ key }) => key);
+  assert.deepEqual(keys, [`index/${TABLE}/1700000000-host-1700000000000000000.tsdb.gz`]);
+  const left = (await Array.fromAsync(env.folder.list(""))).map(({ key }) => key);
+  assert.deepEqual(left, ["uploader/name"]);
+});
+
+test("both WAL layouts and both series record types are read, without duplicate chunks", async () => {
+  const env = await setUp();
+  const all = await listChunks(env);
+  const served = await new InMemoryServer().start();
+  await served.push({ app: "a" }, [[1, "one"]]);
+  await served.flush();
+  const ofA = (await listChunks({ ...env, objects: served.objects }))[0]!.fingerprint;
+  const a = all.filter(({ fingerprint }) => fingerprint === ofA);
+  const b = all.filter(({ fingerprint }) => fingerprint !== ofA);
+  await env.folder.put(
+    "wal/s3_2020-01-01/1700000000/00000000",
+    segment(seriesRecord(2, 1n, "b", b[0]!.fingerprint), chunksRecord(1n, b)),
+  );
+  // The WAL continues in a second segment that repeats a chunk.
+  await env.folder.put("wal/s3_2020-01-01/1700000000/00000001", segment(chunksRecord(1n, b)));
+  await env.folder.put(
+    "wal/1699990000/00000000",
+    segment(seriesRecord(0, 1n, "a", 0n), chunksRecord(1n, a)),
+  );
+  await takeOver(env);
+  assert.deepEqual(await streams(env), { '{app="a"}': 1, '{app="b"}': 1 });
+  assert.deepEqual(await Array.fromAsync(env.folder.list("")), []);
+});
+
+test("a corrupt file is kept, a corrupt record is skipped, and both are logged", async () => {
+  const env = await setUp();
+  const all = await listChunks(env);
+  await env.folder.put(BUILT, env.index.slice(0, 90));
+  await env.folder.put("multitenant/other_123/1-x-1.tsdb", env.index);
+  const log = segment(
+    seriesRecord(2, 1n, "b", all[0]!.fingerprint),
+    chunksRecord(9n, all),
+    chunksRecord(1n, [all[0]!]),
+  );
+  await env.folder.put("wal/1699990000/00000000", log);
+  await takeOver(env);
+  assert.deepEqual(Object.values(await streams(env)), [1]);
+  const left = (await Array.fromAsync(env.folder.list(""))).map(({ key }) => key);
+  assert.deepEqual(left, [BUILT, "multitenant/other_123/1-x-1.tsdb"]);
+  assert.deepEqual(env.logs, [
+    "warn index file of an earlier Loki is left alone",
+    "warn index file of an earlier Loki is left alone",
+    "warn damage in a head's log",
+    "info uploading tables",
+    "info took over the index that an earlier Loki left",
+  ]);
+});
+
+test("nothing is removed that could not be uploaded", async () => {
+  const env = await setUp();
+  const all = await listChunks(env);
+  await env.folder.put(
+    "wal/1/00000000",
+    segment(seriesRecord(2, 1n, "b", all[0]!.fingerprint), chunksRecord(1n, all)),
+  );
+  await env.folder.put(BUILT, env.index);
+  env.objects.faults.add({ op: "put", path: "index/*" });
+  await assert.rejects(takeOver(env));
+  assert.equal((await Array.fromAsync(env.folder.list(""))).length, 2);
+  env.objects.faults.clear();
+  await takeOver(env);
+  assert.deepEqual(await Array.fromAsync(env.folder.list("")), []);
+});
+
+test("an empty directory is ignored silently", async () => {
+  const env = await setUp();
+  await takeOver(env);
+  assert.deepEqual(env.logs, []);
+});

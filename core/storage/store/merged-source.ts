@@ -1,0 +1,53 @@
+/** Combines several log sources into one by merging their results. */
+
+import { distinctStreams, numbersByLabels } from "../../lib/labels/stream-numbers.ts";
+import type { LogSource, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
+import { mergeSortedStrings } from "../tsdb/strings.ts";
+
+/** The sources are queried in turn, in the order in which data moves between them. */
+export function joinSources(sources: readonly LogSource[]): LogSource {
+  if (sources.length === 1) return sources[0]!;
+  async function queryAll<T>(
+    merge: (lists: T[][]) => T[],
+    query: (source: LogSource) => Promise<T[]>,
+  ) {
+    const lists: T[][] = [];
+    for (const source of sources) {
+      const found = await query(source);
+      if (found.length > 0) lists.push(found);
+    }
+    // Fast path: the result of a single source has no duplicates.
+    return lists.length <= 1 ? (lists[0] ?? []) : merge(lists);
+  }
+  const concat = (lists: StreamSpans[][]) => lists.flat();
+  return {
+    streams: (select) => queryAll(concat, (source) => source.streams(select)),
+    labelNames: (select) => queryAll(mergeSortedStrings, (source) => source.labelNames(select)),
+    labelValues: (select, name) =>
+      queryAll(mergeSortedStrings, (source) => source.labelValues(select, name)),
+    series: (select) => queryAll(distinctStreams, (source) => source.series(select)),
+    volume: (select) => queryAll(sumVolumes, (source) => source.volume(select)),
+  };
+}
+
+function add(a: StreamVolume, b: StreamVolume): StreamVolume {
+  return {
+    stream: a.stream,
+    chunks: a.chunks + b.chunks,
+    entries: a.entries + b.entries,
+    bytes: a.bytes + b.bytes,
+  };
+}
+
+/** Adds up by stream. Each list has a stream at most once. */
+export function sumVolumes(results: readonly (readonly StreamVolume[])[]): StreamVolume[] {
+  const numbers = numbersByLabels(results.map((found) => found.map(({ stream }) => stream)));
+  const sums: StreamVolume[] = [];
+  results.forEach((found, list) => {
+    found.forEach((volume, at) => {
+      const number = numbers[list]![at]!;
+      sums[number] = number === sums.length ? volume : add(sums[number]!, volume);
+    });
+  });
+  return sums;
+}

@@ -1,0 +1,83 @@
+/**
+ * Applies a bucket's prefix and `chunk_delimiter`. Objects are written under Loki's names, in which the delimiter
+ * replaces the colons. Earlier releases kept the colons below a prefix, so reads, listings and deletes cover both.
+ */
+import { compareText } from "../../../lib/bytes/text.ts";
+import type { ObjectInfo, ObjectStore } from "../../../ports/object-store.ts";
+import { mergeListings } from "../../objstore/bucket-sharding.ts";
+import { ChunkNames } from "../../objstore/chunk-names.ts";
+import { prefixedStore } from "./prefixed.ts";
+
+/** `prefix` is "" or ends in "/". */
+export function bucketView(bucket: ObjectStore, prefix: string, delimiter = ":"): ObjectStore {
+  const legacy = prefixedStore(bucket, prefix);
+  if (delimiter === ":") return legacy;
+  const renamedPrefix = prefix.split(":").join(delimiter);
+  const current = renamedPrefix === prefix ? legacy : prefixedStore(bucket, renamedPrefix);
+  const stores = [...new Set([current, legacy])];
+  const names = new ChunkNames(delimiter);
+  const isRenamed = (key: string) => current !== legacy || names.stored(key) !== key;
+  /** Restores the colons in the keys, then sorts and deduplicates them. */
+  const restore = (objects: readonly ObjectInfo[]) =>
+    objects
+      .map((info) => ({ ...info, key: names.key(info.key) }))
+      .sort((a, b) => compareText(a.key, b.key))
+      .filter(({ key }, index, all) => key !== all[index - 1]?.key);
+
+  return {
+    async get(key, options = {}) {
+      const name = names.stored(key);
+      if (!isRenamed(key)) return await current.get(name, options);
+      // Waiting for a lagging store comes last, or each legacy chunk would pay for it.
+      const once = { ...options, named: false };
+      const bytes = (await current.get(name, once)) ?? (await legacy.get(key, once));
+      return bytes ?? (options.named ? await current.get(name, options) : undefined);
+    },
+
+    async put(key, bytes, options = {}) {
+      if (options.ifAbsent && isRenamed(key)) {
+        const probe = { ...options, range: { offset: 0, size: 0 } };
+        if ((await legacy.get(key, probe)) !== undefined) return false;
+      }
+      return await current.put(names.stored(key), bytes, options);
+    },
+
+    async delete(key, options) {
+      if (isRenamed(key)) await legacy.delete(key, options);
+      await current.delete(names.stored(key), options);
+    },
+
+    async *list(prefix, { startAfter = "", ...options } = {}) {
+      const wider = { ...options, startAfter: streamPrefix(startAfter) };
+      const listings = stores.map(async function* (store) {
+        yield* store.list(prefix.split(":")[0]!, wider);
+      });
+      const isWanted = ({ key }: ObjectInfo) =>
+        key.startsWith(prefix) && compareText(key, startAfter) > 0;
+      let group: ObjectInfo[] = [];
+      for await (const info of mergeListings(listings)) {
+        if (group.length > 0 && streamPrefix(info.key) !== streamPrefix(group[0]!.key)) {
+          yield* restore(group).filter(isWanted);
+          group = [];
+        }
+        group.push(info);
+      }
+      yield* restore(group).filter(isWanted);
+    },
+
+    async folders(prefix, options) {
+      const found = await Promise.all(stores.map((store) => store.folders(prefix, options)));
+      return {
+        folders: [...new Set(found.flatMap(({ folders }) => folders))].sort(compareText),
+        objects: restore(found.flatMap(({ objects }) => objects)),
+      };
+    },
+  };
+}
+
+/** Tenant and start of the fingerprint. Renaming changes the order only among keys that share it. */
+const STREAM = /^[^/]+\/[0-9a-f]{4}/;
+
+function streamPrefix(key: string): string {
+  return STREAM.exec(key)?.[0] ?? key;
+}

@@ -1,0 +1,75 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Unavailable } from "../../../model/errors.ts";
+import { NOOP_LOGGER } from "../../../ports/logger.ts";
+import { objectStoreContract } from "../../../ports/object-store.contract.ts";
+import type { CallOptions } from "../../../ports/object-store.ts";
+import { SimClock } from "../../../sim/clock.ts";
+import { MemoryObjectStore } from "../../../sim/store.ts";
+import { StoreCalls } from "./shutdown-timeout.ts";
+
+objectStoreContract("among calls", async () =>
+  new StoreCalls({ clock: new SimClock(), journal: NOOP_LOGGER }).through(new MemoryObjectStore()),
+);
+
+const BOUNDS = { silenceMs: 3000, totalMs: 20_000 };
+
+/** Creates a store whose abortable `get` takes as many seconds as its key says. */
+function setUp() {
+  const clock = new SimClock();
+  const logs: string[] = [];
+  const calls = new StoreCalls({
+    clock,
+    journal: { log: (level, _, fields) => logs.push(`${level} ${JSON.stringify(fields)}`) },
+  });
+  const memory = new MemoryObjectStore();
+  const store = calls.through(
+    Object.assign(memory, {
+      get: async (key: string, { signal }: CallOptions = {}) => {
+        await clock.sleep(1000 * Number(key), signal);
+        signal?.throwIfAborted();
+        return new Uint8Array();
+      },
+    }),
+  );
+  const done = new AbortController();
+  return { clock, logs, calls, store, done };
+}
+
+test("stalled calls are aborted together, and later calls fail immediately", async () => {
+  const { clock, logs, calls, store, done } = setUp();
+  const early = assert.rejects(store.get("1000"), Unavailable);
+  await clock.advance(60_000);
+  const over = calls.bound(BOUNDS, done.signal);
+  const late = assert.rejects(store.get("2000", { signal: done.signal }), Unavailable);
+  await clock.advance(2999);
+  assert.deepEqual(logs, []);
+  await clock.advance(1);
+  await Promise.all([early, late, over]);
+  assert.deepEqual(logs, ['warn {"calls":2,"after_ms":3000}']);
+  await assert.rejects(store.put("a", new Uint8Array()), Unavailable);
+});
+
+test("calls to a responsive store continue until the total timeout", async () => {
+  const { clock, logs, calls, store, done } = setUp();
+  void calls.bound(BOUNDS, done.signal);
+  // Idle time does not count as a stall.
+  await clock.advance(5000);
+  const responses = Array.from({ length: 30 }, (_, second) => store.get(`${second + 1}`));
+  const ends = Promise.allSettled(responses);
+  await clock.advance(30_000);
+  const got = (await ends).filter(({ status }) => status === "fulfilled").length;
+  assert.equal(got, 15);
+  assert.deepEqual(logs, ['warn {"calls":15,"after_ms":20000}']);
+});
+
+test("a shutdown that finishes in time aborts nothing", async () => {
+  const { clock, logs, calls, store, done } = setUp();
+  const watching = calls.bound(BOUNDS, done.signal);
+  await clock.advance(1000);
+  done.abort();
+  await watching;
+  await clock.advance(60_000);
+  assert.equal(await store.put("a", new Uint8Array()), true);
+  assert.deepEqual(logs, []);
+});

@@ -1,0 +1,208 @@
+/** A LogSource over a bucket. It looks up chunks in the index and returns each as a span. */
+
+import { Pacer } from "../../lib/concurrency/pacer.ts";
+import type { StreamId } from "../../model/block.ts";
+import type { ChunkRef } from "../../model/chunk-ref.ts";
+import { Corrupt, LimitExceeded } from "../../model/errors.ts";
+import type { LimitsProvider } from "../../model/limits.ts";
+import { msToNs } from "../../model/time.ts";
+import type { ChunkIndex } from "../../ports/chunk-index.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Codecs } from "../../ports/codecs.ts";
+import type {
+  BlockHandle,
+  LogSource,
+  RowSelection,
+  Select,
+  Span,
+  SpanData,
+  StreamSpans,
+  StreamVolume,
+} from "../../ports/log-source.ts";
+import type { Meter } from "../../ports/meter.ts";
+import type { IndexedSeries } from "../tsdb/series-cache.ts";
+import type { ChunkStore } from "./chunks/chunk-store.ts";
+import { estimateVolume, SMALL_BYTES } from "./index/estimate-volume.ts";
+import { type Indexes, indexWindow } from "./index/index-lookup.ts";
+import { openSpan } from "./open-span.ts";
+import type { ChunkLocation } from "./sink.ts";
+import { warnUnreadable } from "./unreadable.ts";
+
+/** Bytes that a chunk object takes for each KiB of lines, for bounding what is fetched ahead. */
+const COMPRESSED_BYTES_PER_KB = 300;
+/** The initial size estimate for chunks whose index records no size. */
+const TYPICAL_KB = 1024;
+/** Up to this many chunks, volumes use the exact sizes of small ones. With more, rounding evens out. */
+const EXACT_CHUNKS_MAX = 64;
+
+interface StoreOptions {
+  readonly chunks: ChunkStore;
+  readonly indexes: Indexes;
+  readonly segments: ChunkIndex;
+  readonly codecs: Codecs;
+  readonly clock: Clock;
+  readonly limits: LimitsProvider;
+  readonly meter: Meter;
+}
+
+export class StoreSource implements LogSource {
+  readonly #options: StoreOptions;
+  readonly #typical = { kb: TYPICAL_KB };
+
+  constructor(options: StoreOptions) {
+    this.#options = options;
+  }
+
+  async streams(select: Select): Promise<StreamSpans[]> {
+    const { indexes, limits, meter, clock } = this.#options;
+    const found = await indexes.series(select);
+    const { maxChunksPerQuery } = limits.of(select.tenant);
+    const count = countChunks(found);
+    if (select.stats !== undefined) select.stats.chunksRef += count;
+    meter.observe("loki_chunk_store_chunks_per_query", count);
+    if (maxChunksPerQuery > 0 && count > maxChunksPerQuery) {
+      throw new LimitExceeded(
+        "max_chunks_per_query",
+        `the query would fetch too many chunks (${count} > max_chunks_per_query ${maxChunksPerQuery}): ` +
+          "narrow the time range or the selector",
+      );
+    }
+    const pacer = new Pacer(clock, select.signal);
+    const streams: StreamSpans[] = [];
+    const reader = this.#reader(select);
+    for (const { stream, chunks } of found) {
+      streams.push({ stream, spans: chunks.map((ref) => new ChunkSpan(reader, stream, ref)) });
+      if (streams.length % 256 === 0) await pacer.step();
+    }
+    return streams;
+  }
+
+  labelNames(select: Select): Promise<string[]> {
+    return this.#options.indexes.labelNames(select);
+  }
+
+  labelValues(select: Select, name: string): Promise<string[]> {
+    return this.#options.indexes.labelValues(select, name);
+  }
+
+  series(select: Select): Promise<StreamId[]> {
+    return this.#options.indexes.streams(select);
+  }
+
+  async volume(select: Select): Promise<StreamVolume[]> {
+    let found = await this.#options.indexes.series(select, "sizes");
+    if (countChunks(found) <= EXACT_CHUNKS_MAX) {
+      found = await Promise.all(found.map((series) => this.#withExactSizes(series, select)));
+    }
+    const window = { ...indexWindow(select), wholeKb: select.wholeKb };
+    return found.map((series) => {
+      const { chunks, entries, bytes } = estimateVolume(series.chunks, window);
+      return { stream: series.stream, chunks, entries, bytes };
+    });
+  }
+
+  /** A chunk of a stream, whether the index names it or not. */
+  span(select: Select, stream: StreamId, ref: ChunkRef): Span {
+    if (select.stats !== undefined) select.stats.chunksRef++;
+    return new ChunkSpan(this.#reader(select), stream, ref);
+  }
+
+  #reader(select: Select): ChunkReader {
+    const typical = this.#typical;
+    return { ...this.#options, select, typical, defaultKb: Math.ceil(typical.kb) };
+  }
+
+  /** The index rounds to whole KiB, which can zero or double the size of a small stream. */
+  async #withExactSizes({ stream, chunks }: IndexedSeries, { tenant, signal, wholeKb }: Select) {
+    const sized = chunks.map(async (ref) => {
+      if (ref.kb * 1024 >= SMALL_BYTES || (wholeKb && ref.kb > 0)) return ref;
+      const location = { tenant, fingerprint: stream.fingerprint, ref };
+      return { ...ref, kb: await this.#options.chunks.exactKb(location, signal) };
+    });
+    return { stream, chunks: await Promise.all(sized) };
+  }
+}
+
+function countChunks(found: readonly IndexedSeries[]): number {
+  return found.reduce((sum, { chunks }) => sum + chunks.length, 0);
+}
+
+interface ChunkReader extends StoreOptions {
+  readonly select: Select;
+  /** A running estimate, for chunks whose index has no size. */
+  readonly typical: { kb: number };
+  /** Its value when the query began: the size of a span must not change. */
+  readonly defaultKb: number;
+}
+
+/**
+ * A query creates one for each of thousands of chunks and prunes most, so nothing is computed ahead.
+ * The fields are only declared, because field initializers are slow until they are compiled.
+ */
+class ChunkSpan implements Span, ChunkLocation {
+  declare readonly tenant: string;
+  declare readonly fingerprint: bigint;
+  declare readonly ref: ChunkRef;
+  declare readonly index: ChunkIndex;
+  declare private readonly reader: ChunkReader;
+  declare private fetchedBytes: number;
+
+  constructor(reader: ChunkReader, stream: StreamId, ref: ChunkRef) {
+    this.tenant = reader.select.tenant;
+    this.fingerprint = stream.fingerprint;
+    this.ref = ref;
+    this.index = reader.segments;
+    this.reader = reader;
+    this.fetchedBytes = 0;
+  }
+
+  get lineBytes(): number {
+    return 1024 * (this.ref.entries === 0 ? this.reader.defaultKb : this.ref.kb);
+  }
+
+  get bytes(): number {
+    return (this.lineBytes / 1024) * COMPRESSED_BYTES_PER_KB;
+  }
+
+  get stored(): this {
+    return this;
+  }
+
+  get minTime(): bigint {
+    return msToNs(this.ref.fromMs);
+  }
+
+  /** The index rounds up to the millisecond, so this bound is never too early. */
+  get maxTime(): bigint {
+    return msToNs(this.ref.throughMs);
+  }
+
+  held(): number {
+    return this.fetchedBytes;
+  }
+
+  async open(selection?: RowSelection): Promise<BlockHandle[]> {
+    const { codecs, select } = this.reader;
+    const data = await this.data(selection);
+    return data === undefined ? [] : await openSpan(data, { codecs, stats: select.stats });
+  }
+
+  /** Fetches the chunk. An unreadable one yields a warning instead of failing the query. */
+  async data(selection?: RowSelection): Promise<SpanData | undefined> {
+    const { chunks, clock, typical, select } = this.reader;
+    const { stats, signal } = select;
+    const started = clock.ticksMs();
+    try {
+      const object = await chunks.get(this, signal, stats);
+      if (stats !== undefined) stats.chunksDownloadMs += clock.ticksMs() - started;
+      if (object === undefined) throw new Corrupt("no such object");
+      this.fetchedBytes = object.chunk.length;
+      typical.kb +=
+        (Math.max(TYPICAL_KB, this.fetchedBytes / COMPRESSED_BYTES_PER_KB) - typical.kb) / 8;
+      return { kind: "chunk", name: chunks.keyOf(this), chunk: object.chunk, selection };
+    } catch (error) {
+      warnUnreadable(stats, `chunk ${chunks.keyOf(this)}`, error);
+      return undefined;
+    }
+  }
+}
