@@ -162,7 +162,7 @@ class Process {
   #isDead = false;
 
   constructor(disk: SmallDisk, acknowledged: string[] = []) {
-    const deps = { codecs: portableCodecs, clock: this.#clock, limits, journal: NOOP_LOGGER };
+    const deps = { codecs: portableCodecs, clock: this.#clock, limits, logger: NOOP_LOGGER };
     const objects = new DiskObjectStore(join(disk.folder, "bucket"));
     const bucket = new Bucket({
       ...deps,

@@ -13,7 +13,7 @@ import type { Inspector } from "../../core/agent/pipeline.ts";
 import { PipelineMetrics } from "../../core/agent/pipeline-metrics.ts";
 import { EntryProcessor, type Put } from "../../core/agent/processor.ts";
 import type { TargetStatus } from "../../core/agent/status-pages.ts";
-import type { Journal } from "../../core/ports/logger.ts";
+import type { Logger } from "../../core/ports/logger.ts";
 import { Metrics } from "../../core/server/telemetry/metrics.ts";
 import { runtime } from "../platform/runtime.ts";
 import { createJobs } from "./jobs.ts";
@@ -25,7 +25,7 @@ import { openSources, type Sources } from "./sources/open-sources.ts";
 
 export interface AgentOptions {
   readonly config: AgentConfig;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Metrics;
   /** Exit after reading the input that exists now. */
   readonly isOnce?: boolean;
@@ -56,7 +56,7 @@ export class Agent {
    * releases the resources.
    */
   static async open(options: AgentOptions): Promise<Agent> {
-    const { config, journal, meter, show, isOnce = false, progress } = options;
+    const { config, logger, meter, show, isOnce = false, progress } = options;
     const { clock, random } = runtime;
     const metrics = new PipelineMetrics(clock);
     const jobs = createJobs(config, { ...options, metrics });
@@ -73,7 +73,7 @@ export class Agent {
     );
     try {
       const isBehind = () => sink.isBehind?.() ?? false;
-      const deps = { processor, isBehind, saved: sink.saved, isOnce, clock, journal, meter };
+      const deps = { processor, isBehind, saved: sink.saved, isOnce, clock, logger, meter };
       const sources = await openSources(jobs, config.settings, deps);
       return new Agent(options, { ...sources, processor, sink, metrics });
     } catch (error) {

@@ -3,7 +3,7 @@
 import { asMillis, asString } from "../../core/agent/config/values.ts";
 import type { Item } from "../../core/config/value.ts";
 import type { HttpListener } from "../../core/ports/http-server.ts";
-import type { Journal } from "../../core/ports/logger.ts";
+import type { Logger } from "../../core/ports/logger.ts";
 import { listen } from "../platform/listen.ts";
 import { readTextFile } from "../platform/text-file.ts";
 import { isTlsEnabled, readTls } from "../server/auth/listener-tls.ts";
@@ -17,7 +17,7 @@ const CLIENT_AUTH = ["", "NoClientCert", "VerifyClientCertIfGiven", "RequireAndV
 export async function openListener(
   settings: Item,
   handle: RequestHandler,
-  journal: Journal,
+  logger: Logger,
 ): Promise<HttpListener> {
   const config = { text: (path: string) => asString(settings[path]) };
   const prefix = `/${config.text("server.http_path_prefix")}/`.replace(/\/+/g, "/");
@@ -33,7 +33,7 @@ export async function openListener(
     bodyBytesMax: Number.MAX_SAFE_INTEGER,
     idleMs: asMillis(settings["server.http_server_idle_timeout"]),
     writeMs: asMillis(settings["server.http_server_write_timeout"]),
-    failed: (error: Error) => journal.log("error", "request failed", { err: error }),
+    failed: (error: Error) => logger.log("error", "request failed", { err: error }),
     fetch: (request: Request) => {
       const { pathname } = new URL(request.url, "http://localhost");
       return handle(request, pathname.startsWith(prefix) ? pathname.slice(prefix.length - 1) : "");
@@ -47,7 +47,7 @@ export async function openListener(
           { ...options, tls },
           listen,
         ));
-    journal.log("info", "server listening on addresses", { http: listening.url });
+    logger.log("info", "server listening on addresses", { http: listening.url });
     return listening;
   } catch (error) {
     const address = `${options.hostname}:${options.port} (server.http_listen_port)`;

@@ -6,14 +6,14 @@ import { PipelineMetrics } from "../../core/agent/pipeline-metrics.ts";
 import type { Job } from "../../core/agent/processor.ts";
 import type { StageDeps } from "../../core/agent/stage.ts";
 import { sprigFunctions } from "../../core/lib/template/sprig/sprig.ts";
-import { type Journal, NOOP_LOGGER } from "../../core/ports/logger.ts";
+import { type Logger, NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { type Meter, NOOP_METER } from "../../core/ports/meter.ts";
 import { runtime } from "../platform/runtime.ts";
 import { LineSplitter } from "./files/line-splitter.ts";
 import { errorMessage } from "./sources/source.ts";
 
 export interface JobDeps {
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
   readonly metrics: PipelineMetrics;
   readonly inspector?: Inspector | undefined;
@@ -38,19 +38,19 @@ export function createJobs(
 }
 
 /** Throws the errors that starting the jobs would. */
-export function checkJobs(config: AgentConfig, journal = NOOP_LOGGER): void {
-  createJobs(config, { journal, meter: NOOP_METER, metrics: new PipelineMetrics(runtime.clock) });
+export function checkJobs(config: AgentConfig, logger = NOOP_LOGGER): void {
+  createJobs(config, { logger, meter: NOOP_METER, metrics: new PipelineMetrics(runtime.clock) });
 }
 
 function createJob({ jobName, stages }: ScrapeConfig, deps: JobDeps): Job {
   const { clock, random, search } = runtime;
-  const { journal, meter, metrics, inspector } = deps;
+  const { logger, meter, metrics, inspector } = deps;
   const stageDeps: StageDeps = {
     clock,
     random,
     search,
     meter,
-    journal,
+    logger,
     metrics,
     functions: sprigFunctions({ random, environment: process.env }),
     openGeoIpDatabase,

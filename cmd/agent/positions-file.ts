@@ -32,7 +32,7 @@ import {
   parseVersionedJson,
   UnknownVersion,
 } from "../../core/lib/bytes/versioned-json.ts";
-import { type Journal, NOOP_LOGGER } from "../../core/ports/logger.ts";
+import { type Logger, NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { errorMessage } from "./sources/source.ts";
 
 interface SavedState {
@@ -82,8 +82,8 @@ export function lockPositions({ folder }: PositionsLocation): () => void {
 const EMPTY_STATE: SavedState = { clients: {}, sources: {}, gone: [] };
 
 /** Throws if the positions file is invalid, unless `ignoresInvalid` is set. */
-export function loadPositions(location: PositionsLocation, journal = NOOP_LOGGER): CommittedState {
-  const { clients, sources, gone } = readState(join(location.folder, STATE_FILE), journal);
+export function loadPositions(location: PositionsLocation, logger = NOOP_LOGGER): CommittedState {
+  const { clients, sources, gone } = readState(join(location.folder, STATE_FILE), logger);
   const unlisted = new Set(gone);
   const offsets = readOffsets(location.file, location.ignoresInvalid);
   const positions = new Map<string, Position>();
@@ -134,7 +134,7 @@ function writeAtomically(path: string, text: string): void {
   renameSync(temporary, path);
 }
 
-function readState(path: string, journal: Journal): SavedState {
+function readState(path: string, logger: Logger): SavedState {
   if (!existsSync(path)) return EMPTY_STATE;
   try {
     return {
@@ -144,7 +144,7 @@ function readState(path: string, journal: Journal): SavedState {
   } catch (error) {
     if (error instanceof UnknownVersion) throw new Error(`${path}: ${error.message}`);
     const text = "files are known by their names alone, and what is in the queue is sent again";
-    journal.log("warn", text, { path, error: errorMessage(error) });
+    logger.log("warn", text, { path, error: errorMessage(error) });
     return EMPTY_STATE;
   }
 }

@@ -41,16 +41,16 @@ export class Reloader implements ReloadableAgent {
   }
 
   async reload(): Promise<void> {
-    const { journal, meter } = this.#options;
+    const { logger, meter } = this.#options;
     try {
       await this.#mutex.run(() => this.#applyNewConfig());
     } catch (error) {
       meter.count("promtail_config_reload_fail_total", 1);
-      journal.log("error", "failed to reload config", { error: errorMessage(error) });
+      logger.log("error", "failed to reload config", { error: errorMessage(error) });
       throw error;
     }
     meter.count("promtail_config_reload_success_total", 1);
-    journal.log("info", "the configuration was reloaded");
+    logger.log("info", "the configuration was reloaded");
   }
 
   async #applyNewConfig(): Promise<void> {

@@ -15,9 +15,9 @@ import { AGENT_FAMILIES } from "../../core/agent/metric-families.ts";
 import { ConfigError } from "../../core/config/config-error.ts";
 import { expandEnvironment } from "../../core/config/expand.ts";
 import { isOn } from "../../core/config/flags.ts";
-import type { Journal, Level } from "../../core/ports/logger.ts";
+import type { Level, Logger } from "../../core/ports/logger.ts";
 import { Metrics } from "../../core/server/telemetry/metrics.ts";
-import { stderrJournal } from "../platform/journal.ts";
+import { stderrLogger } from "../platform/logger.ts";
 import { INTERRUPTED, onStop } from "../platform/stop-signals.ts";
 import { readTextFile } from "../platform/text-file.ts";
 import { VERSION } from "../platform/version.ts";
@@ -56,7 +56,7 @@ export async function runAgent(rawArgs: readonly string[]): Promise<number> {
     if (isOn(flags["print-config-stderr"])) console.error(`---\n${printAgentConfig(config)}`);
     if (isOn(flags["check-syntax"])) {
       if (!flags["config.file"]) return printResult("Invalid config file", 1);
-      checkJobs(config, stderrJournal("warn"));
+      checkJobs(config, stderrLogger("warn"));
       return printResult("Valid config file! No syntax issues found", 0);
     }
   } catch (error) {
@@ -91,16 +91,16 @@ async function load({ layer, process: flags }: ParsedFlags): Promise<AgentConfig
 async function start(config: AgentConfig, parsed: ParsedFlags): Promise<number> {
   const { settings } = config;
   const format = settings["server.log_format"] === "json" ? "json" : "logfmt";
-  const journal = stderrJournal(settings["server.log_level"] as Level, format);
+  const logger = stderrLogger(settings["server.log_level"] as Level, format);
   if (isOn(parsed.process["log-config-reverse-order"]))
     for (const line of printAgentConfig(config).trimEnd().split("\n").reverse())
-      journal.log("info", line);
+      logger.log("info", line);
   const controller = new AbortController();
   const removeSignalHandlers = onStop(["SIGINT", "SIGTERM"], () => controller.abort(INTERRUPTED));
   watchGarbage(controller.signal, GC_OPTIONS);
   const options = {
     config,
-    journal,
+    logger,
     meter: createMetrics(),
     ...resolveModes(config, parsed, () => controller.abort(0)),
   };
@@ -109,7 +109,7 @@ async function start(config: AgentConfig, parsed: ParsedFlags): Promise<number> 
     await serve(options, () => load(parsed), controller.signal);
     return 0;
   } catch (error) {
-    journal.log("error", "error creating promtail", { error: errorMessage(error) });
+    logger.log("error", "error creating promtail", { error: errorMessage(error) });
     return 1;
   } finally {
     removeSignalHandlers();
@@ -154,19 +154,19 @@ async function runOnce(options: AgentOptions, signal: AbortSignal): Promise<numb
   const bar = new Progress("ingest", { quiet: options.inspector !== undefined });
   let count = 0;
   let errors = 0;
-  const journal: Journal = {
+  const logger: Logger = {
     log: (level, message, fields) => {
       if (level === "error") errors++;
       bar.done();
-      options.journal.log(level, message, fields);
+      options.logger.log(level, message, fields);
     },
   };
   const progress = (lines: number, bytes: number) => {
     count += lines;
     bar.add({ lines, bytes, total: 0 });
   };
-  const agent = await Agent.open({ ...options, journal, progress });
-  await agent.run(signal).catch((error) => journal.log("error", errorMessage(error)));
+  const agent = await Agent.open({ ...options, logger, progress });
+  await agent.run(signal).catch((error) => logger.log("error", errorMessage(error)));
   bar.done();
   const end = signal.aborted
     ? "read, then interrupted"
@@ -182,22 +182,22 @@ async function serve(
   load: () => Promise<AgentConfig>,
   signal: AbortSignal,
 ): Promise<void> {
-  const { config, journal, show } = options;
+  const { config, logger, show } = options;
   const reloader = new Reloader(await Agent.open(options), options, load);
   const onListenError = async (error: unknown) => {
     // A dry run may run next to the real agent, which already holds the port.
-    if (show !== undefined) return void journal.log("warn", errorMessage(error));
+    if (show !== undefined) return void logger.log("warn", errorMessage(error));
     await reloader.run(AbortSignal.abort());
     throw error;
   };
   const server =
     config.settings["server.disable"] === true
       ? undefined
-      : await openListener(config.settings, agentRoutes(reloader), journal).catch(onListenError);
+      : await openListener(config.settings, agentRoutes(reloader), logger).catch(onListenError);
   // The reloader has already logged any failure.
   const reload = () => void reloader.reload().catch(() => {});
   process.on("SIGHUP", reload);
-  journal.log("info", "Starting lokits ingest", { version: VERSION });
+  logger.log("info", "Starting lokits ingest", { version: VERSION });
   try {
     await reloader.run(signal);
   } finally {

@@ -11,7 +11,7 @@ import { Recovery } from "../../core/ingest/ingester/wal-replay.ts";
 import { NOOP_METER } from "../../core/ports/meter.ts";
 import type { Damage } from "../../core/storage/wal/damage.ts";
 import { replay } from "../../core/storage/wal/replay.ts";
-import { stderrJournal } from "../platform/journal.ts";
+import { stderrLogger } from "../platform/logger.ts";
 import { runtime } from "../platform/runtime.ts";
 import { openWritableBuckets } from "../stores/bucket.ts";
 import { COMMAND_LIMITS } from "../stores/command-limits.ts";
@@ -106,8 +106,8 @@ async function storeWal(
     onDamage,
   }: { store: string; config: string | undefined; onDamage: (damage: Damage) => void },
 ): Promise<void> {
-  const journal = stderrJournal("warn");
-  const { buckets, schema } = await openWritableBuckets({ store, config, journal });
+  const logger = stderrLogger("warn");
+  const { buckets, schema } = await openWritableBuckets({ store, config, logger });
   const { clock, codecs } = runtime;
   const settings = {
     ...DEFAULT_INGESTER,
@@ -119,7 +119,7 @@ async function storeWal(
     limits: COMMAND_LIMITS,
     codecs,
     clock,
-    journal,
+    logger,
     meter: NOOP_METER,
   });
   const flusher = new Flusher(ingester, buckets);

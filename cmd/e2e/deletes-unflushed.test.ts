@@ -42,7 +42,7 @@ compactor: {working_directory: "", retention_enabled: true, delete_request_store
   const requests = new BucketDeleteRequests({
     objects,
     clock: runtime.clock,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
   });
   const request = (id: string, app: string) =>
     requests.add([
@@ -136,7 +136,7 @@ test("without a compactor address, frontend and querier agree on a cache generat
     const { request, settings } = await setUp(cwd);
     const metrics = new Metrics();
     const telemetry = {
-      journal: NOOP_LOGGER,
+      logger: NOOP_LOGGER,
       metrics,
       meter: metrics,
       signal: new AbortController().signal,

@@ -32,7 +32,7 @@ async function flush(overrides: Bindings, headers: Record<string, string> = {}) 
   const authorize = await createEdgeAuth(bindings, {
     config: loaded.config,
     tenants: httpSettings(loaded),
-    journal: createLogger({ clock, level: "error", format: "logfmt", write: () => {} }),
+    logger: createLogger({ clock, level: "error", format: "logfmt", write: () => {} }),
     meter: new Metrics(FAMILIES),
   });
   const request = new Request("http://localhost/flush", { method: "POST", headers });

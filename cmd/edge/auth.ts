@@ -12,7 +12,7 @@ import { sha256 } from "../../core/lib/bytes/digest.ts";
 import { toHex } from "../../core/lib/bytes/text.ts";
 import { BadRequest } from "../../core/model/errors.ts";
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
-import type { Journal } from "../../core/ports/logger.ts";
+import type { Logger } from "../../core/ports/logger.ts";
 import type { Meter } from "../../core/ports/meter.ts";
 import { Authenticator } from "../../core/server/auth/authenticate.ts";
 import { createGrants } from "../../core/server/auth/grants.ts";
@@ -37,7 +37,7 @@ const TOKEN_LENGTH_MIN = 20;
 export interface EdgeAuthDeps {
   readonly config: Config;
   readonly tenants: TenantSettings;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
 }
 
@@ -46,7 +46,7 @@ export async function createEdgeAuth(
   bindings: Bindings,
   deps: EdgeAuthDeps,
 ): Promise<AuthMiddleware> {
-  const { config, tenants, journal } = deps;
+  const { config, tenants, logger } = deps;
   const token = getTextBinding(bindings, "LOKITS_TOKEN");
   const isOpen = token === undefined && !hasAuthentication(config);
   if (isOpen && getTextBinding(bindings, "LOKITS_OPEN") !== "true")
@@ -55,7 +55,7 @@ export async function createEdgeAuth(
     throw new BadRequest(`LOKITS_TOKEN has ${token.length} characters, want ${TOKEN_LENGTH_MIN}`);
   }
   const read = createBindingReader(bindings);
-  const settings = await new CredentialLoader(config, { clock, journal }).settings(read);
+  const settings = await new CredentialLoader(config, { clock, logger }).settings(read);
   if (settings.users.some(({ passwordHash }) => passwordHash.startsWith("$argon2")))
     throw new BadRequest(ARGON2_MESSAGE);
   const adminTokens = token === undefined ? [] : [await createAdminToken(token)];

@@ -11,7 +11,7 @@ import { inboxBarrier } from "../../core/ingest/inbox/inbox.ts";
 import { storePushes } from "../../core/ingest/inbox/store-pushes.ts";
 import type { LimitsProvider } from "../../core/model/limits.ts";
 import type { DeleteRequests } from "../../core/ports/delete-requests.ts";
-import type { Journal } from "../../core/ports/logger.ts";
+import type { Logger } from "../../core/ports/logger.ts";
 import type { Meter } from "../../core/ports/meter.ts";
 import { compactorSettings } from "../../core/server/settings/compactor-settings.ts";
 import type { IndexLocation } from "../../core/storage/compactor/compact-table.ts";
@@ -27,7 +27,7 @@ export interface ScheduledJobsDeps {
   readonly bucket: Bucket;
   readonly requests: DeleteRequests;
   readonly limits: LimitsProvider;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
 }
 
@@ -39,23 +39,23 @@ export class ScheduledJobs {
   }
 
   async run({ compacts }: { readonly compacts: boolean }): Promise<void> {
-    const { bucket, journal, meter } = this.#deps;
+    const { bucket, logger, meter } = this.#deps;
     const holder = `worker-${clock.now()}`;
     const options = { ...this.#buildPassOptions(bucket), holder };
     const otherLease = await withLease(options, async (guarded) => {
       const [site] = guarded.sites as [IndexLocation];
       const schema = bucket.schema!;
-      const deps = { objects: site.objects, sink: bucket, schema, codecs, clock, journal, meter };
+      const deps = { objects: site.objects, sink: bucket, schema, codecs, clock, logger, meter };
       const stored = await storePushes({ ...deps, encoding: ENCODING, budget: RUN_BUDGET });
-      if (stored.lines > 0) journal.log("info", "stored what was pushed", { ...stored });
+      if (stored.lines > 0) logger.log("info", "stored what was pushed", { ...stored });
       if (compacts) await runPass(guarded);
     }).finally(() => leaveLeases(options));
     if (otherLease !== undefined)
-      journal.log("info", "another is at work", { holder: otherLease.holder });
+      logger.log("info", "another is at work", { holder: otherLease.holder });
   }
 
   #buildPassOptions(bucket: Bucket): PassOptions {
-    const { config, requests, limits: tenantLimits, journal, meter } = this.#deps;
+    const { config, requests, limits: tenantLimits, logger, meter } = this.#deps;
     const { deletes: settings, ...rest } = compactorSettings(config);
     const { objects, indexObjects: store, indexPrefix: prefix, chunks, segments } = bucket;
     return {
@@ -63,14 +63,14 @@ export class ScheduledJobs {
       codecs,
       clock,
       random,
-      journal,
+      logger,
       meter,
       tenantLimits,
       search: bunSearch,
       sites: [{ store, prefix, objects, chunks, segments }],
       schema: bucket.schema!,
       ...(rest.retention.enabled && {
-        deletes: { requests, settings, barrier: inboxBarrier(objects, journal) },
+        deletes: { requests, settings, barrier: inboxBarrier(objects, logger) },
       }),
     };
   }

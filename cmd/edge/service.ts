@@ -61,13 +61,13 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
   await tenantLimits.reload();
   const limits = new EdgeLimits(tenantLimits);
   const metrics = new Metrics(FAMILIES);
-  const journal = createLogger({
+  const logger = createLogger({
     clock,
     level: config.text("server.log_level") as "info",
     format: config.text("server.log_format") as "logfmt",
     write: (line) => console.log(line),
   });
-  const store = new KeepAliveStore(await openStore(bindings, journal), inFlight);
+  const store = new KeepAliveStore(await openStore(bindings, logger), inFlight);
   const settings = {
     ...httpSettings(loaded),
     pushBytesMax: PUSH_BYTES,
@@ -77,7 +77,7 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
   const gate = await createEdgeAuth(bindings, {
     config,
     tenants: settings,
-    journal,
+    logger,
     meter: metrics,
   });
   const memory = new MemoryCache(CACHE_BYTES + INDEX_BYTES);
@@ -87,7 +87,7 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
     codecs,
     clock,
     limits,
-    journal,
+    logger,
     meter: metrics,
     form: "plain",
     indexPrefix: "index/",
@@ -98,8 +98,8 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
     keeping: { readersBytes: INDEX_BYTES, listingMs: LISTING_MS },
   });
   const bucket = schemaless.withSchema(schema ?? (await discoverSchema(schemaless)));
-  const requests = new BucketDeleteRequests({ objects: store, clock, journal });
-  const common = { limits, clock, journal, metrics };
+  const requests = new BucketDeleteRequests({ objects: store, clock, logger });
+  const common = { limits, clock, logger, metrics };
   const active = new ActiveDeletes({ ...common, requests, meter: metrics, search: bunSearch });
   const querier = new Querier({
     sources: [new FilteredSource(bucket.source, active)],
@@ -110,7 +110,7 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
     taskBytes: FETCH.bytes / 2,
     workers: inlineExchange({ codecs, search: bunSearch, clock }),
   });
-  const jobs = new ScheduledJobs({ config, bucket, requests, limits, journal, meter: metrics });
+  const jobs = new ScheduledJobs({ config, bucket, requests, limits, logger, meter: metrics });
   const services: Services = {
     ...common,
     codecs,
@@ -125,14 +125,14 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
       shutdown: async () => false,
     },
     limitsPage: createLimitsPage(loaded, tenantLimits),
-    ...(config.bool("page.enabled") && { page: createUiSource(config, journal) }),
+    ...(config.bool("page.enabled") && { page: createUiSource(config, logger) }),
     admin: {
       ready: () => ({ ok: true, text: "ready" }),
       config: loaded.text,
       services: () => [],
-      logLevel: () => journal.level,
+      logLevel: () => logger.level,
       setLogLevel: (level) => {
-        journal.level = level;
+        logger.level = level;
       },
       build: BUILD,
     },

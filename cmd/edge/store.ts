@@ -8,7 +8,7 @@ import { NO_TOKEN } from "../../adapters/objstore/token.ts";
 import { systemRandom as random } from "../../adapters/runtime/bun/random.ts";
 import { workerClock as clock } from "../../adapters/runtime/web/clock.ts";
 import { BadRequest } from "../../core/model/errors.ts";
-import type { Journal } from "../../core/ports/logger.ts";
+import type { Logger } from "../../core/ports/logger.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import { readAzureSettings } from "../../core/storage/objstore/azure-settings.ts";
 import { portableDigests as digests } from "../../core/storage/objstore/digests.ts";
@@ -27,12 +27,12 @@ const NO_BUCKET_MESSAGE =
   "a worker wants a bucket: bind an R2 bucket as LOKITS_BUCKET, or set LOKITS_STORE to s3://bucket, gs://bucket or azure://container";
 
 /** Throws BadRequest for invalid settings. */
-export async function openStore(bindings: Bindings, journal: Journal): Promise<ObjectStore> {
+export async function openStore(bindings: Bindings, logger: Logger): Promise<ObjectStore> {
   const bound = getBucketBinding(bindings);
   const address = getTextBinding(bindings, "LOKITS_STORE") ?? "";
   if (bound !== undefined)
     return bucketView(new R2ObjectStore(bound, clock), normalizePrefix(address));
-  const deps = { clock, random, journal };
+  const deps = { clock, random, logger };
   if (/^s3:/i.test(address)) return await openS3(address, bindings, deps);
   if (/^gs:/i.test(address)) return await openGcs(address, bindings, deps);
   if (/^azure:/i.test(address)) return await openAzure(address, bindings, deps);
@@ -44,7 +44,7 @@ export async function openStore(bindings: Bindings, journal: Journal): Promise<O
 interface StoreDeps {
   readonly clock: typeof clock;
   readonly random: typeof random;
-  readonly journal: Journal;
+  readonly logger: Logger;
 }
 
 async function openS3(address: string, bindings: Bindings, deps: StoreDeps): Promise<ObjectStore> {

@@ -1,7 +1,7 @@
 /** DNS discovery of other processes. */
 import { systemResolver } from "../../adapters/cluster/dns/resolver.ts";
 import { createMemberLookup } from "../../core/lib/net/discovery.ts";
-import type { Journal } from "../../core/ports/logger.ts";
+import type { Logger } from "../../core/ports/logger.ts";
 
 const GRPC_PORT = 9095;
 
@@ -11,8 +11,8 @@ const GRPC_PORT = 9095;
  */
 export function addressLookup(
   names: string,
-  journal: Journal,
+  logger: Logger,
   port = GRPC_PORT,
 ): () => Promise<readonly string[]> {
-  return createMemberLookup(names, { resolver: systemResolver, port, journal });
+  return createMemberLookup(names, { resolver: systemResolver, port, logger });
 }

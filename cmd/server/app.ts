@@ -58,12 +58,12 @@ import { makeChunkFolder } from "./storage/chunk-folder.ts";
 import { fetchBounds, ServedStore } from "./storage/served-store.ts";
 import { openMetrics } from "./telemetry/metrics.ts";
 import { exportOverrides } from "./telemetry/overrides-exporter.ts";
-import { openJournal } from "./telemetry/server-journal.ts";
+import { openLogger } from "./telemetry/server-logger.ts";
 import { openTracer } from "./telemetry/tracing.ts";
 
 export interface App {
   readonly url: string;
-  readonly journal: LineLogger;
+  readonly logger: LineLogger;
   /** Resolves when a request asked the process to end. */
   readonly stopRequested: Promise<void>;
   /** Makes /ready report the coming shutdown while the server keeps serving. */
@@ -79,12 +79,12 @@ export async function startApp(settings: AppSettings): Promise<App> {
   const hasRole = (role: Role) => roles.includes(role);
   const metrics = openMetrics(config);
   if (settings.target.includes("overrides-exporter")) exportOverrides(settings, metrics);
-  const journal = openJournal(settings, metrics);
+  const logger = openLogger(settings, metrics);
   if (settings.isNewFolder) await initDataFolder(settings.dataDir);
   if (hasRole("ingester")) await makeChunkFolder(config, schema);
 
-  const telemetry = { journal, meter: metrics };
-  const calls = new StoreCalls({ clock, journal });
+  const telemetry = { logger, meter: metrics };
+  const calls = new StoreCalls({ clock, logger });
   const storage = wrapStores(settings.storage, {
     through: (objects) => calls.through(meteredBucket(objects, metrics)),
   });
@@ -111,8 +111,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
   const wal = defineModule({
     name: "wal",
     needs: [],
-    open: () =>
-      settings.ingester.wal.enabled ? lockWalFolder(settings.walDir, journal) : () => {},
+    open: () => (settings.ingester.wal.enabled ? lockWalFolder(settings.walDir, logger) : () => {}),
     close: (release) => release(),
   });
   const deletes = defineModule({
@@ -121,8 +120,8 @@ export async function startApp(settings: AppSettings): Promise<App> {
     needs: hasRole("ingester") ? ["wal"] : [],
     open: (signal) =>
       hasRole("compactor")
-        ? openDeletes({ ...settings, storage }, { journal, metrics })
-        : openRemoteDeletes({ ...settings, storage }, { journal, metrics, signal }),
+        ? openDeletes({ ...settings, storage }, { logger, metrics })
+        : openRemoteDeletes({ ...settings, storage }, { logger, metrics, signal }),
     close: (instance) => instance.close(),
   });
   const tracing = defineModule({
@@ -159,8 +158,8 @@ export async function startApp(settings: AppSettings): Promise<App> {
       const { rings, peers, routes } = cluster.instance;
       const forwardingDeps = { ingester: ingester?.ingester, rings, peers, meter: metrics };
       const served: ServerDeps = {
-        admin: createAdmin(settings, { target, journal }),
-        journal,
+        admin: createAdmin(settings, { target, logger }),
+        logger,
         metrics,
         requestStop,
         ingester,
@@ -205,7 +204,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
     needs: ["grpc", "deletes", hasRole("ingester") ? "ingester" : "store"],
     open: () => {
       const { rings } = cluster.instance;
-      const barrier = serverBarrier(settings, cluster.instance, ingester, journal);
+      const barrier = serverBarrier(settings, cluster.instance, ingester, logger);
       return startCompactor(settings, {
         rings,
         buckets,
@@ -232,7 +231,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
       cluster: () => cluster.instance,
       server: () => server.instance,
       deletes: () => deletes.instance,
-      journal,
+      logger,
     }),
     { name: "store", needs: [], start: () => store.start(), stop: () => store.close() },
     ...(patterns ? [patterns.createModule(deletes)] : []),
@@ -261,7 +260,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
     },
   ];
   const target = new ModuleManager(listModuleNames(settings, roles), modules, {
-    journal,
+    logger,
     within: async (stop) => {
       const kept = ingester === undefined || (await isCoveredByWal(settings, ingester));
       await withShutdownTimeout(
@@ -270,12 +269,12 @@ export async function startApp(settings: AppSettings): Promise<App> {
       );
     },
   });
-  if (ingester !== undefined && (await isMarkerSet(ingester.marker, journal)))
-    journal.log("info", "prepared for shutdown: the next stop flushes");
+  if (ingester !== undefined && (await isMarkerSet(ingester.marker, logger)))
+    logger.log("info", "prepared for shutdown: the next stop flushes");
   await target.start();
   return {
     url: server.instance.url,
-    journal,
+    logger,
     stopRequested,
     leave: () => target.leave(),
     stop: () => target.stop(),
@@ -288,7 +287,7 @@ const GRPC_STOP_MS = 1000;
 // The read path: querier, frontend, scheduler and ruler.
 
 interface ReadModuleDeps {
-  readonly telemetry: { readonly journal: LineLogger; readonly meter: Metrics };
+  readonly telemetry: { readonly logger: LineLogger; readonly meter: Metrics };
   readonly roles: readonly Role[];
   /** `cluster` and `deletes` are open before any module that depends on them. */
   readonly cluster: { readonly instance: Cluster };
@@ -308,7 +307,7 @@ function createReadModules(
     limits,
     loaded: { config },
   } = settings;
-  const { journal } = telemetry;
+  const { logger } = telemetry;
   const hasRole = (role: Role) => roles.includes(role);
   const querier = defineModule({
     name: "querier",
@@ -317,7 +316,7 @@ function createReadModules(
       // An index gateway reads the index directly.
       const index = hasRole("index-gateway")
         ? buckets.source
-        : await openIndex(settings, cluster.instance, { buckets, journal, signal });
+        : await openIndex(settings, cluster.instance, { buckets, logger, signal });
       const withinMs = config.ms("querier.query_ingesters_within");
       const from = createQuerySources(ingester, cluster.instance, {
         buckets,

@@ -160,7 +160,7 @@ storage_config:
     ],
   );
   assert.equal(stores[1]?.objects, stores[3]?.objects);
-  const location = { store: undefined, config: await writeConfig(text), journal: NOOP_LOGGER };
+  const location = { store: undefined, config: await writeConfig(text), logger: NOOP_LOGGER };
   await assert.rejects(openBucket(location), UsageError);
   assert.equal((await openBuckets(location)).all.length, 4);
 });

@@ -21,7 +21,7 @@ import { limitsFrom, TenantLimits } from "../../core/server/settings/tenant-limi
 import { LISTING_MS } from "../../core/storage/store/index/listings.ts";
 import { describeUnsupportedPeriod } from "../../core/storage/store/index/unsupported-periods.ts";
 import { withKeysInError } from "../platform/error-keys.ts";
-import { stderrJournal } from "../platform/journal.ts";
+import { stderrLogger } from "../platform/logger.ts";
 import { memoryLimit } from "../platform/memory.ts";
 import { runtime } from "../platform/runtime.ts";
 import { readTextFile } from "../platform/text-file.ts";
@@ -209,8 +209,8 @@ function handleVersionAndHelp(args: readonly string[]): void {
 
 /** Last line first, so that a viewer that shows the newest line on top shows the file as it reads. */
 function logReversed(text: string): void {
-  const journal = stderrJournal();
-  for (const line of text.trimEnd().split("\n").reverse()) journal.log("info", line);
+  const logger = stderrLogger();
+  for (const line of text.trimEnd().split("\n").reverse()) logger.log("info", line);
 }
 
 function heading(): string {

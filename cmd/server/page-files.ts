@@ -3,16 +3,16 @@
  * request.
  */
 import type { Config } from "../../core/config/config.ts";
-import type { Journal } from "../../core/ports/logger.ts";
+import type { Logger } from "../../core/ports/logger.ts";
 import type { PageSource } from "../../core/server/http/services.ts";
 import type { PageFiles } from "../ui/build.ts";
 
-export function createUiSource(config: Config, journal: Journal): PageSource {
+export function createUiSource(config: Config, logger: Logger): PageSource {
   let files: Promise<PageFiles> | undefined;
   const load = () => {
     files ??= loadFiles().catch((error) => {
       // Pushes and queries work without the UI.
-      journal.log("error", "the web UI could not be built", { err: error });
+      logger.log("error", "the web UI could not be built", { err: error });
       return {};
     });
     return files;

@@ -3,7 +3,7 @@
 import { bunProfiler } from "../../adapters/runtime/bun/profiler.ts";
 import { maskCommandLine } from "../../core/config/mask-command-line.ts";
 import { upgrade } from "../../core/ports/http-server.ts";
-import type { Journal } from "../../core/ports/logger.ts";
+import type { Logger } from "../../core/ports/logger.ts";
 import type { PatternSource } from "../../core/ports/patterns.ts";
 import type { QueryService } from "../../core/ports/query-service.ts";
 import type { ServerCallContext } from "../../core/ports/rpc.ts";
@@ -29,7 +29,7 @@ import { registerServerGauges } from "./telemetry/metrics.ts";
 /** A role that this process does not run is undefined. */
 export interface ServerDeps {
   readonly admin: Admin;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly ingester: LocalIngester | undefined;
   readonly distributor: Forwarding | undefined;
   readonly querier: QueryService | undefined;
@@ -66,10 +66,10 @@ export async function openServer(
   const { clock, codecs } = runtime;
   const { limits, loaded } = settings;
   const { config } = loaded;
-  const { admin, ingester, distributor, querier, deletes, patterns, journal, metrics } = deps;
+  const { admin, ingester, distributor, querier, deletes, patterns, logger, metrics } = deps;
   const { tracer, rings } = deps;
   const query = deps.frontend ?? querier;
-  const backgroundDeps = { journal, meter: metrics, signal };
+  const backgroundDeps = { logger, meter: metrics, signal };
   const listener = await createHttpListener(config, {
     tenants: settings.http,
     zeroConfig: settings.zeroConfig,
@@ -90,12 +90,12 @@ export async function openServer(
     profiler: bunProfiler(clock),
     commandLine: maskCommandLine(process.argv),
     ...(patterns === undefined ? {} : { patterns }),
-    ...(config.bool("page.enabled") ? { page: createUiSource(config, journal) } : {}),
+    ...(config.bool("page.enabled") ? { page: createUiSource(config, logger) } : {}),
     admin,
     limits,
     clock,
     codecs,
-    journal,
+    logger,
     metrics,
     upgrade,
     gate: listener.gate,
@@ -118,7 +118,7 @@ export async function openServer(
       bodyBytesMax: Number.MAX_SAFE_INTEGER,
       idleMs: config.ms("server.http_server_idle_timeout"),
       writeMs: config.ms("server.http_server_write_timeout"),
-      failed: (error) => journal.log("error", "request failed", { err: error }),
+      failed: (error) => logger.log("error", "request failed", { err: error }),
     },
     settings.http.pathPrefix,
   );

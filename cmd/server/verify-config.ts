@@ -81,7 +81,7 @@ async function checkTls(config: Config, block: ListenerBlock): Promise<void> {
 
 async function checkCredentials(config: Config): Promise<void> {
   if (!hasAuthentication(config)) return;
-  const files = new CredentialLoader(config, { clock: runtime.clock, journal: NOOP_LOGGER });
+  const files = new CredentialLoader(config, { clock: runtime.clock, logger: NOOP_LOGGER });
   await withKeysInError("auth", () => files.settings(readText));
 }
 

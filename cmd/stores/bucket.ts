@@ -6,7 +6,7 @@
 import type { MemoryCache } from "../../core/lib/cache/cache.ts";
 import type { LimitsProvider } from "../../core/model/limits.ts";
 import type { Schema } from "../../core/model/schema.ts";
-import type { Journal } from "../../core/ports/logger.ts";
+import type { Logger } from "../../core/ports/logger.ts";
 import type { Meter } from "../../core/ports/meter.ts";
 import { Bucket, type SegmentSettings } from "../../core/storage/store/bucket.ts";
 import { discoverSchema } from "../../core/storage/store/index/discover-schema.ts";
@@ -30,7 +30,7 @@ export interface BucketAddress {
   readonly config: string | undefined;
   /** Overrides how the configuration file is read. */
   readonly readConfig?: ((path: string) => Promise<string>) | undefined;
-  readonly journal: Journal;
+  readonly logger: Logger;
   /** Whether the bucket must exist and contain data. */
   readonly mustExist?: boolean;
 }
@@ -77,7 +77,7 @@ export async function openWritableBuckets(
 
 export interface ServerBucketDeps {
   readonly limits: LimitsProvider;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter?: Meter;
   readonly uploader: string;
   /** Queries fail fast on an unreachable store and continue without its data. */
@@ -133,13 +133,13 @@ export async function resolveStores({
 function createCommandBucket(
   store: PeriodStore,
   schema: Schema | undefined,
-  { journal }: BucketAddress,
+  { logger }: BucketAddress,
   usesSegments = true,
 ) {
   const uploader = `lokits-${runtime.clock.now()}`;
   return makeBucket(store, schema, {
     limits: COMMAND_LIMITS,
-    journal,
+    logger,
     uploader,
     segments: commandSegments(usesSegments),
   });

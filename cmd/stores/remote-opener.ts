@@ -1,6 +1,6 @@
 /** The interface that each kind of remote object store implements. */
 import type { Value } from "../../core/config/value.ts";
-import type { Journal } from "../../core/ports/logger.ts";
+import type { Logger } from "../../core/ports/logger.ts";
 import type { Meter } from "../../core/ports/meter.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import type { OpenedStore } from "./opened-store.ts";
@@ -19,7 +19,7 @@ export type ReadKey = (key: string) => Value | undefined;
 /** Receives request metrics, and logs of features that the service lacks. */
 export interface StoreTelemetry {
   readonly meter?: Pick<Meter, "observe">;
-  readonly journal?: Journal;
+  readonly logger?: Logger;
   /** Overrides the configured number of attempts, to fail quickly. */
   readonly triesMax?: number;
 }

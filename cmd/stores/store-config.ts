@@ -4,7 +4,7 @@ import { loadConfig } from "../../core/config/load.ts";
 import type { Item } from "../../core/config/value.ts";
 import { BadRequest } from "../../core/model/errors.ts";
 import type { Schema, SchemaPeriod } from "../../core/model/schema.ts";
-import { type Journal, NOOP_LOGGER } from "../../core/ports/logger.ts";
+import { type Logger, NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { type Meter, NOOP_METER } from "../../core/ports/meter.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import {
@@ -40,7 +40,7 @@ export interface ConfiguredStore {
   /** At least one; that of the oldest period first. */
   readonly stores: readonly PeriodStore[];
   /** Starts reporting remote requests to the meter, and unsupported features to the logger. */
-  readonly setTelemetry: (telemetry: { readonly meter: Meter; readonly journal: Journal }) => void;
+  readonly setTelemetry: (telemetry: { readonly meter: Meter; readonly logger: Logger }) => void;
 }
 
 /** Wraps every object store with `calls.through`, for example to cancel its calls at shutdown. */
@@ -108,11 +108,11 @@ export async function openConfigured(
   if (problem !== undefined) throw new BadRequest(problem);
   // Stores open before the meter exists, so early observations are discarded.
   let meter = NOOP_METER;
-  let journal = NOOP_LOGGER;
+  let logger = NOOP_LOGGER;
   const telemetry: StoreTelemetry = {
     ...retryOptions,
     meter: { observe: (...observation) => meter.observe(...observation) },
-    journal: { log: (...line: Parameters<Journal["log"]>) => journal.log(...line) },
+    logger: { log: (...line: Parameters<Logger["log"]>) => logger.log(...line) },
   };
   const opened = new Map<string, OpenedStore>();
   const open = async (name: string) => {
@@ -140,7 +140,7 @@ export async function openConfigured(
     stores.set(key, store);
   }
   const setTelemetry: ConfiguredStore["setTelemetry"] = (target) => {
-    ({ meter, journal } = target);
+    ({ meter, logger } = target);
   };
   return {
     schema,

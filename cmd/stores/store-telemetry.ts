@@ -15,13 +15,13 @@ const OPERATIONS: Readonly<Record<Operation, string>> = {
 /** `kind` is in the name of the metric: `loki_s3_request_duration_seconds`. */
 export function createStoreTelemetry(
   kind: "s3" | "gcs" | "azure_blob",
-  { meter, journal }: StoreTelemetry,
-): Pick<RemoteStoreDeps, "observe" | "journal"> {
+  { meter, logger }: StoreTelemetry,
+): Pick<RemoteStoreDeps, "observe" | "logger"> {
   const prefix = kind === "s3" ? "S3." : "";
   const observe: ObserveRequest = (operation, status, ms) =>
     meter?.observe(`loki_${kind}_request_duration_seconds`, ms / 1000, {
       operation: prefix + OPERATIONS[operation],
       status_code: String(status),
     });
-  return { observe, ...(journal && { journal }) };
+  return { observe, ...(logger && { logger }) };
 }

@@ -6,7 +6,7 @@ import { crc32c } from "../lib/bytes/crc32c.ts";
 import { fromUtf8 } from "../lib/bytes/text.ts";
 import { ByteWriter } from "../lib/bytes/writer.ts";
 import { ChangeNotifier } from "../lib/concurrency/change-notifier.ts";
-import type { Journal } from "../ports/logger.ts";
+import type { Logger } from "../ports/logger.ts";
 import type { WalDisk } from "../ports/wal-disk.ts";
 import type { Batch } from "./batcher.ts";
 import { decodeRecord, encodeRecord } from "./queue-record.ts";
@@ -14,7 +14,7 @@ import { decodeStreams } from "./split-batch.ts";
 
 export interface DeferredOptions {
   readonly disk: WalDisk;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly sizeMax: number;
 }
 
@@ -67,7 +67,7 @@ export class DeferredBatches {
       await this.replace(++this.#lastNumber, batch);
     } catch (err) {
       const message = "refused lines cannot be set aside, so other streams wait";
-      if (!this.#hasWarned) this.#options.journal.log("warn", message, { err });
+      if (!this.#hasWarned) this.#options.logger.log("warn", message, { err });
       this.#hasWarned = true;
       return false;
     }
@@ -78,7 +78,7 @@ export class DeferredBatches {
 
   /** A damaged file is reported and removed. */
   async read(number: number): Promise<Batch | undefined> {
-    const { disk, journal } = this.#options;
+    const { disk, logger } = this.#options;
     const size = await disk.size(`${number}`);
     if (size > CHECKSUM_BYTES) {
       const bytes = await disk.read(`${number}`, 0, size);
@@ -86,7 +86,7 @@ export class DeferredBatches {
       if (checksum(record) === fromUtf8(bytes.subarray(-CHECKSUM_BYTES)))
         return decodeRecord(record).batches[0];
     }
-    journal.log("error", "a deferred batch is damaged, its lines are lost", { file: number });
+    logger.log("error", "a deferred batch is damaged, its lines are lost", { file: number });
     await this.remove(number);
     return undefined;
   }

@@ -3,7 +3,7 @@
  * lines stay in order.
  */
 import type { Clock } from "../ports/clock.ts";
-import type { Journal } from "../ports/logger.ts";
+import type { Logger } from "../ports/logger.ts";
 import type { Batch } from "./batcher.ts";
 import type { DeferredBatches, DeferredStream } from "./deferred-batches.ts";
 import { type BatchStream, decodeStreams, subBatch } from "./split-batch.ts";
@@ -16,7 +16,7 @@ export type Outcome = "sent" | "dropped" | "stopped" | LimitScope;
 export interface RetryDeps {
   readonly deferred: DeferredBatches;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   /** `rejections` is how often these streams have been rejected so far. */
   send(batch: Batch, rejections: number): Promise<Outcome>;
   backoffMs(round: number): number;
@@ -35,7 +35,7 @@ export class DeferredRetry {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { deferred, clock, journal } = this.#deps;
+    const { deferred, clock, logger } = this.#deps;
     const isReady = (stream: DeferredStream) => !this.#paused.has(stream);
     while (!signal.aborted && !this.#isStopped) {
       if (clock.ticksMs() >= this.#nextRoundMs) {
@@ -51,7 +51,7 @@ export class DeferredRetry {
         if (signal.aborted || this.#isStopped) return;
         if (!streams.some(isReady)) continue;
         await this.#retryFile(number).catch((err) => {
-          journal.log("error", "a deferred batch cannot be read or updated", { err });
+          logger.log("error", "a deferred batch cannot be read or updated", { err });
           this.#pause(streams);
         });
       }

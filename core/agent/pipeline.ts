@@ -121,7 +121,7 @@ function compileStage(definition: YamlValue, deps: StageDeps, inspector?: Inspec
     if (name === "eventlogmessage") throw new GoError("lokits does not have Windows events");
     if (kind === undefined) throw new GoError(`Unknown stage type: ${name}`);
     for (const setting of kind.shape === undefined ? [] : unknownSettings(config, kind.shape)) {
-      deps.journal.log(
+      deps.logger.log(
         "warn",
         `the ${name} stage ignores a setting that it does not know: ${setting}`,
       );

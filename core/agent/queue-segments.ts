@@ -2,7 +2,7 @@
  * The closed segments of the queue. Only one is loaded at a time, so a long backlog uses little
  * memory.
  */
-import type { Journal } from "../ports/logger.ts";
+import type { Logger } from "../ports/logger.ts";
 import type { WalDisk } from "../ports/wal-disk.ts";
 import { segmentName } from "../storage/wal/layout.ts";
 import { readSegment } from "../storage/wal/segment-reader.ts";
@@ -18,13 +18,13 @@ interface Segment {
 
 export class QueueSegments {
   readonly #disk: WalDisk;
-  readonly #journal: Journal;
+  readonly #logger: Logger;
   /** The oldest first. */
   readonly #segments: Segment[] = [];
 
-  constructor(disk: WalDisk, journal: Journal) {
+  constructor(disk: WalDisk, logger: Logger) {
     this.#disk = disk;
-    this.#journal = journal;
+    this.#logger = logger;
   }
 
   add(segment: Segment): void {
@@ -71,7 +71,7 @@ export class QueueSegments {
       {
         record: ({ bytes }) => void records.push(decodeRecord(bytes)),
         damage: (damage) =>
-          this.#journal.log("warn", "a part of the queue is damaged and was skipped", {
+          this.#logger.log("warn", "a part of the queue is damaged and was skipped", {
             name,
             ...damage,
           }),

@@ -21,7 +21,7 @@ async function open(disk: SimDisk, sizeMax = 1 << 20) {
   const left: QueueRecord[] = [];
   const clock = new SimClock();
   const queue = await Queue.open(
-    { disk, clock, journal: NOOP_LOGGER, sizeMax, segmentSize: 200 },
+    { disk, clock, logger: NOOP_LOGGER, sizeMax, segmentSize: 200 },
     (record) => void left.push(record),
   );
   return { queue, left, clock };

@@ -10,7 +10,7 @@ import { ByteWriter } from "../lib/bytes/writer.ts";
 import { ChangeNotifier } from "../lib/concurrency/change-notifier.ts";
 import { Semaphore } from "../lib/concurrency/semaphore.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { Journal } from "../ports/logger.ts";
+import type { Logger } from "../ports/logger.ts";
 import type { WalDisk } from "../ports/wal-disk.ts";
 import { parseSegmentNames, segmentName } from "../storage/wal/layout.ts";
 import { WalWriter } from "../storage/wal/writer.ts";
@@ -22,7 +22,7 @@ import { QueueSegments } from "./queue-segments.ts";
 export interface QueueOptions {
   readonly disk: WalDisk;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   /** The size limit in bytes. */
   readonly sizeMax: number;
   readonly segmentSize?: number;
@@ -68,8 +68,8 @@ export class Queue {
 
   /** Passes the records of the previous run to `visit`, in order. */
   static async open(options: QueueOptions, visit: (record: QueueRecord) => void): Promise<Queue> {
-    const { disk, clock, journal } = options;
-    const walOptions = { sync: "commit", segmentSize: 1 << 30, clock, journal } as const;
+    const { disk, clock, logger } = options;
+    const walOptions = { sync: "commit", segmentSize: 1 << 30, clock, logger } as const;
     const queue = new Queue(options, await WalWriter.open(disk, walOptions));
     for (const { index } of parseSegmentNames(await disk.list(""))) {
       for (const record of await queue.#segments.read(index)) {
@@ -86,7 +86,7 @@ export class Queue {
   private constructor(options: QueueOptions, wal: WalWriter) {
     this.#options = options;
     this.#wal = wal;
-    this.#segments = new QueueSegments(options.disk, options.journal);
+    this.#segments = new QueueSegments(options.disk, options.logger);
   }
 
   /** The sequence number of the last record. */
@@ -195,7 +195,7 @@ export class Queue {
   async #write(pending: OpenRecord, chunks: readonly Uint8Array[]): Promise<boolean> {
     this.#writeBuffer.reset();
     for (const chunk of chunks) this.#writeBuffer.raw(chunk);
-    const { journal, clock } = this.#options;
+    const { logger, clock } = this.#options;
     for (let isLast = false; pending.record.seq > this.#sent; ) {
       if (isLast) return false;
       const wasFailing = this.#wal.failing;
@@ -204,7 +204,7 @@ export class Queue {
         break;
       } catch (error) {
         const text = "the queue cannot be written, lines go on as they are sent";
-        if (!wasFailing) journal.log("error", text, { err: error });
+        if (!wasFailing) logger.log("error", text, { err: error });
         this.#makeReady(pending);
         isLast = this.#isClosing;
         if (pending.record.seq <= this.#sent) break;
@@ -234,7 +234,7 @@ export class Queue {
       this.#segments.add({ index, last: this.#seq, size: this.#openSize, records });
       [this.#open, this.#openSize] = [[], 0];
     } catch (error) {
-      this.#options.journal.log("error", "the queue cannot begin a segment", { err: error });
+      this.#options.logger.log("error", "the queue cannot begin a segment", { err: error });
       // On a full disk the records have been sent from memory.
       this.#open = this.#open.filter(({ record }) => record.seq > this.#sent);
       const size = this.#open.reduce((sum, pending) => sum + pending.size, 0);

@@ -64,10 +64,10 @@ test("a denied tenant blocks no other, and denied credentials lose no lines", as
     [["good", "bad", "good"], false, []],
   ] as const) {
     const clock = new SimClock();
-    const journal = NOOP_LOGGER;
+    const logger = NOOP_LOGGER;
     const accepted = [] as string[];
     const queue = await Queue.open(
-      { disk: new SimDisk(), clock, journal, sizeMax: 1 << 20 },
+      { disk: new SimDisk(), clock, logger, sizeMax: 1 << 20 },
       () => {},
     );
     const body = Uint8Array.of(1, 0, 0);
@@ -75,7 +75,7 @@ test("a denied tenant blocks no other, and denied credentials lose no lines", as
       await queue.put([{ tenant, body, entries: 1, lineBytes: 1 }], new Map());
     const sender = new Sender({
       clock,
-      journal,
+      logger,
       random: new Random(1),
       meter: new Metrics(),
       config: readAgentConfig("clients: [{url: 'http://server/push'}]").clients[0]!,
@@ -102,7 +102,7 @@ async function runSender(statuses: readonly number[], drops: boolean) {
   drop_rate_limited_batches: ${drops}
   backoff_config: {min_period: 100ms, max_period: 1s, max_retries: 6}`);
   const queue = await Queue.open(
-    { disk: new SimDisk(), clock, journal: NOOP_LOGGER, sizeMax: 1 << 20 },
+    { disk: new SimDisk(), clock, logger: NOOP_LOGGER, sizeMax: 1 << 20 },
     () => {},
   );
   const labels = LabelSet.of([["job", "t"]]);
@@ -117,7 +117,7 @@ async function runSender(statuses: readonly number[], drops: boolean) {
     config: config.clients[0]!,
     clock,
     random: new Random(1),
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     meter,
     post: async (body) => {
       const text = new TextDecoder("latin1").decode(snappyDecodeBlock(body, 1000));

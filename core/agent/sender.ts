@@ -4,7 +4,7 @@
  * streams wait is deferred, and one that gets 413 is halved.
  */
 import type { Clock, Random } from "../ports/clock.ts";
-import type { Journal } from "../ports/logger.ts";
+import type { Logger } from "../ports/logger.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { Batch } from "./batcher.ts";
 import type { ClientConfig } from "./config/client.ts";
@@ -34,7 +34,7 @@ export interface SenderOptions {
   readonly post: Post;
   readonly clock: Clock;
   readonly random: Random;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
   /** A user is waiting for the run to end, so a wrong URL or credential is a permanent failure. */
   readonly isInteractive?: boolean;
@@ -118,12 +118,12 @@ export class Sender {
 
   /** Runs alongside `run` until the signal aborts. */
   async retryDeferred(signal: AbortSignal): Promise<void> {
-    const { deferred, clock, journal } = this.#options;
+    const { deferred, clock, logger } = this.#options;
     if (deferred === undefined) return;
     await new DeferredRetry({
       deferred,
       clock,
-      journal,
+      logger,
       send: (batch, rejections) => this.#deliver(batch, { signal, rejections }),
       backoffMs: (round) => this.#backoffMs(round),
     }).run(signal);
@@ -153,7 +153,7 @@ export class Sender {
   }
 
   async #deliver(batch: Batch, attempt: Attempt): Promise<Outcome> {
-    const { config, journal, meter, isInteractive = false, isOnce = false } = this.#options;
+    const { config, logger, meter, isInteractive = false, isOnce = false } = this.#options;
     const { signal, from, rejections } = attempt;
     const { host } = config;
     const tenant = batch.tenant || config.tenant;
@@ -179,7 +179,7 @@ export class Sender {
       if (isRetryable) meter.count("promtail_batch_retries_total", 1, { host, tenant });
       const isLast = config.triesMax > 0 && tries >= config.triesMax;
       if (!isRetryable || isLast || (status === 429 && config.dropsRateLimited)) {
-        journal.log("error", "final error sending batch", fields);
+        logger.log("error", "final error sending batch", fields);
         const reason = status === 429 ? "rate_limited" : "ingester_error";
         const labels = { host, reason, tenant };
         meter.count("promtail_dropped_bytes_total", body.length, labels);
@@ -193,11 +193,11 @@ export class Sender {
       const isExhausted =
         tries >= DEFAULT_ATTEMPTS && config.http["backoff_config.max_retries"] === undefined;
       if (isOnce && (MISCONFIGURED_STATUSES.has(status) || isExhausted)) {
-        journal.log("error", "giving up, unsent lines stay queued for the next run", fields);
+        logger.log("error", "giving up, unsent lines stay queued for the next run", fields);
         this.hasGivenUp = true;
         break;
       }
-      journal.log("warn", "error sending batch, will retry", fields);
+      logger.log("warn", "error sending batch, will retry", fields);
       const limited = status === 429 ? limitScope(text) : undefined;
       if (limited && rejections !== undefined) return limited;
       this.isFailing = true;
@@ -225,10 +225,10 @@ export class Sender {
   }
 
   async #sendHalves(batch: Batch, attempt: Attempt): Promise<Outcome> {
-    const { config, journal } = this.#options;
+    const { config, logger } = this.#options;
     const fields = { host: config.host, bytes: batch.body.length };
     if (!this.#hasHalved)
-      journal.log(
+      logger.log(
         "warn",
         "batches are too large for the server and are split; lower batchsize",
         fields,

@@ -2,7 +2,7 @@
 import type { Functions } from "../lib/template/sprig/sprig.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Clock, Random } from "../ports/clock.ts";
-import type { Journal } from "../ports/logger.ts";
+import type { Logger } from "../ports/logger.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { Entry } from "./entry.ts";
 import type { PipelineMetrics } from "./pipeline-metrics.ts";
@@ -38,7 +38,7 @@ export interface StageDeps {
   readonly random: Random;
   readonly search: ByteSearch;
   readonly meter: Meter;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly functions: Functions;
   readonly metrics: PipelineMetrics;
   /** Throws if the database cannot be opened. */
@@ -54,7 +54,7 @@ export interface StageDeps {
 export function catchStageErrors(
   step: SimpleStage,
   { stage, otherwise }: { stage: string; otherwise: boolean },
-  { journal, meter }: StageDeps,
+  { logger, meter }: StageDeps,
 ): SimpleStage {
   let hasLogged = false;
   return (entry) => {
@@ -62,7 +62,7 @@ export function catchStageErrors(
       return step(entry);
     } catch (error) {
       if (!hasLogged)
-        journal.log("warn", "a stage failed on a line and was skipped", {
+        logger.log("warn", "a stage failed on a line and was skipped", {
           stage,
           error: String(error),
         });

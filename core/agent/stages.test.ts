@@ -122,7 +122,7 @@ ${indented.join("\n")}
     random,
     search: portableSearch,
     meter,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     functions: sprigFunctions({ random, environment: { CASE_ENV: "from the environment" } }),
     metrics,
     openGeoIpDatabase: () => () => undefined,

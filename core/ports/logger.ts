@@ -1,10 +1,10 @@
 /** The logging port. A log line has a level, a message, and fields in the order given. */
 export type Level = "debug" | "info" | "warn" | "error";
 
-export interface Journal {
+export interface Logger {
   /** `logger.log("info", "flushing stream", { user: "fake", reason: "full" })` */
   log(level: Level, message: string, fields?: Readonly<Record<string, unknown>>): void;
 }
 
 /** A logger that discards everything, for tests and tools. */
-export const NOOP_LOGGER: Journal = { log() {} };
+export const NOOP_LOGGER: Logger = { log() {} };

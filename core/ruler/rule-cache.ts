@@ -3,26 +3,26 @@
  * rules.
  */
 import type { Tenant } from "../model/tenant.ts";
-import type { Journal } from "../ports/logger.ts";
+import type { Logger } from "../ports/logger.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { StoredGroup } from "./rules/group.ts";
 import type { RuleLoadError, RuleStore } from "./store/store.ts";
 
 export class RuleCache {
   groups: readonly StoredGroup[] = [];
-  readonly #deps: { readonly store: RuleStore; readonly journal: Journal; readonly meter: Meter };
+  readonly #deps: { readonly store: RuleStore; readonly logger: Logger; readonly meter: Meter };
   #errors: readonly RuleLoadError[] = [];
 
-  constructor(deps: { store: RuleStore; journal: Journal; meter: Meter }) {
+  constructor(deps: { store: RuleStore; logger: Logger; meter: Meter }) {
     this.#deps = deps;
   }
 
   /** Returns false if the store is unavailable. */
   async refresh(): Promise<boolean> {
-    const { store, journal, meter } = this.#deps;
+    const { store, logger, meter } = this.#deps;
     const read = await store
       .read()
-      .catch((err) => void journal.log("error", "unable to list rules", { err }));
+      .catch((err) => void logger.log("error", "unable to list rules", { err }));
     for (const user of new Set<Tenant>(
       [...(read?.groups ?? this.groups), ...this.#errors].map(({ tenant }) => tenant),
     )) {
@@ -34,7 +34,7 @@ export class RuleCache {
       meter.gauge("loki_ruler_config_last_reload_successful", 0, { user });
       if (this.#errors.some((cached) => cached.text === text)) continue;
       const { kind: _, text: __, ...position } = { ...problem };
-      journal.log("error", "unable to list rules", {
+      logger.log("error", "unable to list rules", {
         err: `failed to list rule groups for user ${user}: ${text}`,
         ...position,
       });

@@ -110,10 +110,10 @@ export class Ruler {
     const groups = [...this.#scheduled.values()];
     for (const group of groups) group.stop();
     await this.#senders.close(waitMs / 2);
-    const { clock, journal } = this.#deps;
+    const { clock, logger } = this.#deps;
     await withTimeout({ clock, ms: waitMs / 2 }, () =>
       Promise.all(groups.map((group) => group.save())),
-    ).catch((err) => journal.log("warn", "not all alerts are saved", { err }));
+    ).catch((err) => logger.log("warn", "not all alerts are saved", { err }));
   }
 
   async #poll(): Promise<void> {
@@ -150,7 +150,7 @@ export class Ruler {
   }
 
   #assign(): void {
-    const { settings, sharding, meter, journal } = this.#deps;
+    const { settings, sharding, meter, logger } = this.#deps;
     const shards = this.#ruleCache.groups
       .filter(({ tenant }) => settings.isEnabled(tenant))
       .flatMap((group) => splitIntoShards(group, sharding?.isByRule ?? false));
@@ -162,7 +162,7 @@ export class Ruler {
       ]),
     );
     if (owned.size !== this.#scheduled.size)
-      journal.log("info", "rule groups at work", { groups: owned.size, of: allIds.size });
+      logger.log("info", "rule groups at work", { groups: owned.size, of: allIds.size });
     for (const [id, group] of this.#scheduled) {
       if (owned.has(id)) continue;
       this.#scheduled.delete(id);

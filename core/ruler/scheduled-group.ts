@@ -46,7 +46,7 @@ export class ScheduledGroup {
       renewMs: deps.settings.outageToleranceMs / 6,
     });
     this.#run(isNew).catch((err) =>
-      deps.journal.log("error", "a rule group has stopped", {
+      deps.logger.log("error", "a rule group has stopped", {
         user: group.tenant,
         group: group.name,
         err,
@@ -130,7 +130,7 @@ export class ScheduledGroup {
   }
 
   async #evaluate(timeMs: number, missed: number): Promise<void> {
-    const { clock, journal, dispatch, getDelayMs } = this.#deps;
+    const { clock, logger, dispatch, getDelayMs } = this.#deps;
     const { signal } = this.#controller;
     const { group, tookMs, intervalMs } = this.state;
     if (missed > 0) {
@@ -139,7 +139,7 @@ export class ScheduledGroup {
         interval: `${intervalMs / 1000}s`,
         took: `${Math.round(tookMs) / 1000}s`,
       };
-      journal.log("warn", "a rule group has missed evaluations", {
+      logger.log("warn", "a rule group has missed evaluations", {
         user: group.tenant,
         file: group.namespace,
         group: group.name,

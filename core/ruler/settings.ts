@@ -9,7 +9,7 @@ import type { Layer } from "../config/value.ts";
 import { createLabels } from "../lib/labels/labels.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";
-import type { Journal } from "../ports/logger.ts";
+import type { Logger } from "../ports/logger.ts";
 import type { EvaluationSettings } from "./evaluation/context.ts";
 import type { TextLimits } from "./evaluation/text-budget.ts";
 import { LABEL_NAME } from "./rules/group.ts";
@@ -94,7 +94,7 @@ export function readTenantSettings(config: Config): TenantRulerSettings {
  */
 export function createTenantSettingsLookup(
   loaded: Pick<LoadedConfig, "config" | "withOverrides">,
-  { overridesOf, journal }: { overridesOf(tenant: Tenant): Layer | undefined; journal: Journal },
+  { overridesOf, logger }: { overridesOf(tenant: Tenant): Layer | undefined; logger: Logger },
 ): (tenant: Tenant) => TenantRulerSettings {
   const base = readTenantSettings(loaded.config);
   const allowed = loaded.config.list("ruler.allowed_targets");
@@ -107,7 +107,7 @@ export function createTenantSettingsLookup(
     try {
       return read().map((target) => restrictTarget(target, { operators, allowed }));
     } catch (err) {
-      journal.log("error", "a tenant's own targets are not used", { user, err });
+      logger.log("error", "a tenant's own targets are not used", { user, err });
       return [];
     }
   };

@@ -99,7 +99,7 @@ async function runScenario(kind: string, folder: string): Promise<void> {
     codecs: bunCodecs,
     clock: systemClock,
     random: systemRandom,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     meter: NOOP_METER,
     tenantLimits: { of: () => ({ ...DEFAULT_LIMITS, retentionPeriodMs: (DAYS / 2) * DAY_MS }) },
     choice: { skipLatestTables: 0, tablesMax: 0, parallelism: 1 },

@@ -33,7 +33,7 @@ const [query] = positionals;
 if (query === undefined || values.store === undefined)
   throw new Error("a query and --store are required");
 
-const location = { store: values.store, config: undefined, journal: NOOP_LOGGER, mustExist: true };
+const location = { store: values.store, config: undefined, logger: NOOP_LOGGER, mustExist: true };
 const buckets = await openBuckets(location);
 const [tenant = "fake"] = await buckets.tenants();
 const owner = literalTenant(tenant);

@@ -33,7 +33,7 @@ console.log(`${bytes.toFixed(0)} bytes a stream of ${lines} lines, over ${stream
 async function streamMemory(): Promise<number> {
   const clock = new SimClock(START);
   const limits = { of: () => ({ ...DEFAULT_LIMITS, maxGlobalStreamsPerUser: 0 }) };
-  const deps = { limits, codecs: portableCodecs, clock, journal: NOOP_LOGGER, meter: NOOP_METER };
+  const deps = { limits, codecs: portableCodecs, clock, logger: NOOP_LOGGER, meter: NOOP_METER };
   const schema = [
     {
       fromMs: 0,

@@ -57,7 +57,7 @@ const limits = {
     volumeMaxSeries: 1_000_000,
   }),
 };
-const deps = { schema, limits, codecs: portableCodecs, clock, journal: NOOP_LOGGER };
+const deps = { schema, limits, codecs: portableCodecs, clock, logger: NOOP_LOGGER };
 
 /** Labels as Kubernetes gives them: a pod has a name of its own, the rest is shared. */
 function labelsAt(index: number) {

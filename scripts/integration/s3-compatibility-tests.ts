@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import type { Clock } from "../../core/ports/clock.ts";
-import type { Journal } from "../../core/ports/logger.ts";
+import type { Logger } from "../../core/ports/logger.ts";
 import { objectStoreContract } from "../../core/ports/object-store.contract.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import { Random } from "../../core/sim/random.ts";
@@ -39,10 +39,10 @@ export async function testS3Compatibility(name: string, make: MakeStore): Promis
     const service = await new MockS3("a service", capabilities).listen();
     await service.makeBucket("b");
     const logs: string[] = [];
-    const journal: Journal = {
+    const logger: Logger = {
       log: (level, message, fields) => void logs.push(`${level} ${message}: ${fields?.["answer"]}`),
     };
-    const createDeps = (clock: Clock): RemoteStoreDeps => ({ ...systemDeps, clock, journal });
+    const createDeps = (clock: Clock): RemoteStoreDeps => ({ ...systemDeps, clock, logger });
     const store = openWithClaimClock((clock) =>
       make(readS3Settings(optionsFor(service, "b")), createDeps(clock)),
     );

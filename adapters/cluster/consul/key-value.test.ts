@@ -26,7 +26,7 @@ const LOKI_RING = Buffer.from(
 /** Checks the behaviour that both stores must have. Stops the daemon as part of the test. */
 async function checkRingStore(server: KeyValueStore, daemon: Daemon): Promise<void> {
   const controller = new AbortController();
-  const deps = { clock, random, journal: NOOP_LOGGER };
+  const deps = { clock, random, logger: NOOP_LOGGER };
   const open = () => new KvRingStore({ server, signal: controller.signal, ...deps });
   try {
     assert.equal((await server.get(key)).version, 0n);

@@ -101,7 +101,7 @@ async function startMember(
     streamTimeoutMs: 10_000,
     clock: systemClock,
     random: systemRandom,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     meter: NOOP_METER,
   });
 }

@@ -58,13 +58,13 @@ export class CompressedFiles {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    const { clock, journal } = this.#deps;
+    const { clock, logger } = this.#deps;
     for (const [name, { targets, dueMs }] of this.#pending) {
       await clock.sleep(dueMs - clock.ticksMs(), signal);
       if (signal.aborted) return;
       this.#pending.delete(name);
       await this.#read(name, targets, signal).catch((error) =>
-        journal.log("error", "failed to read a compressed file", {
+        logger.log("error", "failed to read a compressed file", {
           filename: name,
           error: errorMessage(error),
         }),

@@ -145,8 +145,8 @@ export class CompressedRotations {
   }
 
   #reportLoss(filename: string, error: string): void {
-    const { journal, meter } = this.#deps;
-    journal.log("warn", "a rotated log cannot be finished, lines may be lost", { filename, error });
+    const { logger, meter } = this.#deps;
+    logger.log("warn", "a rotated log cannot be finished, lines may be lost", { filename, error });
     meter.count("lokits_agent_unrecovered_files_total", 1);
   }
 }

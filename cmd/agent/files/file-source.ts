@@ -56,7 +56,7 @@ export class FileSource implements Source {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, isOnce, journal } = this.#deps;
+    const { clock, isOnce, logger } = this.#deps;
     const tailers = this.#tailers.all;
     for (let isFirst = true; !signal.aborted; isFirst = false) {
       if ((isFirst || !isOnce) && this.#matcher.refresh()) this.#sync();
@@ -74,7 +74,7 @@ export class FileSource implements Source {
       !this.#hasFinishedRotated &&
       this.targets().length > 0
     )
-      journal.log("error", "no file matches the __path__ of a target");
+      logger.log("error", "no file matches the __path__ of a target");
   }
 
   close(): void {
@@ -233,7 +233,7 @@ export class FileSource implements Source {
 
   /** An unreadable file is logged once and retried the next time that patterns are matched. */
   #fail(name: string, targets: readonly FileTarget[], error: unknown): void {
-    const { journal, meter } = this.#deps;
+    const { logger, meter } = this.#deps;
     const isCompressed = error instanceof NotText && error.isCompressed;
     const decompressing = targets.filter(
       ({ decompressDelayMs }) => decompressDelayMs !== undefined,
@@ -246,7 +246,7 @@ export class FileSource implements Source {
         errorMessage(error) + (isCompressed ? ", and decompression is not enabled" : "");
       this.#failed.set(name, reason);
       const level = error instanceof NotText ? "warn" : "error";
-      journal.log(level, "failed to start tailer", { filename: name, error: reason });
+      logger.log(level, "failed to start tailer", { filename: name, error: reason });
       meter.count("promtail_targets_failed_total", 1, { reason: "tailer" });
     }
   }

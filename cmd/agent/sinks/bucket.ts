@@ -30,7 +30,7 @@ export interface BucketOptions {
 /** Uses the tenant and external labels of the first client. */
 export async function openBucketSink(
   bucket: BucketOptions,
-  { config, journal }: SinkDeps,
+  { config, logger }: SinkDeps,
 ): Promise<Sink> {
   const { settings } = config;
   const client = config.clients[0];
@@ -56,7 +56,7 @@ export async function openBucketSink(
       // Copy the rows, which would otherwise pin the buffer of the whole batch.
       const copied = copyRows(rows);
       if (labels.length > 0) await sinks.get(tenant)!.add(labels, copied);
-      else journal.log("error", "lines without a label cannot be stored", { lines: rows.rows });
+      else logger.log("error", "lines without a label cannot be stored", { lines: rows.rows });
     }
   };
   const put: Put = async (batches, positions) => {

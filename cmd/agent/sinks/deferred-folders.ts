@@ -15,7 +15,7 @@ import type { SinkDeps } from "./sink.ts";
  * server with another address or password.
  */
 export async function openDeferred(
-  { config, journal }: SinkDeps,
+  { config, logger }: SinkDeps,
   previousClients: ReadonlyMap<string, unknown>,
   sizeMax: number,
 ): Promise<DeferredBatches[]> {
@@ -31,13 +31,13 @@ export async function openDeferred(
     const newFolder = newFolders.shift();
     if (newFolder !== undefined) await disk.rename(folder, newFolder);
     else
-      journal.log("warn", "deferred lines of a removed client are not sent", {
+      logger.log("warn", "deferred lines of a removed client are not sent", {
         folder: join(root, folder),
       });
   }
   return await Promise.all(
     folders.map((folder) =>
-      DeferredBatches.open({ disk: new DiskLogDisk(join(root, folder)), journal, sizeMax }),
+      DeferredBatches.open({ disk: new DiskLogDisk(join(root, folder)), logger, sizeMax }),
     ),
   );
 }

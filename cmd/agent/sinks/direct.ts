@@ -8,7 +8,7 @@ import { runtime } from "../../platform/runtime.ts";
 import { createPushClient, SHUTDOWN_GRACE_MS } from "./push-client.ts";
 import type { Sink, SinkDeps } from "./sink.ts";
 
-export function createDirectSink({ config, journal, meter }: SinkDeps): Sink {
+export function createDirectSink({ config, logger, meter }: SinkDeps): Sink {
   const { clock, random } = runtime;
   const controller = new AbortController();
   const senders = config.clients.map((client) => {
@@ -21,7 +21,7 @@ export function createDirectSink({ config, journal, meter }: SinkDeps): Sink {
       post: createPushClient(clientConfig),
       clock,
       random,
-      journal,
+      logger,
       meter,
       isInteractive: true,
     });

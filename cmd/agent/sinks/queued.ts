@@ -66,7 +66,7 @@ export class QueuedSink implements Sink {
     const { queue, committed, saved, deferred } = state;
     const { isOnce = false } = deps;
     const { clock, random } = runtime;
-    const { journal, meter } = deps;
+    const { logger, meter } = deps;
     const { clients } = deps.config;
     this.#deps = deps;
     this.#state = state;
@@ -80,7 +80,7 @@ export class QueuedSink implements Sink {
           post: createPushClient(config),
           clock,
           random,
-          journal,
+          logger,
           meter,
           isOnce,
           deferred: deferred[index]!,
@@ -150,7 +150,7 @@ export class QueuedSink implements Sink {
     await this.#running;
     await this.#save();
     if (committed.seq < queue.seq || this.#deferredBytes > 0)
-      this.#deps.journal.log("info", "lines wait in the queue for the next start", {
+      this.#deps.logger.log("info", "lines wait in the queue for the next start", {
         bytes: queue.size + this.#deferredBytes,
       });
     await queue.close().finally(unlock);
@@ -160,7 +160,7 @@ export class QueuedSink implements Sink {
   async #runSaveLoop(signal: AbortSignal): Promise<void> {
     const { clock } = runtime;
     const { queue, committed } = this.#state;
-    const { config, meter, journal } = this.#deps;
+    const { config, meter, logger } = this.#deps;
     const saveMs = asMillis(config.settings["positions.sync_period"]);
     const sizeMax = getQueueSizeLimit(this.#deps);
     meter.gauge("lokits_agent_queue_limit_bytes", sizeMax);
@@ -172,7 +172,7 @@ export class QueuedSink implements Sink {
       }
       const isFull = queue.size >= sizeMax;
       if (isFull && !wasFull)
-        journal.log("warn", "the queue is full, reading waits (wal.max_size)", {
+        logger.log("warn", "the queue is full, reading waits (wal.max_size)", {
           bytes: queue.size,
         });
       wasFull = isFull || (wasFull && isHalfFull);
@@ -184,7 +184,7 @@ export class QueuedSink implements Sink {
 
   async #save(): Promise<void> {
     const { queue, committed } = this.#state;
-    const { config, journal } = this.#deps;
+    const { config, logger } = this.#deps;
     try {
       savePositions(
         getPositionsLocation(config.settings),
@@ -194,7 +194,7 @@ export class QueuedSink implements Sink {
       [this.#isFailing, committed.isDirty] = [false, false];
     } catch (error) {
       if (!this.#isFailing)
-        journal.log("error", "error writing positions file", { error: String(error) });
+        logger.log("error", "error writing positions file", { error: String(error) });
       this.#isFailing = true;
     }
     // Release even if the save failed, since the queue may be what fills the disk. A crash then
@@ -226,9 +226,9 @@ function getQueueSizeLimit({ config }: SinkDeps): number {
 
 /** Restores the queue, positions and deferred batches of the last run. */
 async function recover(deps: SinkDeps): Promise<Omit<SinkState, "unlock">> {
-  const { config, journal } = deps;
+  const { config, logger } = deps;
   const location = getPositionsLocation(config.settings);
-  const state = loadPositions(location, journal);
+  const state = loadPositions(location, logger);
   const queued = new Map<string, Position>();
   /** Sources whose offset in the positions file was written by this agent. */
   const ownSources = new Set(
@@ -237,7 +237,7 @@ async function recover(deps: SinkDeps): Promise<Omit<SinkState, "unlock">> {
   const options = {
     disk: new DiskLogDisk(location.folder),
     clock: runtime.clock,
-    journal,
+    logger,
     sizeMax: getQueueSizeLimit(deps),
   };
   const committed = new CommittedPositions(

@@ -5,7 +5,7 @@
 import type { AgentConfig } from "../../../core/agent/config/config.ts";
 import type { Position } from "../../../core/agent/positions.ts";
 import type { Put } from "../../../core/agent/processor.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import { getPositionsLocation, loadPositions } from "../positions-file.ts";
 
@@ -23,7 +23,7 @@ export interface Sink {
 
 export interface SinkDeps {
   readonly config: AgentConfig;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
   readonly isOnce?: boolean;
   /** Called for the lines that an earlier run left unsent. */

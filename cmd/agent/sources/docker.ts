@@ -47,9 +47,9 @@ export class DockerSource implements Source {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, journal, job, isOnce } = this.#deps;
+    const { clock, logger, job, isOnce } = this.#deps;
     const failed = (error: string) =>
-      journal.log("error", "containers cannot be listed", { job: job.name, error });
+      logger.log("error", "containers cannot be listed", { job: job.name, error });
     const work = async () => {
       while (!signal.aborted) {
         await this.#refresh(signal);
@@ -169,7 +169,7 @@ export class DockerSource implements Source {
   }
 
   async #read(state: ContainerState, signal: AbortSignal): Promise<void> {
-    const { processor, job, journal, isOnce } = this.#deps;
+    const { processor, job, logger, isOnce } = this.#deps;
     const { id, since } = state;
     const logs = new DockerLogs();
     try {
@@ -186,7 +186,7 @@ export class DockerSource implements Source {
     } catch (error) {
       if (signal.aborted || state.fault === errorMessage(error)) return;
       state.fault = errorMessage(error);
-      journal.log("error", "the log of a container cannot be read", {
+      logger.log("error", "the log of a container cannot be read", {
         container: id,
         error: state.fault,
       });

@@ -49,10 +49,10 @@ export class JournalSource implements Source {
   }
 
   run(signal: AbortSignal): Promise<void> {
-    const { journal, job } = this.#deps;
+    const { logger, job } = this.#deps;
     const failed = (error: string) => {
       this.#lastError = error;
-      journal.log("error", "the journal cannot be read", { job: job.name, error });
+      logger.log("error", "the journal cannot be read", { job: job.name, error });
     };
     return runWithBackoff(() => this.#follow(signal), this.#deps, { signal, failed });
   }

@@ -70,7 +70,7 @@ export class PodDiscovery implements Discovery {
     if (pods.length === 0 && !this.#hasWarned && this.#pods.every(({ version }) => version > 0)) {
       this.#hasWarned = true;
       const text = "no pods were found on this node: HOSTNAME must be its name";
-      this.#deps.journal.log("warn", text, { job: this.#deps.job.name, node: this.#host });
+      this.#deps.logger.log("warn", text, { job: this.#deps.job.name, node: this.#host });
     }
     return pods.flatMap((pod) => {
       const node = this.#nodes[0]?.objects.get(`/${pod.spec?.nodeName}`);
@@ -82,9 +82,9 @@ export class PodDiscovery implements Discovery {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { journal, job, isOnce } = this.#deps;
+    const { logger, job, isOnce } = this.#deps;
     const failed = (error: string) =>
-      journal.log("error", "Kubernetes cannot be asked", { job: job.name, error });
+      logger.log("error", "Kubernetes cannot be asked", { job: job.name, error });
     const watching = [...this.#pods, ...this.#nodes].map((watch) =>
       runWithBackoff(() => (isOnce ? watch.list(signal) : watch.follow(signal)), this.#deps, {
         signal,

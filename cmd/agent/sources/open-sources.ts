@@ -64,14 +64,14 @@ async function* openJobSources(deps: JobSourceDeps): AsyncGenerator<Source> {
     relabel.length === 0 &&
     (docker.length > 0 || [journal, syslog].some((config) => config?.labels.length === 0))
   )
-    deps.journal.log("warn", "lines without a label are dropped: set labels or relabel_configs", {
+    deps.logger.log("warn", "lines without a label are dropped: set labels or relabel_configs", {
       job: deps.job.name,
     });
   if (journal !== undefined) yield new (await import("./journald.ts")).JournalSource(deps);
   for (const config of docker) yield new (await import("./docker.ts")).DockerSource(config, deps);
   if (syslog === undefined && pushApi === undefined) return;
   if (deps.isOnce) {
-    deps.journal.log("warn", "a run that ends does not listen for lines", { job: deps.job.name });
+    deps.logger.log("warn", "a run that ends does not listen for lines", { job: deps.job.name });
     return;
   }
   if (syslog !== undefined) yield await (await import("./syslog.ts")).openSyslog(deps);
@@ -98,7 +98,7 @@ async function openPushApi(deps: JobSourceDeps): Promise<Source> {
   const { url, stop } = await openListener(
     settings,
     pushReceiver({ ...deps, codecs: runtime.codecs }),
-    deps.journal,
+    deps.logger,
   );
   return {
     targets: () => [

@@ -4,7 +4,7 @@ import type { Position } from "../../../core/agent/positions.ts";
 import type { EntryProcessor, Job } from "../../../core/agent/processor.ts";
 import type { TargetStatus } from "../../../core/agent/status-pages.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 
 export interface Source {
@@ -29,7 +29,7 @@ export interface SourceDeps {
   /** Whether the sink has a large backlog. */
   readonly isBehind: () => boolean;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
 }
 

@@ -7,7 +7,7 @@ import { relabel } from "../../../core/lib/labels/relabel.ts";
 import { readSequentially } from "../files/sequential-reader.ts";
 import { errorMessage, type JobSourceDeps, type Source, waitForAbort } from "./source.ts";
 
-export function createStdinSource({ job, scrape, processor, journal }: JobSourceDeps): Source {
+export function createStdinSource({ job, scrape, processor, logger }: JobSourceDeps): Source {
   const defaultLabels = Object.entries({ job: "stdin", hostname: hostname() });
   const staticLabels = scrape.statics.flatMap(({ labels }) => labels);
   const targetLabels = relabel(
@@ -25,7 +25,7 @@ export function createStdinSource({ job, scrape, processor, journal }: JobSource
       await readSequentially(logs, { processor, destinations, encoding: scrape.encoding, signal });
     } catch (error) {
       if (!signal.aborted)
-        journal.log("error", "error reading stdin", { error: errorMessage(error) });
+        logger.log("error", "error reading stdin", { error: errorMessage(error) });
     }
   };
   return {

@@ -23,7 +23,7 @@ const DATAGRAM_COST_BYTES = 512;
 const HOST_LABEL = "__syslog_connection_hostname";
 
 export async function openSyslog(deps: JobSourceDeps): Promise<Source> {
-  const { job, scrape, processor, journal, meter } = deps;
+  const { job, scrape, processor, logger, meter } = deps;
   const { settings, labels } = scrape.syslog!;
   const bytesMax = Math.max(0, Number(settings["max_message_length"])) || 8192;
   const handleMessage = createMessageHandler(deps);
@@ -43,7 +43,7 @@ export async function openSyslog(deps: JobSourceDeps): Promise<Source> {
   };
   const { address, close } = await listenSyslog(settings, {
     failed: (error) =>
-      journal.log("warn", "syslog connection failed", { job: job.name, error: error.message }),
+      logger.log("warn", "syslog connection failed", { job: job.name, error: error.message }),
     connected: (chunks, peer) => {
       const reading: Promise<void> = read(chunks, peer).finally(() => connections.delete(reading));
       connections.add(reading);
@@ -66,7 +66,7 @@ export async function openSyslog(deps: JobSourceDeps): Promise<Source> {
     address: formatAuthority(address.address, address.port),
     protocol: `${settings["listen_protocol"]}`,
   };
-  journal.log("info", "syslog listening on address", endpoint);
+  logger.log("info", "syslog listening on address", endpoint);
   return {
     targets: () => [
       { job: job.name, type: "Syslog", isReady: true, labels, details: Object.entries(endpoint) },
@@ -80,7 +80,7 @@ export async function openSyslog(deps: JobSourceDeps): Promise<Source> {
   };
 }
 
-function createMessageHandler({ job, scrape, processor, clock, meter, journal }: JobSourceDeps) {
+function createMessageHandler({ job, scrape, processor, clock, meter, logger }: JobSourceDeps) {
   const { settings, labels: staticLabels } = scrape.syslog!;
   const isOn = (name: string) => settings[name] === true;
   const keepsTime = isOn("use_incoming_timestamp");
@@ -96,7 +96,7 @@ function createMessageHandler({ job, scrape, processor, clock, meter, journal }:
       if (clock.ticksMs() < quietUntilMs) return;
       quietUntilMs = clock.ticksMs() + 10_000;
       const error = `got ${JSON.stringify(text.slice(0, 40))}, want a priority such as <13> in front`;
-      journal.log("warn", "error parsing syslog stream", {
+      logger.log("warn", "error parsing syslog stream", {
         job: job.name,
         from: sender[0]![1],
         error,

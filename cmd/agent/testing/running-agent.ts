@@ -1,6 +1,6 @@
 /** Runs an agent inside the test process, with short poll and batch intervals. */
 import { readAgentConfig } from "../../../core/agent/config/config.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { Agent } from "../agent.ts";
 
@@ -16,13 +16,13 @@ export interface RunningAgent {
 
 export async function startAgent(yaml: string, isOnce = false): Promise<RunningAgent> {
   const log: string[] = [];
-  const journal: Journal = {
+  const logger: Logger = {
     log: (level, message, fields = {}) => {
       if (level !== "info") log.push(`${message} ${JSON.stringify(fields)}`);
     },
   };
   const meter = new Metrics();
-  const agent = await Agent.open({ config: readAgentConfig(yaml), journal, meter, isOnce });
+  const agent = await Agent.open({ config: readAgentConfig(yaml), logger, meter, isOnce });
   const controller = new AbortController();
   const running = agent.run(controller.signal);
   return {

@@ -3,7 +3,7 @@
  */
 import type { ArgsDef } from "citty";
 import { toHex } from "../../../core/lib/bytes/text.ts";
-import { type Journal, NOOP_LOGGER } from "../../../core/ports/logger.ts";
+import { type Logger, NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { INTERRUPTED, onStop } from "../../platform/stop-signals.ts";
@@ -90,12 +90,12 @@ export async function assertTenants(
   throw new Error(`--tenant: the bucket has no ${missing.join(", ")}, its tenants are ${examples}`);
 }
 
-export async function openBucketFromFlags(flags: Flags, journal: Journal): Promise<Bucket> {
+export async function openBucketFromFlags(flags: Flags, logger: Logger): Promise<Bucket> {
   const store = flags.text("store");
   const config = flags.text("config.file");
   if (store === undefined && config === undefined)
     throw new UsageError("--store or --config.file is wanted");
-  return await openBucket({ store, config, journal, mustExist: true });
+  return await openBucket({ store, config, logger, mustExist: true });
 }
 
 /**
@@ -108,7 +108,7 @@ export async function forEachBucket(
   { tenants = [] }: { tenants?: readonly string[] } = {},
 ): Promise<number> {
   const location = { store: flags.text("store"), config: flags.text("config.file") };
-  const named = await openNamedBuckets({ ...location, journal: NOOP_LOGGER, mustExist: true });
+  const named = await openNamedBuckets({ ...location, logger: NOOP_LOGGER, mustExist: true });
   await assertTenants(
     named.map(({ bucket }) => bucket),
     tenants,

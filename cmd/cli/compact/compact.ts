@@ -39,7 +39,7 @@ async function runCheckedPass(context: CommandContext): Promise<unknown> {
   const store = flags.text("store");
   const config = flags.text("config.file");
   if (store !== undefined || config !== undefined)
-    await openBuckets({ store, config, journal: NOOP_LOGGER, mustExist: true });
+    await openBuckets({ store, config, logger: NOOP_LOGGER, mustExist: true });
   return await run.run?.(context);
 }
 

@@ -101,7 +101,7 @@ async function buildSegments(
     schema: bucket.schema ?? [],
     codecs,
     clock,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     meter: NOOP_METER,
     signal,
   };

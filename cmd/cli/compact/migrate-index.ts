@@ -11,7 +11,7 @@ import {
   type MigratedIndex,
   migrateIndex,
 } from "../../../core/storage/repair/migrate-index.ts";
-import { stderrJournal } from "../../platform/journal.ts";
+import { stderrLogger } from "../../platform/logger.ts";
 import { INTERRUPTED } from "../../platform/stop-signals.ts";
 import { readTextFile } from "../../platform/text-file.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
@@ -44,7 +44,7 @@ export async function migrateIndexes(flags: Flags, signal: AbortSignal): Promise
             env: process.env,
           })
         ).config;
-  const options = { ...(await loadPassOptions(flags, stderrJournal("error"))), signal };
+  const options = { ...(await loadPassOptions(flags, stderrLogger("error"))), signal };
   const work = (guarded: PassOptions) => migrateAll(guarded, { flags, config });
   const exitCode = flags.on("dry-run") ? await work(options) : await runWithLease(options, work);
   return exitCode ?? BUSY;

@@ -116,7 +116,7 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
   const target = await openBucket({
     store: destination.address,
     config: undefined,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
   });
   const schema = await resolveSchema(flags, source, target);
   const encoding = flags.text("chunk-encoding") as EncodingName | undefined;

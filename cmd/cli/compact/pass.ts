@@ -3,12 +3,12 @@
 import { readFile } from "node:fs/promises";
 import { type ArgsDef, defineCommand } from "citty";
 import { loadConfig } from "../../../core/config/load.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
 import type { PassOptions } from "../../../core/storage/compactor/pass.ts";
 import { runPass } from "../../../core/storage/compactor/pass.ts";
 import { leaveLeases, withLease } from "../../../core/storage/compactor/service.ts";
-import { stderrJournal } from "../../platform/journal.ts";
+import { stderrLogger } from "../../platform/logger.ts";
 import { runtime } from "../../platform/runtime.ts";
 import {
   compactorSettings,
@@ -111,8 +111,8 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
   const packAfterMs = durationMs(flags, "pack-after");
   // A terminal gets a progress line instead of the usual log lines.
   const showsProgress = !quiet && process.stderr.isTTY === true;
-  const journal = stderrJournal(quiet ? "error" : showsProgress ? "warn" : "info");
-  const base = await loadPassOptions(flags, journal);
+  const logger = stderrLogger(quiet ? "error" : showsProgress ? "warn" : "info");
+  const base = await loadPassOptions(flags, logger);
   const { joining = DEFAULT_CHUNK_MERGE } = base;
   const options: LeasedOptions = {
     ...base,
@@ -162,18 +162,18 @@ export async function runWithLease<T>(
 /**
  * With a configuration, all its settings apply. With only a bucket, retention and deletes are off.
  */
-export async function loadPassOptions(flags: Flags, journal: Journal): Promise<LeasedOptions> {
+export async function loadPassOptions(flags: Flags, logger: Logger): Promise<LeasedOptions> {
   const store = flags.text("store");
   const config = flags.text("config.file");
-  if (config !== undefined) return await loadConfiguredOptions(config, store, flags, journal);
+  if (config !== undefined) return await loadConfiguredOptions(config, store, flags, logger);
   if (store === undefined) throw new UsageError("--store or --config.file is wanted");
   if (flags.on("confirm")) throw new UsageError("--confirm is about --config.file");
-  const { buckets, schema } = await openWritableBuckets({ store, config, journal });
+  const { buckets, schema } = await openWritableBuckets({ store, config, logger });
   return {
     ...runtime,
     sites: listIndexLocations(buckets),
     schema,
-    journal,
+    logger,
     meter: NOOP_METER,
     tenantLimits: COMMAND_LIMITS,
     ignoresOrphans: true,
@@ -187,7 +187,7 @@ async function loadConfiguredOptions(
   file: string,
   store: string | undefined,
   flags: Flags,
-  journal: Journal,
+  logger: Logger,
 ): Promise<LeasedOptions> {
   const loaded = await loadConfig({
     // The value is one file name, not a comma-separated list.
@@ -200,14 +200,14 @@ async function loadConfiguredOptions(
   const storage = await openStoresFromConfigFile(file, store);
   const { limits, schema } = settings;
   const segments = commandSegments(loaded.config.bool("storage_config.skip_files"));
-  const buckets = createBuckets(storage, { limits, journal, uploader: leaseHolder(), segments });
+  const buckets = createBuckets(storage, { limits, logger, uploader: leaseHolder(), segments });
   const { deletes, retention, ...rest } = compactorSettings(loaded.config);
   const app = { ...settings, verifyOnly: false, storage } as const;
-  const requests = retention.enabled ? await openBucketRequests(app, journal) : undefined;
+  const requests = retention.enabled ? await openBucketRequests(app, logger) : undefined;
   // With --store, the working directory of the configuration belongs to another bucket.
   if (requests !== undefined && store === undefined && !flags.on("dry-run")) {
-    await importFromLoki(app, requests, journal).catch((err) =>
-      journal.log("error", "failed to import pending deletes from Loki", { err }),
+    await importFromLoki(app, requests, logger).catch((err) =>
+      logger.log("error", "failed to import pending deletes from Loki", { err }),
     );
   }
   return {
@@ -215,14 +215,14 @@ async function loadConfiguredOptions(
     ...rest,
     sites: listIndexLocations(buckets),
     schema,
-    journal,
+    logger,
     meter: NOOP_METER,
     tenantLimits: limits,
-    appliedDeletes: () => appliedDeletes(app, journal),
+    appliedDeletes: () => appliedDeletes(app, logger),
     unreadMs: 2 * loaded.config.ms("compactor.compaction_interval"),
     retention: { ...retention, confirmed: retention.confirmed || flags.on("confirm") },
     ...(requests && {
-      deletes: { requests, settings: deletes, barrier: commandBarrier(settings, journal) },
+      deletes: { requests, settings: deletes, barrier: commandBarrier(settings, logger) },
     }),
   };
 }

@@ -24,7 +24,7 @@ export async function storageProbes(settings: CheckedSettings): Promise<Probe[]>
   if (storage === undefined) return [];
   const buckets = createBuckets(storage, {
     limits: settings.limits,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     uploader: "doctor",
   }).all;
   const listings = buckets.map((bucket) => bucket.files.tables());

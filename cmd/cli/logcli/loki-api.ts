@@ -108,7 +108,7 @@ export async function openBucketQuerier(flags: Flags, location: BucketLocation) 
   const buckets = await openBuckets({
     ...location,
     readConfig,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     mustExist: true,
   });
   const tenant = await resolveBucketTenant(buckets, flags.text("org-id"));

@@ -23,7 +23,7 @@ export async function openBucketForQueries(
   const buckets = await openBuckets({
     ...location,
     readConfig,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     mustExist: true,
   });
   const tenant = await resolveBucketTenant(buckets, flags.text("org-id"));

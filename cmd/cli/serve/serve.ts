@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { defineCommand } from "citty";
 import { ConfigError } from "../../../core/config/config-error.ts";
 import { SUPPORTED_TARGETS, targetProblem, targetsPage } from "../../../core/config/targets.ts";
-import { stderrJournal } from "../../platform/journal.ts";
+import { stderrLogger } from "../../platform/logger.ts";
 import { onStop } from "../../platform/stop-signals.ts";
 import { type App, startApp } from "../../server/app.ts";
 import { startGateway } from "../../server/cluster/gateway.ts";
@@ -58,12 +58,12 @@ export async function serve(
     });
   } else if (settings.zeroConfig && !isGateway && settings.logFormat !== "json")
     welcome(app.url, settings);
-  app.journal.log("info", "lokits started", {
+  app.logger.log("info", "lokits started", {
     url: app.url,
     startup_ms: Math.round(performance.now() - started),
   });
   await stopRequested;
-  app.journal.log("info", "stopping", { delay_ms: settings.shutdownDelayMs });
+  app.logger.log("info", "stopping", { delay_ms: settings.shutdownDelayMs });
   app.leave();
   // Give load balancers time to see /ready fail and route requests elsewhere.
   if (settings.shutdownDelayMs > 0) await sleep(settings.shutdownDelayMs);
@@ -71,12 +71,12 @@ export async function serve(
     await app.stop();
   } catch (error) {
     // Unflushed data is in the WAL, and the next start replays it.
-    app.journal.log("error", "lokits stopped, and not all was done that a stop does", {
+    app.logger.log("error", "lokits stopped, and not all was done that a stop does", {
       err: error,
     });
     return exitSoon(1);
   }
-  app.journal.log("info", "lokits stopped");
+  app.logger.log("info", "lokits stopped");
   return exitSoon(0);
 }
 
@@ -90,14 +90,14 @@ function exitSoon(code: number): number {
 function reportConfigError(error: unknown): number {
   if (!(error instanceof ConfigError)) return reportFailure(error);
   if (error.kind === "values") {
-    stderrJournal().log("error", "validating config", { err: error.message });
+    stderrLogger().log("error", "validating config", { err: error.message });
   } else console.error(error.message);
   return error.kind === "flag" ? 2 : 1;
 }
 
 /** Uses the logger, because log collectors expect a level on every line. */
 function reportFailure(error: unknown, format?: "logfmt" | "json"): number {
-  stderrJournal("error", format).log("error", "error running lokits", {
+  stderrLogger("error", format).log("error", "error running lokits", {
     err: error instanceof Error ? error.message : String(error),
   });
   return 1;
@@ -105,19 +105,19 @@ function reportFailure(error: unknown, format?: "logfmt" | "json"): number {
 
 async function verifyConfig(settings: VerifiedSettings): Promise<number> {
   const { loaded, warnings, limits, logFormat } = settings;
-  const journal = stderrJournal("info", logFormat);
+  const logger = stderrLogger("info", logFormat);
   if (loaded.listTargets) {
-    for (const warning of warnings) journal.log("warn", warning);
+    for (const warning of warnings) logger.log("warn", warning);
     await print([targetsPage({ legacy: loaded.config.bool("legacy_read_target") })]);
     console.error(`this release starts ${SUPPORTED_TARGETS.join(", ")}`);
     return 0;
   }
   const { wrong, missing } = await findStartProblems(settings);
-  for (const warning of [...warnings, ...limits.overrides.warnings]) journal.log("warn", warning);
-  for (const problem of missing) journal.log("warn", `a start would fail: ${problem}`);
-  for (const problem of wrong) journal.log("error", `a start would fail: ${problem}`);
+  for (const warning of [...warnings, ...limits.overrides.warnings]) logger.log("warn", warning);
+  for (const problem of missing) logger.log("warn", `a start would fail: ${problem}`);
+  for (const problem of wrong) logger.log("error", `a start would fail: ${problem}`);
   if (wrong.length > 0) return 1;
-  journal.log("info", "config is valid");
+  logger.log("info", "config is valid");
   return 0;
 }
 

@@ -7,15 +7,15 @@ import type { AppSettings } from "../config.ts";
 
 export function createAdmin(
   settings: AppSettings,
-  { target, journal }: { readonly target: ModuleManager; readonly journal: LineLogger },
+  { target, logger }: { readonly target: ModuleManager; readonly logger: LineLogger },
 ): Admin {
   return {
     ready: () => target.ready(),
     config: settings.printConfig,
     services: () => target.states(),
-    logLevel: () => journal.level,
+    logLevel: () => logger.level,
     setLogLevel: (level) => {
-      journal.level = level;
+      logger.level = level;
     },
     build: BUILD,
   };

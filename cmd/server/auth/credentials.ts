@@ -14,7 +14,7 @@ import type { Fetch } from "../../../core/lib/net/transport.ts";
 import type { TokenVerifier } from "../../../core/ports/authentication.ts";
 import { CERTIFICATE_FIELDS } from "../../../core/ports/authentication.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { AuthenticatorSettings } from "../../../core/server/auth/authenticate.ts";
 import type { StoredToken } from "../../../core/server/auth/bearer-tokens.ts";
 import type { KnownCertificate } from "../../../core/server/auth/certificates.ts";
@@ -26,7 +26,7 @@ export interface CredentialLoaderDeps {
   readonly clock: Clock;
   /** Used to call the identity provider. Defaults to the runtime's fetch. */
   readonly fetch?: Fetch;
-  readonly journal: Journal;
+  readonly logger: Logger;
 }
 
 /** Builds the authentication settings from the current contents of the files. */
@@ -141,7 +141,7 @@ function readGrantLists(config: Config, path: string) {
 
 async function openVerifier(
   config: Config,
-  { keys, clock, journal, fetch }: CredentialLoaderDeps & { readonly keys: KeySource },
+  { keys, clock, logger, fetch }: CredentialLoaderDeps & { readonly keys: KeySource },
 ): Promise<TokenVerifier> {
   const { joseVerifier } = await import("../../../adapters/jwt/verify.ts");
   return joseVerifier({
@@ -153,7 +153,7 @@ async function openVerifier(
     clockSkewMs: config.ms("auth.jwt.clock_skew"),
     nowMs: () => clock.nowMs(),
     stale: (error) =>
-      journal.log("warn", "keys that sign tokens not renewed, those from before count", {
+      logger.log("warn", "keys that sign tokens not renewed, those from before count", {
         err: error,
       }),
   });

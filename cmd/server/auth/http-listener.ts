@@ -18,7 +18,7 @@ import { hasAuthentication } from "../../../core/config/validate-auth.ts";
 import { toHex } from "../../../core/lib/bytes/text.ts";
 import { isLoopback, parseNetwork } from "../../../core/lib/net/addresses.ts";
 import type { HttpListener, ListenOptions } from "../../../core/ports/http-server.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import { Authenticator } from "../../../core/server/auth/authenticate.ts";
 import { FileReloader, type ReloadDeps, reloadEvery } from "../../../core/server/auth/reload.ts";
@@ -43,7 +43,7 @@ export interface HttpListenerDeps {
   readonly tenants: TenantSettings;
   /** Whether the server was started without a configuration file. */
   readonly zeroConfig: boolean;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
   /** Stops the reloading of files. */
   readonly signal: AbortSignal;
@@ -62,10 +62,10 @@ export async function createHttpListener(
   config: Config,
   deps: HttpListenerDeps,
 ): Promise<Entrance> {
-  const { journal, meter, signal } = deps;
+  const { logger, meter, signal } = deps;
   const { clock } = runtime;
   const read = (path: string) => readFile(path, "utf8");
-  const reload: ReloadDeps = { clock, journal, meter, read };
+  const reload: ReloadDeps = { clock, logger, meter, read };
   const groups: FileReloader[] = [];
   const authenticator = hasAuthentication(config)
     ? await openAuthenticator(config, reload, groups)
@@ -88,7 +88,7 @@ export async function createHttpListener(
       env instanceof RpcCaller ? undefined : getClientCertificate(request, env),
     isMember: (request, env) =>
       env instanceof RpcCaller ? env.isMember : members.verify(request.headers.get(MEMBER_HEADER)),
-    closed: logOncePerPath(journal),
+    closed: logOncePerPath(logger),
   });
   const open = (block: ListenerBlock, options: ListenOptions): Promise<HttpListener> =>
     isTlsEnabled(config, block)
@@ -152,13 +152,13 @@ const CONTAINER_HOSTS = [
  */
 const LOGGED_PATHS_MAX = 100;
 
-function logOncePerPath(journal: Journal): (path: string, peer: string) => void {
+function logOncePerPath(logger: Logger): (path: string, peer: string) => void {
   const logged = new Set<string>();
   return (path, peer) => {
     if (logged.has(path) || logged.size >= LOGGED_PATHS_MAX) return;
     logged.add(path);
     const why = "server.admin_routes opens it to this machine only";
-    journal.log("warn", "a route for operators was refused to another machine", {
+    logger.log("warn", "a route for operators was refused to another machine", {
       path,
       peer,
       why,
@@ -177,8 +177,8 @@ async function openAuthenticator(
   reload: ReloadDeps,
   groups: FileReloader[],
 ): Promise<Authenticator> {
-  const { clock, journal, meter } = reload;
-  const source = new CredentialLoader(config, { clock, journal, fetch: systemFetch });
+  const { clock, logger, meter } = reload;
+  const source = new CredentialLoader(config, { clock, logger, fetch: systemFetch });
   let authenticator: Authenticator | undefined;
   const files = new FileReloader(
     "sign-in",
@@ -186,7 +186,7 @@ async function openAuthenticator(
       const settings = await source.settings(read);
       const salt = toHex(runtime.random.bytes(16));
       if (authenticator !== undefined) authenticator.replace(settings);
-      else authenticator = new Authenticator(settings, { clock, journal, meter, passwords, salt });
+      else authenticator = new Authenticator(settings, { clock, logger, meter, passwords, salt });
     },
     reload,
   );
@@ -231,12 +231,11 @@ async function openTls(
 const HANDSHAKE_LOG_INTERVAL_MS = 60_000;
 
 /** Ignores connection resets, which TCP health checks cause. */
-function reportHandshakeFailures({ clock, journal, meter }: ReloadDeps): HandshakeErrorHandler {
+function reportHandshakeFailures({ clock, logger, meter }: ReloadDeps): HandshakeErrorHandler {
   const peers = new Throttle({ failuresMax: 1, windowMs: HANDSHAKE_LOG_INTERVAL_MS }, clock);
   return ({ code, why }, peer) => {
     if (code === "ECONNRESET") return;
     meter.count("lokits_tls_handshake_failures_total", 1, { code });
-    if (peers.recordFailure(peer) === 1)
-      journal.log("warn", "TLS handshake refused", { peer, why });
+    if (peers.recordFailure(peer) === 1) logger.log("warn", "TLS handshake refused", { peer, why });
   };
 }

@@ -4,7 +4,7 @@ import { recordRingMetrics } from "../../../core/cluster/ring/metrics.ts";
 import { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
 import type { Role } from "../../../core/config/targets.ts";
 import { Bug } from "../../../core/model/errors.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { RingName } from "../../../core/ports/ring.ts";
 import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
@@ -33,7 +33,7 @@ export interface Cluster {
 }
 
 interface ClusterDeps {
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Metrics;
   readonly roles: readonly Role[];
   readonly signal: AbortSignal;
@@ -47,18 +47,18 @@ const STANDALONE_DIALER: RpcDialer = {
 
 export async function openCluster(settings: AppSettings, deps: ClusterDeps): Promise<Cluster> {
   const { config } = settings.loaded;
-  const { journal, roles } = deps;
+  const { logger, roles } = deps;
   const isShared = roles.length > 0 && sharesRings(config);
   const auth = await clusterAuth(config);
   const peersFound = () => {
     const warning = auth.peersFound() && memberPortsWarning(config);
-    if (warning) journal.log("warn", `this process has peers, so ${warning}`);
+    if (warning) logger.log("warn", `this process has peers, so ${warning}`);
   };
   const folder = settings.ingester.wal.enabled
     ? settings.walDir
     : settings.dataDir || settings.walDir;
   const history =
-    isShared && roles.includes("ingester") ? new PeerHistory(folder, journal) : undefined;
+    isShared && roles.includes("ingester") ? new PeerHistory(folder, logger) : undefined;
   const mayStartAlone = isSelfContained(roles) && history?.hadPeers === false;
   const stores = isShared
     ? await (await import("./ring-stores.ts")).openRingStores(
@@ -68,7 +68,7 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
       )
     : undefined;
   const gossip = stores?.gossip;
-  const rings = openRings(config, stores?.store, journal, history);
+  const rings = openRings(config, stores?.store, logger, history);
   history?.watch(
     rings.ring("ingester"),
     rings.lifecycler("ingester").id,
@@ -77,7 +77,7 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
   if (stores !== undefined && closedWhileSingle(config)) {
     watchForPeers(rings, peersFound);
     if (auth.requiresToken())
-      journal.log(
+      logger.log(
         "info",
         "single process with an auth block: other members need cluster_auth.secret, or cluster_auth.mode: open, to join it",
       );

@@ -10,18 +10,18 @@ import type { App } from "../app.ts";
 import { createHttpListener } from "../auth/http-listener.ts";
 import type { AppSettings } from "../config.ts";
 import { openMetrics } from "../telemetry/metrics.ts";
-import { openJournal } from "../telemetry/server-journal.ts";
+import { openLogger } from "../telemetry/server-logger.ts";
 
 export async function startGateway(settings: AppSettings): Promise<App> {
   const { config } = settings.loaded;
   const meter = openMetrics(config);
-  const journal = openJournal(settings, meter);
+  const logger = openLogger(settings, meter);
   const shutdown = new AbortController();
   const { signal } = shutdown;
   const listener = await createHttpListener(config, {
     tenants: settings.http,
     zeroConfig: settings.zeroConfig,
-    journal,
+    logger,
     meter,
     signal,
   });
@@ -30,7 +30,7 @@ export async function startGateway(settings: AppSettings): Promise<App> {
     urlOf: (role) => config.text(URL_KEYS[role]).replace(/\/$/, ""),
     pass: proxyHttp,
     passSocket: proxyWebSocket,
-    failed: (role, err) => journal.log("warn", "a role does not answer", { role, err }),
+    failed: (role, err) => logger.log("warn", "a role does not answer", { role, err }),
   });
   let isLeaving = false;
   const ready = () =>
@@ -45,11 +45,11 @@ export async function startGateway(settings: AppSettings): Promise<App> {
     bodyBytesMax: Number.MAX_SAFE_INTEGER,
     idleMs: config.ms("server.http_server_idle_timeout"),
     writeMs: config.ms("server.http_server_write_timeout"),
-    failed: (err) => journal.log("error", "request failed", { err }),
+    failed: (err) => logger.log("error", "request failed", { err }),
   });
   return {
     url: listening.url,
-    journal,
+    logger,
     stopRequested: new Promise(() => {}),
     leave: () => {
       isLeaving = true;

@@ -15,7 +15,7 @@ import { normalizePeerAddress } from "../../../core/cluster/memberlist/peer-addr
 import { DSKIT_GOSSIP, type GossipSettings } from "../../../core/cluster/memberlist/settings.ts";
 import { GossipRingStore, ringCodec } from "../../../core/cluster/ring/gossip-store.ts";
 import type { Config } from "../../../core/config/config.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { RingStore } from "../../../core/ports/ring.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
@@ -35,7 +35,7 @@ export interface Gossip {
 }
 
 export interface GossipDeps {
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
   /** Stops the attempts to join. */
   readonly signal: AbortSignal;
@@ -48,10 +48,10 @@ const VERSIONS = [1, 5, 2, 0, 0, 0] as const;
 
 export async function openGossip(config: Config, deps: GossipDeps): Promise<Gossip> {
   const { clock, random } = runtime;
-  const { journal, meter } = deps;
+  const { logger, meter } = deps;
   const ms = (key: string) => config.ms(`memberlist.${key}`);
   const codec = ringCodec(clock, ms("left_ingesters_timeout"));
-  const store = new KeyValueStore([codec], journal);
+  const store = new KeyValueStore([codec], logger);
   const auth = await clusterAuth(config);
   const transport = await withKeysInError("memberlist.bind_addr, bind_port", () =>
     openTransport(config),
@@ -75,7 +75,7 @@ export async function openGossip(config: Config, deps: GossipDeps): Promise<Goss
     application: store,
     clock,
     random,
-    journal,
+    logger,
     meter,
   });
   store.setBroadcaster((broadcast) => member.broadcast(broadcast));
@@ -155,7 +155,7 @@ const PRIVATE =
 async function join(
   config: Config,
   member: GossipMember,
-  { journal, signal, own, peersFound }: GossipDeps & { readonly own: string },
+  { logger, signal, own, peersFound }: GossipDeps & { readonly own: string },
 ): Promise<void> {
   const seeds = config.list("memberlist.join_members");
   if (seeds.length === 0) return;
@@ -175,7 +175,7 @@ async function join(
       rejoinMs: config.ms("memberlist.rejoin_interval"),
     },
     clock: runtime.clock,
-    journal,
+    logger,
     signal,
   };
   const isRequired = config.bool("memberlist.abort_if_cluster_join_fails");

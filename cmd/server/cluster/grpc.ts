@@ -6,7 +6,7 @@ import { handleUnary } from "../../../core/cluster/rpc/call.ts";
 import { MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
 import { HEALTH } from "../../../core/cluster/rpc/methods.ts";
 import type { Config } from "../../../core/config/config.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
 import { Throttle } from "../../../core/server/auth/throttle.ts";
@@ -21,7 +21,7 @@ import { wildcardHost } from "./wildcard-host.ts";
 const SERVING = handleUnary(HEALTH.check, async () => ({ status: 1 }));
 
 interface Telemetry {
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
 }
 
@@ -48,7 +48,7 @@ export async function serveGrpc(
   );
 }
 
-async function memberCheck(config: Config, { journal, meter }: Telemetry): Promise<Authenticate> {
+async function memberCheck(config: Config, { logger, meter }: Telemetry): Promise<Authenticate> {
   const auth = await clusterAuth(config);
   const logged = new Throttle({ failuresMax: 1, windowMs: 60_000 }, runtime.clock);
   return (metadata, peer) => {
@@ -59,7 +59,7 @@ async function memberCheck(config: Config, { journal, meter }: Telemetry): Promi
         ? "this port serves cluster members only: they need the same cluster_auth.secret"
         : "invalid member token: cluster_auth.secret differs, or the clocks do by over 10 minutes";
     meter.count("lokits_auth_failures_total", 1, { kind: "member" });
-    if (logged.recordFailure(peer) === 1) journal.log("warn", "gRPC call refused", { peer, why });
+    if (logged.recordFailure(peer) === 1) logger.log("warn", "gRPC call refused", { peer, why });
     return why;
   };
 }

@@ -4,7 +4,7 @@ import { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
 import { isBolt } from "../../../core/model/schema.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import { IndexGatewaysSource } from "../../../core/query/remote/index-gateways-source.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { addressLookup } from "../../platform/address-lookup.ts";
@@ -15,7 +15,7 @@ import { grpcDialer } from "./grpc.ts";
 
 interface IndexDeps {
   readonly buckets: Buckets;
-  readonly journal: Journal;
+  readonly logger: Logger;
   /** Ends the connections. */
   readonly signal: AbortSignal;
 }
@@ -32,12 +32,12 @@ const CHECKS = { checkMs: 2000, checkTimeoutMs: 2000 };
 export async function openIndex(
   settings: AppSettings,
   cluster: Cluster,
-  { buckets, journal, signal }: IndexDeps,
+  { buckets, logger, signal }: IndexDeps,
 ): Promise<LogSource> {
   const { config } = settings.loaded;
   const usesBolt = isBolt(settings.schema.at(-1)!);
   const client = `storage_config.${usesBolt ? "boltdb_shipper" : "tsdb_shipper"}.index_gateway_client`;
-  const gateways = await discoverGateways(settings, cluster, { client, journal, signal });
+  const gateways = await discoverGateways(settings, cluster, { client, logger, signal });
   if (gateways === undefined) return buckets.source;
   const { clock, random } = runtime;
   const dialer = await grpcDialer(config, `${client}.grpc_client_config`);
@@ -48,13 +48,13 @@ export async function openIndex(
     const first = all.length > 1 ? random.int(0, all.length) : 0;
     return [...all.slice(first), ...all.slice(0, first)];
   };
-  return new IndexGatewaysSource({ gateways: rotateRandomly, peers, buckets, clock, journal });
+  return new IndexGatewaysSource({ gateways: rotateRandomly, peers, buckets, clock, logger });
 }
 
 async function discoverGateways(
   { loaded: { config }, limits }: AppSettings,
   { rings }: Cluster,
-  { client, journal, signal }: { client: string; journal: Journal; signal: AbortSignal },
+  { client, logger, signal }: { client: string; logger: Logger; signal: AbortSignal },
 ): Promise<((tenant: Tenant) => readonly string[]) | undefined> {
   if (rings.isShared && config.text("index_gateway.mode") === "ring") {
     const ring = rings.ring("index-gateway");
@@ -68,12 +68,12 @@ async function discoverGateways(
   const names = config.text(`${client}.server_address`);
   if (names === "") return undefined;
   let addresses: readonly string[] = [];
-  const lookup = addressLookup(names, journal);
+  const lookup = addressLookup(names, logger);
   const refresh = async () => {
     try {
       addresses = await lookup();
     } catch (err) {
-      journal.log("warn", "index gateways not found", { names, err });
+      logger.log("warn", "index gateways not found", { names, err });
     }
   };
   await refresh();

@@ -7,7 +7,7 @@ import { hashesSampleLabels } from "../../../core/config/compatibility.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { Schema } from "../../../core/model/schema.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { RpcHandlers } from "../../../core/ports/rpc.ts";
 import { PLAN_VERSION } from "../../../core/query/engine/plan/message.ts";
 import type { QueryMemory } from "../../../core/query/engine/runtime/query-memory.ts";
@@ -24,7 +24,7 @@ import type { LocalIngester } from "../ingest/ingester.ts";
 import type { Cluster } from "./cluster.ts";
 
 export function createIngesterHandlers(
-  { ingester, source, uploaded, buckets, journal }: LocalIngester,
+  { ingester, source, uploaded, buckets, logger }: LocalIngester,
   { limits, schema, target, loaded: { config } }: AppSettings,
   memory: QueryMemory,
 ): RpcHandlers {
@@ -33,7 +33,7 @@ export function createIngesterHandlers(
   const readsStore =
     target.includes("all") || config.ms("ingester.query_store_max_look_back_period") !== 0;
   const store = readsStore ? buckets.source : undefined;
-  const hashesLabels = sampleHashChoice(config, journal);
+  const hashesLabels = sampleHashChoice(config, logger);
   return serveIngester(
     ingester,
     { source, store, schema, limits, search, clock, uploaded, hashesLabels },
@@ -42,14 +42,14 @@ export function createIngesterHandlers(
 }
 
 /** A plan shows that the caller is Loki 3, but not which release. */
-function sampleHashChoice(config: Config, journal: Journal): (hasPlan: boolean) => boolean {
+function sampleHashChoice(config: Config, logger: Logger): (hasPlan: boolean) => boolean {
   const configured = hashesSampleLabels(config);
   if (configured !== undefined) return () => configured;
   let hasWarned = false;
   return (hasPlan) => {
     if (hasPlan && !hasWarned) {
       hasWarned = true;
-      journal.log(
+      logger.log(
         "warn",
         "a Loki 3 querier is assumed to be 3.6 or later; 3.0 to 3.5 would count lines twice",
         {

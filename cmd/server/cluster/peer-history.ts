@@ -5,21 +5,21 @@
 import { closeSync, existsSync, fsyncSync, mkdirSync, openSync } from "node:fs";
 import { join } from "node:path";
 import { syncFolder } from "../../../adapters/disk/files.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { Ring } from "../../../core/ports/ring.ts";
 
 export class PeerHistory {
   readonly #folder: string;
   readonly #marker: string;
-  readonly #journal: Journal;
+  readonly #logger: Logger;
   readonly #firstPeer = Promise.withResolvers<void>();
   #hadPeers: boolean;
   #isStandalone = false;
 
-  constructor(folder: string, journal: Journal) {
+  constructor(folder: string, logger: Logger) {
     this.#folder = folder;
     this.#marker = join(folder, "had-peers");
-    this.#journal = journal;
+    this.#logger = logger;
     this.#hadPeers = existsSync(this.#marker);
   }
 
@@ -44,7 +44,7 @@ export class PeerHistory {
       if (!isAlone && !this.#hadPeers) this.#remember();
       this.#isStandalone = isAlone && (!this.#hadPeers || replicationFactor <= 1);
       if (isAlone && !wasAlone && !this.#isStandalone) {
-        this.#journal.log(
+        this.#logger.log(
           "warn",
           "this member has had peers and sees none: pushes and queries fail until a quorum is back; to run it alone, set replication_factor to 1",
           { marker: this.#marker },
@@ -61,7 +61,7 @@ export class PeerHistory {
     this.#hadPeers = true;
     this.#firstPeer.resolve();
     const failed = (err: unknown) =>
-      this.#journal.log(
+      this.#logger.log(
         "error",
         "cannot record that this member has peers: after a restart it may serve without a quorum",
         { err },

@@ -59,7 +59,7 @@ test("requests to Consul are timed", async () => {
   const meter = new Metrics();
   const stores = await openRingStores(config, {
     meter,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     signal: AbortSignal.abort(),
     peersFound() {},
   });

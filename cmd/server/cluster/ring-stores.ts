@@ -60,7 +60,7 @@ export async function openRingStores(
     .update(ringKey(config, "ingester"), () => undefined)
     .catch((err) => {
       if (!mayStartAlone) throw err;
-      deps.journal.log("warn", "the ring's store does not answer: serving alone until it does", {
+      deps.logger.log("warn", "the ring's store does not answer: serving alone until it does", {
         err,
         hint: "a single process needs none: set kvstore.store to inmemory",
       });

@@ -5,7 +5,7 @@ import { Lifecycler } from "../../../core/cluster/ring/lifecycler.ts";
 import { MemoryRingStore } from "../../../core/cluster/ring/memory-store.ts";
 import { StoredRing } from "../../../core/cluster/ring/ring.ts";
 import type { Config } from "../../../core/config/config.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { Ring, RingMembers, RingName, RingStore } from "../../../core/ports/ring.ts";
 import {
   findRingBackend,
@@ -38,7 +38,7 @@ export interface Rings {
 export function openRings(
   config: Config,
   shared: RingStore | undefined,
-  journal: Journal,
+  logger: Logger,
   history?: PeerHistory,
 ): Rings {
   const { clock, random } = runtime;
@@ -70,9 +70,9 @@ export function openRings(
         settings,
         clock,
         random,
-        journal,
+        logger,
         self: resolveIdentity(self, config.number("server.grpc_listen_port")),
-        tokensFile: file === "" ? undefined : tokensFile(file, journal),
+        tokensFile: file === "" ? undefined : tokensFile(file, logger),
       });
       lifecyclers.set(name, lifecycler);
       return lifecycler;

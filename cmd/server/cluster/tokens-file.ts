@@ -6,13 +6,13 @@ import { mkdir, open, readFile, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { syncFolder } from "../../../adapters/disk/files.ts";
 import type { TokensFile } from "../../../core/cluster/ring/lifecycler.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 
-export function tokensFile(path: string, journal: Journal): TokensFile {
+export function tokensFile(path: string, logger: Logger): TokensFile {
   return {
     read: async () => {
       const text = await readFile(path, "utf8").catch((error) => {
-        if (error.code !== "ENOENT") journal.log("warn", "tokens not read", { path, err: error });
+        if (error.code !== "ENOENT") logger.log("warn", "tokens not read", { path, err: error });
         return "{}";
       });
       return parseTokens(text);

@@ -7,17 +7,17 @@ import { ActiveDeletes } from "../../../core/storage/deletes/active-deletes.ts";
 import { BucketDeleteRequests, byAge } from "../../../core/storage/deletes/bucket-request-store.ts";
 import { FilteredSource } from "../../../core/storage/deletes/filtered-source.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
-import { stderrJournal } from "../../platform/journal.ts";
+import { stderrLogger } from "../../platform/logger.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
 
 export function withoutDeletedLines(buckets: Buckets): LogSource {
   const { clock, search } = runtime;
-  const journal = stderrJournal("warn");
+  const logger = stderrLogger("warn");
   const stores = new Set(buckets.all.map(({ objects }) => objects));
   const requestStores = Array.from(
     stores,
-    (objects) => new BucketDeleteRequests({ objects, clock, journal }),
+    (objects) => new BucketDeleteRequests({ objects, clock, logger }),
   );
   const list = async (tenant?: Tenant) => {
     const lists = await Promise.all(requestStores.map((store) => store.list(tenant)));
@@ -25,5 +25,5 @@ export function withoutDeletedLines(buckets: Buckets): LogSource {
   };
   const unread = () => requestStores.flatMap((store) => store.unread());
   const deps = { requests: { list, unread }, limits: COMMAND_LIMITS, meter: NOOP_METER };
-  return new FilteredSource(buckets.source, new ActiveDeletes({ ...deps, clock, journal, search }));
+  return new FilteredSource(buckets.source, new ActiveDeletes({ ...deps, clock, logger, search }));
 }

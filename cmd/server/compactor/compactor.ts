@@ -4,7 +4,7 @@ import { hostname } from "node:os";
 import type { Config } from "../../../core/config/config.ts";
 import { DEFAULT_INGESTER } from "../../../core/ingest/ingester/settings.ts";
 import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import {
   type CompactorSettings,
@@ -72,25 +72,25 @@ export interface StartCompactorDeps {
   /** Undefined when deletes are off. */
   readonly requests: DeleteRequests | undefined;
   readonly barrier: FlushBarrier;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
 }
 
 /** The caller must stop the compactor before the ingester. */
 export function startCompactor(settings: AppSettings, deps: StartCompactorDeps): Compactor {
   const { config } = settings.loaded;
-  const { buckets, requests, barrier, journal, meter } = deps;
+  const { buckets, requests, barrier, logger, meter } = deps;
   const { deletes, ...rest } = compactorSettings(config);
   const compactor = new Compactor({
     ...runtime,
     ...rest,
-    journal,
+    logger,
     meter,
     sites: listIndexLocations(buckets),
     schema: settings.schema,
     tenantLimits: settings.limits,
     ...(requests && { deletes: { requests, settings: deletes, barrier } }),
-    appliedDeletes: () => appliedDeletes(settings, journal),
+    appliedDeletes: () => appliedDeletes(settings, logger),
     holder: leaseHolder(settings.instanceId),
     isChosen: () => isLeader(deps.rings),
     compactionIntervalMs: config.ms("compactor.compaction_interval"),

@@ -13,7 +13,7 @@ import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { BadRequest, Corrupt } from "../../../core/model/errors.ts";
 import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { GenerationLookup } from "../../../core/query/frontend/cache-generation.ts";
 import type { Route } from "../../../core/server/http/route.ts";
@@ -70,27 +70,27 @@ const NO_DELETES: Deletes = {
 
 export async function openDeletes(
   settings: AppSettings,
-  { journal, metrics }: { readonly journal: Journal; readonly metrics: Metrics },
+  { logger, metrics }: { readonly logger: Logger; readonly metrics: Metrics },
 ): Promise<Deletes> {
   const { config } = settings.loaded;
   if (!config.bool("compactor.retention_enabled")) return NO_DELETES;
   const { clock } = runtime;
   const { limits } = settings;
-  const requests = await openRequestStore(settings, journal);
-  const active = activeDeletes(settings, requests, { journal, meter: metrics });
+  const requests = await openRequestStore(settings, logger);
+  const active = activeDeletes(settings, requests, { logger, meter: metrics });
   metrics.onPrint((meter) => updateGauges(meter, active));
   const closing = new AbortController();
   const importOnce = async () => {
-    if (await importFromLoki(settings, requests, journal)) active.changed();
+    if (await importFromLoki(settings, requests, logger)) active.changed();
   };
-  await importPeriodically(importOnce, journal, closing.signal);
+  await importPeriodically(importOnce, logger, closing.signal);
   const routes = deleteRoutes({
     requests,
     active: (tenant) => active.listOf(tenant),
     changed: () => active.changed(),
     intervalMaxMs: config.ms("compactor.delete_max_interval"),
     cancelPeriodMs: config.ms("compactor.delete_request_cancel_period"),
-    services: { limits, clock, journal, metrics },
+    services: { limits, clock, logger, metrics },
     settings: settings.http,
   });
   return {
@@ -117,21 +117,21 @@ export function hasCompactorAddress(config: Config): boolean {
 export function activeDeletes(
   { limits, ingester }: AppSettings,
   requests: DeleteRequests,
-  { journal, meter }: { readonly journal: Journal; readonly meter: Meter },
+  { logger, meter }: { readonly logger: Logger; readonly meter: Meter },
 ): ActiveDeletes {
   const { clock, search } = runtime;
   const retainMs = ingester.chunkRetainPeriodMs;
-  return new ActiveDeletes({ requests, limits, clock, journal, meter, search, retainMs });
+  return new ActiveDeletes({ requests, limits, clock, logger, meter, search, retainMs });
 }
 
-async function openRequestStore(settings: AppSettings, journal: Journal): Promise<DeleteRequests> {
+async function openRequestStore(settings: AppSettings, logger: Logger): Promise<DeleteRequests> {
   const { clock } = runtime;
-  const bucket = await openBucketRequests(settings, journal);
+  const bucket = await openBucketRequests(settings, logger);
   const folder = settings.loaded.config.text("compactor.working_directory");
   if (folder === "") return bucket;
   const path = join(folder, "deletion", "delete_requests", "delete_requests.sqlite");
   await mkdir(dirname(path), { recursive: true });
-  const local = await openFile(path, journal);
+  const local = await openFile(path, logger);
   if (local === undefined) return bucket;
   const pending = local.foreign().filter(({ status }) => status === "received");
   for (const [, parts] of grouped(pending, ({ id }) => id)) {
@@ -141,20 +141,20 @@ async function openRequestStore(settings: AppSettings, journal: Journal): Promis
     });
   }
   local.adopt();
-  return new MirroredDeleteRequests({ local, bucket, clock, journal });
+  return new MirroredDeleteRequests({ local, bucket, clock, logger });
 }
 
 /** Opens the bucket's request store, which needs no local directory. */
 export async function openBucketRequests(
   settings: AppSettings,
-  journal: Journal,
+  logger: Logger,
 ): Promise<BucketDeleteRequests> {
   const { objects } = await deleteRequestStore(settings);
   // Failing fast reports an outage to the API client, and the compactor retries in its next run.
   return new BucketDeleteRequests({
     objects: failFastStore(objects),
     clock: runtime.clock,
-    journal,
+    logger,
   });
 }
 
@@ -162,7 +162,7 @@ export async function openBucketRequests(
  * The bucket has every request, so a corrupt file is set aside. Returns undefined for a file of a
  * later release, which stays untouched.
  */
-async function openFile(path: string, journal: Journal): Promise<SqliteDeleteRequests | undefined> {
+async function openFile(path: string, logger: Logger): Promise<SqliteDeleteRequests | undefined> {
   const { clock } = runtime;
   // Loaded only here: a server without retention starts without it.
   const { SqliteDeleteRequests } = await import("../../../adapters/sqlite/delete-requests.ts");
@@ -170,19 +170,15 @@ async function openFile(path: string, journal: Journal): Promise<SqliteDeleteReq
     return new SqliteDeleteRequests(path, { clock });
   } catch (error) {
     if (error instanceof UnknownVersion) {
-      journal.log(
-        "warn",
-        "delete requests are kept in the bucket alone, their file is left alone",
-        {
-          file: path,
-          err: error.message,
-        },
-      );
+      logger.log("warn", "delete requests are kept in the bucket alone, their file is left alone", {
+        file: path,
+        err: error.message,
+      });
       return undefined;
     }
     if (!(error instanceof Corrupt)) throw error;
     const aside = `${path}.damaged-${clock.nowMs()}`;
-    journal.log("error", "reloading delete requests from the bucket", {
+    logger.log("error", "reloading delete requests from the bucket", {
       err: error.message,
       aside,
     });
@@ -209,7 +205,7 @@ export async function deleteRequestStore({
 /** The requests that lokits or Loki has applied to a bucket, also if deletes are disabled by now. */
 export async function appliedDeletes(
   settings: RequestSources,
-  journal: Journal,
+  logger: Logger,
 ): Promise<DeleteRequest[]> {
   const { config } = settings.loaded;
   const stores = new Set(settings.storage.stores.map(({ objects }) => objects));
@@ -218,7 +214,7 @@ export async function appliedDeletes(
   const own: DeleteRequest[][] = [];
   for (const objects of stores)
     own.push(
-      await appliedRequests(new BucketDeleteRequests({ objects, clock: runtime.clock, journal })),
+      await appliedRequests(new BucketDeleteRequests({ objects, clock: runtime.clock, logger })),
     );
   const fromLoki = (await readLokiDeleteRequests(settings, [...stores].at(-1)!)) ?? [];
   return [...own.flat(), ...fromLoki.filter(({ status }) => status === "processed")];
@@ -228,13 +224,13 @@ export async function appliedDeletes(
 export async function importFromLoki(
   settings: AppSettings,
   requests: DeleteRequests,
-  journal: Journal,
+  logger: Logger,
 ): Promise<boolean> {
   const objects = failFastStore((await deleteRequestStore(settings)).objects);
   try {
-    return await importLokiDeletes(settings, objects, requests, journal);
+    return await importLokiDeletes(settings, objects, requests, logger);
   } finally {
-    await importLokiMarkers(settings, journal);
+    await importLokiMarkers(settings, logger);
   }
 }
 
@@ -244,14 +240,14 @@ export async function importFromLoki(
  */
 async function importPeriodically(
   importOnce: () => Promise<void>,
-  journal: Journal,
+  logger: Logger,
   signal: AbortSignal,
 ): Promise<void> {
   const { clock } = runtime;
   const attempt = () =>
     importOnce().catch((err) => {
       if (!signal.aborted)
-        journal.log("error", "failed to import pending deletes from Loki", { err });
+        logger.log("error", "failed to import pending deletes from Loki", { err });
     });
   const first = attempt();
   void first.then(async () => {

@@ -7,7 +7,7 @@ import { WalLines } from "../../../core/ingest/ingester/wal-lines.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
 import type { Codecs } from "../../../core/ports/codecs.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { WalDisk } from "../../../core/ports/wal-disk.ts";
 import {
   type FlushForDeletes,
@@ -26,8 +26,8 @@ import type { LocalIngester } from "../ingest/ingester.ts";
 export function localFlush({
   life: lifecycle,
   patterns,
-  journal,
-}: Pick<LocalIngester, "life" | "patterns" | "journal">): FlushForDeletes {
+  logger,
+}: Pick<LocalIngester, "life" | "patterns" | "logger">): FlushForDeletes {
   return async (requests) => {
     const filters = filtersByTenant(requests);
     for (const [tenant, filter] of filters) patterns?.forget(tenant, filter);
@@ -38,7 +38,7 @@ export function localFlush({
       );
       return true;
     } catch (err) {
-      journal.log("error", "failed to flush for delete requests", { err });
+      logger.log("error", "failed to flush for delete requests", { err });
       return false;
     }
   };
@@ -48,7 +48,7 @@ export function serverBarrier(
   settings: CheckedSettings,
   { rings, peers }: Cluster,
   localIngester: LocalIngester | undefined,
-  journal: Journal,
+  logger: Logger,
 ): FlushBarrier {
   const ingesters = () => {
     const all = new Map<string, FlushForDeletes>();
@@ -68,7 +68,7 @@ export function serverBarrier(
     ingesters,
     flushDelayMs: flushDelayMs(settings),
     clock: runtime.clock,
-    journal,
+    logger,
   });
 }
 
@@ -76,13 +76,13 @@ export function serverBarrier(
  * A command cannot call ingesters. It reads the WAL of a local standalone server, or else relies on
  * the flush delay.
  */
-export function commandBarrier(settings: CheckedSettings, journal: Journal): FlushBarrier {
+export function commandBarrier(settings: CheckedSettings, logger: Logger): FlushBarrier {
   const { loaded, ingester, schema, walDir } = settings;
   const byTime = flushBarrier({
     ingesters: () => new Map(),
     flushDelayMs: flushDelayMs(settings),
     clock: runtime.clock,
-    journal,
+    logger,
   });
   if (sharesRings(loaded.config) || !ingester.wal.enabled) return byTime;
   return async (requests) => {
@@ -91,7 +91,7 @@ export function commandBarrier(settings: CheckedSettings, journal: Journal): Flu
     if (!isLocal) return await byTime(requests);
     const waiting = await findRequestsMatchingWal(requests, disk, runtime.codecs);
     if (waiting.size > 0) {
-      journal.log("warn", "delete requests wait for unflushed lines in the WAL", {
+      logger.log("warn", "delete requests wait for unflushed lines in the WAL", {
         requests: [...new Set(Array.from(waiting, ({ id }) => id))].join(","),
         hint: "the server flushes them when it runs",
       });

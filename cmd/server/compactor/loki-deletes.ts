@@ -9,7 +9,7 @@ import { BadRequest } from "../../../core/model/errors.ts";
 import { literalTenant } from "../../../core/model/tenant.ts";
 import { ENCODINGS } from "../../../core/ports/codecs.ts";
 import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { STATE_PREFIX } from "../../../core/storage/compactor/keys.ts";
 import { decodeLokiRequests } from "../../../core/storage/compactor/loki-files.ts";
@@ -69,7 +69,7 @@ export async function importLokiDeletes(
   settings: AppSettings,
   objects: ObjectStore,
   requests: DeleteRequests,
-  journal: Journal,
+  logger: Logger,
 ): Promise<boolean> {
   const found = await readLokiDeleteRequests(settings, objects);
   if (found === undefined) return false;
@@ -83,7 +83,7 @@ export async function importLokiDeletes(
     try {
       await requests.add(pending);
       changed = true;
-      journal.log("info", "imported a pending delete request from Loki", { request: name });
+      logger.log("info", "imported a pending delete request from Loki", { request: name });
     } catch (error) {
       // Cancelled here, or just imported by another process.
       if (!(error instanceof BadRequest)) throw error;
@@ -95,7 +95,7 @@ export async function importLokiDeletes(
     const [tenant = "", id = ""] = name.split("/");
     if (await requests.cancel(literalTenant(tenant), id)) {
       changed = true;
-      journal.log("warn", "cancelled an imported delete request that Loki no longer has", {
+      logger.log("warn", "cancelled an imported delete request that Loki no longer has", {
         request: name,
       });
     }

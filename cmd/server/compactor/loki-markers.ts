@@ -9,7 +9,7 @@ import { grouped } from "../../../core/lib/text/grouped.ts";
 import { Corrupt } from "../../../core/model/errors.ts";
 import { periodAt } from "../../../core/model/schema.ts";
 import { nsToMs } from "../../../core/model/time.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import type { ChunkName } from "../../../core/storage/chunk/keys.ts";
 import { decodeLokiMarkers } from "../../../core/storage/compactor/loki-files.ts";
@@ -22,7 +22,7 @@ const MARKER_FILE = /(?:^|\/)(\d{19})$/;
 
 export async function importLokiMarkers(
   { loaded: { config }, storage }: AppSettings,
-  journal: Journal,
+  logger: Logger,
 ): Promise<void> {
   const workingDir = config.text("compactor.working_directory");
   const bucketPrefix = config.text("compactor.deletion_marker_object_store_prefix");
@@ -41,13 +41,13 @@ export async function importLokiMarkers(
           await new Marker({ ...runtime, store }).mark(own, nsToMs(BigInt(time)));
         }
         await source.delete(key);
-        journal.log("info", "imported retention marks from Loki", {
+        logger.log("info", "imported retention marks from Loki", {
           file: key,
           chunks: chunks.length,
         });
       } catch (err) {
         if (!(err instanceof Corrupt)) throw err;
-        journal.log("error", "Loki's marker file is damaged, its chunks stay", { file: key, err });
+        logger.log("error", "Loki's marker file is damaged, its chunks stay", { file: key, err });
       }
     }
   }

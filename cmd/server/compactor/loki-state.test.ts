@@ -28,7 +28,7 @@ async function start(folder: string, { config = "", cancel = "" } = {}) {
   const errors: string[] = [];
   const deletes = await openDeletes(settings, {
     metrics: new Metrics(),
-    journal: {
+    logger: {
       log: (level, text, fields) =>
         void (level === "error" && errors.push(`${text} ${fields?.["err"]}`)),
     },

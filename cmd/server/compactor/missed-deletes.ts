@@ -43,7 +43,7 @@ export async function startWithMissedDeletes(
     life: lifecycle,
     ingester,
     signal,
-    openRequests: () => openBucketRequests(settings, ingester.deps.journal),
+    openRequests: () => openBucketRequests(settings, ingester.deps.logger),
     writtenMs: await lastWriteMs(settings.walDir),
     cancelPeriodMs: config.ms("compactor.delete_request_cancel_period"),
     isClustered: sharesRings(config),
@@ -52,7 +52,7 @@ export async function startWithMissedDeletes(
 
 export async function startAndRepeatDeletes(options: MissedDeletesOptions): Promise<void> {
   const { life: lifecycle, ingester, signal } = options;
-  const { clock, journal } = ingester.deps;
+  const { clock, logger } = ingester.deps;
   await lifecycle.start();
   const replayed = Array.from(unindexedChunks(ingester), ({ tenant, stream, minTime, maxTime }) => {
     return { tenant, labels: stream.labels, minTime, maxTime };
@@ -63,7 +63,7 @@ export async function startAndRepeatDeletes(options: MissedDeletesOptions): Prom
       try {
         return await repeatMissed(options, replayed);
       } catch (err) {
-        journal.log("warn", "replayed lines are not yet checked against delete requests", { err });
+        logger.log("warn", "replayed lines are not yet checked against delete requests", { err });
         await clock.sleep(RETRY_MS, signal);
       }
     }
@@ -75,7 +75,7 @@ async function repeatMissed(
   { ingester, openRequests, writtenMs, cancelPeriodMs, isClustered }: MissedDeletesOptions,
   replayed: readonly ReplayedRange[],
 ): Promise<void> {
-  const { clock, journal, limits } = ingester.deps;
+  const { clock, logger, limits } = ingester.deps;
   const dueMs = clock.nowMs() - cancelPeriodMs;
   const isMissed = ({ tenant, status, receipt, createdMs }: DeleteRequest) => {
     if (status === "processed" || receipt) return (receipt?.processedMs ?? 0) > writtenMs;
@@ -90,7 +90,7 @@ async function repeatMissed(
       // Added by an earlier attempt.
       if (!(error instanceof BadRequest)) throw error;
     });
-    journal.log("info", "delete request repeated for lines replayed from the WAL", {
+    logger.log("info", "delete request repeated for lines replayed from the WAL", {
       user: request.tenant,
       id: request.id,
     });

@@ -4,7 +4,7 @@
  */
 
 import type { Config } from "../../../core/config/config.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { GenerationLookup } from "../../../core/query/frontend/cache-generation.ts";
 import {
@@ -24,12 +24,12 @@ import { activeDeletes, type Deletes, openBucketRequests } from "./deletes.ts";
 /** Returns undefined if no compactor address is configured. */
 async function openCompactorClient(
   config: Config,
-  { journal, signal }: { readonly journal: Journal; readonly signal: AbortSignal },
+  { logger, signal }: { readonly logger: Logger; readonly signal: AbortSignal },
 ) {
   const transport = await openCompactorTransport(config, signal);
   return (
     transport &&
-    compactorClient({ transport, clock: runtime.clock, search: runtime.search, journal })
+    compactorClient({ transport, clock: runtime.clock, search: runtime.search, logger })
   );
 }
 
@@ -49,15 +49,15 @@ async function openCompactorTransport(config: Config, signal: AbortSignal) {
 
 export async function openRemoteDeletes(
   settings: AppSettings,
-  deps: { readonly journal: Journal; readonly metrics: Metrics; readonly signal: AbortSignal },
+  deps: { readonly logger: Logger; readonly metrics: Metrics; readonly signal: AbortSignal },
 ): Promise<Deletes> {
   const { config } = settings.loaded;
   const none = { requests: undefined, routes: [], close: async () => {} };
   if (!config.bool("compactor.retention_enabled")) return { ...none, through: (source) => source };
-  const { journal, metrics: meter } = deps;
+  const { logger, metrics: meter } = deps;
   const filters =
     (await openCompactorClient(config, deps)) ??
-    activeDeletes(settings, await openBucketRequests(settings, journal), { journal, meter });
+    activeDeletes(settings, await openBucketRequests(settings, logger), { logger, meter });
   return {
     ...none,
     filters,
@@ -69,10 +69,10 @@ export async function openRemoteDeletes(
 /** The part of a frontend's cache keys that changes with delete requests; undefined when retention is off. */
 export async function cacheGeneration(
   settings: AppSettings,
-  deps: { readonly journal: Journal; readonly meter: Meter; readonly signal: AbortSignal },
+  deps: { readonly logger: Logger; readonly meter: Meter; readonly signal: AbortSignal },
 ): Promise<GenerationLookup | undefined> {
   const { config } = settings.loaded;
-  const { journal } = deps;
+  const { logger } = deps;
   if (!config.bool("compactor.retention_enabled")) return undefined;
   const compactor = await openCompactorClient(config, deps);
   if (compactor !== undefined) return (tenants) => compactor.generation(tenants);
@@ -81,17 +81,17 @@ export async function cacheGeneration(
     if (caches.every((name) => config.isDefaultBelow(`query_range.${name}_results_cache.cache`)))
       return undefined;
   }
-  journal.log(
+  logger.log(
     "warn",
     "the frontend needs the object store to keep deleted lines out of its caches",
     {
       hint: "set common.compactor_grpc_address to ask the compactor instead",
     },
   );
-  const active = activeDeletes(settings, await openBucketRequests(settings, journal), deps);
+  const active = activeDeletes(settings, await openBucketRequests(settings, logger), deps);
   return (tenants) =>
     active.generation(tenants).catch((err) => {
-      journal.log("warn", "delete requests not read, the results cache is bypassed", { err });
+      logger.log("warn", "delete requests not read, the results cache is bypassed", { err });
       // No querier agrees with this generation, so nothing is ever cached under it.
       return "unknown";
     });

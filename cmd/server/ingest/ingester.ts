@@ -12,7 +12,7 @@ import { createReadinessCheck } from "../../../core/ingest/ingester/readiness.ts
 import { ReplayedSource } from "../../../core/ingest/ingester/replayed-source.ts";
 import { IngesterSource } from "../../../core/ingest/ingester/source.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type {
   IngesterAdmin,
@@ -54,14 +54,14 @@ export interface LocalIngester {
   readonly patterns: PatternStore | undefined;
   readonly buckets: Buckets;
   readonly marker: ShutdownMarker | undefined;
-  readonly journal: Journal;
+  readonly logger: Logger;
   /** The ring lifecycler. Call it only after the ring is open. */
   readonly lifecycler: () => Lifecycler;
 }
 
 export interface LocalIngesterDeps {
   readonly lifecycler: () => Lifecycler;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
   readonly patterns: PatternStore | undefined;
   readonly buckets: Buckets;
@@ -75,7 +75,7 @@ export function openIngester(settings: AppSettings, deps: LocalIngesterDeps): Lo
   const { schema, limits, loaded, ingester: ingesterSettings } = settings;
   const { clock } = runtime;
   const codecs = createIngesterCodecs(runtime.codecs);
-  const { journal, meter, patterns, buckets, lifecycler } = deps;
+  const { logger, meter, patterns, buckets, lifecycler } = deps;
   const ingesters = cacheForOneSecond(deps.ingesters);
   const replicationFactor = loaded.config.number(`${RING}.replication_factor`);
   const ingester = new Ingester({
@@ -89,7 +89,7 @@ export function openIngester(settings: AppSettings, deps: LocalIngesterDeps): Lo
     limits,
     codecs,
     clock,
-    journal,
+    logger,
     meter,
     ring: () => {
       const count = ingesters();
@@ -110,7 +110,7 @@ export function openIngester(settings: AppSettings, deps: LocalIngesterDeps): Lo
     patterns,
     buckets,
     marker,
-    journal,
+    logger,
     lifecycler,
   };
 }
@@ -124,8 +124,7 @@ async function stopAndLeaveRing(
 ): Promise<void> {
   const lifecycler = local.lifecycler();
   // The flush must go ahead even if the ring's store is unavailable.
-  const logRingError = (err: unknown) =>
-    local.journal.log("warn", "the ring was not told", { err });
+  const logRingError = (err: unknown) => local.logger.log("warn", "the ring was not told", { err });
   await lifecycler.changeState("LEAVING").catch(logRingError);
   await stopIngester(local.life, { ...local, flush });
   await lifecycler.leave({ keepsTokens }).catch(logRingError);
@@ -147,7 +146,7 @@ export function createIngesterModule(
     name: "ingester",
     needs: ["wal", "store", ...needs],
     start: async (signal) => {
-      if (sharesRings(config)) await new ActiveIndex(config, local.journal).recall(local.uploaded);
+      if (sharesRings(config)) await new ActiveIndex(config, local.logger).recall(local.uploaded);
       const uploadsLoaded = sharesRings(config) ? loadRecentUploads(settings, local) : undefined;
       await startWithMissedDeletes(settings, local, signal);
       await Promise.race([uploadsLoaded, runtime.clock.sleep(RECENT_UPLOADS_WAIT_MS)]);
@@ -156,9 +155,7 @@ export function createIngesterModule(
         // Lines accepted alone have one copy, which a quorum read can miss until they are stored.
         history.firstPeer
           .then(() => lifecycle.flush(FLUSH_WAIT_MS))
-          .catch((err) =>
-            local.journal.log("warn", "unreplicated lines were not flushed", { err }),
-          );
+          .catch((err) => local.logger.log("warn", "unreplicated lines were not flushed", { err }));
       }
       await local.lifecycler().join();
     },
@@ -186,12 +183,12 @@ export function instanceName({ instanceId }: AppSettings): string {
  * minutes.
  */
 async function loadRecentUploads(settings: AppSettings, local: LocalIngester): Promise<void> {
-  const { uploaded, buckets, journal } = local;
+  const { uploaded, buckets, logger } = local;
   const instance = instanceName(settings);
   try {
     await uploaded.recall(buckets, instance);
   } catch (err) {
-    journal.log("warn", "the last index files were not read", { err });
+    logger.log("warn", "the last index files were not read", { err });
   }
 }
 
@@ -217,9 +214,9 @@ export async function isCoveredByWal(
 
 async function flushesAtStop(
   { ingester }: AppSettings,
-  { marker, journal }: LocalIngester,
+  { marker, logger }: LocalIngester,
 ): Promise<boolean> {
-  return ingester.wal.flushOnShutdown || (await isMarkerSet(marker, journal));
+  return ingester.wal.flushOnShutdown || (await isMarkerSet(marker, logger));
 }
 
 /** Implements the admin routes. `requestStop` ends the process. */

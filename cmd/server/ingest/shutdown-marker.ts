@@ -11,7 +11,7 @@ import {
   wrapDiskErrors,
 } from "../../../adapters/disk/files.ts";
 import type { IngesterLifecycle } from "../../../core/ingest/ingester/lifecycle.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { ShutdownMarker } from "../../../core/server/http/services.ts";
 
@@ -59,26 +59,26 @@ export async function stopIngester(
   options: {
     readonly flush: boolean;
     readonly marker: ShutdownMarker | undefined;
-    readonly journal: Journal;
+    readonly logger: Logger;
   },
 ): Promise<void> {
-  const { flush, marker, journal } = options;
+  const { flush, marker, logger } = options;
   const isFirst = !["stopping", "stopped"].includes(lifecycle.phase.name);
   await lifecycle.stop({ flush });
   if (!isFirst || !flush) return;
   await marker
     ?.clear()
-    .catch((error) => journal.log("error", "shutdown marker not removed", { err: error }));
+    .catch((error) => logger.log("error", "shutdown marker not removed", { err: error }));
 }
 
 /** An unreadable marker counts as unset, since the WAL keeps the unflushed lines. */
 export async function isMarkerSet(
   marker: ShutdownMarker | undefined,
-  journal: Journal,
+  logger: Logger,
 ): Promise<boolean> {
   if (marker === undefined) return false;
   return await marker.isSet().catch((error) => {
-    journal.log("error", "shutdown marker not read", { err: error });
+    logger.log("error", "shutdown marker not read", { err: error });
     return false;
   });
 }

@@ -1,14 +1,14 @@
 /** Locks the WAL directory for this process. */
 import { mkdir } from "node:fs/promises";
 import { lockFolder } from "../../../adapters/sqlite/folder-lock.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 
 /**
  * Returns the unlock function. Throws, naming the setting, if the directory cannot be created or is
  * in use.
  */
-export async function lockWalFolder(folder: string, journal: Journal): Promise<() => void> {
+export async function lockWalFolder(folder: string, logger: Logger): Promise<() => void> {
   const key = `ingester.wal.dir ${folder}`;
   await withKeysInError(key, () => mkdir(folder, { recursive: true }));
   const lock = lockFolder(folder);
@@ -18,7 +18,7 @@ export async function lockWalFolder(folder: string, journal: Journal): Promise<(
     );
   }
   if (lock === "none") {
-    journal.log(
+    logger.log(
       "warn",
       "the folder of the WAL cannot be locked: see to it that no other process uses it",
       {

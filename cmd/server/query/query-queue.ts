@@ -5,7 +5,7 @@ import { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { LimitsProvider } from "../../../core/model/limits.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { RpcHandlers } from "../../../core/ports/rpc.ts";
 import { withGeneration } from "../../../core/query/frontend/cache-generation.ts";
 import type { Fetch } from "../../../core/query/frontend/http-messages.ts";
@@ -29,7 +29,7 @@ import { firstAddress, joinHost } from "../cluster/member-address.ts";
 import type { Deletes } from "../compactor/deletes.ts";
 
 interface QueueDeps {
-  readonly journal: Journal;
+  readonly logger: Logger;
   /** Ends the connections. */
   readonly signal: AbortSignal;
 }
@@ -44,8 +44,8 @@ async function openPeerPool(config: Config, client: string, signal: AbortSignal,
 
 const RING_POLL_MS = 3000;
 
-function discoverSchedulers(addresses: string | "ring", { rings }: Cluster, journal: Journal) {
-  if (addresses !== "ring") return addressLookup(addresses, journal);
+function discoverSchedulers(addresses: string | "ring", { rings }: Cluster, logger: Logger) {
+  if (addresses !== "ring") return addressLookup(addresses, logger);
   const ring = rings.ring("query-scheduler");
   // Loki's schedulers are active only while they own token 0, and its queriers connect to no
   // others.
@@ -65,7 +65,7 @@ export interface FrontendQueue {
 export async function openFrontendQueue(
   config: Config,
   cluster: Cluster,
-  { limits, journal, signal }: QueueDeps & { readonly limits: LimitsProvider },
+  { limits, logger, signal }: QueueDeps & { readonly limits: LimitsProvider },
 ): Promise<FrontendQueue> {
   const queue = frontendQueue(config);
   if (queue.kind === "http") {
@@ -91,9 +91,9 @@ export async function openFrontendQueue(
   const queriers = new SchedulerClient({
     clock,
     random,
-    journal,
+    logger,
     ownAddress: joinHost(host, port),
-    addresses: discoverSchedulers(queue.addresses, cluster, journal),
+    addresses: discoverSchedulers(queue.addresses, cluster, logger),
     lookupMs:
       queue.addresses === "ring" ? RING_POLL_MS : config.ms("frontend.scheduler_dns_lookup_period"),
     concurrency: config.number("frontend.scheduler_worker_concurrency"),
@@ -127,14 +127,14 @@ export async function openScheduler(
   config: Config,
   {
     limits,
-    journal,
+    logger,
     meter,
     signal,
   }: QueueDeps & { readonly limits: LimitsProvider; readonly meter: Metrics },
 ): Promise<Scheduler> {
   const scheduler = new Scheduler({
     clock: runtime.clock,
-    journal,
+    logger,
     meter,
     limits: queueLimits(
       ...([config, "query_scheduler.max_outstanding_requests_per_tenant", limits] as const),
@@ -156,7 +156,7 @@ export function createWorkerModule(
     readonly cluster: () => Cluster;
     readonly server: () => { readonly answerQueued: Fetch };
     readonly deletes: () => Deletes;
-    readonly journal: Journal;
+    readonly logger: Logger;
   },
 ): Module {
   let working: Promise<void> | undefined;
@@ -167,7 +167,7 @@ export function createWorkerModule(
       const handler = adaptForLokiFrontends(deps.server().answerQueued);
       const { generation } = deps.deletes();
       const fetch = generation === undefined ? handler : withGeneration(handler, generation);
-      const workerDeps = { journal: deps.journal, signal, fetch };
+      const workerDeps = { logger: deps.logger, signal, fetch };
       working = (await startWorker(config, deps.cluster(), workerDeps))?.done;
     },
     stop: (waitMs) => Promise.race([working, runtime.clock.sleep(waitMs)]),
@@ -178,7 +178,7 @@ export function createWorkerModule(
 async function startWorker(
   config: Config,
   cluster: Cluster,
-  { journal, signal, fetch }: QueueDeps & { readonly fetch: Fetch },
+  { logger, signal, fetch }: QueueDeps & { readonly fetch: Fetch },
 ): Promise<{ readonly done: Promise<void> } | undefined> {
   const queue = querierQueue(config);
   if (queue.kind === "http" || queue.addresses === "") return undefined;
@@ -191,12 +191,12 @@ async function startWorker(
       queue: queue.kind,
       clock,
       random,
-      journal,
+      logger,
       fetch,
       addresses:
         queue.kind === "scheduler"
-          ? discoverSchedulers(addresses, cluster, journal)
-          : addressLookup(addresses, journal),
+          ? discoverSchedulers(addresses, cluster, logger)
+          : addressLookup(addresses, logger),
       lookupMs: config.ms("frontend_worker.dns_lookup_duration"),
       concurrency: config.number("querier.max_concurrent"),
       id: config.text("frontend_worker.id") || hostname(),

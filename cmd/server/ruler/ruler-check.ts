@@ -72,7 +72,7 @@ function includesRuler(config: Config): boolean {
 async function canServeWithoutRuler(config: Config): Promise<boolean> {
   if (config.text("target") !== "all") return false;
   try {
-    const storage = await ruleStorageOpener(config)!({ journal: NOOP_LOGGER, meter: NOOP_METER });
+    const storage = await ruleStorageOpener(config)!({ logger: NOOP_LOGGER, meter: NOOP_METER });
     return !(await hasRules(storage, AbortSignal.timeout(LIST_TIMEOUT_MS)));
   } catch {
     // There may be rules, and their alerts would reach nobody.

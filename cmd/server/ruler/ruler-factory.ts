@@ -5,7 +5,7 @@ import { PeerPool, POOL_CHECKS } from "../../../core/cluster/rpc/peer-pool.ts";
 import { readCompatibilityRelease } from "../../../core/config/compatibility.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { QueryService } from "../../../core/ports/query-service.ts";
 import type { RuleApi } from "../../../core/ports/rules.ts";
@@ -34,7 +34,7 @@ export interface RulerWiringDeps {
   readonly querier: QueryService | undefined;
   readonly deletes?: RulerDeps["deletes"];
   readonly rings: Rings;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
   /** Ends queries and connections. */
   readonly signal: AbortSignal;
@@ -55,14 +55,14 @@ export async function makeRuler(
   deps: RulerWiringDeps,
 ): Promise<RunningRuler> {
   const { config } = loaded;
-  const { journal, rings } = deps;
+  const { logger, rings } = deps;
   const store =
     "files" in ruleStorage
       ? new FolderRuleStore(ruleStorage.files, ruleStorage)
       : new BucketRuleStore(ruleStorage.objects);
   const getTenantSettings = createTenantSettingsLookup(loaded, {
     overridesOf: (tenant) => limits.overrides.limits.get(tenant),
-    journal,
+    logger,
   });
   const member = rings.lifecyclers().get("ruler");
   const sharding = member && {
@@ -78,7 +78,7 @@ export async function makeRuler(
     store,
     getTenantSettings,
     sharding,
-    journal,
+    logger,
     deletes: deps.deletes,
     settings: rulerSettings(config),
     meter: readCompatibilityRelease(config) === "3" ? deps.meter : withCortexPrefix(deps.meter),
@@ -109,7 +109,7 @@ async function createQueryRunner(
   getTenantSettings: (tenant: Tenant) => TenantRulerSettings,
   deps: RulerWiringDeps,
 ): Promise<RunQuery> {
-  const { querier, journal, signal } = deps;
+  const { querier, logger, signal } = deps;
   const execute: ReturnType<typeof createRemoteQuerier> =
     querier !== undefined
       ? // A signal of its own makes each evaluation a separate job for the scheduler.
@@ -118,16 +118,16 @@ async function createQueryRunner(
           getTenantSettings,
           signal,
           peers: await openPeerPool(config, "ruler.evaluation.query_frontend", deps),
-          frontends: addressLookup(config.text("ruler.evaluation.query_frontend.address"), journal),
+          frontends: addressLookup(config.text("ruler.evaluation.query_frontend.address"), logger),
         });
   const logsStats = config.bool("ruler.query_stats_enabled");
   return async (user, request) => {
     const { query } = request;
     const { result, warnings, stats } = await execute(user, request);
     if (warnings.length > 0)
-      journal.log("warn", "a rule's answer is not whole", { user, query, warning: warnings[0] });
+      logger.log("warn", "a rule's answer is not whole", { user, query, warning: warnings[0] });
     if (logsStats)
-      journal.log("info", "query stats", {
+      logger.log("info", "query stats", {
         component: "ruler",
         user,
         query,

@@ -53,7 +53,7 @@ export function openRuler(
 ): ServedRuler {
   const { config } = settings.loaded;
   const { clock } = runtime;
-  const { journal, rings } = deps;
+  const { logger, rings } = deps;
   const member = config.bool("ruler.enable_sharding") ? rings.lifecycler("ruler") : undefined;
   const shutdown = new AbortController();
   const { signal } = shutdown;
@@ -81,7 +81,7 @@ export function openRuler(
         wasEmpty = true;
         if ("files" in found) delayMs = Math.min(delayMs, EMPTY_FOLDER_MS);
       } catch (err) {
-        if (isStarted) journal.log("error", "unable to list rules", { err });
+        if (isStarted) logger.log("error", "unable to list rules", { err });
       }
       await clock.sleep(delayMs, signal);
     }

@@ -34,7 +34,7 @@ for (const store of ["tsdb", "boltdb-shipper"] as const) {
       ...parts,
       objects: new MemoryObjectStore(),
       limits: { of: () => DEFAULT_LIMITS },
-      journal: NOOP_LOGGER,
+      logger: NOOP_LOGGER,
       form: "plain",
       indexPrefix: "index/",
       uploader: "ingester-1",

@@ -8,7 +8,7 @@ import { gunzip } from "node:zlib";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { Unavailable } from "../../../core/model/errors.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import {
   expireCopies,
@@ -29,28 +29,28 @@ const EXPIRY_PERIOD_MS = 60_000;
 export class ActiveIndex {
   readonly #tsdb: ObjectStore | undefined;
   readonly #bolt: ObjectStore | undefined;
-  readonly #journal: Journal;
+  readonly #logger: Logger;
 
-  constructor(config: Config, journal: Journal) {
+  constructor(config: Config, logger: Logger) {
     const open = (shipper: string) => {
       const path = config.text(`storage_config.${shipper}.active_index_directory`);
       return path === "" ? undefined : new DiskObjectStore(resolve(path));
     };
     this.#tsdb = open("tsdb_shipper");
     this.#bolt = open("boltdb_shipper");
-    this.#journal = journal;
+    this.#logger = logger;
   }
 
   /** Files that cannot be uploaded now are retried at the next start. */
   async takeLeftovers(buckets: Buckets): Promise<void> {
-    const journal = this.#journal;
+    const logger = this.#logger;
     try {
-      if (this.#tsdb) await takeOverTsdbIndex({ folder: this.#tsdb, buckets, journal });
+      if (this.#tsdb) await takeOverTsdbIndex({ folder: this.#tsdb, buckets, logger });
       if (this.#bolt)
-        await takeOverBoltIndex({ folder: this.#bolt, buckets, journal }, runtime.codecs);
+        await takeOverBoltIndex({ folder: this.#bolt, buckets, logger }, runtime.codecs);
     } catch (error) {
       if (!(error instanceof Unavailable)) throw error;
-      journal.log("error", "the index that an earlier Loki left waits", { err: error });
+      logger.log("error", "the index that an earlier Loki left waits", { err: error });
     }
   }
 
@@ -66,7 +66,7 @@ export class ActiveIndex {
     try {
       await keepCopy(folder, key, await promisify(gunzip)(gzipped), runtime.clock);
     } catch (err) {
-      this.#journal.log("warn", "failed to keep a local copy of an index file", { file: key, err });
+      this.#logger.log("warn", "failed to keep a local copy of an index file", { file: key, err });
     }
   }
 
@@ -75,7 +75,7 @@ export class ActiveIndex {
       if (this.#tsdb) await recallCopies(this.#tsdb, uploaded, runtime.codecs);
       if (this.#bolt) await recallCopies(this.#bolt, uploaded, runtime.codecs);
     } catch (err) {
-      this.#journal.log("warn", "failed to read local copies of index files", { err });
+      this.#logger.log("warn", "failed to read local copies of index files", { err });
     }
   }
 
@@ -85,7 +85,7 @@ export class ActiveIndex {
         if (this.#tsdb) await expireCopies(this.#tsdb, runtime.clock);
         if (this.#bolt) await expireCopies(this.#bolt, runtime.clock);
       } catch (err) {
-        this.#journal.log("warn", "failed to remove local copies of index files", { err });
+        this.#logger.log("warn", "failed to remove local copies of index files", { err });
       }
       await runtime.clock.sleep(EXPIRY_PERIOD_MS, signal);
     }

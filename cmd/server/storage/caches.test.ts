@@ -45,7 +45,7 @@ test("a memcached that requires TLS and a client certificate is used", { skip },
     const meter = new Metrics();
     try {
       const cache = openCache(config, BLOCK, {
-        journal: NOOP_LOGGER,
+        logger: NOOP_LOGGER,
         meter,
         signal: stop.signal,
       });

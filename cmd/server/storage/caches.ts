@@ -6,7 +6,7 @@ import type { Config } from "../../../core/config/config.ts";
 import { MemoryCache } from "../../../core/lib/cache/cache.ts";
 import { EmbeddedCache } from "../../../core/lib/cache/embedded-cache.ts";
 import type { Cache } from "../../../core/ports/cache.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import { cachedObjects } from "../../../core/storage/store/objects/cached-objects.ts";
 import { addressLookup } from "../../platform/address-lookup.ts";
@@ -61,7 +61,7 @@ function defaultBudget(config: Config): number {
 }
 
 export interface CacheDeps {
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
   /** Closes the connections when aborted. */
   readonly signal: AbortSignal;
@@ -102,7 +102,7 @@ export function openCache(config: Config, block: string, deps: CacheDeps): Cache
   };
 }
 
-function createCache(config: Config, block: string, { journal, meter, signal }: CacheDeps): Cache {
+function createCache(config: Config, block: string, { logger, meter, signal }: CacheDeps): Cache {
   const client = `${block}.memcached_client`;
   const number = (key: string) => config.number(`${client}.${key}`);
   const ms = (key: string) => config.ms(`${client}.${key}`);
@@ -119,7 +119,7 @@ function createCache(config: Config, block: string, { journal, meter, signal }: 
   }
   let servers: readonly string[] = [];
   const tls = memcachedTls(config, block);
-  const lookup = addressLookup(names, journal, MEMCACHED_PORT);
+  const lookup = addressLookup(names, logger, MEMCACHED_PORT);
   const refreshServers = async () => {
     if (tls !== undefined) await trustSystemAuthorities();
     for (let failures = 0; !signal.aborted; ) {
@@ -127,7 +127,7 @@ function createCache(config: Config, block: string, { journal, meter, signal }: 
         servers = await lookup();
         failures = 0;
       } catch (err) {
-        if (failures++ === 0) journal.log("warn", "memcached not found", { names, err });
+        if (failures++ === 0) logger.log("warn", "memcached not found", { names, err });
       }
       await runtime.clock.sleep(failures > 0 ? LOOKUP_RETRY_MS : ms("update_interval"), signal);
     }

@@ -6,7 +6,7 @@ import type { Config } from "../../../core/config/config.ts";
 import type { Role } from "../../../core/config/targets.ts";
 import { isBolt } from "../../../core/model/schema.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { FETCH_BOUNDS, type FetchBounds } from "../../../core/query/engine/scan/prefetch.ts";
@@ -30,7 +30,7 @@ export interface ServedStoreDeps {
   readonly config: Config;
   readonly storage: ConfiguredStore;
   readonly limits: TenantLimits;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
   readonly uploader: string;
   readonly roles: readonly Role[];
@@ -52,9 +52,9 @@ export class ServedStore {
   #running: Promise<unknown> = Promise.resolve();
 
   constructor(deps: ServedStoreDeps) {
-    const { config, storage, limits, journal, meter, uploader } = deps;
+    const { config, storage, limits, logger, meter, uploader } = deps;
     this.#deps = deps;
-    this.#active = new ActiveIndex(config, journal);
+    this.#active = new ActiveIndex(config, logger);
     const keepsCopies = deps.roles.includes("ingester") && sharesRings(config);
     const shipper = (store: PeriodStore) => {
       const periods = [...(store.periods ?? [])];
@@ -78,13 +78,13 @@ export class ServedStore {
         readersBytes:
           config.bytes("storage_config.tsdb_shipper.open_files_bytes") / storage.stores.length,
         ...(folder && {
-          cache: new IndexCache({ folder, clock: runtime.clock, journal, ttlMs }),
+          cache: new IndexCache({ folder, clock: runtime.clock, logger, ttlMs }),
         }),
       };
     });
-    storage.setTelemetry({ meter, journal });
+    storage.setTelemetry({ meter, logger });
     const cacheDeps = {
-      journal,
+      logger,
       meter,
       signal: this.#shutdown.signal,
       compacts: deps.roles.includes("compactor"),
@@ -92,7 +92,7 @@ export class ServedStore {
     const isCached = deps.roles.some((role) => CACHING_ROLES.includes(role));
     this.buckets = createBuckets(isCached ? withMemcached(config, storage, cacheDeps) : storage, {
       limits,
-      journal,
+      logger,
       meter,
       uploader,
       keepings,
@@ -104,7 +104,7 @@ export class ServedStore {
     this.#syncs = this.buckets.all.flatMap(({ files }, index) => {
       const { cache } = keepings[index]!;
       if (cache === undefined) return [];
-      const deps = { files, cache, clock: runtime.clock, journal, meter };
+      const deps = { files, cache, clock: runtime.clock, logger, meter };
       return [new IndexSync({ ...deps, resyncMs, ready: this.#ready })];
     });
   }

@@ -6,7 +6,7 @@ import type { Labels } from "../../../core/model/labels.ts";
 import { getChunkFormat, periodAt } from "../../../core/model/schema.ts";
 import { literalTenant, SINGLE_TENANT } from "../../../core/model/tenant.ts";
 import { nsToMs } from "../../../core/model/time.ts";
-import { stderrJournal } from "../../platform/journal.ts";
+import { stderrLogger } from "../../platform/logger.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { openWritableBuckets } from "../bucket.ts";
 import { ChunkWriter, type ChunkWriterDeps } from "./chunk-writer.ts";
@@ -73,8 +73,8 @@ export class StoreSink implements Sink {
     isExport?: boolean;
     distinct?: DistinctEntries;
   }): Promise<StoreSink> {
-    const journal = stderrJournal("warn");
-    const { buckets, schema } = await openWritableBuckets({ ...options, journal });
+    const logger = stderrLogger("warn");
+    const { buckets, schema } = await openWritableBuckets({ ...options, logger });
     const tenant = options.tenant === undefined ? SINGLE_TENANT : literalTenant(options.tenant);
     const { codecs } = runtime;
     return new StoreSink(

@@ -50,7 +50,7 @@ export class CriStage implements BufferingStage {
     if (flags === "P" && (previous?.line.length ?? 0) < JOINED_CHARS_MAX) {
       if (this.#partial.size >= this.#linesMax) {
         const warning = "cri stage: partial lines upperbound exceeded. merging it to single line";
-        this.#deps.journal.log("warn", warning, { threshold: this.#linesMax });
+        this.#deps.logger.log("warn", warning, { threshold: this.#linesMax });
         const partials = [...this.#partial.values()];
         this.#clear();
         for (const partial of partials) next(partial);

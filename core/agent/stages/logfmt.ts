@@ -9,7 +9,7 @@ import { checkSource, getSourceText } from "./source.ts";
 
 export const LOGFMT_SHAPE = { mapping: "texts", source: "string" } as const;
 
-export function logfmtStage(config: YamlValue, { journal }: StageDeps): SimpleStage {
+export function logfmtStage(config: YamlValue, { logger }: StageDeps): SimpleStage {
   const { mapping, source } = decodeStage(config, LOGFMT_SHAPE);
   if (mapping === undefined || mapping.size === 0) throw new GoError("logfmt mapping is required");
   checkSource(source);
@@ -30,7 +30,7 @@ export function logfmtStage(config: YamlValue, { journal }: StageDeps): SimpleSt
       const value = targets && valueText();
       // Values before the syntax error are kept.
       if (scan.error !== undefined) {
-        journal.log("debug", "failed to decode logfmt", { type: "logfmt", err: scan.error });
+        logger.log("debug", "failed to decode logfmt", { type: "logfmt", err: scan.error });
         break;
       }
       for (const name of targets ?? []) entry.setExtracted(name, value ?? "");

@@ -51,7 +51,7 @@ function tryCompileTemplate(replace: string, deps: StageDeps): RenderTemplate | 
     return compileStageTemplate(replace, deps);
   } catch (error) {
     if (!(error instanceof BadRequest)) throw error;
-    deps.journal.log("warn", "a replace stage does nothing: its template has a mistake", {
+    deps.logger.log("warn", "a replace stage does nothing: its template has a mistake", {
       err: error.message,
     });
     return undefined;

@@ -4,7 +4,7 @@
  */
 import { Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 
 export interface JoinSettings {
   readonly pauseMinMs: number;
@@ -26,22 +26,22 @@ export interface JoinDeps {
   readonly isMember: (address: string) => boolean;
   readonly settings: JoinSettings;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly signal: AbortSignal;
 }
 
 /** Returns how many seeds were reached. */
-export async function joinOnce({ find, join, journal, clock }: JoinDeps): Promise<number> {
+export async function joinOnce({ find, join, logger, clock }: JoinDeps): Promise<number> {
   const startMs = clock.ticksMs();
   const addresses = await find().catch((err) => {
-    journal.log("warn", "memberlist members not found", { err });
+    logger.log("warn", "memberlist members not found", { err });
     return [];
   });
   const reached = await join(addresses);
   if (reached > 0) {
     const elapsed = `${Math.round(clock.ticksMs() - startMs)}ms`;
     const fields = { reached_nodes: reached, elapsed_time: elapsed };
-    journal.log("info", "joining memberlist cluster succeeded", fields);
+    logger.log("info", "joining memberlist cluster succeeded", fields);
   }
   return reached;
 }
@@ -54,7 +54,7 @@ export async function joinWithRetry(
   deps: JoinDeps,
   onExhausted: (error: Unavailable) => void,
 ): Promise<void> {
-  const { settings, clock, signal, journal } = deps;
+  const { settings, clock, signal, logger } = deps;
   let backoffMs = settings.pauseMinMs;
   for (let tries = 1; ; tries++) {
     await clock.sleep(backoffMs, signal);
@@ -62,7 +62,7 @@ export async function joinWithRetry(
     if ((await joinOnce(deps)) > 0) break;
     if (tries === settings.triesMax) {
       const error = new Unavailable(`no memberlist member reached in ${tries} tries`);
-      journal.log("warn", "joining memberlist cluster failed, going on alone", { err: error });
+      logger.log("warn", "joining memberlist cluster failed, going on alone", { err: error });
       onExhausted(error);
     }
     backoffMs = Math.min(settings.pauseMaxMs, backoffMs * 2);

@@ -9,7 +9,7 @@ import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { ProtoReader, ProtoWriter } from "../../lib/bytes/proto.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Bug } from "../../model/errors.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { Broadcast } from "./broadcasts.ts";
 import { TYPE } from "./messages.ts";
 import type { GossipApplication } from "./state.ts";
@@ -44,14 +44,14 @@ export class KeyValueStore implements GossipApplication {
   readonly #codecs: ReadonlyMap<string, GossipCodec<unknown>>;
   readonly #entries = new Map<string, Entry>();
   readonly #watchers = new Set<(key: string) => void>();
-  readonly #journal: Journal;
+  readonly #logger: Logger;
   readonly #recentHashes = new Set<number>();
   #broadcast: (broadcast: Broadcast) => void = () => {};
 
   // biome-ignore lint/suspicious/noExplicitAny: each codec has a type of its own, and only meets its own values.
-  constructor(codecs: readonly GossipCodec<any>[], journal: Journal) {
+  constructor(codecs: readonly GossipCodec<any>[], logger: Logger) {
     this.#codecs = new Map(codecs.map((codec) => [codec.id, codec]));
-    this.#journal = journal;
+    this.#logger = logger;
   }
 
   /** Sets the function that broadcasts changes. */
@@ -119,7 +119,7 @@ export class KeyValueStore implements GossipApplication {
       if (codec === undefined || key === "") return;
       this.#merge(key, codec, codec.decode(value), bytes);
     } catch (err) {
-      this.#journal.log("warn", "memberlist value not understood", { err });
+      this.#logger.log("warn", "memberlist value not understood", { err });
     }
   }
 

@@ -5,7 +5,7 @@
 import { BadRequest } from "../../model/errors.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
 import type { GossipTransport } from "../../ports/gossip-transport.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { Broadcast } from "./broadcasts.ts";
 import type { Envelope } from "./envelope.ts";
@@ -33,7 +33,7 @@ export interface GossipDeps {
   readonly application: GossipApplication;
   readonly clock: Clock;
   readonly random: Random;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
 }
 
@@ -92,13 +92,13 @@ export class GossipMember {
 
   /** Does a push/pull with each address, and returns how many were reached. */
   async join(addresses: readonly PeerAddress[]): Promise<number> {
-    const { journal } = this.#deps;
+    const { logger } = this.#deps;
     const reached = await Promise.all(
       addresses.map((to) =>
         this.#streams.pushPull(to, true).then(
           () => true,
           (err) => {
-            journal.log("debug", "memberlist member not reached", { member: to, err });
+            logger.log("debug", "memberlist member not reached", { member: to, err });
             return false;
           },
         ),
@@ -169,7 +169,7 @@ export class GossipMember {
   }
 
   #runEffect(effect: GossipEffect): void {
-    const { application, journal } = this.#deps;
+    const { application, logger } = this.#deps;
     switch (effect.kind) {
       case "send":
         void this.#send(effect);
@@ -178,7 +178,7 @@ export class GossipMember {
         this.#streams
           .pushPull(effect.to, false)
           .catch((err) =>
-            journal.log("debug", "no exchange with memberlist member", { member: effect.to, err }),
+            logger.log("debug", "no exchange with memberlist member", { member: effect.to, err }),
           );
         break;
       case "user":
@@ -187,7 +187,7 @@ export class GossipMember {
       case "member": {
         const { change, node } = effect;
         const { name: member, address } = node;
-        journal.log(change === "died" ? "warn" : "info", `memberlist member ${change}`, {
+        logger.log(change === "died" ? "warn" : "info", `memberlist member ${change}`, {
           member,
           address: toDialAddress(address),
         });
@@ -195,7 +195,7 @@ export class GossipMember {
         break;
       }
       case "refused":
-        journal.log("warn", "memberlist message rejected", { why: effect.why });
+        logger.log("warn", "memberlist message rejected", { why: effect.why });
         break;
     }
   }
@@ -218,7 +218,7 @@ export class GossipMember {
   }
 
   async #handlePacket(from: PeerAddress, packet: Uint8Array): Promise<void> {
-    const { envelope, journal, meter } = this.#deps;
+    const { envelope, logger, meter } = this.#deps;
     meter.count("loki_memberlist_tcp_transport_packets_received_total", 1);
     meter.count("loki_memberlist_tcp_transport_packets_received_bytes_total", packet.length);
     // Dropping is safe, because gossip retransmits.
@@ -229,7 +229,7 @@ export class GossipMember {
       this.#dispatch({ kind: "packet", from, messages });
     } catch (err) {
       meter.count("loki_memberlist_tcp_transport_packets_received_errors_total", 1);
-      journal.log("warn", "memberlist packet refused", { from, err });
+      logger.log("warn", "memberlist packet refused", { from, err });
     } finally {
       this.#packets--;
     }

@@ -2,7 +2,7 @@
 import { BadRequest } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { GossipStream, GossipTransport } from "../../ports/gossip-transport.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import { type PeerAddress, toDialAddress } from "./peer-address.ts";
 import type { GossipApplication, GossipEvent, GossipNode } from "./state.ts";
 import { readMessage, type StreamMessage, type StreamOptions, writeMessage } from "./stream.ts";
@@ -13,7 +13,7 @@ interface StreamExchangeDeps extends StreamOptions {
   readonly transport: GossipTransport;
   readonly application: GossipApplication;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly nodes: () => readonly GossipNode[];
   readonly onEvent: (event: GossipEvent) => void;
 }
@@ -52,7 +52,7 @@ export class StreamExchange {
   }
 
   async handleIncoming(stream: GossipStream): Promise<void> {
-    const { application, journal } = this.#deps;
+    const { application, logger } = this.#deps;
     if (this.#streams >= STREAMS_MAX) {
       stream.close();
       return;
@@ -69,7 +69,7 @@ export class StreamExchange {
           await writeMessage(stream, ack, this.#deps, true);
       } else if (message.kind === "user") application.handleMessage(message.payload);
     }).catch((err) =>
-      journal.log("warn", "memberlist conversation failed", { from: stream.from, err }),
+      logger.log("warn", "memberlist conversation failed", { from: stream.from, err }),
     );
     this.#streams--;
   }

@@ -6,7 +6,7 @@ import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
 import type { KeyValueStore } from "../../ports/key-value.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { RingMembers, RingStore } from "../../ports/ring.ts";
 import { decodeRing, encodeRing, toInstanceDesc, toMembers } from "./codec.ts";
 import { MemoryRingStore } from "./memory-store.ts";
@@ -15,7 +15,7 @@ export interface KvRingStoreDeps {
   readonly server: KeyValueStore;
   readonly clock: Clock;
   readonly random: Random;
-  readonly journal: Journal;
+  readonly logger: Logger;
   /** Stops the polling. */
   readonly signal: AbortSignal;
 }
@@ -70,7 +70,7 @@ export class KvRingStore implements RingStore {
   }
 
   async #poll(key: string): Promise<void> {
-    const { clock, journal, signal } = this.#deps;
+    const { clock, logger, signal } = this.#deps;
     this.#polledKeys.add(key);
     for (let failures = 0; !signal.aborted; await clock.sleep(POLL_MS, signal)) {
       try {
@@ -78,7 +78,7 @@ export class KvRingStore implements RingStore {
         failures = 0;
       } catch (err) {
         if (failures++ === 0 && !signal.aborted)
-          journal.log("warn", "error talking to the KV store", { key, err });
+          logger.log("warn", "error talking to the KV store", { key, err });
       }
     }
   }

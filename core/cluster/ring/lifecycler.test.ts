@@ -17,7 +17,7 @@ function setup(deps: Partial<LifecyclerDeps> = {}, settings = {}) {
     key: KEY,
     clock,
     random: new Random(1),
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     self: { id: "a", address: "a:9095", zone: "" },
     settings: { ...DEFAULT_LIFECYCLER, tokenCount: 4, ...settings },
     ...deps,
@@ -119,12 +119,12 @@ test("members without heartbeats are removed after forgetAfterMs", async () => {
 
 test("a duplicate instance ID is logged, but a restart at another address is not", async () => {
   const warnings: unknown[] = [];
-  const journal = {
+  const logger = {
     ...NOOP_LOGGER,
     log: (level: string, _: string, fields?: object) =>
       void (level === "warn" && warnings.push(fields)),
   };
-  const { member, clock, store } = setup({ journal });
+  const { member, clock, store } = setup({ logger });
   const self = { id: "a", address: "b:9095", zone: "" };
   await store.update(KEY, () => {
     const left = {

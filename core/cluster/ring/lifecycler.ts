@@ -7,7 +7,7 @@
  * its existing entry.
  */
 import type { Clock, Random } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type {
   InstanceState,
   RingIdentity,
@@ -54,7 +54,7 @@ export interface LifecyclerDeps {
   readonly settings: LifecyclerSettings;
   readonly clock: Clock;
   readonly random: Random;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly tokensFile?: TokensFile | undefined;
 }
 
@@ -82,7 +82,7 @@ export class Lifecycler implements RingMembership {
 
   /** Resolves when the instance is ACTIVE, or if `leave` is called first. */
   async join(): Promise<void> {
-    const { settings, clock, journal, key, tokensFile } = this.#deps;
+    const { settings, clock, logger, key, tokensFile } = this.#deps;
     const stored = (await tokensFile?.read()) ?? [];
     await this.#register(stored);
     this.#heartbeatLoop = this.#runHeartbeats();
@@ -90,7 +90,7 @@ export class Lifecycler implements RingMembership {
     if (this.#state === "PENDING") {
       await clock.sleep(settings.joinAfterMs, signal);
       if (signal.aborted) return;
-      journal.log(
+      logger.log(
         settings.joinAfterMs > 0 ? "info" : "debug",
         "auto-joining cluster after timeout",
         { ring: key },
@@ -155,7 +155,7 @@ export class Lifecycler implements RingMembership {
   }
 
   async #runHeartbeats(): Promise<void> {
-    const { clock, settings, journal } = this.#deps;
+    const { clock, settings, logger } = this.#deps;
     const { signal } = this.#controller;
     if (settings.heartbeatPeriodMs <= 0) return;
     for (;;) {
@@ -164,7 +164,7 @@ export class Lifecycler implements RingMembership {
       this.#checkDuplicateId();
       // Keep trying after a failure, so that the instance is healthy again once the store recovers.
       await this.#put((members) => this.#buildEntry(members)).catch((err) =>
-        journal.log("warn", "no heartbeat written", { ring: this.#deps.key, err }),
+        logger.log("warn", "no heartbeat written", { ring: this.#deps.key, err }),
       );
     }
   }
@@ -174,12 +174,12 @@ export class Lifecycler implements RingMembership {
    * the ID is the host name.
    */
   #checkDuplicateId(): void {
-    const { self, journal, key } = this.#deps;
+    const { self, logger, key } = this.#deps;
     const other = this.instance?.address ?? self.address;
     // A single mismatch may be the previous process's last heartbeat.
     if (other === self.address || ++this.#overwritten !== 2) return;
     const text = "another process is in the ring under the same id: give each its own";
-    journal.log("warn", text, { ring: key, id: self.id, other });
+    logger.log("warn", text, { ring: key, id: self.id, other });
   }
 
   async #put(entry: (members: RingMembers) => RingInstance): Promise<void> {
@@ -214,14 +214,14 @@ export class Lifecycler implements RingMembership {
   }
 
   #forgetUnhealthy(members: RingMembers): RingMembers {
-    const { settings, clock, self, journal, key } = this.#deps;
+    const { settings, clock, self, logger, key } = this.#deps;
     if (settings.forgetAfterMs === undefined) return members;
     const sinceMs = clock.nowMs() - settings.forgetAfterMs;
     const unhealthy = [...members.values()].filter(
       ({ id, heartbeatSeconds }) => id !== self.id && heartbeatSeconds * 1000 < sinceMs,
     );
     for (const { id } of unhealthy)
-      journal.log("warn", "forgetting a silent instance", { ring: key, instance: id });
+      logger.log("warn", "forgetting a silent instance", { ring: key, instance: id });
     return unhealthy.length === 0
       ? members
       : removeMembers(

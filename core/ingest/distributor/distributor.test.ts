@@ -33,7 +33,7 @@ function setup({ returnsRows = false, answered = Promise.resolve(), clock = new 
     clock,
     codecs: portableCodecs,
     meter: NOOP_METER,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     limits: { of: () => DEFAULT_LIMITS },
     bodyBytesMax: 4 << 20,
   });

@@ -13,7 +13,7 @@ import type { PushStream } from "../../model/push.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { StreamRateLookup } from "../../ports/stream-rates.ts";
@@ -38,7 +38,7 @@ export interface DistributorOptions {
   readonly clock: Clock;
   readonly codecs: Codecs;
   readonly meter: Meter;
-  readonly journal: Journal;
+  readonly logger: Logger;
   /** The maximum size of a push after decompression. */
   readonly bodyBytesMax: number;
   /** How many distributors share a tenant's rate; one unless a ring says so. */
@@ -73,10 +73,10 @@ export class Distributor {
   constructor(options: DistributorOptions) {
     this.#options = options;
     this.#rateLimiter = new RateLimiter(options.clock, options.distributors);
-    const { streamRates, meter, journal } = options;
+    const { streamRates, meter, logger } = options;
     if (streamRates !== undefined) {
       const rateOf = streamRates.rateOf.bind(streamRates);
-      this.#sharder = new StreamSharder({ rateOf, meter, journal });
+      this.#sharder = new StreamSharder({ rateOf, meter, logger });
     }
   }
 

@@ -3,7 +3,7 @@
  */
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type {
   StreamRate,
@@ -22,7 +22,7 @@ export interface RateStoreDeps {
   readonly sources: () => readonly StreamRateSource[];
   readonly clock: Clock;
   readonly meter: Meter;
-  readonly journal: Journal;
+  readonly logger: Logger;
   /** `distributor.rate_store.stream_rate_update_interval`. */
   readonly intervalMs: number;
 }
@@ -51,13 +51,13 @@ export class RateStore implements StreamRateLookup {
 
   /** Polls once. A failing ingester counts as having no traffic. */
   async refresh(): Promise<void> {
-    const { sources, clock, meter, journal } = this.#deps;
+    const { sources, clock, meter, logger } = this.#deps;
     const started = clock.ticksMs();
     const responses = await Promise.all(
       sources().map((source) =>
         source.streamRates().catch((error: unknown) => {
           meter.count("loki_rate_store_refresh_failures_total", 1, { source: "ingester" });
-          journal.log("warn", "rates of streams not known", { err: error });
+          logger.log("warn", "rates of streams not known", { err: error });
           return [];
         }),
       ),

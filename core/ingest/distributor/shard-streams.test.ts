@@ -48,7 +48,7 @@ test("shardsFor() divides the expected rate by the desired rate", () => {
 test("rows are sharded round-robin across pushes, and a retry gets the same shards", () => {
   const { meter, values } = recorder();
   const rateOf = () => ({ bytesPerSecond: 250, pushesPerSecond: 0 });
-  const sharder = new StreamSharder({ rateOf, meter, journal: NOOP_LOGGER });
+  const sharder = new StreamSharder({ rateOf, meter, logger: NOOP_LOGGER });
   const settings = { enabled: true, loggingEnabled: false, desiredRate: 100 };
   let time = 0n;
   const divide = (...lines: string[]) => {
@@ -94,7 +94,7 @@ test("the rate store weights the newest sample 0.4 and expires idle streams", as
     sources: () => [{ streamRates: async () => samples.shift() ?? [] }],
     clock: new SimClock(),
     meter,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     intervalMs: 1000,
   });
   const rate = (bytesPerSecond: number, shards = 1): StreamRate[] => [
@@ -130,7 +130,7 @@ test("a failing ingester does not affect the rates from the others", async () =>
     ],
     clock: new SimClock(),
     meter,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     intervalMs: 1000,
   });
   await store.refresh();
@@ -149,7 +149,7 @@ interface Harness {
 function setup(overrides: Partial<Limits>): Harness {
   const clock = new SimClock();
   const limits = { of: (): Limits => ({ ...DEFAULT_LIMITS, ...overrides }) };
-  const common = { limits, clock, codecs: TEST_CODECS, journal: NOOP_LOGGER, meter: NOOP_METER };
+  const common = { limits, clock, codecs: TEST_CODECS, logger: NOOP_LOGGER, meter: NOOP_METER };
   const ingester = new Ingester({
     settings: DEFAULT_INGESTER,
     schema: [

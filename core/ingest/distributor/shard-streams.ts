@@ -8,7 +8,7 @@ import { lineBytes } from "../../model/block.ts";
 import type { ShardStreams } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import {
   STREAM_SHARD,
@@ -24,7 +24,7 @@ const SHARDS_MAX = 1024;
 export interface StreamSharderDeps {
   readonly rateOf: StreamRateLookup["rateOf"];
   readonly meter: Meter;
-  readonly journal: Journal;
+  readonly logger: Logger;
 }
 
 export class StreamSharder {
@@ -46,14 +46,14 @@ export class StreamSharder {
   }
 
   #shardStream(tenant: Tenant, stream: PushStream, settings: ShardStreams): readonly PushStream[] {
-    const { rateOf, meter, journal } = this.#deps;
+    const { rateOf, meter, logger } = this.#deps;
     const rate = rateOf(tenant, fingerprint(stream.labels));
     const shards = shardsFor(lineBytes(stream.rows), rate, settings.desiredRate);
     if (shards <= 1) return [stream];
     meter.count("loki_stream_sharding_count", 1);
     if (settings.loggingEnabled) {
       const { labelText } = stream;
-      journal.log("info", "stream divided", { org_id: tenant, stream: labelText, shards });
+      logger.log("info", "stream divided", { org_id: tenant, stream: labelText, shards });
     }
     return this.#assignRows(tenant, stream, shards);
   }

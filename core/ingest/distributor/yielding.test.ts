@@ -34,7 +34,7 @@ function setup() {
     clock,
     codecs: portableCodecs,
     meter: NOOP_METER,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     bodyBytesMax: 1 << 26,
   });
   return { clock, pushes, distributor };

@@ -8,7 +8,7 @@ import type { DeleteRequest } from "../../model/delete-request.ts";
 import type { PushStream } from "../../model/push.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { FlushBarrier } from "../../storage/compactor/delete-run.ts";
@@ -37,7 +37,7 @@ export class Inbox implements Pusher {
 }
 
 /** Holds a delete request back while a push that its tenant made before it is not yet in a chunk. */
-export function inboxBarrier(objects: ObjectStore, journal: Journal): FlushBarrier {
+export function inboxBarrier(objects: ObjectStore, logger: Logger): FlushBarrier {
   return async (requests) => {
     const ready: DeleteRequest[] = [];
     for (const [tenant, tenantRequests] of grouped(requests, (request) => request.tenant)) {
@@ -46,7 +46,7 @@ export function inboxBarrier(objects: ObjectStore, journal: Journal): FlushBarri
         ({ createdMs }) => oldest === undefined || createdMs < oldest.atMs,
       );
       if (stored.length < tenantRequests.length)
-        journal.log("warn", "delete requests wait for an earlier push", { key: oldest?.key });
+        logger.log("warn", "delete requests wait for an earlier push", { key: oldest?.key });
       ready.push(...stored);
     }
     return ready;

@@ -11,7 +11,7 @@ import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { PushStream } from "../../model/push.ts";
 import { checkTenant, type Tenant } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
-import { type Journal, NOOP_LOGGER } from "../../ports/logger.ts";
+import { type Logger, NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
 import { Querier } from "../../query/engine/querier.ts";
 import { SimClock } from "../../sim/clock.ts";
@@ -32,7 +32,7 @@ class Harness {
   readonly clock = new SimClock(msToNs(NOW_MS));
   readonly objects = new MemoryObjectStore();
   readonly logs: string[] = [];
-  readonly journal: Journal = { log: (_level, text) => void this.logs.push(text) };
+  readonly logger: Logger = { log: (_level, text) => void this.logs.push(text) };
   readonly inbox = new Inbox({
     objects: this.objects,
     clock: this.clock,
@@ -44,7 +44,7 @@ class Harness {
     const deps = {
       codecs: portableCodecs,
       limits: LIMITS,
-      journal: NOOP_LOGGER,
+      logger: NOOP_LOGGER,
       schema: NEW_SCHEMA,
     };
     return new Bucket({
@@ -59,10 +59,10 @@ class Harness {
 
   store(limits: { pushes?: number; bytes?: number; streams?: number } = {}) {
     const budget = { pushes: Infinity, bytes: Infinity, streams: Infinity, ...limits };
-    const { objects, clock, journal } = this;
+    const { objects, clock, logger } = this;
     const deps = { codecs: portableCodecs, encoding: "gzip", schema: NEW_SCHEMA } as const;
     const sink = this.bucket();
-    return storePushes({ ...deps, objects, sink, clock, journal, budget, meter: NOOP_METER });
+    return storePushes({ ...deps, objects, sink, clock, logger, budget, meter: NOOP_METER });
   }
 
   async pendingKeys(): Promise<string[]> {

@@ -11,7 +11,7 @@ import type { PushStream } from "../../model/push.ts";
 import type { Schema } from "../../model/schema.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs, EncodingName } from "../../ports/codecs.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
@@ -27,7 +27,7 @@ export interface StorePushesOptions {
   readonly codecs: Codecs;
   readonly encoding: EncodingName;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
   /** No new batch starts after this many pushes or bytes. The rest wait for the next run. */
   readonly budget?: {
@@ -92,11 +92,11 @@ async function storeBatch(
   streamsMax: number,
   options: StorePushesOptions,
 ): Promise<StoredPushes & { readonly streams: number }> {
-  const { objects, sink, journal, encoding, ...deps } = options;
+  const { objects, sink, logger, encoding, ...deps } = options;
   // Pushes may be listed out of timestamp order, so no line may count as too old.
   const maxChunkAgeMs = Number.MAX_SAFE_INTEGER;
   const settings = { ...DEFAULT_INGESTER, chunkEncoding: encoding, maxChunkAgeMs };
-  const ingester = new Ingester({ ...deps, settings, journal, limits: LIMITS });
+  const ingester = new Ingester({ ...deps, settings, logger, limits: LIMITS });
   const ingestedKeys: string[] = [];
   let lines = 0;
   let damaged = 0;
@@ -125,7 +125,7 @@ async function storeBatch(
     } catch (error) {
       if (!(error instanceof Corrupt || error instanceof BadRequest)) throw error;
       damaged++;
-      journal.log("error", "a push that waits cannot be read, it is left alone", {
+      logger.log("error", "a push that waits cannot be read, it is left alone", {
         key,
         err: error.message,
       });

@@ -36,7 +36,7 @@ test("full chunks are flushed early at the memory threshold, or at a lower one a
     limits: { of: () => DEFAULT_LIMITS },
     codecs: portableCodecs,
     clock,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     meter: NOOP_METER,
   });
   const lifecycle = new IngesterLifecycle(ingester, sink, undefined);

@@ -99,7 +99,7 @@ export class Flusher {
   }
 
   async #sweep({ force = false, keepStreams = false, signal }: FlushOptions): Promise<void> {
-    const { clock, journal, settings } = this.#ingester.deps;
+    const { clock, logger, settings } = this.#ingester.deps;
     const { flushPortion: size, indexUploadBytes: bytes } = settings;
     const pacer = new Pacer(clock, undefined, "ingest");
     this.#ingester.onSweepStart();
@@ -124,7 +124,7 @@ export class Flusher {
     if (onTime && uploaded) await this.#onIndexed();
     if (failures.length === 0) return;
     const [first] = failures;
-    journal.log("error", "failed to flush", { err: String(first), failures: failures.length });
+    logger.log("error", "failed to flush", { err: String(first), failures: failures.length });
     if (force) throw first;
   }
 
@@ -150,11 +150,11 @@ export class Flusher {
 
   async #flushStream({ instance, stream }: DueStream, force: boolean): Promise<void> {
     const { tenant } = instance;
-    const { journal, meter, clock } = this.#ingester.deps;
+    const { logger, meter, clock } = this.#ingester.deps;
     const chunks = stream.chunks
       .map((chunk) => ({ chunk, reason: flushReason(this.#ingester.deps, chunk, force) }))
       .filter(({ reason }) => reason !== undefined);
-    journal.log("info", "flushing stream", {
+    logger.log("info", "flushing stream", {
       user: tenant,
       fp: stream.fingerprint.toString(16).padStart(16, "0"),
       immediate: force,

@@ -45,7 +45,7 @@ async function queryDuringCut(query: string) {
     limits,
     codecs,
     clock,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     meter: NOOP_METER,
     settings: { ...DEFAULT_INGESTER, chunkEncoding: "snappy", chunkBlockSize: 7 * LINE_SIZE },
   });

@@ -15,7 +15,7 @@ import type { Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { WalWriter } from "../../storage/wal/writer.ts";
@@ -37,7 +37,7 @@ export interface IngesterDeps {
   readonly limits: LimitsProvider;
   readonly codecs: Codecs;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
   readonly observe?: ObserveRows | undefined;
   /** Used to divide the global stream limit. Absent for a standalone ingester. */

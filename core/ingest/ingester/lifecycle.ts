@@ -54,10 +54,10 @@ export class IngesterLifecycle {
   async start(): Promise<void> {
     if (this.#disk !== undefined) {
       await this.#replay(this.#disk);
-      const { clock, journal, meter, settings } = this.#ingester.deps;
+      const { clock, logger, meter, settings } = this.#ingester.deps;
       const { sync } = settings.wal;
       const full = () => void this.#diskMonitor?.freeSpace();
-      this.#wal = await WalWriter.open(this.#disk, { sync, clock, journal, meter, full });
+      this.#wal = await WalWriter.open(this.#disk, { sync, clock, logger, meter, full });
       this.#ingester.useWal(this.#wal);
       this.#diskMonitor = new WalDiskMonitor({
         ingester: this.#ingester,
@@ -144,14 +144,14 @@ export class IngesterLifecycle {
   }
 
   async #replay(disk: WalDisk): Promise<void> {
-    const { journal, meter, clock } = this.#ingester.deps;
+    const { logger, meter, clock } = this.#ingester.deps;
     const startMs = clock.ticksMs();
     meter.gauge("loki_ingester_wal_replay_active", 1);
     this.#phase = { name: "replaying", done: 0, total: 0 };
     const recovery = new Recovery(this.#ingester, this.flusher);
     const report = await replay(disk, (record) => recovery.visit(record), {
       onDamage: ({ segment, offset, kind, what }) =>
-        journal.log("warn", "damage in the WAL", { segment, offset, kind, what }),
+        logger.log("warn", "damage in the WAL", { segment, offset, kind, what }),
       onProgress: (done, total) => {
         this.#phase = { name: "replaying", done, total };
       },
@@ -160,7 +160,7 @@ export class IngesterLifecycle {
     const tookMs = clock.ticksMs() - startMs;
     recordReplayMetrics(meter, this.#ingester, { ...recovery.done(), bytes, corrupt, tookMs });
     if (report.records === 0 && report.damage.length === 0) return;
-    journal.log("info", "WAL replayed", {
+    logger.log("info", "WAL replayed", {
       segments,
       records,
       ...recovery.done(),
@@ -172,9 +172,9 @@ export class IngesterLifecycle {
 
   /** Removes indexed chunks from the WAL, since a replay would count and store them twice. */
   async #checkpointAfterIndex(): Promise<void> {
-    const { journal } = this.#ingester.deps;
+    const { logger } = this.#ingester.deps;
     await this.#checkpoint().catch((error) =>
-      journal.log("warn", "checkpoint failed, the next one makes up for it", { err: error }),
+      logger.log("warn", "checkpoint failed, the next one makes up for it", { err: error }),
     );
   }
 
@@ -200,14 +200,14 @@ export class IngesterLifecycle {
   }
 
   async #every(ms: number, work: () => Promise<void>): Promise<void> {
-    const { clock, journal } = this.#ingester.deps;
+    const { clock, logger } = this.#ingester.deps;
     const { signal } = this.#stop;
     while (!signal.aborted) {
       await clock.sleep(ms, signal);
       if (signal.aborted) return;
       // The next run retries. Nothing is released until then.
       await work().catch((error) =>
-        journal.log("error", "ingester task failed", { err: String(error) }),
+        logger.log("error", "ingester task failed", { err: String(error) }),
       );
     }
   }

@@ -57,7 +57,7 @@ async function setup(clock: SimClock, sink: ChunkSink, disk?: SimDisk) {
     limits: { of: () => DEFAULT_LIMITS },
     codecs: portableCodecs,
     clock,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     meter: NOOP_METER,
   });
   const lifecycle = new IngesterLifecycle(ingester, sink, disk);

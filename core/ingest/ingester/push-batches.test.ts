@@ -47,7 +47,7 @@ async function startIngester(disk: SimDisk, limits: Partial<Limits> = {}) {
     limits: { of: () => ({ ...DEFAULT_LIMITS, ...limits }) },
     codecs: portableCodecs,
     clock,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     meter: NOOP_METER,
   });
   const lifecycle = new IngesterLifecycle(

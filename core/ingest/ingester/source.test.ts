@@ -35,7 +35,7 @@ async function createSource(lines: readonly Line[]): Promise<IngesterSource> {
   const ingester = new Ingester({
     clock: new SimClock(START),
     codecs: portableCodecs,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     meter: NOOP_METER,
     schema: SIM_SCHEMA,
     limits: { of: () => DEFAULT_LIMITS },

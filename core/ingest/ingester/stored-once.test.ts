@@ -30,7 +30,7 @@ interface Deps {
 async function boot({ disk, objects, clock }: Deps) {
   const schema = SIM_SCHEMA;
   const limits = { of: () => DEFAULT_LIMITS };
-  const common = { schema, limits, codecs: portableCodecs, clock, journal: NOOP_LOGGER };
+  const common = { schema, limits, codecs: portableCodecs, clock, logger: NOOP_LOGGER };
   const bucket = new Bucket({
     ...common,
     objects,

@@ -44,7 +44,7 @@ async function boot() {
   const schema = SIM_SCHEMA;
   const clock = new SimClock(START);
   const limits = { of: () => DEFAULT_LIMITS };
-  const deps = { schema, limits, codecs: portableCodecs, clock, journal: NOOP_LOGGER };
+  const deps = { schema, limits, codecs: portableCodecs, clock, logger: NOOP_LOGGER };
   const objects = new MemoryObjectStore();
   const bucket = new Bucket({
     ...deps,

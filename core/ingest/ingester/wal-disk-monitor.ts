@@ -50,16 +50,13 @@ export class WalDiskMonitor {
 
   /** Resolves when the attempt is over; never rejects. */
   freeSpace(): Promise<void> {
-    const { clock, journal } = this.#deps.ingester.deps;
+    const { clock, logger } = this.#deps.ingester.deps;
     if (this.#attempt === undefined && clock.ticksMs() >= this.#pausedUntilMs) {
-      journal.log(
-        "warn",
-        "the disk of the WAL is nearly full: what is in memory goes to the store",
-      );
+      logger.log("warn", "the disk of the WAL is nearly full: what is in memory goes to the store");
       this.#attempt = this.#flushAndTruncate()
         .catch((error) => {
           this.#pausedUntilMs = clock.ticksMs() + RETRY_DELAY_MS;
-          journal.log("error", "no room could be made for the WAL", { err: error });
+          logger.log("error", "no room could be made for the WAL", { err: error });
         })
         .finally(() => {
           this.#attempt = undefined;
@@ -73,6 +70,6 @@ export class WalDiskMonitor {
     await flusher.sweep({ force: true });
     const isCleared = wal.failing && (await wal.clear(() => ingester.prepareWalReset()));
     if (!isCleared) await checkpoint();
-    ingester.deps.journal.log("info", "the WAL has room again");
+    ingester.deps.logger.log("info", "the WAL has room again");
   }
 }

@@ -29,7 +29,7 @@ async function startIngester(disk: SimDisk) {
     limits: { of: () => DEFAULT_LIMITS },
     codecs: portableCodecs,
     clock: new SimClock(),
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     meter: NOOP_METER,
   });
   await new IngesterLifecycle(

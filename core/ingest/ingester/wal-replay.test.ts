@@ -38,7 +38,7 @@ function boot(disk: SimDisk, ceiling: number, meter: Meter) {
     },
     codecs: portableCodecs,
     clock,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     meter,
   });
   const sink = { put: async () => {}, uploadIndex: async () => {} };

@@ -160,7 +160,7 @@ export class Recovery {
     }
     this.#ingester.deps.meter.gauge("loki_ingester_wal_bytes_in_use", bytes);
     if (bytes < ceiling * 0.9) return;
-    this.#ingester.deps.journal.log("info", "replay reached its memory ceiling, flushing", {
+    this.#ingester.deps.logger.log("info", "replay reached its memory ceiling, flushing", {
       bytes,
       ceiling,
     });

@@ -44,7 +44,7 @@ test("an entry that fails keeps its last addresses and does not affect the other
   const logged: unknown[] = [];
   const lookup = createMemberLookup("dns+a:1, dns:///b, dnssrv+s", {
     port: 2,
-    journal: { log: (_level, _message, fields) => void logged.push(fields?.["name"]) },
+    logger: { log: (_level, _message, fields) => void logged.push(fields?.["name"]) },
     resolver: {
       addresses: async (host) => hosts.get(host) ?? Promise.reject(new Error(`no ${host}`)),
       services: async () => ["a", "b"].map((host) => ({ host, port: 3 })),

@@ -5,7 +5,7 @@
  * - `dnssrv+_svc._tcp.name`: every address of every SRV target.
  * - `dnssrvnoa+…`: the SRV targets, unresolved.
  */
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { Resolver } from "../../ports/resolver.ts";
 
 /** Returns distinct `host:port` addresses. Rejects if resolution fails. */
@@ -46,7 +46,7 @@ export function splitEntries(names: string): string[] {
  */
 export function createMemberLookup(
   names: string,
-  { resolver, port, journal }: { resolver: Resolver; port: number; journal: Journal },
+  { resolver, port, logger }: { resolver: Resolver; port: number; logger: Logger },
 ): () => Promise<readonly string[]> {
   const entries = splitEntries(names).map((name) => ({
     name,
@@ -68,7 +68,7 @@ export function createMemberLookup(
     const addresses = [...new Set(entries.flatMap((entry) => entry.addresses))];
     for (const [entry, err] of failures) {
       if (addresses.length === 0) throw err;
-      if (!entry.isLogged) journal.log("warn", "name not resolved", { name: entry.name, err });
+      if (!entry.isLogged) logger.log("warn", "name not resolved", { name: entry.name, err });
       entry.isLogged = true;
     }
     return addresses;

@@ -64,7 +64,7 @@ const populatedStore = (async (): Promise<MemoryObjectStore> => {
     codecs: portableCodecs,
     clock,
     limits: LIMITS,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     schema: SCHEMA,
   };
   const bucket = new Bucket({
@@ -117,7 +117,7 @@ async function setUp(fetch?: FetchBounds): Promise<{ far: SlowStore; querier: Qu
     codecs: portableCodecs,
     clock,
     limits: LIMITS,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     schema: SCHEMA,
     form: "plain",
     indexPrefix: "index/",

@@ -44,7 +44,7 @@ async function setup(indexSeenMs: number, { within = false } = {}) {
     const location = { objects, form: "plain", indexPrefix: "index/", uploader } as const;
     const deps = { schema: SCHEMA_V13, limits: { of: () => DEFAULT_LIMITS } };
     return new Buckets([
-      new Bucket({ ...deps, ...location, codecs: portableCodecs, clock, journal: NOOP_LOGGER }),
+      new Bucket({ ...deps, ...location, codecs: portableCodecs, clock, logger: NOOP_LOGGER }),
     ]);
   }
   const streamCache = new StreamCache();

@@ -39,7 +39,7 @@ async function setup({ asLoki = false } = {}) {
       limits,
       codecs: portableCodecs,
       clock,
-      journal: NOOP_LOGGER,
+      logger: NOOP_LOGGER,
     };
     return new Buckets([new Bucket({ ...location, ...deps })]);
   };
@@ -71,7 +71,7 @@ async function setup({ asLoki = false } = {}) {
     checkMs: 0,
     checkTimeoutMs: 0,
   });
-  const deps = { gateways: () => names, peers, buckets, clock, journal: NOOP_LOGGER };
+  const deps = { gateways: () => names, peers, buckets, clock, logger: NOOP_LOGGER };
   return { net, names, clock, links, local: buckets.source, remote: new IndexGatewaysSource(deps) };
 }
 

@@ -10,7 +10,7 @@ import { BadRequest, Unavailable } from "../../model/errors.ts";
 import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import { readStreamFromChunks, toUnsizedRef } from "../../storage/store/chunks/ingester-chunks.ts";
 import type { Buckets } from "../../storage/store/objects/buckets.ts";
 import type { IndexedSeries } from "../../storage/tsdb/series-cache.ts";
@@ -24,7 +24,7 @@ export interface IndexGatewaysOptions extends Network {
   readonly gateways: (tenant: Tenant) => readonly string[];
   /** Has the chunks. Its own index is the fallback when no gateway responds. */
   readonly buckets: Buckets;
-  readonly journal: Journal;
+  readonly logger: Logger;
 }
 
 /** How long gateways are bypassed after all have failed. */
@@ -117,7 +117,7 @@ export class IndexGatewaysSource implements LogSource {
 
   /** Any one gateway is a quorum. Undefined when none responds, so that a restart fails no query. */
   async #call<T>({ tenant, signal }: Select, call: PeerCall<T>) {
-    const { gateways, clock, journal } = this.#options;
+    const { gateways, clock, logger } = this.#options;
     if (this.#retryAtMs !== undefined && clock.ticksMs() < this.#retryAtMs) return undefined;
     try {
       const instances = gateways(tenant).map((address) => ({ id: address, address, zone: "" }));
@@ -131,7 +131,7 @@ export class IndexGatewaysSource implements LogSource {
     } catch (err) {
       if (!(err instanceof Unavailable) || signal?.aborted) throw err;
       if (this.#retryAtMs === undefined)
-        journal.log("warn", "no index gateway answers, the index is read here", { err });
+        logger.log("warn", "no index gateway answers, the index is read here", { err });
       this.#retryAtMs = clock.ticksMs() + BACKOFF_MS;
       return undefined;
     }

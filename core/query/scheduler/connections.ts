@@ -2,7 +2,7 @@
 import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 
 export interface DiscoveryOptions {
   readonly addresses: () => Promise<readonly string[]>;
@@ -10,7 +10,7 @@ export interface DiscoveryOptions {
   readonly lookupMs: number;
   readonly clock: Clock;
   readonly random: Random;
-  readonly journal: Journal;
+  readonly logger: Logger;
 }
 
 interface Client {
@@ -31,7 +31,7 @@ const REOPEN_MS_MAX = 1000;
 /** Resolves when the signal has aborted and all streams have ended. */
 export async function keepConnected(
   client: Client,
-  { addresses, lookupMs, clock, random, journal }: DiscoveryOptions,
+  { addresses, lookupMs, clock, random, logger }: DiscoveryOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const open = new Map<string, AbortController[]>();
@@ -39,7 +39,7 @@ export async function keepConnected(
   const keepOpen = async (address: string, closing: AbortSignal) => {
     while (!closing.aborted) {
       await client.connect(address, closing).catch((err) => {
-        if (!closing.aborted) journal.log("debug", `${client.peerName} closed`, { address, err });
+        if (!closing.aborted) logger.log("debug", `${client.peerName} closed`, { address, err });
       });
       await clock.sleep(random.int(REOPEN_MS_MIN, REOPEN_MS_MAX), closing);
     }
@@ -62,7 +62,7 @@ export async function keepConnected(
       for (const address of open.keys()) if (!found.includes(address)) resize(address, 0);
       for (const [i, address] of found.entries()) resize(address, client.streams(i, found.length));
     } catch (err) {
-      journal.log("warn", `${client.peerName}s not found`, { err });
+      logger.log("warn", `${client.peerName}s not found`, { err });
     }
     await clock.sleep(client.isStarved?.() ? Math.min(lookupMs, REOPEN_MS_MAX) : lookupMs, signal);
   }

@@ -62,7 +62,7 @@ export function runWorker(options: WorkerOptions, signal: AbortSignal): Promise<
 }
 
 function serveScheduler(peer: RpcPeer, closing: AbortSignal, options: WorkerOptions) {
-  const { id, frontends, journal } = options;
+  const { id, frontends, logger } = options;
   const replies = new AsyncQueue<{ readonly querierID?: string }>();
   replies.put({ querierID: id });
   const messages = callBidiStream(peer, SCHEDULER.querierLoop, replies);
@@ -83,7 +83,7 @@ function serveScheduler(peer: RpcPeer, closing: AbortSignal, options: WorkerOpti
     // The response may exceed the frontend's message size. It then gets an error instead of waiting.
     await deliver(queryResponse ? { queryResponse } : { httpResponse })
       .catch((error: Error) => deliver({ httpResponse: failure(500, error.message) }))
-      .catch((err) => journal.log("warn", "answer not delivered", { frontendAddress, err }));
+      .catch((err) => logger.log("warn", "answer not delivered", { frontendAddress, err }));
     replies.put({});
   }).finally(() => replies.end());
 }

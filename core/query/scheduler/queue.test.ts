@@ -27,7 +27,7 @@ function setup(
   const net = new SimRpc({ clock });
   const pool = (from: string) =>
     new PeerPool({ dialer: net.dialer(from), clock, checkMs: 0, checkTimeoutMs: 0 });
-  const common = { clock, random: new Random(1), journal: NOOP_LOGGER, lookupMs: 3000 };
+  const common = { clock, random: new Random(1), logger: NOOP_LOGGER, lookupMs: 3000 };
   const limits = { waitingMax, queriersOf: () => queriersMax };
   const scheduler = new Scheduler({ ...common, limits, frontends: pool("scheduler") });
   const shutdown = new AbortController();

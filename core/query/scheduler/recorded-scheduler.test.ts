@@ -42,7 +42,7 @@ for (const version of RECORDED) {
     const limits = { waitingMax: 1000, queriersOf: () => 0 };
     net.listen(
       "scheduler",
-      new Scheduler({ limits, clock, journal: NOOP_LOGGER, frontends }).handlers(),
+      new Scheduler({ limits, clock, logger: NOOP_LOGGER, frontends }).handlers(),
     );
     const peer = dialer.connect("scheduler");
 

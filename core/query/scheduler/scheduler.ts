@@ -14,7 +14,7 @@ import {
 import { utf8 } from "../../lib/bytes/text.ts";
 import { printGoDuration } from "../../lib/go/duration.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { RPC_CODES, RpcFailure, type RpcHandlers } from "../../ports/rpc.ts";
 import { type QueueLimits, RequestQueue } from "./request-queue.ts";
@@ -22,7 +22,7 @@ import { type QueueLimits, RequestQueue } from "./request-queue.ts";
 export interface SchedulerOptions {
   readonly limits: QueueLimits;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   /** For reporting lost queriers. */
   readonly frontends: PeerPool;
   readonly meter?: Meter;
@@ -118,7 +118,7 @@ export class Scheduler {
     if (this.#queue.isFull(message.userID)) return SCHEDULER_STATUS.tooManyRequests;
     this.#run(frontend, message).catch((err) => {
       const fields = { frontend: frontend.address, err };
-      this.#options.journal.log("warn", "frontend not told of a lost querier", fields);
+      this.#options.logger.log("warn", "frontend not told of a lost querier", fields);
     });
     return SCHEDULER_STATUS.ok;
   }

@@ -133,7 +133,7 @@ export class AlertEvaluator {
    */
   async #catchUp(alerts: Alerts, matches: Matches, sinceMs: number): Promise<void> {
     const { rule, expression } = this.#alertingRule;
-    const { group, timeMs, delayMs, intervalMs, settings, evaluateExpression, journal } =
+    const { group, timeMs, delayMs, intervalMs, settings, evaluateExpression, logger } =
       this.#context;
     const states = [...matches.keys()].map(
       (key) => alerts.has(key) && getAlertState(alerts.get(key)!),
@@ -156,7 +156,7 @@ export class AlertEvaluator {
       }
       for (const [pastMatches, atMs] of history) updatePending(alerts, pastMatches, atMs);
     } catch (err) {
-      journal.log("warn", "the time before the restart is not looked at", {
+      logger.log("warn", "the time before the restart is not looked at", {
         user: group.tenant,
         name: rule.alert,
         err,
@@ -166,7 +166,7 @@ export class AlertEvaluator {
 
   /** An alert is sent without its lines rather than late or not at all. */
   async #fetchLines(candidates: readonly { alert: Alert; sample: Sample }[]): Promise<void> {
-    const { group, settings, runQuery, journal, clock, intervalMs } = this.#context;
+    const { group, settings, runQuery, logger, clock, intervalMs } = this.#context;
     const { count } = getSampleLineOptions(this.#alertingRule.rule, settings.sampleLines);
     const untilMs = clock.ticksMs() + intervalMs / 2;
     try {
@@ -177,7 +177,7 @@ export class AlertEvaluator {
         if (clock.ticksMs() > untilMs) break;
       }
     } catch (err) {
-      journal.log("warn", "the lines of an alert are not found", {
+      logger.log("warn", "the lines of an alert are not found", {
         user: group.tenant,
         name: this.#alertingRule.rule.alert,
         err,

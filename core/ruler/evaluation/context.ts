@@ -3,7 +3,7 @@
 import type { Labels } from "../../model/labels.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { StoredGroup } from "../rules/group.ts";
 import type { Alert, AlertState } from "./alert-state.ts";
 import type { LinkSettings } from "./links.ts";
@@ -27,7 +27,7 @@ export interface EvaluationDeps {
   readonly budget?: TextBudget;
   readonly settings: EvaluationSettings;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
 }
 
 export interface EvaluationContext extends EvaluationDeps {

@@ -228,7 +228,7 @@ export class GroupState implements EvaluationTiming {
     context: EvaluationContext,
     signal?: AbortSignal,
   ): Promise<EvaluationResult["notifications"] | undefined> {
-    const { group, timeMs, delayMs, evaluateExpression, clock, journal } = context;
+    const { group, timeMs, delayMs, evaluateExpression, clock, logger } = context;
     const { rule, alerts, account } = state;
     const fired = listFired(state);
     const recordedSize = rule.alert === "" ? rule.record.length + textSize(rule.labels) : 0;
@@ -260,7 +260,7 @@ export class GroupState implements EvaluationTiming {
         err,
       };
       if (err !== state.error && !signal?.aborted)
-        journal.log("warn", "Evaluating rule failed", fields);
+        logger.log("warn", "Evaluating rule failed", fields);
       state.error = err;
       return undefined;
     } finally {

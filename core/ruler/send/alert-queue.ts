@@ -5,7 +5,7 @@
 import { utf8 } from "../../lib/bytes/text.ts";
 import { escapeHtmlInJson } from "../../lib/go/json-text.ts";
 import { msToNs, printNanos } from "../../model/time.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { Alert } from "../evaluation/alert-state.ts";
 import type { AlertNotification } from "../evaluation/context.ts";
@@ -13,7 +13,7 @@ import type { AlertTarget } from "./alert-targets.ts";
 import { deliver, type Failure, type Network } from "./endpoint.ts";
 
 export interface SendDeps extends Network {
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
 }
 
@@ -63,7 +63,7 @@ export class AlertQueue {
   }
 
   async #send(): Promise<void> {
-    const { clock, journal, meter } = this.#deps;
+    const { clock, logger, meter } = this.#deps;
     for (let backoffMs = 0; this.#pending.size > 0; ) {
       const batch = this.#oldest(BATCH_MAX);
       const startMs = clock.ticksMs();
@@ -82,7 +82,7 @@ export class AlertQueue {
       else if (!failure.isRetryable) this.#drop(batch, failure.text);
       else if (this.#closing.signal.aborted) break;
       else if (backoffMs === 0)
-        journal.log("warn", "Error sending alert, trying again", {
+        logger.log("warn", "Error sending alert, trying again", {
           ...this.#labels,
           err: failure.text,
         });
@@ -136,10 +136,10 @@ export class AlertQueue {
   }
 
   #drop(batch: readonly AlertNotification[], err: string): void {
-    const { meter, journal } = this.#deps;
+    const { meter, logger } = this.#deps;
     meter.count("loki_prometheus_notifications_dropped_total", batch.length, this.#labels);
     if (batch.length > 0)
-      journal.log("error", "alerts are dropped until they are due again", {
+      logger.log("error", "alerts are dropped until they are due again", {
         ...this.#labels,
         count: batch.length,
         err,

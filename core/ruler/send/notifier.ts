@@ -36,7 +36,7 @@ export class Notifier {
     this.#lastSend = this.#lastSend
       .then(() => this.#send(notifications, targets))
       .catch((err) =>
-        this.#deps.journal.log("error", "Error sending alert", { user: this.#user, err }),
+        this.#deps.logger.log("error", "Error sending alert", { user: this.#user, err }),
       );
   }
 
@@ -85,7 +85,7 @@ export class Notifier {
   /** Returns the last known URLs if DNS fails. */
   async #resolveUrls({ endpoint, lookup, refreshMs }: AlertTarget): Promise<readonly string[]> {
     if (lookup === undefined) return [endpoint.url];
-    const { clock, resolver, journal } = this.#deps;
+    const { clock, resolver, logger } = this.#deps;
     const cached = this.#dnsCache.get(endpoint.url);
     if (cached !== undefined && clock.ticksMs() < cached.untilMs) return cached.urls;
     const { hostname } = new URL(endpoint.url);
@@ -98,7 +98,7 @@ export class Notifier {
             address.includes(":") ? `[${address}]` : address,
           ),
     ).catch(
-      (err) => void journal.log("warn", "Alertmanagers are not found", { name: hostname, err }),
+      (err) => void logger.log("warn", "Alertmanagers are not found", { name: hostname, err }),
     );
     const urls =
       hosts?.map((host) => Object.assign(new URL(endpoint.url), { host }).href) ??

@@ -107,14 +107,14 @@ export class WriteQueue {
   }
 
   #diskFailed(err: unknown): void {
-    this.#deps.journal.log("error", "ruler.wal.dir fails, samples wait in memory", {
+    this.#deps.logger.log("error", "ruler.wal.dir fails, samples wait in memory", {
       ...this.#labels,
       err,
     });
   }
 
   async #send(): Promise<void> {
-    const { clock, journal, meter } = this.#deps;
+    const { clock, logger, meter } = this.#deps;
     for (let backoffMs = 0; this.#spool.pending.size > 0; ) {
       const first: SpooledRequest = this.#spool.pending.values().next().value!;
       const { backoffMinMs, backoffMaxMs, retriesOn429 } = this.target;
@@ -126,12 +126,12 @@ export class WriteQueue {
       const fields = { ...this.#labels, count: first.samples, err: failure?.text };
       if (failure !== undefined && isRetried(failure, retriesOn429)) {
         if (this.#closing.signal.aborted) break;
-        if (backoffMs === 0) journal.log("warn", "Failed to send batch, retrying", fields);
+        if (backoffMs === 0) logger.log("warn", "Failed to send batch, retrying", fields);
         meter.count(`${METRIC}_retried_total`, first.samples, this.#labels);
         backoffMs = Math.min(backoffMaxMs, backoffMs * 2 || backoffMinMs);
         await clock.sleep(backoffMs, this.#closing.signal);
       } else {
-        if (failure !== undefined) journal.log("error", "samples are dropped", fields);
+        if (failure !== undefined) logger.log("error", "samples are dropped", fields);
         else
           meter.gauge(
             `${STORAGE}_queue_highest_sent_timestamp_seconds`,

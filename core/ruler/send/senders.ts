@@ -26,10 +26,10 @@ export class Senders {
    * rules.
    */
   async resume(): Promise<void> {
-    const { disk, journal } = this.#deps;
+    const { disk, logger } = this.#deps;
     const found = await disk
       .folders("")
-      .catch((err) => void journal.log("error", "ruler.wal.dir is not read", { err }));
+      .catch((err) => void logger.log("error", "ruler.wal.dir is not read", { err }));
     if (this.#isClosed) return;
     for (const tenant of found?.folders.flatMap((name) => storedTenant(name) ?? []) ?? [])
       this.#getQueues(tenant);
@@ -38,7 +38,7 @@ export class Senders {
   /** Never blocks. */
   dispatch(tenant: Tenant, { notifications, points }: EvaluationResult): void {
     if (this.#isClosed) return;
-    const { settings, getTenantSettings, meter, journal } = this.#deps;
+    const { settings, getTenantSettings, meter, logger } = this.#deps;
     const queues = this.#getQueues(tenant);
     if (queues.length > 0)
       meter.count("loki_ruler_wal_samples_appended_total", points.length, { tenant });
@@ -48,7 +48,7 @@ export class Senders {
     if (!this.#notifiers.has(tenant)) {
       this.#notifiers.set(tenant, new Notifier(tenant, settings.externalLabels, this.#deps));
       if (alertTargets.length === 0)
-        journal.log(
+        logger.log(
           "warn",
           "an alert is firing but no receiver is configured: set ruler.alertmanager_url or ruler.webhook_url",
           { user: tenant },

@@ -14,13 +14,13 @@ import {
   UnknownVersion,
 } from "../../lib/bytes/versioned-json.ts";
 import { Corrupt } from "../../model/errors.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { SavedGroup } from "../evaluation/group-state.ts";
 
 export interface SavedAlertsDeps {
   readonly objects: Pick<ObjectStore, "get" | "put" | "delete">;
-  readonly journal: Journal;
+  readonly logger: Logger;
   /** Unchanged state is rewritten at this interval. */
   readonly renewMs: number;
 }
@@ -49,7 +49,7 @@ export class SavedAlerts {
       return group;
     } catch (err) {
       this.#isNewerVersion = err instanceof UnknownVersion;
-      this.#deps.journal.log("warn", "the alerts of a group are not restored", {
+      this.#deps.logger.log("warn", "the alerts of a group are not restored", {
         key: this.#key,
         err,
       });
@@ -65,7 +65,7 @@ export class SavedAlerts {
   }
 
   async #write(): Promise<void> {
-    const { objects, journal, renewMs } = this.#deps;
+    const { objects, logger, renewMs } = this.#deps;
     const { group } = this.#pending!;
     this.#pending = undefined;
     const states = hashStates(group);
@@ -81,7 +81,7 @@ export class SavedAlerts {
       else await objects.put(this.#key, encodeSaved(group));
       this.#stored = { states, atMs };
     } catch (err) {
-      journal.log("warn", "the alerts of a group are not saved", { key: this.#key, err });
+      logger.log("warn", "the alerts of a group are not saved", { key: this.#key, err });
     }
   }
 }

@@ -44,7 +44,7 @@ export async function runTest(
     evaluateExpression: createDirectEvaluator(runQuery),
     settings,
     clock,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
   };
   // Rules are independent, so only those that the test names are evaluated.
   const runs = groups

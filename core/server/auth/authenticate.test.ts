@@ -38,7 +38,7 @@ async function setup(overrides: Partial<AuthenticatorSettings> = {}) {
     },
     {
       clock,
-      journal: {
+      logger: {
         log: (level, message, fields) => lines.push(JSON.stringify([level, message, fields])),
       },
       meter: NOOP_METER,

@@ -9,7 +9,7 @@ import type {
   TokenVerifier,
 } from "../../ports/authentication.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { type ParsedAuthorization, parseAuthorization } from "./authorization-header.ts";
 import { findToken, type StoredToken } from "./bearer-tokens.ts";
@@ -37,7 +37,7 @@ export interface AuthenticatorSettings {
 
 export interface AuthenticatorDeps {
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
   readonly passwords: PasswordCheck;
   /** A random per-process string. */
@@ -141,12 +141,12 @@ export class Authenticator {
    * used to list the certificate.
    */
   #rejectCertificate(certificate: ClientCertificate, peer: string, why: string): AuthResult {
-    const { journal, meter } = this.#deps;
+    const { logger, meter } = this.#deps;
     const { commonNames, sha256 } = certificate;
     meter.count("lokits_auth_failures_total", 1, { kind: "certificate" });
     if (this.#certificateLogThrottle.recordFailure(sha256) === 1) {
       const names = { common_name: commonNames.join(","), sha256 };
-      journal.log("warn", "sign-in refused", {
+      logger.log("warn", "sign-in refused", {
         peer,
         kind: "certificate",
         ...names,
@@ -196,7 +196,7 @@ export class Authenticator {
 
   /** Logs the first failure in a peer's window, and the one that starts throttling. */
   #reject(presented: ParsedAuthorization, peer: string, why: string): AuthResult {
-    const { journal, meter } = this.#deps;
+    const { logger, meter } = this.#deps;
     meter.count("lokits_auth_failures_total", 1, { kind: presented.kind });
     const waitMs = this.#throttle.waitMs(peer);
     if (waitMs > 0) return { kind: "throttled", waitMs };
@@ -207,7 +207,7 @@ export class Authenticator {
         presented.kind === "basic" && this.#passwords.hasUser(presented.user)
           ? { user: presented.user }
           : {};
-      journal.log("warn", "sign-in refused", {
+      logger.log("warn", "sign-in refused", {
         peer,
         kind: presented.kind,
         ...user,

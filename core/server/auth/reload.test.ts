@@ -28,7 +28,7 @@ async function setup() {
     },
     {
       clock,
-      journal: {
+      logger: {
         log: (level, message, fields) =>
           lines.push(`${level} ${message} ${fields?.["files"]} ${fields?.["err"] ?? ""}`.trim()),
       },

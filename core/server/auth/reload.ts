@@ -8,7 +8,7 @@
 import { sha256 } from "../../lib/bytes/digest.ts";
 import { toHex } from "../../lib/bytes/text.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 
 export type ReadText = (path: string) => Promise<string>;
@@ -18,7 +18,7 @@ export type Load = (read: ReadText) => Promise<void>;
 
 export interface ReloadDeps {
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
   readonly read: ReadText;
 }
@@ -64,15 +64,15 @@ export class FileReloader {
     const contents = await this.#readAll();
     const digests = await hashContents(contents);
     if ([...digests].every(([path, digest]) => this.#seen.get(path) === digest)) return;
-    const { journal } = this.#deps;
+    const { logger } = this.#deps;
     const fields = { files: this.#name };
     try {
       await this.#attempt(contents);
       this.#recordResult(true);
-      journal.log("info", "files reloaded", fields);
+      logger.log("info", "files reloaded", fields);
     } catch (error) {
       this.#recordResult(false);
-      journal.log("warn", "files not reloaded, what was there stays", { ...fields, err: error });
+      logger.log("warn", "files not reloaded, what was there stays", { ...fields, err: error });
     }
   }
 

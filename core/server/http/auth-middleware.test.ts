@@ -38,7 +38,7 @@ async function createAuthenticator(): Promise<Authenticator> {
     },
     {
       clock: new SimClock(),
-      journal: NOOP_LOGGER,
+      logger: NOOP_LOGGER,
       meter: NOOP_METER,
       passwords: { verify: async () => false },
       salt: "",

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { InMemoryServer } from "../../../fixtures/http/in-memory-server.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import { Metrics } from "../telemetry/metrics.ts";
 import { withTags } from "./query-log.ts";
 
@@ -11,12 +11,12 @@ type Fields = Readonly<Record<string, unknown>>;
 async function setup() {
   const logged: Fields[] = [];
   const metrics = new Metrics();
-  const journal: Journal = {
+  const logger: Logger = {
     log: (level, message, fields = {}) => {
       if (message === "query") logged.push({ level, ...fields });
     },
   };
-  const server = await new InMemoryServer({ own: { journal, metrics } }).start();
+  const server = await new InMemoryServer({ own: { logger, metrics } }).start();
   await server.push({ app: "x" }, [
     [1, "one"],
     [2, "two"],

@@ -8,7 +8,7 @@ import type { QueryResult } from "../../model/result.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { NS_PER_MS } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type {
   QueryKind,
@@ -29,7 +29,7 @@ const TAG_CHARS_MAX = 256;
 
 export interface QueryLogDeps {
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
   /**
    * Slower queries get an extra line with their plan. 0 disables it, and a negative value logs all.
@@ -49,7 +49,7 @@ export interface QueryInfo {
 export type QueryLog = (info: QueryInfo, run: () => Promise<QueryOutput>) => Promise<QueryOutput>;
 
 export function createQueryLog(deps: QueryLogDeps): QueryLog {
-  const { clock, journal, meter, slowMs = 0 } = deps;
+  const { clock, logger, meter, slowMs = 0 } = deps;
   let running = 0;
   const count = (change: number) => {
     running += change;
@@ -76,7 +76,7 @@ export function createQueryLog(deps: QueryLogDeps): QueryLog {
         status,
         ...responseFields(response, tookMs),
       };
-      journal.log("info", "query", withTags(fields, http.headers.get("x-query-tags")));
+      logger.log("info", "query", withTags(fields, http.headers.get("x-query-tags")));
       if (slowMs !== 0 && tookMs > slowMs) void logSlowQuery(info, tookMs, deps);
       const range = request.kind;
       meter.observe("logql_query_duration_seconds", tookMs / 1000, { query_type: type });
@@ -107,13 +107,13 @@ export function createQueryLog(deps: QueryLogDeps): QueryLog {
 async function logSlowQuery(
   { http, tenants, request }: QueryInfo,
   tookMs: number,
-  { journal, explain }: QueryLogDeps,
+  { logger, explain }: QueryLogDeps,
 ): Promise<void> {
   const { pathname, host, searchParams } = new URL(http.url);
   const params = [...searchParams].map(([name, value]) => [`param_${name}`, value] as const);
   const signal = AbortSignal.timeout(PLAN_MS);
   const plan = await explain?.(tenants, request, { analyze: false, signal }).catch(() => undefined);
-  journal.log("info", "slow query detected", {
+  logger.log("info", "slow query detected", {
     method: http.method,
     host,
     path: pathname,

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fakeQueryResponse, testQuery, testServices } from "../../../fixtures/http/fakes.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { QueryService } from "../../ports/query-service.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { createHttpApp } from "../routes/app.ts";
@@ -15,12 +15,12 @@ interface ListResponse {
   readonly data: readonly { readonly id: string; readonly [name: string]: unknown }[];
 }
 
-function setup(query: Partial<QueryService>, journal?: Journal) {
+function setup(query: Partial<QueryService>, logger?: Logger) {
   const clock = new SimClock(1_700_000_000_000_000_000n);
   const services = testServices({
     clock,
     query: testQuery(query),
-    ...(journal !== undefined && { journal }),
+    ...(logger !== undefined && { logger }),
   });
   const settings = { ...DEFAULT_HTTP_SETTINGS, authEnabled: true, slowQueryMs: 1000 };
   const app = createHttpApp(services, settings);
@@ -79,7 +79,7 @@ test("a running query is listed for its tenant alone, and ends when it is cancel
 
 test("a query that took longer than the setting has a line with its plan", async () => {
   const logged: Record<string, unknown>[] = [];
-  const journal: Journal = {
+  const logger: Logger = {
     log: (_, message, fields) => {
       if (message === "slow query detected") logged.push({ ...fields });
     },
@@ -96,7 +96,7 @@ test("a query that took longer than the setting has a line with its plan", async
       }),
       explain: async () => ({ text: "reads 3 blocks", json: {} }),
     },
-    journal,
+    logger,
   );
   await send("one", QUERY);
   assert.deepEqual(logged, []);

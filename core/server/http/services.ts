@@ -7,7 +7,7 @@ import type { LimitsProvider } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import type { Journal, Level } from "../../ports/logger.ts";
+import type { Level, Logger } from "../../ports/logger.ts";
 import type { PatternSource } from "../../ports/patterns.ts";
 import type { Profiler } from "../../ports/profiler.ts";
 import type { Pusher } from "../../ports/pusher.ts";
@@ -34,7 +34,7 @@ export interface Services {
   readonly limits: LimitsProvider;
   readonly clock: Clock;
   readonly codecs: Codecs;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly metrics: Metrics;
   /** How this runtime turns a request into a WebSocket; without it there is no tail. */
   readonly upgrade?: Upgrade;

@@ -6,7 +6,7 @@ import { SimClock } from "../../sim/clock.ts";
 import { defineModule, type Module } from "./module.ts";
 import { ModuleManager, type ModuleManagerOptions } from "./module-manager.ts";
 
-const OPTIONS: ModuleManagerOptions = { journal: NOOP_LOGGER, within: (stop) => stop(500) };
+const OPTIONS: ModuleManagerOptions = { logger: NOOP_LOGGER, within: (stop) => stop(500) };
 
 /** Creates modules that take one second to start and two to stop, and log both. */
 function setUp(

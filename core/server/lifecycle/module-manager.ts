@@ -4,14 +4,14 @@
  */
 
 import { Bug } from "../../model/errors.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { Readiness, ServiceState } from "../http/services.ts";
 import type { Module } from "./module.ts";
 
 type State = ServiceState["state"];
 
 export interface ModuleManagerOptions {
-  readonly journal: Journal;
+  readonly logger: Logger;
   /** Runs the shutdown under its timeout, passing it the time allowed for requests in flight. */
   within(stop: (waitMs: number) => Promise<void>): Promise<void>;
 }
@@ -40,8 +40,8 @@ export class ModuleManager {
         await module.start?.(this.#shutdown.signal);
       } catch (error) {
         this.#states.set(module, "Failed");
-        const { journal } = this.#options;
-        await this.stop().catch((err) => journal.log("error", "start not undone", { err }));
+        const { logger } = this.#options;
+        await this.stop().catch((err) => logger.log("error", "start not undone", { err }));
         throw error;
       }
       this.#states.set(module, "Running");

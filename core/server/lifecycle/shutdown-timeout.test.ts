@@ -9,7 +9,7 @@ import { withShutdownTimeout } from "./shutdown-timeout.ts";
 
 function setUp(canRelyOnWal: boolean) {
   const clock = new SimClock();
-  const calls = new StoreCalls({ clock, journal: NOOP_LOGGER });
+  const calls = new StoreCalls({ clock, logger: NOOP_LOGGER });
   const hangs = (_: string, { signal }: { signal?: AbortSignal } = {}) =>
     new Promise<never>((_, reject) =>
       signal?.addEventListener("abort", () => reject(signal.reason as Error)),

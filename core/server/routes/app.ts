@@ -41,7 +41,7 @@ export function createHttpApp(
   const observer = createRequestObserver({
     clock: services.clock,
     meter: services.metrics,
-    journal: services.journal,
+    logger: services.logger,
     logAtInfo: settings.logRequestsAtInfo,
     tracer: services.tracer,
   });
@@ -93,11 +93,11 @@ export function createRoutes(
 
 /** Creates the querier's routes, except for tail. */
 function createReadRoutes(deps: ReadRouteDeps & { services: Services }): Route[] {
-  const { clock, journal, metrics: meter } = deps.services;
+  const { clock, logger, metrics: meter } = deps.services;
   const { slowQueryMs: slowMs } = deps.settings;
   const explain: QueryService["explain"] = (...args) => deps.query.explain(...args);
   return [
-    ...queryRoutes(deps, createQueryLog({ clock, journal, meter, slowMs, explain })),
+    ...queryRoutes(deps, createQueryLog({ clock, logger, meter, slowMs, explain })),
     ...labelRoutes(deps),
     ...indexRoutes(deps),
     ...explainRoutes(deps),

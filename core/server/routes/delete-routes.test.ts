@@ -41,7 +41,7 @@ function setup(options: { intervalMaxMs?: number } = {}) {
   const requests = new BucketDeleteRequests({
     objects: new MemoryObjectStore(),
     clock,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
   });
   let changes = 0;
   const services = testServices({ limits, clock, metrics });

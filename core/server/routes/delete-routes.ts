@@ -42,7 +42,7 @@ export interface DeleteRouteDeps {
   readonly intervalMaxMs: number;
   /** `compactor.delete_request_cancel_period`: until then nothing is removed. */
   readonly cancelPeriodMs: number;
-  readonly services: Pick<Services, "limits" | "clock" | "journal" | "metrics">;
+  readonly services: Pick<Services, "limits" | "clock" | "logger" | "metrics">;
   readonly settings: HttpSettings;
 }
 
@@ -68,7 +68,7 @@ const DELETE_DOC: RouteDoc = {
 
 export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
   const { requests } = deps;
-  const { limits, clock, journal, metrics } = deps.services;
+  const { limits, clock, logger, metrics } = deps.services;
 
   /** Returns the tenant and parameters, or throws if the tenant may not delete. */
   function authorize({ request }: RouteCall): { tenant: Tenant; params: URLSearchParams } {
@@ -105,7 +105,7 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
     metrics.count("loki_compactor_delete_requests_received_total", 1, { user: tenant });
     // The query is not logged, since it may contain the data to be deleted.
     const { id } = parts[0]!;
-    journal.log("info", "delete request received", { user: tenant, id, parts: parts.length });
+    logger.log("info", "delete request received", { user: tenant, id, parts: parts.length });
     return new Response(null, { status: 204 });
   }
 
@@ -162,7 +162,7 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
     } finally {
       deps.changed();
     }
-    journal.log("info", "delete request cancelled", { user: tenant, id });
+    logger.log("info", "delete request cancelled", { user: tenant, id });
     return new Response(null, { status: 204 });
   }
 

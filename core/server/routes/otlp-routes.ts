@@ -6,7 +6,7 @@
 
 import type { Distributor, PartialSuccess } from "../../ingest/distributor/distributor.ts";
 import { ProtoWriter } from "../../lib/bytes/proto.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import { toHttpError } from "../http/errors.ts";
 import { leavesBodyUnread } from "../http/form.ts";
 import { type PushBodyDeps, withPushBody } from "../http/read-push.ts";
@@ -17,7 +17,7 @@ import { resolveTenant, TENANT_HEADER } from "../http/tenant.ts";
 
 export function otlpRoutes(
   distributor: Distributor,
-  { pushDeps, journal }: { pushDeps: PushBodyDeps; journal: Journal },
+  { pushDeps, logger }: { pushDeps: PushBodyDeps; logger: Logger },
 ): Route[] {
   async function push({ request }: RouteCall): Promise<Response> {
     try {
@@ -32,7 +32,7 @@ export function otlpRoutes(
       const { status, text, level } = toHttpError(error);
       // A missing tenant gets the same plain 401 as on other routes.
       if (status === 401) throw error;
-      if (level !== undefined) journal.log(level, "push over OTLP failed", { err: error });
+      if (level !== undefined) logger.log(level, "push over OTLP failed", { err: error });
       const response = statusResponse(status === 500 ? 503 : status, text);
       if (leavesBodyUnread(error)) response.headers.set("Connection", "close");
       return response;

@@ -35,7 +35,7 @@ export function pushRoutes(pusher: Pusher, services: Services, settings: HttpSet
     codecs,
     meter: metrics,
     bodyBytesMax: settings.pushDecompressedBytesMax,
-    journal: services.journal,
+    logger: services.logger,
     ...(services.streamRates === undefined ? {} : { streamRates: services.streamRates }),
     ...(services.chunkAgeMaxMs === undefined ? {} : { chunkAgeMaxMs: services.chunkAgeMaxMs }),
     ...(services.distributors === undefined ? {} : { distributors: services.distributors }),
@@ -64,6 +64,6 @@ export function pushRoutes(pusher: Pusher, services: Services, settings: HttpSet
       group: LEGACY_GROUP.group,
       deprecated: "use /loki/api/v1/push",
     }),
-    ...otlpRoutes(distributor, { pushDeps, journal: services.journal }),
+    ...otlpRoutes(distributor, { pushDeps, logger: services.logger }),
   ];
 }

@@ -5,7 +5,7 @@ import { testServices } from "../../../fixtures/http/fakes.ts";
 import { loadConfig } from "../../config/load.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
 import { toHex } from "../../lib/bytes/text.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
 import { createHttpApp } from "../routes/app.ts";
 import { Metrics } from "../telemetry/metrics.ts";
@@ -32,14 +32,14 @@ async function setup(first: string, more = "runtime_config: {file: o.yaml}\n") {
   const clock = new SimClock();
   const meter = new Metrics();
   const logged: string[] = [];
-  const journal: Journal = {
+  const logger: Logger = {
     log: (level, text, fields) =>
       void logged.push(
         `${level} ${text}${fields?.["err"] === undefined ? "" : `: ${fields["err"]}`}`,
       ),
   };
   const controller = new AbortController();
-  void reloadLimits(limits, { everyMs: 10_000, clock, journal, meter, signal: controller.signal });
+  void reloadLimits(limits, { everyMs: 10_000, clock, logger, meter, signal: controller.signal });
   await settle();
   const pushed: string[] = [];
   const pusher = {

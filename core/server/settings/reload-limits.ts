@@ -1,6 +1,6 @@
 /** Periodically reloads the tenant overrides (`runtime_config`), with logging and metrics. */
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { TenantLimits } from "./tenant-limits.ts";
 
@@ -8,7 +8,7 @@ export interface ReloadDeps {
   /** 0 disables reloading. */
   readonly everyMs: number;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
   readonly signal: AbortSignal;
 }
@@ -18,12 +18,12 @@ export interface ReloadDeps {
  * warning is logged once.
  */
 export async function reloadLimits(limits: TenantLimits, deps: ReloadDeps): Promise<void> {
-  const { everyMs, clock, journal, meter, signal } = deps;
+  const { everyMs, clock, logger, meter, signal } = deps;
   let logged: readonly string[] = [];
   let hash: string | undefined;
   const report = () => {
     const { warnings } = limits.overrides;
-    for (const text of warnings) if (!logged.includes(text)) journal.log("warn", text);
+    for (const text of warnings) if (!logged.includes(text)) logger.log("warn", text);
     logged = warnings;
     if (limits.sha256 === undefined) return;
     meter.gauge(SUCCESSFUL, 1);
@@ -41,7 +41,7 @@ export async function reloadLimits(limits: TenantLimits, deps: ReloadDeps): Prom
       report();
     } catch (error) {
       meter.gauge(SUCCESSFUL, 0);
-      journal.log("warn", "overrides not reloaded", { err: error });
+      logger.log("warn", "overrides not reloaded", { err: error });
     }
   }
 }

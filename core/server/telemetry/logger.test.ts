@@ -40,8 +40,8 @@ const HOSTILE = fc.oneof(
 function logLine(format: "logfmt" | "json", fields: Readonly<Record<string, unknown>>): string {
   const lines: string[] = [];
   const write = (line: string) => void lines.push(line);
-  const journal = createLogger({ clock: new SimClock(0n), level: "info", format, write });
-  journal.log("info", "query", fields);
+  const logger = createLogger({ clock: new SimClock(0n), level: "info", format, write });
+  logger.log("info", "query", fields);
   assert.equal(lines.length, 1);
   return lines[0]!;
 }

@@ -1,7 +1,7 @@
 /** The logger that writes lines, as logfmt with Loki's keys or as JSON. */
 import { printNanos } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal, Level } from "../../ports/logger.ts";
+import type { Level, Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { redact } from "./redact.ts";
 
@@ -16,7 +16,7 @@ export interface LoggerOptions {
   readonly callers?: boolean;
 }
 
-export interface LineLogger extends Journal {
+export interface LineLogger extends Logger {
   /** The minimum level that is written. It may be changed at any time. */
   level: Level;
 }
@@ -31,10 +31,10 @@ export function parseLogLevel(name: string): Level | undefined {
 export function createLogger(options: LoggerOptions): LineLogger {
   const { clock, format = "logfmt", write, meter, callers = false } = options;
   const print = format === "json" ? printJson : printLogfmt;
-  const journal: LineLogger = {
+  const logger: LineLogger = {
     level: options.level,
     log(level, message, fields = {}) {
-      if (LEVELS.indexOf(level) < LEVELS.indexOf(journal.level)) return;
+      if (LEVELS.indexOf(level) < LEVELS.indexOf(logger.level)) return;
       meter?.count("loki_log_messages_total", 1, { level });
       meter?.count("loki_internal_log_messages_total", 1, { level });
       const ts = printNanos(clock.now());
@@ -42,7 +42,7 @@ export function createLogger(options: LoggerOptions): LineLogger {
       write(print({ level, ts, ...caller, msg: message, ...fields }));
     },
   };
-  return journal;
+  return logger;
 }
 
 /**

@@ -87,20 +87,20 @@ test("a family keeps a bounded number of series and counts the rest", () => {
 function createCapturingLogger(format: "logfmt" | "json") {
   const lines: string[] = [];
   const clock = new SimClock(1_698_743_494_892_385_377n);
-  const journal = createLogger({ clock, level: "info", format, write: (line) => lines.push(line) });
-  return { journal, lines };
+  const logger = createLogger({ clock, level: "info", format, write: (line) => lines.push(line) });
+  return { logger, lines };
 }
 
 test("createLogger() writes logfmt with Loki's keys", () => {
-  const { journal, lines } = createCapturingLogger("logfmt");
-  journal.log("debug", "not this");
-  journal.log("info", "flushing stream", {
+  const { logger, lines } = createCapturingLogger("logfmt");
+  logger.log("debug", "not this");
+  logger.log("info", "flushing stream", {
     user: "fake",
     count: 3,
     labels: '{a="b"}',
     none: undefined,
   });
-  journal.log("error", "x", {
+  logger.log("error", "x", {
     err: new TypeError("bad\nthing", { cause: new Error("why") }),
     at: 5n,
     list: [1, "a b"],
@@ -112,9 +112,9 @@ test("createLogger() writes logfmt with Loki's keys", () => {
 });
 
 test("createLogger() writes JSON, and its level can be changed", () => {
-  const { journal, lines } = createCapturingLogger("json");
-  journal.level = "debug";
-  journal.log("debug", "m", { err: new Error("e"), at: 5n, tree: { a: [1n] } });
+  const { logger, lines } = createCapturingLogger("json");
+  logger.level = "debug";
+  logger.log("debug", "m", { err: new Error("e"), at: 5n, tree: { a: [1n] } });
   assert.deepEqual(lines, [
     '{"level":"debug","ts":"2023-10-31T09:11:34.892385377Z","msg":"m","err":"e","at":"5","tree":{"a":["1"]}}',
   ]);
@@ -124,16 +124,16 @@ test("createLogger() adds the caller unless the fields already have one", () => 
   const lines: string[] = [];
   const clock = new SimClock(1_698_743_494_892_385_377n);
   const write = (line: string) => lines.push(line);
-  const journal = createLogger({ clock, level: "info", write, callers: true });
-  journal.log("info", "m");
-  journal.log("info", "m", { caller: "metrics.go" });
+  const logger = createLogger({ clock, level: "info", write, callers: true });
+  logger.log("info", "m");
+  logger.log("info", "m", { caller: "metrics.go" });
   assert.match(lines[0]!, /^level=info ts=\S+ caller=metrics\.test\.ts:\d+ msg=m$/);
   assert.match(lines[1]!, /^level=info ts=\S+ msg=m caller=metrics\.go$/);
 });
 
 test("secrets in errors stay out of the log", () => {
-  const { journal, lines } = createCapturingLogger("logfmt");
-  journal.log("warn", "store", {
+  const { logger, lines } = createCapturingLogger("logfmt");
+  logger.log("warn", "store", {
     err: new Error(
       "GET https://user:hunter2@s3/x?X-Amz-Credential=AKIA%2F&X-Amz-Signature=abcdef&a=b failed",
     ),

@@ -21,7 +21,7 @@ async function requestPaths(paths: readonly string[]): Promise<string[]> {
 /** Uses fake requests, because some runtimes cannot construct one with an arbitrary method. */
 function requestMethods(methods: readonly string[]): string[] {
   const metrics = new Metrics();
-  const deps = { clock: new SimClock(), meter: metrics, journal: NOOP_LOGGER, logAtInfo: false };
+  const deps = { clock: new SimClock(), meter: metrics, logger: NOOP_LOGGER, logAtInfo: false };
   const observer = createRequestObserver(deps);
   for (const method of methods) {
     const request = { method, url: "http://loki/ready", headers: new Headers() };

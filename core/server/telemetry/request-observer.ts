@@ -3,7 +3,7 @@
 import { maskParameters } from "../../config/mask.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal, Level } from "../../ports/logger.ts";
+import type { Level, Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { Tracer } from "../../ports/tracer.ts";
 import { measureResponseSize } from "./response-size.ts";
@@ -24,7 +24,7 @@ export interface Failure {
 export interface ObserverOptions {
   readonly clock: Clock;
   readonly meter: Meter;
-  readonly journal: Journal;
+  readonly logger: Logger;
   /** Logs successful requests at info instead of debug. */
   readonly logAtInfo: boolean;
   readonly tracer?: Tracer | undefined;
@@ -43,7 +43,7 @@ function methodLabel(method: string): string {
 }
 
 export function createRequestObserver(options: ObserverOptions): RequestObserver {
-  const { clock, meter, journal, logAtInfo, tracer } = options;
+  const { clock, meter, logger, logAtInfo, tracer } = options;
   const inflight = new Map<string, number>();
 
   function addInflight(method: string, route: string, change: number): void {
@@ -90,7 +90,7 @@ export function createRequestObserver(options: ObserverOptions): RequestObserver
           ...(cause === undefined ? {} : { err: cause }),
           ...(level === "error" && cause instanceof Error ? { at: formatStackTop(cause) } : {}),
         };
-        journal.log(level === "debug" && logAtInfo ? "info" : level, "request", fields);
+        logger.log(level === "debug" && logAtInfo ? "info" : level, "request", fields);
       };
     },
   };

@@ -46,7 +46,7 @@ export async function visitColdIndexes(
   job: ColdJob,
   options: ColdOptions,
 ): Promise<TableFailure[]> {
-  const { objects, prefix, clock, journal, signal, dryRun, untilMs = Infinity } = options;
+  const { objects, prefix, clock, logger, signal, dryRun, untilMs = Infinity } = options;
   const tables = await listSchemaTables(options);
   const records = job.records + prefix.replaceAll("/", "-");
   const known = new Set(tables.map(({ name }) => records + name));
@@ -62,7 +62,7 @@ export async function visitColdIndexes(
     } catch (error) {
       if (signal?.aborted || !(error instanceof Corrupt || error instanceof Unavailable))
         throw error;
-      journal.log("error", `failed to ${job.verb} table`, {
+      logger.log("error", `failed to ${job.verb} table`, {
         "table-name": table.name,
         err: error.message,
       });
@@ -78,8 +78,8 @@ async function visitTable(
   job: ColdJob,
   options: ColdOptions,
 ): Promise<void> {
-  const { store, prefix, journal, clock, objects, dryRun, untilMs = Infinity } = options;
-  const { common, own } = await listTable(store, prefix, table.name, journal);
+  const { store, prefix, logger, clock, objects, dryRun, untilMs = Infinity } = options;
+  const { common, own } = await listTable(store, prefix, table.name, logger);
   // The table must be compacted first.
   if (common.length > 0) return;
   const done = await readRecord(objects, recordKey);

@@ -16,7 +16,7 @@ import { Corrupt, Unavailable } from "../../model/errors.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import { type Journal, NOOP_LOGGER } from "../../ports/logger.ts";
+import { type Logger, NOOP_LOGGER } from "../../ports/logger.ts";
 import type { ObjectInfo, ObjectStore } from "../../ports/object-store.ts";
 import { IndexReader } from "../tsdb/reader.ts";
 import { tenantMatcher, withoutTenant, withTenant } from "../tsdb/table.ts";
@@ -293,14 +293,14 @@ test("the schema determines which tables are compacted and their index version",
 
 test("compaction logs the same messages as Loki", async () => {
   const lines: string[] = [];
-  const journal: Journal = {
+  const logger: Logger = {
     log: (level, message, fields) => {
       assert.equal(fields?.["table-name"], TABLE);
       lines.push(`${level} ${message}`);
       if (message === "listed files") assert.equal(fields?.["count"], 2);
     },
   };
-  await compactAll(createOptions(new TestStore(recordedTable()), { journal }));
+  await compactAll(createOptions(new TestStore(recordedTable()), { logger }));
   assert.deepEqual(lines, [
     "info listed files",
     "info downloaded file",
@@ -393,7 +393,7 @@ function bucket(name: string): [string, Uint8Array][] {
 
 function createOptions<T extends object>(
   store: ObjectStore,
-  overrides: T & { nowMs?: number; journal?: Journal } = {} as T,
+  overrides: T & { nowMs?: number; logger?: Logger } = {} as T,
 ): CompactOptions & T {
   const { nowMs = NOW_MS } = overrides;
   const clock: Clock = {
@@ -408,7 +408,7 @@ function createOptions<T extends object>(
     prefix: "index/",
     schema: SCHEMA,
     clock,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     ...overrides,
   };
 }

@@ -78,7 +78,7 @@ const ALL_TABLES: TableSelection = { skipLatestTables: 0, tablesMax: 0, parallel
 export async function compactAll(
   options: CompactOptions & { readonly tables?: readonly string[] },
 ): Promise<CompactAllReport> {
-  const { journal, signal, choice = ALL_TABLES } = options;
+  const { logger, signal, choice = ALL_TABLES } = options;
   const all = await listSchemaTables(options);
   const selected = all
     .filter(({ name }) => options.tables?.includes(name) ?? true)
@@ -98,7 +98,7 @@ export async function compactAll(
     } catch (error) {
       if (signal?.aborted) throw error;
       const err = error instanceof Error ? error.message : String(error);
-      journal.log("error", "failed to compact table", { "table-name": name, err });
+      logger.log("error", "failed to compact table", { "table-name": name, err });
       failures.push({ table: name, error });
       return EMPTY_REPORT;
     } finally {
@@ -126,13 +126,13 @@ export async function listSchemaTables({
 export async function compactTable(
   options: CompactOptions & { readonly table: string },
 ): Promise<CompactReport> {
-  const { store, prefix, schema, clock, journal } = options;
+  const { store, prefix, schema, clock, logger } = options;
   const table = tableNamed(schema, options.table);
   if (table === undefined) return EMPTY_REPORT;
   const startMs = clock.ticksMs();
-  const files = await listTable(store, prefix, table.name, journal);
+  const files = await listTable(store, prefix, table.name, logger);
   const count = files.common.length + [...files.own.values()].flat().length;
-  journal.log("info", "listed files", { "table-name": table.name, count });
+  logger.log("info", "listed files", { "table-name": table.name, count });
 
   const run = new TableMerger(table, options);
   await run.addCommon(files.common);
@@ -140,14 +140,14 @@ export async function compactTable(
   for (const job of jobs) await run.addOwn(job);
 
   if (jobs.length > 0 && !options.dryRun)
-    journal.log("info", "uploading tables", { "table-name": table.name });
+    logger.log("info", "uploading tables", { "table-name": table.name });
   const reports = await mapConcurrent(jobs, CONCURRENT_UPLOADS, (job) => run.replace(job));
   if (!(await run.keepStrays(files.common))) await run.remove(files.common);
   // Verification runs last so that a corrupt file does not block the merges.
   if (options.provesAll) await verifyIndexes(unmergedFiles(files, jobs), options);
 
   const spentMs = clock.ticksMs() - startMs;
-  journal.log("info", "finished compacting table", {
+  logger.log("info", "finished compacting table", {
     "table-name": table.name,
     "duration-ms": Math.round(spentMs),
   });

@@ -9,7 +9,7 @@ import { compareText } from "../../lib/bytes/text.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type {
   CallOptions,
   Folders,
@@ -28,7 +28,7 @@ const MAX_RETRY_MS = 2000;
 
 export interface ConsistentListingOptions {
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly signal?: AbortSignal;
 }
 
@@ -103,7 +103,7 @@ export class ConsistentListingStore implements ObjectStore {
   }
 
   async #waitUntilListed(key: string): Promise<void> {
-    const { clock, journal, signal } = this.#options;
+    const { clock, logger, signal } = this.#options;
     const deadlineMs = clock.ticksMs() + RECENT_MS;
     for (let waitMs = FIRST_RETRY_MS; ; waitMs = Math.min(2 * waitMs, MAX_RETRY_MS)) {
       for await (const object of this.#store.list(key)) if (object.key === key) return;
@@ -113,7 +113,7 @@ export class ConsistentListingStore implements ObjectStore {
         );
       }
       if (waitMs === FIRST_RETRY_MS)
-        journal.log("warn", "waiting for the store to list an uploaded object", { key });
+        logger.log("warn", "waiting for the store to list an uploaded object", { key });
       await clock.sleep(waitMs, signal);
       signal?.throwIfAborted();
     }

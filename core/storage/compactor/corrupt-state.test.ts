@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { DAY_MS } from "../../model/schema.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import { DELETE_BATCH_KEY, DELETE_PROGRESS_PREFIX, RETENTION_POLICY_KEY } from "./keys.ts";
 import { runPass } from "./pass.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
@@ -18,12 +18,12 @@ async function pass(
   retention: { enabled?: boolean; confirmed?: boolean } = {},
 ) {
   const errors: string[] = [];
-  const journal: Journal = {
+  const logger: Logger = {
     log: (level, message, fields) => {
       if (level === "error") errors.push(`${message}: ${fields?.["err"] ?? fields?.["change"]}`);
     },
   };
-  const report = await runPass(env.options(retention, { journal }));
+  const report = await runPass(env.options(retention, { logger }));
   return { errors, retention: report.retention! };
 }
 

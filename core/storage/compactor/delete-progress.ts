@@ -13,7 +13,7 @@ import {
   UnknownVersion,
 } from "../../lib/bytes/versioned-json.ts";
 import { Corrupt } from "../../model/errors.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { DELETE_BATCH_KEY, DELETE_PROGRESS_PREFIX } from "./keys.ts";
 
@@ -38,11 +38,11 @@ export interface Batch {
 
 interface ReadDeps {
   readonly store: ObjectStore;
-  readonly journal: Journal;
+  readonly logger: Logger;
 }
 
 /** Returns undefined if the batch is missing or corrupt. Throws UnknownVersion. */
-export async function readBatch({ store, journal }: ReadDeps): Promise<Batch | undefined> {
+export async function readBatch({ store, logger }: ReadDeps): Promise<Batch | undefined> {
   const bytes = await store.get(DELETE_BATCH_KEY);
   if (bytes === undefined) return undefined;
   try {
@@ -53,7 +53,7 @@ export async function readBatch({ store, journal }: ReadDeps): Promise<Batch | u
     if (error instanceof UnknownVersion) {
       throw new UnknownVersion(`${DELETE_BATCH_KEY}: ${error.message}`, { cause: error });
     }
-    logCorruption(journal, DELETE_BATCH_KEY, error);
+    logCorruption(logger, DELETE_BATCH_KEY, error);
     return undefined;
   }
 }
@@ -71,7 +71,7 @@ export async function hasUnfinishedDeletes(deps: ReadDeps): Promise<(tenant: str
 }
 
 export async function readProgress(
-  { store, journal }: ReadDeps,
+  { store, logger }: ReadDeps,
   key: string,
 ): Promise<ChunkOutcome[]> {
   const bytes = await store.get(key);
@@ -80,7 +80,7 @@ export async function readProgress(
     try {
       return [parseOutcome(parseVersionedJson(line))];
     } catch (error) {
-      logCorruption(journal, key, error);
+      logCorruption(logger, key, error);
       return [];
     }
   });
@@ -93,9 +93,9 @@ function parseOutcome({ chunk, outcome, lines }: JsonRecord): ChunkOutcome {
   return { chunk, outcome: outcome as Outcome, lines: lines as ChunkOutcome["lines"] };
 }
 
-function logCorruption(journal: Journal, key: string, error: unknown): void {
+function logCorruption(logger: Logger, key: string, error: unknown): void {
   if (!(error instanceof Corrupt)) throw error;
-  journal.log("error", "receipts of deletes may be too small", { key, err: error.message });
+  logger.log("error", "receipts of deletes may be too small", { key, err: error.message });
 }
 
 /** Deletes the batch object last, because the run resumes as long as it exists. */

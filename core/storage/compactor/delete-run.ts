@@ -16,7 +16,7 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkName } from "../chunk/keys.ts";
 import { type DeleteCounts, DeleteFilter } from "../deletes/filter.ts";
@@ -60,7 +60,7 @@ export interface DeleteRunDeps {
   readonly limits: LimitsProvider;
   readonly clock: Clock;
   readonly random: Random;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly search?: ByteSearch;
   /** Disables all writes. */
   readonly dryRun?: boolean;
@@ -89,7 +89,7 @@ export class DeleteRun {
       const tenantRequests = requests.filter((request) => request.tenant === tenant);
       const filter = new DeleteFilter(tenantRequests, options);
       for (const problem of filter.problems) {
-        deps.journal.log("error", "delete request takes nothing away", { user: tenant, problem });
+        deps.logger.log("error", "delete request takes nothing away", { user: tenant, problem });
       }
       // An invalid request stays pending so that it keeps being reported.
       for (const request of filter.broken) this.#blocked.add(requestKey(request));
@@ -166,7 +166,7 @@ export class DeleteRun {
     // Two tables may reference the same chunk.
     if (this.#unreadableChunks.has(chunk.key)) return;
     this.#unreadableChunks.add(chunk.key);
-    this.#deps.journal.log("error", "chunk not searched for deletes", {
+    this.#deps.logger.log("error", "chunk not searched for deletes", {
       chunk: chunk.key,
       err: chunk.err,
       requests: requests.map(({ id }) => id).join(","),

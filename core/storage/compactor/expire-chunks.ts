@@ -200,7 +200,7 @@ class TenantRun {
       },
     );
     if (rewritten.kind === "absent") {
-      this.#deps.journal.log("warn", "chunk selected by a delete request is not in the store", {
+      this.#deps.logger.log("warn", "chunk selected by a delete request is not in the store", {
         chunk: chunks.keyOf(location),
         requests: streamDeletes.requests.map(({ id }) => id).join(","),
         hint: "if the chunk is restored, repeat the requests",

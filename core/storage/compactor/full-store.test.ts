@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Unavailable } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { isStoreFull } from "./full-store.ts";
 import { LEASE_PREFIX, MARKS_PREFIX } from "./keys.ts";
@@ -58,8 +58,8 @@ async function setUp({ agoMs }: { agoMs: number }) {
   await env.clock.advance(agoMs);
   const store = new BoundedStore(env.objects);
   const logs: string[] = [];
-  const journal: Journal = { log: (level, message) => void logs.push(`${level} ${message}`) };
-  const options = env.options({}, { store, journal, sweeping: { delayMs: DELAY_MS, workers: 1 } });
+  const logger: Logger = { log: (level, message) => void logs.push(`${level} ${message}`) };
+  const options = env.options({}, { store, logger, sweeping: { delayMs: DELAY_MS, workers: 1 } });
   const fill = async () => void (store.countMax = await store.count(""));
   const pass = () =>
     withLease({ ...options, holder: "a" }, async (leased) => void (await runPass(leased)));

@@ -8,7 +8,7 @@ import { getIndexVersion, isBolt } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { BoltTable } from "../boltdb/write-index.ts";
 import {
@@ -35,7 +35,7 @@ export interface IndexDeps {
   /** The key prefix of the tables, such as `index/`. */
   readonly prefix: string;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly signal?: AbortSignal;
 }
 
@@ -158,11 +158,11 @@ export async function uploadIndex(file: Replacement, deps: IndexDeps): Promise<s
 
 export async function removeIndex(
   files: { readonly table: Table; readonly tenant?: Tenant; readonly keys: readonly string[] },
-  { store, journal }: IndexDeps,
+  { store, logger }: IndexDeps,
 ): Promise<void> {
   const { table, tenant, keys } = files;
   if (keys.length === 0) return;
-  journal.log("info", "removing source db files from storage", {
+  logger.log("info", "removing source db files from storage", {
     "table-name": table.name,
     ...(tenant === undefined ? {} : { "user-id": tenant }),
     count: keys.length,

@@ -9,7 +9,7 @@ import {
 } from "../../lib/bytes/versioned-json.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { type Journal, NOOP_LOGGER } from "../../ports/logger.ts";
+import { type Logger, NOOP_LOGGER } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { LEASE_PREFIX } from "./keys.ts";
 
@@ -41,7 +41,7 @@ export interface LeaseDeps {
   readonly yieldMs?: number;
   /** How long a term that cannot be read counts as held. */
   readonly unreadMs?: number;
-  readonly journal?: Journal;
+  readonly logger?: Logger;
 }
 
 type TermTime = Pick<Term, "atMs" | "endMs">;
@@ -108,7 +108,7 @@ export async function listObsoleteTerms(store: ObjectStore): Promise<string[]> {
 
 /** Reads the current term. An unreadable one counts as held for `unreadMs` after it was written. */
 export async function readCurrentTerm(deps: LeaseDeps, number: number): Promise<Term | undefined> {
-  const { store, clock, journal = NOOP_LOGGER, unreadMs = UNREADABLE_TERM_MS } = deps;
+  const { store, clock, logger = NOOP_LOGGER, unreadMs = UNREADABLE_TERM_MS } = deps;
   try {
     return await readTerm(store, number);
   } catch (error) {
@@ -118,7 +118,7 @@ export async function readCurrentTerm(deps: LeaseDeps, number: number): Promise<
     const endMs = (await readModifiedMs(store, key)) + unreadMs;
     const holder = `an unknown holder whose lease cannot be read (${key}: ${error.message})`;
     if (clock.nowMs() < endMs) return { number, holder, atMs: 0, endMs };
-    journal.log("warn", "took over a lease that cannot be read and did not change", {
+    logger.log("warn", "took over a lease that cannot be read and did not change", {
       key,
       err: error.message,
     });

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { LEASE_PREFIX } from "./keys.ts";
@@ -135,10 +135,10 @@ test("an unreadable term counts as held until a timeout, then is taken over with
     const clock = new SimClock();
     const store = new MemoryObjectStore({ nowMs: () => clock.nowMs() });
     const logs: string[] = [];
-    const journal: Journal = {
+    const logger: Logger = {
       log: (level, message, fields) => void logs.push(`${level} ${message} ${fields?.["err"]}`),
     };
-    const deps = { store, clock, journal, holder: "b", unreadMs: 5 * 60_000 };
+    const deps = { store, clock, logger, holder: "b", unreadMs: 5 * 60_000 };
     await store.put(`${LEASE_PREFIX}000000000041`, utf8(text));
     await clock.advance(5 * 60_000 - 1);
     const held = await Lease.take(deps);

@@ -5,7 +5,7 @@
 
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { ObjectInfo, ObjectStore } from "../../ports/object-store.ts";
 import { parseFileName, tablePrefix } from "../tsdb/table.ts";
 import type { TableFiles } from "./plan.ts";
@@ -17,11 +17,11 @@ export async function listTable(
   store: ObjectStore,
   prefix: string,
   table: string,
-  journal: Journal,
+  logger: Logger,
 ): Promise<TableFiles> {
   const base = tablePrefix(prefix, table);
   const warn = (key: string) =>
-    journal.log("warn", "left alone what is no index file", { "table-name": table, key });
+    logger.log("warn", "left alone what is no index file", { "table-name": table, key });
   const { folders, objects } = await store.folders(base);
   const tenants = folders.flatMap((folder) => {
     const tenant = storedTenant(folder);

@@ -170,7 +170,7 @@ class TenantChunkMerger {
 
   /** Returns undefined for a chunk that must not be merged. */
   async #read(location: ChunkLocation): Promise<DecodedChunk | undefined> {
-    const { chunks, codecs, signal, journal } = this.#options;
+    const { chunks, codecs, signal, logger } = this.#options;
     try {
       const object = await chunks.get(location, signal);
       if (object === undefined) throw new Corrupt("no such object");
@@ -178,7 +178,7 @@ class TenantChunkMerger {
       return hasDuplicateEntries(decoded) ? undefined : decoded;
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
-      journal.log("warn", "chunk is not joined", {
+      logger.log("warn", "chunk is not joined", {
         key: chunks.keyOf(location),
         err: error.message,
       });
@@ -206,11 +206,11 @@ class TenantChunkMerger {
   }
 
   #logProgress(): void {
-    const { clock, journal, onJoined } = this.#options;
+    const { clock, logger, onJoined } = this.#options;
     onJoined?.(this.#table.name, this.#originals.length);
     if (clock.ticksMs() - this.#loggedMs < PROGRESS_MS) return;
     this.#loggedMs = clock.ticksMs();
-    journal.log("info", "joining small chunks", {
+    logger.log("info", "joining small chunks", {
       "table-name": this.#table.name,
       user: this.#tenant,
       chunks: this.#originals.length,

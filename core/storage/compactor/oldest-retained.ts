@@ -36,7 +36,7 @@ export class OldestRetained {
       } catch (error) {
         if (!(error instanceof Corrupt)) throw error;
         // Retention did not need this file, so the table does not count as failed.
-        deps.journal.log("error", "oldest line is not known", {
+        deps.logger.log("error", "oldest line is not known", {
           "table-name": table.name,
           err: error.message,
         });

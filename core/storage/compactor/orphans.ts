@@ -74,7 +74,7 @@ export async function recoverOrphans(options: OrphanOptions): Promise<number> {
     return modifiedMs >= oldestMs && modifiedMs <= newestMs;
   });
   if (skipped > 0) {
-    options.journal.log("info", "skipped unindexed chunks that may have been removed on purpose", {
+    options.logger.log("info", "skipped unindexed chunks that may have been removed on purpose", {
       count: skipped,
       hint: "lokits compact verify lists them, lokits compact rebuild indexes them",
     });
@@ -106,12 +106,12 @@ class OrphanScan {
   }
 
   async run(prefixes: readonly string[], isWanted: (orphan: Orphan) => boolean): Promise<number> {
-    const { journal } = this.#options;
+    const { logger } = this.#options;
     let count = 0;
     for await (const batch of this.#batches(prefixes, isWanted)) {
       const folder = await findForeignIndex(this.#options);
       if (folder !== undefined) {
-        journal.log("warn", "unindexed chunks are left alone: the bucket has another index", {
+        logger.log("warn", "unindexed chunks are left alone: the bucket has another index", {
           folder,
         });
         break;
@@ -119,7 +119,7 @@ class OrphanScan {
       count += await this.#recover(batch);
       if (this.#deletes === undefined && count >= BATCH_SIZE) break;
     }
-    if (count > 0) journal.log("info", "recovered orphaned chunks", { count });
+    if (count > 0) logger.log("info", "recovered orphaned chunks", { count });
     return count;
   }
 
@@ -187,7 +187,7 @@ class OrphanScan {
   }
 
   async #recover(batch: readonly Orphan[]): Promise<number> {
-    const { objects, chunks, journal } = this.#options;
+    const { objects, chunks, logger } = this.#options;
     const applied = await this.#appliedFilters();
     const entries: IndexEntry[] = [];
     const replaced: Orphan[] = [];
@@ -209,15 +209,11 @@ class OrphanScan {
         (request) => appliedMs(request) < orphan.modifiedMs,
       );
       if (earlier !== undefined && this.#deletes === undefined) {
-        journal.log(
-          "warn",
-          "orphaned chunk is newer than a delete request that matches its lines",
-          {
-            key: orphan.key,
-            request: earlier.id,
-            hint: "repeat the request, or keep the lines with lokits compact rebuild --ignore-deletes",
-          },
-        );
+        logger.log("warn", "orphaned chunk is newer than a delete request that matches its lines", {
+          key: orphan.key,
+          request: earlier.id,
+          hint: "repeat the request, or keep the lines with lokits compact rebuild --ignore-deletes",
+        });
         return false;
       }
       if (rest.kind === "rewritten") {
@@ -230,7 +226,7 @@ class OrphanScan {
     const results = await mapConcurrent(batch, CONCURRENT_READS, (orphan) =>
       recover(orphan).catch((err: unknown) => {
         if (!(err instanceof Corrupt)) throw err;
-        journal.log("warn", "orphaned chunk is damaged", { key: orphan.key, err: err.message });
+        logger.log("warn", "orphaned chunk is damaged", { key: orphan.key, err: err.message });
         return false;
       }),
     );

@@ -154,7 +154,7 @@ export async function withSweepOnFullStore<T>(
   } catch (error) {
     if (!isStoreFull(error)) throw error;
     const { chunksDeleted } = await runSweep(options);
-    options.journal.log("warn", "store is full, only the sweep was done", { chunksDeleted });
+    options.logger.log("warn", "store is full, only the sweep was done", { chunksDeleted });
     throw error;
   }
 }
@@ -209,7 +209,7 @@ export async function runRetention(options: PassOptions): Promise<PassRetention 
   reportRetention(report, { ...options, tookMs: options.clock.ticksMs() - startMs });
   for (const { request } of finished) {
     const fields = { user: request.tenant, id: request.id, part: request.part };
-    options.journal.log(
+    options.logger.log(
       "info",
       "delete request applied, waiting for retention_delete_delay",
       fields,
@@ -234,7 +234,7 @@ async function scanStores(
       count += await scan({ ...options, ...createSweepOptions(indexes[0]!, options), indexes });
     } catch (err) {
       if (options.signal?.aborted) throw err;
-      options.journal.log("warn", "failed to scan for orphaned chunks", { err });
+      options.logger.log("warn", "failed to scan for orphaned chunks", { err });
       errors.push(err);
     }
   }
@@ -249,9 +249,9 @@ export async function runChunkMerge(
   options: PassOptions,
   untilMs = Infinity,
 ): Promise<ChunkMergeReport | undefined> {
-  const { joining, sites, journal } = options;
+  const { joining, sites, logger } = options;
   if (joining === undefined || joining.afterMs === 0) return undefined;
-  const isBusy = await hasUnfinishedDeletes({ store: sites.at(-1)!.objects, journal });
+  const isBusy = await hasUnfinishedDeletes({ store: sites.at(-1)!.objects, logger });
   const report: ChunkMergeReport = { chunksBefore: 0, chunksAfter: 0, duplicates: 0, failures: [] };
   for (const site of sites)
     await mergeColdChunks({ ...options, ...site, joining, untilMs, isBusy }, report);
@@ -321,14 +321,14 @@ async function completeDeletes(
 }
 
 export async function runSkipFileCleanup(options: PassOptions): Promise<void> {
-  const { sites, journal } = options;
+  const { sites, logger } = options;
   for (const site of new Map(sites.map((location) => [location.objects, location])).values()) {
     try {
       const count = await deleteOrphanSkipFiles(createSweepOptions(site, options));
-      if (count > 0) journal.log("info", "deleted skip files of removed chunks", { count });
+      if (count > 0) logger.log("info", "deleted skip files of removed chunks", { count });
     } catch (err) {
       if (!(err instanceof Corrupt)) throw err;
-      journal.log("warn", "skip files of removed chunks are not deleted", { err });
+      logger.log("warn", "skip files of removed chunks are not deleted", { err });
     }
   }
 }
@@ -352,7 +352,7 @@ async function beginDeletes(options: PassOptions): Promise<DeleteRun | undefined
     return await DeleteRun.begin(deps, settings);
   } catch (error) {
     if (!(error instanceof UnknownVersion)) throw error;
-    options.journal.log("error", "deletes wait for the release that began them", {
+    options.logger.log("error", "deletes wait for the release that began them", {
       err: error.message,
     });
     return undefined;

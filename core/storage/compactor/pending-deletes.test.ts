@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DAY_MS } from "../../model/schema.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import { runPass, runSweep } from "./pass.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
@@ -34,12 +34,12 @@ function requestDelete(env: CompactorTestEnv, id: string, query: string): Promis
 
 async function pass(env: CompactorTestEnv) {
   const logs: string[] = [];
-  const journal: Journal = {
+  const logger: Logger = {
     log: (level, message, fields) => {
       if (level === "error") logs.push(`${message} ${String(fields?.chunk)}`);
     },
   };
-  const report = await runPass(env.options({ enabled: false }, { journal }));
+  const report = await runPass(env.options({ enabled: false }, { logger }));
   return { logs, finished: report.retention!.finished };
 }
 

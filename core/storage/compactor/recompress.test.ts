@@ -43,7 +43,7 @@ function createOptions(objects: MemoryObjectStore, schema: Schema): RecompressOp
     codecs: portableCodecs,
     clock: new SimClock(msToNs(WRITTEN_MS)),
     random,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     packing: { afterMs: DAY_MS, codecs },
   };
 }

@@ -106,7 +106,7 @@ class RecompressRun {
 
   /** Returns the new reference, or the original if the chunk is unchanged. */
   async #recompress(table: Table, chunk: Omit<StoredChunk, "object">): Promise<ChunkRef> {
-    const { chunks, packing, signal, dryRun, journal } = this.#options;
+    const { chunks, packing, signal, dryRun, logger } = this.#options;
     const { ref } = chunk;
     // Another table also references this chunk and would keep using the original.
     if (ref.fromMs < table.fromMs || ref.throughMs > table.throughMs) return ref;
@@ -131,7 +131,7 @@ class RecompressRun {
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
       // The corrupt chunk is kept for repair.
-      journal.log("warn", "chunk is not packed", {
+      logger.log("warn", "chunk is not packed", {
         key: chunks.keyOf(chunk),
         err: error.message,
       });

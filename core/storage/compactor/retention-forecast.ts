@@ -39,10 +39,10 @@ const LISTING_TTL_FACTOR = 100;
 const LISTING_TTL_MS_MAX = 900_000;
 
 export function createRetentionForecast(
-  passOptions: Omit<PassOptions, "journal" | "meter" | "deletes">,
+  passOptions: Omit<PassOptions, "logger" | "meter" | "deletes">,
 ): RetentionForecast {
   // A forecast must not appear as a real run in logs or metrics.
-  const options = { ...passOptions, journal: NOOP_LOGGER, meter: NOOP_METER, dryRun: true };
+  const options = { ...passOptions, logger: NOOP_LOGGER, meter: NOOP_METER, dryRun: true };
   const { clock, retention } = options;
   const stores = new Set(options.sites.map(({ objects }) => objects));
   const mutex = new Semaphore(1);

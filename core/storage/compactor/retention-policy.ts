@@ -7,7 +7,7 @@ import { Corrupt } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import {
   type Cutoffs,
@@ -43,7 +43,7 @@ export interface RetentionPlan {
 export interface RetentionPlanDeps {
   readonly store: ObjectStore;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly tenantLimits: LimitsProvider;
   readonly dryRun?: boolean;
   readonly preview?: { readonly aheadMs: number } | undefined;

@@ -6,7 +6,7 @@
 import { Corrupt } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { fromFilesystemKey, parseChunkKey } from "../chunk/keys.ts";
 import { parseListing, partitionDay } from "../store/segments/keys.ts";
@@ -16,7 +16,7 @@ import { decodeMarks } from "./marks.ts";
 export interface SizeCutoffDeps {
   readonly store: ObjectStore;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
 }
 
 /**
@@ -37,7 +37,7 @@ export async function computeSizeCutoff(sizeBytes: number, deps: SizeCutoffDeps)
     cutoffMs = (day + 1) * DAY_MS;
   }
   const suffix = rest > sizeBytes ? ", which is not enough without the current day" : "";
-  deps.journal.log("warn", `bucket is larger than retention_size${suffix}`, {
+  deps.logger.log("warn", `bucket is larger than retention_size${suffix}`, {
     bytes: total,
     retention_size: sizeBytes,
     ...(Number.isFinite(cutoffMs) && { wanted_gone_before: new Date(cutoffMs).toISOString() }),
@@ -66,7 +66,7 @@ async function measureBytesByDay(
   return { days, total };
 }
 
-async function markedChunks({ store, journal }: SizeCutoffDeps): Promise<Set<number>> {
+async function markedChunks({ store, logger }: SizeCutoffDeps): Promise<Set<number>> {
   const marked = new Set<number>();
   for await (const { key } of store.list(MARKS_PREFIX)) {
     const bytes = await store.get(key);
@@ -75,7 +75,7 @@ async function markedChunks({ store, journal }: SizeCutoffDeps): Promise<Set<num
       for (const name of decodeMarks(bytes)) marked.add(hashChunk(name));
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
-      journal.log("error", "marks are damaged", { key, err: error.message });
+      logger.log("error", "marks are damaged", { key, err: error.message });
     }
   }
   return marked;

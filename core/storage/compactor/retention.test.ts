@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { PassOptions } from "./pass.ts";
 import { runRetention, runSweep } from "./pass.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS, type Line } from "./testing/test-env.ts";
@@ -277,13 +277,13 @@ test("the first application of retention logs what it removes", async () => {
   const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
   await env.store([{ tenant: "t", labels: { app: "x" }, lines: lines(DAY_0, 10) }]);
   const logs: unknown[] = [];
-  const journal: Journal = {
+  const logger: Logger = {
     log: (level, message, fields) => {
       if (message.includes("first time")) logs.push([level, message, fields]);
     },
   };
   const amount = { chunks: 1, lines: 10, bytes: 1024 };
-  const options = env.options({}, { journal });
+  const options = env.options({}, { logger });
   assert.equal((await applyRetention({ ...options, dryRun: true })).isFirst, true);
   assert.equal((await applyRetention(options)).isFirst, true);
   assert.equal((await applyRetention(options)).isFirst, false);

@@ -114,14 +114,14 @@ class RetentionRun {
 
   /** Runs `work` and records a failure instead of throwing it. */
   async #tryTable(table: Table, work: () => Promise<unknown>): Promise<void> {
-    const { signal, journal } = this.#options;
+    const { signal, logger } = this.#options;
     signal?.throwIfAborted();
     try {
       await work();
     } catch (error) {
       if (signal?.aborted) throw error;
       const err = error instanceof Error ? error.message : String(error);
-      journal.log("error", "failed to apply retention", { "table-name": table.name, err });
+      logger.log("error", "failed to apply retention", { "table-name": table.name, err });
       this.#failures.push({ table: table.name, error });
     }
   }
@@ -131,8 +131,8 @@ class RetentionRun {
    * recent upload.
    */
   async #list(table: Table): Promise<ListedTable> {
-    const { store, prefix, journal } = this.#options;
-    const files = await listTable(store, prefix, table.name, journal);
+    const { store, prefix, logger } = this.#options;
+    const files = await listTable(store, prefix, table.name, logger);
     const tenants = new Set(files.own.keys());
     for (const key of files.common) {
       for (const id of (await fetchIndex(key, this.#options)).labelValues(TENANT_LABEL)) {
@@ -232,9 +232,9 @@ class TableVisit {
   }
 
   async #compact(): Promise<TableFiles> {
-    const { store, prefix, journal } = this.#options;
+    const { store, prefix, logger } = this.#options;
     await compactTable({ ...this.#options, provesAll: false, table: this.#table.name });
-    return await listTable(store, prefix, this.#table.name, journal);
+    return await listTable(store, prefix, this.#table.name, logger);
   }
 
   async #visit(tenant: Tenant, files: TableFiles, checkTime: () => void): Promise<void> {

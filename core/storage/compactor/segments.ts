@@ -6,7 +6,7 @@ import { DAY_MS, type Schema } from "../../model/schema.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import { type Journal, NOOP_LOGGER } from "../../ports/logger.ts";
+import { type Logger, NOOP_LOGGER } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { SourceChunk } from "../store/segments/build.ts";
 import { listSegments } from "../store/segments/files.ts";
@@ -37,7 +37,7 @@ export interface MaintenanceOptions {
   readonly schema: Schema;
   readonly codecs: Codecs;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
   readonly signal?: AbortSignal;
   /** Reports the work without doing it. */
@@ -109,7 +109,7 @@ export class SegmentMaintenance {
 
   /** A failure aborts only its own day and is reported. */
   async run(options: MaintenanceOptions, policy: MaintenancePolicy): Promise<SegmentReport> {
-    const { sites, journal, signal } = options;
+    const { sites, logger, signal } = options;
     const run: Run = {
       options,
       policy,
@@ -128,7 +128,7 @@ export class SegmentMaintenance {
         } catch (error) {
           if (signal?.aborted) throw error;
           const table = day.tables[0]?.name ?? `day ${day.number}`;
-          journal.log("warn", "failed to update index segments", {
+          logger.log("warn", "failed to update index segments", {
             "table-name": table,
             err: error,
           });

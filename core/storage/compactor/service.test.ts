@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DAY_MS } from "../../model/schema.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { Metrics } from "../../server/telemetry/metrics.ts";
 import { Compactor, type CompactorOptions } from "./service.ts";
@@ -16,7 +16,7 @@ function setUp() {
   });
   const logs: string[] = [];
   const gauges = new Map<string, number>();
-  const journal: Journal = { log: (level, message) => void logs.push(`${level} ${message}`) };
+  const logger: Logger = { log: (level, message) => void logs.push(`${level} ${message}`) };
   const meter: Meter = {
     count: () => {},
     observe: () => {},
@@ -24,7 +24,7 @@ function setUp() {
   };
   const make = (holder: string, overrides: Partial<CompactorOptions> = {}) =>
     new Compactor({
-      ...env.options({}, { journal, meter, sweeping: { delayMs: 2 * HOUR_MS, workers: 2 } }),
+      ...env.options({}, { logger, meter, sweeping: { delayMs: 2 * HOUR_MS, workers: 2 } }),
       holder,
       compactionIntervalMs: 10 * MINUTE_MS,
       retentionIntervalMs: 0,

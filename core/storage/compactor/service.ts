@@ -104,7 +104,7 @@ export class Compactor {
 
   /** A pass, or between passes a sweep and a catch-up of index segments if they are due. */
   async #attempt(isPass: boolean): Promise<void> {
-    const { journal, meter, compactionIntervalMs, isChosen } = this.#options;
+    const { logger, meter, compactionIntervalMs, isChosen } = this.#options;
     const { signal } = this.#stopping;
     if (isChosen?.() === false) return;
     try {
@@ -129,13 +129,13 @@ export class Compactor {
       );
       if (otherHolder === undefined) return;
       meter.gauge(RUNNING, 0);
-      journal.log(sweeps ? "info" : "debug", "another compactor is at work", {
+      logger.log(sweeps ? "info" : "debug", "another compactor is at work", {
         holder: otherHolder.holder,
         until: new Date(otherHolder.endMs).toISOString(),
       });
     } catch (error) {
       if (signal.aborted) return;
-      journal.log("error", "failed to run compaction", { err: error });
+      logger.log("error", "failed to run compaction", { err: error });
     }
   }
 
@@ -147,7 +147,7 @@ export class Compactor {
   }
 
   async #pass(options: PassOptions): Promise<void> {
-    const { clock, retentionIntervalMs, journal, compactionIntervalMs } = this.#options;
+    const { clock, retentionIntervalMs, logger, compactionIntervalMs } = this.#options;
     if (clock.ticksMs() - this.#lastOrphanScanMs >= ORPHAN_AGE_MS) {
       this.#lastOrphanScanMs = clock.ticksMs();
       await runOrphanScan(options);
@@ -163,23 +163,23 @@ export class Compactor {
       if (report?.failures.length === 0) this.#lastRetentionMs = nowMs;
     });
     const { chunksDeleted } = await runSweep(options);
-    if (chunksDeleted > 0) journal.log("info", "deleted marked chunks", { count: chunksDeleted });
+    if (chunksDeleted > 0) logger.log("info", "deleted marked chunks", { count: chunksDeleted });
     if (this.#passes++ % CLEANUP_PASSES === 0) await runSkipFileCleanup(options);
     const joined = await runChunkMerge(options, untilMs);
     if (joined !== undefined && joined.chunksBefore > 0) {
       const { chunksBefore: before, chunksAfter: after, duplicates } = joined;
-      journal.log("info", "joined small chunks", { before, after, duplicates });
+      logger.log("info", "joined small chunks", { before, after, duplicates });
     }
     const packed = await runRecompression(options, untilMs);
     if (packed !== undefined && packed.packed > 0) {
       const { packed: count, bytesBefore: before, bytesAfter: after } = packed;
-      journal.log("info", "packed cold chunks", { count, before, after });
+      logger.log("info", "packed cold chunks", { count, before, after });
     }
     await this.#updateSegments(options, { merges: true });
   }
 
   async #updateSegments(options: PassOptions, { merges }: { merges: boolean }): Promise<void> {
-    const { clock, journal, meter, compactionIntervalMs } = this.#options;
+    const { clock, logger, meter, compactionIntervalMs } = this.#options;
     const { chunks, missing, made, written, removed } = await this.#segments.run(options, {
       merges,
       catchUpDays: CATCH_UP_DAYS,
@@ -190,7 +190,7 @@ export class Compactor {
     if (options.sites.some((site) => site.segmentWriter))
       meter.gauge("lokits_segment_coverage_ratio", 1 - uncovered / Math.max(1, chunks));
     if (written + removed > 0)
-      journal.log("info", "updated index segments", { written, removed, uncovered });
+      logger.log("info", "updated index segments", { written, removed, uncovered });
   }
 }
 
@@ -202,13 +202,13 @@ export async function withLease(
   options: PassOptions & Pick<LeaseDeps, "holder" | "yieldMs" | "unreadMs">,
   work: (options: PassOptions) => Promise<void>,
 ): Promise<LeaseHolder | undefined> {
-  const { clock, journal, holder, yieldMs = 0, unreadMs } = options;
+  const { clock, logger, holder, yieldMs = 0, unreadMs } = options;
   const leases: Lease[] = [];
   let deletedForSpace = 0;
   try {
     for (const site of onePerStore(options.sites)) {
       const leaseOptions = { holder, yieldMs, ...(unreadMs !== undefined && { unreadMs }) };
-      const deps = { store: site.objects, clock, journal, ...leaseOptions };
+      const deps = { store: site.objects, clock, logger, ...leaseOptions };
       const { lease, deleted } = await acquireLeaseOnFullStore(
         deps,
         createSweepOptions(site, options),
@@ -228,11 +228,11 @@ export async function withLease(
 
 /** Gives up this holder's reservation in every store. The leases must already be released. */
 export async function leaveLeases(
-  options: Pick<PassOptions, "sites" | "clock" | "journal"> & Pick<LeaseDeps, "holder">,
+  options: Pick<PassOptions, "sites" | "clock" | "logger"> & Pick<LeaseDeps, "holder">,
 ): Promise<void> {
   for (const { objects: store } of onePerStore(options.sites)) {
     await Lease.leave({ ...options, store }).catch((err) =>
-      options.journal.log("warn", "others wait some more for the lease", { err }),
+      options.logger.log("warn", "others wait some more for the lease", { err }),
     );
   }
 }
@@ -244,7 +244,7 @@ function onePerStore(sites: readonly IndexLocation[]): IndexLocation[] {
 /** A store that was too full for the lease is too full for a pass, so it is swept first. */
 async function freeSpace(options: PassOptions, objects: number): Promise<void> {
   const { chunksDeleted } = await runSweep(options);
-  options.journal.log("warn", "store is full: deleted to have room for the lease, then swept", {
+  options.logger.log("warn", "store is full: deleted to have room for the lease, then swept", {
     objects,
     chunksDeleted,
   });

@@ -147,7 +147,7 @@ export async function isSweepDue(objects: ObjectStore, dueMs: number): Promise<b
 /** Consumes keys from the front of `due`. A corrupt mark file and its chunks are kept. */
 async function nextBatch(
   due: string[],
-  { objects, journal, meter }: SweepOptions,
+  { objects, logger, meter }: SweepOptions,
 ): Promise<{ keys: string[]; chunks: Map<string, ChunkName>; damaged: number }> {
   const keys: string[] = [];
   const chunks = new Map<string, ChunkName>();
@@ -167,7 +167,7 @@ async function nextBatch(
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
       damaged++;
-      journal.log("error", "marks are damaged", { key, err: error.message });
+      logger.log("error", "marks are damaged", { key, err: error.message });
     }
   }
   return { keys, chunks, damaged };
@@ -229,7 +229,7 @@ export async function* indexFiles(
     for (const table of folders) {
       const number = tableNumber(table);
       if (number === undefined || numbers?.has(number) === false) continue;
-      const files = await listTable(index.store, index.prefix, table, options.journal);
+      const files = await listTable(index.store, index.prefix, table, options.logger);
       for (const [tenant, keys] of files.own) for (const key of keys) yield { key, tenant, deps };
       for (const key of files.common) yield { key, deps };
     }

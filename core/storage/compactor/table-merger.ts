@@ -112,7 +112,7 @@ export class TableMerger {
     const { strays, strayTenants } = this.#merge;
     if (strays.seriesCount === 0) return false;
     const table = this.#table;
-    this.#options.journal.log("warn", "left alone series whose tenant cannot be a folder's name", {
+    this.#options.logger.log("warn", "left alone series whose tenant cannot be a folder's name", {
       "table-name": table.name,
       series: strays.seriesCount,
       tenants: strayTenants.slice(0, LOGGED_TENANTS_MAX).join(", "),
@@ -127,7 +127,7 @@ export class TableMerger {
 
   /** Downloads files concurrently and passes each to `add`. */
   async #download(keys: readonly string[], add: (bytes: Uint8Array) => unknown): Promise<void> {
-    const { journal, clock } = this.#options;
+    const { logger, clock } = this.#options;
     await mapConcurrent(keys, CONCURRENT_DOWNLOADS, async (key) => {
       const startMs = clock.ticksMs();
       const bytes = await fetchIndexBytes(key, this.#options);
@@ -136,7 +136,7 @@ export class TableMerger {
       withFileContext(key, () => add(bytes));
       // The merge has copied what it needs.
       release(bytes);
-      journal.log("info", "downloaded file", {
+      logger.log("info", "downloaded file", {
         "table-name": this.#table.name,
         "file-name": key.slice(key.lastIndexOf("/") + 1),
         size,

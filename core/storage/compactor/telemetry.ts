@@ -1,6 +1,6 @@
 /** Reports retention and deletes in the log and the metrics. */
 import type { Clock } from "../../ports/clock.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { FinishedRequest } from "./delete-run.ts";
 import type { RemovalStats } from "./removal-stats.ts";
@@ -8,7 +8,7 @@ import type { RetentionReport } from "./retention.ts";
 
 interface TelemetryDeps {
   readonly meter: Meter;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly clock: Clock;
   readonly dryRun?: boolean;
 }
@@ -19,7 +19,7 @@ const LEGACY_METRIC_PREFIX = "loki_boltdb_shipper_apply_retention";
 
 export function reportRetention(
   report: RetentionReport & { readonly losses: RemovalStats; readonly withheld: RemovalStats },
-  { meter, journal, clock, dryRun, tookMs }: TelemetryDeps & { readonly tookMs: number },
+  { meter, logger, clock, dryRun, tookMs }: TelemetryDeps & { readonly tookMs: number },
 ): void {
   for (const [user, fromMs] of report.oldestMs) {
     if (!Number.isFinite(fromMs)) continue;
@@ -28,7 +28,7 @@ export function reportRetention(
   meter.gauge("lokits_retention_unconfirmed", report.shrinkages.length);
   const { lines, bytes } = report.withheld.total;
   for (const change of report.shrinkages) {
-    journal.log("error", "retention would keep less than before and is not confirmed", {
+    logger.log("error", "retention would keep less than before and is not confirmed", {
       change,
       would_lose_lines: lines,
       would_lose_bytes: bytes,
@@ -48,12 +48,12 @@ export function reportRetention(
     // The first policy needs no confirmation, so its effect is logged.
     const verb = dryRun ? "would be" : "is";
     const level = report.losses.total.lines > 0 ? "warn" : "info";
-    journal.log(level, `retention ${verb} applied to this bucket for the first time`, {
+    logger.log(level, `retention ${verb} applied to this bucket for the first time`, {
       ...report.losses.total,
     });
   }
   if (chunks === 0 && report.modified + report.deleted === 0) return;
-  journal.log("info", dryRun ? "retention would be applied" : "applied retention", {
+  logger.log("info", dryRun ? "retention would be applied" : "applied retention", {
     modified: report.modified,
     deleted: report.deleted,
     ...report.losses.total,
@@ -62,10 +62,10 @@ export function reportRetention(
 
 export function reportProcessed(
   { request, receipt }: FinishedRequest,
-  { meter, journal }: TelemetryDeps,
+  { meter, logger }: TelemetryDeps,
 ): void {
   const { tenant: user, id, part, query } = request;
   meter.count("loki_compactor_delete_requests_processed_total", 1, { user });
   meter.count("loki_compactor_deleted_lines", receipt.linesRemoved, { user });
-  journal.log("info", "delete request processed", { user, id, part, query, ...receipt });
+  logger.log("info", "delete request processed", { user, id, part, query, ...receipt });
 }

@@ -8,7 +8,7 @@ import { createLabels } from "../../lib/labels/labels.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { msToNs } from "../../model/time.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
@@ -33,12 +33,12 @@ async function putCommon(store: MemoryObjectStore, seconds: number, tenants: rea
 
 async function compact(store: MemoryObjectStore) {
   const logs: string[] = [];
-  const journal: Journal = {
+  const logger: Logger = {
     log: (level, message, fields) => {
       if (level !== "info") logs.push(`${message}: ${fields?.["tenants"]}`);
     },
   };
-  const deps = { store, codecs: portableCodecs, prefix: "index/", schema: SIM_SCHEMA, journal };
+  const deps = { store, codecs: portableCodecs, prefix: "index/", schema: SIM_SCHEMA, logger };
   const { failures } = await compactAll({ ...deps, clock: new SimClock(msToNs(DAY * DAY_MS)) });
   const files: Record<string, string[]> = {};
   for await (const { key } of store.list("index/")) {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DAY_MS } from "../../model/schema.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import { runPass } from "./pass.ts";
 import { Compactor } from "./service.ts";
 import { CompactorTestEnv, DAY_0 } from "./testing/test-env.ts";
@@ -74,11 +74,11 @@ test("a corrupt file does not block compaction for other tenants", async () => {
 test("the compactor service verifies compacted files only once", async () => {
   const { env, key } = await setUp((bytes) => bytes.slice(0, 200));
   const logs: string[] = [];
-  const journal: Journal = {
+  const logger: Logger = {
     log: (_, message, fields) => void logs.push(`${message} ${String(fields?.err)}`),
   };
   const compactor = new Compactor({
-    ...env.options({ enabled: false }, { journal }),
+    ...env.options({ enabled: false }, { logger }),
     holder: "a",
     compactionIntervalMs: 10 * MINUTE_MS,
     retentionIntervalMs: 0,

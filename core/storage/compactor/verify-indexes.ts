@@ -32,7 +32,7 @@ export async function verifyIndexes(keys: readonly string[], deps: IndexDeps): P
     }
   });
   for (const { message } of damaged.slice(1)) {
-    deps.journal.log("error", "index file is damaged", { err: message });
+    deps.logger.log("error", "index file is damaged", { err: message });
   }
   if (damaged.length > 0) throw damaged[0]!;
 }
@@ -45,7 +45,7 @@ export async function verifyUnknownTables(
   known: ReadonlySet<string>,
   deps: IndexDeps,
 ): Promise<{ table: string; error: Corrupt }[]> {
-  const { store, prefix, journal } = deps;
+  const { store, prefix, logger } = deps;
   const failures: { table: string; error: Corrupt }[] = [];
   // Tables of older index types are logged together, because there may be years of them.
   const older: string[] = [];
@@ -59,17 +59,17 @@ export async function verifyUnknownTables(
     }
     try {
       await verifyIndexes(keys, deps);
-      journal.log("warn", "left alone a table that the schema does not know", {
+      logger.log("warn", "left alone a table that the schema does not know", {
         "table-name": table,
       });
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
-      journal.log("error", "failed to compact table", { "table-name": table, err: error.message });
+      logger.log("error", "failed to compact table", { "table-name": table, err: error.message });
       failures.push({ table, error });
     }
   }
   if (older.length > 0) {
-    journal.log("info", "left alone tables without an index file that is known here", {
+    logger.log("info", "left alone tables without an index file that is known here", {
       tables: older.length,
       first: older[0],
       last: older.at(-1),

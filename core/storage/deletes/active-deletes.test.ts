@@ -48,7 +48,7 @@ function setUp() {
     },
     unread: () => state.unread,
   };
-  const deps = { requests, limits, clock, journal: NOOP_LOGGER, meter: NOOP_METER };
+  const deps = { requests, limits, clock, logger: NOOP_LOGGER, meter: NOOP_METER };
   return { state, clock, active: new ActiveDeletes({ ...deps, search: portableSearch }) };
 }
 

@@ -11,7 +11,7 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { DeleteFilter } from "./filter.ts";
 import type { DeleteFilters } from "./filtered-source.ts";
@@ -20,7 +20,7 @@ export interface ActiveDeletesDeps {
   readonly requests: Pick<DeleteRequests, "list" | "unread">;
   readonly limits: LimitsProvider;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
   readonly search: ByteSearch;
   /** `ingester.chunk_retain_period`: how long ingesters keep serving flushed chunks. */
@@ -182,15 +182,15 @@ export class ActiveDeletes implements DeleteFilters {
   }
 
   #compile({ requests }: TenantFilter): DeleteFilter {
-    const { search, journal } = this.#deps;
+    const { search, logger } = this.#deps;
     const filter = new DeleteFilter(requests, { search });
     for (const err of filter.problems)
-      journal.log("error", "delete request is not applied", { err });
+      logger.log("error", "delete request is not applied", { err });
     return filter;
   }
 
   #logLoadFailure(error: unknown): void {
     const err = error instanceof Error ? error.message : String(error);
-    this.#deps.journal.log("warn", "delete requests not read, the last list stays", { err });
+    this.#deps.logger.log("warn", "delete requests not read, the last list stays", { err });
   }
 }

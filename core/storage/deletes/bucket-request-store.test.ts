@@ -6,7 +6,7 @@ import type { DeleteReceipt, DeleteRequest } from "../../model/delete-request.ts
 import type { Tenant } from "../../model/tenant.ts";
 import { deleteRequestsContract } from "../../ports/delete-requests.contract.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
-import { type Journal, NOOP_LOGGER } from "../../ports/logger.ts";
+import { type Logger, NOOP_LOGGER } from "../../ports/logger.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { BucketDeleteRequests } from "./bucket-request-store.ts";
@@ -22,9 +22,9 @@ const RECEIPT: DeleteReceipt = {
 
 function createStore(
   objects: MemoryObjectStore,
-  journal: Journal = NOOP_LOGGER,
+  logger: Logger = NOOP_LOGGER,
 ): BucketDeleteRequests {
-  return new BucketDeleteRequests({ objects, clock: new SimClock(), journal });
+  return new BucketDeleteRequests({ objects, clock: new SimClock(), logger });
 }
 
 function createRequest(id: string, parts = 2): DeleteRequest[] {

@@ -12,7 +12,7 @@ import { assert, BadRequest, Corrupt } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { DeleteRequests, RewrittenRequest } from "../../ports/delete-requests.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import {
   DELETES_PREFIX,
@@ -32,7 +32,7 @@ import {
 export interface BucketRequestStoreDeps {
   readonly objects: ObjectStore;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
 }
 
 /** The state of one request, assembled from its objects. */
@@ -206,7 +206,7 @@ export class BucketDeleteRequests implements DeleteRequests {
       if (!(error instanceof Corrupt)) throw error;
       const err = error.message;
       if (this.#errors.get(key) !== `${key}: ${err}`) {
-        this.#deps.journal.log("error", "delete request object cannot be read", { key, err });
+        this.#deps.logger.log("error", "delete request object cannot be read", { key, err });
       }
       this.#errors.set(key, `${key}: ${err}`);
       return undefined;

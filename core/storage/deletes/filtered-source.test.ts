@@ -93,7 +93,7 @@ async function createQuerier(all: readonly Line[], deleteRules: readonly Rule[])
     limits: LIMITS,
     codecs: portableCodecs,
     clock,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
   };
   const layout = { form: "plain", indexPrefix: "index/", uploader: "m-1" } as const;
   const bucket = new Bucket({ ...deps, ...layout, objects: new MemoryObjectStore() });

@@ -37,9 +37,9 @@ function createRequest(id: string): DeleteRequest[] {
 /** Creates a node. A second in-memory store stands in for SQLite. */
 function createNode(objects: MemoryObjectStore, disk = new MemoryObjectStore()) {
   const clock = new SimClock();
-  const bucket = new BucketDeleteRequests({ objects, clock, journal: NOOP_LOGGER });
-  const local = new BucketDeleteRequests({ objects: disk, clock, journal: NOOP_LOGGER });
-  const home = new MirroredDeleteRequests({ local, bucket, clock, journal: NOOP_LOGGER });
+  const bucket = new BucketDeleteRequests({ objects, clock, logger: NOOP_LOGGER });
+  const local = new BucketDeleteRequests({ objects: disk, clock, logger: NOOP_LOGGER });
+  const home = new MirroredDeleteRequests({ local, bucket, clock, logger: NOOP_LOGGER });
   return { home, local, clock };
 }
 

@@ -18,7 +18,7 @@ import type {
   DeleteRequests,
   RewrittenRequest,
 } from "../../ports/delete-requests.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import {
   type BucketDeleteRequests,
   findUnreadable,
@@ -29,7 +29,7 @@ export interface MirroredRequestStoreDeps {
   readonly local: DeleteRequestList;
   readonly bucket: BucketDeleteRequests;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
 }
 
 const SYNC_INTERVAL_MS = 30_000;
@@ -139,7 +139,7 @@ export class MirroredDeleteRequests implements DeleteRequests {
   }
 
   async #reconcile(): Promise<void> {
-    const { local, bucket, journal } = this.#deps;
+    const { local, bucket, logger } = this.#deps;
     const localRequests = grouped(await local.list(), requestKey);
     const states = await bucket.listStates();
     this.#unread = findUnreadable(states.filter((state) => !localRequests.has(requestKey(state))));
@@ -151,7 +151,7 @@ export class MirroredDeleteRequests implements DeleteRequests {
     for (const [name, parts] of localRequests) {
       const [{ tenant, id } = NO_REQUEST] = parts;
       if (tenant === undefined || !(await local.cancel(tenant, id))) continue;
-      journal.log("warn", "delete request is not in the bucket and is forgotten", {
+      logger.log("warn", "delete request is not in the bucket and is forgotten", {
         request: name,
       });
     }
@@ -186,7 +186,7 @@ export class MirroredDeleteRequests implements DeleteRequests {
 
   #warn(message: string, error: unknown): void {
     const err = error instanceof Error ? error.message : String(error);
-    this.#deps.journal.log("warn", message, { err });
+    this.#deps.logger.log("warn", message, { err });
   }
 }
 

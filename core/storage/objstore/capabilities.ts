@@ -6,7 +6,7 @@
  * - If-None-Match: B2, OVH and StorageGRID may return 501. MinIO and Ceph before 2024, and some
  * newer services, ignore it and silently overwrite the object.
  */
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import { RemoteFailure } from "./failure.ts";
 
 /**
@@ -27,12 +27,12 @@ export function isUnsupportedHeader(error: unknown): error is RemoteFailure {
 }
 
 export class ProviderCapabilities {
-  readonly #journal: Journal;
+  readonly #logger: Logger;
   #checksums = true;
   #conditionalWrites: boolean | undefined;
 
-  constructor(journal: Journal) {
-    this.#journal = journal;
+  constructor(logger: Logger) {
+    this.#logger = logger;
   }
 
   /** Whether the service enforces conditional writes; undefined until a write has shown it. */
@@ -47,7 +47,7 @@ export class ProviderCapabilities {
   disableConditionalWrites(reason: string): void {
     if (this.#conditionalWrites === false) return;
     this.#conditionalWrites = false;
-    this.#journal.log(
+    this.#logger.log(
       "warn",
       "the object store has no conditional writes: leases are written, waited for and read back",
       { answer: reason },
@@ -65,7 +65,7 @@ export class ProviderCapabilities {
       if (this.#checksums) {
         this.#checksums = false;
         const fields = { answer: error.message };
-        this.#journal.log("info", "the object store takes no checksum headers", fields);
+        this.#logger.log("info", "the object store takes no checksum headers", fields);
       }
       return result;
     }

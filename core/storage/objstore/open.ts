@@ -3,7 +3,7 @@
 import type { Fetch } from "../../lib/net/transport.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
 import type { Digests } from "../../ports/digests.ts";
-import { type Journal, NOOP_LOGGER } from "../../ports/logger.ts";
+import { type Logger, NOOP_LOGGER } from "../../ports/logger.ts";
 import type { StoreDriver } from "./driver.ts";
 import { RemoteStore } from "./remote-store.ts";
 import { type ObserveRequest, Retrier } from "./retry.ts";
@@ -38,7 +38,7 @@ export interface RemoteStoreDeps {
   /** Native ones, where the runtime has them. */
   readonly digests?: Digests;
   /** Logs features that the service turns out not to support. */
-  readonly journal?: Journal;
+  readonly logger?: Logger;
 }
 
 export function openRemote(
@@ -62,6 +62,6 @@ export function openRemote(
     chunkDelimiter: settings.chunkDelimiter,
     clock: deps.clock,
     random: deps.random,
-    journal: deps.journal ?? NOOP_LOGGER,
+    logger: deps.logger ?? NOOP_LOGGER,
   });
 }

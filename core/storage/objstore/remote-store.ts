@@ -10,7 +10,7 @@ import { compareText } from "../../lib/bytes/text.ts";
 import { assert } from "../../model/errors.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
 import type { Digests } from "../../ports/digests.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type {
   CallOptions,
   Folders,
@@ -38,7 +38,7 @@ export interface RemoteStoreOptions {
   readonly buckets: readonly string[];
   readonly clock: Clock;
   readonly random: Random;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly digests?: Digests | undefined;
   readonly chunkDelimiter?: string | undefined;
 }
@@ -53,14 +53,14 @@ export class RemoteStore implements ObjectStore {
   readonly #writer: Writer;
 
   constructor(options: RemoteStoreOptions) {
-    const { driver, retrier, buckets, clock, random, journal, digests, chunkDelimiter } = options;
+    const { driver, retrier, buckets, clock, random, logger, digests, chunkDelimiter } = options;
     assert(buckets.length > 0, "a store of no buckets");
     this.#driver = driver;
     this.#retrier = retrier;
     this.#buckets = buckets;
     this.#integrity = new IntegrityChecker(digests?.md5);
     this.#names = chunkDelimiter ? new ChunkNames(chunkDelimiter) : undefined;
-    this.#capabilities = new ProviderCapabilities(journal);
+    this.#capabilities = new ProviderCapabilities(logger);
     const deps = { integrity: this.#integrity, capabilities: this.#capabilities, clock, random };
     this.#writer = new Writer({ driver, retrier, ...deps });
   }

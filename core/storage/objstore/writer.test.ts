@@ -69,7 +69,7 @@ async function race(scenario: Scenario, writers: number): Promise<(boolean | und
   };
   const writes = Array.from({ length: writers }, async () => {
     const retrier = new Retrier({ clock, random, policy });
-    const deps = { driver: createDriver(scenario), retrier, clock, random, journal: NOOP_LOGGER };
+    const deps = { driver: createDriver(scenario), retrier, clock, random, logger: NOOP_LOGGER };
     const store = new RemoteStore({ ...deps, buckets: ["b"] });
     await clock.sleep(random.int(0, 4000));
     return await store.put("lease", new Uint8Array(10), { ifAbsent: true }).catch(() => undefined);

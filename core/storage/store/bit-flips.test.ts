@@ -44,7 +44,7 @@ async function read(objects: MemoryObjectStore): Promise<{ lines: string[]; warn
     codecs: portableCodecs,
     clock,
     limits,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     form: "plain",
     indexPrefix: "index/",
     uploader: "u",

@@ -17,7 +17,7 @@ import { NS_PER_SECOND } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { LogSource } from "../../ports/log-source.ts";
-import type { Journal } from "../../ports/logger.ts";
+import type { Logger } from "../../ports/logger.ts";
 import { type Meter, NOOP_METER } from "../../ports/meter.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { overlaps, UNBOUNDED_WINDOW } from "../tsdb/chunk-list.ts";
@@ -55,7 +55,7 @@ export interface BucketOptions {
   readonly codecs: Codecs;
   readonly clock: Clock;
   readonly limits: LimitsProvider;
-  readonly journal: Journal;
+  readonly logger: Logger;
   /** Without a schema the bucket is read-only. */
   readonly schema?: Schema;
   /** The schema periods stored in this bucket; all by default. */
@@ -94,7 +94,7 @@ export class Bucket implements ChunkSink {
   #lastUpload = 0;
 
   constructor(options: BucketOptions) {
-    const { objects, codecs, clock, journal, limits, schema, form, cacheBytes } = options;
+    const { objects, codecs, clock, logger, limits, schema, form, cacheBytes } = options;
     const { meter = NOOP_METER, memory = new MemoryCache() } = options;
     this.#options = options;
     this.schema = schema;
@@ -103,7 +103,7 @@ export class Bucket implements ChunkSink {
     this.indexPrefix = options.indexPrefix;
 
     const forQueries = (store: ObjectStore) => (options.impatient ? failFastStore(store) : store);
-    const common = { objects: forQueries(objects), codecs, clock, journal, meter, memory };
+    const common = { objects: forQueries(objects), codecs, clock, logger, meter, memory };
     const name = "loki_boltdb_shipper_request_duration_seconds";
     this.files = new IndexFiles({
       ...common,
@@ -181,13 +181,13 @@ export class Bucket implements ChunkSink {
   }
 
   async uploadIndex(): Promise<void> {
-    const { uploader, codecs, schema, journal, meter = NOOP_METER } = this.#options;
+    const { uploader, codecs, schema, logger, meter = NOOP_METER } = this.#options;
     if (schema === undefined) return;
     const keys: string[] = [];
     await this.#head.flush(async (tables) => {
       const build = () => tables.map((head) => ({ table: head.table, bytes: buildHeadFile(head) }));
       const files = await counted(meter, "loki_tsdb_build_index_attempts_total", build);
-      journal.log("info", "uploading tables", { count: files.length });
+      logger.log("info", "uploading tables", { count: files.length });
       for (const { table, bytes } of files) {
         const fileName = isBolt(table.period) ? boltIngesterName : ingesterFileName;
         const compressed = await encodeStoredIndex(bytes, { table, schema }, codecs);

@@ -7,7 +7,7 @@
  */
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Unavailable } from "../../model/errors.ts";
-import { type Journal, NOOP_LOGGER } from "../../ports/logger.ts";
+import { type Logger, NOOP_LOGGER } from "../../ports/logger.ts";
 import { type Meter, NOOP_METER } from "../../ports/meter.ts";
 import type { WalDisk, WalFile } from "../../ports/wal-disk.ts";
 import { frameRecord, padPage } from "./frame.ts";
@@ -17,7 +17,7 @@ export interface SegmentOptions {
   readonly segmentSize?: number;
   /** Called when a write fails because the disk is full. */
   readonly full?: () => void;
-  readonly journal?: Journal;
+  readonly logger?: Logger;
   readonly meter?: Meter;
 }
 
@@ -49,7 +49,7 @@ export class SegmentWriter {
   readonly batchSizeMax: number;
   readonly #disk: WalDisk;
   readonly #options: SegmentOptions;
-  readonly #journal: Journal;
+  readonly #logger: Logger;
   readonly #meter: Meter;
   readonly #segmentSize: number;
   #buffer = new ByteWriter(64 * 1024);
@@ -61,7 +61,7 @@ export class SegmentWriter {
   constructor(disk: WalDisk, options: SegmentOptions, next: number) {
     this.#disk = disk;
     this.#options = options;
-    this.#journal = options.journal ?? NOOP_LOGGER;
+    this.#logger = options.logger ?? NOOP_LOGGER;
     this.#meter = options.meter ?? NOOP_METER;
     this.#segmentSize = options.segmentSize ?? SEGMENT_SIZE;
     this.batchSizeMax = Math.min(BATCH_SIZE_MAX, this.#segmentSize);
@@ -210,8 +210,8 @@ export class SegmentWriter {
     const failing = error !== undefined;
     if (failing === this.#failing) return;
     this.#failing = failing;
-    if (failing) this.#journal.log("error", "wal cannot be written", { err: error.message });
-    else this.#journal.log("info", "wal can be written again");
+    if (failing) this.#logger.log("error", "wal cannot be written", { err: error.message });
+    else this.#logger.log("info", "wal can be written again");
   }
 
   /**

@@ -50,14 +50,14 @@ class SlowDisk implements WalDisk {
 async function openWal(options: Partial<WalOptions> = {}, ...faults: Fault[]) {
   const clock = new SimClock();
   const disk = new SimDisk({ faults: new Faults(faults) });
-  const journal: string[] = [];
+  const logger: string[] = [];
   const wal = await WalWriter.open(disk, {
     sync: "commit",
     clock,
-    journal: { log: (level, message) => void journal.push(`${level} ${message}`) },
+    logger: { log: (level, message) => void logger.push(`${level} ${message}`) },
     ...options,
   });
-  return { clock, disk, wal, journal };
+  return { clock, disk, wal, logger };
 }
 
 /** The texts of all records, by segment. */
@@ -196,7 +196,7 @@ test("truncate() removes what a checkpoint covers and no more", async () => {
 });
 
 test("a failed write rejects its batch, and the next write starts a new segment", async () => {
-  const { wal, disk, journal } = await openWal({}, { op: "write", nth: 2, part: 0.5 });
+  const { wal, disk, logger } = await openWal({}, { op: "write", nth: 2, part: 0.5 });
   await wal.log(utf8("one"));
   const failed = await Promise.allSettled([wal.log(utf8("two")), wal.log(utf8("three"))]);
   for (const result of failed) {
@@ -207,7 +207,7 @@ test("a failed write rejects its batch, and the next write starts a new segment"
     "00000000": ["one", "two", "(torn)"],
     "00000001": ["four"],
   });
-  assert.deepEqual(journal, ["error wal cannot be written", "info wal can be written again"]);
+  assert.deepEqual(logger, ["error wal cannot be written", "info wal can be written again"]);
 });
 
 test("a failed sync rejects its batch, and the next write starts a new segment", async () => {
@@ -222,7 +222,7 @@ test("a failed sync rejects its batch, and the next write starts a new segment",
 });
 
 test("a full disk rejects every log() and leaves no trail of segments", async () => {
-  const { wal, disk, journal } = await openWal();
+  const { wal, disk, logger } = await openWal();
   await wal.log(utf8("one"));
   disk.faults.add({ op: "write", error: "ENOSPC", part: 0.3 });
   for (let tries = 0; tries < 5; tries++) {
@@ -237,7 +237,7 @@ test("a full disk rejects every log() and leaves no trail of segments", async ()
     "00000000": ["one", "(torn)"],
     "00000001": ["three"],
   });
-  assert.equal(journal.length, 2);
+  assert.equal(logger.length, 2);
 });
 
 test("a failed segment that cannot be removed keeps its index", async () => {

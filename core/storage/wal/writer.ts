@@ -5,7 +5,7 @@
  */
 import { assert, LimitExceeded, Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { type Journal, NOOP_LOGGER } from "../../ports/logger.ts";
+import { type Logger, NOOP_LOGGER } from "../../ports/logger.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import { framedSizeMax } from "./frame.ts";
 import { parseCheckpoint, parseSegmentNames, RECORD_SIZE_MAX } from "./layout.ts";
@@ -33,7 +33,7 @@ interface PendingWrite extends RecordGroup {
 export class WalWriter {
   readonly #disk: WalDisk;
   readonly #options: WalOptions;
-  readonly #journal: Journal;
+  readonly #logger: Logger;
   readonly #segments: SegmentWriter;
   #pending: PendingWrite[] = [];
   /** The tail of the job queue, which serializes access to the segment. */
@@ -51,11 +51,11 @@ export class WalWriter {
   static async open(disk: WalDisk, options: WalOptions): Promise<WalWriter> {
     const names = await disk.list("");
     let next = (parseSegmentNames(names).at(-1)?.index ?? -1) + 1;
-    const journal = options.journal ?? NOOP_LOGGER;
+    const logger = options.logger ?? NOOP_LOGGER;
     for (const name of names) {
       const checkpoint = parseCheckpoint(name);
       if (checkpoint === undefined) continue;
-      if (checkpoint.partial) await removeOrWarn(disk, name, journal);
+      if (checkpoint.partial) await removeOrWarn(disk, name, logger);
       else next = Math.max(next, checkpoint.index + 1);
     }
     return new WalWriter(disk, options, next);
@@ -64,7 +64,7 @@ export class WalWriter {
   private constructor(disk: WalDisk, options: WalOptions, next: number) {
     this.#disk = disk;
     this.#options = options;
-    this.#journal = options.journal ?? NOOP_LOGGER;
+    this.#logger = options.logger ?? NOOP_LOGGER;
     this.#segments = new SegmentWriter(disk, options, next);
   }
 
@@ -125,7 +125,7 @@ export class WalWriter {
       through < this.#segments.index,
       `truncation to ${through} reaches the segment being written`,
     );
-    await removeThrough(this.#disk, through, this.#journal);
+    await removeThrough(this.#disk, through, this.#logger);
   }
 
   /**
@@ -137,7 +137,7 @@ export class WalWriter {
       // After close, another process may own the folder.
       if (this.#closed || !canRemove()) return false;
       await this.#segments.drop();
-      await removeThrough(this.#disk, Number.POSITIVE_INFINITY, this.#journal);
+      await removeThrough(this.#disk, Number.POSITIVE_INFINITY, this.#logger);
       return true;
     });
   }

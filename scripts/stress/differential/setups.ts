@@ -331,7 +331,7 @@ async function addDueDeletions({ data }: Testbed, bucket: string): Promise<Bucke
   const requests = new BucketDeleteRequests({
     objects: new DiskObjectStore(bucket),
     clock: systemClock,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
   });
   for (const [index, { pod, contains, start, end }] of data.deletions.entries()) {
     await requests.add([

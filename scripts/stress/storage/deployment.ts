@@ -19,7 +19,7 @@ import { DEFAULT_LIMITS } from "../../../core/model/default-limits.ts";
 import type { Limits } from "../../../core/model/limits.ts";
 import { ENCODINGS } from "../../../core/ports/codecs.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
-import type { Journal } from "../../../core/ports/logger.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
 import type { RingMembers } from "../../../core/ports/ring.ts";
 import { Querier } from "../../../core/query/engine/querier.ts";
@@ -111,11 +111,11 @@ type Context = ReturnType<typeof openContext>;
 
 /** What every process has. */
 function openContext(process: SimProcess, setup: Setup, server?: Server) {
-  const { clock, journal, name } = process;
+  const { clock, logger, name } = process;
   const id = `${name}-${clock.now()}`;
   const common = {
     clock,
-    journal,
+    logger,
     search,
     objects: process.store(),
     codecs: CODECS,
@@ -212,7 +212,7 @@ export class Deployment {
       const { joined, packed } = await runPass(guarded);
       this.counts.joinedByCommand += joined?.chunksBefore ?? 0;
       this.counts.packedByCommand += packed?.packed ?? 0;
-    }).catch(logTo(context.journal));
+    }).catch(logTo(context.logger));
     await leaveLeases(options);
     process.exit();
   }
@@ -266,7 +266,7 @@ export class Deployment {
   }
 
   async #startIngester(server: Server, process: SimProcess, context: Context) {
-    const { clock, journal, buckets, requests } = context;
+    const { clock, logger, buckets, requests } = context;
     const disk = process.disk(server.disk, () => {
       server.walWrittenMs = clock.nowMs();
     });
@@ -274,10 +274,10 @@ export class Deployment {
     const uploaded = new UploadedChunks(buckets, context);
     const lifecycle = new IngesterLifecycle(ingester, uploaded, disk);
     const source = new ReplayedSource(new IngesterSource(ingester), lifecycle.replayed);
-    const flush = localFlush({ life: lifecycle, journal, patterns: undefined });
+    const flush = localFlush({ life: lifecycle, logger, patterns: undefined });
     await recallCopies(server.indexCopies, uploaded, CODECS);
     const recalled =
-      this.#isClustered && uploaded.recall(buckets, server.name).catch(logTo(journal));
+      this.#isClustered && uploaded.recall(buckets, server.name).catch(logTo(logger));
     await startAndRepeatDeletes({
       life: lifecycle,
       ingester,
@@ -303,22 +303,22 @@ export class Deployment {
     return [ingesters, withIngesterChunks({ buckets, index: buckets.source, names })];
   }
 
-  #barrier({ clock, journal }: Context, flushes: [string, FlushForDeletes][]): FlushBarrier {
+  #barrier({ clock, logger }: Context, flushes: [string, FlushForDeletes][]): FlushBarrier {
     const delayMs = flushDelayMs({ ingester: this.#settings });
     return flushBarrier({
       ingesters: () => new Map(flushes),
       flushDelayMs: delayMs,
       clock,
-      journal,
+      logger,
     });
   }
 
   #passOptions(context: Context, barrier: FlushBarrier): PassOptions & { holder: string } {
-    const { clock, journal, meter, codecs, schema, requests } = context;
+    const { clock, logger, meter, codecs, schema, requests } = context;
     const { joins, packs } = this.#setup;
     return {
       clock,
-      journal,
+      logger,
       meter,
       codecs,
       schema,
@@ -360,6 +360,6 @@ export class Deployment {
   }
 }
 
-function logTo(journal: Journal): (err: unknown) => void {
-  return (err) => journal.log("error", "failed", { err });
+function logTo(logger: Logger): (err: unknown) => void {
+  return (err) => logger.log("error", "failed", { err });
 }

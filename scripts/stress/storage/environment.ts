@@ -5,7 +5,7 @@
 import { Unavailable } from "../../../core/model/errors.ts";
 import { msToNs } from "../../../core/model/time.ts";
 import type { Codecs } from "../../../core/ports/codecs.ts";
-import { type Journal, NOOP_LOGGER } from "../../../core/ports/logger.ts";
+import { type Logger, NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type {
   CallOptions,
   Folders,
@@ -149,7 +149,7 @@ class LaggingBucket {
 export class SimProcess {
   readonly name: string;
   readonly clock: MemberClock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly #env: SimEnvironment;
   readonly #onKill: () => void;
   #isAlive = true;
@@ -160,11 +160,11 @@ export class SimProcess {
     this.#onKill = onKill;
     this.name = name;
     this.clock = new MemberClock(env.clock);
-    const log: Journal["log"] = (level, message, fields = {}) => {
+    const log: Logger["log"] = (level, message, fields = {}) => {
       const pairs = Object.entries(fields).map(([key, value]) => `${key}=${value}`);
       trace?.(`${name} ${level}: ${message} ${pairs.join(" ")}`);
     };
-    this.journal = trace ? { log } : NOOP_LOGGER;
+    this.logger = trace ? { log } : NOOP_LOGGER;
   }
 
   get isAlive(): boolean {

@@ -55,7 +55,7 @@ async function storeReplicas(replicas: readonly { entries: TestEntry[]; chunkRow
   const limits = {
     of: () => ({ ...DEFAULT_LIMITS, allowStructuredMetadata: true, splitQueriesByIntervalMs: 0 }),
   };
-  const deps = { schema: SIM_SCHEMA, limits, codecs, clock, journal: NOOP_LOGGER };
+  const deps = { schema: SIM_SCHEMA, limits, codecs, clock, logger: NOOP_LOGGER };
   const bucket = new Bucket({
     ...deps,
     objects: new MemoryObjectStore(),

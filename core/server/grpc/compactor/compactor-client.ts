@@ -9,7 +9,7 @@ import { Unavailable } from "../../../model/errors.ts";
 import type { Tenant } from "../../../model/tenant.ts";
 import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import type { Journal } from "../../../ports/logger.ts";
+import type { Logger } from "../../../ports/logger.ts";
 import type { RpcPeer } from "../../../ports/rpc.ts";
 import type { Fetch } from "../../../query/frontend/http-messages.ts";
 import { DeleteFilter } from "../../../storage/deletes/filter.ts";
@@ -24,7 +24,7 @@ export interface CompactorClientOptions {
   readonly transport: CompactorTransport;
   readonly clock: Clock;
   readonly search: ByteSearch;
-  readonly journal: Journal;
+  readonly logger: Logger;
 }
 
 interface State {
@@ -48,7 +48,7 @@ const STALE_WAIT_MS = 250;
 const TENANTS_MAX = 10_000;
 
 export function compactorClient(options: CompactorClientOptions) {
-  const { transport, clock, search, journal } = options;
+  const { transport, clock, search, logger } = options;
   const cache = new Memo<{ state?: Promise<State>; untilMs: number }>(TENANTS_MAX);
   return {
     of: async (tenant: Tenant) => (await current(tenant)).filter,
@@ -82,7 +82,7 @@ export function compactorClient(options: CompactorClientOptions) {
       const filter = requests.length === 0 ? undefined : new DeleteFilter(requests, { search });
       return { generation, filter, problems: filter?.problems ?? [] };
     } catch (err) {
-      journal.log("warn", "compactor did not answer", { tenant, err });
+      logger.log("warn", "compactor did not answer", { tenant, err });
       return { ...((await last) ?? UNKNOWN), isStale: true };
     }
   }

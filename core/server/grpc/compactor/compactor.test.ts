@@ -24,7 +24,7 @@ function setup(requests: readonly DeleteRequest[], generation = "") {
     transport: compactorByRpc(peer),
     clock,
     search: portableSearch,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
   });
   return { peer, client, clock, listener };
 }
@@ -123,7 +123,7 @@ test("the client waits for a slow compactor instead of using a stale generation"
     transport,
     clock,
     search: portableSearch,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
   });
   for (const expected of ["1", "2"]) {
     const generation = client.generation([literalTenant("t")]);

@@ -37,7 +37,7 @@ for (const [names, atOnce, afterDelay] of [
     net.listen("loki", {});
     const ingesters = () =>
       new Map(names.map((name) => [name, remoteFlush(net.dialer("compactor").connect(name))]));
-    const barrier = flushBarrier({ ingesters, flushDelayMs: 1000, clock, journal: NOOP_LOGGER });
+    const barrier = flushBarrier({ ingesters, flushDelayMs: 1000, clock, logger: NOOP_LOGGER });
     assert.equal((await barrier([request])).length, atOnce);
     await clock.advance(1000);
     assert.equal((await barrier([request])).length, afterDelay);

@@ -6,7 +6,7 @@ import { FLUSH_FOR_DELETES } from "../../../cluster/rpc/methods.ts";
 import type { DeleteRequest } from "../../../model/delete-request.ts";
 import { literalTenant } from "../../../model/tenant.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import type { Journal } from "../../../ports/logger.ts";
+import type { Logger } from "../../../ports/logger.ts";
 import type { RpcHandlers, RpcPeer } from "../../../ports/rpc.ts";
 import type { FlushBarrier } from "../../../storage/compactor/delete-run.ts";
 import { deleteMessage, pendingDelete } from "./compactor-service.ts";
@@ -23,7 +23,7 @@ export interface FlushBarrierOptions {
   /** The time within which an unreachable ingester flushes and indexes a line on its own. */
   readonly flushDelayMs: number;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
 }
 
 const CALL_TIMEOUT_MS = 120_000;
@@ -32,7 +32,7 @@ export function flushBarrier({
   ingesters,
   flushDelayMs,
   clock,
-  journal,
+  logger,
 }: FlushBarrierOptions): FlushBarrier {
   return async (requests, signal) => {
     const failed: string[] = [];
@@ -47,7 +47,7 @@ export function flushBarrier({
     await Promise.all(calls);
     signal?.throwIfAborted();
     if (failed.length > 0) {
-      journal.log("warn", "delete requests wait for ingesters that failed to flush", {
+      logger.log("warn", "delete requests wait for ingesters that failed to flush", {
         ingesters: failed.join(","),
       });
       return [];
@@ -56,7 +56,7 @@ export function flushBarrier({
     const ready = requests.filter(({ createdMs }) => createdMs + flushDelayMs <= clock.nowMs());
     if (ready.length < requests.length) {
       const newestMs = requests.reduce((max, { createdMs }) => Math.max(max, createdMs), 0);
-      journal.log("warn", "delete requests wait until ingesters have flushed by themselves", {
+      logger.log("warn", "delete requests wait until ingesters have flushed by themselves", {
         until: new Date(newestMs + flushDelayMs).toISOString(),
         reason: unconfirmed.join("; ") || "no ingester can be asked",
       });

@@ -54,7 +54,7 @@ function setup(baseLimits: Partial<Limits> = {}) {
     limits,
     codecs: portableCodecs,
     clock,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     meter: NOOP_METER,
   });
   const net = new SimRpc({ clock });

@@ -147,7 +147,7 @@ export class SimCluster {
     const mistake = this.#mistake;
     const codec = withCodecBug(ringCodec(clock, 300_000), mistake);
     const store = new KeyValueStore([codec], NOOP_LOGGER);
-    const deps = { clock, random: this.random, journal: NOOP_LOGGER, meter: NOOP_METER };
+    const deps = { clock, random: this.random, logger: NOOP_LOGGER, meter: NOOP_METER };
     const gossip = new GossipMember({
       self: {
         name: `${name}-${member.boots}`,
@@ -171,7 +171,7 @@ export class SimCluster {
         mistake === "nobody looks for lost members" || gossip.hasAliveMember(to),
       settings: { pauseMinMs: 1000, pauseMaxMs: 60_000, triesMax: 10, rejoinMs: 0 },
       clock,
-      journal: NOOP_LOGGER,
+      logger: NOOP_LOGGER,
       signal: ending.signal,
     };
     void joinOnce(joining).then(async (reached) => {
@@ -216,7 +216,7 @@ export class SimCluster {
       limits,
       codecs: portableCodecs,
       clock,
-      journal: NOOP_LOGGER,
+      logger: NOOP_LOGGER,
       meter: NOOP_METER,
     });
     const lifecycle = new IngesterLifecycle(
@@ -234,7 +234,7 @@ export class SimCluster {
       key: KEY,
       clock,
       random: this.random,
-      journal: NOOP_LOGGER,
+      logger: NOOP_LOGGER,
       self: { id: name, address: rpcAddress, zone: "" },
       settings: {
         ...DEFAULT_LIFECYCLER,

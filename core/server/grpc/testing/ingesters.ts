@@ -154,7 +154,7 @@ export class TestIngesters {
       limits,
       codecs: portableCodecs,
       clock,
-      journal: NOOP_LOGGER,
+      logger: NOOP_LOGGER,
       meter: NOOP_METER,
     });
     const source = new IngesterSource(ingester);

@@ -66,7 +66,7 @@ export async function createReplicaCluster(
     limits,
     codecs,
     clock: new SimClock(now),
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     objects: new MemoryObjectStore(),
     form: "plain",
     indexPrefix: "index/",

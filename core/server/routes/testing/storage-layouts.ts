@@ -85,7 +85,7 @@ export async function createLayoutQuerier(
     limits: LIMITS,
     codecs: portableCodecs,
     clock,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
   };
   const bucket = new Bucket({
     ...deps,

@@ -79,7 +79,7 @@ export class CompactorTestEnv {
     this.requests = new BucketDeleteRequests({
       objects: this.objects,
       clock: this.clock,
-      journal: NOOP_LOGGER,
+      logger: NOOP_LOGGER,
     });
   }
 
@@ -146,7 +146,7 @@ export class CompactorTestEnv {
       schema: SCHEMA,
       codecs: CODECS,
       clock: this.clock,
-      journal: NOOP_LOGGER,
+      logger: NOOP_LOGGER,
       meter: NOOP_METER,
       random: new Random(7),
       tenantLimits: {
@@ -245,7 +245,7 @@ export class CompactorTestEnv {
       objects: this.objects,
       codecs: CODECS,
       clock: this.clock,
-      journal: NOOP_LOGGER,
+      logger: NOOP_LOGGER,
       limits: { of: () => DEFAULT_LIMITS },
       schema: SCHEMA,
       form: "plain",

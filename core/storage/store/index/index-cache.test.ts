@@ -8,7 +8,7 @@ import { InMemoryServer, START } from "../../../../fixtures/http/in-memory-serve
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
-import type { Journal } from "../../../ports/logger.ts";
+import type { Logger } from "../../../ports/logger.ts";
 import { NOOP_METER } from "../../../ports/meter.ts";
 import type { GetOptions } from "../../../ports/object-store.ts";
 import { SimClock } from "../../../sim/clock.ts";
@@ -64,13 +64,13 @@ class TestEnv {
   boot({ readyDays = 0, tenants = {}, readersBytes = 1 << 20 }: BootOptions = {}): Machine {
     const { clock } = this;
     const lines: string[] = [];
-    const journal: Journal = { log: (_, message) => lines.push(message) };
-    const cache = new IndexCache({ folder: this.disk, clock, journal, ttlMs: DAY });
+    const logger: Logger = { log: (_, message) => lines.push(message) };
+    const cache = new IndexCache({ folder: this.disk, clock, logger, ttlMs: DAY });
     const bucket = new Bucket({
       objects: this.remote,
       codecs: portableCodecs,
       clock,
-      journal,
+      logger,
       limits: { of: () => DEFAULT_LIMITS },
       form: "plain",
       indexPrefix: "index/",
@@ -81,7 +81,7 @@ class TestEnv {
       files: bucket.files,
       cache,
       clock,
-      journal,
+      logger,
       meter: NOOP_METER,
       resyncMs: 300_000,
       ready: {

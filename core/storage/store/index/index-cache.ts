@@ -9,7 +9,7 @@ import { crc32c } from "../../../lib/bytes/crc32c.ts";
 import { Corrupt, Unavailable } from "../../../model/errors.ts";
 import { groupBy } from "../../../model/maps.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import type { Journal } from "../../../ports/logger.ts";
+import type { Logger } from "../../../ports/logger.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { listKeys } from "../objects/list-keys.ts";
 
@@ -17,7 +17,7 @@ export interface IndexCacheOptions {
   /** The cache directory. */
   readonly folder: ObjectStore;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   /** Tables not queried for this long are evicted. */
   readonly ttlMs: number;
 }
@@ -43,7 +43,7 @@ export class IndexCache {
     const bytes = await this.#ignoreDiskErrors(() => this.#options.folder.get(name));
     if (bytes !== undefined && fileName(path, bytes) === name) return bytes;
     const fields = { file: name, bytes: bytes?.length ?? 0 };
-    this.#options.journal.log("warn", "cached index file is damaged, fetching it again", fields);
+    this.#options.logger.log("warn", "cached index file is damaged, fetching it again", fields);
     await this.remove([path]);
     return undefined;
   }
@@ -83,13 +83,13 @@ export class IndexCache {
 
   /** Removes the tables that have not been queried for `ttlMs`. */
   async expire(): Promise<void> {
-    const { clock, journal, ttlMs } = this.#options;
+    const { clock, logger, ttlMs } = this.#options;
     for (const [table, paths] of await this.tables()) {
       if ((this.#usedMs.get(table) ?? 0) > clock.nowMs() - ttlMs) continue;
       this.#usedMs.delete(table);
       await this.remove(paths);
       const fields = { "table-name": table, files: paths.length };
-      journal.log("info", "cleaned up unused index table", fields);
+      logger.log("info", "cleaned up unused index table", fields);
     }
   }
 
@@ -109,7 +109,7 @@ export class IndexCache {
       return await work();
     } catch (error) {
       if (!(error instanceof Unavailable) && !(error instanceof Corrupt)) throw error;
-      this.#options.journal.log("warn", "index cache", { err: error.message });
+      this.#options.logger.log("warn", "index cache", { err: error.message });
       return undefined;
     }
   }

@@ -6,7 +6,7 @@
 import { type CacheRegion, MemoryCache, type Sized } from "../../../lib/cache/cache.ts";
 import type { SchemaVersion } from "../../../model/schema.ts";
 import { type Codecs, ENCODINGS } from "../../../ports/codecs.ts";
-import type { Journal } from "../../../ports/logger.ts";
+import type { Logger } from "../../../ports/logger.ts";
 import { type Meter, NOOP_METER } from "../../../ports/meter.ts";
 import { IndexReader } from "../../tsdb/reader.ts";
 import { GZIP_SUFFIX, isBoltKey, parseIndexKey, TENANT_LABEL } from "../../tsdb/table.ts";
@@ -39,7 +39,7 @@ export interface IndexFilesOptions extends IndexCacheSettings, ListingsOptions {
   /** The key prefix of the tables, such as `index/`. */
   readonly prefix: string;
   readonly memory?: MemoryCache;
-  readonly journal?: Journal;
+  readonly logger?: Logger;
   readonly meter?: Meter;
 }
 
@@ -146,7 +146,7 @@ export class IndexFiles {
    * the files are stored, and a writer may lack the permission to list.
    */
   async waitUntilListed(keys: readonly string[]): Promise<void> {
-    const { clock, journal } = this.#options;
+    const { clock, logger } = this.#options;
     const deadlineMs = clock.ticksMs() + LISTED_WAIT_MS;
     const pending = [...keys];
     let errors: unknown[] = [];
@@ -161,7 +161,7 @@ export class IndexFiles {
       }
     }
     if (pending.length === 0) return;
-    journal?.log("warn", "an uploaded index file is not listed yet; other processes may miss it", {
+    logger?.log("warn", "an uploaded index file is not listed yet; other processes may miss it", {
       file: pending.at(-1),
       err: errors.at(-1) ?? "the store's listing lags by more than a minute",
     });
@@ -190,7 +190,7 @@ export class IndexFiles {
 
   /** Fetches a file from the bucket and puts it into the disk cache. */
   async download(key: string): Promise<IndexReader | undefined> {
-    const { objects, codecs, cache, clock, prefix, journal } = this.#options;
+    const { objects, codecs, cache, clock, prefix, logger } = this.#options;
     const startMs = clock.ticksMs();
     const { table, tenant } = parseIndexKey(prefix, key) ?? {};
     const found = await fetchStoredIndex({ key, tenant }, { objects, codecs });
@@ -198,7 +198,7 @@ export class IndexFiles {
       this.#listings.gone(key, `${prefix}${table}/`);
       return undefined;
     }
-    journal?.log(cache === undefined ? "debug" : "info", "downloaded file", {
+    logger?.log(cache === undefined ? "debug" : "info", "downloaded file", {
       "table-name": table,
       file: key,
       bytes: found.stored.length,

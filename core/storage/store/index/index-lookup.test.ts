@@ -40,7 +40,7 @@ async function lookUp(objects: ChangingStore): Promise<{ chunks: number; warning
     objects,
     codecs: portableCodecs,
     clock: new SimClock(START),
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     limits: { of: () => DEFAULT_LIMITS },
     form: "plain",
     indexPrefix: "index/",

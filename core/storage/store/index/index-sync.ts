@@ -6,7 +6,7 @@
 import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
 import { DAY_MS } from "../../../model/schema.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import type { Journal } from "../../../ports/logger.ts";
+import type { Logger } from "../../../ports/logger.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import { parseIndexKey, tableNumber } from "../../tsdb/table.ts";
 import { counted } from "../metered.ts";
@@ -19,7 +19,7 @@ export interface IndexSyncOptions {
   readonly files: IndexFiles;
   readonly cache: IndexCache;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
   readonly resyncMs: number;
   readonly ready: ReadyDays;
@@ -56,7 +56,7 @@ export class IndexSync {
 
   /** Syncs once. A failure is logged and left to the next sync. */
   async sync(): Promise<void> {
-    const { files, cache, clock, journal, meter } = this.#options;
+    const { files, cache, clock, logger, meter } = this.#options;
     const startMs = clock.ticksMs();
     await counted(meter, "loki_tsdb_shipper_tables_sync_operation_total", async () => {
       const cached = await cache.tables();
@@ -68,12 +68,12 @@ export class IndexSync {
       }
       const seconds = (clock.ticksMs() - startMs) / 1000;
       meter.gauge("loki_tsdb_shipper_tables_download_operation_duration_seconds", seconds);
-    }).catch((err) => journal.log("error", "syncing index tables failed", { err }));
+    }).catch((err) => logger.log("error", "syncing index tables failed", { err }));
   }
 
   /** Syncs the multi-tenant files and those of tenants that are cached or must be prefetched. */
   async #syncTable(table: string, cached: readonly string[]): Promise<void> {
-    const { files, cache, journal } = this.#options;
+    const { files, cache, logger } = this.#options;
     const { folders, keys } = await files.folder(table, { fresh: true });
     const cachedTenants = new Set(cached.map((path) => parseIndexKey("", path)?.tenant));
     const wanted = [...keys];
@@ -81,13 +81,13 @@ export class IndexSync {
       if (!cachedTenants.has(tenant) && !this.#shouldPrefetch(table, tenant)) continue;
       wanted.push(...(await files.folder(`${table}/${tenant}`, { fresh: true })).keys);
     }
-    journal.log("debug", "listed files", { "table-name": table, count: wanted.length });
+    logger.log("debug", "listed files", { "table-name": table, count: wanted.length });
     await mapConcurrent(wanted, CONCURRENT_FETCHES, async (file) => {
       try {
         if (!(await cache.has(files.cachePath(file)))) await files.download(file);
       } catch (err) {
         // One bad file must not stop the others.
-        journal.log("error", "downloading an index file failed", { file, err });
+        logger.log("error", "downloading an index file failed", { file, err });
       }
     });
     const listed = new Set(wanted.map((key) => files.cachePath(key)));

@@ -10,7 +10,7 @@ import {
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { ENCODINGS } from "../../../ports/codecs.ts";
-import type { Journal } from "../../../ports/logger.ts";
+import type { Logger } from "../../../ports/logger.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
 import { Buckets } from "../objects/buckets.ts";
 import { takeOverBoltIndex } from "./loki-takeover.ts";
@@ -33,11 +33,11 @@ test("leftover BoltDB files are uploaded under the names that Loki would use", a
   await folder.put("index_19660/1698600000", utf8("cut"));
   await folder.put("strange_19658/1698600000", readFileSync(import.meta.filename));
   const logs: string[] = [];
-  const journal: Journal = {
+  const logger: Logger = {
     log: (_, message, fields) => void logs.push(`${message} ${fields?.["file"]}`),
   };
   const buckets = new Buckets([openTestBucket(objects, { schema })]);
-  assert.equal(await takeOverBoltIndex({ folder, buckets, journal }, portableCodecs), 2);
+  assert.equal(await takeOverBoltIndex({ folder, buckets, logger }, portableCodecs), 2);
   const keys = (await Array.fromAsync(objects.list("index/"))).map(({ key }) => key);
   assert.deepEqual(keys, [
     "index/index_19658/vm-1700000000000000000-1698500000.gz",

@@ -12,7 +12,7 @@ import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { DAY_MS, type Schema } from "../../../model/schema.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import { ENCODINGS } from "../../../ports/codecs.ts";
-import type { Journal } from "../../../ports/logger.ts";
+import type { Logger } from "../../../ports/logger.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
 import { frameRecord } from "../../wal/frame.ts";
@@ -50,19 +50,19 @@ async function setUp() {
       ).slice();
   }
   const logs: string[] = [];
-  const journal: Journal = {
+  const logger: Logger = {
     log: (level, message) => void (level === "debug" || logs.push(`${level} ${message}`)),
   };
-  return { objects, index, folder: new MemoryObjectStore(), journal, logs };
+  return { objects, index, folder: new MemoryObjectStore(), logger, logs };
 }
 
 type TestEnv = Awaited<ReturnType<typeof setUp>>;
 
-function openBuckets({ objects, journal }: TestEnv): Buckets {
+function openBuckets({ objects, logger }: TestEnv): Buckets {
   return new Buckets([
     new Bucket({
       objects,
-      journal,
+      logger,
       codecs: portableCodecs,
       clock: new SimClock(START),
       schema: SCHEMA,
@@ -90,8 +90,8 @@ async function streams(env: TestEnv): Promise<Record<string, number>> {
 }
 
 async function takeOver(env: TestEnv): Promise<void> {
-  const { folder, journal } = env;
-  await takeOverTsdbIndex({ folder, buckets: openBuckets(env), journal });
+  const { folder, logger } = env;
+  await takeOverTsdbIndex({ folder, buckets: openBuckets(env), logger });
 }
 
 /** Parses the bucket's chunk keys, `fake/<fingerprint>/<from>:<through>:<checksum>`. */

@@ -12,7 +12,7 @@ import { fromUtf8 } from "../../../lib/bytes/text.ts";
 import { Corrupt } from "../../../model/errors.ts";
 import { groupBy } from "../../../model/maps.ts";
 import { type Codecs, ENCODINGS } from "../../../ports/codecs.ts";
-import type { Journal } from "../../../ports/logger.ts";
+import type { Logger } from "../../../ports/logger.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { IndexReader } from "../../tsdb/reader.ts";
 import { boltIngesterName, parseFileName } from "../../tsdb/table.ts";
@@ -26,7 +26,7 @@ interface TakeoverDeps {
   /** The active index directory. */
   readonly folder: ObjectStore;
   readonly buckets: Buckets;
-  readonly journal: Journal;
+  readonly logger: Logger;
 }
 
 const TSDB_FILE = /^multitenant\/([^/]+)\/([^/]+\.tsdb)$/;
@@ -42,7 +42,7 @@ export async function takeOverTsdbIndex(deps: TakeoverDeps): Promise<void> {
   });
   const chunks = await uploadHeads(deps);
   if (files > 0 || chunks > 0) {
-    deps.journal.log("info", "took over the index that an earlier Loki left", { files, chunks });
+    deps.logger.log("info", "took over the index that an earlier Loki left", { files, chunks });
   }
 }
 
@@ -65,7 +65,7 @@ type Upload = { name: string; reader: IndexReader; packed?: Uint8Array };
 
 /** A damaged file stays and is logged; an uploaded one is removed, unless it is kept as a copy. */
 async function uploadFiles(
-  { folder, buckets, journal }: TakeoverDeps,
+  { folder, buckets, logger }: TakeoverDeps,
   keys: readonly string[],
   open: (file: string, bytes: Uint8Array) => Promise<Upload>,
 ): Promise<number> {
@@ -85,16 +85,16 @@ async function uploadFiles(
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
       const fields = { file: key, err: error.message };
-      journal.log("warn", "index file of an earlier Loki is left alone", fields);
+      logger.log("warn", "index file of an earlier Loki is left alone", fields);
     }
   }
   return count;
 }
 
-async function uploadHeads({ folder, buckets, journal }: TakeoverDeps): Promise<number> {
+async function uploadHeads({ folder, buckets, logger }: TakeoverDeps): Promise<number> {
   // Key order is segment order, since their names are numbers of one length.
   const keys = await listKeys(folder, "wal/", WAL_SEGMENT);
-  const warn = (what: string) => journal.log("warn", "damage in a head's log", { what });
+  const warn = (what: string) => logger.log("warn", "damage in a head's log", { what });
   let count = 0;
   for (const segments of groupBy(keys, (key) => key.slice(0, key.lastIndexOf("/"))).values()) {
     const chunks = await readHeadLog(folder, segments, warn);

@@ -20,7 +20,7 @@ test("a restarted ingester reports only its own recently uploaded chunks", async
   const startIngester = (instance: string) => {
     const uploader = `${instance}-${clock.now()}`;
     const location = { objects, form: "plain", indexPrefix: "index/", uploader } as const;
-    const deps = { schema: SIM_SCHEMA, limits: { of: () => DEFAULT_LIMITS }, journal: NOOP_LOGGER };
+    const deps = { schema: SIM_SCHEMA, limits: { of: () => DEFAULT_LIMITS }, logger: NOOP_LOGGER };
     const buckets = new Buckets([
       new Bucket({ ...deps, ...location, codecs: portableCodecs, clock }),
     ]);

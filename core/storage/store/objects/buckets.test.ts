@@ -45,7 +45,7 @@ function openBuckets(stores: Stores): Buckets {
     codecs: portableCodecs,
     clock,
     limits: LIMITS,
-    journal: NOOP_LOGGER,
+    logger: NOOP_LOGGER,
     schema: SCHEMA,
   };
   const make = (name: string, objects: MemoryObjectStore, form: "filesystem" | "plain") =>
@@ -66,7 +66,7 @@ function openBuckets(stores: Stores): Buckets {
 /** Stores one chunk of stream `{app}` with a line at each offset, in minutes from the boundary. */
 async function store(stores: Stores, app: string, minutes: readonly number[]): Promise<void> {
   const settings = { ...DEFAULT_INGESTER, maxChunkAgeMs: 10 * DAY_MS };
-  const deps = { limits: LIMITS, codecs: portableCodecs, clock, journal: NOOP_LOGGER };
+  const deps = { limits: LIMITS, codecs: portableCodecs, clock, logger: NOOP_LOGGER };
   const ingester = new Ingester({ ...deps, settings, schema: SCHEMA, meter: NOOP_METER });
   const labels = createLabels({ app });
   const texts = minutes.map((minute) => `${app} ${minute}`);

@@ -9,7 +9,7 @@ import { MemoryObjectStore } from "../../../sim/store.ts";
 import { StoreCalls } from "./shutdown-timeout.ts";
 
 objectStoreContract("among calls", async () =>
-  new StoreCalls({ clock: new SimClock(), journal: NOOP_LOGGER }).through(new MemoryObjectStore()),
+  new StoreCalls({ clock: new SimClock(), logger: NOOP_LOGGER }).through(new MemoryObjectStore()),
 );
 
 const BOUNDS = { silenceMs: 3000, totalMs: 20_000 };
@@ -20,7 +20,7 @@ function setUp() {
   const logs: string[] = [];
   const calls = new StoreCalls({
     clock,
-    journal: { log: (level, _, fields) => logs.push(`${level} ${JSON.stringify(fields)}`) },
+    logger: { log: (level, _, fields) => logs.push(`${level} ${JSON.stringify(fields)}`) },
   });
   const memory = new MemoryObjectStore();
   const store = calls.through(

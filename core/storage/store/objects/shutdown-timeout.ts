@@ -4,7 +4,7 @@
  */
 import { Unavailable } from "../../../model/errors.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import type { Journal } from "../../../ports/logger.ts";
+import type { Logger } from "../../../ports/logger.ts";
 import type { CallOptions, ObjectStore } from "../../../ports/object-store.ts";
 
 export interface ShutdownTimeouts {
@@ -16,7 +16,7 @@ export interface ShutdownTimeouts {
 
 export class StoreCalls {
   readonly #clock: Clock;
-  readonly #journal: Journal;
+  readonly #logger: Logger;
   readonly #abort = new AbortController();
   /** A query makes thousands of calls with one signal, and combining signals is slow. */
   readonly #combined = new WeakMap<AbortSignal, AbortSignal>();
@@ -24,9 +24,9 @@ export class StoreCalls {
   /** The time of the last response, or of the first call after an idle period. */
   #lastProgressMs = 0;
 
-  constructor({ clock, journal }: { readonly clock: Clock; readonly journal: Journal }) {
+  constructor({ clock, logger }: { readonly clock: Clock; readonly logger: Logger }) {
     this.#clock = clock;
-    this.#journal = journal;
+    this.#logger = logger;
   }
 
   /** Wraps a store so that its calls are tracked. */
@@ -67,7 +67,7 @@ export class StoreCalls {
         continue;
       }
       const afterMs = Math.round(nowMs - startMs);
-      this.#journal.log("warn", "calls to the store are ended, for this process is to stop", {
+      this.#logger.log("warn", "calls to the store are ended, for this process is to stop", {
         calls: this.#inFlight,
         after_ms: afterMs,
       });

@@ -7,7 +7,7 @@ import { Corrupt } from "../../../model/errors.ts";
 import type { Labels } from "../../../model/labels.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Codecs } from "../../../ports/codecs.ts";
-import type { Journal } from "../../../ports/logger.ts";
+import type { Logger } from "../../../ports/logger.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { decodeObject } from "../../chunk/object.ts";
@@ -55,7 +55,7 @@ export interface BuildContext {
   readonly startBuild: StartBuild;
   readonly codecs: Codecs;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
   readonly signal?: AbortSignal | undefined;
   /** Called for each chunk that is read, with the reason if it is unusable. */
@@ -139,7 +139,7 @@ async function writeSegment(
 }
 
 function reportUnusable(chunk: ChunkLocation, err: string, context: BuildContext): void {
-  context.journal.log("warn", "chunk is not indexed", { key: context.chunks.keyOf(chunk), err });
+  context.logger.log("warn", "chunk is not indexed", { key: context.chunks.keyOf(chunk), err });
   context.onChunk?.(chunk, err);
 }
 

@@ -11,7 +11,7 @@ import type {
 } from "../../../ports/chunk-index.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Codecs } from "../../../ports/codecs.ts";
-import type { Journal } from "../../../ports/logger.ts";
+import type { Logger } from "../../../ports/logger.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { openSegment, type Segment } from "../../segment/reader.ts";
@@ -41,7 +41,7 @@ export interface CatalogOptions extends CatalogSettings {
   readonly memory: MemoryCache;
   readonly codecs: Codecs;
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly meter: Meter;
 }
 
@@ -186,7 +186,7 @@ export class SegmentCatalog implements ChunkIndex {
   }
 
   #discard(file: SegmentFile, error: Corrupt): void {
-    const { objects, journal, meter, marksDamage } = this.#options;
+    const { objects, logger, meter, marksDamage } = this.#options;
     const { key } = file;
     this.#footers.delete(key);
     if (error instanceof SegmentGone) {
@@ -196,20 +196,20 @@ export class SegmentCatalog implements ChunkIndex {
     if (this.#damaged.has(key)) return;
     this.#damaged.add(key);
     meter.count("lokits_segments_damaged_total", 1);
-    journal.log("warn", "index segment is damaged, its chunks are scanned", {
+    logger.log("warn", "index segment is damaged, its chunks are scanned", {
       key,
       err: error.message,
     });
     if (!marksDamage) return;
     objects
       .put(key + DAMAGED_SUFFIX, new Uint8Array())
-      .catch((err) => journal.log("warn", "failed to mark index segment for repair", { key, err }));
+      .catch((err) => logger.log("warn", "failed to mark index segment for repair", { key, err }));
   }
 
   /** An outage is reported by the store client, and by the chunk reads that follow. */
   #logFailure(key: string, err: unknown): void {
     const level = err instanceof Unavailable ? "debug" : "warn";
-    this.#options.journal.log(level, "failed to read index segments", { key, err });
+    this.#options.logger.log(level, "failed to read index segments", { key, err });
   }
 }
 

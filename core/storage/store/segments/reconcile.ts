@@ -164,7 +164,7 @@ async function survey(partition: Partition, context: ReconcileContext, counts: S
     if (segment instanceof Corrupt) {
       state.isDamaged = true;
       if (!file.isMarkedDamaged) context.meter.count("lokits_segments_damaged_total", 1);
-      context.journal.log("warn", "index segment is damaged", {
+      context.logger.log("warn", "index segment is damaged", {
         key: file.key,
         err: segment.message,
       });

@@ -136,7 +136,7 @@ export class SegmentWriter {
   }
 
   async #write(batch: Batch): Promise<void> {
-    const { journal, onWritten } = this.#options;
+    const { logger, onWritten } = this.#options;
     const { signal } = this.#closed;
     try {
       signal.throwIfAborted();
@@ -145,8 +145,8 @@ export class SegmentWriter {
     } catch (err) {
       this.#droppedChunks += batch.chunks.size;
       const fields = { user: batch.tenant, chunks: batch.chunks.size };
-      if (signal.aborted) journal.log("info", "index segment is left to the compactor", fields);
-      else journal.log("warn", "failed to write index segment", { ...fields, err });
+      if (signal.aborted) logger.log("info", "index segment is left to the compactor", fields);
+      else logger.log("warn", "failed to write index segment", { ...fields, err });
     } finally {
       this.#queued.delete(batch);
       this.#account(-batch.chunks.size, -batch.bufferedBytes);

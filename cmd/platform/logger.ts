@@ -1,13 +1,10 @@
 /** This program's own log: lines on stderr, with Loki's keys. */
 
-import type { Journal, Level } from "../../core/ports/logger.ts";
+import type { Level, Logger } from "../../core/ports/logger.ts";
 import { createLogger } from "../../core/server/telemetry/logger.ts";
 import { runtime } from "./runtime.ts";
 
-export function stderrJournal(
-  level: Level = "info",
-  format: "logfmt" | "json" = "logfmt",
-): Journal {
+export function stderrLogger(level: Level = "info", format: "logfmt" | "json" = "logfmt"): Logger {
   return createLogger({
     clock: runtime.clock,
     level,

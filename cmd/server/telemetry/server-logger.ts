@@ -5,13 +5,13 @@ import { createLogger, type LineLogger } from "../../../core/server/telemetry/lo
 import { runtime } from "../../platform/runtime.ts";
 import type { AppSettings } from "../config.ts";
 
-export function openJournal(settings: AppSettings, meter: Meter): LineLogger {
+export function openLogger(settings: AppSettings, meter: Meter): LineLogger {
   const { loaded, logLevel: level, logFormat: format, warnings } = settings;
   const { clock } = runtime;
   const write = (line: string) => process.stderr.write(`${line}\n`);
-  const journal = createLogger({ clock, level, format, write, meter, callers: true });
-  for (const warning of warnings) journal.log("warn", warning);
+  const logger = createLogger({ clock, level, format, write, meter, callers: true });
+  for (const warning of warnings) logger.log("warn", warning);
   const misses = describeMissingDrilldownFeatures(loaded.config, loaded.isSet);
-  if (misses !== undefined) journal.log("info", misses);
-  return journal;
+  if (misses !== undefined) logger.log("info", misses);
+  return logger;
 }
