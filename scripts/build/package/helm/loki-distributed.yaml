@@ -4,7 +4,7 @@ loki:
   image:
     registry: registry.example
     repository: lokits
-    tag: 0.1.0
+    tag: local
 
 # lokits does not need it. Retention is the compactor's.
 tableManager: {enabled: false}

@@ -3,7 +3,7 @@ loki:
   image:
     registry: registry.example
     repository: lokits
-    tag: 0.1.0
+    tag: local
     # A digest of Loki's image would win over the tag.
     digest: null
   ui:
