@@ -26,7 +26,7 @@ import { FilteredSource } from "../../core/storage/deletes/filtered-source.ts";
 import { Bucket } from "../../core/storage/store/bucket.ts";
 import { discoverSchema } from "../../core/storage/store/index/discover-schema.ts";
 import { BUILD } from "../platform/version.ts";
-import { createUiSource } from "../server/page-files.ts";
+import { createUiSource } from "../server/ui-files.ts";
 import { createEdgeAuth } from "./auth.ts";
 import { type Bindings, createBindingReader } from "./bindings.ts";
 import { codecs } from "./codecs.ts";

@@ -38,6 +38,7 @@ import { openRemoteDeletes } from "./compactor/remote-deletes.ts";
 import { wireRetentionRoutes } from "./compactor/retention.ts";
 import type { AppSettings } from "./config.ts";
 import { initDataFolder } from "./data-folder.ts";
+import { openServer, type ServerDeps } from "./http-server.ts";
 import { openForwarding } from "./ingest/distributor.ts";
 import {
   createIngesterModule,
@@ -53,7 +54,6 @@ import { Patterns } from "./query/patterns.ts";
 import { queryMemory } from "./query/query-memory.ts";
 import { createWorkerModule, openScheduler } from "./query/query-queue.ts";
 import { evaluatesLocally, openRuler } from "./ruler/ruler.ts";
-import { openServer, type ServerDeps } from "./server.ts";
 import { makeChunkFolder } from "./storage/chunk-folder.ts";
 import { fetchBounds, ServedStore } from "./storage/served-store.ts";
 import { openMetrics } from "./telemetry/metrics.ts";

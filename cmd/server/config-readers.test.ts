@@ -243,8 +243,8 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "ruler.remote_write": "enabled client clients add_org_id_header",
     "ruler.wal": "max_age",
   },
-  "cmd/server/page-files.ts": { page: "queries grafana_url ask_above" },
-  "cmd/server/server.ts": {
+  "cmd/server/ui-files.ts": { page: "queries grafana_url ask_above" },
+  "cmd/server/http-server.ts": {
     page: "enabled",
     server: "http_server_idle_timeout http_server_write_timeout",
   },
@@ -257,7 +257,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "storage_config.tsdb_shipper": "shared_store shared_store_key_prefix",
     "storage_config.boltdb_shipper": "shared_store shared_store_key_prefix",
   },
-  "cmd/server/cluster/stream-rates.ts": {
+  "cmd/server/ingest/distributor.ts": {
     "distributor.rate_store": "stream_rate_update_interval",
   },
   "core/server/settings/limits-page.ts": {

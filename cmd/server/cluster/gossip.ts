@@ -21,10 +21,9 @@ import type { RingStore } from "../../../core/ports/ring.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { clusterAuth } from "../auth/cluster-auth.ts";
-import { advertisable, joinHost } from "./member-address.ts";
+import { advertisable, joinHost, wildcardHost } from "./member-address.ts";
 import { readMemberTls } from "./member-tls.ts";
 import { includesPeer, resolveSeeds } from "./seeds.ts";
-import { wildcardHost } from "./wildcard-host.ts";
 
 export interface Gossip {
   readonly member: GossipMember;

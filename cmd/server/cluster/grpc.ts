@@ -15,7 +15,7 @@ import { withKeysInError } from "../../platform/error-keys.ts";
 import { meteredHandlers } from "../../platform/request-metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { clusterAuth, hasGrpcMtls } from "../auth/cluster-auth.ts";
-import { wildcardHost } from "./wildcard-host.ts";
+import { wildcardHost } from "./member-address.ts";
 
 /** The health check always returns SERVING. */
 const SERVING = handleUnary(HEALTH.check, async () => ({ status: 1 }));

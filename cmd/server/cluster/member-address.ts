@@ -1,4 +1,6 @@
 /** Chooses the address to advertise when none is configured. */
+
+import { createServer } from "node:net";
 import { networkInterfaces } from "node:os";
 
 /**
@@ -23,4 +25,15 @@ export function advertisable(addresses: readonly { readonly address: string }[])
 
 export function joinHost(host: string, port: number): string {
   return `${host.includes(":") ? `[${host}]` : host}:${port}`;
+}
+
+// Chooses the wildcard address for listening on all interfaces.
+
+/** `::` accepts both IP families, but cannot be bound on a system without IPv6. */
+export function wildcardHost(): Promise<string> {
+  return new Promise((resolve) => {
+    const probe = createServer((socket) => socket.destroy());
+    probe.once("error", () => resolve("0.0.0.0"));
+    probe.listen({ host: "::", port: 0 }, () => probe.close(() => resolve("::")));
+  });
 }

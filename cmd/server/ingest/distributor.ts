@@ -3,10 +3,14 @@
 import { callUnary } from "../../../core/cluster/rpc/call.ts";
 import { HEALTH } from "../../../core/cluster/rpc/methods.ts";
 import type { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
+import type { Config } from "../../../core/config/config.ts";
 import { remotePusher } from "../../../core/ingest/distributor/push-client.ts";
+import { RateStore } from "../../../core/ingest/distributor/rate-store.ts";
 import { remoteRates } from "../../../core/ingest/distributor/rates-client.ts";
 import { RingPusher } from "../../../core/ingest/distributor/ring-pusher.ts";
 import type { Ingester } from "../../../core/ingest/ingester/ingester.ts";
+import type { Clock } from "../../../core/ports/clock.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { Pusher } from "../../../core/ports/pusher.ts";
 import type { StreamRateSource } from "../../../core/ports/stream-rates.ts";
@@ -78,4 +82,23 @@ export function openForwarding(settings: AppSettings, deps: ForwardingDeps): For
         : [],
     distributors: () => Math.max(1, distributors.healthy("reporting").length),
   };
+}
+
+// Starts the distributor's store of stream rates.
+
+/** The store polls the ingesters until the signal aborts. */
+export function startRateStore(
+  sources: () => readonly StreamRateSource[],
+  deps: { config: Config; clock: Clock; meter: Meter; logger: Logger; signal: AbortSignal },
+): RateStore {
+  const { config, clock, meter, logger, signal } = deps;
+  const store = new RateStore({
+    sources,
+    clock,
+    meter,
+    logger,
+    intervalMs: config.ms("distributor.rate_store.stream_rate_update_interval"),
+  });
+  void store.run(signal);
+  return store;
 }

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { arch, hostname, platform } from "node:os";
 import type { Config } from "../../../core/config/config.ts";
 import type { Ingester } from "../../../core/ingest/ingester/ingester.ts";
-import type { IngesterLifecycle } from "../../../core/ingest/ingester/lifecycle.ts";
+import type { IngesterLifecycle, IngesterPhase } from "../../../core/ingest/ingester/lifecycle.ts";
 import { gaugeMemory } from "../../../core/ingest/ingester/metrics.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
@@ -13,7 +13,6 @@ import { FAMILIES } from "../../../core/server/telemetry/metric-families.ts";
 import { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { BUILD } from "../../platform/version.ts";
-import { MEMBER_STATES } from "../cluster/member-states.ts";
 import { memoryCache } from "../storage/caches.ts";
 
 export function openMetrics(config: Config): Metrics {
@@ -155,3 +154,13 @@ function gaugeLinux(meter: Meter): void {
     // A sandbox without /proc omits these metrics.
   }
 }
+
+// The ring state for each phase of the ingester's lifecycle.
+
+const MEMBER_STATES: Readonly<Record<IngesterPhase["name"], string>> = {
+  new: "PENDING",
+  replaying: "PENDING",
+  running: "ACTIVE",
+  stopping: "LEAVING",
+  stopped: "LEAVING",
+};

@@ -4,8 +4,7 @@
  */
 
 import { LineBounds } from "../../analysis/logfile/line-splitter.ts";
-import { decompressBody, openBody, type PushBody } from "../../ingest/codec/body.ts";
-import { openOtlpBody } from "../../ingest/codec/otlp-body.ts";
+import { decompressBody, openBody, openOtlpBody, type PushBody } from "../../ingest/codec/body.ts";
 import { compileOtlpRules } from "../../ingest/codec/otlp-rules.ts";
 import { OtlpStreams } from "../../ingest/codec/otlp-streams.ts";
 import { BATCH_HEADER, IdempotencyCache } from "../../ingest/distributor/idempotency.ts";

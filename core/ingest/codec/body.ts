@@ -11,7 +11,9 @@ import { BadRequest, Corrupt, LimitExceeded, TooLarge } from "../../model/errors
 import { type Codecs, ENCODINGS, type Encoding } from "../../ports/codecs.ts";
 import { jsonSteps } from "./decode-json.ts";
 import { protoSteps } from "./decode-proto.ts";
-import { parseMediaType } from "./media-type.ts";
+import { otlpJsonSteps } from "./otlp-json.ts";
+import { otlpProtoSteps } from "./otlp-proto.ts";
+import type { OtlpStreams } from "./otlp-streams.ts";
 import type { RawStream } from "./raw-stream.ts";
 
 export interface PushBody {
@@ -26,7 +28,7 @@ export interface PushBody {
 }
 
 /** A body that is decompressed but not yet decoded. */
-export interface OpenBody<T> {
+interface OpenBody<T> {
   readonly size: number;
   readonly steps: Steps<T>;
 }
@@ -153,4 +155,83 @@ function jsonHint(bytes: Uint8Array): string {
   return /^\s*\{\s*"/.test(fromUtf8(bytes, 0, Math.min(bytes.length, 64)))
     ? ", the body is JSON: it needs the header Content-Type: application/json"
     : "";
+}
+
+// The Content-Type of a push, read as strictly as Go's package mime reads it.
+
+const TOKEN = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]*/;
+const PARAMETER =
+  /^\s*;\s*[!#$%&'*+\-.^_`|~0-9A-Za-z]+=(?:[!#$%&'*+\-.^_`|~0-9A-Za-z]+|"(?:[^"\\]|\\.)*")/;
+
+/** Returns the media type without parameters. Throws BadRequest with Go's error texts. */
+export function parseMediaType(header: string): string {
+  const [before = ""] = header.split(";", 1);
+  const type = before.trim().toLowerCase();
+  checkType(type);
+  let rest = header.slice(before.length);
+  for (let match = PARAMETER.exec(rest); match !== null; match = PARAMETER.exec(rest)) {
+    rest = rest.slice(match[0].length);
+  }
+  // A trailing semicolon is allowed.
+  if (!/^\s*;?\s*$/.test(rest)) throw new BadRequest("mime: invalid media parameter");
+  return type;
+}
+
+function checkType(type: string): void {
+  const first = TOKEN.exec(type)![0];
+  if (first === "") throw new BadRequest("mime: no media type");
+  const rest = type.slice(first.length);
+  if (rest === "") return;
+  if (!rest.startsWith("/")) throw new BadRequest("mime: expected slash after first token");
+  const subtype = TOKEN.exec(rest.slice(1))![0];
+  if (subtype === "") throw new BadRequest("mime: expected token after slash");
+  if (rest.length > subtype.length + 1) {
+    throw new BadRequest("mime: unexpected content after media subtype");
+  }
+}
+
+// Decompresses an OTLP/HTTP body and picks its decoder.
+
+/**
+ * Returns the steps that decode the body. Throws BadRequest for invalid input, and LimitExceeded
+ * (413) above `sizeMax` bytes.
+ */
+export async function openOtlpBody(
+  body: PushBody,
+  builder: OtlpStreams,
+  codecs: Codecs,
+  sizeMax: number,
+): Promise<OpenBody<void>> {
+  const decode = selectDecoder(body.contentType);
+  const bytes = await decompress(body, codecs, sizeMax);
+  return { size: bytes.length, steps: decode(bytes, builder) };
+}
+
+function selectDecoder(contentType: string): (bytes: Uint8Array, builder: OtlpStreams) => Steps {
+  const [type = ""] = contentType.split(";", 1);
+  switch (type.trim().toLowerCase()) {
+    case "application/x-protobuf":
+      return otlpProtoSteps;
+    case "application/json":
+      return otlpJsonSteps;
+    default:
+      throw new BadRequest(`content type: ${contentType} is not supported`);
+  }
+}
+
+async function decompress(body: PushBody, codecs: Codecs, sizeMax: number): Promise<Uint8Array> {
+  const { bytes, contentEncoding } = body;
+  switch (contentEncoding) {
+    case "":
+      return bytes;
+    case "gzip":
+    case "zstd":
+    case "lz4":
+      if (bytes.length === 0) throw new BadRequest("EOF");
+      return await decompressBody(body, codecs, sizeMax);
+    default:
+      throw new BadRequest(
+        `unsupported content encoding ${contentEncoding}: only gzip, lz4 and zstd are supported`,
+      );
+  }
 }

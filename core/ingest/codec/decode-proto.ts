@@ -3,11 +3,10 @@
  * the body. This is the hot path for Promtail and similar agents.
  */
 
+import { toDataView } from "../../lib/bytes/copy.ts";
 import { TextCache } from "../../lib/bytes/text-cache.ts";
 import { endsStep, runStepsSync, type Steps } from "../../lib/concurrency/steps.ts";
 import { BadRequest } from "../../model/errors.ts";
-import { readEntriesFast } from "./proto-entries-fast.ts";
-import { FastMetadataReader } from "./proto-metadata-fast.ts";
 import { type RawStream, RawStreams } from "./raw-stream.ts";
 import { RowsBuilder } from "./rows-builder.ts";
 
@@ -229,5 +228,147 @@ class PushReader {
       else if (wire === WIRE_GROUP_END) depth--;
       else this.#skipValue(wire, end);
     }
+  }
+}
+
+// The fast path for protobuf entries in the layout that nearly all clients write. The general
+// decoder takes 50% longer.
+//
+// `12 size | 0a size | 08 seconds | 10 nanos | 12 size line`
+//
+// Sizes have one or two bytes, seconds five (1978 to 2038), and zero nanos are omitted.
+
+const ENTRY = 0x12;
+const TIME = 0x0a;
+const SECONDS = 0x08;
+const NANOS = 0x10;
+const LINE = 0x12;
+/** Bytes from the tag of the time to the end of its seconds. */
+const SECONDS_END = 8;
+/** The size of an entry with a one-byte line. */
+const ENTRY_MIN = 2 + SECONDS_END + 3;
+
+/**
+ * Adds entries from `at` while they have this layout, and returns the offset of the first other
+ * field. Only `rows` can throw.
+ */
+export function readEntriesFast(
+  body: Uint8Array,
+  at: number,
+  end: number,
+  rows: RowsBuilder,
+): number {
+  while (end - at >= ENTRY_MIN && body[at] === ENTRY) {
+    const time = at + (body[at + 1]! < 0x80 ? 2 : 3);
+    const stop = time + readExactVarint(body, at + 1, time);
+    const line = time + 2 + body[time + 1]!;
+    const nanosAt = time + SECONDS_END;
+    if (stop > end || line < nanosAt || line + 3 > stop) break;
+    if (body[time] !== TIME || body[time + 2] !== SECONDS || body[line] !== LINE) break;
+    const hasNanos = line > nanosAt;
+    if (hasNanos && body[nanosAt] !== NANOS) break;
+    const seconds = readExactVarint(body, time + 3, nanosAt);
+    const nanos = hasNanos ? readExactVarint(body, nanosAt + 1, line) : 0;
+    const start = line + (body[line + 1]! < 0x80 ? 2 : 3);
+    const size = readExactVarint(body, line + 1, start);
+    if ((seconds | nanos | size) < 0 || nanos >= 1e9 || start + size !== stop) break;
+    rows.add(seconds, nanos, start, stop);
+    at = stop;
+  }
+  return at;
+}
+
+/**
+ * Decodes the varint that fills [from, to) exactly. Returns -1 if it is invalid or exceeds 31 bits.
+ */
+function readExactVarint(body: Uint8Array, from: number, to: number): number {
+  const size = to - from;
+  if (size < 1 || size > 5) return -1;
+  let value = body[to - 1]!;
+  if (value >= (size === 5 ? 8 : 0x80)) return -1;
+  for (let at = to - 2; at >= from; at--) {
+    if (body[at]! < 0x80) return -1;
+    value = (value << 7) | (body[at]! & 0x7f);
+  }
+  return value;
+}
+
+// Structured metadata as nearly all senders write it, with sizes of one byte:
+//
+//     1a size | 0a size name | 12 size value
+//
+// Most pairs repeat the pair at the same position in the entry before, or at least its name. A
+// comparison of bytes then replaces decoding the text and looking up its symbol.
+
+const PAIR = 0x1a;
+const NAME = 0x0a;
+const VALUE = 0x12;
+const POSITIONS = 128;
+
+class FastMetadataReader {
+  readonly #body: Uint8Array;
+  readonly #view: DataView;
+  readonly #rows: RowsBuilder;
+  readonly #texts: TextCache;
+  /** Three numbers for each position: the offset of its last pair, and that pair's two symbols. */
+  readonly #last: number[] = [];
+  #cachedSlots = 0;
+
+  constructor(body: Uint8Array, rows: RowsBuilder, texts: TextCache) {
+    this.#body = body;
+    this.#view = toDataView(body);
+    this.#rows = rows;
+    this.#texts = texts;
+  }
+
+  /** Symbols are numbered by stream. */
+  startStream(): void {
+    this.#cachedSlots = 0;
+  }
+
+  /**
+   * Adds pairs to the next row while they have this layout. Returns the offset of the first other
+   * field.
+   */
+  read(at: number, end: number): number {
+    const body = this.#body;
+    const last = this.#last;
+    for (let slot = 0; slot < 3 * POSITIONS && end - at >= 8 && body[at] === PAIR; slot += 3) {
+      const size = body[at + 1]!;
+      const stop = at + 2 + size;
+      if (size >= 0x80 || size < 6 || stop > end) break;
+      const isRepeat = slot < this.#cachedSlots && this.#equals(last[slot]!, at, 2 + size);
+      if (!isRepeat && !this.#decode(slot, at, stop)) break;
+      this.#rows.symbolPair(last[slot + 1]!, last[slot + 2]!);
+      at = stop;
+    }
+    return at;
+  }
+
+  /** Returns false if the pair has another layout or an empty value. */
+  #decode(slot: number, at: number, stop: number): boolean {
+    const body = this.#body;
+    const last = this.#last;
+    const nameEnd = at + 4 + body[at + 3]!;
+    if (body[at + 2] !== NAME || nameEnd + 2 >= stop) return false;
+    if (body[nameEnd] !== VALUE || nameEnd + 2 + body[nameEnd + 1]! !== stop) return false;
+    // With its tag and size, and the value's tag.
+    const nameSize = nameEnd - at - 1;
+    const isSameName =
+      slot < this.#cachedSlots && nameSize >= 4 && this.#equals(last[slot]! + 2, at + 2, nameSize);
+    last[slot] = at;
+    if (!isSameName)
+      last[slot + 1] = this.#rows.nameSymbol(this.#texts.read(body, at + 4, nameEnd));
+    last[slot + 2] = this.#rows.symbol(this.#texts.read(body, nameEnd + 2, stop));
+    if (slot === this.#cachedSlots) this.#cachedSlots += 3;
+    return true;
+  }
+
+  /** `size` is at least 4. */
+  #equals(earlier: number, at: number, size: number): boolean {
+    const view = this.#view;
+    for (let offset = 0; offset < size - 4; offset += 4)
+      if (view.getInt32(earlier + offset, true) !== view.getInt32(at + offset, true)) return false;
+    return view.getInt32(earlier + size - 4, true) === view.getInt32(at + size - 4, true);
   }
 }

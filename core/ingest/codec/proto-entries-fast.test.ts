@@ -6,8 +6,7 @@ import { fromUtf8 } from "../../lib/bytes/text.ts";
 import type { Block } from "../../model/block.ts";
 import { Random } from "../../sim/random.ts";
 import { message } from "../distributor/testing/bodies.ts";
-import { decodeProto } from "./decode-proto.ts";
-import { readEntriesFast } from "./proto-entries-fast.ts";
+import { decodeProto, readEntriesFast } from "./decode-proto.ts";
 import { RowsBuilder } from "./rows-builder.ts";
 
 function encodeEntry(seconds: number, nanos: number, lineSize: number): Uint8Array {

@@ -7,7 +7,6 @@ import { utf8Size } from "../../lib/bytes/text.ts";
 import { metadataName } from "../../lib/labels/metadata-name.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { LimitExceeded } from "../../model/errors.ts";
-import { PairList } from "./pair-list.ts";
 import { setLanes, setTime } from "./timestamp-column.ts";
 
 const INITIAL_ROWS = 256;
@@ -218,4 +217,32 @@ export function tooMany(what: string, max: number): LimitExceeded {
     `push has more than ${max} ${what}, send it in parts`,
     { status: 413 },
   );
+}
+
+// A growable column of metadata pairs, each stored as the symbol indexes of its name and value.
+
+const NONE = new Uint32Array(0);
+const PAIRS_FIRST = 8;
+
+export class PairList {
+  #numbers: Uint32Array;
+  /** The number of pairs. Lowering it truncates the list. */
+  count = 0;
+
+  constructor(capacity = 0) {
+    this.#numbers = capacity === 0 ? NONE : new Uint32Array(2 * capacity);
+  }
+
+  add(name: number, value: number): void {
+    const at = 2 * this.count++;
+    if (at === this.#numbers.length)
+      this.#numbers = growArray(this.#numbers, Math.max(2 * PAIRS_FIRST, 2 * at));
+    this.#numbers[at] = name;
+    this.#numbers[at + 1] = value;
+  }
+
+  /** Returns a view of the pairs from `first` on. */
+  from(first: number): Uint32Array {
+    return this.#numbers.subarray(2 * first, 2 * this.count);
+  }
 }

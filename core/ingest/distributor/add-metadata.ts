@@ -1,7 +1,7 @@
 /** Merges discovered structured metadata with the metadata that the client sent. */
 import { endsStep, type Steps } from "../../lib/concurrency/steps.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
-import { PairList } from "../codec/pair-list.ts";
+import { PairList } from "../codec/rows-builder.ts";
 
 type Pair = readonly [name: string, value: string];
 

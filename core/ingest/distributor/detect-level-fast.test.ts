@@ -4,8 +4,7 @@ import { utf8 } from "../../lib/bytes/text.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { LEVEL_NAMES } from "../../model/levels.ts";
 import { Random } from "../../sim/random.ts";
-import { detectLevel } from "./detect-level.ts";
-import { detectLevelFast } from "./detect-level-fast.ts";
+import { detectLevel, detectLevelFast } from "./detect-level.ts";
 
 /** Surrounds the line with bytes that must be ignored. */
 function detect(line: string): string | undefined {

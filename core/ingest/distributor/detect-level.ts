@@ -2,13 +2,13 @@
 
 import { fieldLevel, type LevelNames } from "../../analysis/logfile/field-level.ts";
 import { decodeLinePrefix, firstNonEmpty, lineEnd } from "../../analysis/logfile/line-fields.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import type { Steps } from "../../lib/concurrency/steps.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
 import { DETECTED_LEVEL, LEVEL_NAMES, LEVEL_WORDS } from "../../model/levels.ts";
 import { addMetadata, withOnePair } from "./add-metadata.ts";
-import { detectLevelFast } from "./detect-level-fast.ts";
 
 /** The metadata name of OpenTelemetry's numeric severity. */
 const SEVERITY_NUMBER = "severity_number";
@@ -64,4 +64,85 @@ export function detectLevel(line: string, names: LevelNames): string {
   const word = WORD.exec(line)?.[1];
   const keywordLevel = word === undefined ? "unknown" : normalizeLevel(word);
   return fieldLevel(line, names, keywordLevel);
+}
+
+// The fast path of level detection: one pass over a line's bytes, without decoding or parsing. Most
+// lines name one level or none. Any result equals that of `detectLevel`.
+
+/** Bit flags that classify bytes. */
+const OPENS = 1;
+const CLOSES = 2;
+const BEFORE_VALUE = 4;
+const BEGINS = 8;
+const WORD_CHAR = 16;
+const KINDS = new Uint8Array(256);
+function mark(kind: number, bytes: string): void {
+  for (const byte of utf8(bytes)) KINDS[byte]! |= kind;
+}
+mark(OPENS, ' \t\n\v\f\r[({"=');
+mark(CLOSES, ' \t\n[](){}:,!"=');
+mark(BEFORE_VALUE, '"=');
+for (let byte = 0; byte < 128; byte++)
+  if (/\w/.test(String.fromCharCode(byte))) KINDS[byte]! |= WORD_CHAR;
+for (const [first] of LEVEL_NAMES.keys()) mark(BEGINS, first! + first!.toUpperCase());
+// A non-ASCII byte may belong to Unicode whitespace.
+KINDS.fill(OPENS, 128);
+
+const BACKSLASH = 0x5c;
+const LETTER_U = 0x75;
+const LOWER = 0x20;
+const NAMES = Array.from(LEVEL_NAMES, ([name, level]) => ({
+  bytes: utf8(name),
+  level,
+  isWord: LEVEL_WORDS.has(name),
+}));
+type Name = (typeof NAMES)[number];
+
+/** By the lower five bits of their first two letters. */
+const BY_START: (Name[] | undefined)[] = new Array(1024).fill(undefined);
+for (const name of NAMES) (BY_START[prefixKey(name.bytes, 0)] ??= []).push(name);
+
+/** Returns undefined if a field might disagree with the first level keyword. */
+export function detectLevelFast(text: Uint8Array, start: number, end: number): string | undefined {
+  let keywordLevel: string | undefined;
+  let valueLevel: string | undefined;
+  let before = OPENS;
+  for (let at = start; at + 1 < end; at++) {
+    const byte = text[at]!;
+    const kind = KINDS[byte]!;
+    // A name may hide behind an escape.
+    if (byte === BACKSLASH && text[at + 1] === LETTER_U) return undefined;
+    // Both conditions share a branch, because either alone is badly predicted.
+    const mayBegin = (before & OPENS) * (kind & BEGINS) !== 0;
+    const name = mayBegin ? nameAt(text, at, end) : undefined;
+    if (name !== undefined) {
+      if (at > start && text[at - 1]! >= 128) return undefined;
+      const after = at + name.bytes.length;
+      if (name.isWord && (after === end || KINDS[text[after]!]! & CLOSES))
+        keywordLevel ??= name.level;
+      if (before & BEFORE_VALUE && (valueLevel ??= name.level) !== name.level) return undefined;
+    }
+    before = kind;
+  }
+  keywordLevel ??= "unknown";
+  return valueLevel === undefined || valueLevel === keywordLevel ? keywordLevel : undefined;
+}
+
+function prefixKey(text: Uint8Array, at: number): number {
+  return ((text[at]! & 31) << 5) | (text[at + 1]! & 31);
+}
+
+/** Returns the level name that matches the whole word at `at`, ignoring case. */
+function nameAt(text: Uint8Array, at: number, end: number): Name | undefined {
+  const names = BY_START[prefixKey(text, at)];
+  if (names === undefined) return undefined;
+  for (const name of names) {
+    const { bytes } = name;
+    const after = at + bytes.length;
+    if (after > end || (after < end && KINDS[text[after]!]! & WORD_CHAR)) continue;
+    let same = 0;
+    while (same < bytes.length && (text[at + same]! | LOWER) === bytes[same]) same++;
+    if (same === bytes.length) return name;
+  }
+  return undefined;
 }

@@ -7,7 +7,8 @@ import { returnBuffer } from "../../lib/bytes/buffer-pool.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { runStepsPaced, type Steps } from "../../lib/concurrency/steps.ts";
-import { type BadRequest, LimitExceeded } from "../../model/errors.ts";
+import type { Block } from "../../model/block.ts";
+import { BadRequest, LimitExceeded } from "../../model/errors.ts";
 import type { Limits, LimitsProvider } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
 import type { Tenant } from "../../model/tenant.ts";
@@ -17,14 +18,14 @@ import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { StreamRateLookup } from "../../ports/stream-rates.ts";
-import { openBody, type PushBody } from "../codec/body.ts";
-import { LabelCache } from "../codec/label-cache.ts";
-import { openOtlpBody } from "../codec/otlp-body.ts";
+import { openBody, openOtlpBody, type PushBody } from "../codec/body.ts";
+import { LabelCache, type ParsedLabels } from "../codec/label-cache.ts";
 import { compileOtlpRules } from "../codec/otlp-rules.ts";
 import { OtlpStreams } from "../codec/otlp-streams.ts";
 import type { RawStream } from "../codec/raw-stream.ts";
-import { addDiscoveredMetadata, toPushStream } from "./discover.ts";
-import { asRejection, EMPTY_RESULT, mergeRejection, noRejection } from "./push-result.ts";
+import { withServiceName } from "../codec/service-name.ts";
+import { withLevels } from "./detect-level.ts";
+import { withFields } from "./discover-fields.ts";
 import { RateLimiter } from "./rate-limit.ts";
 import { countLinesAndBytes, countReceived } from "./received-metrics.ts";
 import { ingestionBlocked } from "./rejections.ts";
@@ -234,4 +235,63 @@ export class Distributor {
       throw error;
     }
   }
+}
+
+// Merges the ingester's rejection of a push with the distributor's own.
+
+const EMPTY_RESULT: ValidationResult = {
+  streams: [],
+  lines: 0,
+  bytes: 0,
+  rejection: undefined,
+  rejectedLines: 0,
+};
+
+const noRejection = () => undefined;
+
+/** Returns a client error as a value and rethrows any other error. */
+function asRejection(error: unknown): BadRequest {
+  if (error instanceof BadRequest) return error;
+  throw error;
+}
+
+/** The ingester's rejection sets the status and comes first, since Loki reports only that one. */
+function mergeRejection(rejection: BadRequest, validated: ValidationResult): ValidationResult {
+  const { lines, rejection: before } = validated;
+  const { status, message, entries = lines } = rejection;
+  return {
+    ...validated,
+    lines: lines - entries,
+    rejectedLines: validated.rejectedLines + entries,
+    rejection:
+      before === undefined
+        ? rejection
+        : new BadRequest(`${message}\n${before.message}`, { status }),
+  };
+}
+
+// Adds the service name, log levels and fields that Loki 3 discovers.
+
+/** Builds a push stream, with `service_name` if the tenant enables it. */
+function toPushStream(labels: ParsedLabels, rows: Block, limits: Limits): PushStream {
+  const set = withServiceName(labels, limits.discoverServiceName);
+  return { labels: set.labels, labelText: set.text, rows };
+}
+
+/** Runs after validation, because limits apply only to what the client sent. */
+function* addDiscoveredMetadata(
+  streams: readonly PushStream[],
+  limits: Limits,
+): Steps<readonly PushStream[]> {
+  const { discoverFields, discoverLogLevels, allowStructuredMetadata } = limits;
+  if (!allowStructuredMetadata) return streams;
+  const result: PushStream[] = [];
+  for (const stream of streams) {
+    let { rows } = stream;
+    if (discoverFields.length > 0) rows = yield* withFields(rows, stream.labels, discoverFields);
+    if (discoverLogLevels) rows = yield* withLevels(rows, stream.labels, limits);
+    result.push(rows === stream.rows ? stream : { ...stream, rows });
+    yield;
+  }
+  return result;
 }

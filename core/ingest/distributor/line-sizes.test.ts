@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PushStream } from "../../model/push.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
-import { observeLineSizes } from "./line-sizes.ts";
+import { observeLineSizes } from "./received-metrics.ts";
 
 const BOUNDS = [1, 8, 64, 512, 4096, 32768, 262144, 2097152, Number.POSITIVE_INFINITY];
 

@@ -15,7 +15,7 @@ import {
   type StreamRateLookup,
   type TotalStreamRate,
 } from "../../ports/stream-rates.ts";
-import { selectRows } from "./validate-entries.ts";
+import { selectRows } from "./validate.ts";
 
 /** Streams whose last push is remembered. A forgotten one begins with shard 0 again. */
 const STREAMS_MAX = 100_000;

@@ -6,7 +6,7 @@
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import type { PushStream } from "../../model/push.ts";
-import { selectRows } from "./validate-entries.ts";
+import { selectRows } from "./validate.ts";
 
 const TIME_SHARD = "__time_shard__";
 

@@ -3,26 +3,39 @@
  * the rest.
  */
 
+import { utf8 } from "../../lib/bytes/text.ts";
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Steps } from "../../lib/concurrency/steps.ts";
-import { type Block, lineBytes } from "../../model/block.ts";
+import { labelValue } from "../../lib/labels/labels.ts";
+import { type Block, lineBytes, type MetadataColumn } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
+import type { Labels } from "../../model/labels.ts";
 import type { Limits } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { nsToMs } from "../../model/time.ts";
+import { NS_PER_MS, nsToMs } from "../../model/time.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { metadataBytes } from "../../storage/chunk/metadata-bytes.ts";
-import { GroupedErrors } from "./grouped-errors.ts";
+import { compactSymbols, pickRows } from "../../storage/chunk/sort.ts";
+import { SERVICE_NAME } from "../codec/service-name.ts";
 import { Policies } from "./policies.ts";
-import type { Reason, Rejection } from "./rejections.ts";
 import {
-  EntryValidator,
-  incrementDuplicateTimestamps,
-  selectRows,
-  truncateLines,
-} from "./validate-entries.ts";
-import { validateLabels } from "./validate-labels.ts";
+  duplicateName,
+  lineTooLong,
+  MISSING_LABELS,
+  metadataDisallowed,
+  metadataTooLarge,
+  metadataTooMany,
+  missingEnforced,
+  nameTooLong,
+  policyBlocked,
+  type Reason,
+  type Rejection,
+  tooManyNames,
+  tooNew,
+  tooOld,
+  valueTooLong,
+} from "./rejections.ts";
 
 export interface ValidationResult {
   readonly streams: readonly PushStream[];
@@ -159,4 +172,191 @@ function rateBytes(block: Block): number {
   if (metadata === undefined) return bytes;
   for (let row = 0; row < block.rows; row++) bytes += metadataBytes(metadata, row);
   return bytes;
+}
+
+// Validates the labels and the policy of a pushed stream.
+
+/** Returns why the whole stream is rejected, or undefined if it is valid. */
+export function validateLabels(
+  labels: Labels,
+  text: string,
+  {
+    limits,
+    tenant,
+    policies,
+    nowMs,
+  }: { limits: Limits; tenant: Tenant; policies: Policies; nowMs: number },
+): Rejection | undefined {
+  if (labels.length === 0) return MISSING_LABELS;
+  const namesMax = limits.maxLabelNamesPerSeries;
+  const count = countNames(labels, limits);
+  if (namesMax > 0 && count > namesMax) return tooManyNames(text, count, namesMax);
+  let before: string | undefined;
+  for (const [name, value] of labels) {
+    if (isLonger(name, limits.maxLabelNameLength)) return nameTooLong(text, name);
+    if (isLonger(value, limits.maxLabelValueLength)) return valueTooLong(text, value);
+    if (name === before) return duplicateName(text, name);
+    before = name;
+  }
+  const policy = policies.match(labels);
+  const missing = policies.enforced(policy).filter((label) => labelValue(labels, label) === "");
+  if (missing.length > 0) return missingEnforced(text, missing, { tenant, policy });
+  const untilMs = policies.blockedUntilMs(policy);
+  if (untilMs <= nowMs) return undefined;
+  const { blockIngestionStatusCode: status } = limits;
+  return policyBlocked(policy, { tenant, untilMs, status });
+}
+
+/** A service name that we may have added ourselves does not count. */
+function countNames(labels: Labels, limits: Limits): number {
+  if (limits.discoverServiceName.length === 0) return labels.length;
+  return labels.filter(([name]) => name !== SERVICE_NAME).length;
+}
+
+/** The limit is in UTF-8 bytes, of which a UTF-16 unit takes one to three. */
+function isLonger(text: string, bytesMax: number): boolean {
+  if (bytesMax === 0 || text.length * 3 <= bytesMax) return false;
+  return text.length > bytesMax || utf8(text).length > bytesMax;
+}
+
+// Validates the age, size and metadata of pushed entries. Timestamps are compared as 32-bit lanes,
+// so only rejected entries allocate.
+
+/** A tenant's limits, with the time bounds precomputed for one push. */
+class EntryValidator {
+  readonly limits: Limits;
+  readonly oldest: bigint;
+  readonly newest: bigint;
+  /** Two lanes each: oldest, newest. */
+  readonly #bounds: Uint32Array;
+
+  constructor(limits: Limits, now: bigint) {
+    this.limits = limits;
+    const age = BigInt(limits.rejectOldSamplesMaxAgeMs) * NS_PER_MS;
+    this.oldest = limits.rejectOldSamples ? now - age : -(2n ** 63n);
+    this.newest = now + BigInt(limits.creationGracePeriodMs) * NS_PER_MS;
+    const bounds = BigInt64Array.of(this.oldest, this.newest);
+    this.#bounds = new Uint32Array(bounds.buffer);
+  }
+
+  /**
+   * Returns why a row is rejected, or undefined if it is valid. `lanes` is a view of `block.times`.
+   */
+  validate(stream: string, block: Block, lanes: Uint32Array, row: number): Rejection | undefined {
+    const bounds = this.#bounds;
+    if (isBefore(lanes, row, bounds, 0)) return tooOld(stream, block.times[row]!, this);
+    if (isBefore(bounds, 1, lanes, row)) return tooNew(stream, block.times[row]!);
+    const size = block.ends[row]! - block.starts[row]!;
+    const { maxLineSize } = this.limits;
+    if (size > maxLineSize && maxLineSize > 0) return lineTooLong(stream, size, maxLineSize);
+    return block.metadata === undefined
+      ? undefined
+      : this.#validateMetadata(stream, block.metadata, row);
+  }
+
+  #validateMetadata(stream: string, metadata: MetadataColumn, row: number): Rejection | undefined {
+    const count = metadata.firsts[row + 1]! - metadata.firsts[row]!;
+    if (count === 0) return undefined;
+    const { limits } = this;
+    if (!limits.allowStructuredMetadata) return metadataDisallowed(stream);
+    const size = metadataBytes(metadata, row);
+    const sizeMax = limits.maxStructuredMetadataSize;
+    const countMax = limits.maxStructuredMetadataEntriesCount;
+    if (sizeMax > 0 && size > sizeMax) return metadataTooLarge(stream, size, sizeMax);
+    if (countMax > 0 && count > countMax) return metadataTooMany(stream, count, countMax);
+    return undefined;
+  }
+}
+
+/** Two's complement: the high lane is signed, the low one is not. */
+function isBefore(a: Uint32Array, rowA: number, b: Uint32Array, rowB: number): boolean {
+  const highA = a[2 * rowA + 1]! | 0;
+  const highB = b[2 * rowB + 1]! | 0;
+  return highA < highB || (highA === highB && a[2 * rowA]! < b[2 * rowB]!);
+}
+
+/** Returns the given rows, sharing the text but keeping only their own symbols. */
+export function selectRows(block: Block, rows: readonly number[]): Block {
+  return compactSymbols(pickRows(block, Uint32Array.from(rows)));
+}
+
+/** What was cut off lines. */
+export interface Truncated {
+  readonly lines: number;
+  readonly bytes: number;
+}
+
+/**
+ * Truncates lines in place to `sizeMax` bytes, ending in `identifier`. This is safe because the
+ * distributor owns the buffer and lines only shrink.
+ */
+function truncateLines(block: Block, sizeMax: number, identifier: string): Truncated {
+  const suffix = utf8(identifier).subarray(0, sizeMax);
+  let lines = 0;
+  let bytes = 0;
+  for (let row = 0; row < block.rows; row++) {
+    const excess = block.ends[row]! - block.starts[row]! - sizeMax;
+    if (excess <= 0) continue;
+    lines++;
+    bytes += excess;
+    block.ends[row] = block.ends[row]! - excess;
+    block.text.set(suffix, block.ends[row]! - suffix.length);
+  }
+  return { lines, bytes };
+}
+
+/**
+ * If an entry has its predecessor's original or adjusted timestamp but a different line, moves it
+ * one nanosecond past the predecessor.
+ */
+function incrementDuplicateTimestamps(block: Block): void {
+  const { times } = block;
+  let previousOriginal = times[0];
+  for (let row = 1; row < block.rows; row++) {
+    const time = times[row]!;
+    if ((time === previousOriginal || time === times[row - 1]) && !sameLine(block, row - 1, row)) {
+      times[row] = times[row - 1]! + 1n;
+    }
+    previousOriginal = time;
+  }
+}
+
+function sameLine({ text, starts, ends }: Block, a: number, b: number): boolean {
+  const size = ends[a]! - starts[a]!;
+  if (ends[b]! - starts[b]! !== size) return false;
+  for (let index = 0; index < size; index++) {
+    if (text[starts[a]! + index] !== text[starts[b]! + index]) return false;
+  }
+  return true;
+}
+
+// Combines the errors of a push into one message, counting identical ones.
+
+/** The maximum number of distinct messages in a response. */
+const TEXTS_MAX = 100;
+/** The maximum length of one message, which may quote a stream with very many labels. */
+const TEXT_MAX = 16_384;
+
+class GroupedErrors {
+  /** In order of first occurrence. */
+  readonly #counts = new Map<string, number>();
+  #count = 0;
+
+  add(message: string, count = 1): void {
+    const text = message.length > TEXT_MAX ? `${message.slice(0, TEXT_MAX)}…` : message;
+    this.#count += count;
+    const previous = this.#counts.get(text);
+    if (previous !== undefined) this.#counts.set(text, previous + count);
+    else if (this.#counts.size < TEXTS_MAX) this.#counts.set(text, count);
+  }
+
+  /** Returns undefined if there are no errors. */
+  print(): string | undefined {
+    const [first] = this.#counts.keys();
+    if (this.#count <= 1) return first;
+    const texts = [...this.#counts].map(([text, count]) => `${count} errors like: ${text}`);
+    const printed = [...this.#counts.values()].reduce((sum, count) => sum + count, 0);
+    if (printed < this.#count) texts.push(`${this.#count - printed} other errors`);
+    return texts.join("; ");
+  }
 }

@@ -1,6 +1,7 @@
 /** The flush policy: selects full, idle and old chunks, least recently updated first. */
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { NS_PER_MS } from "../../model/time.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { Ingester } from "./ingester.ts";
 import type { Instance } from "./instance.ts";
 import type { MemChunk, Stream } from "./stream.ts";
@@ -79,4 +80,40 @@ export function largestChunk({ stream }: DueStream): number {
 
 function unstoredSize({ builder, flushedMs }: MemChunk): number {
   return flushedMs === undefined ? builder.compressedSize : 0;
+}
+
+// Decides when to flush full chunks before the next periodic check. A burst is buffered up to a
+// memory limit. Sustained load is flushed in smaller batches, since queries must scan a batch until
+// it is indexed.
+
+/** This share of the limit triggers a flush once the first chunk has waited this long. */
+const SUSTAINED_SHARE = 1 / 4;
+const SUSTAINED_MS = 2000;
+
+export class EarlyFlushTrigger {
+  readonly #bytesMax: number;
+  readonly #clock: Clock;
+  #bytes = 0;
+  #sinceMs = 0;
+
+  constructor(bytesMax: number, clock: Clock) {
+    this.#bytesMax = bytesMax;
+    this.#clock = clock;
+  }
+
+  /** Adds the compressed bytes of newly filled chunks. */
+  add(bytes: number): void {
+    if (this.#bytes === 0 && bytes > 0) this.#sinceMs = this.#clock.ticksMs();
+    this.#bytes += bytes;
+  }
+
+  shouldFlush(): boolean {
+    if (this.#bytes < SUSTAINED_SHARE * this.#bytesMax) return false;
+    return this.#bytes >= this.#bytesMax || this.#clock.ticksMs() - this.#sinceMs >= SUSTAINED_MS;
+  }
+
+  /** Resets the count when a flush starts. */
+  clear(): void {
+    this.#bytes = 0;
+  }
 }

@@ -7,8 +7,15 @@
  * deduplicate their lines.
  */
 
+import { crc32c } from "../../lib/bytes/crc32c.ts";
+import { release } from "../../lib/bytes/release.ts";
 import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
+import type { ChunkRef } from "../../model/chunk-ref.ts";
+import { nsToMs, nsToMsCeil } from "../../model/time.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { encodeObject } from "../../storage/chunk/object.ts";
+import { roundToKb } from "../../storage/store/index/estimate-volume.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
 import {
   type DueStream,
@@ -19,8 +26,7 @@ import {
 } from "./flush-policy.ts";
 import type { Ingester } from "./ingester.ts";
 import { gaugeFlushQueue, recordFlushMetrics } from "./metrics.ts";
-import { putChunk, type StreamChunk } from "./put-chunk.ts";
-import { RetainedChunks } from "./retained-chunks.ts";
+import type { MemChunk } from "./stream.ts";
 
 /** The limit on compressed bytes being flushed at once. Each such chunk is in memory twice. */
 const FLUSHING_BYTES = 8 << 20;
@@ -215,5 +221,96 @@ export class Flusher {
     const { meter } = this.#ingester.deps;
     instance.remove(stream);
     meter.count("loki_ingester_streams_removed_total", 1, { tenant: instance.tenant });
+  }
+}
+
+// Encodes an in-memory chunk and uploads it, yielding between steps.
+
+interface StreamChunk extends DueStream {
+  readonly chunk: MemChunk;
+}
+
+export interface PutChunkResult {
+  readonly ref: ChunkRef;
+  readonly bytes: number;
+  readonly encodeMs: number;
+}
+
+async function putChunk(
+  { instance, stream, chunk }: StreamChunk,
+  sink: ChunkSink,
+  clock: Clock,
+): Promise<PutChunkResult> {
+  const { tenant } = instance;
+  const { fingerprint, labels } = stream;
+  const { builder } = chunk;
+  const startMs = clock.ticksMs();
+  const pacer = new Pacer(clock, undefined, "ingest");
+  const inner = await builder.close(() => pacer.step());
+  await pacer.step();
+  const { minTime, maxTime } = builder.bounds();
+  const fromMs = nsToMs(minTime);
+  const throughMs = nsToMsCeil(maxTime);
+  const object = encodeObject({ tenant, fingerprint, fromMs, throughMs, labels, chunk: inner });
+  release(inner);
+  const ref: ChunkRef = {
+    fromMs,
+    throughMs,
+    checksum: crc32c(object),
+    kb: roundToKb(builder.uncompressedSize),
+    entries: builder.rows,
+  };
+  const encodeMs = clock.ticksMs() - startMs;
+  await sink.put({ tenant, labels, fingerprint, ref, object });
+  const bytes = object.length;
+  release(object);
+  return { ref, bytes, encodeMs };
+}
+
+// Keeps indexed chunks in memory for `chunk_retain_period`, and until other processes can see their
+// index file.
+
+interface IndexedChunk extends StreamChunk {
+  readonly indexedMs: number;
+}
+
+export interface ReleaseOptions {
+  readonly pacer: Pacer;
+  /** Called for each stream that has no chunk left. */
+  empty(stream: StreamChunk): void;
+}
+
+class RetainedChunks {
+  readonly #ingester: Ingester;
+  /** In flush order. */
+  readonly #chunks: IndexedChunk[] = [];
+
+  constructor(ingester: Ingester) {
+    this.#ingester = ingester;
+  }
+
+  add(stored: StreamChunk, indexedMs: number): void {
+    this.#chunks.push({ ...stored, indexedMs });
+  }
+
+  /** Releases the expired chunks. Calls must not overlap. */
+  async release({ pacer, empty }: ReleaseOptions): Promise<void> {
+    const { settings, clock } = this.#ingester.deps;
+    const nowMs = clock.nowMs();
+    const oldest = nowMs - settings.chunkRetainPeriodMs;
+    const seen = nowMs - settings.indexSeenMs;
+    let count = 0;
+    for (const retained of this.#chunks) {
+      const { stream, chunk, indexedMs } = retained;
+      if (chunk.flushedMs! > oldest || indexedMs > seen) break;
+      count++;
+      stream.removeChunk(chunk);
+      // New queries cannot find the chunk. Running ones have leased its blocks or own them.
+      for (const block of chunk.builder.blocks) block.release();
+      stream.summary = undefined;
+      if (stream.chunks.length === 0) empty(retained);
+      await pacer.step();
+    }
+    this.#chunks.splice(0, count);
   }
 }

@@ -20,14 +20,12 @@ import type { Meter } from "../../ports/meter.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { WalWriter } from "../../storage/wal/writer.ts";
 import { type ChunkFactory, createChunkFactory } from "./chunk-factory.ts";
-import { EarlyFlushTrigger } from "./early-flush.ts";
+import { EarlyFlushTrigger } from "./flush-policy.ts";
 import { Instance } from "./instance.ts";
-import { type AppendedBatch, PushAppender } from "./push-appender.ts";
-import { splitPush } from "./push-batches.ts";
-import { PushLog } from "./push-log.ts";
+import type { RingSize } from "./push.ts";
+import { type AppendedBatch, PushAppender, PushLog, splitPush } from "./push.ts";
 import { type ObserveRows, observeAll } from "./row-observer.ts";
 import type { IngesterSettings } from "./settings.ts";
-import type { RingSize } from "./stream-limit.ts";
 import { StreamRates } from "./stream-rates.ts";
 import { Tailers } from "./tailers.ts";
 

@@ -20,7 +20,7 @@ import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { getRowPairs, pairsToStrings } from "../../storage/chunk/entry-equality.ts";
 import { Ingester } from "./ingester.ts";
 import { IngesterLifecycle } from "./lifecycle.ts";
-import { splitPush } from "./push-batches.ts";
+import { splitPush } from "./push.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
 
 const ROWS = 40_000;

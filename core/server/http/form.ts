@@ -2,7 +2,7 @@
  * Reads request bodies and parameters. URL-encoded POST parameters take precedence over those in
  * the URL.
  */
-import { parseMediaType } from "../../ingest/codec/media-type.ts";
+import { parseMediaType } from "../../ingest/codec/body.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { BadRequest, LimitExceeded, Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";

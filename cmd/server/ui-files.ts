@@ -30,5 +30,5 @@ export function createUiSource(config: Config, logger: Logger): PageSource {
 }
 
 async function loadFiles(): Promise<PageFiles> {
-  return await (await import("./built-page.ts")).builtPage();
+  return await (await import("./ui-bundle.ts")).builtPage();
 }

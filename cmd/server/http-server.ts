@@ -18,13 +18,13 @@ import { runtime } from "../platform/runtime.ts";
 import { createHttpListener } from "./auth/http-listener.ts";
 import { QUERY_QUEUE, rpcCallers } from "./auth/rpc-caller.ts";
 import { sharesRings } from "./cluster/rings.ts";
-import { startRateStore } from "./cluster/stream-rates.ts";
 import type { Deletes } from "./compactor/deletes.ts";
 import type { AppSettings } from "./config.ts";
 import type { Forwarding } from "./ingest/distributor.ts";
+import { startRateStore } from "./ingest/distributor.ts";
 import { ingesterAdmin, type LocalIngester } from "./ingest/ingester.ts";
-import { createUiSource } from "./page-files.ts";
 import { registerServerGauges } from "./telemetry/metrics.ts";
+import { createUiSource } from "./ui-files.ts";
 
 /** A role that this process does not run is undefined. */
 export interface ServerDeps {

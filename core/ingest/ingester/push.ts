@@ -3,23 +3,29 @@
  * records and the rejections.
  */
 
-import { lineBytes } from "../../model/block.ts";
+import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { type Block, lineBytes } from "../../model/block.ts";
 import type { BadRequest } from "../../model/errors.ts";
 import type { Limits, LimitsProvider } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
+import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Meter } from "../../ports/meter.ts";
-import type { EntriesToLog } from "../../storage/wal/record.ts";
+import { sliceRows } from "../../storage/chunk/replicas.ts";
+import { compactSymbols } from "../../storage/chunk/sort.ts";
+import { type EntriesToLog, encodeEntries, encodeSeries } from "../../storage/wal/record.ts";
+import type { WalWriter } from "../../storage/wal/writer.ts";
 import {
   type AppendResult,
   appendRows,
+  isDuplicateRow,
   lateWindow,
   type PushRateDecision,
   rateLimitWholePush,
 } from "./append.ts";
 import type { ChunkFactory } from "./chunk-factory.ts";
 import type { Instance } from "./instance.ts";
-import type { StreamSlice } from "./push-batches.ts";
 import {
   createStreamError,
   mergeRejections,
@@ -28,7 +34,6 @@ import {
 } from "./rejections.ts";
 import type { IngesterSettings } from "./settings.ts";
 import type { Stream } from "./stream.ts";
-import { computeStreamLimit, type RingSize } from "./stream-limit.ts";
 import type { StreamRates } from "./stream-rates.ts";
 
 interface AppenderHost {
@@ -181,5 +186,138 @@ export class PushAppender {
     const labels = { reason, tenant: this.#instance.tenant };
     meter.count("loki_discarded_samples_total", lines, labels);
     meter.count("loki_discarded_bytes_total", bytes, labels);
+  }
+}
+
+// Splits a large push into batches so that the ingester can yield between them. Each is appended
+// and logged like a separate push, so checkpoints and flushes may interleave. After a crash, the
+// first batches of an unacknowledged push may survive; a retry is deduplicated.
+
+/** Consecutive rows of one pushed stream. */
+interface StreamSlice {
+  readonly pushed: PushStream;
+  readonly rows: Block;
+}
+
+/** The unit is the work for one short line, about 0.25 µs. Promtail's 1 MB push is one batch. */
+const BATCH_WEIGHT = 32_768;
+/** This many line bytes cost one unit, as does a metadata pair. */
+const LINE_BYTES = 128;
+const STREAM_WEIGHT = 32;
+
+/** Yields at least one batch and preserves row order. */
+export function* splitPush(streams: readonly PushStream[]): Generator<StreamSlice[]> {
+  let batch: StreamSlice[] = [];
+  let left = BATCH_WEIGHT;
+  for (const pushed of streams) {
+    const { rows } = pushed;
+    let first = 0;
+    do {
+      if (left <= 0) {
+        yield batch;
+        batch = [];
+        left = BATCH_WEIGHT;
+      }
+      const { end, weight } = findSliceEnd(rows, first, left);
+      batch.push({
+        pushed,
+        rows: end - first === rows.rows ? rows : createSlice(rows, first, end),
+      });
+      left -= STREAM_WEIGHT + weight;
+      first = end;
+    } while (first < rows.rows);
+  }
+  yield batch;
+}
+
+/** Takes rows from `first` until their weight reaches `weightMax`. */
+function findSliceEnd(
+  rows: Block,
+  first: number,
+  weightMax: number,
+): { end: number; weight: number } {
+  const { starts, ends } = rows;
+  const firsts = rows.metadata?.firsts;
+  let end = first;
+  let weight = 0;
+  for (; end < rows.rows && weight < weightMax; end++) {
+    weight += 1 + (((ends[end]! - starts[end]!) / LINE_BYTES) | 0);
+    if (firsts !== undefined) weight += firsts[end + 1]! - firsts[end]!;
+  }
+  if (end === rows.rows) return { end, weight };
+  // A duplicate stays in the batch of its original, where it can be detected.
+  const lines = { ...rows, lanes: toLanes(rows.times) };
+  while (end < rows.rows && isDuplicateRow(rows, lines, end - 1, end)) end++;
+  return { end, weight };
+}
+
+/** Drops unused symbols, since the WAL and tails iterate over all symbols of every slice. */
+function createSlice(rows: Block, first: number, end: number): Block {
+  const slice = sliceRows(rows, first, end);
+  if (slice.metadata === undefined) return slice;
+  const { symbols, firsts, pairs } = slice.metadata;
+  const from = firsts[0]!;
+  const to = firsts.at(-1)!;
+  if (symbols.length <= 2 * (to - from)) return slice;
+  const rebased = {
+    firsts: firsts.map((at) => at - from),
+    pairs: pairs.subarray(2 * from, 2 * to),
+  };
+  return compactSymbols({ ...slice, metadata: { symbols, ...rebased } });
+}
+
+// How many streams a tenant may have in one ingester.
+
+export interface RingSize {
+  readonly ingesters: number;
+  readonly replicationFactor: number;
+}
+
+const STANDALONE: RingSize = { ingesters: 1, replicationFactor: 1 };
+
+/** The smaller of this ingester's own limit and its share of the cluster's; 0 is no limit. */
+function computeStreamLimit(
+  { maxStreamsPerUser, maxGlobalStreamsPerUser }: Limits,
+  { ingesters, replicationFactor } = STANDALONE,
+) {
+  const local = maxStreamsPerUser || Infinity;
+  const share = Math.floor((maxGlobalStreamsPerUser / ingesters) * replicationFactor) || Infinity;
+  return local < share
+    ? ({ limit: "max_streams_per_user", streams: local } as const)
+    : ({ limit: "max_global_streams_per_user", streams: share } as const);
+}
+
+// Writes a batch to the WAL: a series record for new streams, then an entries record.
+
+/** The number of record buffers pooled between pushes. */
+const POOLED_WRITERS_MAX = 8;
+
+export class PushLog {
+  readonly #writers: ByteWriter[] = [];
+
+  /** Resolves when the WAL has it. */
+  async write(
+    wal: WalWriter | undefined,
+    tenant: Tenant,
+    { newSeries, groups }: AppendedBatch,
+  ): Promise<void> {
+    if (wal === undefined || (newSeries.size === 0 && groups.length === 0)) return;
+    const series = Array.from(newSeries, ({ fingerprint, labels }) => ({
+      ref: fingerprint,
+      labels,
+    }));
+    const out = this.#writers.pop() ?? new ByteWriter(1 << 16);
+    const records: Uint8Array[] = [];
+    if (series.length > 0) encodeSeries(out, { tenant, series });
+    const seriesEnd = out.size;
+    if (groups.length > 0) encodeEntries(out, tenant, groups);
+    if (seriesEnd > 0) records.push(out.view().subarray(0, seriesEnd));
+    if (out.size > seriesEnd) records.push(out.view(seriesEnd));
+    try {
+      await wal.log(records);
+    } finally {
+      out.reset();
+      if (this.#writers.length < POOLED_WRITERS_MAX) this.#writers.push(out);
+    }
   }
 }
