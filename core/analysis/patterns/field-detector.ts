@@ -7,13 +7,13 @@ import { utf8 } from "../../lib/bytes/text.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { ERROR } from "../../logql/stages/error-labels.ts";
 import { compilePipeline, type Pipeline } from "../../logql/stages/pipeline.ts";
+import { joinNames } from "../../logql/stages/sanitize.ts";
 import type { Stage } from "../../logql/syntax/ast-stages.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { ResultEntry, ResultStream } from "../../model/result.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import { type FieldType, inferFieldType, mergeFieldTypes } from "./field-type.ts";
-import { findJsonPaths } from "./json-paths.ts";
 
 export interface DetectedField {
   readonly label: string;
@@ -164,4 +164,32 @@ function createBlock(line: string): Block {
     starts: new Uint32Array(1),
     ends: Uint32Array.of(text.length),
   };
+}
+
+// Maps the flattened field names of a JSON line to their key paths: `a_b` to `["a", "b"]`.
+
+/** The same depth limit as `| json`. */
+const DEPTH_MAX = 128;
+
+/** The result is empty for invalid JSON. If two paths give one name, the first wins. */
+function findJsonPaths(line: string): ReadonlyMap<string, readonly string[]> {
+  const paths = new Map<string, readonly string[]>();
+  let root: unknown;
+  try {
+    root = JSON.parse(line);
+  } catch {
+    return paths; // The lenient `json` stage accepts lines that JSON.parse rejects.
+  }
+  const stack: [name: string, path: readonly string[], value: unknown][] = [["", [], root]];
+  for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
+    const [prefix, path, value] = next;
+    if (typeof value !== "object" || value === null || Array.isArray(value)) {
+      if (!paths.has(prefix)) paths.set(prefix, path);
+    } else if (path.length < DEPTH_MAX) {
+      for (const [key, inner] of Object.entries(value).reverse()) {
+        stack.push([joinNames(prefix, key), [...path, key], inner]);
+      }
+    }
+  }
+  return paths;
 }

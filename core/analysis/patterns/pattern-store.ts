@@ -5,8 +5,11 @@
  */
 
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
+import { labelValue } from "../../lib/labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
-import type { Block, StreamId } from "../../model/block.ts";
+import type { Block, MetadataColumn, StreamId } from "../../model/block.ts";
+import type { Labels } from "../../model/labels.ts";
+import { DETECTED_LEVEL, LEVEL_WORDS, LEVELS } from "../../model/levels.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -17,7 +20,6 @@ import { BUCKET_MS } from "./bucket-counts.ts";
 import type { Cluster } from "./cluster.ts";
 import { Drain } from "./drain.ts";
 import { type LevelCluster, mergePatterns, type PatternSum, sumClusters } from "./merge.ts";
-import { LevelReader } from "./row-level.ts";
 import { Tokens } from "./tokens.ts";
 
 export interface PatternSettings {
@@ -264,4 +266,34 @@ function getOrCreateDrain({ byLevel }: StreamPatterns, level: string, bucketsMax
 function bucketAt(lanes: Uint32Array, row: number): number {
   const ns = (lanes[2 * row + 1]! | 0) * 2 ** 32 + lanes[2 * row]!;
   return Math.floor(ns / (BUCKET_MS * 1e6));
+}
+
+// Finds the log level of a row: from its metadata, else from its line, else from its stream.
+
+const UNKNOWN = "unknown";
+/** Only these levels are accepted: each has its own tree, so their number must be bounded. */
+const KNOWN_LEVELS: ReadonlySet<string> = new Set(LEVELS);
+
+class LevelReader {
+  #metadata: MetadataColumn | undefined;
+  #streamLevel = UNKNOWN;
+
+  start({ metadata }: Block, labels: Labels): void {
+    this.#metadata = metadata;
+    const named = labelValue(labels, DETECTED_LEVEL) || labelValue(labels, "level");
+    this.#streamLevel = LEVEL_WORDS.get(named.toLowerCase()) ?? UNKNOWN;
+  }
+
+  read(row: number, lineLevel: string | undefined): string {
+    if (this.#metadata !== undefined) {
+      const { symbols, firsts, pairs } = this.#metadata;
+      for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
+        // Compare by text, since the symbol occurs twice if the client also sent it.
+        if (symbols[pairs[2 * pair]!] !== DETECTED_LEVEL) continue;
+        const level = symbols[pairs[2 * pair + 1]!] ?? "";
+        return KNOWN_LEVELS.has(level) ? level : UNKNOWN;
+      }
+    }
+    return lineLevel ?? this.#streamLevel;
+  }
 }

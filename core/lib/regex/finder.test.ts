@@ -10,8 +10,8 @@ import fc from "fast-check";
 import { RE2JS } from "re2js";
 import { rounds } from "../../../fixtures/rounds.ts";
 import { LimitExceeded } from "../../model/errors.ts";
+import type { RegexMatch } from "./finder.ts";
 import { Finder, type Sweep } from "./finder.ts";
-import type { RegexMatch } from "./match.ts";
 import { getGroupNames, parseRegex } from "./parse.ts";
 import { compileRegex } from "./regex.ts";
 

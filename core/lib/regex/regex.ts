@@ -6,9 +6,9 @@
 import { bytesEqual } from "../bytes/equal.ts";
 import type { Node } from "./ast.ts";
 import { Dfa } from "./dfa.ts";
+import type { RegexMatch } from "./finder.ts";
 import { Finder } from "./finder.ts";
 import { expandToLiteralSet } from "./literal-set.ts";
-import type { RegexMatch } from "./match.ts";
 import { NativeRegex } from "./native.ts";
 import { getGroupNames, parseRegex } from "./parse.ts";
 import { compileProgram } from "./program.ts";

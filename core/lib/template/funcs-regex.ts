@@ -1,5 +1,5 @@
 /** Replacing and counting matches as Go's regexp does. */
-import type { RegexMatch } from "../regex/match.ts";
+import type { RegexMatch } from "../regex/finder.ts";
 import type { Regex } from "../regex/regex.ts";
 import { checkSize, type TemplateBudget } from "./limits.ts";
 

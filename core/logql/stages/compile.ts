@@ -1,5 +1,9 @@
 /** Compiles a query's stages into block-level line filters followed by per-row stages. */
+
+import { BadRequest } from "../../model/errors.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
+import type { Stage } from "../syntax/ast-stages.ts";
+import { printStage } from "../syntax/print.ts";
 import { DecolorizeStage } from "./decolorize.ts";
 import { DropStage, KeepStage } from "./drop-keep.ts";
 import { JsonStage } from "./json.ts";
@@ -17,7 +21,6 @@ import { PatternStage } from "./pattern.ts";
 import { RegexpStage } from "./regexp.ts";
 import { type LokiStage, reorder, type StageGroup, type WorkStage } from "./reorder.ts";
 import type { Row, RowStage } from "./row.ts";
-import { withStageContext } from "./stage-error.ts";
 import type { StageTemplateOptions } from "./template.ts";
 import { TRAITS } from "./traits.ts";
 import { UnpackStage } from "./unpack.ts";
@@ -149,5 +152,23 @@ function buildStage(stage: WorkStage, { hints, names, templates }: Context): Row
       return new DropStage(stage, names);
     case "keep":
       return new KeepStage(stage, names);
+  }
+}
+
+/**
+ * Runs `build` and adds the stages' text to a BadRequest. Loki reports adjacent line filters as one
+ * stage.
+ */
+function withStageContext<T>(stages: readonly Stage[], build: () => T): T {
+  try {
+    return build();
+  } catch (error) {
+    if (!(error instanceof BadRequest)) throw error;
+    throw new BadRequest(
+      `parse error : stage '${stages.map(printStage).join(" ")}' : ${error.message}`,
+      {
+        cause: error,
+      },
+    );
   }
 }

@@ -2,13 +2,13 @@
 
 import { utf8 } from "../../lib/bytes/text.ts";
 import { compileIp } from "../../lib/regex/ip.ts";
+import { type Simplified, simplifyRegex } from "../../lib/regex/simplify.ts";
 import type { CompareOp, LabelFilter } from "../syntax/ast-stages.ts";
 import { ERROR } from "./error-labels.ts";
 import type { LabelBuilder, LabelTest } from "./label-builder.ts";
 import type { NameTable } from "./name-table.ts";
 import { QUANTITIES, type Quantity, readQuantity } from "./quantity.ts";
 import type { Row, RowStage } from "./row.ts";
-import { patternTest, type ValueTest } from "./value-predicates.ts";
 
 const FILTER_ERROR = "LabelFilterErr";
 const NS_PER_SECOND = 1_000_000_000n;
@@ -166,4 +166,34 @@ function ipTest({ name, op, pattern }: IpFilter, names: NameTable): LabelTest {
       return value !== undefined && ip.test(value) !== isNegated;
     },
   };
+}
+
+// Regex predicates on label values, for `| a=~"…"`.
+
+type ValueTest = (value: string) => boolean;
+
+/** Whether the pattern matches the whole value. */
+function patternTest(pattern: string): ValueTest {
+  if (pattern === ".+") return (value) => value !== "" && isOneLine(value);
+  const tests = simplifyRegex(pattern, "label").map(compileTest);
+  return tests.length === 1 ? tests[0]! : (value) => tests.some((test) => test(value));
+}
+
+function compileTest(filter: Simplified<"label">): ValueTest {
+  if (filter.kind === "regex") return (value) => filter.regex.test(value);
+  const { literal } = filter;
+  switch (filter.kind) {
+    case "equals":
+      return (value) => value === literal;
+    case "prefix":
+      return (value) => value.startsWith(literal) && isOneLine(value);
+    case "suffix":
+      return (value) => value.endsWith(literal) && isOneLine(value);
+    case "infix":
+      return (value) => value.includes(literal) && isOneLine(value);
+  }
+}
+
+function isOneLine(value: string): boolean {
+  return !value.includes("\n");
 }

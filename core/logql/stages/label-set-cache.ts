@@ -5,6 +5,7 @@
  */
 
 import { growArray } from "../../lib/bytes/copy.ts";
+import { compareText } from "../../lib/bytes/text.ts";
 import type { Label } from "../../model/labels.ts";
 import { PARSED, STREAM } from "./added-labels.ts";
 import type { BaseLabels } from "./base-labels.ts";
@@ -12,7 +13,6 @@ import { hashText } from "./decode-text.ts";
 import { DETAILS, ERROR } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 import type { LabelSet, LabelSetInterner } from "./label-set.ts";
-import { makeShape, type Projection, type Shape } from "./label-shape.ts";
 import type { NameTable } from "./name-table.ts";
 
 /** A row's difference from its stream, and the resulting label set. */
@@ -202,4 +202,65 @@ const ALL: Projection = { kind: "all" };
 function mix(hash: number, a: number, b: number): number {
   const mixed = Math.imul(hash ^ a, 0x85ebca6b);
   return Math.imul((mixed ^ (mixed >>> 13)) + b, 0xc2b2ae35);
+}
+
+// A shape is the sorted list of a row's final label names, computed once for all rows that share
+// it.
+
+/** Which labels a row keeps. Rows with an error keep all. */
+export type Projection =
+  | { readonly kind: "all" }
+  | { readonly kind: "by"; readonly ids: readonly number[] }
+  | { readonly kind: "without"; readonly ids: ReadonlySet<number> };
+
+interface Shape {
+  /**
+   * The name IDs in which the rows differ from their stream (complemented if deleted), and their
+   * origins.
+   */
+  readonly ids: Int32Array;
+  readonly origins: Uint8Array;
+  readonly hasError: boolean;
+  readonly names: readonly string[];
+  readonly nameHashes: Int32Array;
+  readonly categories: Uint8Array;
+  /**
+   * The source of each value: an index into `ids`, or the complement of an index into the stream's
+   * labels.
+   */
+  readonly sources: Int32Array;
+}
+
+const NONE: ReadonlySet<number> = new Set();
+
+function makeShape(
+  { ids, origins, hasError }: Pick<Shape, "ids" | "origins" | "hasError">,
+  { base, names, projection }: { base: BaseLabels; names: NameTable; projection: Projection },
+): Shape {
+  const found = new Map<string, { source: number; category: number }>();
+  if (projection.kind !== "by" || hasError) {
+    const without = projection.kind === "without" && !hasError ? projection.ids : NONE;
+    for (const [index, [name]] of base.labels.entries()) {
+      if (!without.has(names.id(name))) found.set(name, { source: ~index, category: STREAM });
+    }
+  }
+  // Deletions come first, so that a label that was set again survives.
+  for (let index = 0; index < ids.length; index++) {
+    if (ids[index]! < 0) found.delete(names.text(~ids[index]!));
+  }
+  for (let index = 0; index < ids.length; index++) {
+    if (ids[index]! < 0) continue;
+    const name = names.text(ids[index]!);
+    found.set(name, { source: index, category: origins[index]! });
+  }
+  const sorted = [...found].sort((a, b) => compareText(a[0], b[0]));
+  return {
+    ids,
+    origins,
+    hasError,
+    names: sorted.map(([name]) => name),
+    nameHashes: Int32Array.from(sorted, ([name]) => hashText(name)),
+    categories: Uint8Array.from(sorted, ([, { category }]) => category),
+    sources: Int32Array.from(sorted, ([, { source }]) => source),
+  };
 }

@@ -8,7 +8,6 @@ import { type Simplified, simplifyRegex } from "../../lib/regex/simplify.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { LineFilterStage } from "../syntax/ast-stages.ts";
-import { anyOf } from "./any-of.ts";
 import {
   AlwaysTest,
   BytesTest,
@@ -16,6 +15,7 @@ import {
   FoldedTest,
   type LineTest,
 } from "./line-predicates.ts";
+import { anyOf } from "./multi-literal.ts";
 import { PatternFilter } from "./pattern-filter.ts";
 import type { Row, RowStage } from "./row.ts";
 

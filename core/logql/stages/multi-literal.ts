@@ -4,13 +4,7 @@
  */
 import type { Block } from "../../model/block.ts";
 import { FOLD } from "./find-bytes.ts";
-import {
-  AnyTest,
-  type ContainsTest,
-  FoldedTest,
-  type LineTest,
-  markEach,
-} from "./line-predicates.ts";
+import { AnyTest, ContainsTest, FoldedTest, type LineTest, markEach } from "./line-predicates.ts";
 
 const IDENTITY = Uint8Array.from({ length: 256 }, (_, byte) => byte);
 const HASH_BITS = 16;
@@ -18,7 +12,7 @@ const WIDTH_MAX = 4;
 /** The comparison budget per line byte, since every position could be a long partial match. */
 const COMPARED_MAX = 64;
 
-export class MultiLiteralTest implements LineTest {
+class MultiLiteralTest implements LineTest {
   /**
    * Sorted and prefix-free, so only the greatest needle not above the text at a position can match
    * there.
@@ -97,4 +91,24 @@ function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const size = Math.min(a.length, b.length);
   for (let at = 0; at < size; at++) if (a[at] !== b[at]) return a[at]! - b[at]!;
   return a.length - b.length;
+}
+
+// Combines alternative line tests, searching for many literals in one pass.
+
+/**
+ * The runtime's search for one string is about twenty times faster than our loop, but is
+ * case-sensitive only.
+ */
+const EXACT_MIN = 16;
+const FOLDED_MIN = 2;
+
+export function anyOf(tests: readonly LineTest[]): LineTest {
+  const exact = tests.filter((test) => test instanceof ContainsTest);
+  const folded = tests.filter((test) => test instanceof FoldedTest);
+  const all = [
+    ...(exact.length < EXACT_MIN ? exact : [new MultiLiteralTest(exact)]),
+    ...(folded.length < FOLDED_MIN ? folded : [new MultiLiteralTest(folded)]),
+    ...tests.filter((test) => !(test instanceof ContainsTest || test instanceof FoldedTest)),
+  ];
+  return all.length === 1 ? all[0]! : new AnyTest(all);
 }

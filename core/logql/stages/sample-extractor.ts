@@ -8,7 +8,7 @@ import { BadRequest } from "../../model/errors.ts";
 import type { Grouping, RangeAggregation, RangeOp, VectorAggregation } from "../syntax/ast.ts";
 import { countsBytes } from "../syntax/ast.ts";
 import type { LabelSet } from "./label-set.ts";
-import type { Projection } from "./label-shape.ts";
+import type { Projection } from "./label-set-cache.ts";
 import { MetadataReader, MetadataRelevance } from "./metadata.ts";
 import { NameTable } from "./name-table.ts";
 import type { ParserHints, UsedFields } from "./parser-hints.ts";

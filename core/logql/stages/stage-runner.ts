@@ -5,15 +5,14 @@
 import { TemplateBudget } from "../../lib/template/limits.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
+import type { LabelFilter } from "../syntax/ast-stages.ts";
 import { BaseLabels } from "./base-labels.ts";
-import type { Substitute } from "./compile.ts";
-import { builderHints, compileStages } from "./compile.ts";
-import { estimateStageCost } from "./cost.ts";
+import { builderHints, compileStages, type Substitute } from "./compile.ts";
 import { DETAILS, ERROR } from "./error-labels.ts";
 import { LabelBuilder } from "./label-builder.ts";
 import { LabelSetInterner } from "./label-set.ts";
+import type { Projection } from "./label-set-cache.ts";
 import { LabelSetCache } from "./label-set-cache.ts";
-import type { Projection } from "./label-shape.ts";
 import type { LineFilter } from "./line-filter.ts";
 import type { MetadataReader } from "./metadata.ts";
 import { findRequiredPairs, MetadataPrefilter } from "./metadata-prefilter.ts";
@@ -154,4 +153,31 @@ export class StreamState {
     this.base.refresh();
     this.sets.clear();
   }
+}
+
+// Estimates the work of a stage on a row, so that long work can be interrupted in time.
+
+/** Counts one for each operation on the line or its labels. */
+function estimateStageCost(stage: LokiStage): number {
+  switch (stage.kind) {
+    case "line-filter":
+      return 1 + stage.or.length;
+    case "json":
+    case "logfmt":
+      return 1 + stage.extractions.length;
+    case "label-filter":
+      return countFilters(stage.filter);
+    case "label-format":
+      return stage.formats.length;
+    case "drop":
+    case "keep":
+      return 1 + stage.names.length;
+    default:
+      return 1;
+  }
+}
+
+function countFilters(filter: LabelFilter): number {
+  if (filter.kind !== "and" && filter.kind !== "or") return 1;
+  return countFilters(filter.left) + countFilters(filter.right);
 }

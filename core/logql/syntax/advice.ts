@@ -3,12 +3,10 @@
  * command line prints this advice below it.
  */
 import { nearest } from "../../lib/text/nearest.ts";
-import { findCommonMistake } from "./common-mistakes.ts";
 import { describeConfusable, isConfusableQuote, isConfusableSpace } from "./confusables.ts";
 import { ParseError } from "./errors.ts";
 import { lex } from "./lexer.ts";
 import { parseQuery } from "./parse.ts";
-import { type Advice, getSemanticAdvice, markAt } from "./semantic-advice.ts";
 import {
   EXTENSION_FUNCTIONS,
   FUNCTIONS,
@@ -240,4 +238,122 @@ class Diagnosis {
     const fix = missing === undefined ? `${what} is missing here` : `a ${missing} is missing`;
     return { start: this.#text.length, end: this.#text.length + 1, fix };
   }
+}
+
+// Advice for semantic errors, which are located by the text that the error message quotes.
+
+interface Advice {
+  /** The range to highlight, in UTF-16 units of the query. */
+  readonly start: number;
+  readonly end: number;
+  readonly fix: string | undefined;
+}
+
+/** Highlights the word or character at `offset`. */
+function markAt(text: string, offset: number, fix: string | undefined): Advice {
+  const char = String.fromCodePoint(text.codePointAt(offset) ?? 0x20);
+  const word = /^[\p{L}\p{N}_]+/u.exec(text.slice(offset, offset + 100))?.[0];
+  return { start: offset, end: offset + (word ?? char).length, fix };
+}
+
+function getSemanticAdvice(
+  text: string,
+  message: string,
+  tokens: readonly Token[],
+): Advice | undefined {
+  if (text.trim() === "") {
+    return { start: 0, end: 1, fix: 'a query begins with the streams, as {app="x"}' };
+  }
+  const parameter = /parameter required for operation (\w+)/.exec(message)?.[1];
+  if (parameter !== undefined) {
+    const example = parameter === "quantile_over_time" ? "0.95" : "10";
+    const fix = `needs a number first: ${parameter}(${example}, …)`;
+    return markAt(text, text.toLowerCase().indexOf(parameter), fix);
+  }
+  const unwrap = /invalid aggregation (\w+) without unwrap/.exec(message)?.[1];
+  if (unwrap !== undefined) {
+    const fix = "needs a number from each line: … | logfmt | unwrap LABEL [5m]";
+    return markAt(text, text.toLowerCase().indexOf(unwrap), fix);
+  }
+  const operator = /leg of binary operation \((.*?)\): \*syntax\.(Match|Pipe)/.exec(message)?.[1];
+  if (operator !== undefined) {
+    const sign = tokens.find(({ kind }) => TOKEN_NAMES[kind] === operator);
+    const fix = /^\w/.test(operator)
+      ? 'one selector takes all: {app=~"x|y"}'
+      : "lines are no numbers: count_over_time({…} [5m])";
+    return sign && markAt(text, sign.offset, fix);
+  }
+  return getRegexAdvice(text, message);
+}
+
+function getRegexAdvice(text: string, message: string): Advice | undefined {
+  const pattern = /error parsing regexp: [^`]*`(.*)`/s.exec(message)?.[1];
+  const start = pattern === undefined ? -1 : text.indexOf(pattern);
+  if (pattern === undefined || start < 0) return undefined;
+  const fix = "to search for the characters themselves use |= or put \\ before them";
+  return { start, end: start + Math.max(1, pattern.length), fix };
+}
+
+// Recognizes syntax from PromQL, SQL, shells and JavaScript, and suggests the LogQL equivalent.
+
+interface Mistake {
+  readonly start: number;
+  readonly end: number;
+  readonly fix: string;
+}
+
+type Fix = string | ((found: RegExpExecArray) => string);
+
+/** Patterns are tried at token starts, and the first match wins. */
+const MISTAKES: readonly (readonly [written: RegExp, cure: Fix])[] = [
+  // Line filter operators.
+  [/\|\s*(!=|!~)/y, ([, sign]) => `write ${sign}`],
+  [/\|\s*=~|(?<=\}\s*)=~/y, "write |~"],
+  [/\|\s+=|(?<=\}\s*)==?(?!=)/y, "write |="],
+  // Comparison operators.
+  [/!==|<>/y, "write !="],
+  [/!=~/y, "write !~"],
+  [/=>/y, "write >="],
+  [/=</y, "write <="],
+  [/===?|:=?/y, "write ="],
+  [/(?<=\}\s*)(&&|\|\|)/y, 'one selector takes all: {app="x", env="y"}'],
+  [/&&/y, "write and"],
+  [/\|\|/y, "write or"],
+  [/not\s+in\b/iy, 'write !~"a|b"'],
+  [/in\b(?=\s*\()/iy, 'write =~"a|b"'],
+  [/(like|contains|matches)\b/iy, 'write =~".*a.*"'],
+  // Values.
+  [/(?<=[<>]=?\s*)"([\d.]+\w*)"/y, ([, number]) => `without quotes: ${number}`],
+  [/(?<=([<>]=?|==)\s*)"[^"]*"/y, "text is compared by =, !=, =~ or !~"],
+  [
+    /(\d[\d.]*)\s+([nuµm]?s|[mhdwy]|[kKMGTP]i?B?|B)\b\s*/y,
+    ([, number, unit]) => `without a space: ${number}${unit}`,
+  ],
+  [/(?<=[=!]~\s*|=\s*)[\p{L}_][\p{L}\p{N}_.-]*/uy, ([text]) => `use double quotes: "${text}"`],
+  // Names.
+  [
+    /[a-z_]\w*([.-]\w+)+(?=\s*([=!<>]|$))/iy,
+    ([name]) => `names of labels have _ there: ${name.replace(/[.-]/g, "_")}`,
+  ],
+  [/,\s*\}/y, "delete the comma"],
+  [/(where|filter|grep)\s+(?=[\p{L}_])/iuy, 'leave it out: … | level="error"'],
+  [/unwrap\b/iy, "belongs into a range: sum_over_time({…} | unwrap LABEL [5m])"],
+];
+
+/** Finds a mistake that covers `offset` and begins at one of `starts`. */
+function findCommonMistake(
+  text: string,
+  offset: number,
+  starts: readonly number[],
+): Mistake | undefined {
+  for (const [pattern, fix] of MISTAKES) {
+    for (const start of starts) {
+      pattern.lastIndex = start;
+      const found = pattern.exec(text);
+      if (found === null || start > offset || start + found[0].length < offset) continue;
+      const end = start + found[0].trimEnd().length;
+      return { start, end, fix: typeof fix === "string" ? fix : fix(found) };
+    }
+  }
+  return undefined;
 }

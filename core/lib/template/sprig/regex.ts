@@ -2,7 +2,7 @@
 
 import { GoError } from "../../go/go-error.ts";
 import { quote } from "../../go/quote.ts";
-import type { RegexMatch } from "../../regex/match.ts";
+import type { RegexMatch } from "../../regex/finder.ts";
 import type { Regex } from "../../regex/regex.ts";
 import { type CallContext, define, type FunctionTable } from "../functions.ts";
 

@@ -13,7 +13,7 @@ import { hashText, ValueCache } from "../../../../logql/stages/decode-text.ts";
 import { DETAILS, ERROR } from "../../../../logql/stages/error-labels.ts";
 import type { LabelBuilder } from "../../../../logql/stages/label-builder.ts";
 import type { LabelSet } from "../../../../logql/stages/label-set.ts";
-import type { Projection } from "../../../../logql/stages/label-shape.ts";
+import type { Projection } from "../../../../logql/stages/label-set-cache.ts";
 import { createProjection } from "../../../../logql/stages/sample-extractor.ts";
 import { type StageRunner, StreamState } from "../../../../logql/stages/stage-runner.ts";
 import { UnwrapValue } from "../../../../logql/stages/unwrap.ts";

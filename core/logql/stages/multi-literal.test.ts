@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { Random } from "../../sim/random.ts";
-import { anyOf } from "./any-of.ts";
 import { ContainsTest, FoldedTest, type LineTest } from "./line-predicates.ts";
+import { anyOf } from "./multi-literal.ts";
 
 const contains = (text: string) => new ContainsTest(portableSearch, utf8(text));
 
