@@ -9,7 +9,7 @@ import { GrpcDialer } from "../../adapters/cluster/grpc/dialer.ts";
 import { openTcpTransport } from "../../adapters/cluster/memberlist/tcp.ts";
 import { until } from "../../adapters/runtime/bun/testing/until.ts";
 import { Envelope } from "../../core/cluster/memberlist/envelope.ts";
-import { fetchMemberState } from "../../core/cluster/memberlist/fetch-state.ts";
+import { fetchMemberState } from "../../core/cluster/memberlist/stream-exchange.ts";
 import { callUnary as call } from "../../core/cluster/rpc/call.ts";
 import { ClusterSecret, MEMBER_HEADER } from "../../core/cluster/rpc/cluster-secret.ts";
 import { HTTP } from "../../core/cluster/rpc/methods.ts";

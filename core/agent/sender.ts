@@ -9,7 +9,7 @@ import type { Meter } from "../ports/meter.ts";
 import type { Batch } from "./batcher.ts";
 import type { ClientConfig } from "./config/client.ts";
 import type { DeferredBatches } from "./deferred-batches.ts";
-import { DeferredRetry, type LimitScope, type Outcome } from "./deferred-retry.ts";
+import { DeferredRetry, type LimitScope, type Outcome } from "./deferred-batches.ts";
 import { withExternalLabels } from "./external-labels.ts";
 import type { Queue } from "./queue.ts";
 import type { QueueRecord } from "./queue-record.ts";

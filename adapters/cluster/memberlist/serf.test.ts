@@ -17,7 +17,7 @@ import { NOOP_METER } from "../../../core/ports/meter.ts";
 import { freePorts } from "../../../scripts/integration/free-port.ts";
 import { systemClock } from "../../runtime/bun/clock.ts";
 import { systemRandom } from "../../runtime/bun/random.ts";
-import { openUdpTransport } from "./udp.ts";
+import { openUdpTransport } from "./testing/udp.ts";
 
 const host = "127.0.0.1";
 const skip = skipIfMissing("serf");

@@ -1,7 +1,7 @@
 /** Runs the gossip transport's contract suite against both implementations. */
 import { gossipTransportContract } from "../../../core/ports/gossip-transport.contract.ts";
 import { openTcpTransport } from "./tcp.ts";
-import { openUdpTransport } from "./udp.ts";
+import { openUdpTransport } from "./testing/udp.ts";
 
 const host = "127.0.0.1";
 

@@ -3,15 +3,18 @@
  * positions.
  */
 import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { DiskLogDisk } from "../../../adapters/disk/log-disk.ts";
 import { CommittedPositions } from "../../../core/agent/committed-positions.ts";
 import { asMillis } from "../../../core/agent/config/values.ts";
-import type { DeferredBatches } from "../../../core/agent/deferred-batches.ts";
+import { DeferredBatches } from "../../../core/agent/deferred-batches.ts";
 import { type Position, rotatedFrom } from "../../../core/agent/positions.ts";
 import type { Put } from "../../../core/agent/processor.ts";
 import { Queue } from "../../../core/agent/queue.ts";
 import type { QueueRecord } from "../../../core/agent/queue-record.ts";
 import { Sender } from "../../../core/agent/sender.ts";
+import { utf8 } from "../../../core/lib/bytes/text.ts";
+import { xxhash64 } from "../../../core/lib/bytes/xxhash64.ts";
 import { runtime } from "../../platform/runtime.ts";
 import {
   getPositionsLocation,
@@ -19,7 +22,6 @@ import {
   lockPositions,
   savePositions,
 } from "../positions-file.ts";
-import { openDeferred } from "./deferred-folders.ts";
 import { createPushClient, SHUTDOWN_GRACE_MS } from "./push-client.ts";
 import type { Sink, SinkDeps } from "./sink.ts";
 
@@ -265,4 +267,39 @@ async function recover(deps: SinkDeps): Promise<Omit<SinkState, "unlock">> {
   // The last run may have crashed between saving positions and releasing segments.
   await queue.release(committed.seq);
   return { queue, saved, committed, deferred };
+}
+
+// Opens each client's deferred batches, stored in `deferred/<hash of its name>` under the queue
+// directory.
+
+/**
+ * A new client inherits the batches of a removed one, as it does in the queue: it may be the same
+ * server with another address or password.
+ */
+async function openDeferred(
+  { config, logger }: SinkDeps,
+  previousClients: ReadonlyMap<string, unknown>,
+  sizeMax: number,
+): Promise<DeferredBatches[]> {
+  const root = join(getPositionsLocation(config.settings).folder, "deferred");
+  const disk = new DiskLogDisk(root);
+  const folders = config.clients.map(({ name }) => xxhash64(utf8(name)).toString(16));
+  const existing = await disk.list("");
+  const newFolders = folders.filter(
+    (folder, at) => !previousClients.has(config.clients[at]!.name) && !existing.includes(folder),
+  );
+  for (const folder of existing) {
+    if (folders.includes(folder) || (await disk.list(folder)).length === 0) continue;
+    const newFolder = newFolders.shift();
+    if (newFolder !== undefined) await disk.rename(folder, newFolder);
+    else
+      logger.log("warn", "deferred lines of a removed client are not sent", {
+        folder: join(root, folder),
+      });
+  }
+  return await Promise.all(
+    folders.map((folder) =>
+      DeferredBatches.open({ disk: new DiskLogDisk(join(root, folder)), logger, sizeMax }),
+    ),
+  );
 }

@@ -1,8 +1,8 @@
 /** Reads the rings from memberlist, Consul or etcd without joining them. */
 import { openTcpTransport } from "../../../adapters/cluster/memberlist/tcp.ts";
 import { Envelope } from "../../../core/cluster/memberlist/envelope.ts";
-import { fetchMemberState } from "../../../core/cluster/memberlist/fetch-state.ts";
 import { KeyValueStore } from "../../../core/cluster/memberlist/key-value-store.ts";
+import { fetchMemberState } from "../../../core/cluster/memberlist/stream-exchange.ts";
 import { decodeRing, toMembers } from "../../../core/cluster/ring/codec.ts";
 import { GossipRingStore, ringCodec } from "../../../core/cluster/ring/gossip-store.ts";
 import type { Config } from "../../../core/config/config.ts";

@@ -5,7 +5,6 @@ import type { GossipMessage, PingSource } from "./messages.ts";
 import type { PeerAddress } from "./peer-address.ts";
 import type { NodeInfo } from "./push-pull.ts";
 import type { GossipSettings } from "./settings.ts";
-import type { Suspicion } from "./suspicion.ts";
 
 export interface GossipNode extends NodeInfo {
   /** When the member's state last changed. */
@@ -133,4 +132,14 @@ export interface GossipApplication {
   handleMessage(payload: Uint8Array): void;
   /** Called when a member joins, leaves, dies or is updated. */
   changed?(change: (GossipEffect & { kind: "member" })["change"], node: GossipNode): void;
+}
+
+export interface Suspicion {
+  readonly sinceMs: number;
+  readonly minMs: number;
+  readonly maxMs: number;
+  /** The confirmations needed to reach the minimum timeout. */
+  readonly confirmationsNeeded: number;
+  /** The members that suspect it. The first does not count as a confirmation. */
+  readonly reporters: ReadonlySet<string>;
 }

@@ -1,9 +1,10 @@
 /** Handles a member's TCP streams, mainly push/pull exchanges of full state in either direction. */
-import { BadRequest } from "../../model/errors.ts";
+import { BadRequest, Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { GossipStream, GossipTransport } from "../../ports/gossip-transport.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { type PeerAddress, toDialAddress } from "./peer-address.ts";
+import type { PushPull } from "./push-pull.ts";
 import type { GossipApplication, GossipEvent, GossipNode } from "./state.ts";
 import { readMessage, type StreamMessage, type StreamOptions, writeMessage } from "./stream.ts";
 
@@ -84,5 +85,29 @@ export class StreamExchange {
     } finally {
       done.abort();
     }
+  }
+}
+
+// Fetches a member's full state with an empty push/pull, without joining the cluster.
+
+const EMPTY_STATE: PushPull = { join: false, nodes: [], userState: new Uint8Array() };
+
+export async function fetchMemberState(
+  transport: Pick<GossipTransport, "dial">,
+  address: string,
+  options: StreamOptions,
+): Promise<PushPull> {
+  const stream = await transport.dial(address);
+  try {
+    await writeMessage(stream, { kind: "pushPull", state: EMPTY_STATE }, options);
+    const response = await readMessage(stream, options, true).catch((cause) => {
+      const hint = "it is no member of memberlist, or its cluster has another label or secret";
+      throw new Unavailable(`${address} does not answer: ${hint}`, { cause });
+    });
+    if (response.kind === "pushPull") return response.state;
+    const text = response.kind === "error" ? response.text : `an answer of type ${response.kind}`;
+    throw new BadRequest(`${address} says: ${text}`);
+  } finally {
+    stream.close();
   }
 }

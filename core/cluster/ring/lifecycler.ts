@@ -16,7 +16,6 @@ import type {
   RingMembership,
   RingStore,
 } from "../../ports/ring.ts";
-import { generateTokens } from "./token-generator.ts";
 
 export interface LifecyclerSettings {
   readonly tokenCount: number;
@@ -233,4 +232,24 @@ export class Lifecycler implements RingMembership {
 
 export function removeMembers(members: RingMembers, ids: readonly string[]): RingMembers {
   return new Map([...members].filter(([id]) => !ids.includes(id)));
+}
+
+// Generates random, unused tokens for a joining instance.
+
+/** Returns `count` sorted tokens, reusing those in `kept` that no other member owns. */
+function generateTokens(
+  self: string,
+  members: RingMembers,
+  { kept, count, random }: { kept: readonly number[]; count: number; random: Random },
+): readonly number[] {
+  const taken = new Set<number>();
+  for (const { id, tokens } of members.values()) {
+    if (id !== self) for (const token of tokens) taken.add(token);
+  }
+  const chosen = new Set(kept.filter((token) => !taken.has(token)).slice(0, count));
+  while (chosen.size < count) {
+    const token = random.int(0, 2 ** 32);
+    if (!taken.has(token)) chosen.add(token);
+  }
+  return [...chosen].sort((a, b) => a - b);
 }

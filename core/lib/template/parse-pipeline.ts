@@ -1,20 +1,22 @@
 /** Parses the pipeline of a template action: declarations, and commands separated by `|`. */
 
 import { escapeByte } from "../bytes/raw-text.ts";
+import { parseGoFloat } from "../go/float.ts";
+import { parseGoInt } from "../go/integer.ts";
 import { quote } from "../go/quote.ts";
-import { unquoteString } from "../go/unquote.ts";
+import { unquoteChar, unquoteString } from "../go/unquote.ts";
 import { joinBytes } from "./byte-text.ts";
 import type { ItemReader } from "./item-reader.ts";
-import type { ItemKind } from "./lex.ts";
+import type { Item, ItemKind } from "./lex.ts";
 import {
   type ArgNode,
   type ChainNode,
   type CommandNode,
+  type NumberNode,
   type PipeNode,
   printNode,
   type VariableNode,
 } from "./nodes.ts";
-import { readNumber } from "./read-number.ts";
 
 /** The nesting limit of parentheses and blocks. Go has none. */
 const NESTING_MAX = 200;
@@ -189,3 +191,26 @@ const OPERANDS: ReadonlySet<ItemKind> = new Set([
 ]);
 
 const VALUES: ReadonlySet<ArgNode["kind"]> = new Set(["bool", "dot", "nil", "number", "string"]);
+
+// Numbers and characters as templates write them: `42`, `0x1F`, `1e3`, `'a'`.
+
+/** Throws TemplateError for an invalid number. */
+function readNumber({ kind, pos, text }: Item, items: ItemReader): NumberNode {
+  if (kind === "charConstant") {
+    const rune = unquoteChar(text);
+    if (rune === undefined) throw items.error(`malformed character constant: ${text}`);
+    return { kind: "number", pos, text, int: BigInt(rune), float: rune, isFloat: false };
+  }
+  const isHex = /^[+-]?0[xX]/.test(text) && !/[pP]/.test(text);
+  const isFloat = !isHex && /[.eEpP]/.test(text);
+  const int = isFloat ? undefined : parseGoInt(text);
+  const float = int === undefined ? parseGoFloat(text) : Number(int);
+  if (float === undefined) throw items.error(`illegal number syntax: ${quote(text)}`);
+  if (int === undefined && !isFloat) throw items.error(`integer overflow: ${quote(text)}`);
+  return { kind: "number", pos, text, int: int ?? toExactInt(float), float, isFloat };
+}
+
+/** An integral float can also be used as an int. */
+function toExactInt(float: number): bigint | undefined {
+  return Number.isInteger(float) && Math.abs(float) < 2 ** 63 ? BigInt(float) : undefined;
+}

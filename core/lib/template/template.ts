@@ -1,10 +1,9 @@
 /** Templates of line_format and label_format: `{{.level | ToUpper}}: {{.msg}}`. */
 import { compileRegex, type Regex } from "../regex/regex.ts";
-import { listFields } from "./fields.ts";
 import { hasFunction } from "./function-table.ts";
 import type { CallContext } from "./functions.ts";
 import { checkSize, TemplateBudget } from "./limits.ts";
-import type { Node, PipeNode } from "./nodes.ts";
+import type { ArgNode, Node, PipeNode } from "./nodes.ts";
 import { parseTemplate } from "./parse.ts";
 import { runTemplate, type Source } from "./run.ts";
 import { LabelMap, type TemplateData, type TemplateRow } from "./values.ts";
@@ -99,4 +98,40 @@ export function createRegexCache(): (pattern: string) => Regex {
     }
     return regex;
   };
+}
+
+// Lists the labels that a template references as fields: `.a`, `$.a`.
+
+export function* listFields(nodes: readonly Node[]): Generator<string> {
+  for (const node of nodes) {
+    if ("pipe" in node && node.pipe !== undefined) yield* listPipeFields(node.pipe);
+    if ("list" in node) {
+      yield* listFields(node.list);
+      yield* listFields(node.elseList ?? []);
+    }
+  }
+}
+
+function* listPipeFields({ commands }: PipeNode): Generator<string> {
+  for (const { args } of commands) {
+    for (const arg of args) yield* listArgFields(arg);
+  }
+}
+
+function* listArgFields(arg: ArgNode): Generator<string> {
+  switch (arg.kind) {
+    case "field":
+      yield arg.names[0]!;
+      break;
+    case "variable":
+      // $ is the labels, so $.a is the label a.
+      if (arg.names[0] === "$" && arg.names.length > 1) yield arg.names[1]!;
+      break;
+    case "chain":
+      yield* listArgFields(arg.base);
+      break;
+    case "pipe":
+      yield* listPipeFields(arg);
+      break;
+  }
 }

@@ -23,7 +23,7 @@ import { rulerSettings } from "../settings.ts";
 import { decodeSaved, encodeSaved } from "../store/saved-alerts.ts";
 import { createMemoryQuerier } from "./memory-querier.ts";
 import type { Check, ExpectedAlert, RuleTest } from "./test-file.ts";
-import { TEST_START_MS } from "./test-lines.ts";
+import { TEST_START_MS } from "./test-file.ts";
 
 export interface TestFailure extends SourcePosition {
   readonly text: string;

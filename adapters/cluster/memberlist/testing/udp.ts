@@ -4,10 +4,10 @@
  */
 import { createSocket, type Socket as UdpSocket } from "node:dgram";
 import { createServer, type Server, type Socket } from "node:net";
-import type { GossipHandler, GossipStream } from "../../../core/ports/gossip-transport.ts";
-import { dial, joinAddress, splitAddress } from "./dial.ts";
-import { SocketStream } from "./socket-stream.ts";
-import { type ListeningTransport, listenOn } from "./tcp.ts";
+import type { GossipHandler, GossipStream } from "../../../../core/ports/gossip-transport.ts";
+import { dial, joinAddress, splitAddress } from "../dial.ts";
+import { SocketStream } from "../socket-stream.ts";
+import { type ListeningTransport, listenOn } from "../tcp.ts";
 
 export interface UdpTransportOptions {
   readonly host: string;
