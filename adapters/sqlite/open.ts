@@ -1,9 +1,9 @@
 /** Opens the delete request database and translates SQLite errors. */
 import { getTableColumns, getTableName } from "drizzle-orm";
+import { UnknownVersion } from "../../core/lib/bytes/versioned-json.ts";
 import { Corrupt, Unavailable } from "../../core/model/errors.ts";
 import { createDrizzle, openSqlite, type SqliteFile, type Tables } from "./driver.ts";
-import { migrate } from "./migrations.ts";
-import { cacheGen, parts, requests, shards } from "./tables.ts";
+import { cacheGen, parts, requests, SCHEMA, shards } from "./tables.ts";
 
 /** How long a writer waits for another process's transaction. */
 const BUSY_TIMEOUT_MS = 5000;
@@ -53,4 +53,36 @@ export function translateErrors<T>(work: () => T): T {
     const isDamaged = "code" in error && CORRUPTION_CODES.has(String(error.code));
     throw new (isDamaged ? Corrupt : Unavailable)(message, { cause: error });
   }
+}
+
+// Schema migrations of the delete request database, tracked in `user_version`. Files from Loki and
+// from the first release have version 0.
+//
+// A migration must keep the file usable by earlier releases, to allow rollback. `core/FORMATS.md`
+// lists any exception.
+
+/** Entry n migrates version n to version n + 1. */
+const MIGRATIONS: readonly (readonly string[])[] = [SCHEMA];
+
+/**
+ * Runs all migrations in one transaction, so a crash leaves the old or the new version. Throws
+ * UnknownVersion.
+ */
+function migrate(file: SqliteFile): void {
+  const work = file.transaction(() => {
+    const version = readVersion(file);
+    for (const step of MIGRATIONS.slice(version))
+      for (const statement of step) file.exec(statement);
+    file.exec(`PRAGMA user_version = ${MIGRATIONS.length}`);
+  });
+  // An up-to-date file is not written to, so it opens on a full disk.
+  if (readVersion(file) !== MIGRATIONS.length) work.immediate();
+}
+
+function readVersion(file: SqliteFile): number {
+  const { user_version: version } = file.query("PRAGMA user_version").get() as {
+    user_version: number;
+  };
+  if (version <= MIGRATIONS.length) return version;
+  throw new UnknownVersion(`it is of version ${version}, this release knows ${MIGRATIONS.length}`);
 }

@@ -1,7 +1,7 @@
 /** Detects a bucket that equals or lies inside another, where a copy would copy its own output. */
 import { realpath } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import type { OpenedStore } from "./opened-store.ts";
+import type { OpenedStore } from "./remote-opener.ts";
 
 export async function isInsideBucket(inner: OpenedStore, outer: OpenedStore): Promise<boolean> {
   const a = await resolveLocation(inner);

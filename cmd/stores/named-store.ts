@@ -4,9 +4,8 @@ import type { Item } from "../../core/config/value.ts";
 import { BadRequest } from "../../core/model/errors.ts";
 import { OBJECT_STORES } from "../../core/model/object-stores.ts";
 import { bucketView } from "../../core/storage/store/objects/chunk-delimiter.ts";
-import type { OpenedStore } from "./opened-store.ts";
 import { REMOTE_TYPES, type RemoteType } from "./providers.ts";
-import type { StoreTelemetry } from "./remote-opener.ts";
+import type { OpenedStore, StoreTelemetry } from "./remote-opener.ts";
 import { openStore } from "./store.ts";
 
 const FOLDER = "filesystem";

@@ -3,7 +3,7 @@ import type { Value } from "../../core/config/value.ts";
 import type { Logger } from "../../core/ports/logger.ts";
 import type { Meter } from "../../core/ports/meter.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
-import type { OpenedStore } from "./opened-store.ts";
+import type { KeyForm } from "../../core/storage/store/chunks/chunk-store.ts";
 
 export interface RemoteOpener {
   /** Throws UsageError for an invalid address. */
@@ -30,4 +30,17 @@ export interface RemoteBucket {
   readonly chunkDelimiter?: string | undefined;
   /** As `OpenedStore.remote`. */
   readonly remote: string | undefined;
+}
+
+/** An open object store and its location. */
+export interface OpenedStore {
+  readonly objects: ObjectStore;
+  /** How Loki would name chunk objects there. */
+  readonly form: KeyForm;
+  /** For messages. */
+  readonly name: string;
+  /** The path of a local store. */
+  readonly folder?: string;
+  /** The service, bucket and prefix of a remote store, ending in "/" and without credentials. */
+  readonly remote?: string;
 }

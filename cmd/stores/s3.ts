@@ -8,8 +8,7 @@ import {
   type S3Settings,
 } from "../../core/storage/objstore/s3-settings.ts";
 import { bucketView } from "../../core/storage/store/objects/chunk-delimiter.ts";
-import type { OpenedStore } from "./opened-store.ts";
-import type { ReadKey, RemoteOpener, StoreTelemetry } from "./remote-opener.ts";
+import type { OpenedStore, ReadKey, RemoteOpener, StoreTelemetry } from "./remote-opener.ts";
 import { readS3Address } from "./s3-address.ts";
 import { connectS3 } from "./s3-client.ts";
 

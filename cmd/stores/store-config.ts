@@ -18,9 +18,8 @@ import type { StoreCalls } from "../../core/storage/store/objects/shutdown-timeo
 import { runtime } from "../platform/runtime.ts";
 import { readTextFile } from "../platform/text-file.ts";
 import { checkStoreName, openNamed } from "./named-store.ts";
-import type { OpenedStore } from "./opened-store.ts";
 import { REMOTE_TYPES } from "./providers.ts";
-import type { StoreTelemetry } from "./remote-opener.ts";
+import type { OpenedStore, StoreTelemetry } from "./remote-opener.ts";
 import { openStore } from "./store.ts";
 
 /** One of the stores of a schema. */

@@ -3,8 +3,8 @@ import { isAbsolute, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { DiskObjectStore } from "../../adapters/disk/object-store.ts";
 import { UsageError } from "../terminal/flags.ts";
-import type { OpenedStore } from "./opened-store.ts";
 import { REMOTE_TYPES } from "./providers.ts";
+import type { OpenedStore } from "./remote-opener.ts";
 
 export async function openStore(address: string): Promise<OpenedStore> {
   const scheme = address.match(/^([a-z0-9+.-]+):\/\//i)?.[1]?.toLowerCase();

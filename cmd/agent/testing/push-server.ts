@@ -3,7 +3,7 @@
 import { decodeProto } from "../../../core/ingest/codec/decode-proto.ts";
 import { fromUtf8 } from "../../../core/lib/bytes/text.ts";
 import { snappyDecodeBlock } from "../../../core/lib/compress/snappy.ts";
-import { getRowPairs, pairsToStrings } from "../../../core/storage/chunk/entry-equality.ts";
+import { getRowPairs, pairsToStrings } from "../../../core/storage/chunk/deduplicate.ts";
 
 export interface PushedLine {
   readonly labels: string;

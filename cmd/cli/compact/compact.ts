@@ -11,7 +11,7 @@ const tools: Record<string, () => Promise<CommandDef>> = {
   rebuild: async () => (await import("./rebuild.ts")).command,
   migrate: async () => (await import("./migrate.ts")).command,
   stats: async () => (await import("./stats.ts")).command,
-  "skip-files": async () => (await import("./skip-files.ts")).command,
+  "skip-files": async () => (await import("./index-command.ts")).command,
 };
 
 const summaries: Record<string, string> = {

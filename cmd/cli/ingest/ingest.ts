@@ -15,8 +15,13 @@ import {
 import { runtime } from "../../platform/runtime.ts";
 import { INTERRUPTED, onStop } from "../../platform/stop-signals.ts";
 import { DistinctEntries } from "../../stores/import/distinct.ts";
-import { deliverWhileWaiting, readLineBatches } from "../../stores/import/line-batches.ts";
-import { type Batch, LineReader, type TimeField } from "../../stores/import/line-reader.ts";
+import {
+  type Batch,
+  deliverWhileWaiting,
+  LineReader,
+  readLineBatches,
+  type TimeField,
+} from "../../stores/import/line-reader.ts";
 import { type Sink, StoreSink } from "../../stores/import/sinks.ts";
 import { timeFormat } from "../../stores/import/timestamps.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";

@@ -32,7 +32,7 @@ import { MirroredDeleteRequests } from "../../../core/storage/deletes/mirrored-r
 import { failFastStore } from "../../../core/storage/store/objects/fail-fast.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { openNamed } from "../../stores/named-store.ts";
-import type { OpenedStore } from "../../stores/opened-store.ts";
+import type { OpenedStore } from "../../stores/remote-opener.ts";
 import type { AppSettings } from "../config.ts";
 import { importLokiDeletes, type RequestSources, readLokiDeleteRequests } from "./loki-deletes.ts";
 import { importLokiMarkers } from "./loki-markers.ts";

@@ -15,7 +15,7 @@ import { toLanes } from "../../../core/lib/bytes/timestamp-lanes.ts";
 import { labelsKey } from "../../../core/lib/labels/labels.ts";
 import type { Block } from "../../../core/model/block.ts";
 import type { Labels } from "../../../core/model/labels.ts";
-import { getRowPairs, pairsToStrings } from "../../../core/storage/chunk/entry-equality.ts";
+import { getRowPairs, pairsToStrings } from "../../../core/storage/chunk/deduplicate.ts";
 
 const PAGE_KEYS = 8192;
 // The following limits are in full pages.

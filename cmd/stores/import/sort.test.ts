@@ -11,7 +11,7 @@ import { Unavailable } from "../../../core/model/errors.ts";
 import { DAY_MS, type Schema } from "../../../core/model/schema.ts";
 import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
 import { readBlock, readSymbols, readTable } from "../../../core/storage/chunk/decode.ts";
-import { getRowPairs, pairsToStrings } from "../../../core/storage/chunk/entry-equality.ts";
+import { getRowPairs, pairsToStrings } from "../../../core/storage/chunk/deduplicate.ts";
 import { openObject } from "../../../core/storage/chunk/object.ts";
 import type { StoredChunk } from "../../../core/storage/store/sink.ts";
 import { ChunkWriter } from "./chunk-writer.ts";

@@ -23,7 +23,7 @@ import type { Meter } from "../../ports/meter.ts";
 import { textResponse, toHttpError } from "../../server/http/errors.ts";
 import { InflightPushLimiter } from "../../server/http/inflight-push-limiter.ts";
 import { withPushBody } from "../../server/http/read-push.ts";
-import { getRowPairs, pairsToStrings } from "../../storage/chunk/entry-equality.ts";
+import { getRowPairs, pairsToStrings } from "../../storage/chunk/deduplicate.ts";
 import type { ScrapeConfig } from "../config/config.ts";
 import { asMillis } from "../config/values.ts";
 import { Entry } from "../entry.ts";

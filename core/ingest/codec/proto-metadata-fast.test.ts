@@ -4,7 +4,7 @@ import { ProtoWriter } from "../../lib/bytes/proto.ts";
 import { utf8Size } from "../../lib/bytes/text.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { Random } from "../../sim/random.ts";
-import { getRowPairs, pairsToStrings } from "../../storage/chunk/entry-equality.ts";
+import { getRowPairs, pairsToStrings } from "../../storage/chunk/deduplicate.ts";
 import { metadataBytes } from "../../storage/chunk/metadata-bytes.ts";
 import { decodeProto } from "./decode-proto.ts";
 

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
-import { getRowPairs, pairsToStrings } from "../../storage/chunk/entry-equality.ts";
+import { getRowPairs, pairsToStrings } from "../../storage/chunk/deduplicate.ts";
 import { decodeProto } from "../codec/decode-proto.ts";
 import { encodePush } from "../codec/encode-proto.ts";
 import { decodeJson } from "./testing/bodies.ts";

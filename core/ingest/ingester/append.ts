@@ -14,7 +14,7 @@ import {
   samePairs,
   sameTimeAndLine,
   type TimedLines,
-} from "../../storage/chunk/entry-equality.ts";
+} from "../../storage/chunk/deduplicate.ts";
 import type { ChunkFactory } from "./chunk-factory.ts";
 import {
   OUT_OF_ORDER,

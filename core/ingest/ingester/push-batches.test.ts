@@ -17,7 +17,7 @@ import { blockOf } from "../../query/engine/scan/memory-scanner.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SimDisk } from "../../sim/disk.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
-import { getRowPairs, pairsToStrings } from "../../storage/chunk/entry-equality.ts";
+import { getRowPairs, pairsToStrings } from "../../storage/chunk/deduplicate.ts";
 import { Ingester } from "./ingester.ts";
 import { IngesterLifecycle } from "./lifecycle.ts";
 import { splitPush } from "./push.ts";

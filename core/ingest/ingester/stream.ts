@@ -14,7 +14,7 @@ import {
   pairsToStrings,
   sameLine,
   samePairs,
-} from "../../storage/chunk/entry-equality.ts";
+} from "../../storage/chunk/deduplicate.ts";
 
 /** The volume covers only unflushed chunks; the store counts the others. */
 export interface StreamSummary extends StreamVolume {

@@ -13,7 +13,7 @@ import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { Span } from "../../ports/log-source.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
-import { getRowPairs, pairsToStrings } from "../../storage/chunk/entry-equality.ts";
+import { getRowPairs, pairsToStrings } from "../../storage/chunk/deduplicate.ts";
 import { toBlockHandle } from "../../storage/store/open-span.ts";
 import { blockOf, type TestEntry } from "./scan/memory-scanner.ts";
 import { SourceScanner } from "./scan/scanner.ts";

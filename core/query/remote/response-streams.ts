@@ -6,7 +6,7 @@
 import { decodeProto } from "../../ingest/codec/decode-proto.ts";
 import { parseLabels } from "../../lib/labels/parse-labels.ts";
 import type { Block, StreamBlock } from "../../model/block.ts";
-import { getRowPairs, pairsToStrings } from "../../storage/chunk/entry-equality.ts";
+import { getRowPairs, pairsToStrings } from "../../storage/chunk/deduplicate.ts";
 import type { StreamCache } from "./stream-cache.ts";
 
 const EXTRACTED = "_extracted";

@@ -9,7 +9,7 @@ import { printMatchers } from "../../lib/labels/matcher.ts";
 import type { StreamBlock } from "../../model/block.ts";
 import { SubscriberQueue } from "../../model/subscriber-queue.ts";
 import type { Ring } from "../../ports/ring.ts";
-import { getRowPairs, pairsToStrings } from "../../storage/chunk/entry-equality.ts";
+import { getRowPairs, pairsToStrings } from "../../storage/chunk/deduplicate.ts";
 import { identityOrder, pickRows } from "../../storage/chunk/sort.ts";
 import type { SubscribeToTail } from "../engine/tail.ts";
 import { decodeResponseStreams } from "./response-streams.ts";

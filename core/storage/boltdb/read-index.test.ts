@@ -11,10 +11,10 @@ import { chunkKey } from "../chunk/keys.ts";
 import { IndexReader } from "../tsdb/reader.ts";
 import { TENANT_LABEL, tableNumber, withoutTenant } from "../tsdb/table.ts";
 import { EntryList } from "./entry-list.ts";
-import { IndexEntries } from "./index-entries.ts";
 import { readBoltFile } from "./read-file.ts";
 import { readBoltIndex } from "./read-index.ts";
 import { writeBoltFile } from "./write-file.ts";
+import { IndexEntries } from "./write-index.ts";
 
 const FIXTURES = resolve(import.meta.dirname, "../../../fixtures/boltdb");
 const readFixture = (name: string) => gunzipSync(readFileSync(resolve(FIXTURES, name)));

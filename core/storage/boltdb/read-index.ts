@@ -3,6 +3,9 @@
  * stream and for each chunk, in any order; they are collected as numbers and joined at the end. It
  * has no chunk sizes, so entry counts and KiB are 0.
  */
+
+import { growArray } from "../../lib/bytes/copy.ts";
+import { release } from "../../lib/bytes/release.ts";
 import { compareText, fromUtf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -13,12 +16,8 @@ import { MergedTenant } from "../tsdb/merged-tenant.ts";
 import type { RawSeries } from "../tsdb/series-walk.ts";
 import { TENANT_LABEL } from "../tsdb/table.ts";
 import { writeIndex } from "../tsdb/write-merged.ts";
-import { ChunkIdReader } from "./chunk-id.ts";
-import { LastBytes } from "./last-bytes.ts";
 import { type BoltEntry, readBoltFile } from "./read-file.ts";
-import { RowTable } from "./row-table.ts";
 import type { ByteSource } from "./scan-pages.ts";
-import { SeriesNumbers } from "./series-numbers.ts";
 
 export interface ConvertedIndex {
   /** The index in TSDB format. */
@@ -215,3 +214,203 @@ class IndexConverter {
 }
 
 const NO_REFS = new Uint32Array();
+
+/**
+ * Parses the chunk key of an index entry: `<fingerprint>:<from>:<through>:<checksum>` in hex, with
+ * a slash after the fingerprint from v12 on. It allocates no string, since there is a key for every
+ * chunk.
+ */
+class ChunkIdReader {
+  readonly #bytes: Uint8Array;
+  readonly #end: number;
+  #offset: number;
+  #isInvalid = false;
+  /** The byte that ended the last number; 0 at the end of the key. */
+  separator = 0;
+
+  constructor(bytes: Uint8Array, offset: number, end: number) {
+    this.#bytes = bytes;
+    this.#offset = offset;
+    this.#end = end;
+  }
+
+  /** Whether the whole key was read without an invalid character. */
+  get isValid(): boolean {
+    return !this.#isInvalid && this.separator === 0;
+  }
+
+  /** Returns the two 32-bit halves. */
+  fingerprint(): readonly [high: number, low: number] {
+    let high = 0;
+    let low = 0;
+    for (let digit = this.#digit(); digit >= 0; digit = this.#digit()) {
+      high = ((high << 4) | (low >>> 28)) >>> 0;
+      low = ((low << 4) | digit) >>> 0;
+    }
+    return [high, low];
+  }
+
+  /** Reads a number below 2^53. Timestamps before 1970 are negative. */
+  number(): number {
+    const isNegative = this.#bytes[this.#offset] === 0x2d;
+    if (isNegative) this.#offset++;
+    let value = 0;
+    for (let digit = this.#digit(); digit >= 0; digit = this.#digit()) value = value * 16 + digit;
+    return isNegative ? -value : value;
+  }
+
+  /** -1 at the end of a number. */
+  #digit(): number {
+    if (this.#offset >= this.#end) {
+      this.separator = 0;
+      return -1;
+    }
+    const byte = this.#bytes[this.#offset++]!;
+    if (byte >= 0x30 && byte <= 0x39) return byte - 0x30;
+    if (byte >= 0x61 && byte <= 0x66) return byte - 0x57;
+    this.separator = byte;
+    if (byte !== 0x3a && byte !== 0x2f) this.#isInvalid = true;
+    return -1;
+  }
+}
+
+/** Detects a repeated byte sequence. Entries are sorted, so most start like the previous one. */
+class LastBytes {
+  #bytes = new Uint8Array(256);
+  #size = -1;
+
+  /** Returns whether `bytes[start, end)` equals the input of the last call, and remembers it. */
+  isSame(bytes: Uint8Array, start: number, end: number): boolean {
+    const size = end - start;
+    let index = size === this.#size ? 0 : size + 1;
+    while (index < size && this.#bytes[index] === bytes[start + index]) index++;
+    if (index === size) return true;
+    if (size > this.#bytes.length) this.#bytes = new Uint8Array(2 * size);
+    for (let at = 0; at < size; at++) this.#bytes[at] = bytes[start + at]!;
+    this.#size = size;
+    return false;
+  }
+}
+
+// A table of numbers in one typed array, whose rows can be grouped by their first column.
+
+type Cells = Float64Array | Uint32Array;
+
+class RowTable {
+  readonly #width: number;
+  #cells: Cells;
+  #count = 0;
+
+  constructor(width: number, ArrayType: new (size: number) => Cells) {
+    this.#width = width;
+    this.#cells = new ArrayType(1024);
+  }
+
+  /** Takes the cells as separate arguments, to avoid allocating an array for each row. */
+  add(first: number, second: number, third = 0, fourth = 0, fifth = 0, sixth = 0): void {
+    const at = this.#width * this.#count++;
+    const width = this.#width;
+    if (at + width > this.#cells.length) {
+      const larger = growArray(this.#cells);
+      this.free();
+      this.#cells = larger;
+    }
+    const cells = this.#cells;
+    cells[at] = first;
+    cells[at + 1] = second;
+    if (width > 2) cells[at + 2] = third;
+    if (width > 3) cells[at + 3] = fourth;
+    if (width > 4) cells[at + 4] = fifth;
+    if (width > 5) cells[at + 5] = sixth;
+  }
+
+  /** Releases the memory. The table cannot be read afterwards. */
+  free(): void {
+    release(new Uint8Array(this.#cells.buffer));
+  }
+
+  cell(row: number, column: number): number {
+    return this.#cells[this.#width * row + column]!;
+  }
+
+  /** Returns a lookup from a first-column value below `count` to its rows, in insertion order. */
+  groupByFirstColumn(count: number): (first: number) => Uint32Array {
+    const ends = new Uint32Array(count + 1);
+    for (let row = 0; row < this.#count; row++) ends[this.cell(row, 0) + 1]!++;
+    for (let first = 0; first < count; first++) ends[first + 1]! += ends[first]!;
+    const next = ends.slice();
+    const rows = new Uint32Array(this.#count);
+    for (let row = 0; row < this.#count; row++) rows[next[this.cell(row, 0)]!++] = row;
+    return (first) => rows.subarray(ends[first]!, ends[first + 1]!);
+  }
+}
+
+// Assigns consecutive numbers to the series of a file, by tenant and id, without allocating
+// strings. An id is a hash, so its first twenty characters are enough to identify it.
+
+/** The words of a key: one for the tenant, and five with four id characters each. */
+const WORDS = 6;
+
+class SeriesNumbers {
+  #count = 0;
+  #keys = new Uint32Array(WORDS * 512);
+  /** Open addressing: the number of a series plus one, 0 for a free slot. */
+  #slots = new Uint32Array(1024);
+  readonly #key = new Uint32Array(WORDS);
+
+  get count(): number {
+    return this.#count;
+  }
+
+  /**
+   * Returns the number of the series whose id starts at `at`, assigning the next one if it is new.
+   */
+  intern(tenant: number, bytes: Uint8Array, at: number): number {
+    const key = this.#key;
+    key[0] = tenant;
+    for (let word = 1; word < WORDS; word++, at += 4) {
+      key[word] =
+        (bytes[at]! << 21) | (bytes[at + 1]! << 14) | (bytes[at + 2]! << 7) | bytes[at + 3]!;
+    }
+    const slot = this.#findSlot(key, 0);
+    const stored = this.#slots[slot]!;
+    if (stored > 0) return stored - 1;
+    const number = this.#count++;
+    if (WORDS * this.#count > this.#keys.length) this.#keys = growArray(this.#keys);
+    this.#keys.set(key, WORDS * number);
+    this.#slots[slot] = number + 1;
+    if (2 * this.#count > this.#slots.length) this.#rehash();
+    return number;
+  }
+
+  getTenant(number: number): number {
+    return this.#keys[WORDS * number]!;
+  }
+
+  /** Returns the slot that holds the key starting at `from`, or the free slot for it. */
+  #findSlot(key: Uint32Array, from: number): number {
+    const mask = this.#slots.length - 1;
+    const hash = Math.imul(
+      key[from + 1]! ^ Math.imul(key[from + 2]! + key[from]!, 0x9e3779b1),
+      0x85ebca6b,
+    );
+    for (let slot = (hash ^ (hash >>> 15)) & mask; ; slot = (slot + 1) & mask) {
+      const number = this.#slots[slot]! - 1;
+      if (number < 0 || this.#hasKey(number, key, from)) return slot;
+    }
+  }
+
+  #hasKey(number: number, key: Uint32Array, from: number): boolean {
+    for (let word = 0; word < WORDS; word++) {
+      if (this.#keys[WORDS * number + word] !== key[from + word]) return false;
+    }
+    return true;
+  }
+
+  #rehash(): void {
+    this.#slots = new Uint32Array(2 * this.#slots.length);
+    for (let number = 0; number < this.#count; number++) {
+      this.#slots[this.#findSlot(this.#keys, WORDS * number)] = number + 1;
+    }
+  }
+}

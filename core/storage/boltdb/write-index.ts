@@ -1,12 +1,23 @@
 /** Converts a TSDB index to a BoltDB index file, for schema periods that use that format. */
 
+import { sha256 } from "../../lib/bytes/sha256.ts";
+import { toBase64, utf8 } from "../../lib/bytes/text.ts";
+import type { ByteWriter } from "../../lib/bytes/writer.ts";
+import { quote } from "../../lib/go/quote.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
-import { periodAt, periodRange, type Schema } from "../../model/schema.ts";
+import { type Labels, METRIC_NAME } from "../../model/labels.ts";
+import {
+  DAY_MS,
+  periodAt,
+  periodRange,
+  type Schema,
+  type SchemaVersion,
+} from "../../model/schema.ts";
 import { chunkKey } from "../chunk/keys.ts";
 import type { IndexReader } from "../tsdb/reader.ts";
 import { type Table, TENANT_LABEL, withoutTenant } from "../tsdb/table.ts";
-import { IndexEntries } from "./index-entries.ts";
+import { EntryList } from "./entry-list.ts";
 import { type Sink, writeBoltFile } from "./write-file.ts";
 
 /** Loki's default for `row_shards`. */
@@ -41,4 +52,119 @@ export async function writeBoltIndex(
   }
   entries.list.sort();
   await writeBoltFile([{ name: "index", entries: entries.list }], sink);
+}
+
+// Builds the entries for streams and their chunks in a table of Loki's BoltDB index (FORMAT.md).
+
+export interface EntryOptions {
+  readonly schema: SchemaVersion;
+  readonly rowShards: number;
+  /**
+   * The table's time range in Unix milliseconds, both inclusive. Days outside it get no entries.
+   */
+  readonly fromMs: number;
+  readonly throughMs: number;
+  /**
+   * The last millisecond of the schema period. A chunk that extends past it is indexed up to here.
+   */
+  readonly periodEndMs: number;
+  /** Formats a chunk's key, using the schema of the period in which the chunk starts. */
+  readonly formatChunkKey: (tenant: string, fingerprint: bigint, chunk: ChunkRef) => string;
+}
+
+export interface TenantStream {
+  readonly tenant: string;
+  readonly labels: Labels;
+  readonly fingerprint: bigint;
+}
+
+/** Kinds of entry. */
+const CHUNK = 3;
+const SERIES = 7;
+const LABEL = 8;
+const NAMES = 9;
+
+const EMPTY_VALUE = () => {};
+const DASH = (out: ByteWriter) => out.text("-");
+
+export class IndexEntries {
+  readonly list = new EntryList();
+  readonly #options: EntryOptions;
+  /** Caches the hashes of label values, most of which occur in many streams. */
+  readonly #hashes = new Map<string, string>();
+
+  constructor(options: EntryOptions) {
+    this.#options = options;
+  }
+
+  add(stream: TenantStream, chunks: readonly ChunkRef[]): void {
+    const { tenant, labels, fingerprint } = stream;
+    const { fromMs, throughMs, periodEndMs, schema, formatChunkKey } = this.#options;
+    const id = computeSeriesId(labels);
+    const days = new Set<number>();
+    for (const chunk of chunks) {
+      const key = formatChunkKey(tenant, fingerprint, chunk);
+      const endMs = Math.min(chunk.throughMs, periodEndMs);
+      const first = Math.floor(Math.max(chunk.fromMs, fromMs) / DAY_MS);
+      for (let day = first; day * DAY_MS <= Math.min(endMs, throughMs); day++) {
+        days.add(day);
+        const offset = Math.min(DAY_MS, endMs - day * DAY_MS);
+        const rangeKey = `${offset.toString(16).padStart(8, "0")}\0\0${key}\0${CHUNK}\0`;
+        this.#add(`${tenant}:d${day}:${id}`, rangeKey, schema === "v9" ? EMPTY_VALUE : DASH);
+      }
+    }
+    for (const day of days) this.#addLabels(`${tenant}:d${day}:${METRIC}`, id, labels);
+    if (schema === "v9" || schema === "v10" || days.size === 0) return;
+    const names = labels.map(([name]) => name).filter((name) => name !== METRIC_NAME);
+    this.#add(id, `\0\0\0${NAMES}\0`, (out) => out.text(JSON.stringify(names)));
+  }
+
+  #addLabels(day: string, id: string, labels: Labels): void {
+    const { schema, rowShards } = this.#options;
+    const row = schema === "v9" ? day : `${computeRowShard(id, rowShards)}:${day}`;
+    this.#add(row, `${id}\0\0\0${SERIES}\0`, DASH);
+    for (const [name, value] of labels) {
+      if (name === METRIC_NAME) continue;
+      const rangeKey = `${this.#hashValue(value)}\0${id}\0\0${LABEL}\0`;
+      this.#add(`${row}:${name}`, rangeKey, (out) => out.text(value));
+    }
+  }
+
+  #hashValue(value: string): string {
+    let hash = this.#hashes.get(value);
+    if (hash === undefined) this.#hashes.set(value, (hash = hashText(value)));
+    return hash;
+  }
+
+  #add(row: string, range: string, value: (out: ByteWriter) => void): void {
+    this.list.addTo(row, (out) => out.text(range), value);
+  }
+}
+
+// The BoltDB index identifies a stream by a digest of its labels, which is unrelated to its
+// fingerprint.
+
+/** The metric name that all streams have in this index. */
+const METRIC = "logs";
+
+/** Base64 without padding: 43 characters. */
+function hashText(text: string): string {
+  return toBase64(sha256(utf8(text))).slice(0, -1);
+}
+
+/** The hash of `logs{app="web", pod="web-1"}`. */
+export function computeSeriesId(labels: Labels): string {
+  const pairs = labels
+    .filter(([name]) => name !== METRIC_NAME)
+    .map(([name, value]) => `${name}=${quote(value)}`);
+  return hashText(`${METRIC}{${pairs.join(", ")}}`);
+}
+
+/**
+ * The row shard of a series: the first four characters of its id as a number, modulo the shards.
+ */
+export function computeRowShard(seriesId: string, shards: number): string {
+  let number = 0;
+  for (let index = 0; index < 4; index++) number = number * 256 + seriesId.charCodeAt(index);
+  return String(number % shards).padStart(2, "0");
 }

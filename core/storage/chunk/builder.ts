@@ -10,7 +10,7 @@ import { ENCODINGS } from "../../ports/codecs.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { type ChunkCheckpoint, encodeHead, readCheckpoint } from "./checkpoint.ts";
 import type { BlockFormat, CutBlock } from "./cut-block.ts";
-import { CutBlocks } from "./cut-blocks.ts";
+import { CutBlocks } from "./cut-block.ts";
 import { HeadBlock } from "./head.ts";
 import { BLOCK_ROWS_MAX, BLOCKS_WITHOUT_TARGET } from "./layout.ts";
 import { computeTimeBounds, mergeBlocks, overlappingRuns } from "./merge.ts";

@@ -1,14 +1,6 @@
 /** Finds the rows of a block that duplicate an earlier row. */
-import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
+import { compareTimes, firstRowAfter, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
-import {
-  getRowPairs,
-  type Pairs,
-  samePairs,
-  sameTimeAndLine,
-  type TimedLines,
-} from "./entry-equality.ts";
-import { hashEntry, NO_ROW, RowIndex } from "./row-index.ts";
 import { identityOrder } from "./sort.ts";
 
 /** Up to this many rows with one timestamp are compared pairwise; more are hashed. */
@@ -123,4 +115,225 @@ function canonicalizePairs({ symbols, pairs }: Pairs): Uint32Array {
 
 function rowAt(order: Uint32Array | undefined, at: number): number {
   return order === undefined ? at : order[at]!;
+}
+
+// Entry equality for all deduplication: the same timestamp, line and structured metadata, in any
+// pair order.
+
+export interface Lines {
+  readonly text: Uint8Array;
+  readonly starts: Uint32Array;
+  readonly ends: Uint32Array;
+}
+
+export interface TimedLines extends Lines {
+  /** The times by their 32-bit halves. */
+  readonly lanes: Uint32Array;
+}
+
+/** Pairs of one entry: `symbols[pairs[at]]` = `symbols[pairs[at + 1]]`, from `start` up to `end`. */
+export interface Pairs {
+  readonly symbols: readonly string[];
+  readonly pairs: Uint32Array;
+  readonly start: number;
+  readonly end: number;
+}
+
+/** The part of the rule that needs no metadata. */
+export function sameTimeAndLine(rows: TimedLines, a: number, b: number): boolean {
+  return compareTimes(rows.lanes, a, rows.lanes, b) === 0 && sameLine(rows, a, rows, b);
+}
+
+export function sameLine(left: Lines, a: number, right: Lines, b: number): boolean {
+  const end = left.ends[a]!;
+  let at = left.starts[a]!;
+  let other = right.starts[b]!;
+  if (end - at !== right.ends[b]! - other) return false;
+  while (at < end) if (left.text[at++] !== right.text[other++]) return false;
+  return true;
+}
+
+export function samePairs(left: Pairs, right: Pairs): boolean {
+  const size = left.end - left.start;
+  if (right.end - right.start !== size) return false;
+  for (let at = 0; at < size; at++) {
+    // Most often clients keep to one order.
+    if (textAt(left, at) !== textAt(right, at))
+      return isSubset(left, right) && isSubset(right, left);
+  }
+  return true;
+}
+
+/** The pairs of a row; of a block without metadata none. */
+export function getRowPairs(metadata: MetadataColumn | undefined, row: number): Pairs {
+  if (metadata === undefined) return NO_PAIRS;
+  const { symbols, pairs, firsts } = metadata;
+  return { symbols, pairs, start: 2 * firsts[row]!, end: 2 * firsts[row + 1]! };
+}
+
+/** Returns alternating names and values. */
+export function pairsToStrings(pairs: Pairs): readonly string[] {
+  // Avoids subarray(): the first view of a small array allocates a buffer, which lengthens GC
+  // pauses.
+  const texts: string[] = [];
+  for (let at = 0; at < pairs.end - pairs.start; at++) texts.push(textAt(pairs, at));
+  return texts;
+}
+
+export function pairsFromStrings(texts: readonly string[]): Pairs {
+  return { symbols: texts, pairs: Uint32Array.from(texts.keys()), start: 0, end: texts.length };
+}
+
+export const NO_PAIRS: Pairs = { symbols: [], pairs: new Uint32Array(0), start: 0, end: 0 };
+
+/** An order-independent hash. Equal strings must have equal indexes. */
+function hashPairs(pairs: Uint32Array, start: number, end: number): number {
+  let hash = 0;
+  for (let at = start; at < end; at += 2) {
+    const pair = Math.imul(pairs[at]!, 0x9e3779b1) ^ Math.imul(pairs[at + 1]! + 1, 0x85ebca77);
+    hash = (hash + Math.imul(pair ^ (pair >>> 15), 0xc2b2ae3d)) | 0;
+  }
+  return hash;
+}
+
+/** An index past the table reads as "". */
+function textAt({ symbols, pairs, start }: Pairs, at: number): string {
+  return symbols[pairs[start + at]!] ?? "";
+}
+
+/** Whether each pair of one is somewhere in the other. */
+function isSubset(some: Pairs, all: Pairs): boolean {
+  for (let at = 0; at < some.end - some.start; at += 2) {
+    const name = textAt(some, at);
+    const value = textAt(some, at + 1);
+    let other = 0;
+    const end = all.end - all.start;
+    while (other < end && (textAt(all, other) !== name || textAt(all, other + 1) !== value)) {
+      other += 2;
+    }
+    if (other === end) return false;
+  }
+  return true;
+}
+
+// Detects duplicate entries in a head block. In-order rows are searched by timestamp. Only rows
+// from the first late one on are hashed (or all, if many share a timestamp), so one late push does
+// not hash every head.
+
+interface HeadRows {
+  readonly columns: TimedLines;
+  pairsOf(row: number): Pairs;
+}
+
+export class DuplicateDetector {
+  /** While undefined, all rows are in time order. */
+  #index: RowIndex | undefined;
+  /** The length of the sorted prefix that is not in the index. */
+  #unindexed = 0;
+
+  /** Whether rows that are kept must be added. */
+  get isIndexing(): boolean {
+    return this.#index !== undefined;
+  }
+
+  add(columns: TimedLines, row: number, pairs: Pairs): void {
+    this.#index?.add(hashEntry(columns, row, pairs), row);
+  }
+
+  /**
+   * Whether an earlier row is the same entry. `isLatest` means the row ties with the newest
+   * timestamp.
+   */
+  has({ columns, pairsOf }: HeadRows, row: number, pairs: Pairs, isLatest: boolean): boolean {
+    const { lanes } = columns;
+    const same = (other: number) =>
+      sameTimeAndLine(columns, row, other) && samePairs(pairs, pairsOf(other));
+    // Fast path: rows of the latest time lie together at the end.
+    const isAtEnd = isLatest && this.#index === undefined;
+    const sorted = this.#index === undefined ? row : this.#unindexed;
+    const after = isAtEnd ? row : firstRowAfter(lanes, sorted, row);
+    let other = after - 1;
+    for (; other >= 0 && after - other <= TIES_MAX; other--) {
+      if (compareTimes(lanes, row, lanes, other) !== 0) break;
+      if (same(other)) return true;
+    }
+    const areFew = after - other <= TIES_MAX;
+    if (areFew && isAtEnd) return false;
+    this.#index ??= new RowIndex();
+    this.#unindexed = areFew ? sorted : 0;
+    for (let earlier = this.#unindexed; earlier < sorted; earlier++)
+      this.add(columns, earlier, pairsOf(earlier));
+    return this.#index.find(hashEntry(columns, row, pairs), same) !== NO_ROW;
+  }
+}
+
+// A hash table from entries to row numbers, for deduplication. It is built only when rows arrive
+// late or many share a timestamp.
+
+export const NO_ROW = -1;
+
+const SLOTS_MIN = 64;
+
+/** Logarithm of the bytes of a line that its hash is made of. */
+const SAMPLE_BITS = 5;
+
+class RowIndex {
+  /** Row + 1 by hash; 0 is free. Collisions go to the next slot. */
+  #slots = new Int32Array(SLOTS_MIN);
+  #hashes = new Int32Array(SLOTS_MIN);
+  #count = 0;
+
+  add(hash: number, row: number): void {
+    if (2 * (this.#count + 1) > this.#slots.length) this.#grow();
+    this.#put(hash, row + 1);
+    this.#count++;
+  }
+
+  /** A row of this hash that was added and passes `same`, or NO_ROW. */
+  find(hash: number, same: (row: number) => boolean): number {
+    const mask = this.#slots.length - 1;
+    for (let slot = hash & mask; this.#slots[slot] !== 0; slot = (slot + 1) & mask) {
+      const row = this.#slots[slot]! - 1;
+      if (this.#hashes[slot] === hash && same(row)) return row;
+    }
+    return NO_ROW;
+  }
+
+  #put(hash: number, value: number): void {
+    const mask = this.#slots.length - 1;
+    let slot = hash & mask;
+    while (this.#slots[slot] !== 0) slot = (slot + 1) & mask;
+    this.#slots[slot] = value;
+    this.#hashes[slot] = hash;
+  }
+
+  #grow(): void {
+    const slots = this.#slots;
+    const hashes = this.#hashes;
+    this.#slots = new Int32Array(2 * slots.length);
+    this.#hashes = new Int32Array(2 * slots.length);
+    for (let slot = 0; slot < slots.length; slot++) {
+      if (slots[slot] !== 0) this.#put(hashes[slot]!, slots[slot]!);
+    }
+  }
+}
+
+/**
+ * Hashes the timestamp, a sample of the line, and the metadata in any order. Equal strings must
+ * have equal indexes in `pairs`.
+ */
+function hashEntry(rows: TimedLines, row: number, { pairs, start, end }: Pairs): number {
+  const { lanes, text, starts, ends } = rows;
+  let hash = Math.imul(lanes[2 * row]!, 0x9e3779b1) ^ Math.imul(lanes[2 * row + 1]!, 0x85ebca77);
+  const stop = ends[row]!;
+  const size = stop - starts[row]!;
+  // Sampling a long line is enough, because candidates are compared in full.
+  const step = 1 + (size >>> SAMPLE_BITS);
+  hash ^= size;
+  for (let at = starts[row]!; at < stop; at += step) {
+    hash = Math.imul(hash ^ text[at]!, 0x01000193);
+  }
+  hash ^= hashPairs(pairs, start, end);
+  hash = Math.imul(hash ^ (hash >>> 15), 0xc2b2ae3d);
+  return hash ^ (hash >>> 13);
 }

@@ -5,7 +5,7 @@ import { createLabels } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
 import { blockOf } from "../../query/engine/scan/memory-scanner.ts";
 import { Random } from "../../sim/random.ts";
-import { getRowPairs, pairsToStrings } from "./entry-equality.ts";
+import { getRowPairs, pairsToStrings } from "./deduplicate.ts";
 import { mergeReplicas, sliceRows } from "./replicas.ts";
 
 const whole = blockOf(

@@ -6,7 +6,7 @@
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { compareTimes, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Block } from "../../model/block.ts";
-import { getRowPairs, samePairs } from "./entry-equality.ts";
+import { getRowPairs, samePairs } from "./deduplicate.ts";
 import { mergeBlocks, rowsWithin } from "./merge.ts";
 import { copyRows } from "./sort.ts";
 

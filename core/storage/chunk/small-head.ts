@@ -5,10 +5,9 @@
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
-import { splitRows } from "./decode-rows.ts";
+import { EMPTY_TAIL, splitRows } from "./decode-rows.ts";
 import { HeadBlock } from "./head.ts";
 import type { WrittenFormat } from "./layout.ts";
-import { EMPTY_TAIL } from "./row-fast-path.ts";
 import { SymbolTable } from "./symbols.ts";
 
 /** Above these limits a HeadBlock is used. */

@@ -12,7 +12,7 @@ import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import type { Table } from "../tsdb/table.ts";
 import { listSchemaTables } from "./compact-table.ts";
 import type { IndexDeps } from "./index-io.ts";
-import { listTable } from "./list-table.ts";
+import { listTable } from "./index-io.ts";
 
 export interface ColdOptions extends IndexDeps {
   readonly schema: Schema;

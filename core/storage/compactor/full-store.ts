@@ -7,8 +7,7 @@
  * other compactor is running, and none can start until there is space.
  */
 import { Unavailable } from "../../model/errors.ts";
-import { Lease, type LeaseHolder } from "./lease.ts";
-import { type LeaseDeps, listObsoleteTerms, TERM_MS } from "./lease-terms.ts";
+import { Lease, type LeaseDeps, type LeaseHolder, listObsoleteTerms, TERM_MS } from "./lease.ts";
 import { deleteChunk, dueChunks, type SweepOptions } from "./sweep.ts";
 
 /** Detects the out-of-space errors of disks and object stores. */

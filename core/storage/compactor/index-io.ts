@@ -5,11 +5,11 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { getIndexVersion, isBolt } from "../../model/schema.ts";
-import type { Tenant } from "../../model/tenant.ts";
+import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { Logger } from "../../ports/logger.ts";
-import type { ObjectStore } from "../../ports/object-store.ts";
+import type { ObjectInfo, ObjectStore } from "../../ports/object-store.ts";
 import type { BoltTable } from "../boltdb/write-index.ts";
 import {
   annotateIndexError,
@@ -22,10 +22,13 @@ import {
   boltCompactedName,
   compactedFileName,
   indexKey,
+  parseFileName,
   parseIndexKey,
   type Table,
+  tablePrefix,
 } from "../tsdb/table.ts";
 import { type WrittenIndex, writeIndex } from "../tsdb/write-merged.ts";
+import type { TableFiles } from "./compact-table.ts";
 import { IndexMerge } from "./merge-index.ts";
 
 export interface IndexDeps {
@@ -192,4 +195,43 @@ function unusedKey(
     if (!own.includes(key)) return key;
     seconds++;
   }
+}
+
+// Lists the index files of a table. Multi-tenant files are directly in its folder, and each
+// subfolder belongs to one tenant.
+
+const CONCURRENT_LISTINGS = 8;
+
+/** Objects that are not named like index files, and folders that are not named like tenants, are left alone. */
+export async function listTable(
+  store: ObjectStore,
+  prefix: string,
+  table: string,
+  logger: Logger,
+): Promise<TableFiles> {
+  const base = tablePrefix(prefix, table);
+  const warn = (key: string) =>
+    logger.log("warn", "left alone what is no index file", { "table-name": table, key });
+  const { folders, objects } = await store.folders(base);
+  const tenants = folders.flatMap((folder) => {
+    const tenant = storedTenant(folder);
+    if (tenant === undefined) warn(`${base}${folder}/`);
+    return tenant ?? [];
+  });
+  const listings = await mapConcurrent(tenants, CONCURRENT_LISTINGS, (tenant) =>
+    store.folders(`${base}${tenant}/`),
+  );
+
+  const own = new Map<Tenant, string[]>();
+  tenants.forEach((tenant, index) => {
+    const keys = indexFiles(listings[index]!.objects, warn);
+    if (keys.length > 0) own.set(tenant, keys);
+  });
+  return { common: indexFiles(objects, warn), own };
+}
+
+function indexFiles(objects: readonly ObjectInfo[], warn: (key: string) => void): string[] {
+  return objects
+    .map(({ key }) => key)
+    .filter((key) => parseFileName(key.slice(key.lastIndexOf("/") + 1)) !== undefined || warn(key));
 }

@@ -7,8 +7,7 @@ import type { Logger } from "../../ports/logger.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { LEASE_PREFIX } from "./keys.ts";
-import { Lease } from "./lease.ts";
-import { TERM_MS } from "./lease-terms.ts";
+import { Lease, TERM_MS } from "./lease.ts";
 import { runPass } from "./pass.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 

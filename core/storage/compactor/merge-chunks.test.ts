@@ -10,7 +10,7 @@ import type { Codecs } from "../../ports/codecs.ts";
 import type { QueryService } from "../../ports/query-service.ts";
 import { Querier } from "../../query/engine/querier.ts";
 import { Random } from "../../sim/random.ts";
-import { planChunkMerges } from "./merge-chunks-plan.ts";
+import { planChunkMerges } from "./merge-chunks.ts";
 import type { PassOptions } from "./pass.ts";
 import { runChunkMerge, runCompaction, runPass } from "./pass.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS, type Line } from "./testing/test-env.ts";

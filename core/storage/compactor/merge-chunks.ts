@@ -7,14 +7,24 @@
  * deduplicate the entries as they do for replicas.
  */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
+import { compareTimes, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
+import type { Block } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { getIndexVersion } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
+import { nsToMs, nsToMsCeil } from "../../model/time.ts";
+import type { Codecs } from "../../ports/codecs.ts";
+import { ChunkBuilder } from "../chunk/builder.ts";
+import { type ChunkTable, readBlock, readSymbols, readTable } from "../chunk/decode.ts";
+import { getRowPairs, sameLine, samePairs, withoutDuplicates } from "../chunk/deduplicate.ts";
 import type { ChunkName } from "../chunk/keys.ts";
+import { mergeBlocks, rowsWithin } from "../chunk/merge.ts";
+import { type ChunkObject, encodeObject, openObject } from "../chunk/object.ts";
+import { roundToKb } from "../store/index/estimate-volume.ts";
 import type { ChunkLocation, StoredChunk } from "../store/sink.ts";
 import type { SeriesRefs } from "../tsdb/reader.ts";
 import type { Table } from "../tsdb/table.ts";
@@ -23,13 +33,6 @@ import { type ColdOptions, type TableFailure, visitColdIndexes } from "./cold-in
 import { compressIndexFile, fetchIndex, removeIndex, uploadIndex } from "./index-io.ts";
 import { MERGED_PREFIX } from "./keys.ts";
 import { Marker } from "./marks.ts";
-import {
-  type DecodedChunk,
-  decodeChunk,
-  hasDuplicateEntries,
-  mergeChunks,
-} from "./merge-chunks-encode.ts";
-import { decodedBytes, planChunkMerges } from "./merge-chunks-plan.ts";
 
 export interface ChunkMergeSettings {
   /** The minimum time since the end of a table; 0 disables merging. */
@@ -215,5 +218,167 @@ class TenantChunkMerger {
       user: this.#tenant,
       chunks: this.#originals.length,
     });
+  }
+}
+
+// Selects the chunks of a stream to merge, using only the index.
+
+/** A group is read into memory whole. It ends at the first gap after this many bytes, or anywhere at the maximum. */
+const GROUP_BYTES = 12 << 20;
+const GROUP_BYTES_MAX = 48 << 20;
+
+/** Roughly the memory that a decoded chunk takes. */
+function decodedBytes({ kb, entries }: ChunkRef): number {
+  return 1024 * (kb + 1) + 32 * entries;
+}
+
+/**
+ * Returns groups of two or more consecutive chunks, each of which is small or overlaps another.
+ * Overlaps come from replicas and interrupted merges. No group spans a chunk that is kept, because
+ * queries would have to merge the two.
+ */
+export function planChunkMerges(
+  refs: readonly ChunkRef[],
+  day: Pick<ChunkRef, "fromMs" | "throughMs">,
+  smallBytes: number,
+): ChunkRef[][] {
+  // A chunk that crosses midnight is in a second table too. A boltdb-shipper index has no sizes.
+  const sorted = refs
+    .filter((ref) => ref.fromMs >= day.fromMs && ref.throughMs <= day.throughMs && ref.entries > 0)
+    .sort((a, b) => a.fromMs - b.fromMs);
+  const groups: ChunkRef[][] = [];
+  let bytes = Infinity;
+  let endMs = -Infinity;
+  for (const [at, ref] of sorted.entries()) {
+    // Bounds are rounded outward, so neighbours may seem to share a millisecond.
+    const overlapsEarlier = ref.fromMs + 1 < endMs;
+    const overlapsLater = (sorted[at + 1]?.fromMs ?? Infinity) + 1 < ref.throughMs;
+    endMs = Math.max(endMs, ref.throughMs);
+    if (1024 * ref.kb >= smallBytes && !overlapsEarlier && !overlapsLater) {
+      bytes = Infinity;
+      continue;
+    }
+    if (bytes + decodedBytes(ref) > (overlapsEarlier ? GROUP_BYTES_MAX : GROUP_BYTES)) {
+      groups.push([]);
+      bytes = 0;
+    }
+    groups.at(-1)!.push(ref);
+    bytes += decodedBytes(ref);
+  }
+  return groups.filter((group) => group.length > 1);
+}
+
+// Encodes the entries of several chunks of one stream as fewer chunks, each entry once, and verifies the result.
+
+interface DecodedChunk {
+  readonly object: ChunkObject;
+  readonly table: ChunkTable;
+  readonly blocks: readonly Block[];
+}
+
+export interface MergedChunk {
+  readonly ref: ChunkRef;
+  readonly object: Uint8Array;
+}
+
+interface EncodeOptions {
+  readonly blockSize: number;
+  readonly targetSize: number;
+  readonly codecs: Codecs;
+  readonly pacer: Pacer;
+}
+
+/** Throws Corrupt. */
+async function decodeChunk(object: ChunkObject, codecs: Codecs): Promise<DecodedChunk> {
+  const table = readTable(object.chunk);
+  const symbols = await readSymbols(object.chunk, table, codecs);
+  const blocks: Block[] = [];
+  for (const meta of table.blocks)
+    blocks.push(await readBlock(object.chunk, table, meta, symbols, codecs));
+  return { object, table, blocks };
+}
+
+/**
+ * Queries return both copies of an entry repeated within a block. Merging would drop one and change
+ * results.
+ */
+function hasDuplicateEntries({ blocks }: DecodedChunk): boolean {
+  return blocks.some((block) => withoutDuplicates(block, undefined) !== undefined);
+}
+
+/** The new chunks have the encoding of the last input. Throws Corrupt unless they decode to the inputs' entries. */
+async function mergeChunks(
+  inputs: readonly DecodedChunk[],
+  options: EncodeOptions,
+): Promise<MergedChunk[]> {
+  const blocks = inputs.flatMap((input) => input.blocks);
+  const copies = inputs.flatMap((input, copy) => input.blocks.map(() => copy));
+  const { block } = mergeBlocks(blocks, copies);
+  const { object: header, table } = inputs.at(-1)!;
+  const format = inputs.some((input) => input.table.format >= 4) ? 4 : 3;
+  const merged: MergedChunk[] = [];
+  for (let row = 0; row < block.rows; ) {
+    const builder = new ChunkBuilder({ ...options, format, encoding: table.encoding });
+    // Entries with one timestamp stay in one chunk, which keeps their order.
+    do {
+      builder.append(block, row++);
+      if (row % 1024 === 0) await options.pacer.step();
+    } while (
+      row < block.rows &&
+      (builder.hasSpaceFor(block, row) || block.times[row] === block.times[row - 1])
+    );
+    const chunk = await builder.close();
+    const { minTime, maxTime } = builder.bounds();
+    const bounds = { fromMs: nsToMs(minTime), throughMs: nsToMsCeil(maxTime) };
+    const object = encodeObject({ ...header, ...bounds, chunk });
+    const kb = roundToKb(builder.uncompressedSize);
+    merged.push({
+      object,
+      ref: { ...bounds, checksum: crc32c(object), kb, entries: builder.rows },
+    });
+  }
+  await verify(blocks, merged, options);
+  return merged;
+}
+
+async function verify(
+  inputs: readonly Block[],
+  merged: readonly MergedChunk[],
+  { codecs, pacer }: EncodeOptions,
+): Promise<void> {
+  const blocks: Block[] = [];
+  for (const { object } of merged)
+    blocks.push(...(await decodeChunk(openObject(object), codecs)).blocks);
+  const { block: output, duplicates } = mergeBlocks(blocks);
+  const found = new Uint8Array(output.rows);
+  for (const input of inputs) {
+    findEntries(input, output, found);
+    await pacer.step();
+  }
+  if (duplicates > 0 || found.includes(0))
+    throw new Corrupt("a joined chunk has entries that the originals lack");
+}
+
+/** Marks the row of `output` that has each entry of `input`. */
+function findEntries(input: Block, output: Block, found: Uint8Array): void {
+  const inputTimes = toLanes(input.times);
+  const outputTimes = toLanes(output.times);
+  const isSame = (row: number, at: number) =>
+    at < output.rows &&
+    compareTimes(inputTimes, row, outputTimes, at) === 0 &&
+    sameLine(input, row, output, at) &&
+    samePairs(getRowPairs(input.metadata, row), getRowPairs(output.metadata, at));
+  for (let row = 0, at = 0; row < input.rows; row++, at++) {
+    if (!isSame(row, at)) {
+      // Search the rows of this timestamp in a circle: the entry is most often just ahead.
+      const time = input.times[row]!;
+      const { first, end } = rowsWithin(output, time, time + 1n);
+      let left = end - first;
+      do {
+        if (left-- === 0) throw new Corrupt(`a joined chunk lacks an entry of time ${time}`);
+        at = at >= first && at + 1 < end ? at + 1 : first;
+      } while (!isSame(row, at));
+    }
+    found[at] = 1;
   }
 }

@@ -22,12 +22,12 @@ import {
   sumReports,
   type TableSelection,
 } from "./compact-table.ts";
-import { hasUnfinishedDeletes } from "./delete-progress.ts";
 import {
   DeleteRun,
   type DeleteSettings,
   type FinishedRequest,
   type FlushBarrier,
+  hasUnfinishedDeletes,
 } from "./delete-run.ts";
 import { isStoreFull } from "./full-store.ts";
 import type { IndexDeps } from "./index-io.ts";

@@ -2,28 +2,35 @@
  * Chooses the retention policy for a run: the configured one, unless it is an unconfirmed
  * reduction.
  */
-import { UnknownVersion } from "../../lib/bytes/versioned-json.ts";
+import {
+  decodeVersionedJson,
+  encodeVersionedJson,
+  type JsonRecord,
+  readIntegerField,
+  UnknownVersion,
+} from "../../lib/bytes/versioned-json.ts";
+import { printMatchers } from "../../lib/labels/matcher.ts";
 import { Corrupt } from "../../model/errors.ts";
-import type { LimitsProvider } from "../../model/limits.ts";
+import type { LimitsProvider, RetentionRule } from "../../model/limits.ts";
+import type { MatchOp } from "../../model/matcher.ts";
+import { DAY_MS } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
+import { fromFilesystemKey, parseChunkKey } from "../chunk/keys.ts";
 import {
   type Cutoffs,
   computeCutoffs,
   getRetentionRules,
   intersectCutoffs,
   KEEP_ALL,
+  type RetentionRules,
+  reducesRetention,
 } from "../deletes/retention-cutoffs.ts";
-import {
-  type AppliedPolicy,
-  describeReductions,
-  isSamePolicy,
-  readAppliedPolicy,
-  writeAppliedPolicy,
-} from "./applied-policy.ts";
-import { RETENTION_POLICY_KEY } from "./keys.ts";
+import { parseListing, partitionDay } from "../store/segments/keys.ts";
+import { MARKS_PREFIX, RETENTION_POLICY_KEY } from "./keys.ts";
+import { decodeMarks } from "./marks.ts";
 
 export interface RetentionPlan {
   /** Returns the cutoffs to enforce. */
@@ -142,4 +149,189 @@ export async function planRetention(
     isFirst: false,
     shrinkages: reductions,
   };
+}
+
+// Stores the last applied retention policy in the bucket, so that a shortened period cannot delete
+// data without confirmation. A bucket with no record accepts the configured policy, as Loki does.
+
+interface AppliedPolicy {
+  /** The rules of tenants that had data or overrides. */
+  readonly tenants: ReadonlyMap<Tenant, RetentionRules>;
+  /** The rules of all other tenants. Earlier releases did not record them. */
+  readonly defaults: RetentionRules | undefined;
+  /** `retention_size`, bytes; 0 for none. */
+  readonly sizeBytes: number;
+}
+
+/**
+ * Returns undefined if retention was never applied. Throws Corrupt or its subclass UnknownVersion.
+ */
+async function readAppliedPolicy(store: ObjectStore): Promise<AppliedPolicy | undefined> {
+  const bytes = await store.get(RETENTION_POLICY_KEY);
+  if (bytes === undefined) return undefined;
+  const fields = decodeVersionedJson(bytes);
+  const tenants = Object.entries(expectObject(fields["tenants"], "tenants"));
+  const known = tenants.map(([tenant, rules]) => [tenant as Tenant, parseRules(rules)] as const);
+  const defaults = fields["defaults"] === undefined ? undefined : parseRules(fields["defaults"]);
+  return { tenants: new Map(known), defaults, sizeBytes: readIntegerField(fields, "sizeBytes") };
+}
+
+async function writeAppliedPolicy(store: ObjectStore, applied: AppliedPolicy): Promise<void> {
+  const { tenants, defaults, sizeBytes } = applied;
+  await store.put(
+    RETENTION_POLICY_KEY,
+    encodeVersionedJson({ tenants: Object.fromEntries(tenants), defaults, sizeBytes }),
+  );
+}
+
+function isSamePolicy(a: AppliedPolicy, b: AppliedPolicy): boolean {
+  const text = ({ tenants, defaults, sizeBytes }: AppliedPolicy) =>
+    JSON.stringify([sizeBytes, defaults, [...tenants].sort(([x], [y]) => (x < y ? -1 : 1))]);
+  return text(a) === text(b);
+}
+
+/** Returns one sentence for each change that retains less than before. */
+function describeReductions(
+  old: AppliedPolicy,
+  current: AppliedPolicy,
+  stored: ReadonlySet<Tenant>,
+): string[] {
+  const reductions: string[] = [];
+  for (const [tenant, rules] of current.tenants) {
+    const before = old.tenants.get(tenant) ?? (stored.has(tenant) ? old.defaults : undefined);
+    if (before === undefined || !reducesRetention(before, rules)) continue;
+    reductions.push(`tenant ${tenant}: ${formatRules(before)} becomes ${formatRules(rules)}`);
+  }
+  const size = (bytes: number) => (bytes > 0 ? bytes : Infinity);
+  if (size(current.sizeBytes) < size(old.sizeBytes)) {
+    const print = (bytes: number) => (bytes > 0 ? `${bytes} bytes` : "no limit");
+    reductions.push(`retention_size: ${print(old.sizeBytes)} becomes ${print(current.sizeBytes)}`);
+  }
+  return reductions;
+}
+
+function formatRules({ periodMs, streams }: RetentionRules): string {
+  const rules = streams.map(
+    (rule) => `${printMatchers(rule.selector)} ${formatPeriod(rule.periodMs)}`,
+  );
+  return [formatPeriod(periodMs), ...rules].join(", ");
+}
+
+function formatPeriod(ms: number): string {
+  return ms > 0 ? `${ms / 3_600_000}h` : "for ever";
+}
+
+function parseRules(json: unknown): RetentionRules {
+  const fields = expectObject(json, "rules of a tenant");
+  const { streams } = fields;
+  if (!Array.isArray(streams)) throw new Corrupt(`streams is ${JSON.stringify(streams)}`);
+  return { periodMs: readIntegerField(fields, "periodMs"), streams: streams.map(parseRule) };
+}
+
+function parseRule(json: unknown): RetentionRule {
+  const fields = expectObject(json, "a rule");
+  const { selector } = fields;
+  if (!Array.isArray(selector)) throw new Corrupt(`selector is ${JSON.stringify(selector)}`);
+  const matchers = selector.map((matcher) => {
+    const { name, op, value } = expectObject(matcher, "a matcher");
+    return { name: String(name), op: op as MatchOp, value: String(value) };
+  });
+  return {
+    selector: matchers,
+    priority: readIntegerField(fields, "priority"),
+    periodMs: readIntegerField(fields, "periodMs"),
+  };
+}
+
+/** Rejects arrays, which could otherwise be mistaken for empty objects. */
+function expectObject(value: unknown, what: string): JsonRecord {
+  if (typeof value === "object" && value !== null && !Array.isArray(value)) {
+    return value as JsonRecord;
+  }
+  throw new Corrupt(`${what}: ${JSON.stringify(value)} is no object`);
+}
+
+// Enforces `retention_size` by expiring the oldest days of all tenants until the bucket fits. The
+// size comes from a listing, because the index does not record compressed chunk sizes.
+
+export interface SizeCutoffDeps {
+  readonly store: ObjectStore;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/**
+ * Returns the Unix millisecond before which chunks expire, or -Infinity if the bucket is within the
+ * limit.
+ */
+export async function computeSizeCutoff(sizeBytes: number, deps: SizeCutoffDeps): Promise<number> {
+  if (sizeBytes <= 0) return -Infinity;
+  const { days, total } = await measureBytesByDay(deps);
+  if (total <= sizeBytes) return -Infinity;
+  const today = Math.floor(deps.clock.nowMs() / DAY_MS);
+  let rest = total;
+  let cutoffMs = -Infinity;
+  for (const [day, bytes] of [...days].sort(([a], [b]) => a - b)) {
+    // The current day is never removed, since it is still being written.
+    if (rest <= sizeBytes || day >= today) break;
+    rest -= bytes;
+    cutoffMs = (day + 1) * DAY_MS;
+  }
+  const suffix = rest > sizeBytes ? ", which is not enough without the current day" : "";
+  deps.logger.log("warn", `bucket is larger than retention_size${suffix}`, {
+    bytes: total,
+    retention_size: sizeBytes,
+    ...(Number.isFinite(cutoffMs) && { wanted_gone_before: new Date(cutoffMs).toISOString() }),
+  });
+  return cutoffMs;
+}
+
+/**
+ * Returns the bytes of chunks and segments by the day of their last line, and the bucket total.
+ * Marked chunks are excluded.
+ */
+async function measureBytesByDay(
+  deps: SizeCutoffDeps,
+): Promise<{ days: Map<number, number>; total: number }> {
+  const marked = await markedChunks(deps);
+  const days = new Map<number, number>();
+  let total = 0;
+  for await (const { key, size } of deps.store.list("")) {
+    const name = parseChunkKey(key) ?? filesystemName(key);
+    if (name !== undefined && marked.has(hashChunk(name))) continue;
+    total += size;
+    const day = name ? partitionDay(name) : parseListing([{ key, size }])[0]?.day;
+    if (day === undefined) continue;
+    days.set(day, (days.get(day) ?? 0) + size);
+  }
+  return { days, total };
+}
+
+async function markedChunks({ store, logger }: SizeCutoffDeps): Promise<Set<number>> {
+  const marked = new Set<number>();
+  for await (const { key } of store.list(MARKS_PREFIX)) {
+    const bytes = await store.get(key);
+    if (bytes === undefined) continue;
+    try {
+      for (const name of decodeMarks(bytes)) marked.add(hashChunk(name));
+    } catch (error) {
+      if (!(error instanceof Corrupt)) throw error;
+      logger.log("error", "marks are damaged", { key, err: error.message });
+    }
+  }
+  return marked;
+}
+
+/** A hash that is unique enough for size estimates: 32 checksum bits and 21 fingerprint bits. */
+function hashChunk({ checksum, fingerprint }: { checksum: number; fingerprint: bigint }): number {
+  return checksum * 2 ** 21 + Number(fingerprint & 0x1fffffn);
+}
+
+function filesystemName(key: string) {
+  try {
+    return parseChunkKey(fromFilesystemKey(key));
+  } catch (error) {
+    if (error instanceof Corrupt) return undefined;
+    throw error;
+  }
 }

@@ -3,7 +3,7 @@
  * is compacted first, so each tenant has one file. A failure aborts only its own table.
  */
 
-import { Unavailable } from "../../model/errors.ts";
+import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { Random } from "../../ports/clock.ts";
@@ -11,18 +11,19 @@ import type { Meter } from "../../ports/meter.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { type Cutoffs, withMinimumCutoff } from "../deletes/retention-cutoffs.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
-import { parseFileName, type Table, TENANT_LABEL } from "../tsdb/table.ts";
-import { type CompactOptions, compactTable, listSchemaTables } from "./compact-table.ts";
+import { parseFileName, type Table, TENANT_LABEL, tenantMatcher } from "../tsdb/table.ts";
+import {
+  type CompactOptions,
+  compactTable,
+  listSchemaTables,
+  type TableFiles,
+} from "./compact-table.ts";
 import type { DeleteRun } from "./delete-run.ts";
 import { type ExpireResult, expireTenant } from "./expire-chunks.ts";
-import { fetchIndex, readTenantIndex } from "./index-io.ts";
-import { listTable } from "./list-table.ts";
+import { fetchIndex, type IndexDeps, listTable, readTenantIndex } from "./index-io.ts";
 import { Marker } from "./marks.ts";
-import { OldestRetained } from "./oldest-retained.ts";
-import type { TableFiles } from "./plan.ts";
 import type { RemovalStats } from "./removal-stats.ts";
-import { planRetention } from "./retention-policy.ts";
-import { computeSizeCutoff } from "./retention-size.ts";
+import { computeSizeCutoff, planRetention } from "./retention-policy.ts";
 
 export interface RetentionSettings {
   /** Whether the retention periods in the tenant limits are enforced. */
@@ -286,4 +287,64 @@ function boundsFromFileNames(
   }
   if (common.length > 0) return { fromMs: -Infinity, throughMs: Infinity };
   return fromMs <= throughMs ? { fromMs, throughMs } : table;
+}
+
+// Tracks each tenant's oldest retained timestamp. Compacted files have it in their names. Other
+// files must be read, which is done only for a tenant's oldest table.
+
+class OldestRetained {
+  readonly #oldestMs = new Map<Tenant, number>();
+  readonly #unread = new Map<Table, { readonly files: TableFiles; readonly tenants: Tenant[] }>();
+
+  record(tenant: Tenant, fromMs: number): void {
+    if (fromMs < (this.#oldestMs.get(tenant) ?? Infinity)) this.#oldestMs.set(tenant, fromMs);
+  }
+
+  /** Records a fully retained table whose oldest timestamp is not yet known. */
+  recordUnread(table: Table, files: TableFiles, tenant: Tenant): void {
+    const existing = this.#unread.get(table);
+    if (existing === undefined) this.#unread.set(table, { files, tenants: [tenant] });
+    else existing.tenants.push(tenant);
+  }
+
+  /** Returns Unix milliseconds by tenant, reading index files where necessary. */
+  async resolve(deps: IndexDeps): Promise<ReadonlyMap<Tenant, number>> {
+    const unread = [...this.#unread].sort(([a], [b]) => a.fromMs - b.fromMs);
+    for (const [table, { files, tenants }] of unread) {
+      const wanted = tenants.filter(
+        (tenant) => table.fromMs < (this.#oldestMs.get(tenant) ?? Infinity),
+      );
+      try {
+        await this.#read(files, wanted, deps);
+      } catch (error) {
+        if (!(error instanceof Corrupt)) throw error;
+        // Retention did not need this file, so the table does not count as failed.
+        deps.logger.log("error", "oldest line is not known", {
+          "table-name": table.name,
+          err: error.message,
+        });
+      }
+    }
+    return this.#oldestMs;
+  }
+
+  async #read(
+    { common, own }: TableFiles,
+    tenants: readonly Tenant[],
+    deps: IndexDeps,
+  ): Promise<void> {
+    for (const key of tenants.length > 0 ? common : []) {
+      const reader = await fetchIndex(key, deps);
+      for (const tenant of tenants) {
+        for (const { chunks } of reader.wholeSeries([tenantMatcher(tenant)])) {
+          for (const { fromMs } of chunks) this.record(tenant, fromMs);
+        }
+      }
+    }
+    for (const tenant of tenants) {
+      for (const key of own.get(tenant) ?? []) {
+        this.record(tenant, (await fetchIndex(key, deps)).fromMs);
+      }
+    }
+  }
 }

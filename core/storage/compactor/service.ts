@@ -7,8 +7,8 @@ import type { ObjectStore } from "../../ports/object-store.ts";
 import type { IndexLocation } from "./compact-table.ts";
 import { ConsistentListingStore } from "./consistent-listing.ts";
 import { acquireLeaseOnFullStore } from "./full-store.ts";
+import type { LeaseDeps } from "./lease.ts";
 import { Lease, type LeaseHolder } from "./lease.ts";
-import type { LeaseDeps } from "./lease-terms.ts";
 import { ORPHAN_AGE_MS } from "./orphans.ts";
 import type { PassOptions } from "./pass.ts";
 import {

@@ -14,9 +14,8 @@ import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkName } from "../chunk/keys.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import { tableNumber, tenantMatcher } from "../tsdb/table.ts";
-import { fetchIndex, type IndexDeps } from "./index-io.ts";
+import { fetchIndex, type IndexDeps, listTable } from "./index-io.ts";
 import { MARKS_PREFIX, parseKeyTimestamp } from "./keys.ts";
-import { listTable } from "./list-table.ts";
 import { decodeMarks, formatChunkName } from "./marks.ts";
 
 export interface SweepOptions extends Omit<IndexDeps, "store" | "prefix"> {

@@ -7,9 +7,8 @@ import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { tableNumber } from "../tsdb/table.ts";
-import { fetchIndex, type IndexDeps } from "./index-io.ts";
-import { listTable } from "./list-table.ts";
-import type { TableFiles, TenantJob } from "./plan.ts";
+import type { TableFiles, TenantJob } from "./compact-table.ts";
+import { fetchIndex, type IndexDeps, listTable } from "./index-io.ts";
 
 /** Limits the number of files in memory. */
 const CONCURRENT_FILES = 2;

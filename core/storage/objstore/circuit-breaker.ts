@@ -7,7 +7,7 @@
 import { deferred } from "../../lib/concurrency/deferred.ts";
 import { StoreUnreachable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { setDeadline } from "./deadline.ts";
+import { setDeadline } from "./stall-timeout.ts";
 
 /** The breaker opens after this long without a response. S3 normally responds within 100 ms. */
 const OPEN_AFTER_MS = 5000;

@@ -1,7 +1,6 @@
 /** Aborts a request that stalls or exceeds its total timeout. */
 import { deferred } from "../../lib/concurrency/deferred.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { setDeadline } from "./deadline.ts";
 import { NO_RESPONSE, RemoteFailure } from "./failure.ts";
 
 export interface RequestTimeouts {
@@ -55,4 +54,28 @@ export async function withStallTimeout<T>(
     cancelDeadline();
     signal?.removeEventListener("abort", stop);
   }
+}
+
+// The deadline of a request in flight. Each has its own timer: an edge worker cannot share one between requests.
+
+export interface Deadline {
+  /** On the monotonic clock. It may move later, never earlier. */
+  dueMs(): number;
+  expire(): void;
+}
+
+/** Returns the function that cancels the deadline. */
+export function setDeadline(clock: Clock, deadline: Deadline): () => void {
+  const timer = new AbortController();
+  void wait(clock, deadline, timer.signal);
+  // Without a reason the runtime would build an exception.
+  return () => timer.abort(null);
+}
+
+async function wait(clock: Clock, deadline: Deadline, cancelled: AbortSignal): Promise<void> {
+  do {
+    await clock.sleep(deadline.dueMs() - clock.ticksMs(), cancelled);
+    if (cancelled.aborted) return;
+  } while (deadline.dueMs() > clock.ticksMs());
+  deadline.expire();
 }

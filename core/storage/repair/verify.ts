@@ -11,13 +11,13 @@ import { compareText } from "../../lib/bytes/text.ts";
 import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { chunkKey } from "../chunk/keys.ts";
+import { DELETE_REQUESTS } from "../tsdb/table.ts";
 import { checkObject } from "./check-chunk.ts";
+import { checkIndex } from "./check-index.ts";
 import { checkSegments, type SegmentCheckResult } from "./check-segments.ts";
 import { candidateNames, listChunks, readChunkName, type StoredChunkInfo } from "./chunk-name.ts";
 import { type Finding, isFailure } from "./finding.ts";
-import { isForeign } from "./foreign-objects.ts";
-import { type IndexFolder, listIndex } from "./index-walk.ts";
-import { type IndexedChunks, readIndexedChunks, refreshIndexedChunks } from "./indexed-chunks.ts";
+import { type IndexFolder, type IndexObject, listIndex } from "./index-walk.ts";
 import { type ChunkId, RefTable } from "./ref-table.ts";
 import {
   isSampled,
@@ -242,4 +242,60 @@ class Verification {
 
 function describeMissing({ entries, kb }: Pick<ChunkRef, "kb" | "entries">): string {
   return `the index names it, with ${entries} entries and ${kb} KiB, and there is no such object`;
+}
+
+// Detects, by key, the objects that neither Loki nor lokits wrote.
+
+/** The expected keys other than chunks and index files. */
+const KNOWN = [/^loki_cluster_seed\.json$/, /^rules\//, /^lokits\//];
+
+function isForeign(object: string, indexPrefix: string): boolean {
+  if (object.startsWith(`${indexPrefix}${DELETE_REQUESTS}/`)) return false;
+  return !KNOWN.some((name) => name.test(object));
+}
+
+// Collects the chunks that a bucket's index references, while a compactor may be replacing its
+// files.
+
+/** The index is listed up to this many times if files disappear while being read. */
+const LISTINGS_MAX = 4;
+
+interface IndexedChunks {
+  readonly refs: RefTable;
+  readonly files: readonly IndexObject[];
+}
+
+/** Reads and checks every index file. */
+async function readIndexedChunks(
+  folder: IndexFolder,
+  report: (finding: Finding) => Promise<void>,
+): Promise<IndexedChunks> {
+  const refs = new RefTable();
+  const seen = new Set<string>();
+  for (let attempt = 1; ; attempt++) {
+    const files = await listIndex(folder);
+    let missing = 0;
+    for (const indexFile of files) {
+      if (seen.has(indexFile.key)) continue;
+      folder.signal?.throwIfAborted();
+      const stored = await folder.store.get(indexFile.key);
+      if (stored === undefined) {
+        missing++;
+        continue;
+      }
+      seen.add(indexFile.key);
+      const findings = await checkIndex(indexFile, stored, folder.codecs, (series) => {
+        for (const ref of series.chunks) refs.add({ ...series, ...ref }, ref);
+      });
+      for (const finding of findings) await report(finding);
+    }
+    if (missing === 0 || attempt === LISTINGS_MAX) return { refs, files };
+  }
+}
+
+/** Returns the current references, rereading the index only if its file list has changed. */
+async function refreshIndexedChunks(folder: IndexFolder, before: IndexedChunks): Promise<RefTable> {
+  const keys = (files: readonly IndexObject[]) => files.map(({ key }) => key).join("\n");
+  if (keys(await listIndex(folder)) === keys(before.files)) return before.refs;
+  return (await readIndexedChunks(folder, async () => {})).refs;
 }

@@ -4,9 +4,10 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { FINGERPRINT_STEP, LABEL_INDEX_KEYS, LIST_ALIGN, POSTINGS_KEYS } from "./layout.ts";
 import { pad, writeSection } from "./section.ts";
 import type { PendingSeries, RankedPair } from "./series-writer.ts";
+import { writeToc } from "./toc.ts";
 
 /** Symbols as they are written, with their lengths: symbol s is `bytes[starts[s], starts[s + 1])`. */
-export interface EncodedSymbols {
+interface EncodedSymbols {
   readonly count: number;
   readonly bytes: Uint8Array;
   readonly starts: Uint32Array;
@@ -41,7 +42,7 @@ export interface NamePairs {
   end: number;
 }
 
-export function groupPairsByName(pairs: readonly RankedPair[]): NamePairs[] {
+function groupPairsByName(pairs: readonly RankedPair[]): NamePairs[] {
   const names: NamePairs[] = [];
   pairs.forEach(({ nameSymbol }, rank) => {
     const last = names.at(-1);
@@ -52,7 +53,7 @@ export function groupPairsByName(pairs: readonly RankedPair[]): NamePairs[] {
 }
 
 /** Gives back where each list starts. */
-export function writeLabelIndices(
+function writeLabelIndices(
   out: ByteWriter,
   names: readonly NamePairs[],
   pairs: readonly RankedPair[],
@@ -70,7 +71,7 @@ export function writeLabelIndices(
 }
 
 /** Gives back where each list starts: first that of all series, then those of the pairs. */
-export function writePostings(
+function writePostings(
   out: ByteWriter,
   series: readonly PendingSeries[],
   refs: Uint32Array,
@@ -111,7 +112,7 @@ function seriesByPair(
   return { firsts, members };
 }
 
-export function writeLabelIndicesTable(
+function writeLabelIndicesTable(
   out: ByteWriter,
   names: readonly NamePairs[],
   lists: readonly number[],
@@ -127,7 +128,7 @@ export function writeLabelIndicesTable(
   });
 }
 
-export function writePostingsTable(
+function writePostingsTable(
   out: ByteWriter,
   pairs: readonly RankedPair[],
   lists: Float64Array,
@@ -148,7 +149,7 @@ export function writePostingsTable(
   });
 }
 
-export function writeFingerprints(
+function writeFingerprints(
   out: ByteWriter,
   series: readonly PendingSeries[],
   refs: Uint32Array,
@@ -159,5 +160,49 @@ export function writeFingerprints(
       out.size64(refs[ordinal]!);
       out.u64(series[ordinal]!.fingerprint);
     }
+  });
+}
+
+// Writes the sections after the series: label indices, postings, their offset tables, fingerprints
+// and the table of contents.
+
+export interface TrailerContent {
+  readonly encoded: EncodedSymbols;
+  readonly pairs: readonly RankedPair[];
+  readonly series: readonly PendingSeries[];
+  /** Where each series lies, in units of 16 bytes. */
+  readonly refs: Uint32Array;
+  /** Where the sections before lie in the file. */
+  readonly symbolsAt: number;
+  readonly seriesAt: number;
+  readonly fromMs: number;
+  readonly throughMs: number;
+}
+
+/** `base` is the file offset of `out`'s first byte, a multiple of 16. */
+export function writeTrailer(out: ByteWriter, content: TrailerContent, base = 0): void {
+  const { encoded, pairs, series, refs, symbolsAt, seriesAt, fromMs, throughMs } = content;
+  const at = () => base + out.size;
+  const labelIndicesAt = at();
+  const names = groupPairsByName(pairs);
+  const labelIndices = writeLabelIndices(out, names, pairs).map((offset) => base + offset);
+  const postingsAt = at();
+  const postings = writePostings(out, series, refs, pairs.length).map((offset) => base + offset);
+  const labelIndicesTableAt = at();
+  writeLabelIndicesTable(out, names, labelIndices, encoded);
+  const postingsTableAt = at();
+  writePostingsTable(out, pairs, postings, encoded);
+  const fingerprintOffsetsAt = at();
+  writeFingerprints(out, series, refs);
+  writeToc(out, {
+    symbols: symbolsAt,
+    series: seriesAt,
+    labelIndices: labelIndicesAt,
+    labelIndicesTable: labelIndicesTableAt,
+    postings: postingsAt,
+    postingsTable: postingsTableAt,
+    fingerprintOffsets: fingerprintOffsetsAt,
+    fromMs,
+    throughMs,
   });
 }

@@ -7,10 +7,9 @@ import { ChunkColumns } from "./chunk-columns.ts";
 import { MAGIC, SERIES_ALIGN } from "./layout.ts";
 import type { MergedTenant } from "./merged-tenant.ts";
 import { pad } from "./section.ts";
-import { encodeSymbols, writeSymbols } from "./section-writers.ts";
+import { encodeSymbols, writeSymbols, writeTrailer } from "./section-writers.ts";
 import { type PendingSeries, type RankedPair, SeriesWriter } from "./series-writer.ts";
 import { sortByBytes } from "./strings.ts";
-import { writeTrailer } from "./trailer.ts";
 import { compareSeries } from "./writer.ts";
 
 /** The fields of the file's name, and its series and chunk counts. */

@@ -8,10 +8,9 @@ import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { assert } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import { MAGIC } from "./layout.ts";
-import { encodeSymbols, writeSymbols } from "./section-writers.ts";
+import { encodeSymbols, writeSymbols, writeTrailer } from "./section-writers.ts";
 import { type PendingSeries, type RankedPair, writeSeries } from "./series-writer.ts";
 import { sortByBytes } from "./strings.ts";
-import { writeTrailer } from "./trailer.ts";
 
 interface Pair {
   readonly name: string;

@@ -7,7 +7,6 @@ import { snappyDecodeBlock } from "../../lib/compress/snappy.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import { latestCheckpoint } from "./checkpoint.ts";
-import type { Damage } from "./damage.ts";
 import {
   parseSegmentNames,
   RECORD_SIZE_MAX,
@@ -16,6 +15,7 @@ import {
   ZSTD_FLAG,
 } from "./layout.ts";
 import { decodeRecord, type WalRecord } from "./record.ts";
+import type { Damage } from "./segment-reader.ts";
 import { type RawRecord, readSegment } from "./segment-reader.ts";
 
 /** Where a record was read: "checkpoint.000002/00000000", 32768. */

@@ -7,9 +7,9 @@ import { test } from "node:test";
 import { fromHex, fromUtf8, toHex, utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Random } from "../../sim/random.ts";
-import type { Damage } from "./damage.ts";
 import { framedSizeMax, frameRecord, padPage } from "./frame.ts";
 import { FRAGMENT_DATA_MAX, PAGE_SIZE } from "./layout.ts";
+import type { Damage } from "./segment-reader.ts";
 import { type RawRecord, readSegment } from "./segment-reader.ts";
 
 /** A segment of these records; a closed one ends with its page. */

@@ -3,8 +3,8 @@
  * here a damaged fragment loses only its record. Reading resumes at the next fragment, or at the
  * next page if that cannot be located.
  */
-import type { Damage } from "./damage.ts";
-import { claimedSize, isPadding, validateFragment } from "./fragment.ts";
+
+import { crc32c } from "../../lib/bytes/crc32c.ts";
 import {
   FRAGMENT,
   FRAGMENT_FLAGS,
@@ -13,7 +13,6 @@ import {
   PAGE_SIZE,
   RECORD_SIZE_MAX,
 } from "./layout.ts";
-import { resync } from "./resync.ts";
 
 /** The bytes held in memory at a time, besides the record being assembled. */
 const WINDOW_SIZE = 32 * PAGE_SIZE;
@@ -206,4 +205,143 @@ class PageReader {
     this.#skipping = true;
     this.#visitor.damage({ kind, offset, what });
   }
+}
+
+// Parses and validates the header of a fragment within a page.
+
+/** The size that a fragment's header claims for its data. The header must be within the bytes. */
+function claimedSize(bytes: Uint8Array, at: number): number {
+  return (bytes[at + 1]! << 8) | bytes[at + 2]!;
+}
+
+/** The checksum that a fragment's header claims. */
+function claimedChecksum(bytes: Uint8Array, at: number): number {
+  return (
+    ((bytes[at + 3]! << 24) | (bytes[at + 4]! << 16) | (bytes[at + 5]! << 8) | bytes[at + 6]!) >>> 0
+  );
+}
+
+function isValidTypeByte(typeByte: number): boolean {
+  const type = typeByte & FRAGMENT_TYPE_MASK;
+  const unknown = typeByte & ~FRAGMENT_TYPE_MASK & ~FRAGMENT_FLAGS;
+  return type >= FRAGMENT.full && type <= FRAGMENT.last && unknown === 0;
+}
+
+/** Whether nothing but zeros follows up to the page's end. */
+function isPadding(bytes: Uint8Array, at: number, end: number): boolean {
+  while (at < end) if (bytes[at++] !== 0) return false;
+  return true;
+}
+
+/**
+ * Returns an error message for the fragment at `at` in a page that ends at `end`, or undefined if
+ * it is valid. The checksum covers only the data, so the layout is checked too: a first or middle
+ * fragment fills its page, and a middle or last one starts it.
+ */
+function validateFragment(bytes: Uint8Array, at: number, end: number): string | undefined {
+  const free = end - at - FRAGMENT_HEADER_SIZE;
+  const typeByte = bytes[at]!;
+  if (free < 0 || typeByte === FRAGMENT.padding) return "unexpected non-zero byte in padded page";
+  if (!isValidTypeByte(typeByte)) return `fragment type is ${typeByte}`;
+
+  const size = claimedSize(bytes, at);
+  if (size > free) return `fragment claims ${size} bytes, ${free} are left in its page`;
+
+  const type = typeByte & FRAGMENT_TYPE_MASK;
+  if ((type === FRAGMENT.first || type === FRAGMENT.middle) && size < free) {
+    return `fragment of type ${type} leaves ${free - size} bytes of its page`;
+  }
+  const pageOffset = PAGE_SIZE - (end - at);
+  if ((type === FRAGMENT.middle || type === FRAGMENT.last) && pageOffset > 0) {
+    return `fragment of type ${type} starts ${pageOffset} bytes into its page`;
+  }
+
+  const data = at + FRAGMENT_HEADER_SIZE;
+  const sum = crc32c(bytes, data, data + size);
+  const claimed = claimedChecksum(bytes, at);
+  return sum === claimed ? undefined : `unexpected checksum ${hex(sum)}, expected ${hex(claimed)}`;
+}
+
+function hex(checksum: number): string {
+  return checksum.toString(16).padStart(8, "0");
+}
+
+// Finds where to resume reading after a damaged fragment. It never searches for a header inside the
+// damaged data, because a log line could contain a forged fragment. Only the header's size, or the
+// size that matches the header's checksum, is trusted.
+
+/**
+ * Returns the offset of the fragment after the damaged one at `at`, or the page's `end` if it
+ * cannot be determined. With `search`, the size may be recovered from the checksum, which reads the
+ * rest of the page.
+ */
+function resync(
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  { search }: { search: boolean },
+): number {
+  const data = at + FRAGMENT_HEADER_SIZE;
+  if (data >= end) return end;
+  const next = data + claimedSize(bytes, at);
+  const claimed = claimedChecksum(bytes, at);
+  // Only the type byte is damaged.
+  if (next > data && next <= end && crc32c(bytes, data, next) === claimed) return next;
+  // The size may be damaged: even if it leads to a valid fragment, it may skip others.
+  if (search) {
+    const found = findByChecksum(bytes, data, end, claimed);
+    if (found !== undefined) return found;
+  }
+  // The data or the checksum is damaged.
+  return next <= end && reachesValidFragment(bytes, next, end) ? next : end;
+}
+
+/** Finds an end offset at which the checksum matches and the rest of the page is plausible. */
+function findByChecksum(
+  bytes: Uint8Array,
+  data: number,
+  end: number,
+  claimed: number,
+): number | undefined {
+  let sum = 0;
+  let summed = data;
+  for (let at = data + 1; at <= end; at++) {
+    if (!mayBeBoundary(bytes, at, end)) continue;
+    sum = crc32c(bytes, summed, at, sum);
+    summed = at;
+    if (sum === claimed && reachesValidFragment(bytes, at, end)) return at;
+  }
+  return undefined;
+}
+
+/** A cheap test for a fragment, padding or the page's end. */
+function mayBeBoundary(bytes: Uint8Array, at: number, end: number): boolean {
+  if (at === end || bytes[at] === 0) return true;
+  return isValidTypeByte(bytes[at]!) && at + FRAGMENT_HEADER_SIZE + claimedSize(bytes, at) <= end;
+}
+
+/** Whether a valid fragment or the page's end is reachable, possibly past more damage. */
+function reachesValidFragment(bytes: Uint8Array, at: number, end: number): boolean {
+  while (end - at >= FRAGMENT_HEADER_SIZE && !isPadding(bytes, at, end)) {
+    if (validateFragment(bytes, at, end) === undefined) return true;
+    if (!isValidTypeByte(bytes[at]!)) return false;
+    at += FRAGMENT_HEADER_SIZE + claimedSize(bytes, at);
+  }
+  return at <= end && isPadding(bytes, at, end);
+}
+
+// A damaged region of the write-ahead log. It is reported with its location, and reading continues.
+
+export interface Damage {
+  /**
+   * `torn`: a record cut off by the end of its segment, as a crash leaves an unacknowledged write.
+   * `hole`: missing segments. `corrupt`: anything else.
+   */
+  readonly kind: "corrupt" | "torn" | "hole";
+  /** Path of the segment: "00000003", "checkpoint.000002/00000000". */
+  readonly segment: string;
+  /** Where in the segment the damaged record or fragment starts, bytes. */
+  readonly offset: number;
+  /** A description of the damage. */
+  readonly what: string;
 }

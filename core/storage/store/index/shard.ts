@@ -9,7 +9,7 @@ import { BadRequest } from "../../../model/errors.ts";
 import { isBolt, periodAt, type Schema } from "../../../model/schema.ts";
 import { nsToMs } from "../../../model/time.ts";
 import type { LogSource } from "../../../ports/log-source.ts";
-import { computeRowShard, computeSeriesId } from "../../boltdb/series-id.ts";
+import { computeRowShard, computeSeriesId } from "../../boltdb/write-index.ts";
 
 const FINGERPRINTS = 2n ** 64n;
 
