@@ -7,7 +7,7 @@
 import { quote } from "../lib/go/quote.ts";
 import { Config } from "./config.ts";
 import { KEYS } from "./keys.ts";
-import { activePeriod } from "./validate-schema.ts";
+import { activePeriod } from "./validate.ts";
 import type { Layer, Value } from "./value.ts";
 
 const PATTERNS = "pattern_ingester.enabled";

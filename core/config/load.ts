@@ -5,22 +5,23 @@
 
 import { DRILLDOWN_LAYER, inferDefaults, NOTHING_INFERRED } from "./compatibility.ts";
 import { Config } from "./config.ts";
-import { ConfigError } from "./config-error.ts";
-import { DEFAULT_DATA_DIR, DEFAULT_SERVER_LAYER } from "./default-server.ts";
-import { configuredStore, type DefaultStore } from "./default-store.ts";
+import { ConfigError, type ConfigProblem } from "./config-error.ts";
+import {
+  configuredStore,
+  DEFAULT_DATA_DIR,
+  DEFAULT_SERVER_LAYER,
+  type DefaultStore,
+} from "./default-server.ts";
 import { deriveValues } from "./derived-values.ts";
 import { readEnvironment } from "./environment.ts";
-import { type Environment, expandEnvironment } from "./expand.ts";
+import { type Environment, EXPAND_HINT, expandEnvironment, unexpandedWarnings } from "./expand.ts";
 import type { FileLayer } from "./file.ts";
 import { isOn, readFlags } from "./flags.ts";
 import { noteWarnings, resolveLegacyAliases } from "./legacy-aliases.ts";
-import { createParseError, createVerifyError } from "./load-error.ts";
-import { locateProblems } from "./locate-problems.ts";
 import { type PrintMode, printConfig } from "./print.ts";
 import { ineffectiveRetentionWarnings } from "./retention-warnings.ts";
 import { withShortcuts } from "./shortcuts.ts";
 import { unusedObjectStoreWarnings } from "./thanos-objstore.ts";
-import { unexpandedWarnings } from "./unexpanded-variables.ts";
 import { unusedWarnings } from "./unused.ts";
 import { configProblems } from "./validate.ts";
 import type { Layer } from "./value.ts";
@@ -288,4 +289,68 @@ async function parseFileText(
   // Imported lazily, because the YAML package takes a tenth of the start-up time.
   const { readFileLayer } = await import("./file.ts");
   return { ...readFileLayer(expanded), warnings };
+}
+
+// Formats the errors of an invalid configuration file.
+
+/** Lists all problems as `file:line:column`, for `-verify-config`. */
+function createVerifyError(
+  name = "built in",
+  problems: readonly ConfigProblem[],
+  unexpanded: readonly string[],
+): ConfigError {
+  const lines = problems.map(({ line, column, text }) => {
+    const position = line === undefined ? "" : `:${line}:${column}`;
+    return `  ${name}${position}: ${text}`;
+  });
+  const count = problems.length === 1 ? "a problem" : `${problems.length} problems`;
+  return new ConfigError(
+    "file",
+    [`${name} has ${count}:`, ...lines, ...unexpanded].join("\n"),
+    problems,
+  );
+}
+
+/** Formats the problems as Go's YAML library does. */
+function createParseError(name: string | undefined, file: FileLayer, expand: boolean): ConfigError {
+  const problems = file.problems.map(({ line, column, text }) => {
+    return { line, column, text: `line ${line}: ${text}` };
+  });
+  const lines = problems.map((problem) => problem.text);
+  const details = file.broken
+    ? `yaml: ${problems.map(({ text, column }) => `${text} (column ${column})`).join("; ")}`
+    : `yaml: unmarshal errors:\n${lines.map((line) => `  ${line}`).join("\n")}`;
+  const hint = expand ? "" : EXPAND_HINT;
+  const message = `failed parsing config: ${name ?? "built in"}: ${details}${hint}`;
+  return new ConfigError("file", message, problems);
+}
+
+// Finds the line that causes a validation problem: the first key whose removal makes it disappear.
+// Searching by trial means that checks need not declare which keys they read.
+
+/** Bounds the number of keys tried. Real files have fewer. */
+const TRIED_MAX = 2_000;
+
+/** `check` gives the problems of a file that sets these keys. */
+function locateProblems(
+  problems: readonly string[],
+  { layer, places }: FileLayer,
+  check: (layer: Layer) => readonly string[],
+): readonly ConfigProblem[] {
+  const unlocated = new Set(problems);
+  const found = new Map<string, { readonly line: number; readonly column: number }>();
+  for (const path of [...layer.keys()].slice(0, TRIED_MAX)) {
+    if (unlocated.size === 0) break;
+    const position = places.get(path);
+    if (position === undefined) continue;
+    const without = new Map(layer);
+    without.delete(path);
+    const remaining = new Set(check(without));
+    for (const text of unlocated) {
+      if (remaining.has(text)) continue;
+      found.set(text, { line: position.line, column: position.column });
+      unlocated.delete(text);
+    }
+  }
+  return problems.map((text) => ({ text, ...found.get(text) }));
 }

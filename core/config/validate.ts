@@ -1,14 +1,17 @@
 /** Validates values and their combinations, using Loki's messages where they exist. */
 
 import { quote } from "../lib/go/quote.ts";
+import { OBJECT_STORES, S3_STORAGE_CLASSES } from "../model/object-stores.ts";
+import { DAY_MS } from "../model/schema.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
 import type { Config } from "./config.ts";
-import { KEYS } from "./keys.ts";
+import { dayMs } from "./day.ts";
+import { KEYS, type Key } from "./keys.ts";
+import { SCALARS } from "./scalars.ts";
+import { objectStoreProblems } from "./thanos-objstore.ts";
 import { authProblems } from "./validate-auth.ts";
 import { limitsProblems } from "./validate-limits.ts";
-import { numberProblems } from "./validate-numbers.ts";
-import { schemaProblems } from "./validate-schema.ts";
-import { storageProblems } from "./validate-storage.ts";
+import type { Item } from "./value.ts";
 
 /** Every problem, in the order of Loki's checks, each with the name of its block in front. */
 export function configProblems(config: Config, nowMs: number | undefined): readonly string[] {
@@ -202,4 +205,253 @@ function generalProblems(config: Config): string[] {
     );
   }
   return problems;
+}
+
+// Rejects out-of-range numbers that would make a component stall or spin without a visible cause.
+
+interface AllowedRange {
+  /** The bounds are written in flag syntax. */
+  readonly min: string;
+  readonly max?: string;
+}
+
+const PORT: AllowedRange = { min: "0", max: "65535" };
+const AT_LEAST_ONE: AllowedRange = { min: "1" };
+/** For the interval of a periodic task. */
+const PERIOD: AllowedRange = { min: "1ms" };
+/** For durations that may be 0. */
+const NOT_NEGATIVE: AllowedRange = { min: "0s" };
+
+const BOUNDS: Readonly<Record<string, AllowedRange>> = {
+  "server.http_listen_port": PORT,
+  "internal_server.http_listen_port": PORT,
+  "server.grpc_listen_port": PORT,
+  "server.graceful_shutdown_timeout": NOT_NEGATIVE,
+  "server.http_server_read_timeout": NOT_NEGATIVE,
+  "server.http_server_write_timeout": NOT_NEGATIVE,
+  "server.http_server_idle_timeout": NOT_NEGATIVE,
+  shutdown_delay: NOT_NEGATIVE,
+  "ingester.concurrent_flushes": AT_LEAST_ONE,
+  "ingester.flush_check_period": PERIOD,
+  "ingester.chunk_block_size": AT_LEAST_ONE,
+  "ingester.chunk_target_size": { min: "0" },
+  "ingester.max_chunk_age": NOT_NEGATIVE,
+  "ingester.chunk_idle_period": NOT_NEGATIVE,
+  "ingester.chunk_retain_period": NOT_NEGATIVE,
+  "compactor.compaction_interval": PERIOD,
+  "compactor.retention_delete_delay": NOT_NEGATIVE,
+  "compactor.retention_delete_worker_count": AT_LEAST_ONE,
+  "compactor.delete_request_cancel_period": NOT_NEGATIVE,
+  "compactor.delete_batch_size": AT_LEAST_ONE,
+  "compactor.skip_latest_n_tables": { min: "0" },
+  "storage_config.max_bytes_in_flight": AT_LEAST_ONE,
+  "storage_config.max_parallel_get_chunk": AT_LEAST_ONE,
+  "querier.tail_max_duration": NOT_NEGATIVE,
+};
+
+function numberProblems(config: Config): readonly string[] {
+  const problems: string[] = [];
+  for (const [path, bounds] of Object.entries(BOUNDS)) {
+    const text = checkRange(KEYS.get(path)!, config, bounds);
+    if (text !== undefined) problems.push(text);
+  }
+  for (const { path, type } of KEYS.values()) {
+    if (type !== "float" || !Number.isNaN(config.value(path))) continue;
+    problems.push(`${path} is .nan, want a number`);
+  }
+  return problems;
+}
+
+function checkRange(
+  { path, type }: Key,
+  config: Config,
+  { min, max }: AllowedRange,
+): string | undefined {
+  const scalar = SCALARS[type as keyof typeof SCALARS];
+  const value = config.value(path);
+  const isBelow = value !== undefined && value < scalar.flag(min);
+  if (value === undefined || !(isBelow || (max !== undefined && value > scalar.flag(max)))) {
+    return undefined;
+  }
+  const want = max === undefined ? `at least ${min}` : `${min} to ${max}`;
+  return `${path} is ${scalar.print(value)}, want ${want}`;
+}
+
+// Validates `schema_config`.
+
+const OLDEST = 9;
+const NEWEST = 13;
+
+/** The index of the last period that has begun, or -1. */
+export function activePeriod(periods: readonly Item[], nowMs: number | undefined): number {
+  return periods.findLastIndex((period) => nowMs === undefined || fromMs(period) <= nowMs);
+}
+
+function schemaProblems(config: Config, nowMs: number | undefined): readonly string[] {
+  const periods = config.items("schema_config.configs");
+  if (periods.length === 0) return ["must specify at least one schema configuration"];
+  const active = activePeriod(periods, nowMs);
+  return periods.flatMap((period, index) => [
+    ...versionProblems(period),
+    ...tableProblems(period, { active: index === active, upcoming: index > active }),
+    ...nameProblems(period),
+    ...(index > 0 && fromMs(period) <= fromMs(periods[index - 1]!)
+      ? ["from time in schemas must be distinct and in increasing order"]
+      : []),
+  ]);
+}
+
+function versionProblems({ schema, row_shards: rowShards }: Item): string[] {
+  const text = String(schema);
+  const digits = text.startsWith("v") ? text.slice(1) : text;
+  if (!/^[-+]?\d+$/.test(digits)) {
+    const shown = quote(text.startsWith("v") ? digits : text);
+    return [`invalid schema version: strconv.Atoi: parsing ${shown}: invalid syntax`];
+  }
+  const version = Number(digits);
+  if (text === "v14")
+    return ["invalid schema version: v14 is not supported, lokits reads and writes v9 to v13"];
+  if (!text.startsWith("v") || version < OLDEST || version > NEWEST)
+    return ["invalid schema version"];
+  if (version > OLDEST && rowShards === 0) {
+    return [`must have row_shards > 0 (current: 0) for schema (${text})`];
+  }
+  return [];
+}
+
+function tableProblems(
+  period: Item,
+  { active, upcoming }: { active: boolean; upcoming: boolean },
+): string[] {
+  const lengthMs = Number((period["index.period"] as bigint | undefined) ?? 0n) / 1e6;
+  if (period["store"] === "tsdb") {
+    return lengthMs === DAY_MS
+      ? []
+      : ["tsdb must always have periodic config for index set to 24h"];
+  }
+  if (period["store"] === "boltdb-shipper" && lengthMs !== DAY_MS) {
+    if (active) {
+      return [
+        "boltdb-shipper works best with 24h periodic index config. Either add a new config with future date set to 24h to retain the existing index or change the existing config to use 24h period",
+      ];
+    }
+    if (upcoming) {
+      return [
+        "boltdb-shipper with future date must always have periodic config for index set to 24h",
+      ];
+    }
+  }
+  return lengthMs % DAY_MS === 0
+    ? []
+    : ["the table period must be a multiple of 24h (1h for schema v1)"];
+}
+
+/** The prefix and the table number together must fit in a directory name. */
+const PREFIX_MAX = 200;
+
+/** Rejects paths that stores would alter, which would make flushed data unfindable. */
+function nameProblems(period: Item): string[] {
+  const path = String(period["index.path_prefix"] ?? "");
+  const prefix = String(period["index.prefix"]);
+  const isPath = (text: string) => !/^\/|\\|(^|\/)(\.{0,2})\/|\0/.test(text);
+  return [
+    ...(path === "" || (path.endsWith("/") && isPath(path))
+      ? []
+      : [`index path_prefix is ${quote(path)}, want a folder such as "index/"`]),
+    ...(isPath(prefix) && prefix.length <= PREFIX_MAX
+      ? []
+      : [`index prefix is ${quote(prefix)}, want the beginning of a name such as "index_"`]),
+  ];
+}
+
+function fromMs({ from }: Item): number {
+  return typeof from === "string" ? dayMs(from) : 0;
+}
+
+// Validates `storage_config` and the caches.
+
+function storageProblems(config: Config): readonly string[] {
+  return [
+    ...s3Problems(config).map(
+      (text) => `invalid AWS Storage config: invalid S3 Storage config: ${text}`,
+    ),
+    ...prefixProblems(config, "tsdb_shipper").map((text) => `invalid tsdb config: ${text}`),
+    ...prefixProblems(config, "boltdb_shipper").map(
+      (text) => `invalid boltdb-shipper config: ${text}`,
+    ),
+    ...namedStoreProblems(config),
+    ...objectStoreProblems(config),
+    ...cacheProblems(config),
+    ...lookBackProblems(config),
+  ];
+}
+
+function s3Problems(config: Config): string[] {
+  const problems: string[] = [];
+  const version = config.text("storage_config.aws.signature_version");
+  if (version !== "v4" && version !== "v2") problems.push("unsupported signature version");
+  const storageClass = config.text("storage_config.aws.storage_class");
+  if (!S3_STORAGE_CLASSES.includes(storageClass)) {
+    problems.push(
+      `unsupported S3 storage class: ${storageClass}. Supported values: ${S3_STORAGE_CLASSES.join(", ")}`,
+    );
+  }
+  return problems;
+}
+
+function prefixProblems(config: Config, shipper: string): string[] {
+  const prefix = config.text(`storage_config.${shipper}.shared_store_key_prefix`);
+  const problems: string[] = [];
+  if (prefix.includes("\\")) problems.push("only have '/' as a path separator");
+  if (prefix.startsWith("/")) problems.push("never start with a path separator i.e '/'");
+  if (prefix !== "" && !prefix.endsWith("/")) problems.push("end with a path separator i.e '/'");
+  if (/(^|\/)\.{1,2}\/|\/\//.test(prefix)) problems.push("name folders, not '.', '..' or nothing");
+  return problems.map((text) => `shared store key prefix should ${text}`);
+}
+
+function namedStoreProblems(config: Config): string[] {
+  const problems: string[] = [];
+  const owners = new Map<string, string>();
+  for (const path of KEYS.keys()) {
+    const type = /^storage_config\.named_stores\.(\w+)$/.exec(path)?.[1];
+    if (type === undefined) continue;
+    for (const name of Object.keys((config.value(path) ?? {}) as Item)) {
+      const owner = owners.get(name);
+      if (OBJECT_STORES.includes(name)) {
+        problems.push(
+          `named store "${name}" should not match with the name of a predefined storage type`,
+        );
+      } else if (owner !== undefined) {
+        problems.push(`named store "${name}" is already defined under ${owner}`);
+      }
+      owners.set(name, type);
+    }
+  }
+  return problems;
+}
+
+function cacheProblems(config: Config): string[] {
+  const problems: string[] = [];
+  for (const path of KEYS.keys()) {
+    if (!path.endsWith(".memcached_client.host")) continue;
+    const cache = path.slice(0, -".memcached_client.host".length);
+    const memcached =
+      config.text(path) !== "" || config.text(`${cache}.memcached_client.addresses`) !== "";
+    const redis = (config.value(`${cache}.redis`) as Item | undefined)?.["endpoint"] ?? "";
+    if (memcached && redis !== "") {
+      problems.push("use of multiple cache storage systems is not supported");
+    }
+  }
+  return problems;
+}
+
+function lookBackProblems(config: Config): string[] {
+  const onDisk = config
+    .items("schema_config.configs")
+    .every(({ object_store: store }) => store === "filesystem");
+  return config.ms("ingester.query_store_max_look_back_period") !== 0 && !onDisk
+    ? [
+        "it is an error to specify a non zero `query_store_max_look_back_period` value when using any object store other than `filesystem`",
+      ]
+    : [];
 }

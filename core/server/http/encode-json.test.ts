@@ -7,10 +7,9 @@ import { jsonLabels, jsonStreamLabels, quoteJson } from "../../lib/go/json-text.
 import { createLabels } from "../../lib/labels/labels.ts";
 import type { QueryResult, ResultStream } from "../../model/result.ts";
 import { newScanStats } from "../../model/stats.ts";
-import { type EncodeOptions, encodeQueryResponse } from "./encode-json.ts";
-import { encodeLegacyResponse } from "./legacy-json.ts";
+import { encodeTailFrame } from "../routes/tail-routes.ts";
+import { type EncodeOptions, encodeLegacyResponse, encodeQueryResponse } from "./encode-json.ts";
 import { jsonStats } from "./stats-json.ts";
-import { encodeTailFrame } from "./tail-json.ts";
 
 /** Encodes a response and strips its stats. */
 function encode(result: QueryResult, options?: EncodeOptions, warnings: string[] = []): string {

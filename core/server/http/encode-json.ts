@@ -9,9 +9,17 @@ import {
   jsonStreamLabels,
   quoteJson,
 } from "../../lib/go/json-text.ts";
+import { printLabels } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
-import type { MatrixSeries, QueryResult, ResultEntry, ResultStream } from "../../model/result.ts";
-import { streamLabels } from "../../model/result.ts";
+import {
+  type MatrixSeries,
+  type QueryResult,
+  type ResultEntry,
+  type ResultStream,
+  type StreamsResult,
+  streamLabels,
+} from "../../model/result.ts";
+import { printNanos } from "../../model/time.ts";
 import type { Direction, QueryOutput } from "../../ports/query-service.ts";
 import { jsonStats } from "./stats-json.ts";
 import { warningsMember } from "./warnings.ts";
@@ -182,4 +190,26 @@ export function countResultEntries(result: QueryResult): number {
     case "scalar":
       return 0;
   }
+}
+
+// Encodes the responses of the legacy `/api/prom` routes.
+
+/** `{"streams":[{"labels":"{…}","entries":[{"ts":"…","line":"…"}]}],"stats":{…}}` */
+export function* encodeLegacyResponse(
+  result: StreamsResult,
+  { stats, warnings }: Pick<QueryOutput, "stats" | "warnings">,
+): Generator<string> {
+  let entries = 0;
+  yield '{"streams":[';
+  for (const [index, stream] of result.streams.entries()) {
+    entries += stream.entries.length;
+    const lines = stream.entries.map(({ time, line }) => encodeLegacyEntry(time, line));
+    const labels = quoteJson(printLabels(stream.labels));
+    yield `${index > 0 ? "," : ""}{"labels":${labels},"entries":[${lines.join(",")}]}`;
+  }
+  yield `],"stats":${jsonStats(stats, entries, warnings)}}\n`;
+}
+
+export function encodeLegacyEntry(time: bigint, line: string): string {
+  return `{"ts":"${printNanos(time)}","line":${quoteJson(line)}}`;
 }

@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BadRequest } from "../../model/errors.ts";
 import { Form } from "./form.ts";
-import { parseTime } from "./param-values.ts";
 import {
   parseInstantRequest,
   parseRangeRequest,
   parseTailDelay,
+  parseTime,
   parseVolumeLimit,
 } from "./params.ts";
 

@@ -5,7 +5,7 @@ import { createLabels } from "../../lib/labels/labels.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { TailBatch, TailEntry } from "../../ports/tail.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
-import { encodeLegacyTailFrame, encodeTailFrame } from "./tail-json.ts";
+import { encodeLegacyTailFrame, encodeTailFrame } from "../routes/tail-routes.ts";
 import { runTailSession } from "./tail-session.ts";
 
 const LABELS = createLabels({ g: "x" });

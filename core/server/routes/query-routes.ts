@@ -4,9 +4,12 @@ import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { QueryOutput, QueryRequest } from "../../ports/query-service.ts";
-import { type EncodeOptions, encodeQueryResponse } from "../http/encode-json.ts";
+import {
+  type EncodeOptions,
+  encodeLegacyResponse,
+  encodeQueryResponse,
+} from "../http/encode-json.ts";
 import { DownstreamError } from "../http/errors.ts";
-import { encodeLegacyResponse } from "../http/legacy-json.ts";
 import { linesResponse } from "../http/ndjson.ts";
 import {
   alignToStep,

@@ -1,12 +1,17 @@
 /** The `tail` routes stream live query results over a WebSocket. */
+
+import { jsonStreamLabels, quoteJson } from "../../lib/go/json-text.ts";
 import { quote } from "../../lib/go/quote.ts";
+import { printLabels } from "../../lib/labels/labels.ts";
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
+import { streamLabels } from "../../model/result.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { NS_PER_SECOND } from "../../model/time.ts";
-import type { TailBatch, TailRequest } from "../../ports/tail.ts";
+import type { Meter } from "../../ports/meter.ts";
+import type { TailBatch, TailEntry, TailRequest } from "../../ports/tail.ts";
+import { type EncodeOptions, encodeEntry, encodeLegacyEntry } from "../http/encode-json.ts";
 import { type Form, readForm } from "../http/form.ts";
-import { parseTime } from "../http/param-values.ts";
-import { parseLimit, parseTailDelay } from "../http/params.ts";
+import { parseLimit, parseTailDelay, parseTime } from "../http/params.ts";
 import type { ReadRouteDeps } from "../http/read-request.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
 import {
@@ -18,8 +23,6 @@ import {
   REGEXP,
   START,
 } from "../http/route-docs.ts";
-import { encodeLegacyTailFrame, encodeTailFrame } from "../http/tail-json.ts";
-import { TailMetrics } from "../http/tail-metrics.ts";
 import { runTailSession, type TailFrame } from "../http/tail-session.ts";
 import type { TailSocket, Upgrade } from "../http/tail-socket.ts";
 import { resolveTenant, TENANT_HEADER } from "../http/tenant.ts";
@@ -130,4 +133,88 @@ function parseTailRequest(form: Form, now: bigint): TailRequest {
   const regexp = form.get("regexp");
   const query = form.get("query");
   return { query: regexp === "" ? query : `${query} |~ ${quote(regexp)}`, start, limit, delayMs };
+}
+
+// Frames of a tail as JSON: every entry is a stream of its own, as in Loki.
+
+/** `{"streams":[{"stream":{…},"values":[["<ns>","line"]]}],"dropped_entries":[…],"dropped_more":7}`; what is empty is left out. */
+export function encodeTailFrame(
+  { entries, dropped, droppedMore = 0 }: TailFrame,
+  options: EncodeOptions = {},
+): string {
+  const members: string[] = [];
+  if (entries.length > 0) {
+    const streams = entries.map((entry) => encodeTailEntry(entry, options));
+    members.push(`"streams":[${streams.join(",")}]`);
+  }
+  if (options.categorize) members.push('"encodingFlags":["categorize-labels"]');
+  if (dropped.length > 0) {
+    const drops = dropped.map(
+      ({ time, labels }) => `{"timestamp":"${time}","labels":${jsonStreamLabels(labels)}}`,
+    );
+    members.push(`"dropped_entries":[${drops.join(",")}]`);
+  }
+  if (droppedMore > 0) members.push(`"dropped_more":${droppedMore}`);
+  return `{${members.join(",")}}`;
+}
+
+function encodeTailEntry(entry: TailEntry, options: EncodeOptions): string {
+  const labels = options.categorize ? streamLabels(entry.labels, entry) : entry.labels;
+  return `{"stream":${jsonStreamLabels(labels)},"values":[${encodeEntry(entry, options)}]}`;
+}
+
+/** The frames of `/api/prom/tail`. */
+export function encodeLegacyTailFrame({ entries, dropped, droppedMore = 0 }: TailFrame): string {
+  const streams = entries.map(
+    ({ labels, time, line }) =>
+      `{"labels":${quoteJson(printLabels(labels))},"entries":[${encodeLegacyEntry(time, line)}]}`,
+  );
+  const drops = dropped.map(
+    ({ time, labels }) => `{"timestamp":"${time}","labels":${quoteJson(printLabels(labels))}}`,
+  );
+  const dropList = drops.length === 0 ? "null" : `[${drops.join(",")}]`;
+  const more = droppedMore === 0 ? "" : `,"dropped_more":${droppedMore}`;
+  return `{"streams":[${streams.join(",")}],"dropped_entries":${dropList}${more}}\n`;
+}
+
+// Metrics of active tails and the bytes that they send.
+
+/** The most distinct streams counted per tail. */
+const STREAMS_MAX = 10_000;
+
+class TailMetrics {
+  readonly #meter: Meter;
+  readonly #tails = new Set<Set<string>>();
+
+  constructor(meter: Meter) {
+    this.#meter = meter;
+  }
+
+  begin(): { sent(frame: TailFrame): void; end(): void } {
+    const streams = new Set<string>();
+    this.#tails.add(streams);
+    this.#updateGauges();
+    return {
+      sent: ({ entries }) => {
+        let bytes = 0;
+        for (const { labels, line } of entries) {
+          bytes += line.length;
+          if (streams.size < STREAMS_MAX) streams.add(JSON.stringify(labels));
+        }
+        this.#meter.count("loki_querier_tail_bytes_total", bytes);
+        this.#updateGauges();
+      },
+      end: () => {
+        this.#tails.delete(streams);
+        this.#updateGauges();
+      },
+    };
+  }
+
+  #updateGauges(): void {
+    let streams = 0;
+    for (const tail of this.#tails) streams += tail.size;
+    this.#meter.gauge("loki_querier_tail_active", this.#tails.size);
+    this.#meter.gauge("loki_querier_tail_active_streams", streams);
+  }
 }

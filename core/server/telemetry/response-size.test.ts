@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { sizedResponse } from "../http/responses.ts";
-import { measureResponseSize } from "./response-size.ts";
+import { measureResponseSize } from "./request-observer.ts";
 
 async function measure(
   response: Response,
