@@ -1,12 +1,15 @@
 /** The HTTP client of all commands that talk to a Loki server: retries, backoff, errors in logcli's words. */
 
+import { createPrivateKey, X509Certificate } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { createSecureContext } from "node:tls";
 import type { Transport } from "../../core/lib/net/transport.ts";
 import { fetchWithTransport } from "../platform/network.ts";
+import { resolveProxy } from "../platform/proxy.ts";
+import { VERSION } from "../platform/version.ts";
 import { type Flags, UsageError } from "../terminal/flags.ts";
 import { logToStderr } from "../terminal/stderr-log.ts";
-import { buildHeaders } from "./headers.ts";
 import { describeConnectionError, readResponseJson } from "./response.ts";
-import { createTransport } from "./transport.ts";
 
 const DEFAULT_ADDR = "http://localhost:3100";
 /** Maximum characters of an error response to show. */
@@ -167,4 +170,153 @@ function connectionError(method: string, url: string, error: unknown): Error {
       cause: error,
     },
   );
+}
+
+// Builds request headers: tenant, query tags, authorization, user agent and `--header` values.
+
+/** Throws UsageError for an invalid header. The message omits the value, which may be a secret. */
+function buildHeaders(flags: Flags): Record<string, string> {
+  const org = flags.text("org-id");
+  const tags = flags.text("query-tags");
+  const headers: Record<string, string> = {
+    "User-Agent": `lokits/${VERSION}`,
+    ...(org !== undefined && { "X-Scope-OrgID": org }),
+    ...(tags !== undefined && { "X-Query-Tags": tags }),
+    ...(flags.on("nocache") && { "Cache-Control": "no-cache" }),
+  };
+  for (const header of flags.list("header")) {
+    const colon = header.indexOf(":");
+    if (colon <= 0) throw new UsageError(`--header has no colon, want "Name: value"`);
+    headers[header.slice(0, colon).trim()] = header.slice(colon + 1).trim();
+  }
+  const auth = buildAuthorization(flags);
+  if (auth !== undefined) headers[flags.text("auth-header") ?? "Authorization"] = auth;
+  for (const [name, value] of Object.entries(headers)) assertHeader(name, value);
+  return headers;
+}
+
+function assertHeader(name: string, value: string): void {
+  if (!/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/.test(name))
+    throw new UsageError(`"${name}" cannot be the name of a header`);
+  if (/[^\t\x20-\x7e\x80-\xff]/.test(value))
+    throw new UsageError(`what header ${name} is to say has letters that no header can have`);
+}
+
+function buildAuthorization(flags: Flags): string | undefined {
+  const user = flags.text("username");
+  const password = flags.text("password");
+  const token = flags.text("bearer-token");
+  const file = flags.text("bearer-token-file");
+  const hasUser = user !== undefined || password !== undefined;
+  if (hasUser && (token !== undefined || file !== undefined)) {
+    throw new UsageError(
+      "at most one of HTTP basic auth (username/password), bearer-token & bearer-token-file is allowed to be configured",
+    );
+  }
+  if (token !== undefined && file !== undefined) {
+    throw new UsageError(
+      "at most one of the options bearer-token & bearer-token-file is allowed to be configured",
+    );
+  }
+  // As in logcli, basic auth needs both a user and a password.
+  if (user !== undefined && password !== undefined) return encodeBasicAuth(user, password);
+  if (token !== undefined) return `Bearer ${token}`;
+  if (file !== undefined) return `Bearer ${readOptionFile("bearer-token-file", file).trim()}`;
+  return readUrlCredentials(flags.text("addr"));
+}
+
+/** Reads credentials from `http://user:password@host`, as curl does. */
+function readUrlCredentials(addr: string | undefined): string | undefined {
+  if (addr === undefined || !URL.canParse(addr)) return undefined;
+  const { username, password } = new URL(addr);
+  if (username === "" && password === "") return undefined;
+  return encodeBasicAuth(decodeURIComponent(username), decodeURIComponent(password));
+}
+
+/** Encodes as UTF-8, because credentials may contain any character. */
+function encodeBasicAuth(user: string, password: string): string {
+  return `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(`${user}:${password}`)))}`;
+}
+
+// TLS certificates and the proxy of the client's connections.
+
+/** Throws UsageError for an unreadable or invalid certificate file, or an invalid proxy URL. */
+function createTransport(flags: Flags): Transport {
+  const tls = {
+    ...loadCaCertificate(flags),
+    ...loadClientCertificate(flags),
+    ...readSkipVerify(flags),
+  };
+  const proxy = chooseProxy(flags);
+  return {
+    ...(Object.keys(tls).length > 0 && { tls }),
+    ...(proxy !== undefined && { proxy }),
+  };
+}
+
+function loadCaCertificate(flags: Flags): { ca?: string } {
+  const file = flags.text("ca-cert");
+  if (file === undefined) return {};
+  const ca = readOptionFile("ca-cert", file);
+  if (!/-----BEGIN [A-Z ]*CERTIFICATE-----/.test(ca))
+    throw new UsageError(`--ca-cert ${file} has no certificate, want PEM`);
+  validateTls({ ca }, `--ca-cert ${file} has a certificate that cannot be read`);
+  return { ca };
+}
+
+function loadClientCertificate(flags: Flags): { cert?: string; key?: string } {
+  const certFile = flags.text("cert");
+  const keyFile = flags.text("key");
+  if (certFile === undefined && keyFile === undefined) return {};
+  if (certFile === undefined || keyFile === undefined)
+    throw new UsageError("--cert and --key are wanted together");
+  const cert = readOptionFile("cert", certFile);
+  const key = readOptionFile("key", keyFile);
+  validateTls({ cert, key }, `--cert ${certFile} and --key ${keyFile} are no pair in PEM`);
+  return { cert, key };
+}
+
+function readSkipVerify(flags: Flags): { rejectUnauthorized?: boolean } {
+  return flags.on("tls-skip-verify") ? { rejectUnauthorized: false } : {};
+}
+
+/**
+ * Validates early, because at connection time Bun reports a bad file as a possible typo in the URL.
+ */
+function validateTls(options: { ca?: string; cert?: string; key?: string }, problem: string): void {
+  try {
+    createSecureContext(options);
+    // Deno accepts a key that does not match the certificate.
+    const { cert, key } = options;
+    if (cert && key && !new X509Certificate(cert).checkPrivateKey(createPrivateKey(key)))
+      throw new Error("the key is not the certificate's");
+  } catch (error) {
+    throw new UsageError(`${problem}: ${error instanceof Error ? error.message : String(error)}`);
+  }
+}
+
+function chooseProxy(flags: Flags): string | undefined {
+  const { env } = process;
+  const url = new URL(flags.text("addr") ?? "http://localhost");
+  const envProxy = resolveProxy(url, env);
+  const flagProxy = flags.text("proxy-url");
+  if (flagProxy !== undefined) {
+    // The message omits the URL, which may contain a password.
+    if (!/^https?:\/\//.test(flagProxy) || !URL.canParse(flagProxy))
+      throw new UsageError("--proxy-url is no address, want http://host:port");
+    return flagProxy;
+  }
+  return flags.on("envproxy") ? envProxy : undefined;
+}
+
+// Reads the file that an option such as `--ca-cert` names.
+
+/** Throws UsageError when it cannot be read. */
+function readOptionFile(name: string, path: string): string {
+  try {
+    return readFileSync(path, "utf8");
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new UsageError(`--${name} ${path} cannot be read: ${reason}`);
+  }
 }

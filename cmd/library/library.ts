@@ -3,17 +3,18 @@
  * CLI.
  */
 
+import type { Labels } from "../../core/model/labels.ts";
+import type { QueryResult } from "../../core/model/result.ts";
 import { openBucketForQueries } from "../cli/query/bucket.ts";
 import { queryPlainFiles } from "../cli/query/file-query.ts";
 import { openFiles as openPlainFiles, parseLabelFlag } from "../cli/query/input-files.ts";
-import { buildUserQuery } from "../cli/query/query-args.ts";
+import { buildUserQuery, parseQueryFlags } from "../cli/query/query-args.ts";
 import { searchToLogql } from "../cli/query/search-text.ts";
 import { queryServer } from "../cli/query/server.ts";
-import type { QueryResponse, UserQuery } from "../cli/query/user-query.ts";
-import { isMetric } from "../cli/query/user-query.ts";
-import { formatTimeOption, type Options, toFlags, windowOptions } from "./options.ts";
-import { extractLines, extractSeries } from "./results.ts";
+import { isMetric, type QueryResponse, type UserQuery } from "../cli/query/user-query.ts";
+import type { Flags } from "../terminal/flags.ts";
 import type * as Api from "./types.d.ts";
+import type { Line, Series, Time, WindowOptions } from "./types.d.ts";
 
 const DEFAULT_SEARCH = { isFixed: false, ignoresCase: false, wholeWords: false, isInverted: false };
 
@@ -91,4 +92,88 @@ function createLogs(
 
 function warn(text: string): void {
   console.error(`lokits: ${text}`);
+}
+
+// Converts library options to command-line flags.
+
+/** Option values by flag name; undefined if unset. */
+type Options = Readonly<Record<string, string | boolean | readonly string[] | undefined>>;
+
+/**
+ * Throws UsageError for invalid options. Variables such as LOKI_BEARER_TOKEN are ignored, since
+ * they may be meant for another server.
+ */
+function toFlags(options: Options): Flags {
+  const argv = Object.entries(options).flatMap(([name, value]) => {
+    if (typeof value === "boolean") return value ? [`--${name}`] : [];
+    return [value ?? []].flat().map((text) => `--${name}=${text}`);
+  });
+  return parseQueryFlags(argv, {});
+}
+
+function windowOptions({ from, to, since }: WindowOptions): Options {
+  return { from: formatTimeOption(from), to: formatTimeOption(to), since };
+}
+
+function formatTimeOption(time: Time | undefined): string | undefined {
+  return time instanceof Date ? time.toISOString() : time;
+}
+
+// Converts query responses to the library's public types.
+
+type OnWarning = (text: string) => void;
+
+async function* extractLines(
+  response: QueryResponse,
+  onWarning: OnWarning,
+): AsyncGenerator<Line, void> {
+  if (response.kind !== "lines") {
+    throw new Error("the query gives numbers: series() has them");
+  }
+  // Lines of one stream share their labels.
+  const cache = new WeakMap<Labels, Readonly<Record<string, string>>>();
+  for await (const batch of response.lines) {
+    for (const { time, labels, line } of batch) {
+      let record = cache.get(labels);
+      if (record === undefined) {
+        record = Object.freeze(toRecord(labels));
+        cache.set(labels, record);
+      }
+      yield { time: toDate(time), timeNs: time, labels: record, line };
+    }
+  }
+  for (const warning of response.diagnostics.warnings) onWarning(warning);
+}
+
+function extractSeries(response: QueryResponse, onWarning: OnWarning): Series[] {
+  if (response.kind !== "metric") throw new Error("the query gives lines: lines() has them");
+  for (const warning of response.diagnostics.warnings) onWarning(warning);
+  return toSeries(response.result);
+}
+
+function toSeries(result: Exclude<QueryResult, { kind: "streams" }>): Series[] {
+  const toPoint = (timeMs: number, value: number) => ({ time: new Date(timeMs), value });
+  switch (result.kind) {
+    case "scalar":
+      return [{ labels: {}, points: [toPoint(result.timeMs, result.value)] }];
+    case "vector":
+      return result.samples.map(({ labels, timeMs, value }) => ({
+        labels: toRecord(labels),
+        points: [toPoint(timeMs, value)],
+      }));
+    case "matrix":
+      return result.series.map(({ labels, times, values }) => ({
+        labels: toRecord(labels),
+        points: times.map((timeMs, index) => toPoint(timeMs, values[index]!)),
+      }));
+  }
+}
+
+function toDate(time: bigint): Date {
+  return new Date(Number(time / 1_000_000n));
+}
+
+/** `fromEntries` treats a label named `__proto__` like any other. */
+function toRecord(labels: Labels): Record<string, string> {
+  return Object.fromEntries(labels);
 }

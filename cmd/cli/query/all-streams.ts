@@ -3,7 +3,7 @@
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import type { Flags } from "../../terminal/flags.ts";
-import { warn } from "../../terminal/warn.ts";
+import { warn } from "../../terminal/stderr-log.ts";
 import { hasNoSelector, misreadWarning, parseSearchFlags, searchToLogql } from "./search-text.ts";
 
 const TEXT_FLAGS = [

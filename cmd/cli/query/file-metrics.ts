@@ -1,8 +1,11 @@
 /** Metric queries and plans over files. They need the whole querier, which a search for lines does not load. */
 
 import type { TimeSpan } from "../../../core/analysis/logfile/time-span.ts";
-import { loadZone, UTC } from "../../../core/lib/go/zone.ts";
+import { nsToSeconds } from "../../../core/lib/go/civil-time.ts";
+import { printGoDuration } from "../../../core/lib/go/duration.ts";
+import { loadZone, UTC, type Zone } from "../../../core/lib/go/zone.ts";
 import type { Expr } from "../../../core/logql/syntax/ast.ts";
+import { collectRanges } from "../../../core/logql/syntax/visit.ts";
 import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
 import type { InstantRequest, RangeRequest } from "../../../core/ports/query-service.ts";
 import { fileScanner } from "../../../core/query/engine/files/file-scanner.ts";
@@ -10,11 +13,15 @@ import { fileSource } from "../../../core/query/engine/files/file-source.ts";
 import { Querier } from "../../../core/query/engine/querier.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
-import { chooseSteps, gapWarnings } from "./file-steps.ts";
 import { NEVER_ABORTED } from "./in-process.ts";
 import type { FileQueryOptions, InputFiles } from "./input-files.ts";
-import type { QueryResponse, UserQuery } from "./user-query.ts";
-import { ALL_TIME, createDiagnostics } from "./user-query.ts";
+import {
+  ALL_TIME,
+  createDiagnostics,
+  defaultStep,
+  type QueryResponse,
+  type UserQuery,
+} from "./user-query.ts";
 
 export async function queryFileMetrics(
   expr: Expr,
@@ -118,4 +125,61 @@ function unionSpans(spans: readonly TimeSpan[]): TimeSpan {
     first: spans.reduce((min, { first }) => (first < min ? first : min), spans[0]?.first ?? now),
     last: spans.reduce((max, { last }) => (last > max ? last : max), spans[0]?.last ?? now),
   };
+}
+
+// Chooses the default range and step of a metric query over files, so that each line is counted
+// once.
+
+/** Stays within Loki's limit on points per series. */
+const POINTS_MAX = 10_000n;
+const SECOND = 1_000_000_000n;
+
+export interface FileSteps {
+  readonly start: bigint;
+  readonly end: bigint;
+  readonly step: bigint;
+}
+
+/**
+ * Without `--step`, the step equals the query's range, so that the points add up to all lines.
+ * Without `--from` and `--to`, points are aligned to whole minutes, hours or days.
+ */
+function chooseSteps(
+  expr: Expr,
+  { start, end, step: requestedStep }: Pick<UserQuery, "start" | "end" | "step">,
+  { span, zone }: { span: TimeSpan; zone: Zone },
+): FileSteps {
+  const from = start ?? span.first;
+  const to = end ?? span.last;
+  const length = to > from ? to - from : 0n;
+  const step = requestedStep ?? deriveStep(expr, from, length);
+  const offset = BigInt(zone.at(nsToSeconds(from)).seconds) * SECOND;
+  const alignUp = (time: bigint) => -floorTo(-(time + offset), step) - offset;
+  // The first point looks back to `--from`, and not beyond.
+  const first =
+    start === undefined ? alignUp(from) : requestedStep === undefined ? start + step : start;
+  const last = end ?? (start === undefined ? alignUp(to) : first + -floorTo(first - to, step));
+  return { start: first < last ? first : last, end: last, step };
+}
+
+/** A warning if points are so far apart that some lines are in none. */
+function gapWarnings(expr: Expr, step: bigint): string[] {
+  if (collectRanges(expr).every(({ range }) => range >= step)) return [];
+  return [
+    `points are ${printGoDuration(step)} apart, more than the query's [range], so lines between them are not counted: use a longer range, or --from and --to`,
+  ];
+}
+
+function deriveStep(expr: Expr, from: bigint, length: bigint): bigint {
+  const ranges = new Set(collectRanges(expr).map(({ range }) => range));
+  const [range] = ranges;
+  if (ranges.size !== 1 || range === undefined || range < SECOND / 1000n)
+    return defaultStep(from, from + length);
+  const multiple = length / range / POINTS_MAX + 1n;
+  return range * multiple;
+}
+
+function floorTo(value: bigint, step: bigint): bigint {
+  const rest = ((value % step) + step) % step;
+  return value - rest;
 }

@@ -1,6 +1,6 @@
 /** Rejects or warns about flags of `query` that do not apply, so that none is silently ignored. */
 import { type Flags, UsageError } from "../../terminal/flags.ts";
-import { warn } from "../../terminal/warn.ts";
+import { warn } from "../../terminal/stderr-log.ts";
 
 interface Rule {
   readonly applies: boolean;

@@ -12,6 +12,7 @@ import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { print, wantsColour } from "../../terminal/output.ts";
 import { Progress } from "../../terminal/progress.ts";
+import { warn } from "../../terminal/stderr-log.ts";
 import {
   defaultToLastHour,
   parseDuration,
@@ -20,7 +21,6 @@ import {
   type Window,
 } from "../../terminal/time-flags.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
-import { warn } from "../../terminal/warn.ts";
 import type { InputFile } from "../query/input-file.ts";
 import { openFiles } from "../query/input-files.ts";
 import { STORE_ARGS, TIME_FIELD_ARG, TIME_FORMAT_ARG, WINDOW_ARGS } from "../query/query-flags.ts";
