@@ -182,19 +182,24 @@ export function withFileContext<T>(key: string, read: () => T): T {
   }
 }
 
+/**
+ * Dated after the files it replaces, so that it cannot take the name of their predecessors either. The checksum
+ * in a name covers only the table of contents, which files with different chunks can share.
+ */
 function unusedKey(
   { table, tenant, own, packed }: Replacement,
   { clock, prefix }: IndexDeps,
 ): string {
   let seconds = Math.floor(clock.nowMs() / 1000);
-  for (;;) {
-    const file = isBolt(table.period)
-      ? boltCompactedName(seconds)
-      : compactedFileName(seconds, packed.bounds);
-    const key = indexKey(prefix, table.name, file, tenant);
-    if (!own.includes(key)) return key;
-    seconds++;
+  for (const key of own) {
+    const name = parseFileName(key.slice(key.lastIndexOf("/") + 1));
+    if (name !== undefined && name.kind !== "ingester")
+      seconds = Math.max(seconds, Math.floor(name.timeMs / 1000) + 1);
   }
+  const file = isBolt(table.period)
+    ? boltCompactedName(seconds)
+    : compactedFileName(seconds, packed.bounds);
+  return indexKey(prefix, table.name, file, tenant);
 }
 
 // Lists the index files of a table. Multi-tenant files are directly in its folder, and each

@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { portableCodecs as codecs } from "../../lib/compress/codecs.ts";
+import { SINGLE_TENANT as tenant } from "../../model/tenant.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { SIM_SCHEMA } from "../../sim/schema.ts";
+import { MemoryObjectStore } from "../../sim/store.ts";
+import { tablesFor } from "../tsdb/table.ts";
+import { uploadIndex } from "./index-io.ts";
+
+for (const format of ["tsdb", "boltdb-shipper"] as const) {
+  test(`a ${format} file that is rewritten within a second never gets an earlier name back`, async () => {
+    const clock = new SimClock();
+    const parts = {
+      store: new MemoryObjectStore(),
+      prefix: "index/",
+      clock,
+      codecs,
+      logger: { log() {} },
+    };
+    const table = tablesFor(
+      [{ ...SIM_SCHEMA[0]!, store: format }],
+      clock.nowMs(),
+      clock.nowMs(),
+    )[0]!;
+    const packed = { stored: new Uint8Array(1), bounds: { fromMs: 1, throughMs: 2, checksum: 3 } };
+    const keys: string[] = [];
+    while (keys.length < 4)
+      keys.push(await uploadIndex({ table, tenant, own: keys.slice(-1), packed }, parts));
+    assert.equal(new Set(keys).size, 4);
+  });
+}
