@@ -2,9 +2,11 @@
  * Wires the serverless service: queries over a bucket, pushes staged in it, and scheduled runs that
  * turn them into chunks. One instance serves an isolate, and does no I/O before the first request.
  */
+
 import { bunSearch } from "../../adapters/runtime/bun/byte-search.ts";
 import { systemRandom } from "../../adapters/runtime/bun/random.ts";
 import { workerClock as clock } from "../../adapters/runtime/web/clock.ts";
+import { Distributor } from "../../core/ingest/distributor/distributor.ts";
 import { Inbox } from "../../core/ingest/inbox/inbox.ts";
 import { MemoryCache } from "../../core/lib/cache/cache.ts";
 import type { QueryService } from "../../core/ports/query-service.ts";
@@ -115,7 +117,15 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
     ...common,
     codecs,
     gate,
-    pusher: new Inbox({ objects: store, clock, random: systemRandom }),
+    distributor: new Distributor({
+      pusher: new Inbox({ objects: store, clock, random: systemRandom }),
+      limits,
+      clock,
+      codecs,
+      logger,
+      meter: metrics,
+      bodyBytesMax: settings.pushDecompressedBytesMax,
+    }),
     query: withPagination(querier),
     ingester: {
       flush: async () => {

@@ -110,7 +110,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     query_scheduler: "use_scheduler_ring",
   },
   "cmd/server/ingest/distributor.ts": {
-    "distributor.rate_store": "ingester_request_timeout",
+    "distributor.rate_store": "ingester_request_timeout stream_rate_update_interval",
     ingester_client: "remote_timeout",
   },
   "cmd/server/cluster/gossip.ts": {
@@ -154,7 +154,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       "addresses circuit_breaker_consecutive_failures circuit_breaker_timeout host max_item_size service timeout update_interval tls_enabled tls_ca_path tls_cert_path tls_key_path tls_server_name tls_insecure_skip_verify",
     ),
   },
-  "cmd/server/app.ts": { querier: "query_ingesters_within" },
+  "cmd/server/modules/querier.ts": { querier: "query_ingesters_within" },
   "cmd/server/cluster/index-gateways.ts": {
     "storage_config.tsdb_shipper.index_gateway_client": "server_address",
     "storage_config.boltdb_shipper.index_gateway_client": "server_address",
@@ -256,9 +256,6 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     schema_config: "configs",
     "storage_config.tsdb_shipper": "shared_store shared_store_key_prefix",
     "storage_config.boltdb_shipper": "shared_store shared_store_key_prefix",
-  },
-  "cmd/server/ingest/distributor.ts": {
-    "distributor.rate_store": "stream_rate_update_interval",
   },
   "core/server/settings/limits-page.ts": {
     "": "tenant_limits_allow_publish",

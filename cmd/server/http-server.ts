@@ -2,6 +2,7 @@
 
 import { bunProfiler } from "../../adapters/runtime/bun/profiler.ts";
 import { maskCommandLine } from "../../core/config/mask.ts";
+import type { Distributor } from "../../core/ingest/distributor/distributor.ts";
 import { upgrade } from "../../core/ports/http-server.ts";
 import type { Logger } from "../../core/ports/logger.ts";
 import type { PatternSource } from "../../core/ports/patterns.ts";
@@ -20,8 +21,6 @@ import { QUERY_QUEUE, rpcCallers } from "./auth/rpc-caller.ts";
 import { sharesRings } from "./cluster/rings.ts";
 import type { Deletes } from "./compactor/deletes.ts";
 import type { AppSettings } from "./config.ts";
-import type { Forwarding } from "./ingest/distributor.ts";
-import { startRateStore } from "./ingest/distributor.ts";
 import { ingesterAdmin, type LocalIngester } from "./ingest/ingester.ts";
 import { registerServerGauges } from "./telemetry/metrics.ts";
 import { createUiSource } from "./ui-files.ts";
@@ -31,7 +30,7 @@ export interface ServerDeps {
   readonly admin: Admin;
   readonly logger: Logger;
   readonly ingester: LocalIngester | undefined;
-  readonly distributor: Forwarding | undefined;
+  readonly distributor: Distributor | undefined;
   readonly querier: QueryService | undefined;
   /** If present, the frontend serves client queries instead of the querier. */
   readonly frontend: QueryService | undefined;
@@ -57,7 +56,7 @@ export interface Server {
   stop(waitMs: number): Promise<void>;
 }
 
-/** The signal stops file reloading and rate polling. */
+/** The signal stops file reloading. */
 export async function openServer(
   settings: AppSettings,
   deps: ServerDeps,
@@ -69,20 +68,16 @@ export async function openServer(
   const { admin, ingester, distributor, querier, deletes, patterns, logger, metrics } = deps;
   const { tracer, rings } = deps;
   const query = deps.frontend ?? querier;
-  const backgroundDeps = { logger, meter: metrics, signal };
   const listener = await createHttpListener(config, {
     tenants: settings.http,
     zeroConfig: settings.zeroConfig,
-    ...backgroundDeps,
+    logger,
+    meter: metrics,
+    signal,
   });
   const services = {
     ...(tracer === undefined ? {} : { tracer }),
-    ...(distributor && {
-      streamRates: startRateStore(distributor.rates, { config, clock, ...backgroundDeps }),
-      chunkAgeMaxMs: config.ms("ingester.max_chunk_age"),
-      pusher: distributor.pusher,
-      distributors: distributor.distributors,
-    }),
+    ...(distributor && { distributor }),
     ...(query && { query }),
     ...(ingester && { ingester: ingesterAdmin(ingester, deps.requestStop) }),
     rings,

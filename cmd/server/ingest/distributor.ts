@@ -1,15 +1,14 @@
-/** Wires how the distributor forwards pushes: to the local ingester, or to those of the ring. */
+/** Builds the distributor, which forwards pushes to the local ingester or to those of the ring. */
 
 import { callUnary } from "../../../core/cluster/rpc/call.ts";
 import { HEALTH } from "../../../core/cluster/rpc/methods.ts";
 import type { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
-import type { Config } from "../../../core/config/config.ts";
+import { Distributor } from "../../../core/ingest/distributor/distributor.ts";
 import { remotePusher } from "../../../core/ingest/distributor/push-client.ts";
 import { RateStore } from "../../../core/ingest/distributor/rate-store.ts";
 import { remoteRates } from "../../../core/ingest/distributor/rates-client.ts";
 import { RingPusher } from "../../../core/ingest/distributor/ring-pusher.ts";
 import type { Ingester } from "../../../core/ingest/ingester/ingester.ts";
-import type { Clock } from "../../../core/ports/clock.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { Pusher } from "../../../core/ports/pusher.ts";
@@ -20,22 +19,52 @@ import type { Rings } from "../cluster/rings.ts";
 import type { AppSettings } from "../config.ts";
 import { meteredPusher } from "../telemetry/metrics.ts";
 
-export interface ForwardingDeps {
+export interface DistributorDeps {
   /** The local ingester, if any. */
   readonly ingester: Ingester | undefined;
   readonly rings: Rings;
   readonly peers: PeerPool;
   readonly meter: Meter;
+  readonly logger: Logger;
+  /** Stops the polling of stream rates. */
+  readonly signal: AbortSignal;
 }
 
-export interface Forwarding {
+interface Forwarding {
   readonly pusher: Pusher;
   readonly rates: () => readonly StreamRateSource[];
   /** The number of distributors that share each tenant's rate limit. */
   readonly distributors: () => number;
 }
 
-export function openForwarding(settings: AppSettings, deps: ForwardingDeps): Forwarding {
+export function openDistributor(settings: AppSettings, deps: DistributorDeps): Distributor {
+  const { clock, codecs } = runtime;
+  const { config } = settings.loaded;
+  const { meter, logger, signal } = deps;
+  const { pusher, rates, distributors } = openForwarding(settings, deps);
+  const streamRates = new RateStore({
+    sources: rates,
+    clock,
+    meter,
+    logger,
+    intervalMs: config.ms("distributor.rate_store.stream_rate_update_interval"),
+  });
+  void streamRates.run(signal);
+  return new Distributor({
+    pusher,
+    distributors,
+    streamRates,
+    limits: settings.limits,
+    bodyBytesMax: settings.http.pushDecompressedBytesMax,
+    chunkAgeMaxMs: config.ms("ingester.max_chunk_age"),
+    clock,
+    codecs,
+    meter,
+    logger,
+  });
+}
+
+function openForwarding(settings: AppSettings, deps: DistributorDeps): Forwarding {
   const { ingester, rings, peers, meter } = deps;
   const local = ingester && meteredPusher(ingester, meter);
   if (!rings.isShared && ingester !== undefined)
@@ -82,23 +111,4 @@ export function openForwarding(settings: AppSettings, deps: ForwardingDeps): For
         : [],
     distributors: () => Math.max(1, distributors.healthy("reporting").length),
   };
-}
-
-// Starts the distributor's store of stream rates.
-
-/** The store polls the ingesters until the signal aborts. */
-export function startRateStore(
-  sources: () => readonly StreamRateSource[],
-  deps: { config: Config; clock: Clock; meter: Meter; logger: Logger; signal: AbortSignal },
-): RateStore {
-  const { config, clock, meter, logger, signal } = deps;
-  const store = new RateStore({
-    sources,
-    clock,
-    meter,
-    logger,
-    intervalMs: config.ms("distributor.rate_store.stream_rate_update_interval"),
-  });
-  void store.run(signal);
-  return store;
 }

@@ -29,8 +29,7 @@ import { withFields } from "./discover-fields.ts";
 import { RateLimiter } from "./rate-limit.ts";
 import { countLinesAndBytes, countReceived } from "./received-metrics.ts";
 import { ingestionBlocked } from "./rejections.ts";
-import { StreamSharder } from "./shard-streams.ts";
-import { shardByTime } from "./time-shards.ts";
+import { StreamSharder, shardByTime } from "./shard-streams.ts";
 import { type ValidationResult, validate } from "./validate.ts";
 
 export interface DistributorOptions {
@@ -54,6 +53,26 @@ export interface DistributorOptions {
 export interface PartialSuccess {
   readonly rejectedRecords: number;
   readonly message: string;
+}
+
+interface Push {
+  readonly format: "loki" | "otlp";
+  readonly tenant: Tenant;
+  readonly limits: Limits;
+  readonly body: PushBody;
+}
+
+interface DecompressedBody {
+  readonly size: number;
+  /** Nothing is decoded until these steps run. */
+  readonly decode: Steps<PushStream[]>;
+}
+
+interface ProcessedPush {
+  /** The buffer that the decoded lines of a Loki push are views of. */
+  readonly buffer: Uint8Array | undefined;
+  /** Settles when the ingesters have responded. */
+  readonly result: ValidationResult | Promise<ValidationResult>;
 }
 
 const LARGE_BYTES = 64 << 10;
@@ -86,16 +105,11 @@ export class Distributor {
    * rest are still stored.
    */
   async push(tenant: Tenant, body: PushBody): Promise<void> {
-    const { codecs, bodyBytesMax, limits: tenantLimits, pusher } = this.#options;
-    const limits = tenantLimits.of(tenant);
-    const streams: PushStream[] = [];
-    const { rejection } = await this.#store(tenant, body, limits, async () => {
-      const { size, steps } = await openBody(body, codecs, bodyBytesMax);
-      return { size, steps: this.#read(steps, limits, streams) };
-    });
-    const text = streams.at(-1)?.rows.text;
+    const limits = this.#options.limits.of(tenant);
+    const { buffer, result } = await this.#processInOrder({ format: "loki", tenant, limits, body });
+    const { rejection } = await result;
     // Left to the garbage collector, these buffers would double memory use under load.
-    if (pusher.returnsRows && text !== undefined) returnBuffer(text);
+    if (this.#options.pusher.returnsRows && buffer !== undefined) returnBuffer(buffer);
     if (rejection !== undefined) throw rejection;
   }
 
@@ -104,25 +118,68 @@ export class Distributor {
    * an error as the loss of all records.
    */
   async pushOtlp(tenant: Tenant, body: PushBody): Promise<PartialSuccess | undefined> {
-    const { codecs, bodyBytesMax, limits: tenantLimits, clock } = this.#options;
-    const limits = tenantLimits.of(tenant);
-    const builder = new OtlpStreams(compileOtlpRules(limits.otlp), clock.now());
-    const { lines, rejection, rejectedLines } = await this.#store(
-      tenant,
-      body,
-      limits,
-      async () => {
-        const { size, steps } = await openOtlpBody(body, builder, codecs, bodyBytesMax);
-        return { size, steps: this.#readOtlp(steps, builder, limits) };
-      },
-    );
+    const limits = this.#options.limits.of(tenant);
+    const { result } = await this.#processInOrder({ format: "otlp", tenant, limits, body });
+    const { lines, rejection, rejectedLines } = await result;
     if (rejection === undefined) return undefined;
     if (lines === 0 || rejection.status !== 400) throw rejection;
     return { rejectedRecords: rejectedLines, message: rejection.message };
   }
 
+  /** Processes a small push at once, and a large one after the large pushes before it. */
+  async #processInOrder(push: Push): Promise<ProcessedPush> {
+    const pacer = new Pacer(this.#options.clock, undefined, "ingest");
+    // A large body queues while compressed, so it keeps its position and holds less memory.
+    const body = push.body.bytes.length < LARGE_BYTES ? await this.#decompress(push) : undefined;
+    if (body !== undefined && body.size < LARGE_BYTES)
+      return await this.#process(push, body, pacer);
+    return await this.#largePushLock.run(async () => {
+      if (body === undefined) await pacer.yield();
+      return await this.#process(push, body ?? (await this.#decompress(push)), pacer);
+    });
+  }
+
+  /**
+   * Decodes, validates, limits, shards and forwards a push. It does not wait for the ingesters, so
+   * that the next large push is decoded while this one is written to the WAL.
+   */
+  async #process(
+    { tenant, limits }: Push,
+    body: DecompressedBody,
+    pacer: Pacer,
+  ): Promise<ProcessedPush> {
+    const { clock, meter } = this.#options;
+
+    const streams = await runStepsPaced(body.decode, pacer);
+    const buffer = streams.at(-1)?.rows.text;
+    countReceived(meter, tenant, streams, limits);
+    if (this.#isBlocked(tenant, streams, limits)) return { buffer, result: EMPTY_RESULT };
+
+    const context = { tenant, limits, now: clock.now(), meter };
+    const validated = await runStepsPaced(validate(streams, context), pacer);
+    if (validated.streams.length > 0) this.#applyRateLimit(tenant, limits, validated);
+
+    const enriched = await runStepsPaced(addDiscoveredMetadata(validated.streams, limits), pacer);
+    const sharded = this.#shard(tenant, enriched, limits);
+    await pacer.step();
+
+    return { buffer, result: this.#forward(tenant, sharded, limits, validated) };
+  }
+
+  async #decompress({ format, body, limits }: Push): Promise<DecompressedBody> {
+    const { codecs, bodyBytesMax, clock } = this.#options;
+    if (format === "loki") {
+      const { size, steps } = await openBody(body, codecs, bodyBytesMax);
+      return { size, decode: this.#decodeLoki(steps, limits) };
+    }
+    const builder = new OtlpStreams(compileOtlpRules(limits.otlp), clock.now());
+    const { size, steps } = await openOtlpBody(body, builder, codecs, bodyBytesMax);
+    return { size, decode: this.#decodeOtlp(steps, builder, limits) };
+  }
+
   /** Not a closure: each generator function has its own prototype, which would deoptimize callers. */
-  *#read(steps: Steps<RawStream[]>, limits: Limits, streams: PushStream[]): Steps<PushStream[]> {
+  *#decodeLoki(steps: Steps<RawStream[]>, limits: Limits): Steps<PushStream[]> {
+    const streams: PushStream[] = [];
     for (const { labelText, rows } of yield* steps) {
       streams.push(toPushStream(this.#labels.get(labelText), rows, limits));
       yield;
@@ -130,81 +187,13 @@ export class Distributor {
     return streams;
   }
 
-  *#readOtlp(steps: Steps, builder: OtlpStreams, limits: Limits): Steps<PushStream[]> {
+  *#decodeOtlp(steps: Steps, builder: OtlpStreams, limits: Limits): Steps<PushStream[]> {
     yield* steps;
     return builder.take().map(({ labels, labelText, rows, isNamed }) => {
       return isNamed
         ? { labels, labelText, rows }
         : toPushStream({ labels, text: labelText }, rows, limits);
     });
-  }
-
-  /** Stores the valid entries and reports the rejected ones. */
-  async #store(
-    tenant: Tenant,
-    body: PushBody,
-    limits: Limits,
-    decompress: () => Promise<{ size: number; steps: Steps<PushStream[]> }>,
-  ): Promise<ValidationResult> {
-    const { clock } = this.#options;
-    const pacer = new Pacer(clock, undefined, "ingest");
-    // A large body queues while compressed, so it keeps its position and holds less memory.
-    const opened = body.bytes.length < LARGE_BYTES ? await decompress() : undefined;
-    const forward = async () => {
-      if (opened === undefined) await pacer.yield();
-      const { steps } = opened ?? (await decompress());
-      return await runStepsPaced(this.#forward(tenant, steps, limits), pacer);
-    };
-    const isLarge = opened === undefined || opened.size >= LARGE_BYTES;
-    const { validated, answer } = await (isLarge ? this.#largePushLock.run(forward) : forward());
-    if (validated === EMPTY_RESULT) return EMPTY_RESULT;
-    const rejection = await answer;
-    if (rejection !== undefined) return mergeRejection(rejection, validated);
-    if (limits.simulatedPushLatencyMs > 0) await clock.sleep(limits.simulatedPushLatencyMs);
-    return validated;
-  }
-
-  /**
-   * Ends once the streams are handed to the pusher. `answer` resolves to the pusher's rejection, if
-   * any.
-   */
-  *#forward(
-    tenant: Tenant,
-    reading: Steps<PushStream[]>,
-    limits: Limits,
-  ): Steps<{ validated: ValidationResult; answer?: Promise<BadRequest | undefined> }> {
-    const { clock, meter, pusher } = this.#options;
-    const streams = yield* reading;
-    countReceived(meter, tenant, streams, limits);
-    if (this.#isBlocked(tenant, streams, limits)) return { validated: EMPTY_RESULT };
-    const validated = yield* validate(streams, { tenant, limits, now: clock.now(), meter });
-    if (validated.streams.length === 0) return { validated };
-    this.#applyRateLimit(tenant, limits, validated);
-    const stored = this.#shard(
-      tenant,
-      yield* addDiscoveredMetadata(validated.streams, limits),
-      limits,
-    );
-    yield;
-    return { validated, answer: pusher.push(tenant, stored).then(noRejection, asRejection) };
-  }
-
-  /** Shards streams by time, then by rate. */
-  #shard(tenant: Tenant, streams: readonly PushStream[], limits: Limits): readonly PushStream[] {
-    const { shardStreams } = limits;
-    const { clock, chunkAgeMaxMs = CHUNK_AGE_MS } = this.#options;
-    const { timeShardsAfterMs } = shardStreams;
-    const timed =
-      timeShardsAfterMs === undefined || chunkAgeMaxMs <= 0
-        ? streams
-        : streams.flatMap((stream) =>
-            shardByTime(stream, {
-              recentMs: clock.nowMs() - timeShardsAfterMs,
-              lengthMs: chunkAgeMaxMs / 2,
-            }),
-          );
-    if (this.#sharder === undefined || !shardStreams.enabled) return timed;
-    return this.#sharder.shard(tenant, timed, shardStreams);
   }
 
   /**
@@ -235,9 +224,43 @@ export class Distributor {
       throw error;
     }
   }
-}
 
-// Merges the ingester's rejection of a push with the distributor's own.
+  /** Shards streams by time, then by rate. */
+  #shard(tenant: Tenant, streams: readonly PushStream[], limits: Limits): readonly PushStream[] {
+    const { shardStreams } = limits;
+    const { clock, chunkAgeMaxMs = CHUNK_AGE_MS } = this.#options;
+    const { timeShardsAfterMs } = shardStreams;
+    const timed =
+      timeShardsAfterMs === undefined || chunkAgeMaxMs <= 0
+        ? streams
+        : streams.flatMap((stream) =>
+            shardByTime(stream, {
+              recentMs: clock.nowMs() - timeShardsAfterMs,
+              lengthMs: chunkAgeMaxMs / 2,
+            }),
+          );
+    if (this.#sharder === undefined || !shardStreams.enabled) return timed;
+    return this.#sharder.shard(tenant, timed, shardStreams);
+  }
+
+  /** Sends the streams to the ingesters and adds their rejection, if any, to the result. */
+  async #forward(
+    tenant: Tenant,
+    streams: readonly PushStream[],
+    limits: Limits,
+    validated: ValidationResult,
+  ): Promise<ValidationResult> {
+    const { pusher, clock } = this.#options;
+    try {
+      if (streams.length > 0) await pusher.push(tenant, streams);
+    } catch (error) {
+      if (error instanceof BadRequest) return mergeRejection(error, validated);
+      throw error;
+    }
+    if (limits.simulatedPushLatencyMs > 0) await clock.sleep(limits.simulatedPushLatencyMs);
+    return validated;
+  }
+}
 
 const EMPTY_RESULT: ValidationResult = {
   streams: [],
@@ -246,14 +269,6 @@ const EMPTY_RESULT: ValidationResult = {
   rejection: undefined,
   rejectedLines: 0,
 };
-
-const noRejection = () => undefined;
-
-/** Returns a client error as a value and rethrows any other error. */
-function asRejection(error: unknown): BadRequest {
-  if (error instanceof BadRequest) return error;
-  throw error;
-}
 
 /** The ingester's rejection sets the status and comes first, since Loki reports only that one. */
 function mergeRejection(rejection: BadRequest, validated: ValidationResult): ValidationResult {

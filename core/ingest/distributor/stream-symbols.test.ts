@@ -10,8 +10,8 @@ import type { Block } from "../../model/block.ts";
 import { getRowPairs, pairsToStrings } from "../../storage/chunk/deduplicate.ts";
 import { decodeProto } from "../codec/decode-proto.ts";
 import { encodePush } from "../codec/encode-proto.ts";
+import { shardByTime } from "./shard-streams.ts";
 import { decodeJson } from "./testing/bodies.ts";
-import { shardByTime } from "./time-shards.ts";
 
 const HOUR_MS = 3_600_000;
 

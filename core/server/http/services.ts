@@ -3,6 +3,7 @@
  * service. The data path's interfaces are ports, so that lower layers can implement them.
  */
 
+import type { Distributor } from "../../ingest/distributor/distributor.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -10,22 +11,14 @@ import type { Codecs } from "../../ports/codecs.ts";
 import type { Level, Logger } from "../../ports/logger.ts";
 import type { PatternSource } from "../../ports/patterns.ts";
 import type { Profiler } from "../../ports/profiler.ts";
-import type { Pusher } from "../../ports/pusher.ts";
 import type { QueryService } from "../../ports/query-service.ts";
-import type { StreamRateLookup } from "../../ports/stream-rates.ts";
 import type { Tracer } from "../../ports/tracer.ts";
 import type { Metrics } from "../telemetry/metrics.ts";
 import type { AuthMiddleware } from "./auth-middleware.ts";
 import type { Upgrade } from "./tail-socket.ts";
 
 export interface Services {
-  readonly pusher?: Pusher;
-  /** How many distributors share a tenant's rate; one when left out. */
-  readonly distributors?: () => number;
-  /** Per-stream ingestion rates. Without them, streams are not sharded by rate. */
-  readonly streamRates?: StreamRateLookup;
-  /** `ingester.max_chunk_age`, for time sharding. It defaults to Loki's value. */
-  readonly chunkAgeMaxMs?: number;
+  readonly distributor?: Distributor;
   readonly query?: QueryService;
   readonly ingester?: IngesterAdmin;
   /** Rings by the path that shows them, such as `/ring`; a text says why one is not used. */

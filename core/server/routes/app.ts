@@ -55,13 +55,13 @@ export function createRoutes(
   settings: HttpSettings,
   extraRoutes: readonly Route[] = [],
 ): readonly Route[] {
-  const { pusher, query, ingester, upgrade } = services;
+  const { distributor, query, ingester, upgrade } = services;
   const routes: Route[] = [
     ...adminRoutes(services, settings),
     ...ringRoutes(services, settings),
     ...formatRoutes({ clock: services.clock, settings }),
   ];
-  if (pusher !== undefined) routes.push(...pushRoutes(pusher, services, settings));
+  if (distributor !== undefined) routes.push(...pushRoutes(distributor, services, settings));
   if (query !== undefined) {
     const deps = { query, services, settings };
     const readRoutes = createReadRoutes(deps);

@@ -48,7 +48,10 @@ function serve(settings: Partial<HttpSettings> = {}, limits: Partial<Limits> = {
     pusher,
     limits: { of: () => ({ ...DEFAULT_LIMITS, ...limits }) },
   };
-  const app = createHttpApp(testServices(services), { ...DEFAULT_HTTP_SETTINGS, ...settings });
+  const app = createHttpApp(testServices(services, settings), {
+    ...DEFAULT_HTTP_SETTINGS,
+    ...settings,
+  });
   const push = async (input: PushInput) => {
     const { path = "/loki/api/v1/push", type = JSON_TYPE, encoding, body } = input;
     const bytes = typeof body === "string" ? utf8(body) : body;

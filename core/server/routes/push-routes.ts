@@ -1,7 +1,6 @@
 /** The push routes: `/loki/api/v1/push`, its legacy path, and OTLP. */
-import { Distributor } from "../../ingest/distributor/distributor.ts";
+import type { Distributor } from "../../ingest/distributor/distributor.ts";
 import { BATCH_HEADER, IdempotencyCache } from "../../ingest/distributor/idempotency.ts";
-import type { Pusher } from "../../ports/pusher.ts";
 import { InflightPushLimiter } from "../http/inflight-push-limiter.ts";
 import { type PushBodyDeps, withPushBody } from "../http/read-push.ts";
 import { type Route, type RouteCall, type RouteDoc, route } from "../http/route.ts";
@@ -26,20 +25,12 @@ const PUSH_DOC: RouteDoc = {
   },
 };
 
-export function pushRoutes(pusher: Pusher, services: Services, settings: HttpSettings): Route[] {
-  const { limits, clock, codecs, metrics } = services;
-  const distributor = new Distributor({
-    pusher,
-    limits,
-    clock,
-    codecs,
-    meter: metrics,
-    bodyBytesMax: settings.pushDecompressedBytesMax,
-    logger: services.logger,
-    ...(services.streamRates === undefined ? {} : { streamRates: services.streamRates }),
-    ...(services.chunkAgeMaxMs === undefined ? {} : { chunkAgeMaxMs: services.chunkAgeMaxMs }),
-    ...(services.distributors === undefined ? {} : { distributors: services.distributors }),
-  });
+export function pushRoutes(
+  distributor: Distributor,
+  services: Services,
+  settings: HttpSettings,
+): Route[] {
+  const { clock, metrics } = services;
   const gate = new InflightPushLimiter({
     pushesMax: settings.pushesInflightMax,
     bytesMax: settings.pushBytesInflightMax,

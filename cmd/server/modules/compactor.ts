@@ -1,0 +1,32 @@
+/** The compactor role. It stops before the ingester, which flushes for its delete requests. */
+
+import { defineModule, type Module } from "../../../core/server/lifecycle/module.ts";
+import { startCompactor } from "../compactor/compactor.ts";
+import { serverBarrier } from "../compactor/flush-barrier.ts";
+import type { LocalIngester } from "../ingest/ingester.ts";
+import type { ModuleContext } from "./context.ts";
+
+export function compactorModule(
+  context: ModuleContext,
+  ingester: LocalIngester | undefined,
+): Module {
+  const { settings, hasRole, cluster, deletes, telemetry } = context;
+  const { buckets } = context.store;
+  const { logger } = telemetry;
+  return defineModule({
+    name: "compactor",
+    needs: ["grpc", "deletes", hasRole("ingester") ? "ingester" : "store"],
+    open: () => {
+      const { rings } = cluster.instance;
+      const barrier = serverBarrier(settings, cluster.instance, ingester, logger);
+      return startCompactor(settings, {
+        rings,
+        buckets,
+        barrier,
+        requests: deletes.instance.requests,
+        ...telemetry,
+      });
+    },
+    close: (instance) => instance.stop(),
+  });
+}

@@ -1,0 +1,120 @@
+/** What all roles of a process share: settings, telemetry, the store, the cluster and deletes. */
+
+import type { Role } from "../../../core/config/targets.ts";
+import type { QueryMemory } from "../../../core/query/engine/runtime/query-memory.ts";
+import {
+  defineModule,
+  type InstanceModule,
+  type Module,
+} from "../../../core/server/lifecycle/module.ts";
+import { reloadLimits } from "../../../core/server/settings/reload-limits.ts";
+import type { LineLogger } from "../../../core/server/telemetry/logger.ts";
+import type { Metrics } from "../../../core/server/telemetry/metrics.ts";
+import { StoreCalls } from "../../../core/storage/store/objects/shutdown-timeout.ts";
+import { meteredBucket } from "../../platform/request-metrics.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { wrapStores } from "../../stores/store-config.ts";
+import { type Cluster, openCluster } from "../cluster/cluster.ts";
+import { resolveRoles } from "../cluster/roles.ts";
+import { type Deletes, openDeletes } from "../compactor/deletes.ts";
+import { openRemoteDeletes } from "../compactor/remote-deletes.ts";
+import type { AppSettings } from "../config.ts";
+import { initDataFolder } from "../data-folder.ts";
+import { instanceName } from "../ingest/ingester.ts";
+import { Patterns } from "../query/patterns.ts";
+import { queryMemory } from "../query/query-memory.ts";
+import { makeChunkFolder } from "../storage/chunk-folder.ts";
+import { ServedStore } from "../storage/served-store.ts";
+import { openMetrics } from "../telemetry/metrics.ts";
+import { exportOverrides } from "../telemetry/overrides-exporter.ts";
+import { openLogger } from "../telemetry/server-logger.ts";
+
+export interface ModuleContext {
+  readonly settings: AppSettings;
+  /** `settings.storage` with request metrics and the shutdown timeout. */
+  readonly storage: AppSettings["storage"];
+  readonly storeCalls: StoreCalls;
+  readonly store: ServedStore;
+  readonly roles: readonly Role[];
+  readonly hasRole: (role: Role) => boolean;
+  readonly telemetry: { readonly logger: LineLogger; readonly meter: Metrics };
+  readonly queryBudget: QueryMemory;
+  /** Undefined unless `pattern_ingester.enabled` is set. */
+  readonly patterns: Patterns | undefined;
+  /** A module may use these two instances once it depends on "ring" or "deletes", respectively. */
+  readonly cluster: InstanceModule<Cluster>;
+  readonly deletes: InstanceModule<Deletes>;
+}
+
+export async function createContext(settings: AppSettings): Promise<ModuleContext> {
+  const { clock } = runtime;
+  const { schema, limits, loaded } = settings;
+  const { config } = loaded;
+  const roles = resolveRoles(settings);
+  const hasRole = (role: Role) => roles.includes(role);
+  const metrics = openMetrics(config);
+  if (settings.target.includes("overrides-exporter")) exportOverrides(settings, metrics);
+  const logger = openLogger(settings, metrics);
+  if (settings.isNewFolder) await initDataFolder(settings.dataDir);
+  if (hasRole("ingester")) await makeChunkFolder(config, schema);
+
+  const telemetry = { logger, meter: metrics };
+  const calls = new StoreCalls({ clock, logger });
+  const storage = wrapStores(settings.storage, {
+    through: (objects) => calls.through(meteredBucket(objects, metrics)),
+  });
+  const uploader = `${instanceName(settings)}-${clock.now()}`;
+  const store = new ServedStore({ config, storage, limits, uploader, roles, ...telemetry });
+  const cluster = defineModule({
+    name: "ring",
+    needs: [],
+    open: (signal) => openCluster(settings, { ...telemetry, roles, signal }),
+    close: (instance) => instance.close(),
+  });
+  const deletes = defineModule({
+    name: "deletes",
+    // The lock on the WAL directory protects the other directories too.
+    needs: hasRole("ingester") ? ["wal"] : [],
+    open: (signal) =>
+      hasRole("compactor")
+        ? openDeletes({ ...settings, storage }, { logger, metrics })
+        : openRemoteDeletes({ ...settings, storage }, { logger, metrics, signal }),
+    close: (instance) => instance.close(),
+  });
+  const patterns = config.bool("pattern_ingester.enabled")
+    ? new Patterns(config, roles, () => cluster.instance)
+    : undefined;
+  const queryBudget = queryMemory(config, metrics);
+  return {
+    settings,
+    storage,
+    storeCalls: calls,
+    store,
+    roles,
+    hasRole,
+    telemetry,
+    queryBudget,
+    patterns,
+    cluster,
+    deletes,
+  };
+}
+
+export function sharedModules(context: ModuleContext): Module[] {
+  const { settings, store, cluster, deletes, patterns, telemetry } = context;
+  const { limits, limitsReloadMs: everyMs } = settings;
+  return [
+    cluster,
+    deletes,
+    { name: "store", needs: [], start: () => store.start(), stop: () => store.close() },
+    {
+      name: "limits",
+      needs: [],
+      start: (signal) => {
+        void reloadLimits(limits, { everyMs, clock: runtime.clock, ...telemetry, signal });
+      },
+    },
+    { name: "runtime-config", needs: ["limits"] },
+    ...(patterns ? [patterns.createModule(deletes)] : []),
+  ];
+}

@@ -1,0 +1,69 @@
+/** The querier role: the query engine over its sources, and the worker for a query queue. */
+
+import { Querier } from "../../../core/query/engine/querier.ts";
+import {
+  defineModule,
+  type InstanceModule,
+  type Module,
+} from "../../../core/server/lifecycle/module.ts";
+import { querierSources } from "../../../core/server/settings/querier-sources.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { openIndex } from "../cluster/index-gateways.ts";
+import { createQuerySources, createTailSource } from "../cluster/ingester-rpc.ts";
+import type { Server } from "../http-server.ts";
+import type { LocalIngester } from "../ingest/ingester.ts";
+import { createWorkerModule } from "../query/query-queue.ts";
+import { fetchBounds } from "../storage/served-store.ts";
+import type { ModuleContext } from "./context.ts";
+
+export function querierModule(
+  context: ModuleContext,
+  ingester: LocalIngester | undefined,
+): InstanceModule<Querier> {
+  const { hasRole, cluster, deletes, queryBudget } = context;
+  const { buckets } = context.store;
+  const { logger } = context.telemetry;
+  const { clock, search } = runtime;
+  const settings = { ...context.settings, storage: context.storage };
+  const { config } = settings.loaded;
+  return defineModule({
+    name: "querier",
+    needs: ["deletes", "ring"],
+    open: async (signal) => {
+      // An index gateway reads the index directly.
+      const index = hasRole("index-gateway")
+        ? buckets.source
+        : await openIndex(settings, cluster.instance, { buckets, logger, signal });
+      const withinMs = config.ms("querier.query_ingesters_within");
+      const from = createQuerySources(ingester, cluster.instance, {
+        buckets,
+        index,
+        withinMs,
+        schema: settings.schema,
+      });
+      return new Querier({
+        sources: querierSources(config, from).map(deletes.instance.through),
+        schema: settings.schema,
+        follow: createTailSource(ingester, cluster.instance),
+        limits: settings.limits,
+        search,
+        clock,
+        workers: runtime.workers,
+        memory: queryBudget,
+        fetch: fetchBounds(config),
+      });
+    },
+  });
+}
+
+export function querierWorkerModule(
+  { settings, cluster, deletes, telemetry }: ModuleContext,
+  server: InstanceModule<Server>,
+): Module {
+  return createWorkerModule(settings.loaded.config, {
+    cluster: () => cluster.instance,
+    server: () => server.instance,
+    deletes: () => deletes.instance,
+    logger: telemetry.logger,
+  });
+}

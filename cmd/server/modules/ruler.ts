@@ -1,0 +1,51 @@
+/** The ruler role. */
+
+import type { Querier } from "../../../core/query/engine/querier.ts";
+import {
+  defineModule,
+  type InstanceModule,
+  type Module,
+} from "../../../core/server/lifecycle/module.ts";
+import { evaluatesLocally, openRuler, type ServedRuler } from "../ruler/ruler.ts";
+import type { ModuleContext } from "./context.ts";
+
+/** Opens the ruler before the servers, which serve its API. */
+export function rulesModule(
+  context: ModuleContext,
+  querier: InstanceModule<Querier>,
+): InstanceModule<ServedRuler> {
+  const { cluster, deletes, telemetry } = context;
+  const settings = { ...context.settings, storage: context.storage };
+  const { config } = settings.loaded;
+  return defineModule({
+    name: "rules",
+    needs: ["deletes", evaluatesLocally(config) ? "querier" : "ring"],
+    open: () => {
+      const localQuerier = evaluatesLocally(config) ? querier.instance : undefined;
+      return openRuler(settings, {
+        ...telemetry,
+        querier: localQuerier,
+        deletes: deletes.instance.filters,
+        rings: cluster.instance.rings,
+      });
+    },
+  });
+}
+
+/** Starts evaluating rules once the logs can be read. */
+export function rulerModule(
+  { settings, hasRole }: ModuleContext,
+  rules: InstanceModule<ServedRuler>,
+): Module {
+  const { config } = settings.loaded;
+  return {
+    name: "ruler",
+    needs: [
+      "grpc",
+      "limits",
+      ...(hasRole("ingester") ? ["ingester"] : evaluatesLocally(config) ? ["store"] : []),
+    ],
+    start: () => rules.instance.start(),
+    stop: (waitMs) => rules.instance.stop(waitMs),
+  };
+}

@@ -1,0 +1,141 @@
+/** The HTTP and gRPC servers, and what each role serves on them. */
+
+import { watchBufferPool, watchGarbage, watchLimit } from "../../../adapters/runtime/bun/gc.ts";
+import type { RpcHandlers } from "../../../core/ports/rpc.ts";
+import type { Querier } from "../../../core/query/engine/querier.ts";
+import { serveCompactor } from "../../../core/server/grpc/compactor/compactor-service.ts";
+import { serveFlush } from "../../../core/server/grpc/compactor/flush-barrier.ts";
+import { serveHttpOverGrpc } from "../../../core/server/grpc/http-service.ts";
+import { serveIndex } from "../../../core/server/grpc/index-gateway/index-gateway.ts";
+import type { Admin } from "../../../core/server/http/services.ts";
+import {
+  defineModule,
+  type InstanceModule,
+  type Module,
+} from "../../../core/server/lifecycle/module.ts";
+import { memoryLimit } from "../../platform/memory.ts";
+import { ringsToJoin } from "../cluster/cluster.ts";
+import { createIngesterHandlers } from "../cluster/ingester-rpc.ts";
+import { ringPages } from "../cluster/ring-pages.ts";
+import { sharesRings } from "../cluster/rings.ts";
+import { localFlush } from "../compactor/flush-barrier.ts";
+import { wireRetentionRoutes } from "../compactor/retention.ts";
+import { openServer, type Server, type ServerDeps } from "../http-server.ts";
+import type { LocalIngester } from "../ingest/ingester.ts";
+import type { OpenedFrontend } from "../query/frontend.ts";
+import type { ServedRuler } from "../ruler/ruler.ts";
+import { openTracer } from "../telemetry/tracing.ts";
+import type { ModuleContext } from "./context.ts";
+import { createDistributor } from "./distributor.ts";
+
+/** The grace period for incoming gRPC calls at shutdown. */
+const GRPC_STOP_MS = 1000;
+
+/** A module here has an instance only if the process runs its role. */
+interface ServedRoles {
+  readonly ingester: LocalIngester | undefined;
+  readonly querier: InstanceModule<Querier>;
+  readonly frontend: InstanceModule<OpenedFrontend | undefined>;
+  readonly scheduler: InstanceModule<{ handlers(): RpcHandlers }>;
+  readonly rules: InstanceModule<ServedRuler>;
+}
+
+interface HttpModuleDeps {
+  readonly tracing: InstanceModule<ServerDeps["tracer"]>;
+  readonly admin: () => Admin;
+  readonly requestStop: () => void;
+}
+
+export function tracingModule({ settings }: ModuleContext): HttpModuleDeps["tracing"] {
+  const { config } = settings.loaded;
+  return defineModule({
+    name: "tracing",
+    needs: [],
+    open: () => openTracer(config),
+    close: (instance) => instance?.close(),
+  });
+}
+
+/** The listener opens before the WAL replay, so that /ready can report its progress. */
+export function httpModule(
+  context: ModuleContext,
+  { ingester, querier, frontend, rules }: ServedRoles,
+  { tracing, admin, requestStop }: HttpModuleDeps,
+): InstanceModule<Server> {
+  const { settings, hasRole, cluster, deletes, patterns } = context;
+  const { logger, meter: metrics } = context.telemetry;
+  const { buckets } = context.store;
+  const { config } = settings.loaded;
+  return defineModule({
+    name: "server",
+    needs: [
+      "tracing",
+      "ring",
+      ...(hasRole("querier") ? ["querier"] : []),
+      ...(hasRole("query-frontend") ? ["frontend"] : []),
+      ...(hasRole("ruler") ? ["rules"] : []),
+      ...(hasRole("querier") || hasRole("compactor") ? ["deletes"] : []),
+    ],
+    open: (signal) => {
+      watchGarbage(signal);
+      watchBufferPool(signal);
+      watchLimit(signal, memoryLimit());
+      const { rings, routes } = cluster.instance;
+      const served: ServerDeps = {
+        admin: admin(),
+        logger,
+        metrics,
+        requestStop,
+        ingester,
+        tracer: tracing.instance,
+        patterns: patterns?.source(
+          hasRole("query-frontend") ? frontend.instance?.patterns : undefined,
+        ),
+        routes: hasRole("ruler") ? [...routes, ...rules.instance.routes] : routes,
+        distributor: hasRole("distributor")
+          ? createDistributor(context, ingester, signal)
+          : undefined,
+        querier: hasRole("querier") ? querier.instance : undefined,
+        frontend: hasRole("query-frontend") ? frontend.instance?.service : undefined,
+        deletes: hasRole("querier") || hasRole("compactor") ? deletes.instance : undefined,
+        rings: ringPages(config, rings),
+        retention: hasRole("compactor") ? wireRetentionRoutes(settings, buckets) : [],
+      };
+      return openServer(settings, served, signal);
+    },
+    close: (instance, waitMs) => instance.stop(waitMs),
+  });
+}
+
+export function grpcModule(
+  context: ModuleContext,
+  { ingester, frontend, scheduler, rules }: ServedRoles,
+  server: InstanceModule<Server>,
+): Module {
+  const { settings, roles, hasRole, cluster, deletes, patterns, queryBudget } = context;
+  const { buckets } = context.store;
+  const { config } = settings.loaded;
+  const serves = (role: "query-scheduler" | "index-gateway") =>
+    hasRole(role) || (sharesRings(config) && ringsToJoin(settings, roles).includes(role));
+  return defineModule({
+    name: "grpc",
+    needs: ["server", ...(serves("query-scheduler") ? ["scheduler"] : [])],
+    open: () =>
+      cluster.instance.serve({
+        ...serveHttpOverGrpc(server.instance.handleRpc),
+        ...(ingester && createIngesterHandlers(ingester, settings, queryBudget)),
+        ...(hasRole("query-frontend") && frontend.instance?.handlers),
+        ...(serves("query-scheduler") && scheduler.instance.handlers()),
+        ...(serves("index-gateway") && serveIndex(buckets.source, settings.schema)),
+        ...(hasRole("compactor") &&
+          serveCompactor(deletes.instance.requests, deletes.instance.isActive)),
+        ...(ingester && serveFlush(localFlush(ingester))),
+        ...patterns?.handlers(),
+        ...(hasRole("ruler") && rules.instance.handlers),
+      }),
+    close: (instance) => instance?.stop(GRPC_STOP_MS),
+  });
+}
+
+/** The index gateway has no state: it is the store's index, served by `grpcModule`. */
+export const INDEX_GATEWAY_MODULE: Module = { name: "index-gateway", needs: ["store", "grpc"] };
