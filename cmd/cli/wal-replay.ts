@@ -3,11 +3,9 @@ import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { type ArgsDef, defineCommand } from "citty";
 import { DiskLogDisk } from "../../adapters/disk/log-disk.ts";
-import { Flusher } from "../../core/ingest/ingester/flush.ts";
 import { Ingester } from "../../core/ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
 import { WalLines } from "../../core/ingest/ingester/wal-lines.ts";
-import { Recovery } from "../../core/ingest/ingester/wal-replay.ts";
 import { NOOP_METER } from "../../core/ports/meter.ts";
 import { replay } from "../../core/storage/wal/replay.ts";
 import type { Damage } from "../../core/storage/wal/segment-reader.ts";
@@ -122,8 +120,8 @@ async function storeWal(
     logger,
     meter: NOOP_METER,
   });
-  const flusher = new Flusher(ingester, buckets);
-  const recovery = new Recovery(ingester, flusher);
+  const flusher = ingester.createFlusher(buckets);
+  const recovery = ingester.createRecovery(flusher);
   await replay(disk, (record) => recovery.visit(record), { onDamage });
   await flusher.sweep({ force: true });
   console.error(`${recovery.done().entries} lines stored in ${store}`);

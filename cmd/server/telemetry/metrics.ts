@@ -59,7 +59,7 @@ export function registerServerGauges(
 ): void {
   metrics.onPrint((meter) => {
     if (memory !== undefined) {
-      gaugeMemory(meter, memory.ingester);
+      gaugeMemory(meter, memory.ingester.instances());
       if (!isShared) gaugeMembers(meter, memory.life);
     }
     meter.gauge("loki_tcp_connections", connections(), { protocol: "http" });

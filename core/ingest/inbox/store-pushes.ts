@@ -15,7 +15,6 @@ import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
-import { Flusher } from "../ingester/flush.ts";
 import { Ingester } from "../ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../ingester/settings.ts";
 import { decodePushObject, encodePushObject, PUSHES, parsePushTenant } from "./push-object.ts";
@@ -131,7 +130,7 @@ async function storeBatch(
       });
     }
   }
-  await new Flusher(ingester, sink).sweep({ force: true });
+  await ingester.createFlusher(sink).sweep({ force: true });
   for (const key of ingestedKeys) await objects.delete(key);
   // One push may have more streams than any run can store. It keeps its key, so delete requests still wait for it.
   if (remainder) await objects.put(remainder.key, encodePushObject(remainder.streams));

@@ -2,13 +2,14 @@
  * Bounds the WAL replay: writes all unindexed chunks to a checkpoint, then removes the older
  * segments. A crash in between leaves both, and replay deduplicates by the streams' counters.
  */
+
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { msToNs } from "../../model/time.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import { writeCheckpoint } from "../../storage/wal/checkpoint.ts";
 import type { CheckpointSeries } from "../../storage/wal/checkpoint-record.ts";
 import type { WalWriter } from "../../storage/wal/writer.ts";
-import type { Ingester } from "./ingester.ts";
 import type { Instance } from "./instance.ts";
 import type { Stream } from "./stream.ts";
 
@@ -17,25 +18,23 @@ import type { Stream } from "./stream.ts";
  * here.
  */
 export async function checkpoint(
-  ingester: Ingester,
+  instances: Iterable<Instance>,
   wal: WalWriter,
   disk: WalDisk,
-  signal?: AbortSignal,
+  clock: Clock,
 ): Promise<void> {
   const through = await wal.roll();
   if (through < 0) return;
-  await writeCheckpoint(
-    disk,
-    through,
-    iterateSeries(ingester),
-    signal === undefined ? {} : { signal },
-  );
+  await writeCheckpoint(disk, through, iterateSeries(instances, clock));
   await wal.truncate(through);
 }
 
-async function* iterateSeries(ingester: Ingester): AsyncGenerator<CheckpointSeries> {
-  const pacer = new Pacer(ingester.deps.clock, undefined, "ingest");
-  for (const instance of ingester.instances()) {
+async function* iterateSeries(
+  instances: Iterable<Instance>,
+  clock: Clock,
+): AsyncGenerator<CheckpointSeries> {
+  const pacer = new Pacer(clock, undefined, "ingest");
+  for (const instance of instances) {
     for (const stream of instance.streams()) {
       // Waits for background compression. Entries that arrive meanwhile are included in the record.
       for (const { builder } of stream.chunks) await builder.settle();

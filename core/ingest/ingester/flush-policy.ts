@@ -1,12 +1,18 @@
 /** The flush policy: selects full, idle and old chunks, least recently updated first. */
+
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { NS_PER_MS } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Ingester } from "./ingester.ts";
 import type { Instance } from "./instance.ts";
+import type { IngesterSettings } from "./settings.ts";
 import type { MemChunk, Stream } from "./stream.ts";
 
 export type FlushReason = "full" | "idle" | "max_age" | "forced";
+
+export interface FlushPolicyDeps {
+  readonly settings: IngesterSettings;
+  readonly clock: Clock;
+}
 
 export interface DueStream {
   readonly instance: Instance;
@@ -15,7 +21,7 @@ export interface DueStream {
 
 /** Returns why a chunk should be flushed now, or undefined. */
 export function flushReason(
-  { settings, clock }: Ingester["deps"],
+  { settings, clock }: FlushPolicyDeps,
   chunk: MemChunk,
   force: boolean,
 ): FlushReason | undefined {
@@ -30,14 +36,15 @@ export function flushReason(
 
 /** Returns the streams with chunks to flush, and calls `empty` for those without chunks. */
 export async function findStreamsToFlush(
-  ingester: Ingester,
+  instances: Iterable<Instance>,
+  deps: FlushPolicyDeps,
   { force, pacer, empty }: { force: boolean; pacer: Pacer; empty: (stream: DueStream) => void },
 ): Promise<DueStream[]> {
   const due: (DueStream & { sinceMs: number })[] = [];
-  for (const instance of ingester.instances()) {
+  for (const instance of instances) {
     for (const stream of instance.streams()) {
       if (stream.chunks.length === 0) empty({ instance, stream });
-      const chunk = stream.chunks.find((one) => flushReason(ingester.deps, one, force));
+      const chunk = stream.chunks.find((one) => flushReason(deps, one, force));
       if (chunk !== undefined) due.push({ instance, stream, sinceMs: chunk.lastUpdatedMs });
       await pacer.step();
     }
@@ -59,7 +66,8 @@ export function* splitFlushBatches(
     batchBytes += unflushedBytes(stream);
     if (index + 1 - first < size && batchBytes < bytes) continue;
     yield due.slice(first, index + 1);
-    [first, batchBytes] = [index + 1, 0];
+    first = index + 1;
+    batchBytes = 0;
   }
   if (first < due.length) yield due.slice(first);
 }

@@ -14,17 +14,21 @@ import { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { Meter } from "../../ports/meter.ts";
 import { encodeObject } from "../../storage/chunk/object.ts";
 import { roundToKb } from "../../storage/store/index/estimate-volume.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
 import {
   type DueStream,
+  type EarlyFlushTrigger,
+  type FlushPolicyDeps,
   findStreamsToFlush,
   flushReason,
   largestChunk,
   splitFlushBatches,
 } from "./flush-policy.ts";
-import type { Ingester } from "./ingester.ts";
+import type { InstanceMap } from "./instance.ts";
 import { gaugeFlushQueue, recordFlushMetrics } from "./metrics.ts";
 import type { MemChunk } from "./stream.ts";
 
@@ -47,10 +51,22 @@ export interface FlushProgress {
   readonly due: number;
 }
 
+export interface FlusherDeps extends FlushPolicyDeps {
+  readonly instances: InstanceMap;
+  readonly sink: ChunkSink;
+  /** Cleared when a sweep starts, since the sweep takes all full chunks. */
+  readonly earlyFlush: EarlyFlushTrigger;
+  /**
+   * Called after a forced or periodic index upload and the release of its chunks. Uploads triggered
+   * by size do not call it.
+   */
+  readonly onIndexed: (() => Promise<void>) | undefined;
+  readonly logger: Logger;
+  readonly meter: Meter;
+}
+
 export class Flusher {
-  readonly #ingester: Ingester;
-  readonly #sink: ChunkSink;
-  readonly #onIndexed: () => Promise<void>;
+  readonly #deps: FlusherDeps;
   /** Chunks that are stored but not yet indexed. */
   #unindexed: StreamChunk[] = [];
   #unindexedBytes = 0;
@@ -61,16 +77,10 @@ export class Flusher {
   /** The queued manual flush, if any. */
   #flush: Promise<void> | undefined;
 
-  /**
-   * `indexed` is called after a forced or periodic index upload and the release of its chunks.
-   * Uploads triggered by size do not call it.
-   */
-  constructor(ingester: Ingester, sink: ChunkSink, indexed: () => Promise<void> = async () => {}) {
-    this.#ingester = ingester;
-    this.#sink = sink;
-    this.#onIndexed = indexed;
-    this.#retained = new RetainedChunks(ingester);
-    this.#indexedAtMs = ingester.deps.clock.nowMs();
+  constructor(deps: FlusherDeps) {
+    this.#deps = deps;
+    this.#retained = new RetainedChunks(deps);
+    this.#indexedAtMs = deps.clock.nowMs();
   }
 
   /** The progress of the current or last sweep. */
@@ -105,12 +115,12 @@ export class Flusher {
   }
 
   async #sweep({ force = false, keepStreams = false, signal }: FlushOptions): Promise<void> {
-    const { clock, logger, settings } = this.#ingester.deps;
+    const { instances, earlyFlush, onIndexed, clock, logger, settings } = this.#deps;
     const { flushPortion: size, indexUploadBytes: bytes } = settings;
     const pacer = new Pacer(clock, undefined, "ingest");
-    this.#ingester.onSweepStart();
+    earlyFlush.clear();
     const empty = keepStreams ? () => {} : (stream: DueStream) => this.#remove(stream);
-    const due = await findStreamsToFlush(this.#ingester, { force, pacer, empty });
+    const due = await findStreamsToFlush(instances, this.#deps, { force, pacer, empty });
     this.#progress = { stored: 0, due: due.length };
     const failures: unknown[] = [];
     let uploaded = false;
@@ -127,7 +137,7 @@ export class Flusher {
     const onTime = force || this.#indexIsOld();
     if (onTime) await upload();
     else await this.#retained.release({ pacer, empty });
-    if (onTime && uploaded) await this.#onIndexed();
+    if (onTime && uploaded) await onIndexed?.();
     if (failures.length === 0) return;
     const [first] = failures;
     logger.log("error", "failed to flush", { err: String(first), failures: failures.length });
@@ -139,7 +149,7 @@ export class Flusher {
     streams: readonly DueStream[],
     { force, signal, pacer }: { force: boolean; signal: AbortSignal | undefined; pacer: Pacer },
   ): Promise<unknown[]> {
-    const { settings, meter } = this.#ingester.deps;
+    const { settings, meter } = this.#deps;
     const failures: unknown[] = [];
     const flush = async (candidate: DueStream) => {
       // Several flushes start at once, and encoding a full chunk takes milliseconds.
@@ -156,9 +166,9 @@ export class Flusher {
 
   async #flushStream({ instance, stream }: DueStream, force: boolean): Promise<void> {
     const { tenant } = instance;
-    const { logger, meter, clock } = this.#ingester.deps;
+    const { logger, meter, clock } = this.#deps;
     const chunks = stream.chunks
-      .map((chunk) => ({ chunk, reason: flushReason(this.#ingester.deps, chunk, force) }))
+      .map((chunk) => ({ chunk, reason: flushReason(this.#deps, chunk, force) }))
       .filter(({ reason }) => reason !== undefined);
     logger.log("info", "flushing stream", {
       user: tenant,
@@ -173,7 +183,7 @@ export class Flusher {
       chunk.closed = true;
       const { ref, bytes, encodeMs } = await putChunk(
         { instance, stream, chunk },
-        this.#sink,
+        this.#deps.sink,
         clock,
       );
       chunk.storedAs = ref;
@@ -191,21 +201,21 @@ export class Flusher {
    * count lines twice while one replica has indexed them and another has not.
    */
   #indexIsOld(): boolean {
-    const { settings, clock } = this.#ingester.deps;
+    const { settings, clock } = this.#deps;
     const periodIndex = (ms: number) => Math.floor(ms / settings.indexUploadPeriodMs);
     return periodIndex(clock.nowMs()) > periodIndex(this.#indexedAtMs);
   }
 
   #indexIsLarge(): boolean {
-    const { indexUploadBytes, flushPortion } = this.#ingester.deps.settings;
+    const { indexUploadBytes, flushPortion } = this.#deps.settings;
     return this.#unindexedBytes >= indexUploadBytes || this.#unindexed.length >= flushPortion;
   }
 
   /** Whether there was anything to upload. */
   async #uploadIndex(): Promise<boolean> {
     if (this.#unindexed.length === 0) return false;
-    await this.#sink.uploadIndex();
-    const indexedMs = this.#ingester.deps.clock.nowMs();
+    await this.#deps.sink.uploadIndex();
+    const indexedMs = this.#deps.clock.nowMs();
     // No flush runs during the upload, so the list has not changed.
     for (const stored of this.#unindexed) {
       stored.chunk.indexed = true;
@@ -218,7 +228,7 @@ export class Flusher {
   }
 
   #remove({ instance, stream }: DueStream): void {
-    const { meter } = this.#ingester.deps;
+    const { meter } = this.#deps;
     instance.remove(stream);
     meter.count("loki_ingester_streams_removed_total", 1, { tenant: instance.tenant });
   }
@@ -281,12 +291,12 @@ export interface ReleaseOptions {
 }
 
 class RetainedChunks {
-  readonly #ingester: Ingester;
+  readonly #deps: FlushPolicyDeps;
   /** In flush order. */
   readonly #chunks: IndexedChunk[] = [];
 
-  constructor(ingester: Ingester) {
-    this.#ingester = ingester;
+  constructor(deps: FlushPolicyDeps) {
+    this.#deps = deps;
   }
 
   add(stored: StreamChunk, indexedMs: number): void {
@@ -295,7 +305,7 @@ class RetainedChunks {
 
   /** Releases the expired chunks. Calls must not overlap. */
   async release({ pacer, empty }: ReleaseOptions): Promise<void> {
-    const { settings, clock } = this.#ingester.deps;
+    const { settings, clock } = this.#deps;
     const nowMs = clock.nowMs();
     const oldest = nowMs - settings.chunkRetainPeriodMs;
     const seen = nowMs - settings.indexSeenMs;

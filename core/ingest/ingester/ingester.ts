@@ -18,16 +18,19 @@ import type { Codecs } from "../../ports/codecs.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { Pusher } from "../../ports/pusher.ts";
+import type { ChunkSink } from "../../storage/store/sink.ts";
 import type { WalWriter } from "../../storage/wal/writer.ts";
 import { type ChunkFactory, createChunkFactory } from "./chunk-factory.ts";
+import { Flusher, type FlusherDeps } from "./flush.ts";
 import { EarlyFlushTrigger } from "./flush-policy.ts";
-import { Instance } from "./instance.ts";
+import { type Instance, InstanceMap } from "./instance.ts";
 import type { RingSize } from "./push.ts";
-import { type AppendedBatch, PushAppender, PushLog, splitPush } from "./push.ts";
+import { type AppendedBatch, type AppenderDeps, PushAppender, PushLog, splitPush } from "./push.ts";
 import { type ObserveRows, observeAll } from "./row-observer.ts";
 import type { IngesterSettings } from "./settings.ts";
 import { StreamRates } from "./stream-rates.ts";
 import { Tailers } from "./tailers.ts";
+import { Recovery } from "./wal-replay.ts";
 
 export interface IngesterDeps {
   readonly settings: IngesterSettings;
@@ -48,8 +51,9 @@ export class Ingester implements Pusher {
   readonly tailers = new Tailers();
   /** Rates are tracked only for tenants with stream sharding. */
   readonly rates: StreamRates;
-  readonly chunkFactory: ChunkFactory;
-  readonly #instances = new Map<Tenant, Instance>();
+  readonly #chunkFactory: ChunkFactory;
+  readonly #appenderDeps: AppenderDeps;
+  readonly #instances = new InstanceMap();
   readonly #log = new PushLog();
   #wal: WalWriter | undefined;
   /** Undefined while pushes are accepted. */
@@ -61,8 +65,9 @@ export class Ingester implements Pusher {
   constructor(deps: IngesterDeps) {
     this.deps = deps;
     this.#earlyFlush = new EarlyFlushTrigger(deps.settings.fullChunksBytes, deps.clock);
-    this.chunkFactory = createChunkFactory(deps);
+    this.#chunkFactory = createChunkFactory(deps);
     this.rates = new StreamRates(deps.clock);
+    this.#appenderDeps = { ...deps, rates: this.rates, chunkFactory: this.#chunkFactory };
   }
 
   /** Starts writing pushes to the WAL. Call it after the replay. */
@@ -75,13 +80,29 @@ export class Ingester implements Pusher {
     this.#startFlush = startFlush;
   }
 
-  /** Signals that a sweep of all full chunks has started. */
-  onSweepStart(): void {
-    this.#earlyFlush.clear();
+  /** Creates the flusher that moves this ingester's chunks to `sink`. */
+  createFlusher(sink: ChunkSink, onIndexed?: FlusherDeps["onIndexed"]): Flusher {
+    return new Flusher({
+      ...this.deps,
+      instances: this.#instances,
+      earlyFlush: this.#earlyFlush,
+      sink,
+      onIndexed,
+    });
+  }
+
+  /** Creates the visitor that replays WAL records into this ingester. */
+  createRecovery(flusher: Flusher): Recovery {
+    return new Recovery({
+      ...this.deps,
+      instances: this.#instances,
+      chunkFactory: this.#chunkFactory,
+      flusher,
+    });
   }
 
   instances(): Iterable<Instance> {
-    return this.#instances.values();
+    return this.#instances;
   }
 
   find(tenant: Tenant): Instance | undefined {
@@ -89,9 +110,7 @@ export class Ingester implements Pusher {
   }
 
   instance(tenant: Tenant): Instance {
-    let instance = this.#instances.get(tenant);
-    if (instance === undefined) this.#instances.set(tenant, (instance = new Instance(tenant)));
-    return instance;
+    return this.#instances.getOrCreate(tenant);
   }
 
   /** Rejects pushes from now on: before the WAL is open, and as the first step of shutdown. */
@@ -108,8 +127,8 @@ export class Ingester implements Pusher {
     // Fails before appending, or the agents' retries would accumulate in memory.
     if (this.#wal?.failing) await this.#wal.tryAgain();
     const { observe, clock } = this.deps;
-    const appender = new PushAppender(this, this.instance(tenant), {
-      isLogged: this.#wal !== undefined,
+    const appender = new PushAppender(this.#appenderDeps, this.instance(tenant), {
+      hasWal: this.#wal !== undefined,
     });
     const batches: AppendedBatch[] = [];
     const writes: Promise<void>[] = [];
@@ -140,7 +159,7 @@ export class Ingester implements Pusher {
    * remaining streams are marked to write their series records again.
    */
   prepareWalReset(): boolean {
-    const streams = [...this.#instances.values()].flatMap((instance) => [...instance.streams()]);
+    const streams = [...this.#instances].flatMap((instance) => [...instance.streams()]);
     const isStored = streams.every(({ chunks }) =>
       chunks.every(({ indexed, builder }) => indexed || builder.rows === 0),
     );

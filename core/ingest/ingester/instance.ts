@@ -96,3 +96,25 @@ export class Instance {
     return next;
   }
 }
+
+/** The instances of all tenants: everything that an ingester holds in memory. */
+export class InstanceMap implements Iterable<Instance> {
+  readonly #byTenant = new Map<Tenant, Instance>();
+
+  [Symbol.iterator](): Iterator<Instance> {
+    return this.#byTenant.values();
+  }
+
+  get(tenant: Tenant): Instance | undefined {
+    return this.#byTenant.get(tenant);
+  }
+
+  getOrCreate(tenant: Tenant): Instance {
+    let instance = this.#byTenant.get(tenant);
+    if (instance === undefined) {
+      instance = new Instance(tenant);
+      this.#byTenant.set(tenant, instance);
+    }
+    return instance;
+  }
+}

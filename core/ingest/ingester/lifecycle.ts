@@ -8,12 +8,11 @@ import type { ChunkSink } from "../../storage/store/sink.ts";
 import { replay } from "../../storage/wal/replay.ts";
 import { WalWriter } from "../../storage/wal/writer.ts";
 import { checkpoint } from "./checkpoints.ts";
-import { Flusher, type FlushProgress } from "./flush.ts";
-import type { Ingester } from "./ingester.ts";
+import type { Flusher, FlushProgress } from "./flush.ts";
+import type { Ingester, IngesterDeps } from "./ingester.ts";
 import { recordReplayMetrics } from "./metrics.ts";
 import { type UnindexedChunk, unindexedChunks } from "./unindexed-chunks.ts";
 import { DISK_CHECK_MS, WalDiskMonitor } from "./wal-disk-monitor.ts";
-import { Recovery } from "./wal-replay.ts";
 
 export type IngesterPhase =
   | { readonly name: "new" | "running" | "stopping" | "stopped" }
@@ -25,6 +24,7 @@ export class IngesterLifecycle {
   readonly replayed: Promise<void>;
   #setReplayed!: () => void;
   readonly #ingester: Ingester;
+  readonly #deps: IngesterDeps;
   readonly #disk: WalDisk | undefined;
   readonly #stop = new AbortController();
   #wal: WalWriter | undefined;
@@ -38,11 +38,12 @@ export class IngesterLifecycle {
   /** Without a disk there is no WAL, and unflushed lines are lost with the process. */
   constructor(ingester: Ingester, sink: ChunkSink, disk: WalDisk | undefined) {
     this.#ingester = ingester;
+    this.#deps = ingester.deps;
     this.#disk = disk;
     this.replayed = new Promise((resolve) => {
       this.#setReplayed = resolve;
     });
-    this.flusher = new Flusher(ingester, sink, () => this.#checkpointAfterIndex());
+    this.flusher = ingester.createFlusher(sink, () => this.#checkpointAfterIndex());
     ingester.rejectPushes("Ingester is starting: the WAL is being replayed");
   }
 
@@ -54,13 +55,16 @@ export class IngesterLifecycle {
   async start(): Promise<void> {
     if (this.#disk !== undefined) {
       await this.#replay(this.#disk);
-      const { clock, logger, meter, settings } = this.#ingester.deps;
+      const { clock, logger, meter, settings } = this.#deps;
       const { sync } = settings.wal;
       const full = () => void this.#diskMonitor?.freeSpace();
       this.#wal = await WalWriter.open(this.#disk, { sync, clock, logger, meter, full });
       this.#ingester.useWal(this.#wal);
       this.#diskMonitor = new WalDiskMonitor({
-        ingester: this.#ingester,
+        threshold: settings.wal.diskFullThreshold,
+        clock,
+        logger,
+        prepareWalReset: () => this.#ingester.prepareWalReset(),
         flusher: this.flusher,
         disk: this.#disk,
         wal: this.#wal,
@@ -73,7 +77,7 @@ export class IngesterLifecycle {
     this.#ingester.acceptPushes();
     this.#setReplayed();
     this.#phase = { name: "running" };
-    const { flushCheckPeriodMs, wal } = this.#ingester.deps.settings;
+    const { flushCheckPeriodMs, wal } = this.#deps.settings;
     this.#loops = Promise.all([
       this.#every(flushCheckPeriodMs, () => this.flusher.sweep({ signal: this.#stop.signal })),
       this.#every(wal.checkpointDurationMs, () => this.#checkpoint()),
@@ -87,7 +91,7 @@ export class IngesterLifecycle {
     const flushed = this.flusher.flush().finally(() => done.abort());
     // A failure after the caller has returned is only logged.
     flushed.catch(() => {});
-    await this.#ingester.deps.clock.sleep(waitMs, done.signal);
+    await this.#deps.clock.sleep(waitMs, done.signal);
     if (!done.signal.aborted) return this.flusher.progress;
     await flushed;
     return "done";
@@ -144,11 +148,11 @@ export class IngesterLifecycle {
   }
 
   async #replay(disk: WalDisk): Promise<void> {
-    const { logger, meter, clock } = this.#ingester.deps;
+    const { logger, meter, clock } = this.#deps;
     const startMs = clock.ticksMs();
     meter.gauge("loki_ingester_wal_replay_active", 1);
     this.#phase = { name: "replaying", done: 0, total: 0 };
-    const recovery = new Recovery(this.#ingester, this.flusher);
+    const recovery = this.#ingester.createRecovery(this.flusher);
     const report = await replay(disk, (record) => recovery.visit(record), {
       onDamage: ({ segment, offset, kind, what }) =>
         logger.log("warn", "damage in the WAL", { segment, offset, kind, what }),
@@ -158,7 +162,12 @@ export class IngesterLifecycle {
     });
     const { corrupt, torn, holes, segments, records, bytes } = report;
     const tookMs = clock.ticksMs() - startMs;
-    recordReplayMetrics(meter, this.#ingester, { ...recovery.done(), bytes, corrupt, tookMs });
+    recordReplayMetrics(meter, this.#ingester.instances(), {
+      ...recovery.done(),
+      bytes,
+      corrupt,
+      tookMs,
+    });
     if (report.records === 0 && report.damage.length === 0) return;
     logger.log("info", "WAL replayed", {
       segments,
@@ -172,7 +181,7 @@ export class IngesterLifecycle {
 
   /** Removes indexed chunks from the WAL, since a replay would count and store them twice. */
   async #checkpointAfterIndex(): Promise<void> {
-    const { logger } = this.#ingester.deps;
+    const { logger } = this.#deps;
     await this.#checkpoint().catch((error) =>
       logger.log("warn", "checkpoint failed, the next one makes up for it", { err: error }),
     );
@@ -186,11 +195,11 @@ export class IngesterLifecycle {
 
   async #writeCheckpoint(): Promise<void> {
     if (this.#wal === undefined || this.#disk === undefined) return;
-    const { meter, clock } = this.#ingester.deps;
+    const { meter, clock } = this.#deps;
     const startMs = clock.ticksMs();
     meter.count("loki_ingester_checkpoint_creations_total", 1);
     try {
-      await checkpoint(this.#ingester, this.#wal, this.#disk);
+      await checkpoint(this.#ingester.instances(), this.#wal, this.#disk, clock);
     } catch (error) {
       meter.count("loki_ingester_checkpoint_creations_failed_total", 1);
       throw error;
@@ -200,7 +209,7 @@ export class IngesterLifecycle {
   }
 
   async #every(ms: number, work: () => Promise<void>): Promise<void> {
-    const { clock, logger } = this.#ingester.deps;
+    const { clock, logger } = this.#deps;
     const { signal } = this.#stop;
     while (!signal.aborted) {
       await clock.sleep(ms, signal);

@@ -5,7 +5,7 @@ import { nsToMs } from "../../model/time.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { ChunkBuilder } from "../../storage/chunk/builder.ts";
 import type { FlushReason } from "./flush-policy.ts";
-import type { Ingester } from "./ingester.ts";
+import type { Instance } from "./instance.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -38,10 +38,10 @@ export function recordFlushMetrics(meter: Meter, chunk: FlushedChunk): void {
 }
 
 /** Updates the memory gauges. It visits all streams, so call it only on a scrape. */
-export function gaugeMemory(meter: Meter, ingester: Ingester): void {
+export function gaugeMemory(meter: Meter, instances: Iterable<Instance>): void {
   let chunks = 0;
   let labelBytes = 0;
-  for (const instance of ingester.instances()) {
+  for (const instance of instances) {
     const { tenant, streamCount } = instance;
     meter.gauge("loki_ingester_memory_streams", streamCount, { tenant });
     for (const stream of instance.streams()) {
@@ -69,11 +69,15 @@ export interface ReplayedWal {
 }
 
 /** Call this after the replay and before any push. */
-export function recordReplayMetrics(meter: Meter, ingester: Ingester, replayed: ReplayedWal): void {
+export function recordReplayMetrics(
+  meter: Meter,
+  instances: Iterable<Instance>,
+  replayed: ReplayedWal,
+): void {
   const { bytes, entries, known, corrupt, tookMs } = replayed;
   let streams = 0;
   let chunks = 0;
-  for (const instance of ingester.instances()) {
+  for (const instance of instances) {
     streams += instance.streamCount;
     for (const stream of instance.streams()) chunks += stream.chunks.length;
   }

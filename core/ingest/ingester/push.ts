@@ -36,14 +36,12 @@ import type { IngesterSettings } from "./settings.ts";
 import type { Stream } from "./stream.ts";
 import type { StreamRates } from "./stream-rates.ts";
 
-interface AppenderHost {
-  readonly deps: {
-    readonly settings: IngesterSettings;
-    readonly limits: LimitsProvider;
-    readonly clock: Clock;
-    readonly meter: Meter;
-    readonly ring?: () => RingSize;
-  };
+export interface AppenderDeps {
+  readonly settings: IngesterSettings;
+  readonly limits: LimitsProvider;
+  readonly clock: Clock;
+  readonly meter: Meter;
+  readonly ring?: () => RingSize;
   readonly rates: StreamRates;
   readonly chunkFactory: ChunkFactory;
 }
@@ -68,18 +66,18 @@ interface CurrentStream {
 }
 
 export class PushAppender {
-  readonly #ingester: AppenderHost;
+  readonly #deps: AppenderDeps;
   readonly #instance: Instance;
   readonly #limits: Limits;
   readonly #hasWal: boolean;
   readonly #errors: BadRequest[] = [];
   #current: CurrentStream | undefined;
 
-  constructor(ingester: AppenderHost, instance: Instance, { isLogged }: { isLogged: boolean }) {
-    this.#ingester = ingester;
+  constructor(deps: AppenderDeps, instance: Instance, { hasWal }: { hasWal: boolean }) {
+    this.#deps = deps;
     this.#instance = instance;
-    this.#limits = ingester.deps.limits.of(instance.tenant);
-    this.#hasWal = isLogged;
+    this.#limits = deps.limits.of(instance.tenant);
+    this.#hasWal = hasWal;
   }
 
   /** Looks streams up again for each batch, since a flush in between may have removed them. */
@@ -115,25 +113,24 @@ export class PushAppender {
   }
 
   #append(stream: Stream, { pushed, rows }: StreamSlice): AppendResult {
-    const { deps, rates, chunkFactory } = this.#ingester;
+    const { settings, clock, rates, chunkFactory } = this.#deps;
     const { tenant } = this.#instance;
     const { perStreamRateLimit, perStreamRateLimitBurst, shardStreams } = this.#limits;
     if (this.#current?.pushed !== pushed) this.#endStream();
     const current = (this.#current ??= { pushed });
-    const nowMs = deps.clock.nowMs();
+    const nowMs = clock.nowMs();
     const burst = Math.max(perStreamRateLimitBurst, 1);
     const rate = perStreamRateLimit > 0 ? { rate: perStreamRateLimit, burst } : undefined;
     if (shardStreams.enabled)
       current.pushRate ??= rateLimitWholePush(stream, pushed.rows, { rate, nowMs });
     const appended = appendRows(stream, rows, {
       nowMs,
-      window: lateWindow(deps.settings),
-      acceptsLate: deps.settings.acceptLateLines,
+      window: lateWindow(settings),
+      acceptsLate: settings.acceptLateLines,
       ordered: !this.#limits.unorderedWrites,
       pushRate: current.pushRate,
       rate,
-      listedErrorsMax:
-        deps.settings.maxReturnedStreamErrors - (current.rejections?.listed.length ?? 0),
+      listedErrorsMax: settings.maxReturnedStreamErrors - (current.rejections?.listed.length ?? 0),
       newChunk: chunkFactory,
     });
     if (shardStreams.enabled && appended.count > 0 && !current.isCounted) {
@@ -167,7 +164,7 @@ export class PushAppender {
   #create({ pushed, rows }: StreamSlice): Stream | undefined {
     const instance = this.#instance;
     const { tenant } = instance;
-    const { meter, ring } = this.#ingester.deps;
+    const { meter, ring } = this.#deps;
     const { limit, streams } = computeStreamLimit(this.#limits, ring?.());
     if (instance.streamCount >= streams) {
       this.#endStream();
@@ -182,7 +179,7 @@ export class PushAppender {
   }
 
   #discard(reason: string, lines: number, bytes: number): void {
-    const { meter } = this.#ingester.deps;
+    const { meter } = this.#deps;
     const labels = { reason, tenant: this.#instance.tenant };
     meter.count("loki_discarded_samples_total", lines, labels);
     meter.count("loki_discarded_bytes_total", bytes, labels);

@@ -23,7 +23,6 @@ import { Random } from "../../sim/random.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../../storage/store/bucket.ts";
-import { Flusher } from "./flush.ts";
 import { Ingester } from "./ingester.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
 import { IngesterSource } from "./source.ts";
@@ -72,7 +71,7 @@ async function setup() {
   await ingester.push(tenant, [{ labels, labelText: printLabels(labels), rows }]);
   const chunks = () => [...ingester.find(tenant)!.streams()].flatMap((stream) => stream.chunks);
   await chunks()[0]!.builder.settle();
-  const flusher = new Flusher(ingester, bucket);
+  const flusher = ingester.createFlusher(bucket);
   /** Reuses the pooled buffers and returns how many of this chunk's blocks were overwritten. */
   const overwritePool = () => {
     for (const { length } of [...compressed, ...compressed]) takeSharedCopy(new Uint8Array(length));

@@ -6,22 +6,28 @@
  * while every line in memory is indexed. A crash midway replays some stored lines, which queries
  * deduplicate.
  */
+import type { Clock } from "../../ports/clock.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import { measureWalSize } from "../../storage/wal/disk-usage.ts";
 import type { WalWriter } from "../../storage/wal/writer.ts";
 import type { Flusher } from "./flush.ts";
-import type { Ingester } from "./ingester.ts";
 
 export const DISK_CHECK_MS = 5000;
 /** The delay after a failed attempt, for example when the store shares the disk. */
 const RETRY_DELAY_MS = 10_000;
 
 export interface WalDiskMonitorDeps {
-  readonly ingester: Ingester;
+  /** `ingester.wal.disk_full_threshold` */
+  readonly threshold: number;
+  readonly clock: Clock;
+  readonly logger: Logger;
   readonly flusher: Flusher;
   readonly disk: WalDisk;
   readonly wal: WalWriter;
   readonly checkpoint: () => Promise<void>;
+  /** Returns whether the WAL can be discarded because every line in memory is indexed. */
+  readonly prepareWalReset: () => boolean;
 }
 
 export class WalDiskMonitor {
@@ -35,8 +41,7 @@ export class WalDiskMonitor {
 
   /** Frees space if usage exceeds the threshold and the WAL is larger than the free space. */
   async check(): Promise<void> {
-    const { ingester, disk } = this.#deps;
-    const { diskFullThreshold: threshold } = ingester.deps.settings.wal;
+    const { threshold, disk } = this.#deps;
     const space = threshold > 0 ? await disk.space() : undefined;
     if (space === undefined || space.free > (1 - threshold) * space.total) return;
     // Emptying a small WAL does not help when other files fill the disk.
@@ -50,7 +55,7 @@ export class WalDiskMonitor {
 
   /** Resolves when the attempt is over; never rejects. */
   freeSpace(): Promise<void> {
-    const { clock, logger } = this.#deps.ingester.deps;
+    const { clock, logger } = this.#deps;
     if (this.#attempt === undefined && clock.ticksMs() >= this.#pausedUntilMs) {
       logger.log("warn", "the disk of the WAL is nearly full: what is in memory goes to the store");
       this.#attempt = this.#flushAndTruncate()
@@ -66,10 +71,10 @@ export class WalDiskMonitor {
   }
 
   async #flushAndTruncate(): Promise<void> {
-    const { ingester, flusher, wal, checkpoint } = this.#deps;
+    const { flusher, wal, checkpoint, prepareWalReset, logger } = this.#deps;
     await flusher.sweep({ force: true });
-    const isCleared = wal.failing && (await wal.clear(() => ingester.prepareWalReset()));
+    const isCleared = wal.failing && (await wal.clear(prepareWalReset));
     if (!isCleared) await checkpoint();
-    ingester.deps.logger.log("info", "the WAL has room again");
+    logger.log("info", "the WAL has room again");
   }
 }

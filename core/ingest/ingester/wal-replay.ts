@@ -7,13 +7,18 @@
 import { Corrupt } from "../../model/errors.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import { nsToMs } from "../../model/time.ts";
-import { ENCODINGS } from "../../ports/codecs.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { Meter } from "../../ports/meter.ts";
 import { ChunkBuilder } from "../../storage/chunk/builder.ts";
 import type { CheckpointChunk, CheckpointSeries } from "../../storage/wal/checkpoint-record.ts";
 import type { EntriesRecord, SeriesRecord, WalRecord } from "../../storage/wal/record.ts";
 import { appendRows, lateWindow } from "./append.ts";
+import type { ChunkFactory } from "./chunk-factory.ts";
 import type { Flusher } from "./flush.ts";
-import type { Ingester } from "./ingester.ts";
+import type { InstanceMap } from "./instance.ts";
+import type { IngesterSettings } from "./settings.ts";
 import type { MemChunk, Stream } from "./stream.ts";
 
 /** The replayed bytes between memory checks. */
@@ -27,9 +32,20 @@ export interface Recovered {
   readonly unknown: number;
 }
 
+interface RecoveryDeps {
+  readonly instances: InstanceMap;
+  readonly chunkFactory: ChunkFactory;
+  /** Stores the replayed chunks when memory nears `replay_memory_ceiling`. */
+  readonly flusher: Flusher;
+  readonly settings: IngesterSettings;
+  readonly codecs: Codecs;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly meter: Meter;
+}
+
 export class Recovery {
-  readonly #ingester: Ingester;
-  readonly #flusher: Flusher | undefined;
+  readonly #deps: RecoveryDeps;
   readonly #refs = new Map<Tenant, Map<bigint, Stream>>();
   readonly #seenSeries = new Set<Stream>();
   #entries = 0;
@@ -37,10 +53,8 @@ export class Recovery {
   #unknown = 0;
   #bytesSinceCheck = 0;
 
-  /** With a flusher, memory is held below the setting's ceiling by storing what has been replayed. */
-  constructor(ingester: Ingester, flusher: Flusher | undefined) {
-    this.#ingester = ingester;
-    this.#flusher = flusher;
+  constructor(deps: RecoveryDeps) {
+    this.#deps = deps;
   }
 
   /** Applies one WAL record. Throws Corrupt if it is invalid. */
@@ -76,11 +90,11 @@ export class Recovery {
     stream.highestTime = record.highestTs;
     stream.lastTime = record.to;
     stream.lastLine = record.lastLine.slice();
-    this.#ingester.instance(requireTenant(record.tenant)).raiseCounter(stream.entryCount);
+    this.#deps.instances.getOrCreate(requireTenant(record.tenant)).raiseCounter(stream.entryCount);
   }
 
   #chunk({ data, head, lastUpdated, closed }: CheckpointChunk): MemChunk {
-    const { settings, codecs } = this.#ingester.deps;
+    const { settings, codecs } = this.#deps;
     const builder = ChunkBuilder.fromCheckpoint(
       { data, head },
       {
@@ -110,7 +124,7 @@ export class Recovery {
   }
 
   #append({ tenant, groups }: EntriesRecord): void {
-    const instance = this.#ingester.instance(requireTenant(tenant));
+    const instance = this.#deps.instances.getOrCreate(requireTenant(tenant));
     const refs = this.#refs.get(instance.tenant);
     for (const { ref, counter, rows } of groups) {
       const stream = refs?.get(ref);
@@ -122,12 +136,12 @@ export class Recovery {
         const appended = appendRows(stream, rows, {
           ordered: false,
           pushRate: undefined,
-          nowMs: this.#ingester.deps.clock.nowMs(),
-          window: lateWindow(this.#ingester.deps.settings),
+          nowMs: this.#deps.clock.nowMs(),
+          window: lateWindow(this.#deps.settings),
           acceptsLate: true,
           rate: undefined,
           listedErrorsMax: 0,
-          newChunk: this.#ingester.chunkFactory,
+          newChunk: this.#deps.chunkFactory,
         });
         this.#entries += appended.count;
         this.#bytesSinceCheck += rows.text.length;
@@ -139,7 +153,7 @@ export class Recovery {
 
   #restore(tenantId: string, labels: Stream["labels"], ref: bigint): Stream {
     if (labels.length === 0) throw new Corrupt(`stream ${ref} of tenant ${tenantId} has no labels`);
-    const instance = this.#ingester.instance(requireTenant(tenantId));
+    const instance = this.#deps.instances.getOrCreate(requireTenant(tenantId));
     const stream = instance.restore(labels, ref);
     let refs = this.#refs.get(instance.tenant);
     if (refs === undefined) this.#refs.set(instance.tenant, (refs = new Map()));
@@ -150,25 +164,25 @@ export class Recovery {
   /** Stores what is in memory when it nears the ceiling. */
   async #flushIfNearCeiling(): Promise<void> {
     this.#bytesSinceCheck = 0;
-    const { replayMemoryCeiling: ceiling } = this.#ingester.deps.settings.wal;
-    if (this.#flusher === undefined || ceiling <= 0) return;
+    const { instances, flusher, settings, logger, meter } = this.#deps;
+    const ceiling = settings.wal.replayMemoryCeiling;
+    if (ceiling <= 0) return;
     let bytes = 0;
-    for (const instance of this.#ingester.instances()) {
+    for (const instance of instances) {
       for (const stream of instance.streams()) {
         for (const { builder } of stream.chunks) bytes += builder.memoryBytes;
       }
     }
-    this.#ingester.deps.meter.gauge("loki_ingester_wal_bytes_in_use", bytes);
+    meter.gauge("loki_ingester_wal_bytes_in_use", bytes);
     if (bytes < ceiling * 0.9) return;
-    this.#ingester.deps.logger.log("info", "replay reached its memory ceiling, flushing", {
+    logger.log("info", "replay reached its memory ceiling, flushing", {
       bytes,
       ceiling,
     });
-    const { meter } = this.#ingester.deps;
     meter.gauge("loki_ingester_wal_replay_flushing", 1);
     try {
       // Later records still refer to the streams, so only chunks are released.
-      await this.#flusher.sweep({ force: true, keepStreams: true });
+      await flusher.sweep({ force: true, keepStreams: true });
     } finally {
       meter.gauge("loki_ingester_wal_replay_flushing", 0);
     }

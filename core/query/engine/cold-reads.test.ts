@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { START } from "../../../fixtures/http/in-memory-server.ts";
-import { Flusher } from "../../ingest/ingester/flush.ts";
 import { Ingester } from "../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../ingest/ingester/settings.ts";
 import { portableSearch } from "../../lib/bytes/search.ts";
@@ -97,7 +96,7 @@ const populatedStore = (async (): Promise<MemoryObjectStore> => {
         },
       ]);
     }
-    await new Flusher(ingester, bucket).sweep({ force: true });
+    await ingester.createFlusher(bucket).sweep({ force: true });
   }
   return objects;
 })();

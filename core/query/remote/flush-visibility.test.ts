@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PUSHER } from "../../cluster/rpc/methods.ts";
 import { decodeProto } from "../../ingest/codec/decode-proto.ts";
-import { Flusher } from "../../ingest/ingester/flush.ts";
+import type { Flusher } from "../../ingest/ingester/flush.ts";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
@@ -79,7 +79,7 @@ async function setup(indexSeenMs: number, { within = false } = {}) {
     const request = { matchers, start: START, end: START + 3600n * SECOND };
     return await querier.indexStats([SINGLE_TENANT], request, new AbortController().signal);
   };
-  const flushers = cluster.members.map(({ ingester, stored }) => new Flusher(ingester, stored!));
+  const flushers = cluster.members.map(({ ingester, stored }) => ingester.createFlusher(stored!));
   const forEachFlusher = async (step: (flusher: Flusher) => Promise<unknown>) => {
     for (const flusher of flushers) await step(flusher);
   };

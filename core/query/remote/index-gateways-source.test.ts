@@ -8,7 +8,6 @@ import { handleUnary } from "../../cluster/rpc/call.ts";
 import { INDEX_GATEWAY, PUSHER } from "../../cluster/rpc/methods.ts";
 import { PeerPool } from "../../cluster/rpc/peer-pool.ts";
 import { decodeProto } from "../../ingest/codec/decode-proto.ts";
-import { Flusher } from "../../ingest/ingester/flush.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
@@ -58,7 +57,7 @@ async function setup({ asLoki = false } = {}) {
     const streams = [{ labels: set.labels, labelText: raw!.labelText, rows: raw!.rows }];
     await ingester.push(SINGLE_TENANT, streams);
   }
-  await new Flusher(ingester, stored!).sweep({ force: true });
+  await ingester.createFlusher(stored!).sweep({ force: true });
   const names = ["gateway-0", "gateway-1"];
   for (const name of names) {
     const handlers = serveIndex(openBuckets(name, clock).source);

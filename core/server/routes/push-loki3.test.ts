@@ -9,7 +9,7 @@ import { createPushServer, SECOND, START, stream } from "../../../fixtures/http/
 import { pushStream, toRowTuples } from "../../../fixtures/push/rows.ts";
 import { withLevels } from "../../ingest/distributor/detect-level.ts";
 import { withFields } from "../../ingest/distributor/discover-fields.ts";
-import { shardByTime } from "../../ingest/distributor/time-shards.ts";
+import { shardByTime } from "../../ingest/distributor/shard-streams.ts";
 import { runStepsSync } from "../../lib/concurrency/steps.ts";
 import type { Limits, StreamPolicies, StreamPolicy } from "../../model/limits.ts";
 import type { Matcher } from "../../model/matcher.ts";

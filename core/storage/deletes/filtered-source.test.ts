@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { Flusher } from "../../ingest/ingester/flush.ts";
 import { Ingester } from "../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../ingest/ingester/settings.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
@@ -101,7 +100,7 @@ async function createQuerier(all: readonly Line[], deleteRules: readonly Rule[])
   const ingester = new Ingester({ ...deps, settings, meter: NOOP_METER });
   const half = all.length >> 1;
   await push(ingester, all.slice(0, half));
-  await new Flusher(ingester, bucket).sweep({ force: true });
+  await ingester.createFlusher(bucket).sweep({ force: true });
   await push(ingester, all.slice(half));
   const filter = new DeleteFilter(deleteRules.map(toRequest));
   const withFilter = (source: LogSource) =>

@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../../fixtures/rounds.ts";
-import { Flusher } from "../../../ingest/ingester/flush.ts";
 import { Ingester } from "../../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../../ingest/ingester/settings.ts";
 import { portableSearch as search } from "../../../lib/bytes/search.ts";
@@ -70,7 +69,7 @@ async function storeReplicas(replicas: readonly { entries: TestEntry[]; chunkRow
     for (let first = 0; first < entries.length; first += chunkRows) {
       const rows = blockOf(entries.slice(first, first + chunkRows));
       await ingester.push(SINGLE_TENANT, [{ labels, labelText: printLabels(labels), rows }]);
-      await new Flusher(ingester, bucket).sweep({ force: true });
+      await ingester.createFlusher(bucket).sweep({ force: true });
       await clock.advance(1000);
     }
   }

@@ -1,6 +1,5 @@
 /** Three ingesters that have stored some of their lines in one bucket, and a querier over all that. */
 
-import { Flusher } from "../../../ingest/ingester/flush.ts";
 import { portableSearch as search } from "../../../lib/bytes/search.ts";
 import { portableCodecs as codecs } from "../../../lib/compress/codecs.ts";
 import { createLabels } from "../../../lib/labels/labels.ts";
@@ -83,7 +82,7 @@ export async function createReplicaCluster(
     const { ingester } = ingesters.members[index]!;
     let first = 0;
     for (const end of [...flushes, entries.length]) {
-      if (first > 0) await new Flusher(ingester, bucket).sweep({ force: true });
+      if (first > 0) await ingester.createFlusher(bucket).sweep({ force: true });
       for (const tenant of tenants)
         await push(ingester, entries.slice(first, end), { asGiven: true, tenant });
       first = end;

@@ -1,6 +1,5 @@
 /** Test helpers that store the same lines in different layouts and query them. */
 
-import { Flusher } from "../../../ingest/ingester/flush.ts";
 import { Ingester } from "../../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../../ingest/ingester/settings.ts";
 import { IngesterSource } from "../../../ingest/ingester/source.ts";
@@ -106,7 +105,7 @@ export async function createLayoutQuerier(
   const step = layout.flushLines ?? count;
   for (let at = 0; at < count; at += step) {
     await push(ingester, first.slice(at, at + step), layout);
-    await new Flusher(ingester, bucket).sweep({ force: true });
+    await ingester.createFlusher(bucket).sweep({ force: true });
   }
   if (layout.twice) await push(ingester, first, layout);
   const memory = new IngesterSource(ingester);

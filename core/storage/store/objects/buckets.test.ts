@@ -1,7 +1,6 @@
 /** Tests a schema whose periods are in different stores. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Flusher } from "../../../ingest/ingester/flush.ts";
 import { Ingester } from "../../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../../ingest/ingester/settings.ts";
 import { portableSearch } from "../../../lib/bytes/search.ts";
@@ -80,7 +79,7 @@ async function store(stores: Stores, app: string, minutes: readonly number[]): P
     ends,
   };
   await ingester.push(SINGLE_TENANT, [{ labels, labelText: printLabels(labels), rows }]);
-  await new Flusher(ingester, openBuckets(stores)).sweep({ force: true });
+  await ingester.createFlusher(openBuckets(stores)).sweep({ force: true });
 }
 
 async function lines(stores: Stores, query = '{app=~".+"}'): Promise<string[]> {
